@@ -22,4 +22,9 @@ canopy_check(headers
   --scratch ${PROJECT_BINARY_DIR}/headers
   "--flags=-I${PROJECT_BINARY_DIR}/proto ${boost_includes} ${boost_definitions}")
 
+# The high cost makes ctest start this long test first.
+add_test(NAME style.lint
+  COMMAND ${PROJECT_SOURCE_DIR}/scripts/lint --build ${PROJECT_BINARY_DIR} --jobs 1)
+set_tests_properties(style.lint PROPERTIES TIMEOUT 900 COST 1000 LABELS style)
+
 canopy_tests(style)

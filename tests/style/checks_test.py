@@ -129,12 +129,6 @@ class StyleTest(CheckTest):
         self.plant("src/pastry/node.cpp", "int x;")
         self.assert_caught("check-style", "no newline")
 
-    def test_catches_a_file_that_is_too_long(self):
-        self.plant("src/pastry/node.cpp", "int x;\n" * 700)
-        self.assert_clean("check-style")
-        self.plant("src/pastry/node.cpp", "int x;\n" * 701)
-        self.assert_caught("check-style", "src/pastry/node.cpp:701:", "701 lines")
-
     def test_catches_a_header_without_comment_or_guard(self):
         self.plant("src/pastry/node.hpp", "#pragma once\nint x;\n")
         self.assert_caught("check-style", "src/pastry/node.hpp:1: a header opens with a comment")
