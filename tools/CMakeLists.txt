@@ -23,3 +23,7 @@ install(TARGETS ${programs} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
 canopy_reuse_precompiled(canopy_base canopy_tools_common canopy-sim canopy-bench)
 canopy_reuse_precompiled(canopy_net canopyd canopy)
+
+if(PROJECT_IS_TOP_LEVEL)
+  add_subdirectory(bench-fanout EXCLUDE_FROM_ALL)
+endif()

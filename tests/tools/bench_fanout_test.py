@@ -1,0 +1,47 @@
+"""The arithmetic and the verdicts of scripts/bench-fanout, on made-up rounds."""
+
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts/lib"))
+from fanout_report import FAULTS, MEDIANS, format_summary, summarize  # noqa: E402
+from fanout_rows import ROWS  # noqa: E402
+
+
+def run(rate=1, **figures):
+    return {**dict.fromkeys(MEDIANS, 1), **dict.fromkeys(FAULTS, 0), "shares": [1],
+            "deliveries_per_s": rate, **figures}
+
+
+def verdicts(row, **rounds):
+    targets = summarize(ROWS[row], rounds, {})["systems"]["ordered"]["targets"]
+    return [(target["value"], target["met"]) for target in targets]
+
+
+class ReportTest(unittest.TestCase):
+    def test_compares_the_median_with_the_faster_competitor(self):
+        self.assertEqual(verdicts("small-10", nats=[run(10)], zenoh=[run(20)], tcp=[run(99)],
+                                  ordered=[run(1), run(90), run(30)]), [(1.5, True)])
+
+    def test_a_fault_in_one_round_misses_the_target(self):
+        for fault in FAULTS:
+            rounds = [run(9), run(9), run(9, **{fault: 1})]
+            self.assertEqual(verdicts("small-10", nats=[run()], ordered=rounds), [(9, False)])
+
+    def test_latency_and_shares_have_upper_bounds(self):
+        self.assertEqual(verdicts("latency", nats=[run()], ordered=[run(p99_ms=2)]),
+                         [(1, True), (2, False)])
+        rounds = [run(shares=[0.5, 0.5]), run(shares=[0.25, 0.75])]
+        self.assertEqual(verdicts("publishers", ordered=rounds), [(3, False)])
+
+    def test_failed_and_skipped_competitors_give_no_verdict(self):
+        rounds = {"nats": [run(), {"error": "crashed"}], "ordered": [run()]}
+        text = format_summary(summarize(ROWS["small-10"], rounds, {"zenoh": "absent"}))
+        self.assertIn("error: crashed", text)
+        self.assertIn("skipped: absent", text)
+        self.assertNotIn("target", text)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,29 @@
+# The workers of scripts/bench-fanout, which builds them on demand.
+
+add_library(fanout_harness STATIC message_source.cpp tally.cpp worker.cpp)
+target_include_directories(fanout_harness PUBLIC ${PROJECT_SOURCE_DIR}/tools)
+target_link_libraries(fanout_harness PUBLIC fmt::fmt canopy_options canopy_warnings)
+
+function(fanout_worker name)
+  add_executable(fanout-${name} ${name}_worker.cpp)
+  target_link_libraries(fanout-${name} PRIVATE fanout_harness ${ARGN})
+endfunction()
+
+fanout_worker(canopy canopy::canopy)
+fanout_worker(stream)
+add_custom_target(fanout-workers DEPENDS fanout-canopy fanout-stream)
+
+# fanout_optional_worker(<name> <header> <library>): a worker, if its client library is installed.
+function(fanout_optional_worker name header library)
+  set(prefix ${PROJECT_SOURCE_DIR}/build/deps/${name})
+  find_path(CANOPY_${name}_INCLUDE ${header} HINTS ${prefix}/include)
+  find_library(CANOPY_${name}_LIBRARY ${library} HINTS ${prefix}/lib)
+  if(CANOPY_${name}_INCLUDE AND CANOPY_${name}_LIBRARY)
+    fanout_worker(${name} ${CANOPY_${name}_LIBRARY})
+    target_include_directories(fanout-${name} SYSTEM PRIVATE ${CANOPY_${name}_INCLUDE})
+    add_dependencies(fanout-workers fanout-${name})
+  endif()
+endfunction()
+
+fanout_optional_worker(nats nats/nats.h nats)
+fanout_optional_worker(zenoh zenoh.h zenohc)

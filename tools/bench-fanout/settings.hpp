@@ -1,0 +1,22 @@
+// The settings of one benchmark worker. scripts/bench-fanout passes them as KEY=VALUE arguments.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+namespace canopy::fanout {
+
+struct Settings {
+  bool is_publisher = false;
+  std::size_t index = 0;  // among the workers of the same role
+  std::size_t publishers = 1;
+  std::size_t message_bytes = 100;
+  std::size_t duration_ms = 0;
+  std::size_t rate = 0;  // messages per second; 0 means as fast as possible
+  bool ordered = false;
+  std::vector<std::string> groups;     // a publisher has exactly one
+  std::vector<std::string> endpoints;  // each transport defines their format
+};
+
+}  // namespace canopy::fanout
