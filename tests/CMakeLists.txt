@@ -26,6 +26,9 @@ add_subdirectory(gateway)
 canopy_existing(tools_common canopy_tools_common)
 canopy_tests(tools SERIAL SERIAL_SCRIPTS canopy_bench_test DEPENDS node sim LIBS ${tools_common})
 canopy_tests(system SERIAL SERIAL_SCRIPTS chaos_test DEPENDS node PROGRAMS canopyd canopy)
+canopy_tests(compat SERIAL_SCRIPTS mixed_ring_test DEPENDS node)
+# This test may have to build the release first.
+set_tests_properties(compat.mixed_ring_test PROPERTIES TIMEOUT 2400)
 
 # canopy_test_headers(<name> HEADERS <header>... TESTS <program>...)
 # Precompiles in a target of its own: those that reuse a target's headers wait for all of it.
@@ -44,7 +47,7 @@ canopy_test_headers(canopy_test_std_headers
   TESTS base_test wire_test pastry_test scribe_test store_test queue_test gateway_test sim_test)
 canopy_test_headers(canopy_test_asio_headers
   HEADERS ${CANOPY_ASIO_HEADERS}
-  TESTS net_test node_test tools_test system_test)
+  TESTS net_test node_test tools_test system_test compat_test)
 
 if(CANOPY_STYLE_CHECKS)
   add_subdirectory(style)

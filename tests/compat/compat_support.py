@@ -1,0 +1,93 @@
+"""Daemons and commands of either version, for the compatibility tests."""
+
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from contextlib import contextmanager
+from pathlib import Path
+
+SOURCE_DIR = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(SOURCE_DIR / "scripts/lib"))
+from local_ring import Daemon, Ring  # noqa: E402
+
+RELEASE = "93d299f"
+FIXTURES = SOURCE_DIR / "tests/data/compat"
+CURRENT = Path(os.environ.get("CANOPY_BIN_DIR", SOURCE_DIR / "build/release/bin")).resolve()
+GATEWAY = ["--gateway", "127.0.0.1:0", "--allow-anonymous"]
+TIMEOUT_S = 120
+
+
+def run(*command, stdin="", status=0):
+    """The standard output of a command that must exit with the given status."""
+    result = subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=TIMEOUT_S)
+    if result.returncode != status:
+        raise AssertionError(f"{command} exited with {result.returncode}: {result.stderr}")
+    return result.stdout
+
+
+class Client:
+    """The canopy command in `programs`, attached to a daemon."""
+
+    def __init__(self, programs, daemon):
+        self.daemon = daemon
+        self.command = [programs / "canopy", "--control", daemon.control]
+
+    def run(self, *arguments, **options):
+        return run(*self.command, *arguments, **options)
+
+    def json(self, *arguments, **options):
+        return json.loads(self.run("--json", *arguments, **options))
+
+    def sqs(self, action, queue=None, **parameters):
+        if queue:
+            parameters["QueueUrl"] = f"/queue/{queue}"
+        return json.loads(self.run("queue", "call", action, json.dumps(parameters)).strip() or "{}")
+
+
+@contextmanager
+def temporary_ring():
+    with tempfile.TemporaryDirectory(prefix="compat-") as folder:
+        ring = Ring(CURRENT, Path(folder))
+        try:
+            yield ring
+        finally:
+            ring.stop()
+
+
+def start_peer(ring, programs, name, arguments, before=()):
+    """Adds a daemon whose data directory is ring.folder / name, and returns its client."""
+    ring.programs = programs
+    daemon = Daemon(name, ring.folder, programs / "canopyd", arguments, before=before)
+    ring.daemons.append(daemon)
+    ring.wait_for(daemon.has_announced_its_address, TIMEOUT_S, f"{name} to listen")
+    ring.wait_for(ring.is_complete, TIMEOUT_S, f"{name} to join")
+    return Client(programs, daemon)
+
+
+def flags_in(help_text):
+    declarations = re.findall(r"^  (-[-\w,]+)", help_text, re.MULTILINE)
+    return sorted({flag for names in declarations for flag in names.split(",") if flag})
+
+
+def leaves(value, path=""):
+    """Flattens JSON to {path: scalar}. A list also contributes its length."""
+    if isinstance(value, list):
+        value = {"length": len(value), **dict(enumerate(value))}
+    if not isinstance(value, dict):
+        return {path: value}
+    return {leaf: scalar for key, child in value.items()
+            for leaf, scalar in leaves(child, f"{path}/{key}").items()}
+
+
+def differences(released, current):
+    """The released values that are missing or changed. Added fields are allowed."""
+    now = leaves(current)
+    return [f"{path}: was {value!r}, is {now.get(path, 'missing')!r}"
+            for path, value in leaves(released).items() if now.get(path, "missing") != value]
+
+
+def load_fixture(name):
+    return json.loads((FIXTURES / name).read_text(encoding="utf-8"))
