@@ -16,6 +16,7 @@
 #include "base/ed25519.hpp"
 #include "node/durable_file.hpp"
 #include "store/posix_disk.hpp"
+#include "store/private_directory.hpp"
 #include "wire/state_codec.hpp"
 
 namespace canopy::node {
@@ -109,9 +110,7 @@ std::vector<fs::path> files_in(const std::string& directory, std::error_code& un
 
 GroupFiles::GroupFiles(const std::string& data_directory)
     : directory_(directory_of(data_directory)) {
-  std::error_code made;
-  fs::create_directories(directory_, made);
-  if (made)
+  if (const error_code made = store::make_private_directory(directory_))
     throw StartError(fmt::format("cannot make the directory {}: {}", directory_, made.message()));
   if (const error_code error = store::sync_directory(data_directory))
     throw StartError(fmt::format("cannot write to {}: {}", data_directory, error.message()));

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "store/damage.hpp"
+#include "store/private_directory.hpp"
 
 namespace canopy::store {
 namespace {
@@ -120,9 +121,8 @@ class PosixFile final : public File {
 }  // namespace
 
 PosixDisk::PosixDisk(std::string directory) : directory_path_(std::move(directory)) {
-  std::error_code failed;
-  std::filesystem::create_directories(directory_path_, failed);
-  if (failed) throw Damage(directory_path_, "cannot be made: " + failed.message());
+  if (const error_code failed = make_private_directory(directory_path_))
+    throw Damage(directory_path_, "cannot be made: " + failed.message());
   directory_ = ::open(directory_path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (directory_ < 0) throw Damage(directory_path_, "cannot be opened: " + last_error().message());
   try {

@@ -23,6 +23,7 @@
 #include "base/assert.hpp"
 #include "store/damage.hpp"
 #include "store/posix_disk.hpp"
+#include "store/private_directory.hpp"
 #include "store/rocks_deletions.hpp"
 #include "store/rocks_files.hpp"
 #include "store/rocks_format.hpp"
@@ -144,7 +145,8 @@ void make_store(const std::string& directory, rocksdb::Options options, const Ow
   std::string unfinished = directory + ".new";
   std::error_code failed;
   fs::remove_all(unfinished, failed);
-  fs::create_directories(unfinished, failed);
+  if (error_code error = make_private_directory(unfinished))
+    throw Damage(directory, "cannot be made: " + error.message());
   options.create_if_missing = true;
   options.listeners.clear();
   rocksdb::DB* opened = nullptr;

@@ -1,0 +1,18 @@
+// Directories that only their owner can enter. Both functions block on the disk.
+#pragma once
+
+#include <string>
+
+#include <boost/system/error_code.hpp>
+
+namespace canopy::store {
+
+// Creates the directory with mode 0700 if it is missing, and missing parents with the default
+// mode. Syncs the parent of each new directory, so that it survives a power loss.
+boost::system::error_code make_private_directory(const std::string& path);
+
+// Removes all permissions of the group and of others. Refuses to change a shared directory such
+// as /tmp, which has the sticky bit.
+boost::system::error_code restrict_to_owner(const std::string& path);
+
+}  // namespace canopy::store
