@@ -30,7 +30,8 @@ class Reader {
         read(*inner, name + ".");
         continue;
       }
-      OptionFileEntry entry{name, {}, node.is_array(), node.source().begin.line};
+      OptionFileEntry entry{
+          name, {}, node.is_array(), node.source().begin.line, node.is_floating_point()};
       if (const auto* array = node.as_array()) {
         read_array(*array, entry);
       } else {
@@ -64,8 +65,9 @@ OptionFile parse_option_file(std::string_view file_name, std::string_view text) 
     const toml::table table = toml::parse(text, file_name);
     Reader(file_name, file).read(table, "");
   } catch (const toml::parse_error& error) {
-    file.problems.push_back(fmt::format("{}:{}: not valid TOML: {}", file_name,
-                                        error.source().begin.line, error.description()));
+    file.problems.push_back(fmt::format("{}:{}: not valid TOML: {} (column {})", file_name,
+                                        error.source().begin.line, error.description(),
+                                        error.source().begin.column));
   }
   // toml++ keeps its tables sorted by key.
   std::stable_sort(file.entries.begin(), file.entries.end(),

@@ -12,6 +12,7 @@ struct OptionFileEntry {
   std::vector<std::string> values;
   bool list = false;
   unsigned line = 0;
+  bool fraction = false;  // TOML read the value as a floating-point number
 };
 
 struct OptionFile {

@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 
 #include "base/option_file.hpp"
+#include "base/option_suggestion.hpp"
+#include "base/text_reader.hpp"
 #include "base/words.hpp"
 
 namespace canopy {
@@ -27,7 +29,7 @@ std::vector<std::string> split_list(std::string_view text, const std::string& se
   std::vector<std::string> parts;
   while (!text.empty()) {
     const std::size_t end = std::min(text.find_first_of(separators), text.size());
-    if (end > 0) parts.emplace_back(text.substr(0, end));
+    if (const auto part = trim_blanks(text.substr(0, end)); !part.empty()) parts.emplace_back(part);
     text.remove_prefix(std::min(end + 1, text.size()));
   }
   return parts;
@@ -96,6 +98,9 @@ class OptionTable::Collector {
       } else if (entry.list && !table_.options_[index]->repeatable()) {
         problems.push_back(fmt::format("{}: {} takes one value, not a list", place, entry.name));
       } else {
+        if (entry.fraction && table_.options_[index]->is_text())
+          warnings.push_back(fmt::format("{}: {} is read as the number {}: put it in quotes", place,
+                                         entry.name, entry.values.front()));
         given[index] = {std::move(entry.values), fmt::format("{}: {}", place, entry.name),
                         OptionSource::file};
       }
@@ -113,11 +118,14 @@ class OptionTable::Collector {
       });
       if (index < table_.options_.size()) {
         const Option& option = *table_.options_[index];
+        if (trim_blanks(value).empty()) {
+          if (std::ranges::count(table_.never_empty_, option.name()) > 0) empty_.push_back(index);
+          continue;
+        }
         given[index] = {option.repeatable() ? split_list(value, option.separators())
                                             : std::vector<std::string>{value},
                         name, OptionSource::environment};
-      } else if (const auto near = nearest_word(name, known);
-                 !near.empty() && edit_distance(name, near) <= 2) {
+      } else if (const auto near = suggest_variable(name, value, known); !near.empty()) {
         warnings.push_back(
             fmt::format("{} is no option and is ignored: did you mean {}?", name, near));
       }
@@ -138,7 +146,41 @@ class OptionTable::Collector {
     }
   }
 
+  // Runs after all sources have been taken.
+  void clean_values(const OptionInputs& inputs) {
+    for (const std::size_t index : empty_) {
+      if (given[index].source != OptionSource::built_in) continue;
+      problems.push_back(fmt::format(
+          "{} is empty, which would turn off durability or security: give it a value, or unset it",
+          table_.options_[index]->environment_name()));
+    }
+    for (std::size_t i = 0; i < given.size(); ++i) {
+      for (std::string& value : given[i].values) {
+        try {
+          value = cleaned(*table_.options_[i], given[i].place, value, inputs);
+        } catch (const std::runtime_error& error) {
+          problems.push_back(
+              fmt::format("{}: '{}' is not allowed: {}", given[i].place, value, error.what()));
+        }
+      }
+    }
+  }
+
  private:
+  std::string cleaned(const Option& option, const std::string& place, const std::string& value,
+                      const OptionInputs& inputs) {
+    if (!option.is_text()) return std::string(trim_blanks(value));
+    // Names keep their blanks, because a stored identity may depend on them.
+    std::string text = option.is_path() && inputs.resolve_path
+                           ? inputs.resolve_path(value)
+                           : std::string(without_carriage_return(value));
+    if (text != trim_blanks(text) || text.find_first_of(option.is_path() ? "\"'$~" : "\"'$") == 0 ||
+        text.starts_with("--"))
+      warnings.push_back(
+          fmt::format("{}: '{}' is taken literally: is that intended?", place, text));
+    return text;
+  }
+
   template <class Predicate>
   std::size_t index_where(Predicate matches) const {
     const auto found = std::find_if(table_.options_.begin(), table_.options_.end(),
@@ -156,6 +198,7 @@ class OptionTable::Collector {
   }
 
   const OptionTable& table_;
+  std::vector<std::size_t> empty_;  // options whose variable is empty but must not be
 
  public:
   std::vector<Given> given;  // by option; without a source: built_in
@@ -225,6 +268,7 @@ std::vector<std::string> OptionTable::apply(const OptionInputs& inputs) {
   if (inputs.file_text) collector.take_file(inputs.file_name, *inputs.file_text);
   collector.take_environment(inputs.environment);
   collector.take_flags(inputs.flags);
+  collector.clean_values(inputs);
 
   std::vector<std::string>& problems = collector.problems;
   const std::string profile = select_profile(collector.given, problems);

@@ -60,6 +60,8 @@ struct OptionInputs {
   Pairs environment;      // variables; those that do not start with CANOPY_ are ignored
   std::string file_name;  // for messages
   std::optional<std::string> file_text;  // TOML
+  // Rewrites the value of each FILE, DIR or SOCKET option, or throws std::runtime_error.
+  std::function<std::string(const std::string&)> resolve_path = {};
 };
 
 // One option, without its type.
@@ -76,6 +78,9 @@ class Option {
   std::string environment_name() const;  // CANOPY_...
   bool in_file() const noexcept { return in_file_; }
   bool in_environment() const noexcept { return in_environment_; }
+  bool is_path() const noexcept {
+    return value_name_ == "FILE" || value_name_ == "DIR" || value_name_ == "SOCKET";
+  }
   OptionSource source() const noexcept { return source_; }
   const std::string& default_text() const noexcept { return default_text_; }
   const OptionInputs::Pairs& profile_defaults() const noexcept { return profile_defaults_; }
@@ -85,6 +90,7 @@ class Option {
   virtual bool is_switch() const noexcept = 0;  // needs no value on the command line
   virtual bool repeatable() const noexcept = 0;
   virtual bool is_number() const noexcept = 0;  // stands without quotes in a file
+  virtual bool is_text() const noexcept = 0;    // takes free text
   virtual std::string value_name() const = 0;
   virtual std::string range_text() const = 0;            // "2 to 128", or empty
   virtual std::string allowed() const = 0;               // "an integer from 2 to 128"
@@ -197,6 +203,7 @@ class TypedOption final : public Option {
   bool is_switch() const noexcept override { return std::is_same_v<T, bool>; }
   bool repeatable() const noexcept override { return list; }
   bool is_number() const noexcept override { return std::is_integral_v<Element> && !bytes_; }
+  bool is_text() const noexcept override { return std::is_same_v<Element, std::string>; }
 
   std::string value_name() const override {
     if (!value_name_.empty()) return value_name_;
@@ -339,13 +346,20 @@ class OptionTable {
   // The option of this name (a choice among the profiles' names) selects the profile.
   void profiles(std::string option_name) { profile_option_ = std::move(option_name); }
 
+  // An empty variable normally counts as unset. For these options it is an error, unless
+  // another source gives a value.
+  void refuse_empty_variables(std::vector<std::string> option_names) {
+    never_empty_ = std::move(option_names);
+  }
+
   // A check across options, made when each of them is right by itself.
   void check(std::function<std::optional<std::string>()> test) {
     checks_.push_back(std::move(test));
   }
 
   // Sets the variables. Throws OptionError after having looked at everything.
-  // Returns warnings: environment variables that look like a misspelt option.
+  // Returns warnings: environment variables that look like a misspelt option, and
+  // values that are valid but probably not intended.
   std::vector<std::string> apply(const OptionInputs& inputs);
 
   // What apply() would refuse of values that the variables were given since add(),
@@ -383,6 +397,7 @@ class OptionTable {
   std::vector<std::pair<std::string, std::string>> headings_;
   std::vector<std::function<std::optional<std::string>()>> checks_;
   std::string profile_option_;
+  std::vector<std::string> never_empty_;
 };
 
 }  // namespace canopy

@@ -9,6 +9,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "queue/actions.hpp"
 
@@ -27,7 +28,7 @@ class Credentials {
   // As AWS's credentials file: [profile] sections with aws_access_key_id and
   // aws_secret_access_key; and here account (twelve digits) and user, which by
   // default are the default account and its root user. Lines of '#' or ';' are
-  // comments, other keys of AWS's are ignored.
+  // comments, other keys of AWS's are ignored, and so are profiles without a key.
   static Credentials parse(std::string_view text, std::string_view default_account);
   static Credentials load(const std::filesystem::path& file, std::string_view default_account);
 
@@ -43,7 +44,11 @@ class Credentials {
   bool empty() const noexcept { return by_key_id_.empty(); }
   std::size_t size() const noexcept { return by_key_id_.size(); }
 
+  // Describes lines that were accepted but are probably mistakes. load() logs them.
+  const std::vector<std::string>& warnings() const noexcept { return warnings_; }
+
  private:
+  std::vector<std::string> warnings_;
   std::map<std::string, Credential, std::less<>> by_key_id_;
 };
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
-#include <fstream>
+#include <stdexcept>
 #include <string>
 #include <utility>
 #include <variant>
@@ -12,6 +12,8 @@
 
 #include "base/base64.hpp"
 #include "base/text.hpp"
+#include "base/text_reader.hpp"
+#include "base/user_file.hpp"
 #include "node/entropy.hpp"
 #include "node/values.hpp"
 
@@ -37,15 +39,20 @@ std::optional<TokenId> token_id_from(std::string_view hex) {
   return id;
 }
 
+struct TokenKeys {
+  TokenId key;
+  TokenId verbatim_key;  // see TokenText::verbatim
+};
+
 // One that an entry names, or what is wrong with it.
-using Entry = std::variant<std::string, Key, TokenId>;
+using Entry = std::variant<std::string, Key, TokenKeys>;
 
 Entry token_entry(std::string_view source) {
   const node::TokenText read = source.starts_with('@')
                                    ? node::token_of_variable(std::string(source.substr(1)))
                                    : node::read_token(std::string(source));
   if (!read.problem.empty()) return read.problem;
-  return token_id(read.token);
+  return TokenKeys{token_id(read.token), token_id(read.verbatim)};
 }
 
 Entry parse_entry(std::string_view text) {
@@ -57,7 +64,7 @@ Entry parse_entry(std::string_view text) {
     if (const auto key = Key::from_hex(*hex)) return *key;
   }
   if (const auto hex = rest_of("key:")) {
-    if (const auto id = token_id_from(*hex)) return *id;
+    if (const auto id = token_id_from(*hex)) return TokenKeys{*id, *id};
   }
   if (const auto source = rest_of("token:"); source && !source->empty()) {
     return token_entry(*source);
@@ -71,6 +78,22 @@ Entry parse_entry(std::string_view text) {
 template <class T>
 void add(std::vector<T>& to, const T& value) {
   if (std::ranges::find(to, value) == to.end()) to.push_back(value);
+}
+
+std::string add_entry(Grant& grant, std::string_view text, bool also_verbatim) {
+  if (text == "anyone" || text == "nobody") {
+    grant = {text == "anyone", {}, {}};
+    return {};
+  }
+  const Entry entry = parse_entry(text);
+  if (const auto* problem = std::get_if<std::string>(&entry)) return *problem;
+  grant.everybody = false;
+  if (const auto* peer = std::get_if<Key>(&entry)) add(grant.peers, *peer);
+  if (const auto* token = std::get_if<TokenKeys>(&entry)) {
+    add(grant.tokens, token->key);
+    if (also_verbatim) add(grant.tokens, token->verbatim_key);
+  }
+  return {};
 }
 
 }  // namespace
@@ -91,16 +114,7 @@ std::string make_token() {
 TokenId token_id(std::string_view token) { return SigningKey(sha256(token)).public_key(); }
 
 std::string add_to(Grant& grant, std::string_view text) {
-  if (text == "anyone" || text == "nobody") {
-    grant = {text == "anyone", {}, {}};
-    return {};
-  }
-  const Entry entry = parse_entry(text);
-  if (const auto* problem = std::get_if<std::string>(&entry)) return *problem;
-  grant.everybody = false;
-  if (const auto* peer = std::get_if<Key>(&entry)) add(grant.peers, *peer);
-  if (const auto* token = std::get_if<TokenId>(&entry)) add(grant.tokens, *token);
-  return {};
+  return add_entry(grant, text, /*also_verbatim=*/false);
 }
 
 std::string remove_from(Grant& grant, std::string_view text) {
@@ -112,7 +126,10 @@ std::string remove_from(Grant& grant, std::string_view text) {
   }
   std::size_t removed = 0;
   if (const auto* peer = std::get_if<Key>(&entry)) removed = std::erase(grant.peers, *peer);
-  if (const auto* token = std::get_if<TokenId>(&entry)) removed = std::erase(grant.tokens, *token);
+  if (const auto* token = std::get_if<TokenKeys>(&entry))
+    removed = std::erase_if(grant.tokens, [token](const TokenId& key) {
+      return key == token->key || key == token->verbatim_key;
+    });
   return removed > 0 ? "" : fmt::format("{} is not in the list", text);
 }
 
@@ -137,11 +154,13 @@ constexpr std::string_view blanks = " \t\r\n";
 TokenText checked(std::string_view text, const std::string& where) {
   const std::size_t first = std::min(text.find_first_not_of(blanks), text.size());
   text.remove_prefix(first);
-  const std::string token(text.substr(0, text.find_last_not_of(blanks) + 1));
+  const std::string verbatim(text.substr(0, text.find_last_not_of(blanks) + 1));
+  const std::string token(trim_blanks(verbatim));
   if (token.find_first_of("\r\n") != std::string::npos) {
+    if (looks_like_utf16(token)) return {{}, fmt::format("{}: {}", where, utf16_problem)};
     return {{}, fmt::format("{} holds more than one line: a token is one line alone", where)};
   }
-  if (token.size() >= token_size_min) return {token, {}};
+  if (token.size() >= token_size_min) return {token, {}, verbatim};
   return {{},
           fmt::format("{} holds no token: it needs {} bytes at least; `canopy token` makes one",
                       where, token_size_min)};
@@ -170,18 +189,21 @@ AccessList to_access_list(const wire::AccessList& list) {
   return {to_grant(list.publish), to_grant(list.join), to_grant(list.manage)};
 }
 
+std::string add_creator(Grant& grant, std::string_view text) {
+  return add_entry(grant, text, /*also_verbatim=*/true);
+}
+
 scribe::TokenKey token_key(std::string_view token) {
   return token.empty() ? nullptr : std::make_shared<const SigningKey>(sha256(token));
 }
 
 TokenText read_token(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  std::string text(token_bytes_max + 1, '\0');
-  if (!file) return {{}, fmt::format("cannot read the token in {}", path)};
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  text.resize(static_cast<std::size_t>(file.gcount()));
-  if (text.size() > token_bytes_max) return {{}, fmt::format("{} is too long for a token", path)};
-  return checked(text, path);
+  try {
+    const std::string resolved = resolve_user_path(path, std::getenv("HOME"));
+    return checked(read_file(resolved, token_bytes_max, FileKind::any), path);
+  } catch (const std::runtime_error& error) {
+    return {{}, fmt::format("cannot read the token in {}: {}", path, error.what())};
+  }
 }
 
 TokenText token_of_variable(const std::string& name) {

@@ -38,12 +38,12 @@ BridgeTokens read_bridge_tokens(const std::vector<BridgeTokenFile>& files,
     if (!one.group) {
       if (!tokens.of_others.empty())
         throw StartError("bridges have two tokens for all groups: give one, or say of which group");
-      tokens.of_others = std::move(read.token);
+      tokens.of_others = std::move(read.verbatim);
       continue;
     }
     GroupName group = *one.group;
     if (group.creator.empty()) group.creator = cluster;
-    if (!tokens.of_groups.emplace(group, std::move(read.token)).second)
+    if (!tokens.of_groups.emplace(group, std::move(read.verbatim)).second)
       throw StartError(fmt::format("bridges have two tokens for the group {}: give one",
                                    group.to_string(cluster)));
   }

@@ -12,6 +12,7 @@
 
 namespace canopy::node {
 
+// Holds the verbatim form of each token (see TokenText).
 struct BridgeTokens {
   std::map<GroupName, std::string> of_groups;  // which have their creator
   std::string of_others;                       // empty: nothing is shown

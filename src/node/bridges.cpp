@@ -12,6 +12,7 @@
 #include <canopy/error.hpp>
 
 #include "base/text.hpp"
+#include "base/text_reader.hpp"
 #include "net/log.hpp"
 #include "node/values.hpp"
 
@@ -135,6 +136,7 @@ struct Bridges::Bridge {
   Subscription subscription;
   bool joined = false;
   bool over = false;
+  bool verbatim_token = false;  // the form to present next (see TokenText)
   std::string problem;
   std::vector<std::shared_ptr<Add>> waiting;  // until it has been tried to join
 
@@ -331,7 +333,8 @@ void Bridges::later(const BridgePtr& bridge, std::chrono::milliseconds pause,
 
 void Bridges::join(const BridgePtr& bridge) {
   JoinOptions options = join_options();
-  options.token = tokens_.of(bridge->group);
+  const std::string_view token = tokens_.of(bridge->group);
+  options.token = bridge->verbatim_token ? token : trim_blanks(token);
   node_.join(bridge->group, options,
              bound(bridge, [](Bridges& self, const BridgePtr& one, error_code error,
                               Subscription subscription) {
@@ -340,6 +343,11 @@ void Bridges::join(const BridgePtr& bridge) {
 }
 
 void Bridges::joined(const BridgePtr& bridge, error_code error, Subscription subscription) {
+  if (error == errc::denied) {
+    const std::string_view token = tokens_.of(bridge->group);
+    bridge->verbatim_token = !bridge->verbatim_token && token != trim_blanks(token);
+    if (bridge->verbatim_token) return join(bridge);
+  }
   bridge->joined = !error;
   bridge->problem = problem_of(error);
   for (const auto& operation : std::exchange(bridge->waiting, {}))

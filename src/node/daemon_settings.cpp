@@ -259,6 +259,8 @@ void declare_options(OptionTable& table, DaemonSettings& settings) {
   declare_tuning(table, settings);
   declare_limits(table, settings);
   declare_queue_limits(table, settings.gateway);
+  table.refuse_empty_variables(
+      {"data", "credentials", "gateway-certificate", "gateway-key", "group-creators"});
 }
 
 std::string node_name(const DaemonSettings& settings) {
@@ -302,7 +304,7 @@ NodeOptions to_node_options(const DaemonSettings& settings) {
   options.tuning.children_max = overlay.scribe.children_entries_max;
   options.tuning.path_collapse = overlay.scribe.path_collapse;
   for (const std::string& creator : settings.group_creators)
-    add_to(options.group_creators, creator);
+    add_creator(options.group_creators, creator);
   options.groups_joined_max = settings.groups_joined_max;
   options.child_entries_max = overlay.scribe.child_entries_max;
   options.publish_messages_per_second = overlay.scribe.publish_messages_max;

@@ -2,14 +2,10 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <utility>
 
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
 #include <boost/json/value_to.hpp>
@@ -20,8 +16,12 @@
 
 #include <canopy/options.hpp>
 
+#include "base/json_text.hpp"
+#include "base/user_file.hpp"
+#include "net/log.hpp"
 #include "node/durable_file.hpp"
 #include "node/entropy.hpp"
+#include "store/private_directory.hpp"
 
 namespace canopy::node {
 namespace {
@@ -30,6 +30,7 @@ namespace json = boost::json;
 using boost::system::error_code;
 
 constexpr int format_version = 1;
+constexpr std::size_t identity_bytes_max = std::size_t{1} << 20;
 
 std::string to_text(const Identity& identity) {
   return json::serialize(json::value{
@@ -56,7 +57,7 @@ Uuid uuid_from(const json::value& value, std::string_view key) {
 }
 
 Identity from_text(const std::string& text) {
-  json::value value = json::parse(text);
+  json::value value = parse_json_text(text);
   if (value.at("format").to_number<int>() != format_version)
     throw std::runtime_error("its format is of another version of canopyd");
   Identity identity;
@@ -113,9 +114,7 @@ std::string holder_of(int lock) {
 }
 
 int lock_directory(const std::string& path) {
-  std::error_code made;
-  std::filesystem::create_directories(path, made);
-  if (made)
+  if (const error_code made = store::make_private_directory(path))
     throw StartError(fmt::format("cannot make the data directory {}: {}", path, made.message()));
   std::string name = path + "/lock";
   int lock = ::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -133,6 +132,15 @@ int lock_directory(const std::string& path) {
   return lock;
 }
 
+// A volume may belong to another user, as in Kubernetes, so a failure does not stop the start.
+void restrict_data_directory(const std::string& path) {
+  for (const char* part : {"", "/groups", "/log", "/store"}) {
+    const error_code error = store::restrict_to_owner(path + part);
+    if (error && error != boost::system::errc::no_such_file_or_directory)
+      log::warn("cannot make {}{} private to its owner: {}", path, part, error.message());
+  }
+}
+
 // For the message that a second process gives; nothing depends on it.
 void leave_pid(int lock) {
   std::string pid = fmt::format("{}\n", ::getpid());
@@ -143,6 +151,16 @@ void leave_pid(int lock) {
 }
 
 }  // namespace
+
+Identity wanted_identity(const NodeOptions& options) {
+  Identity identity;
+  identity.name = options.name;
+  identity.id = Id::hash_of(options.name);
+  identity.cluster = options.cluster;
+  identity.digit_bits = options.digit_bits;
+  identity.leaf_set_size = options.leaf_set_size;
+  return identity;
+}
 
 DirectoryHold::DirectoryHold(const std::string& path)
     : lock_(::open((path + "/lock").c_str(), O_RDWR | O_CLOEXEC)) {
@@ -158,19 +176,23 @@ DirectoryHold::~DirectoryHold() {
   if (lock_ >= 0) ::close(lock_);  // which unlocks
 }
 
+std::optional<Identity> DataDirectory::check(const std::string& path, const Identity& wanted) {
+  std::optional<Identity> kept = DataDirectory(path, -1).read();
+  const std::string difference = kept ? contradiction(*kept, wanted) : std::string();
+  if (!difference.empty())
+    throw StartError(
+        fmt::format("the data directory {} {}, or with another directory", path, difference));
+  return kept;
+}
+
 DataDirectory DataDirectory::open(const std::string& path, const Identity& wanted, WallTime now) {
   DataDirectory directory(path, lock_directory(path));
   leave_pid(directory.lock_);
   Identity identity = wanted;
   identity.cluster_uuid = identity.store = {};
   identity.incarnation = 0;
-  if (std::optional<Identity> kept = directory.read()) {
-    std::string difference = contradiction(*kept, wanted);
-    if (!difference.empty())
-      throw StartError(
-          fmt::format("the data directory {} {}, or with another directory", path, difference));
-    identity = *kept;
-  }
+  identity = check(path, wanted).value_or(identity);
+  restrict_data_directory(path);
   auto wall = static_cast<std::uint64_t>(std::max<std::int64_t>(now.time_since_epoch().count(), 1));
   identity.incarnation = std::max(identity.incarnation + 1, wall);
   if (identity.store.is_nil())
@@ -207,9 +229,12 @@ std::optional<Identity> DataDirectory::read() const {
   if (info.st_mode != 0 && !S_ISREG(info.st_mode))
     throw StartError(
         fmt::format("{} is no regular file: remove it, or give another directory", name));
-  std::ifstream file(name, std::ios::binary);
-  if (!file) throw StartError(fmt::format("cannot read {}: {}", name, last_error().message()));
-  std::string text{std::istreambuf_iterator<char>(file), {}};
+  std::string text;
+  try {
+    text = read_file(name, identity_bytes_max);
+  } catch (const std::runtime_error& error) {
+    throw StartError(fmt::format("cannot read {}: {}", name, error.what()));
+  }
   try {
     return from_text(text);
   } catch (const boost::system::system_error& problem) {

@@ -14,6 +14,8 @@
 
 #include <boost/system/error_code.hpp>
 
+#include <canopy/options.hpp>
+
 #include "base/id.hpp"
 #include "base/time.hpp"
 #include "base/uuid.hpp"
@@ -30,6 +32,9 @@ struct Identity {
   unsigned leaf_set_size = 16;
   std::uint64_t incarnation = 0;  // of the latest boot
 };
+
+// The identity that the options ask for, without UUIDs and incarnation.
+Identity wanted_identity(const NodeOptions& options);
 
 // Keeps every other process out of a directory while it is looked at.
 class DirectoryHold {
@@ -53,6 +58,10 @@ class DataDirectory {
   // (its UUIDs and incarnation are not looked at). Writes and gives an
   // incarnation larger than any before. Throws StartError.
   static DataDirectory open(const std::string& path, const Identity& wanted, WallTime now);
+
+  // Throws StartError if the stored identity is unreadable or contradicts `wanted`. Neither
+  // locks nor writes. Returns the stored identity, if there is one.
+  static std::optional<Identity> check(const std::string& path, const Identity& wanted);
 
   DataDirectory(DataDirectory&& other) noexcept;
   DataDirectory& operator=(DataDirectory&&) = delete;

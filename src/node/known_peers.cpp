@@ -4,17 +4,17 @@
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
-#include <fstream>
 #include <stdexcept>
 
 #include <boost/json/array.hpp>
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
 #include <boost/json/value_to.hpp>
 #include <boost/system/system_error.hpp>
 
+#include "base/json_text.hpp"
 #include "base/option_value.hpp"
+#include "base/user_file.hpp"
 #include "net/log.hpp"
 #include "node/durable_file.hpp"
 
@@ -39,7 +39,7 @@ std::string to_text(const Uuid& cluster, const KnownPeers& peers) {
 }
 
 KnownPeers from_text(const std::string& text, const Uuid& cluster) {
-  const json::value value = json::parse(text);
+  const json::value value = parse_json_text(text);
   if (value.at("format").to_number<int>() != format_version)
     throw std::runtime_error("its format is of another version of canopyd");
   if (json::value_to<std::string>(value.at("cluster")) != cluster.to_string())
@@ -53,18 +53,6 @@ KnownPeers from_text(const std::string& text, const Uuid& cluster) {
     if (usable && peers.size() < known_peers_max) peers.push_back(std::move(peer));
   }
   return peers;
-}
-
-std::string contents_of(const std::string& path) {
-  if (!std::filesystem::is_regular_file(path))  // a pipe would keep the start waiting
-    throw std::runtime_error("it is no regular file");
-  std::ifstream file(path, std::ios::binary);
-  if (!file) throw std::runtime_error(last_error().message());
-  std::string text(file_bytes_max + 1, '\0');
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  text.resize(static_cast<std::size_t>(file.gcount()));
-  if (text.size() > file_bytes_max) throw std::runtime_error("it is too long");
-  return text;
 }
 
 }  // namespace
@@ -105,7 +93,7 @@ KnownPeers read_known_peers(const std::string& directory, const Uuid& cluster) {
   if (!std::filesystem::exists(path, failed)) return {};
   std::string problem;
   try {
-    return from_text(contents_of(path), cluster);
+    return from_text(read_file(path, file_bytes_max), cluster);
   } catch (const boost::system::system_error& error) {
     problem = error.code().message();  // what() names Boost's own source
   } catch (const std::exception& error) {

@@ -12,16 +12,6 @@
 namespace canopy::detail {
 namespace {
 
-node::Identity wanted_identity(const NodeOptions& options) {
-  node::Identity identity;
-  identity.name = options.name;
-  identity.id = Id::hash_of(options.name);
-  identity.cluster = options.cluster;
-  identity.digit_bits = options.digit_bits;
-  identity.leaf_set_size = options.leaf_set_size;
-  return identity;
-}
-
 wire::Hello hello_of(const node::Identity& identity, const NodeOptions& options) {
   wire::Hello hello;
   hello.cluster = identity.cluster_uuid;
@@ -49,7 +39,7 @@ Beginning to_beginning(node::FoundingStep step) {
 NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options) {
   std::string problem = node::problem_with(options);
   if (!problem.empty()) throw StartError(problem);
-  node::Identity identity = wanted_identity(options);
+  node::Identity identity = node::wanted_identity(options);
   std::vector<wire::GroupState> groups;
   node::KnownPeers known;
   if (options.data_directory.empty()) {

@@ -7,9 +7,10 @@
 #include <set>
 #include <utility>
 
-#include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
 #include <fmt/format.h>
+
+#include "base/json_text.hpp"
 
 namespace canopy::sim {
 
@@ -256,9 +257,12 @@ std::string_view name_of(Scenario::Op op) {
 }
 
 Scenario parse_scenario(std::string_view text) {
-  json::error_code error;
-  const json::value value = json::parse(json::string_view(text), error);
-  if (error) refuse("not JSON: {}", error.message());
+  json::value value;
+  try {
+    value = parse_json_text(text);
+  } catch (const std::runtime_error& error) {
+    refuse("{}", error.what());
+  }
   const Fields top(value, "");
   Scenario scenario;
   read_constants(top, scenario);

@@ -6,6 +6,8 @@
 #include <ostream>
 #include <sstream>
 
+#include "base/text_reader.hpp"
+
 namespace canopy::sim {
 
 namespace {
@@ -64,6 +66,8 @@ std::optional<std::uint64_t> Trace::hash_of_text(std::istream& text, std::string
   TraceHash hash;
   std::string line;
   for (std::size_t at = 1; std::getline(text, line); ++at) {
+    line = std::string(trim_blanks(line));
+    if (line.empty()) continue;
     std::istringstream fields(line);
     std::string time_us, from, to, type, bytes, more;
     fields >> time_us >> from >> to >> type >> bytes;

@@ -238,8 +238,8 @@ TEST(Credentials, SayInWhichLineTheyAreWrong) {
             "credentials, line 1: a profile needs aws_access_key_id and aws_secret_access_key");
   EXPECT_EQ(wrong("[a]\naccount=12"), "credentials, line 2: an account is twelve digits");
   EXPECT_EQ(wrong("[a]\naws_access_key_id=A\naws_secret_access_key=s\n"
-                  "[b]\naws_access_key_id=A\naws_secret_access_key=s"),
-            "credentials, line 4: A is there twice");
+                  "[b]\naws_access_key_id=A\naws_secret_access_key=t"),
+            "credentials, line 4: A is there twice, with different secrets, accounts or users");
 }
 
 TEST(Percent, DecodesFormsAndEncodesUrls) {

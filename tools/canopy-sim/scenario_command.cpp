@@ -3,9 +3,9 @@
 #include <stdexcept>
 #include <string>
 
+#include "base/user_file.hpp"
 #include "canopy-sim/commands.hpp"
 #include "canopy-sim/trace_file.hpp"
-#include "common/read_file.hpp"
 #include "sim/scenario_runner.hpp"
 
 namespace canopy::tools {

@@ -84,7 +84,7 @@ std::string presented_token(const std::string& file) {
   node::TokenText read =
       file.empty() ? node::token_of_variable(token_variable) : node::read_token(file);
   if (!read.problem.empty()) throw UsageError(read.problem);
-  return std::move(read.token);
+  return std::move(read.verbatim);  // select_token_form() trims it
 }
 
 }  // namespace canopy::tools

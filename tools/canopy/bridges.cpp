@@ -66,6 +66,7 @@ void print_bridges(const std::vector<control::Bridge>& bridges, const std::strin
 }
 
 int run(Context& context, const BridgeAdd& command) {
+  require_utf8("the queue", command.queue);
   const auto added = ask_of_bridge<control::Bridges>(
       context, control::AddBridge{parse_group(command.group), command.queue}, command.group,
       command.queue);
@@ -84,6 +85,7 @@ int run(Context& context, const BridgeAdd& command) {
 }
 
 int run(Context& context, const BridgeRemove& command) {
+  require_utf8("the queue", command.queue);
   ask_of_bridge<control::Done>(context,
                                control::RemoveBridge{parse_group(command.group), command.queue},
                                command.group, command.queue);

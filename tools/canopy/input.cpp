@@ -10,6 +10,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "base/text_reader.hpp"
 #include "canopy/failure.hpp"
 
 namespace canopy::tools {
@@ -19,6 +20,7 @@ namespace asio = boost::asio;
 namespace {
 
 constexpr std::size_t chunk_bytes = std::size_t{64} << 10;
+constexpr std::size_t line_framing_bytes = 4;  // a byte order mark and a CR
 
 // Appends what there is; false at the end of the input.
 bool read_chunk(std::string& to) {
@@ -90,13 +92,21 @@ bool LineReader::hand_over_lines() {
   while (begin_ < buffer_.size()) {
     std::size_t end = buffer_.find('\n', begin_);
     if (end == std::string::npos) {
-      if (buffer_.size() - begin_ > line_bytes_max_)
+      if (buffer_.size() - begin_ > line_bytes_max_ + line_framing_bytes)
         throw Failure(
             fmt::format("line {} has more than {} bytes: send less", number_, line_bytes_max_));
       if (!ended_) break;
       end = buffer_.size();
     }
-    const std::string_view line(buffer_.data() + begin_, end - begin_);
+    std::string_view line = without_carriage_return({buffer_.data() + begin_, end - begin_});
+    if (number_ == 1) {
+      if (looks_like_utf16(buffer_)) throw Failure(fmt::format("line 1: {}", utf16_problem));
+      line = without_byte_order_mark(line);
+      if (without_byte_order_mark(buffer_).empty()) {  // an empty file with a byte order mark
+        begin_ = end;
+        break;
+      }
+    }
     begin_ = std::min(end + 1, buffer_.size());
     ++number_;
     if (!line_(line)) return false;

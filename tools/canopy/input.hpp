@@ -20,7 +20,8 @@ class LineReader {
  public:
   // `line` gets one line without its end after the other, as long as it
   // returns true; after false, resume() goes on. `end` comes last, after a last
-  // line that may lack its end. Both may throw.
+  // line that may lack its end. Both may throw. Lines end with LF or CRLF, and a
+  // leading UTF-8 byte order mark is ignored.
   LineReader(boost::asio::io_context& io, std::size_t line_bytes_max,
              std::function<bool(std::string_view line)> line, std::function<void()> end);
 

@@ -12,12 +12,13 @@ namespace {
 
 constexpr std::size_t ranges_max = 16;
 
-// "line 3", "lines 3-7, 9".
-std::string ranges(const std::set<std::uint64_t>& lines) {
+}  // namespace
+
+std::string line_ranges(const std::set<std::uint64_t>& lines, std::size_t count_max) {
   std::string text = lines.size() == 1 ? "line " : "lines ";
   std::size_t count = 0;
   for (auto first = lines.begin(); first != lines.end(); ++count) {
-    if (count == ranges_max) return text + " and more";
+    if (count == count_max) return text + " and more";
     auto last = first;
     for (auto next = std::next(last); next != lines.end() && *next == *last + 1; ++next)
       last = next;
@@ -27,8 +28,6 @@ std::string ranges(const std::set<std::uint64_t>& lines) {
   }
   return text;
 }
-
-}  // namespace
 
 void LineTally::sent(std::uint64_t line) {
   sent_ = std::max(sent_, line);
@@ -50,8 +49,9 @@ std::string LineTally::text(bool all) const {
   std::string text = fmt::format("{} of {} messages{} were published", published_, sent_,
                                  all ? "" : " that were read");
   if (!refused_.empty())
-    text += fmt::format("; {} {} not", ranges(refused_), refused_.size() == 1 ? "was" : "were");
-  if (!open_.empty()) text += fmt::format("; {} may have been", ranges(open_));
+    text += fmt::format("; {} {} not", line_ranges(refused_, ranges_max),
+                        refused_.size() == 1 ? "was" : "were");
+  if (!open_.empty()) text += fmt::format("; {} may have been", line_ranges(open_, ranges_max));
   if (!all) text += fmt::format("; the input from line {} on was not read", sent_ + 1);
   return text;
 }

@@ -7,6 +7,9 @@
 
 namespace canopy::tools {
 
+// Returns "line 3" or "lines 3-7, 9", with at most `count_max` ranges.
+std::string line_ranges(const std::set<std::uint64_t>& lines, std::size_t count_max);
+
 class LineTally {
  public:
   void sent(std::uint64_t line);

@@ -1,10 +1,13 @@
 // `canopy`: the command line of a daemon.
 #include <algorithm>
 #include <csignal>
+#include <cstdlib>
 #include <string_view>
 
+#include "base/user_file.hpp"
 #include "canopy/commands.hpp"
 #include "canopy/output.hpp"
+#include "canopy/token_form.hpp"
 #include "common/standard_files.hpp"
 
 namespace canopy::tools {
@@ -16,13 +19,22 @@ bool wants_json(int argc, const char* const* argv) {
   return std::find(argv, argv + argc, std::string_view("--json")) != argv + argc;
 }
 
+std::string control_socket(const std::string& given) {
+  try {
+    return resolve_user_path(given, std::getenv("HOME"));
+  } catch (const std::runtime_error& error) {
+    throw Failure(fmt::format("control socket {}: {}", given, error.what()));
+  }
+}
+
 int run_command(int argc, const char* const* argv) {
-  const auto arguments = parse_arguments(argc, argv);
+  auto arguments = parse_arguments(argc, argv);
   if (!arguments) return end_output("canopy", 0);
   if (const auto* token = std::get_if<TokenCommand>(&arguments->command))
     return run(*token, arguments->json);
-  Client client(arguments->control);
+  Client client(control_socket(arguments->control));
   Context context{client, arguments->json, arguments->timeout};
+  select_token_form(context, *arguments);
   return std::visit(
       [&](const auto& command) {
         if constexpr (requires { run(context, command); }) return run(context, command);

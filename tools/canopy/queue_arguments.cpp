@@ -19,7 +19,7 @@ constexpr const char* queue_examples =
     "  canopy queue send jobs 'resize 17.png' --attribute kind=image\n"
     "  canopy queue receive jobs --wait 20 --delete       the next message, once there is one\n"
     "  tail -f app.log | canopy queue send logs - --lines\n"
-    "  canopy queue receive logs --max 1000 --delete > logs.txt\n"
+    "  canopy queue receive logs --max 1000 --delete --json > logs.jsonl\n"
     "  canopy queue create orders --fifo --attribute ContentBasedDeduplication=true\n"
     "  canopy queue send orders.fifo 'order 4711' --group customer-12\n"
     "  canopy queue ls                                     all queues, and what waits in them\n"
@@ -27,7 +27,9 @@ constexpr const char* queue_examples =
 
 constexpr const char* receive_footer =
     "What is received and not deleted is there again after the visibility timeout. With\n"
-    "--delete a message is deleted once it has been printed.";
+    "--delete a message is deleted once it has been printed.\n"
+    "Each body is printed on one line, with tabs and line breaks as backslash escapes. Use\n"
+    "--json to keep the exact bodies.";
 
 constexpr const char* call_footer =
     "Prints the answer as it is. Every action of the Amazon SQS API can be called; JSON is\n"

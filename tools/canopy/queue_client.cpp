@@ -7,6 +7,7 @@
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 
+#include "base/text.hpp"
 #include "canopy/output.hpp"
 
 namespace canopy::tools {
@@ -79,7 +80,11 @@ json::object QueueReply::object() const {
 }
 
 QueueClient::QueueClient(Context& context, const QueueCommand& command, std::string queue)
-    : context_(context), command_(command), queue_(std::move(queue)) {}
+    : context_(context), command_(command), queue_(std::move(queue)) {
+  require_utf8("the queue", queue_);
+  require_utf8("the account", command.account);
+  require_utf8("the region", command.region);
+}
 
 json::object QueueClient::parameters() const {
   json::object parameters;
@@ -89,6 +94,7 @@ json::object QueueClient::parameters() const {
 
 void QueueClient::start(std::string_view action, std::string json,
                         std::function<void(QueueReply)> done) {
+  require_utf8("the action", action);
   if (json.size() > control::queue_call_bytes_max)
     throw Failure(
         fmt::format("the message has {} bytes as JSON, more than the {} that fit a "
@@ -128,6 +134,10 @@ QueueReply QueueClient::ask(std::string_view action, std::string json, Duration 
   if (!context_.client.run([&] { return reply.has_value(); }, deadline))
     throw Failure("no answer in time: try a longer --timeout");
   return *std::move(reply);
+}
+
+void require_utf8(std::string_view what, std::string_view text) {
+  if (!is_utf8(text)) throw UsageError(fmt::format("{} '{}' is not UTF-8", what, escaped(text)));
 }
 
 std::string name_of(std::string_view queue) {

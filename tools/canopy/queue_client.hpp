@@ -53,6 +53,9 @@ class QueueClient {
   std::string queue_;
 };
 
+// Throws UsageError unless the text is UTF-8, which the control protocol requires of names.
+void require_utf8(std::string_view what, std::string_view text);
+
 // The last step of a queue's URL.
 std::string name_of(std::string_view queue);
 

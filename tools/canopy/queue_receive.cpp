@@ -1,10 +1,12 @@
 // queue receive, peek and delete.
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include "canopy/output.hpp"
 #include "canopy/queue_commands.hpp"
@@ -54,11 +56,24 @@ void print_as_json(const json::object& message) {
   print_json(object);
 }
 
-void print_message(const Context& context, const json::object& message, bool with_handle) {
-  if (context.json) return print_as_json(message);
-  print_line(escaped(text_of(message, "Body")));
-  if (with_handle) print_line("  receipt handle " + text_of(message, "ReceiptHandle"));
-}
+// Prints one line for each body, and warns once if that alters what a file or pipe receives.
+class MessagePrinter {
+ public:
+  void print(const Context& context, const json::object& message, bool with_handle) {
+    if (context.json) return print_as_json(message);
+    const std::string body = text_of(message, "Body");
+    const std::string line = escaped(body);
+    if (line != body && std::exchange(should_warn_, false))
+      complain(
+          "warning: tabs, line breaks and control characters are written as backslash "
+          "escapes, which cannot be undone reliably: use --json for the exact bodies");
+    print_line(line);
+    if (with_handle) print_line("  receipt handle " + text_of(message, "ReceiptHandle"));
+  }
+
+ private:
+  bool should_warn_ = ::isatty(STDOUT_FILENO) == 0;
+};
 
 int tell_if_none(QueueClient& queues, std::uint64_t count) {
   if (count == 0 && !queues.context().json)
@@ -78,7 +93,7 @@ class Receiving {
       const std::chrono::seconds wait = next_wait();
       const json::array messages = receive(wait);
       for (const json::value& message : messages)
-        print_message(queues_.context(), message.as_object(), !command_.remove);
+        printer_.print(queues_.context(), message.as_object(), !command_.remove);
       if (command_.remove && !messages.empty()) remove(messages);
       received_ += messages.size();
       if (messages.empty() && steady_clock::now() >= until_) break;
@@ -122,6 +137,7 @@ class Receiving {
   const QueueReceive& command_;
   const steady_clock::time_point until_;
   std::uint64_t received_ = 0;
+  MessagePrinter printer_;
 };
 
 }  // namespace
@@ -134,8 +150,9 @@ int run(QueueClient& queues, const QueuePeek& command) {
   json::object parameters = queues.parameters();
   parameters["MaxNumberOfMessages"] = command.messages_max;
   const json::array messages = messages_of(queues.ask("PeekMessage", parameters));
+  MessagePrinter printer;
   for (const json::value& message : messages)
-    print_message(queues.context(), message.as_object(), false);
+    printer.print(queues.context(), message.as_object(), false);
   return tell_if_none(queues, messages.size());
 }
 

@@ -1,11 +1,16 @@
 // queue send: one message, or one for each line of standard input, ten at a time.
+#include <set>
+#include <vector>
+
 #include <boost/asio/post.hpp>
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 
 #include "base/text.hpp"
+#include "base/text_reader.hpp"
 #include "canopy/input.hpp"
+#include "canopy/line_tally.hpp"
 #include "canopy/output.hpp"
 #include "canopy/queue_commands.hpp"
 
@@ -75,6 +80,7 @@ void print_sent(const QueueClient& queues, bool as_json, const json::object& sen
 
 int send_one(QueueClient& queues, const QueueSend& command) {
   const std::string body = command.text == "-" ? read_input(body_bytes_max) : command.text;
+  if (looks_like_utf16(body)) throw Failure(std::string(utf16_problem));
   if (body.empty()) throw Failure("standard input is empty, and a message cannot be");
   if (!is_utf8(body)) throw no_text("the message");
   json::object parameters = queues.parameters();
@@ -99,7 +105,7 @@ class SendingLines {
     try {
       send_all();
     } catch (const Failure& failure) {
-      throw Failure(fmt::format("{}: {}", failure.what(), tally()), failure);
+      throw Failure(fmt::format("{}{}: {}", failure.what(), remaining_lines(), tally()), failure);
     }
     if (!queues_.context().json) print_line(summary());
     return 0;
@@ -122,6 +128,7 @@ class SendingLines {
       ++empty_;
       return true;
     }
+    unsent_.insert(lines_read_);
     if (!is_utf8(line)) {
       send();  // those before it
       fail(no_text(fmt::format("line {}", lines_read_)));
@@ -136,7 +143,8 @@ class SendingLines {
 
   void add(std::string_view line, std::size_t bytes) {
     json::object entry = members_;
-    entry["Id"] = std::to_string(entries_.size());
+    entry["Id"] = std::to_string(lines_read_);
+    entry_lines_.push_back(lines_read_);
     entry["MessageBody"] = line;
     entries_.push_back(std::move(entry));
     entry_bytes_ += bytes;
@@ -157,19 +165,21 @@ class SendingLines {
   void send() {
     if (entries_.empty()) return;
     json::object parameters = queues_.parameters();
-    const std::size_t count = entries_.size();
+    const std::vector<std::uint64_t> lines = std::exchange(entry_lines_, {});
     parameters["Entries"] = std::exchange(entries_, {});
     entry_bytes_ = 0;
     ++under_way_;
-    asked_ += count;
-    queues_.start("SendMessageBatch", parameters, [this, count](const QueueReply& reply) {
+    queues_.start("SendMessageBatch", parameters, [this, lines](const QueueReply& reply) {
       --under_way_;
       ++answers_;
-      answered_ += count;
+      // After a server error the batch may have been stored all the same.
+      if (!reply.failure || reply.failure->queue_code() != "ServiceUnavailable")
+        for (const std::uint64_t line : lines) unsent_.insert(unconfirmed_.extract(line));
       on_answer(reply);
       if (has_room()) lines_->resume();
       if (has_room()) send();
     });
+    for (const std::uint64_t line : lines) unconfirmed_.insert(unsent_.extract(line));
   }
 
   void on_answer(const QueueReply& reply) {
@@ -177,6 +187,8 @@ class SendingLines {
     const json::object answer = reply.object();
     if (const json::value* successful = answer.if_contains("Successful")) {
       sent_ += successful->as_array().size();
+      for (const json::value& sent : successful->as_array())
+        unsent_.erase(std::stoull(text_of(sent.as_object(), "Id")));
       for (const json::value& sent : successful->as_array())
         if (queues_.context().json) print_sent(queues_, true, sent.as_object());
     }
@@ -204,9 +216,22 @@ class SendingLines {
     }
   }
 
+  // Names every line that the user needs to resume. The window bounds their number.
+  std::string remaining_lines() const {
+    std::string text;
+    if (!unsent_.empty())
+      text += fmt::format("; {} {} not sent", line_ranges(unsent_, unsent_.size()),
+                          unsent_.size() == 1 ? "was" : "were");
+    if (!unconfirmed_.empty())
+      text +=
+          fmt::format("; {} may have been sent", line_ranges(unconfirmed_, unconfirmed_.size()));
+    if (!ended_) text += fmt::format("; the input from line {} on was not read", lines_read_ + 1);
+    return text;
+  }
+
   std::string tally() const {
     std::string text = fmt::format("{} messages were sent", sent_);
-    if (asked_ > answered_) text += fmt::format(", {} more may have been", asked_ - answered_);
+    if (!unconfirmed_.empty()) text += fmt::format(", {} more may have been", unconfirmed_.size());
     return text;
   }
 
@@ -231,8 +256,9 @@ class SendingLines {
   std::uint64_t answers_ = 0;
   std::uint64_t lines_read_ = 0;
   std::uint64_t empty_ = 0;
-  std::uint64_t asked_ = 0;
-  std::uint64_t answered_ = 0;
+  std::vector<std::uint64_t> entry_lines_;  // the line number of each entry
+  std::set<std::uint64_t> unsent_;          // lines that are refused or still wait for a batch
+  std::set<std::uint64_t> unconfirmed_;     // lines whose outcome is unknown
   std::uint64_t sent_ = 0;
   std::optional<Failure> failure_;  // the first one
 };

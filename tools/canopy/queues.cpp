@@ -8,6 +8,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "base/json_text.hpp"
+#include "base/text_reader.hpp"
 #include "canopy/input.hpp"
 #include "canopy/output.hpp"
 #include "canopy/queue_commands.hpp"
@@ -150,6 +152,7 @@ bool agreed(QueueClient& queues, bool sure, std::string_view what) {
   std::cerr << fmt::format("{} ({} messages)? [y/N] ", escaped(what), counts.all());
   std::string answer;
   std::getline(std::cin, answer);
+  answer = std::string(trim_blanks(answer));
   return answer == "y" || answer == "Y" || answer == "yes";
 }
 
@@ -229,10 +232,17 @@ int run(QueueClient& queues, const QueueCallAction& command) {
   // The longest wait of a receive may be among the parameters.
   constexpr Duration wait_max = std::chrono::seconds(20);
   const bool piped = command.parameters == "-";
-  const QueueReply reply = queues.ask(
-      command.action, piped ? read_input(wire::control::queue_call_bytes_max) : command.parameters,
-      wait_max);
-  if (reply.failure) throw Failure(*reply.failure);
+  const std::string text(without_byte_order_mark(
+      piped ? read_input(wire::control::queue_call_bytes_max) : command.parameters));
+  const QueueReply reply = queues.ask(command.action, text, wait_max);
+  if (reply.failure) {
+    try {
+      if (!text.empty()) parse_json_text(text);  // the daemon does not report positions
+    } catch (const std::runtime_error& error) {
+      throw Failure(fmt::format("{}: {}", error.what(), reply.failure->what()), *reply.failure);
+    }
+    throw Failure(*reply.failure);
+  }
   print_line(reply.json);
   return 0;
 }

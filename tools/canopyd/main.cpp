@@ -7,8 +7,8 @@
 #include "common/escaped.hpp"
 #include "common/short_slices.hpp"
 #include "common/standard_files.hpp"
+#include "node/config_check.hpp"
 #include "node/daemon.hpp"
-#include "node/gateway_options.hpp"
 #include "node/store_check.hpp"
 
 namespace {
@@ -25,10 +25,7 @@ constexpr const char* examples =
 
 // What cannot be told without files is looked at, too.
 int check_config(const canopy::OptionTable& table, const canopy::node::DaemonSettings& settings) {
-  std::string problem;
-  if (settings.gateway.listen)
-    problem =
-        canopy::node::problem_with_files(to_gateway_options(settings.gateway), settings.cluster);
+  const std::string problem = canopy::node::find_start_problem(settings);
   if (problem.empty())
     std::cout << table.effective_toml();
   else

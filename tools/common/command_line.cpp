@@ -1,14 +1,16 @@
 #include "common/command_line.hpp"
 
+#include <cstdlib>
 #include <iostream>
 #include <stdexcept>
 
 #include <CLI/CLI.hpp>
 #include <unistd.h>
 
+#include "base/text_reader.hpp"
+#include "base/user_file.hpp"
 #include "common/escaped.hpp"
 #include "common/parse_error.hpp"
-#include "common/read_file.hpp"
 
 namespace canopy::tools {
 
@@ -17,11 +19,20 @@ namespace {
 constexpr std::string_view config_option = "config";
 constexpr std::size_t config_bytes_max = std::size_t{1} << 20;
 
-std::string read_config(const std::string& path) {
+std::string resolve_path(const std::string& path) {
+  return resolve_user_path(path, std::getenv("HOME"));
+}
+
+struct ConfigPath {
+  std::string place;  // the flag or variable that gave it
+  std::string path;
+};
+
+std::string read_config(const ConfigPath& config) {
   try {
-    return read_file(path, config_bytes_max);
+    return read_text_file(resolve_path(config.path), config_bytes_max);
   } catch (const std::runtime_error& error) {
-    throw std::runtime_error("--config: cannot read '" + path + "' (" + error.what() +
+    throw std::runtime_error(config.place + ": cannot read '" + config.path + "' (" + error.what() +
                              "): give the path of a readable TOML file");
   }
 }
@@ -92,14 +103,14 @@ void print_help(const OptionTable& table, const CommandLineText& text) {
 }
 
 // The configuration file that flags or environment name.
-std::optional<std::string> config_path(const OptionTable& table, const OptionInputs& inputs) {
+std::optional<ConfigPath> config_path(const OptionTable& table, const OptionInputs& inputs) {
   const Option* option = table.find(config_option);
   if (option == nullptr) return std::nullopt;
-  std::optional<std::string> path;
+  std::optional<ConfigPath> path;
   for (const auto& [name, value] : inputs.environment)
-    if (name == option->environment_name()) path = value;
+    if (name == option->environment_name() && !trim_blanks(value).empty()) path = {name, value};
   for (const auto& [flag, value] : inputs.flags)
-    if (flag == option->flag()) path = value;
+    if (flag == option->flag()) path = {"--" + flag, value};
   return path;
 }
 
@@ -112,8 +123,9 @@ std::optional<int> read_command_line(OptionTable& table, const CommandLineText& 
     OptionInputs inputs;
     inputs.flags = Flags(table, text).parse(argc, argv);
     inputs.environment = environment_variables();
+    inputs.resolve_path = resolve_path;
     if (auto path = config_path(table, inputs)) {
-      inputs.file_name = *path;
+      inputs.file_name = path->path;
       inputs.file_text = read_config(*path);
     }
     for (const std::string& warning : table.apply(inputs))

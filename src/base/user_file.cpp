@@ -1,0 +1,58 @@
+#include "base/user_file.hpp"
+
+#include <array>
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <stdexcept>
+#include <system_error>
+
+#include <fmt/format.h>
+
+#include "base/text_reader.hpp"
+
+namespace canopy {
+
+std::string read_file(const std::string& path, std::size_t bytes_max, FileKind kind) {
+  std::error_code error;
+  const bool regular = std::filesystem::is_regular_file(path, error);
+  if (error) throw std::runtime_error(error.message());
+  if (!regular && kind == FileKind::regular) throw std::runtime_error("it is no regular file");
+  std::ifstream file(path, std::ios::binary);
+  std::string bytes;
+  std::array<char, 4096> chunk{};
+  while (file) {
+    file.read(chunk.data(), chunk.size());
+    bytes.append(chunk.data(), static_cast<std::size_t>(file.gcount()));
+    if (bytes.size() > bytes_max)
+      throw std::runtime_error(fmt::format("it has more than {} bytes", bytes_max));
+  }
+  if (!file.eof()) throw std::runtime_error(std::generic_category().message(errno));
+  return bytes;
+}
+
+std::string read_text_file(const std::string& path, std::size_t bytes_max, FileKind kind) {
+  const std::string bytes = read_file(path, bytes_max, kind);
+  if (looks_like_utf16(bytes)) throw std::runtime_error(std::string(utf16_problem));
+  return std::string(without_byte_order_mark(bytes));
+}
+
+std::string resolve_user_path(const std::string& path, const char* home) {
+  std::error_code ignored;
+  if (std::filesystem::exists(path, ignored)) return path;
+  std::string text(trim_blanks(path));
+  if (text == "~" || text.starts_with("~/")) {
+    if (home == nullptr || *home == '\0')
+      throw std::runtime_error("HOME is not set, so ~ has no meaning: give the full path");
+    return home + text.substr(1);
+  }
+  if (text.find_first_of("~$%") == 0 || text.find("${") != std::string::npos)
+    throw std::runtime_error("variables and ~user are not expanded: give the full path");
+  if (text.find_first_of("\"'") == 0)
+    throw std::runtime_error("the quotes would be part of the path: remove them");
+  if (text == "true" || text == "false" || text.starts_with("--"))
+    throw std::runtime_error(fmt::format("a path is expected: write ./{} if this is one", text));
+  return text;
+}
+
+}  // namespace canopy
