@@ -14,6 +14,7 @@
 #include "node/advertise.hpp"
 #include "node/entropy.hpp"
 #include "node/overlay_config.hpp"
+#include "node/values.hpp"
 #include "pastry/body_peers.hpp"
 #include "pastry/self_tuning.hpp"
 
