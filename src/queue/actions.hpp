@@ -35,11 +35,15 @@ struct QueueName {
   friend auto operator<=>(const QueueName&, const QueueName&) = default;
 };
 
-// Who calls. Permissions are checked against the queue's policy for others than
-// its owner.
+// Who calls. Permissions are checked against the queue's policy (authorization.hpp).
 struct Caller {
   AccountId account;
   std::string principal;  // the access key's user, as SenderId shows it
+  std::string source_ip = {};
+  bool secure_transport = false;
+  bool local = false;  // the control socket, a bridge or the daemon itself
+
+  static Caller local_root(const AccountId& id) { return {id, id, {}, true, true}; }
 };
 
 using Attributes = std::map<std::string, std::string>;
@@ -199,6 +203,7 @@ struct PeekMessage {
   std::optional<std::int64_t> messages_max;
   bool show_invisible = false;  // those in flight, or behind one in their group, as well;
   bool show_delayed = false;    // which are which is in the attributes IsVisible, IsDelayed
+  bool any_region = false;      // the URL named no region, so queue.region is only the first choice
 };
 
 struct DeleteEntry {

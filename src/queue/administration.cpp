@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "base/text.hpp"
 #include "queue/arn.hpp"
 #include "queue/base64.hpp"
 #include "queue/bytes.hpp"
@@ -74,6 +75,19 @@ std::optional<Error> check_throughput(const Attributes& set) {
                "messageGroup."};
 }
 
+bool fits_characters(std::string_view text, std::size_t characters_max) {
+  const auto starts_character = [](char byte) { return (byte & 0xc0) != 0x80; };
+  return is_utf8(text) &&
+         static_cast<std::size_t>(std::ranges::count_if(text, starts_character)) <= characters_max;
+}
+
+// The owner's root user can always read and replace the policy, so that a Deny can be undone.
+Caller for_policy_repair(Caller caller, const QueueName& queue, bool policy_only) {
+  if (policy_only && caller.account == queue.account && caller.principal == caller.account)
+    caller.local = true;
+  return caller;
+}
+
 }  // namespace
 
 std::optional<Error> Administration::check_name(const CreateQueue& action) const {
@@ -125,9 +139,10 @@ std::optional<Error> Administration::check_tags(const Tags& tags, std::size_t to
     return invalid_parameter("Too many tags added for queue " + name + ".");
   }
   for (const auto& [key, value] : tags) {
-    if (key.empty() || key.size() > limits.tag_key_max || value.size() > limits.tag_value_max) {
+    if (key.empty() || !fits_characters(key, limits.tag_key_max) ||
+        !fits_characters(value, limits.tag_value_max)) {
       return invalid_parameter(
-          fmt::format("Tag '{}' is invalid: keys have 1 to {} bytes, values "
+          fmt::format("Tag '{}' is invalid: keys have 1 to {} Unicode characters, values "
                       "up to {}.",
                       key, limits.tag_key_max, limits.tag_value_max));
     }
@@ -167,6 +182,8 @@ Prepared Administration::prepare(CreateQueue action, const Caller& caller) {
   const Attributes attributes = merged({}, action.attributes);
   if (auto error = check_throughput(attributes)) return Outcome(std::move(*error));
   if (const Queue* queue = state_.catalogue.find(action.queue, state_.now)) {
+    if (auto denied = state_.authorize(*queue, caller, "CreateQueue"))
+      return Outcome(std::move(*denied));
     return existing(*queue, action.attributes);
   }
   if (auto error = check_redrive(action.attributes, action.queue)) {
@@ -270,7 +287,9 @@ Outcome Administration::answer(const ListQueues& action, const Caller& caller) {
 }
 
 Outcome Administration::answer(const GetQueueAttributes& action, const Caller& caller) {
-  const auto opened = state_.open(action.queue, caller, "GetQueueAttributes");
+  const bool policy_only = action.names.size() == 1 && action.names.front() == "Policy";
+  const auto opened = state_.open(
+      action.queue, for_policy_repair(caller, action.queue, policy_only), "GetQueueAttributes");
   if (!opened) return opened.error();
   Queue& queue = **opened;
   for (const std::string& name : action.names) {
@@ -366,7 +385,9 @@ void Administration::change(Queue& queue, Attributes attributes, Millis time) {
 }
 
 Prepared Administration::prepare(SetQueueAttributes action, const Caller& caller) {
-  const auto opened = state_.open(action.queue, caller, "SetQueueAttributes");
+  const bool policy_only = action.attributes.size() == 1 && action.attributes.contains("Policy");
+  const auto opened = state_.open(
+      action.queue, for_policy_repair(caller, action.queue, policy_only), "SetQueueAttributes");
   if (!opened) return Outcome(opened.error());
   const Queue& queue = **opened;
   action.attributes = normalised(std::move(action.attributes));
@@ -438,9 +459,7 @@ Prepared Administration::prepare(AddPermission action, const Caller& caller) {
                     action.label, limits.queue_name_max)));
   }
   for (const AccountId& account : action.accounts) {
-    const bool digits =
-        account.size() == 12 && account.find_first_not_of("0123456789") == std::string::npos;
-    if (!digits) {
+    if (!is_account_id(account)) {
       return Outcome(invalid_parameter(fmt::format(
           "Value {} for parameter PrincipalId is invalid. Reason: Unable to verify.", account)));
     }
@@ -461,6 +480,11 @@ Prepared Administration::prepare(AddPermission action, const Caller& caller) {
         Error{ErrorCode::over_limit,
               fmt::format("{} Statements were found, maximum allowed is {}.",
                           limits.permission_statements_max + 1, limits.permission_statements_max)});
+  }
+  if (const auto grown =
+          with_permission(policy == attributes.end() ? "" : policy->second, arn_of(action.queue),
+                          action.label, action.accounts, action.actions)) {
+    if (auto error = check_policy_size(*grown, limits)) return Outcome(std::move(*error));
   }
   return state_.command(command::AddPermission{(*opened)->number(), std::move(action.label),
                                                std::move(action.accounts),

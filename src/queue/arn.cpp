@@ -1,6 +1,6 @@
 #include "queue/arn.hpp"
 
-#include <array>
+#include <algorithm>
 #include <utility>
 
 namespace canopy::queue {
@@ -26,19 +26,29 @@ std::string arn_of(const QueueName& queue) {
   return arn + ":sqs:" + queue.region + ":" + queue.account + ":" + queue.name;
 }
 
+ArnFields split_arn(std::string_view arn) {
+  const auto next = [&arn] {
+    const std::string_view field = arn.substr(0, arn.find(':'));
+    arn.remove_prefix(std::min(field.size() + 1, arn.size()));
+    return field;
+  };
+  ArnFields fields{next(), next(), next(), next(), next(), {}};
+  fields.resource = arn;
+  return fields;
+}
+
 std::optional<QueueName> parse_arn(std::string_view arn) {
-  std::array<std::string_view, 6> parts;
-  for (std::size_t i = 0; i < parts.size(); ++i) {
-    const auto colon = arn.find(':');
-    const bool last = i + 1 == parts.size();
-    if (last != (colon == std::string_view::npos)) return std::nullopt;
-    parts[i] = arn.substr(0, colon);
-    if (!last) arn.remove_prefix(colon + 1);
-  }
+  const auto [scheme, partition, service, region, account, name] = split_arn(arn);
   // Partitions of other clouds ("aws-cn") name the same queues.
-  if (parts[0] != "arn" || !parts[1].starts_with("aws") || parts[2] != "sqs") return std::nullopt;
-  if (parts[3].empty() || parts[4].empty() || parts[5].empty()) return std::nullopt;
-  return QueueName{std::string(parts[3]), std::string(parts[4]), std::string(parts[5])};
+  if (scheme != "arn" || !partition.starts_with("aws") || service != "sqs") return std::nullopt;
+  if (region.empty() || account.empty() || name.empty()) return std::nullopt;
+  if (name.find(':') != std::string_view::npos) return std::nullopt;
+  return QueueName{std::string(region), std::string(account), std::string(name)};
+}
+
+bool is_account_id(std::string_view text) noexcept {
+  return text.size() == 12 &&
+         std::ranges::all_of(text, [](char c) { return c >= '0' && c <= '9'; });
 }
 
 }  // namespace canopy::queue

@@ -5,8 +5,10 @@
 #include <charconv>
 
 #include <boost/json.hpp>
+#include <fmt/format.h>
 
 #include "queue/policy.hpp"
+#include "queue/wildcard.hpp"
 
 namespace canopy::queue {
 
@@ -120,6 +122,28 @@ std::optional<Error> check_encryption(const Attributes& given) {
                "enable KMS SSE or SQS SSE."};
 }
 
+Error invalid_value(std::string_view name, std::string_view reason) {
+  Error error = invalid_value(name);
+  error.message.append(" Reason: ").append(reason);
+  return error;
+}
+
+std::optional<Error> check_policy(const std::string& value, const Limits& limits) {
+  const auto policy = Policy::parse(value);
+  if (!policy || statement_count(value) > limits.permission_statements_max)
+    return invalid_value("Policy");
+  if (policy->problem().empty() || limits.relaxed_policies) return {};
+  return invalid_value("Policy", policy->problem());
+}
+
+std::optional<Error> check_size(const Row& row, const std::string& value, const Limits& limits) {
+  if (row.kind == Kind::policy) return check_policy_size(value, limits);
+  const std::size_t max =
+      row.name == "KmsMasterKeyId" ? limits.arn_bytes_max : limits.queue_attribute_bytes_max;
+  if (value.size() <= max) return {};
+  return invalid_value(row.name, fmt::format("The value is longer than {} bytes.", max));
+}
+
 std::optional<Error> check_value(const Row& row, const std::string& value, const Limits& limits) {
   switch (row.kind) {
     case Kind::number: {
@@ -134,10 +158,7 @@ std::optional<Error> check_value(const Row& row, const std::string& value, const
       if (std::ranges::find(row.choices, value) == row.choices.end())
         return invalid_value(row.name);
       return {};
-    case Kind::policy:
-      if (!Policy::parse(value) || statement_count(value) > limits.permission_statements_max)
-        return invalid_value(row.name);
-      return {};
+    case Kind::policy: return check_policy(value, limits);
     case Kind::redrive: {
       const auto parsed = parse_redrive_policy(value, limits);
       return parsed ? std::nullopt : std::optional(parsed.error());
@@ -177,20 +198,13 @@ bool same_value(Kind kind, const std::string& a, const std::string& b) {
   return !error && left == right;
 }
 
-std::string in_lower_case(std::string text) {
-  std::ranges::transform(text, text.begin(), [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c;
-  });
-  return text;
-}
-
 }  // namespace
 
 Attributes normalised(Attributes given) {
   for (auto& [name, value] : given) {
     const Row* row = row_of(name);
     if (row == nullptr) continue;
-    if (row->kind == Kind::boolean) value = in_lower_case(std::move(value));
+    if (row->kind == Kind::boolean) value = lowered(value);
     if (row->kind == Kind::redrive) value = with_count_as_number(std::move(value));
   }
   return given;
@@ -202,12 +216,21 @@ std::optional<Error> check_attributes(const Attributes& given, bool fifo, bool c
     const Row* row = row_of(name);
     if (row == nullptr || (row->fifo_only && !fifo)) return unknown(name);
     if (value.empty() && may_be_empty(row->kind)) continue;
+    if (auto error = check_size(*row, value, limits)) return error;
     if (auto error = check_value(*row, value, limits)) return error;
     if (row->name == "FifoQueue") {
       if (auto error = check_kind(value, creating)) return error;
     }
   }
   return check_encryption(given);
+}
+
+std::optional<Error> check_policy_size(std::string_view policy, const Limits& limits) {
+  if (policy.size() <= limits.policy_bytes_max) return {};
+  return Error{ErrorCode::over_limit,
+               fmt::format("Submitted policy is over max allowed size. The Policy has {} bytes, "
+                           "and the limit is {} (--sqs-policy-size).",
+                           policy.size(), limits.policy_bytes_max)};
 }
 
 Settings settings_of(const Attributes& set, bool fifo, const Limits& limits) {

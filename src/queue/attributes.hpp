@@ -38,6 +38,8 @@ Attributes normalised(Attributes given);
 std::optional<Error> check_attributes(const Attributes& given, bool fifo, bool creating,
                                       const Limits& limits);
 
+std::optional<Error> check_policy_size(std::string_view policy, const Limits& limits);
+
 // From attributes that were checked.
 Settings settings_of(const Attributes& set, bool fifo, const Limits& limits);
 

@@ -46,7 +46,8 @@ const ErrorInfo& info(ErrorCode code) noexcept;
 
 struct Error {
   ErrorCode code = ErrorCode::internal_failure;
-  std::string message;  // for people
+  std::string message;        // for people
+  std::string log_hint = {};  // for the operator; never sent to the caller
 
   friend bool operator==(const Error&, const Error&) = default;
 };

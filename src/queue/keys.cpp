@@ -148,6 +148,13 @@ std::uint64_t last_number_of(std::string_view key) {
 
 std::string_view name_of(std::string_view key) { return key.substr(key.rfind('\0') + 1); }
 
+QueueName queue_name_of(std::string_view key) {
+  const std::string_view account = key.substr(1, key.find('\0') - 1);
+  const std::string_view rest = key.substr(account.size() + 2);
+  return {std::string(rest.substr(0, rest.find('\0'))), std::string(account),
+          std::string(name_of(key))};
+}
+
 BridgeKey bridge_of(std::string_view key) {
   ByteReader in(key.substr(1));
   BridgeKey bridge;

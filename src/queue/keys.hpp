@@ -77,6 +77,7 @@ std::string after(std::string prefix);
 Position position_of(std::string_view key);
 std::uint64_t last_number_of(std::string_view key);
 std::string_view name_of(std::string_view key);
+QueueName queue_name_of(std::string_view key);
 struct BridgeKey {
   QueueNumber queue = 0;
   BridgedGroup group;

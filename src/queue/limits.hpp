@@ -32,7 +32,7 @@ struct Limits {
   Range receives_before_dead{1, 1'000, 10};
   std::size_t queue_name_max = 80;
   std::size_t in_flight_max = 120'000;
-  std::size_t in_flight_fifo_max = 20'000;
+  std::size_t in_flight_fifo_max = 120'000;
   std::size_t message_attributes_max = 10;
   std::size_t group_id_max = 128;  // also of deduplication and attempt ids
   std::size_t attribute_name_max = 256;
@@ -70,6 +70,13 @@ struct Limits {
   std::size_t peek_steps_max = 50'000;     // or when it has passed so many, hidden ones too
   std::size_t ready_max = 128;             // messages of a queue read ahead
   std::size_t ready_bytes_max = 128 * 1'024;
+
+  std::size_t policy_bytes_max = 8'192;
+  std::size_t queue_attribute_bytes_max = 4'096;  // of attributes without a limit of their own
+  std::size_t arn_bytes_max = 2'048;              // also of a KMS key id
+  std::size_t trace_header_bytes_max = 4'096;
+  // Set when anonymous requests are accepted: see authorization.hpp.
+  bool relaxed_policies = false;
 };
 
 }  // namespace canopy::queue

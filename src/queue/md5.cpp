@@ -1,5 +1,7 @@
 #include "queue/md5.hpp"
 
+#include <stdexcept>
+
 #include <openssl/evp.h>
 
 #include "base/assert.hpp"
@@ -17,7 +19,11 @@ struct Md5::Context {
 };
 
 Md5::Md5() : context_(std::make_unique<Context>()) {
-  CANOPY_ASSERT(context_->algorithm != nullptr && context_->state != nullptr);
+  if (context_->algorithm == nullptr)
+    throw std::runtime_error(
+        "OpenSSL does not provide MD5, which the SQS API needs for message checksums. If this host "
+        "is in FIPS mode, set OPENSSL_CONF to a configuration that enables the default provider");
+  CANOPY_ASSERT(context_->state != nullptr);
 }
 
 Md5::~Md5() = default;

@@ -14,10 +14,14 @@ using Md5Digest = std::array<char, 16>;
 
 class Md5 {
  public:
+  // Throws std::runtime_error if OpenSSL does not provide MD5.
   Md5();
   ~Md5();
   Md5(const Md5&) = delete;
   Md5& operator=(const Md5&) = delete;
+
+  // Throws like the constructor.
+  static void require() { const Md5 probe; }
 
   Md5Digest of(std::string_view bytes);
 

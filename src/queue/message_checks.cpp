@@ -7,7 +7,8 @@
 #include <fmt/format.h>
 
 #include "base/text.hpp"
-#include "queue/policy.hpp"
+#include "queue/decimal.hpp"
+#include "queue/wildcard.hpp"
 
 namespace canopy::queue {
 
@@ -123,29 +124,14 @@ std::optional<Error> check_attribute_name(const std::string& name, const Limits&
   return std::nullopt;
 }
 
-// Digits with at most one point, a sign before and an exponent behind.
-bool is_number(std::string_view text) {
-  const auto digits = [&text] {
-    const std::size_t size = std::min(text.find_first_not_of("0123456789"), text.size());
-    text.remove_prefix(size);
-    return size;
-  };
-  const auto sign = [&text] {
-    if (text.starts_with('-') || text.starts_with('+')) text.remove_prefix(1);
-  };
-  sign();
-  std::size_t found = digits();
-  if (text.starts_with('.')) {
-    text.remove_prefix(1);
-    found += digits();
-  }
-  if (found == 0) return false;
-  if (text.starts_with('e') || text.starts_with('E')) {
-    text.remove_prefix(1);
-    sign();
-    if (digits() == 0) return false;
-  }
-  return text.empty();
+std::optional<Error> check_number(const std::string& name, std::string_view value) {
+  const DecimalCheck result = check_decimal(value);
+  if (result == DecimalCheck::valid) return std::nullopt;
+  std::string message =
+      fmt::format("Can't cast the value of message (user) attribute '{}' to a number.", name);
+  if (result == DecimalCheck::out_of_range)
+    message += " A number has up to 38 digits of precision and is between 10^-128 and 10^126.";
+  return invalid(std::move(message));
 }
 
 std::optional<Error> check_attribute(const std::string& name, const MessageAttribute& attribute,
@@ -172,10 +158,7 @@ std::optional<Error> check_attribute(const std::string& name, const MessageAttri
     return invalid(fmt::format(
         "Message (user) attribute '{}' must contain a non-empty value of type '{}'.", name, type));
   }
-  if (type == "Number" && !is_number(attribute.value)) {
-    return invalid(
-        fmt::format("Can't cast the value of message (user) attribute '{}' to a number.", name));
-  }
+  if (type == "Number") return check_number(name, attribute.value);
   if (attribute.binary) return std::nullopt;
   return check_text(attribute.value, ErrorCode::invalid_parameter_value,
                     "message attribute '" + name + "'");
@@ -209,6 +192,15 @@ std::optional<Error> check_message_attributes(const MessageAttributes& attribute
     if (auto error = check_attribute(name, attribute, limits)) return error;
   }
   return std::nullopt;
+}
+
+std::optional<Error> check_trace_header(std::string_view value, const Limits& limits) {
+  if (value.size() > limits.trace_header_bytes_max) {
+    return invalid(fmt::format("Message system attribute 'AWSTraceHeader' is longer than {} bytes.",
+                               limits.trace_header_bytes_max));
+  }
+  return check_text(value, ErrorCode::invalid_parameter_value,
+                    "message system attribute 'AWSTraceHeader'");
 }
 
 std::optional<Error> check_message_token(std::string_view parameter, std::string_view value,

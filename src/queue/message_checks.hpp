@@ -21,6 +21,7 @@ bool is_message_text(std::string_view text);
 std::optional<Error> check_body(std::string_view body);
 std::optional<Error> check_message_attributes(const MessageAttributes& attributes,
                                               const Limits& limits);
+std::optional<Error> check_trace_header(std::string_view value, const Limits& limits);
 
 // 1 to 128 letters, digits and punctuation, for the parameter of this name.
 std::optional<Error> check_message_token(std::string_view parameter, std::string_view value,

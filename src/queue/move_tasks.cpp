@@ -123,7 +123,7 @@ boost::system::result<Queue*, Error> MoveTasks::open(const std::string& arn, con
                                                      std::string_view parameter,
                                                      std::string_view action) {
   const auto name = parse_arn(arn);
-  if (!name) {
+  if (!name || arn.size() > state_.config.limits.arn_bytes_max) {
     return invalid_parameter(
         fmt::format("You must use this format to specify the {}: "
                     "arn:<partition>:<service>:<region>:<account-id>:<resource-id>",
@@ -145,6 +145,25 @@ bool MoveTasks::has_sources(const Queue& queue) const {
   return cursor->valid();
 }
 
+// A task receives, deletes and sends on the caller's behalf, so it must not get around a Deny.
+std::optional<Error> MoveTasks::authorize_move(const Queue& queue,
+                                               const StartMessageMoveTask& action,
+                                               const Caller& caller) {
+  for (const char* needed : {"ReceiveMessage", "DeleteMessage", "GetQueueAttributes"}) {
+    if (auto denied = state_.authorize(queue, caller, needed)) return denied;
+  }
+  if (!action.destination_arn.empty()) return std::nullopt;
+  const std::string prefix = keys::of_source_prefix(arn_of(queue.definition.name));
+  const auto cursor = state_.reader.range(prefix, keys::after(prefix));
+  for (; cursor->valid(); cursor->next()) {
+    const Queue* source = state_.find(keys::last_number_of(cursor->key()));
+    if (source == nullptr) continue;
+    if (auto denied = state_.authorize(*source, caller, "SendMessage")) return denied;
+  }
+  queue::check(*cursor);
+  return std::nullopt;
+}
+
 Prepared MoveTasks::prepare(StartMessageMoveTask action, const Caller& caller) {
   const auto opened = open(action.source_arn, caller, "SourceArn", "StartMessageMoveTask");
   if (!opened) return Outcome(opened.error());
@@ -162,9 +181,12 @@ Prepared MoveTasks::prepare(StartMessageMoveTask action, const Caller& caller) {
     return Outcome(invalid_parameter("Source queue must be configured as a Dead Letter Queue."));
   }
   if (!action.destination_arn.empty()) {
-    const auto target =
-        open(action.destination_arn, caller, "DestinationArn", "StartMessageMoveTask");
+    const auto target = open(action.destination_arn, caller, "DestinationArn", "SendMessage");
     if (!target) return Outcome(target.error());
+    if ((*target)->definition.name.account != caller.account) {
+      return Outcome(Error{ErrorCode::access_denied,
+                           "Messages cannot be moved to a queue of another account."});
+    }
     if ((*target)->number() == queue.number()) {
       return Outcome(
           invalid_parameter("Source queue arn and destination queue arn cannot be the same."));
@@ -174,6 +196,7 @@ Prepared MoveTasks::prepare(StartMessageMoveTask action, const Caller& caller) {
           "The source queue and destination queue must be of the same queue type."));
     }
   }
+  if (auto denied = authorize_move(queue, action, caller)) return Outcome(std::move(*denied));
   return state_.command(command::StartTask{queue.number(), std::move(action.destination_arn),
                                            action.messages_per_second_max,
                                            queue.visible(state_.now)});

@@ -57,6 +57,8 @@ class MoveTasks {
   void store(QueueNumber queue, const Task& task);
   boost::system::result<Queue*, Error> open(const std::string& arn, const Caller& caller,
                                             std::string_view parameter, std::string_view action);
+  std::optional<Error> authorize_move(const Queue& queue, const StartMessageMoveTask& action,
+                                      const Caller& caller);
   bool has_sources(const Queue& queue) const;
   void step(QueueNumber number, Running& running);
   void end(QueueNumber queue, Running& running, std::string status, std::string reason);

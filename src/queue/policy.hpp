@@ -1,60 +1,47 @@
-// The access policy of a queue: a JSON document of statements, each allowing or
-// denying principals actions under conditions. A denial beats every permission,
-// and what nothing allows is refused. Plain values, safe from any thread.
+// A resource policy in IAM's policy language, for a queue or any other resource with an ARN.
+// docs/security.md lists what is supported. Immutable values, safe from any thread.
 #pragma once
 
+#include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "queue/actions.hpp"
+#include "queue/policy_statement.hpp"
 
 namespace canopy::queue {
 
-// Who wants what, as conditions see it. `source_arn` is the topic or queue on
-// whose behalf a service calls; empty if there is none.
-struct AccessRequest {
-  std::string_view action;  // "SendMessage"
-  std::string_view account;
-  std::string_view principal;
-  std::string_view source_arn = {};
-  std::string_view source_account = {};
+enum class Decision : std::uint8_t {
+  implicit_deny,  // no statement applies
+  allow,
+  explicit_deny,  // overrides every Allow, and the rights of the owner's account
 };
 
 class Policy {
  public:
-  // Nothing if it is no policy document.
-  static std::optional<Policy> parse(std::string_view json);
+  // Returns nothing if the text is not a policy document. `service_keys` are the lower-case
+  // condition keys that the service supplies in addition to the global ones.
+  static std::optional<Policy> parse(std::string_view text,
+                                     std::span<const std::string_view> service_keys = {});
 
-  bool allows(const AccessRequest& request, std::string_view queue_arn) const;
+  // Describes the first part that cannot be evaluated, if any. Such a policy fails closed.
+  const std::string& problem() const noexcept { return problem_; }
+
+  Decision evaluate(const AccessRequest& request, std::string_view resource_arn,
+                    PolicyRules rules = PolicyRules::iam) const;
+
+  bool allows(const AccessRequest& request, std::string_view resource_arn,
+              PolicyRules rules = PolicyRules::iam) const {
+    return evaluate(request, resource_arn, rules) == Decision::allow;
+  }
 
  private:
-  struct Condition {
-    std::string comparison;  // "ArnLike"
-    std::string key;         // "aws:sourcearn"
-    std::vector<std::string> values;
-  };
-  struct Statement {
-    bool allow = false;
-    bool not_principals = false;
-    bool not_actions = false;
-    std::vector<std::string> principals;
-    std::vector<std::string> actions;
-    std::vector<std::string> resources;  // none: every one
-    std::vector<Condition> conditions;
-  };
-
-  static std::optional<Statement> parse_statement(const void* json_object);
-  static bool matches(const Statement& statement, const AccessRequest& request,
-                      std::string_view queue_arn);
-  static bool holds(const Condition& condition, const AccessRequest& request);
-
-  std::vector<Statement> statements_;
+  std::vector<PolicyStatement> statements_;
+  std::string problem_;
 };
-
-// With * for any characters and ? for one; ASCII letters of either case.
-bool matches_pattern(std::string_view pattern, std::string_view text);
 
 // AddPermission: the document with a statement more; `policy` may be empty.
 // Nothing if it has one of this label.

@@ -8,6 +8,7 @@
 #include "queue/bytes.hpp"
 #include "queue/keys.hpp"
 #include "queue/message_checks.hpp"
+#include "queue/name_search.hpp"
 #include "queue/removal.hpp"
 
 namespace canopy::queue {
@@ -228,8 +229,28 @@ void Receiving::serve(Host& host) {
   }
 }
 
+boost::system::result<Queue*, Error> Receiving::open_for_peek(const PeekMessage& action,
+                                                              const Caller& caller) {
+  auto queue = state_.open(action.queue, caller, "ReceiveMessage");
+  if (queue || !action.any_region || queue.error().code != ErrorCode::queue_does_not_exist)
+    return queue;
+  std::vector<std::string> regions;
+  for (const QueueName& name :
+       find_queues_named(state_.reader, action.queue.name, action.queue.account)) {
+    if (const auto other = state_.open(name, caller, "ReceiveMessage")) {
+      queue = other;
+      regions.push_back(name.region);
+    }
+  }
+  if (regions.size() <= 1) return queue;
+  return invalid_parameter(
+      fmt::format("The queue {0} exists in several regions: {1}. Use a QueueUrl that ends in "
+                  "/queue/REGION/{2}/{0}.",
+                  action.queue.name, fmt::join(regions, ", "), action.queue.account));
+}
+
 Outcome Receiving::peek(const PeekMessage& action, const Caller& caller) {
-  const auto queue = state_.open(action.queue, caller, "ReceiveMessage");
+  const auto queue = open_for_peek(action, caller);
   if (!queue) return queue.error();
   const Limits& limits = state_.config.limits;
   const std::int64_t max = action.messages_max.value_or(1);

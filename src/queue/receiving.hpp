@@ -36,6 +36,9 @@ class Receiving {
   std::uint64_t waiters_refused() const { return waiters_refused_; }
 
  private:
+  boost::system::result<Queue*, Error> open_for_peek(const PeekMessage& action,
+                                                     const Caller& caller);
+
   using Taken = std::variant<std::monostate, ReceiveMessageResult, Command, Error>;
 
   std::optional<Error> check(const ReceiveMessage& action) const;

@@ -61,6 +61,9 @@ std::optional<Error> Sending::check(const Queue& queue, const SendEntry& entry) 
   const Limits& limits = state_.config.limits;
   if (auto error = check_body(entry.body.view())) return error;
   if (auto error = check_message_attributes(entry.attributes, limits)) return error;
+  if (entry.trace_header) {
+    if (auto error = check_trace_header(*entry.trace_header, limits)) return error;
+  }
   if (size_of(entry) > queue.settings.message_bytes_max) {
     return too_long("are invalid", queue.settings.message_bytes_max);
   }

@@ -2,31 +2,12 @@
 
 #include <algorithm>
 
-#include "queue/arn.hpp"
+#include "queue/authorization.hpp"
 #include "queue/bytes.hpp"
 #include "queue/keys.hpp"
+#include "queue/name_search.hpp"
 
 namespace canopy::queue {
-
-namespace {
-
-// What an account's queues never let others do, whatever their policy says.
-bool owner_only(std::string_view action) {
-  constexpr std::string_view actions[] = {"AddPermission",
-                                          "CancelMessageMoveTask",
-                                          "CreateQueue",
-                                          "DeleteQueue",
-                                          "ListMessageMoveTasks",
-                                          "ListQueueTags",
-                                          "RemovePermission",
-                                          "SetQueueAttributes",
-                                          "StartMessageMoveTask",
-                                          "TagQueue",
-                                          "UntagQueue"};
-  return std::ranges::find(actions, action) != std::end(actions);
-}
-
-}  // namespace
 
 Error queue_does_not_exist() {
   return {ErrorCode::queue_does_not_exist, "The specified queue does not exist."};
@@ -56,15 +37,19 @@ State::State(MachineConfig with, const store::Reader& from)
 boost::system::result<Queue*, Error> State::open(const QueueName& name, const Caller& caller,
                                                  std::string_view action) {
   Queue* queue = catalogue.find(name, now);
-  if (queue == nullptr) return queue_does_not_exist();
-  if (caller.account == queue->definition.name.account) return queue;
-  const std::string arn = arn_of(queue->definition.name);
-  const bool allowed = !owner_only(action) && queue->policy &&
-                       queue->policy->allows({action, caller.account, caller.principal}, arn);
-  if (allowed) return queue;
-  return Error{ErrorCode::access_denied, "User: arn:aws:iam::" + caller.account +
-                                             ":root is not authorized to perform: sqs:" +
-                                             std::string(action) + " on resource: " + arn};
+  if (queue == nullptr) {
+    Error error = queue_does_not_exist();
+    if (!caller.local && name_searches.admit(now))
+      error.log_hint = describe_other_locations(reader, name);
+    return error;
+  }
+  if (auto denied = authorize(*queue, caller, action)) return std::move(*denied);
+  return queue;
+}
+
+std::optional<Error> State::authorize(const Queue& queue, const Caller& caller,
+                                      std::string_view action) const {
+  return check_access(queue, caller, action, now, config.limits);
 }
 
 Command State::command(CommandBody body) const {

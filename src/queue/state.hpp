@@ -15,6 +15,7 @@
 #include "queue/command.hpp"
 #include "queue/limits.hpp"
 #include "queue/md5.hpp"
+#include "queue/rate_limit.hpp"
 #include "queue/service_record.hpp"
 #include "queue/transaction.hpp"
 #include "queue/waiters.hpp"
@@ -40,6 +41,8 @@ struct State {
   // The queue, if it is there and the caller may do this with it.
   boost::system::result<Queue*, Error> open(const QueueName& name, const Caller& caller,
                                             std::string_view action);
+  std::optional<Error> authorize(const Queue& queue, const Caller& caller,
+                                 std::string_view action) const;
   Queue* find(QueueNumber number) { return catalogue.find(number, now); }
 
   // Time as the machine sees it: it never goes back.
@@ -79,7 +82,8 @@ struct State {
   std::uint64_t last_sequence = 0;
   std::vector<Command> own;
   std::set<QueueNumber> stirred;
-  Millis next_housekeeping = 0;  // no queue is due before
+  Millis next_housekeeping = 0;            // no queue is due before
+  RateLimit name_searches{10, second_ms};  // for log hints about missing queues
 };
 
 Error queue_does_not_exist();
