@@ -44,13 +44,14 @@ struct QueueLimits {
   std::chrono::seconds retention_max{1'209'600};
   std::chrono::seconds wait_max{20};
   std::size_t in_flight_max = 120'000;
-  std::size_t in_flight_fifo_max = 20'000;
+  std::size_t in_flight_fifo_max = 120'000;
   std::size_t attributes_max = 10;  // of a message
   std::size_t tags_max = 50;
   std::chrono::seconds deduplication{300};
   std::chrono::seconds purge_interval{60};
   // After a queue's deletion, until its name can be used again. Amazon: 60 s.
   std::chrono::seconds deleted_recently{0};
+  std::size_t policy_bytes_max = 8'192;
 };
 
 struct GatewayQueue {
@@ -96,7 +97,7 @@ struct GatewayOptions {
   QueueLimits limits = {};
 
   // Bounds.
-  std::size_t connections_max = 20'000;
+  std::size_t connections_max = 20'000;         // lowered to fit the limit on open files
   std::size_t request_bytes_max = 8U << 20;     // of a body
   std::size_t arriving_bytes_max = 256U << 20;  // of all that arrive; twice the above at least
   std::size_t waiting_bytes_max = 64U << 20;    // of requests on their way to the queues
@@ -104,6 +105,14 @@ struct GatewayOptions {
   std::uint64_t storage_memory_bytes = 256ULL << 20;  // write buffers and cache of the store
   // What queues of a node without a data directory hold; then messages are refused.
   std::uint64_t queues_in_memory_bytes_max = 1ULL << 30;
+
+  // The base of queue URLs, such as "https://example.com/sqs". If empty, each request's Host and
+  // forwarding headers decide.
+  std::string public_url = {};
+  // Addresses or CIDR ranges of proxies whose forwarding headers count in policy conditions.
+  std::vector<std::string> trusted_proxies = {};
+  // Origins of the web pages that may call the gateway, or "*".
+  std::vector<std::string> cors_origins = {};
 };
 
 class Gateway {
@@ -128,6 +137,10 @@ class Gateway {
   // Reads the credentials, and the tokens of bridges, anew. Throws StartError if they cannot be
   // used: those before stay in force.
   void reload_credentials();
+
+  // Reloads the TLS certificate and key, if any, for new connections. Throws StartError if they
+  // cannot be used, and then keeps the previous pair.
+  void reload_certificate();
 
   // Bridges (see bridge.hpp). A queue is meant by its name, in the default account
   // and region, or by its URL. The gateway keeps its bridges with the queues and

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/list_text.hpp"
 #include "base/option_file.hpp"
 #include "base/option_suggestion.hpp"
 #include "base/text_reader.hpp"
@@ -28,7 +29,7 @@ std::string group_of(const Option& option) {
 std::vector<std::string> split_list(std::string_view text, const std::string& separators) {
   std::vector<std::string> parts;
   while (!text.empty()) {
-    const std::size_t end = std::min(text.find_first_of(separators), text.size());
+    const std::size_t end = std::min(find_separator(text, separators), text.size());
     if (const auto part = trim_blanks(text.substr(0, end)); !part.empty()) parts.emplace_back(part);
     text.remove_prefix(std::min(end + 1, text.size()));
   }

@@ -107,7 +107,9 @@ class ActionReader {
       return {};
     }
     auto name = parse_queue_url(*url, context_.place);
-    if (!name) errors_.add(invalid_address(*url));
+    if (!name)
+      errors_.add(Fields::is_json && is_url_without_path(*url) ? no_queue()
+                                                               : invalid_address(*url));
     return std::move(name).value_or(queue::QueueName{});
   }
 

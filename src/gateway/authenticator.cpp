@@ -7,16 +7,44 @@
 #include <openssl/crypto.h>
 
 #include "base/text.hpp"
+#include "gateway/http_text.hpp"
 #include "gateway/queue_url.hpp"
 
 namespace canopy::gateway {
 
 namespace {
 
-Failure wrong_signature() {
+constexpr std::string_view mismatch_advice =
+    "The request signature we calculated does not match the signature you provided. Check your "
+    "AWS Secret Access Key and signing method. Consult the service documentation for details.";
+
+Failure wrong_signature(const Signature& signature, std::string_view canonical) {
+  constexpr std::size_t shown_bytes_max = 32'768;
   return signature_does_not_match(
-      "The request signature we calculated does not match the signature you provided. Check your "
-      "AWS Secret Access Key and signing method. Consult the service documentation for details.");
+      fmt::format("{}\n\nThe Canonical String for this request should have been\n'{}'\n\n"
+                  "The String-to-Sign should have been\n'{}'\n",
+                  mismatch_advice, printable_excerpt(canonical, shown_bytes_max, "\n"),
+                  string_to_sign(signature, canonical)));
+}
+
+// Explains why a request has no canonical form.
+Failure altered_request(const Request& request, const Signature& signature) {
+  for (const std::string& name : signature.signed_headers)
+    if (request.field(name).empty())
+      return signature_does_not_match(fmt::format("{} The signed header '{}' did not arrive.",
+                                                  mismatch_advice,
+                                                  printable_excerpt(name, max_name_size)));
+  return signature_does_not_match(
+      fmt::format("{} X-Amz-Content-SHA256 is not the hash of the body.", mismatch_advice));
+}
+
+// Tries the canonical request with the prefix restored. The path is its second line.
+template <class Verify>
+bool verify_with_prefix(std::string canonical, std::string_view prefix, Verify verify) {
+  const std::size_t path = canonical.find('\n') + 1;
+  const bool is_root = canonical.compare(path, 2, "/\n") == 0;
+  if (verify(canonical.insert(path, prefix))) return true;
+  return is_root && verify(canonical.erase(path + prefix.size(), 1));
 }
 
 bool equal_in_constant_time(std::string_view a, std::string_view b) {
@@ -25,20 +53,14 @@ bool equal_in_constant_time(std::string_view a, std::string_view b) {
 
 // The key id of a request of the older signature version, or the like. A JSON
 // body is no form: what it says are the user's words.
-std::string_view old_key_id(const Request& request) {
-  constexpr std::string_view name = "AWSAccessKeyId=";
-  const bool form = request.field("x-amz-target").empty();
+std::string old_key_id(const Request& request) {
+  constexpr std::string_view name = "AWSAccessKeyId";
+  const bool form = request.json_target().empty();
   for (const std::string_view text : {request.query(), form ? request.body : ""}) {
-    const std::size_t found = text.find(name);
-    if (found == std::string_view::npos) continue;
-    const std::string_view value = text.substr(found + name.size());
-    return value.substr(0, value.find('&'));
+    if (text.find(name) == std::string_view::npos) continue;
+    if (auto value = form_parameter(text, name)) return *std::move(value);
   }
   return {};
-}
-
-bool has(const std::vector<std::string>& names, std::string_view name) {
-  return std::find(names.begin(), names.end(), name) != names.end();
 }
 
 }  // namespace
@@ -50,51 +72,61 @@ void Authenticator::set_credentials(std::shared_ptr<const Credentials> credentia
 }
 
 boost::system::result<Identity, Failure> Authenticator::identify(const Request& request,
-                                                                 std::int64_t now) {
+                                                                 std::int64_t now,
+                                                                 const SigningTarget& target) {
   auto parsed = signature_of(request);
   if (parsed.has_error()) {
-    if (rules_.allow_anonymous) return unverified({}, {});
-    return parsed.error();
+    if (!rules_.allow_anonymous) return parsed.error();
+    const Signature claimed = claimed_credential(request);
+    return unverified(request, claimed.key_id, claimed.region);
   }
   if (!*parsed) {
     if (!rules_.allow_anonymous) return missing_authentication_token();
-    return unverified(old_key_id(request), region_of_host(request.field("host")));
+    return unverified(request, old_key_id(request), {});
   }
   const Signature& signature = **parsed;
   const Credential* credential = credentials_->find(signature.key_id);
   if (!credential) {
     if (!rules_.allow_anonymous) return invalid_client_token();
-    return unverified(signature.key_id, signature.region);
+    return unverified(request, signature.key_id, signature.region);
   }
-  if (auto refused = check(request, signature, *credential, now)) return *std::move(refused);
+  if (auto refused = check(request, signature, *credential, now, target))
+    return *std::move(refused);
   return Identity{{credential->account, credential->user}, signature.region};
 }
 
-Identity Authenticator::unverified(std::string_view key_id, std::string_view region) const {
+Identity Authenticator::unverified(const Request& request, std::string_view key_id,
+                                   std::string_view region) const {
+  if (region.empty()) region = region_of_host(request.field("host"));
   const std::string account(is_account(key_id) ? key_id : rules_.default_account);
   return {{account, account}, std::string(region.empty() ? rules_.default_region : region)};
 }
 
 std::optional<Failure> Authenticator::check(const Request& request, const Signature& signature,
-                                            const Credential& credential, std::int64_t now) {
-  if (signature.service != "sqs" && signature.service != "sts")
-    return signature_does_not_match("Credential should be scoped to correct service: 'sqs'.");
+                                            const Credential& credential, std::int64_t now,
+                                            const SigningTarget& target) {
+  if (signature.service != target.service)
+    return signature_does_not_match(
+        fmt::format("Credential should be scoped to correct service: '{}'.", target.service));
   if (!signature.timestamp.starts_with(signature.date))
     return signature_does_not_match(
         fmt::format("Date in Credential scope does not match YYYYMMDD from ISO-8601 version of "
                     "date from HTTP: '{}' != '{}', from '{}'.",
                     signature.date, signature.timestamp.substr(0, 8), signature.timestamp));
-  if (!has(signature.signed_headers, "host"))
-    return signature_does_not_match(
-        "'Host' or ':authority' must be a 'SignedHeader' in the AWS Authorization.");
+  if (auto uncovered = check_coverage(request, signature, target.body_may_be_unsigned))
+    return uncovered;
   if (auto late = check_time(signature, now)) return late;
   const auto canonical = canonical_request(request, signature);
-  if (!canonical) return wrong_signature();
-  const Sha256 expected = hmac_sha256(view_of(signing_key(signature, credential)),
-                                      string_to_sign(signature, *canonical));
-  if (!equal_in_constant_time(to_hex(view_of(expected)), signature.signature))
-    return wrong_signature();
-  return std::nullopt;
+  if (!canonical) return altered_request(request, signature);
+  const Sha256& key = signing_key(signature, credential);
+  const auto verify = [&](std::string_view text) {
+    const Sha256 expected = hmac_sha256(view_of(key), string_to_sign(signature, text));
+    return equal_in_constant_time(to_hex(view_of(expected)), signature.signature);
+  };
+  const std::string_view prefix = target.stripped_prefix;
+  if ((!prefix.empty() && verify_with_prefix(*canonical, prefix, verify)) || verify(*canonical))
+    return std::nullopt;
+  return wrong_signature(signature, *canonical);
 }
 
 std::optional<Failure> Authenticator::check_time(const Signature& signature,

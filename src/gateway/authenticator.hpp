@@ -34,6 +34,13 @@ struct Identity {
   std::string region;
 };
 
+// What a signature must have been made for.
+struct SigningTarget {
+  std::string_view service = "sqs";
+  std::string_view stripped_prefix = {};  // which a proxy may have removed from the signed path
+  bool body_may_be_unsigned = false;
+};
+
 class Authenticator {
  public:
   explicit Authenticator(AccessRules rules) : rules_(std::move(rules)) {}
@@ -42,12 +49,15 @@ class Authenticator {
   void set_credentials(std::shared_ptr<const Credentials> credentials);
 
   // `now`: seconds since 1970.
-  boost::system::result<Identity, Failure> identify(const Request& request, std::int64_t now);
+  boost::system::result<Identity, Failure> identify(const Request& request, std::int64_t now,
+                                                    const SigningTarget& target = {});
 
  private:
-  Identity unverified(std::string_view key_id, std::string_view region) const;
+  Identity unverified(const Request& request, std::string_view key_id,
+                      std::string_view region) const;
   std::optional<Failure> check(const Request& request, const Signature& signature,
-                               const Credential& credential, std::int64_t now);
+                               const Credential& credential, std::int64_t now,
+                               const SigningTarget& target);
   std::optional<Failure> check_time(const Signature& signature, std::int64_t now) const;
   const Sha256& signing_key(const Signature& signature, const Credential& credential);
 

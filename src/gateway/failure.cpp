@@ -62,6 +62,11 @@ Failure request_too_large() {
                 "The request is longer than this endpoint accepts.");
 }
 
+Failure method_not_allowed(std::string_view method, std::string_view action) {
+  return common("MethodNotAllowed", "MethodNotAllowed", 405,
+                fmt::format("{} changes state, so it needs POST or GET, not {}.", action, method));
+}
+
 Failure missing_authentication_token() {
   return common("MissingAuthenticationTokenException", "MissingAuthenticationToken", 403,
                 "Request is missing Authentication Token");

@@ -6,10 +6,12 @@
 #include <fmt/format.h>
 
 #include "base/uuid.hpp"
+#include "gateway/http_text.hpp"
 #include "gateway/json_request.hpp"
 #include "gateway/json_writer.hpp"
 #include "gateway/percent.hpp"
 #include "gateway/query_request.hpp"
+#include "gateway/status_endpoints.hpp"
 #include "gateway/xml_writer.hpp"
 
 namespace canopy::gateway {
@@ -31,6 +33,23 @@ bool is_about_no_queue(std::string_view action) {
   return action == "CreateQueue" || action == "ListQueues";
 }
 
+// GET is a safe method too (RFC 9110, 9.2.1), but the query protocol uses it for every action.
+bool method_permits(std::string_view method, std::string_view action) {
+  if (method != "HEAD" && method != "OPTIONS" && method != "TRACE") return true;
+  return action.starts_with("Get") || action.starts_with("List") || action == "PeekMessage" ||
+         action == "HealthCheck";
+}
+
+// Only the first line of the message is used: the canonical request below it can hold user data.
+std::string describe_for_log(const Request& request, std::string_view action,
+                             const Failure& failure) {
+  constexpr std::size_t key_id_bytes_max = 128;
+  const std::string key_id = claimed_credential(request).key_id.substr(0, key_id_bytes_max);
+  return fmt::format("{} with {}: {}: {}", action, key_id.empty() ? "no key" : "key " + key_id,
+                     failure.info.query_code,
+                     failure.message.substr(0, failure.message.find('\n')));
+}
+
 bool wants_json(const Request& request) {
   return request.field("accept").find(plain_json_type) != std::string_view::npos;
 }
@@ -44,6 +63,13 @@ bool is_for_others(const Request& request) {
 
 }  // namespace
 
+Place FrontOptions::local_place(std::string region, queue::AccountId account,
+                                std::string own_url) const {
+  return {std::move(region), std::move(account),
+          proxy.public_url ? proxy.public_url->text() : std::move(own_url), access.default_region,
+          !proxy.public_url};
+}
+
 void KeyRing::set(Credentials credentials) {
   const std::lock_guard lock(mutex_);
   credentials_ = std::make_shared<const Credentials>(std::move(credentials));
@@ -55,16 +81,23 @@ std::shared_ptr<const Credentials> KeyRing::get() const {
   return credentials_;
 }
 
-Front::Taken Front::take(const Request& request, std::int64_t now) {
-  const std::string_view path = request.path();
-  if (path == "/health") return health();
-  if (path == "/_localstack/health") return emulator_health();
-  if (path.starts_with(peek_path)) return take_peek(request, path.substr(peek_path.size()), now);
-  const std::string_view target = request.field("x-amz-target");
-  return target.empty() ? take_query(request, now) : take_json(request, target, now);
+Front::Taken Front::take(const Request& request, std::int64_t now, std::string_view peer) {
+  const FrontOptions& options = shared_.options;
+  Incoming in{request, now, route_of(request, peer, options.proxy, options.usual_host)};
+  if (options.cors.enabled() && CorsPolicy::is_preflight(request)) return preflight(in);
+  const std::string path = normalized_path(request.path());
+  const std::string& prefix = in.route.base_url.prefix;
+  in.path = without_prefix(path, prefix);
+  if (in.route.prefix_is_trusted && in.path == path) in.stripped_prefix = prefix;
+  if (auto status = answer_status(in.path, shared_.service)) return *std::move(status);
+  // A peek is recognized below any prefix, so that no unsigned header can turn it into a receive.
+  if (const std::size_t peek = in.path.find(peek_path); peek != std::string_view::npos)
+    return take_peek(in, in.path.substr(peek + peek_path.size()));
+  const std::string_view target = request.json_target();
+  return target.empty() ? take_query(in) : take_json(in, target);
 }
 
-Front::Taken Front::take_json(const Request& request, std::string_view target, std::int64_t now) {
+Front::Taken Front::take_json(Incoming& in, std::string_view target) {
   std::string_view name;
   for (const std::string_view prefix : {sqs_target, sts_target})
     if (target.starts_with(prefix)) name = target.substr(prefix.size());
@@ -72,12 +105,9 @@ Front::Taken Front::take_json(const Request& request, std::string_view target, s
   const auto action = action_index(name);
   if (!action) return fail(Protocol::json, unknown_operation());
   shared_.statistics.count_call(*action);
-  const auto who = identify(request, now);
+  const auto who = admit(in, *action);
   if (who.has_error()) return fail(Protocol::json, *action, who.error());
-  ReadContext context{place_of(request, *who), std::nullopt, shared_.options.batch_entries_max};
-  context.path_queue = parse_queue_url(request.path(), context.place);
-  context.trace = request.field(trace_field);
-  return take_action(*action, request.body, *who, std::move(context));
+  return take_action(*action, in.request.body, *who, context_of(in, *who));
 }
 
 Front::Taken Front::take_call(std::string_view name, std::string_view body, const Identity& who,
@@ -85,10 +115,10 @@ Front::Taken Front::take_call(std::string_view name, std::string_view body, cons
   const auto action = action_index(name);
   if (!action) return fail(Protocol::json, unknown_operation());
   shared_.statistics.count_call(*action);
-  return take_action(*action, body, who,
-                     {{who.region, who.caller.account, std::move(origin)},
-                      std::nullopt,
-                      shared_.options.batch_entries_max});
+  return take_action(
+      *action, body, who,
+      {shared_.options.local_place(who.region, who.caller.account, std::move(origin)), std::nullopt,
+       shared_.options.batch_entries_max});
 }
 
 Front::Taken Front::take_action(std::size_t action, std::string_view body, const Identity& who,
@@ -96,15 +126,18 @@ Front::Taken Front::take_action(std::size_t action, std::string_view body, const
   if (auto own = answer_own(Protocol::json, action, who)) return *std::move(own);
   auto read = read_json_request(action_names[action], body, context);
   if (read.has_error()) return fail(Protocol::json, action, read.error());
-  return Work{who.caller, *std::move(read), {Protocol::json, action, std::move(context.place)}};
+  return Work{who.caller,
+              *std::move(read),
+              {Protocol::json, action, std::move(context.place), who.caller.source_ip}};
 }
 
-Front::Taken Front::take_query(const Request& request, std::int64_t now) {
+Front::Taken Front::take_query(Incoming& in) {
+  const Request& request = in.request;
   const Protocol protocol = wants_json(request) ? Protocol::query_json : Protocol::query;
   QueryTree parameters;
   if (!parameters.add(request.query()) ||
       (request.method == "POST" && !parameters.add(request.body)))
-    return fail(protocol, invalid_parameter("", "Action", "Too many parameters."));
+    return fail(protocol, query_over_limit(parameters, shared_.options.batch_entries_max));
   const auto* node = parameters.root().child("Action");
   if (!node || !node->value)
     return fail(Protocol::query, is_for_others(request) ? other_service() : unknown_operation());
@@ -112,38 +145,40 @@ Front::Taken Front::take_query(const Request& request, std::int64_t now) {
   const auto action = action_index(name);
   if (!action) return fail(protocol, invalid_action(name));
   shared_.statistics.count_call(*action);
-  const auto who = identify(request, now);
+  const auto who = admit(in, *action);
   if (who.has_error()) return fail(protocol, *action, who.error());
   if (auto own = answer_own(protocol, *action, *who)) return *std::move(own);
-  ReadContext context{place_of(request, *who), std::nullopt, shared_.options.batch_entries_max};
-  context.path_queue = parse_queue_url(request.path(), context.place);
-  context.trace = request.field(trace_field);
+  ReadContext context = context_of(in, *who);
   if (context.path_queue && is_about_no_queue(name))
     return fail(protocol, *action, invalid_action(name));
   auto read = read_query_request(name, parameters, context);
   if (read.has_error()) return fail(protocol, *action, read.error());
-  return Work{who->caller, *std::move(read), {protocol, *action, std::move(context.place)}};
+  return Work{who->caller,
+              *std::move(read),
+              {protocol, *action, std::move(context.place), who->caller.source_ip}};
 }
 
 // /_aws/sqs/messages?QueueUrl=URL or /_aws/sqs/messages/REGION/ACCOUNT/NAME;
 // also a receive of an SDK that has it for an endpoint, so that it peeks.
-Front::Taken Front::take_peek(const Request& request, std::string_view rest, std::int64_t now) {
-  const std::string_view target = request.field("x-amz-target");
+Front::Taken Front::take_peek(Incoming& in, std::string_view rest) {
+  const Request& request = in.request;
+  const std::string_view target = request.json_target();
   const bool sdk = !target.empty();
   const Protocol protocol = sdk                   ? Protocol::json
                             : wants_json(request) ? Protocol::peek_json
                                                   : Protocol::query;
   const std::size_t action = index_of("PeekMessage");
   shared_.statistics.count_call(action);
-  const auto who = identify(request, now);
+  const auto who = admit(in, action);
   if (who.has_error()) return fail(protocol, action, who.error());
-  ReadContext context{place_of(request, *who), std::nullopt, shared_.options.batch_entries_max};
+  ReadContext context = context_of(in, *who);
+  context.place.region.clear();  // so that it shows whether the URL names a region
   if (rest.size() > 1)
     context.path_queue = parse_queue_url("/queue" + std::string(rest), context.place);
   QueryTree parameters;
   if (!parameters.add(request.query()) ||
       (request.method == "POST" && !sdk && !parameters.add(request.body)))
-    return fail(protocol, action, invalid_parameter("", "Action", "Too many parameters."));
+    return fail(protocol, action, query_over_limit(parameters, shared_.options.batch_entries_max));
   const auto value_of = [&parameters](std::string_view name) {
     const auto* node = parameters.root().child(name);
     return node ? node->value.value_or("") : std::string_view();
@@ -157,53 +192,88 @@ Front::Taken Front::take_peek(const Request& request, std::string_view rest, std
   auto read = sdk ? read_json_request("PeekMessage", request.body, context)
                   : read_query_request("PeekMessage", parameters, context);
   if (read.has_error()) return fail(protocol, action, read.error());
-  std::get<queue::PeekMessage>(*read).messages_max = peek_messages_max;
-  return Work{who->caller, *std::move(read), {protocol, action, std::move(context.place)}};
+  auto& peek = std::get<queue::PeekMessage>(*read);
+  peek.messages_max = peek_messages_max;
+  peek.any_region = peek.queue.region.empty();
+  if (peek.any_region) peek.queue.region = who->region;
+  return Work{who->caller,
+              *std::move(read),
+              {protocol, action, std::move(context.place), who->caller.source_ip}};
 }
 
 Answer Front::finish(const Reply& reply, const queue::Outcome& outcome) {
-  if (outcome.has_error()) return fail(reply.protocol, reply.action, failure_of(outcome.error()));
+  if (outcome.has_error()) {
+    log_refusal(reply, outcome.error());
+    return fail(reply.protocol, reply.action, failure_of(outcome.error()));
+  }
   // A peek answers in the shape of a receive, which is what its callers read.
   std::string_view action = action_names[reply.action];
   if (action == "PeekMessage") action = "ReceiveMessage";
   return write_result(reply.protocol, action, *outcome, reply.place, request_id());
 }
 
-Front::Taken Front::health() {
-  Answer answer;
-  const std::string problem = shared_.service.problem();
-  answer.status = problem.empty() ? 200 : 503;
-  answer.content_type = plain_json_type;
-  append_json_object(answer.body, [&](JsonWriter& writer) {
-    writer.text("status", problem.empty() ? "ok" : "failing");
-    if (!problem.empty()) writer.text("reason", problem);
-  });
-  return answer;
+void Front::log_refusal(const Reply& reply, const queue::Error& error) {
+  using queue::ErrorCode;
+  const auto record = [&](RefusalCause cause, std::string_view reason, std::string_view advice) {
+    shared_.refusals.record(cause, reply.client_address,
+                            fmt::format("{}: {}: {}{}{}", action_names[reply.action],
+                                        queue::info(error.code).query_code, reason,
+                                        advice.empty() ? "" : ". ", advice));
+  };
+  if (error.code == ErrorCode::access_denied)
+    record(RefusalCause::authorization, error.message, error.log_hint);
+  else if (error.code == ErrorCode::service_unavailable)
+    record(RefusalCause::unavailable, error.message, {});
+  else if (error.code == ErrorCode::queue_does_not_exist && !error.log_hint.empty())
+    record(RefusalCause::queue_elsewhere, error.log_hint,
+           "Make the client's region and key agree with --region and --account");
 }
 
-Front::Taken Front::emulator_health() {
-  Answer answer;
-  answer.content_type = plain_json_type;
-  const char* state = shared_.service.problem().empty() ? "running" : "error";
-  answer.body = fmt::format(
-      R"({{"services":{{"sqs":"{0}","sts":"{0}"}},"edition":"canopy","version":"{1}"}})", state,
-      CANOPY_VERSION);
-  return answer;
+Answer Front::preflight(const Incoming& in) {
+  const std::string_view origin = in.request.field("origin");
+  if (shared_.options.cors.allows(origin)) return {};
+  shared_.refusals.record(RefusalCause::protocol, in.route.address,
+                          fmt::format("--cors-origin does not list {}", origin));
+  return fail(Protocol::query,
+              failure(queue::ErrorCode::access_denied, "This origin is not allowed."));
 }
 
-boost::system::result<Identity, Failure> Front::identify(const Request& request, std::int64_t now) {
+boost::system::result<Identity, Failure> Front::admit(const Incoming& in, std::size_t action) {
+  const std::string_view name = action_names[action];
+  if (!method_permits(in.request.method, name)) {
+    Failure refusal = method_not_allowed(in.request.method, name);
+    shared_.refusals.record(RefusalCause::protocol, in.route.address, refusal.message);
+    return refusal;
+  }
   if (const std::uint64_t version = shared_.keys.version(); version != keys_version_) {
     authenticator_.set_credentials(shared_.keys.get());
     keys_version_ = version;
   }
-  return authenticator_.identify(request, now);
+  const bool is_sts = name == "GetCallerIdentity";
+  // A signer may leave the body out if TLS protects it, or if it cannot select a queue.
+  const SigningTarget target{is_sts ? "sts" : "sqs", in.stripped_prefix,
+                             in.route.secure || is_sts || name == "ListQueues"};
+  auto who = authenticator_.identify(in.request, in.now, target);
+  if (who.has_error()) {
+    shared_.refusals.record(RefusalCause::authentication, in.route.address,
+                            describe_for_log(in.request, name, who.error()));
+  } else {
+    who->caller.source_ip = in.route.address;
+    who->caller.secure_transport = in.route.secure;
+  }
+  return who;
 }
 
-Place Front::place_of(const Request& request, const Identity& identity) const {
-  const std::string_view host = request.field("host");
-  std::string origin(request.secure ? "https://" : "http://");
-  origin += host.empty() ? std::string_view(shared_.options.usual_host) : host;
-  return {identity.region, identity.caller.account, std::move(origin)};
+ReadContext Front::context_of(Incoming& in, const Identity& who) const {
+  const FrontOptions& options = shared_.options;
+  BaseUrl& base = in.route.base_url;
+  ReadContext context{{who.region, who.caller.account, std::move(base.origin) + base.prefix,
+                       options.access.default_region},
+                      std::nullopt,
+                      options.batch_entries_max,
+                      in.request.field(trace_field)};
+  if (in.path != "/") context.path_queue = parse_queue_url(in.path, context.place);
+  return context;
 }
 
 std::optional<Answer> Front::answer_own(Protocol protocol, std::size_t action,

@@ -16,8 +16,11 @@
 #include "gateway/action_reader.hpp"
 #include "gateway/answers.hpp"
 #include "gateway/authenticator.hpp"
+#include "gateway/cors.hpp"
+#include "gateway/forwarding.hpp"
 #include "gateway/http_request.hpp"
 #include "gateway/query_tree.hpp"
+#include "gateway/refusal_log.hpp"
 #include "gateway/service.hpp"
 #include "gateway/statistics.hpp"
 #include "queue/actions.hpp"
@@ -29,6 +32,11 @@ struct FrontOptions {
   std::size_t batch_entries_max = 10;
   // How callers reach us, if their requests have no Host.
   std::string usual_host = "localhost:9324";
+  ProxyOptions proxy = {};
+  CorsPolicy cors = {};
+
+  // The place of a caller inside this process. `own_url` is where the gateway listens.
+  Place local_place(std::string region, queue::AccountId account, std::string own_url) const;
 };
 
 // The keys in force, which can be replaced at any time.
@@ -51,6 +59,7 @@ struct Shared {
   KeyRing keys;
   Statistics statistics;
   Service& service;
+  RefusalLog refusals = {};
 };
 
 // How the outcome of an action is written.
@@ -58,6 +67,7 @@ struct Reply {
   Protocol protocol = Protocol::json;
   std::size_t action = 0;  // index in action_names
   Place place;
+  std::string client_address = {};  // for the log
 };
 
 struct Work {
@@ -74,8 +84,8 @@ class Front {
   using Taken = std::variant<Answer, Work>;
 
   // `now`: seconds since 1970. A HEAD request is answered like a GET; who
-  // sends leaves out the body.
-  Taken take(const Request& request, std::int64_t now);
+  // sends leaves out the body. `peer` is the remote address of the connection.
+  Taken take(const Request& request, std::int64_t now, std::string_view peer = {});
 
   // An action in JSON of somebody who is known already. `origin` is what the URLs
   // of queues begin with.
@@ -85,16 +95,26 @@ class Front {
   Answer finish(const Reply& reply, const queue::Outcome& outcome);
 
  private:
-  Taken take_json(const Request& request, std::string_view target, std::int64_t now);
+  struct Incoming {
+    const Request& request;
+    std::int64_t now;
+    ClientRoute route;
+    std::string_view path = {};             // normalized, and without the prefix
+    std::string_view stripped_prefix = {};  // see SigningTarget
+  };
+
+  Taken take_json(Incoming& in, std::string_view target);
   Taken take_action(std::size_t action, std::string_view body, const Identity& who,
                     ReadContext context);
-  Taken take_query(const Request& request, std::int64_t now);
-  Taken take_peek(const Request& request, std::string_view rest, std::int64_t now);
-  Taken health();
-  Taken emulator_health();
+  Taken take_query(Incoming& in);
+  Taken take_peek(Incoming& in, std::string_view rest);
+  Answer preflight(const Incoming& in);
 
-  boost::system::result<Identity, Failure> identify(const Request& request, std::int64_t now);
-  Place place_of(const Request& request, const Identity& identity) const;
+  // Checks the method and the signature, and logs a refusal.
+  boost::system::result<Identity, Failure> admit(const Incoming& in, std::size_t action);
+  // Moves the base URL out of `in`.
+  ReadContext context_of(Incoming& in, const Identity& who) const;
+  void log_refusal(const Reply& reply, const queue::Error& error);
   // Those that the gateway answers itself; nothing for the service's.
   std::optional<Answer> answer_own(Protocol protocol, std::size_t action, const Identity& who);
   Answer caller_identity(Protocol protocol, const Identity& who);

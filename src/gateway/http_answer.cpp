@@ -1,6 +1,9 @@
 #include "gateway/http_answer.hpp"
 
 #include <chrono>
+#include <ctime>
+#include <iomanip>
+#include <sstream>
 #include <string>
 
 #include <fmt/format.h>
@@ -15,6 +18,7 @@ std::string_view phrase_of(unsigned status) {
     case 400: return "Bad Request";
     case 403: return "Forbidden";
     case 404: return "Not Found";
+    case 405: return "Method Not Allowed";
     case 408: return "Request Timeout";
     case 413: return "Content Too Large";
     case 417: return "Expectation Failed";
@@ -41,6 +45,8 @@ void append_head(const Answer& answer, const AnswerFrame& frame, std::string& ou
   append_field("Content-Type", answer.content_type, out);
   append_field("x-amzn-query-error", answer.query_error, out);
   append_field("Date", frame.date, out);
+  if (answer.status == 405) append_field("Allow", "GET, POST", out);
+  out.append(frame.extra_fields);
   if (!frame.keep_alive) append_field("Connection", "close", out);
   if (frame.keep_alive && frame.version < 11) append_field("Connection", "keep-alive", out);
   out.append("Content-Length: ").append(fmt::format_int(answer.body.size()).c_str());
@@ -61,6 +67,17 @@ std::string format_http_date(std::int64_t seconds) {
                      month_names[static_cast<unsigned>(day.month()) - 1],
                      static_cast<int>(day.year()), clock.hours().count(), clock.minutes().count(),
                      clock.seconds().count());
+}
+
+std::optional<std::int64_t> parse_http_date(const std::string& text) {
+  std::istringstream in(text);
+  in.imbue(std::locale::classic());
+  std::tm time{};
+  std::string zone;
+  in >> std::get_time(&time, "%a, %d %b %Y %H:%M:%S") >> zone;
+  const bool utc = zone == "GMT" || zone == "UTC" || zone == "+0000" || zone == "-0000";
+  if (in.fail() || !in.eof() || !utc) return std::nullopt;
+  return ::timegm(&time);
 }
 
 }  // namespace canopy::gateway

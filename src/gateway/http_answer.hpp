@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,7 +13,8 @@ namespace canopy::gateway {
 struct AnswerFrame {
   int version = 11;
   bool keep_alive = true;
-  std::string_view date;  // as format_http_date() writes it
+  std::string_view date;               // as format_http_date() writes it
+  std::string_view extra_fields = {};  // complete header lines
 };
 
 // Appends everything before the body.
@@ -20,5 +22,7 @@ void append_head(const Answer& answer, const AnswerFrame& frame, std::string& ou
 
 // "Sun, 06 Nov 1994 08:49:37 GMT", of seconds since 1970.
 std::string format_http_date(std::int64_t seconds);
+// The reverse. It also accepts UTC, +0000 and -0000 as the zone.
+std::optional<std::int64_t> parse_http_date(const std::string& text);
 
 }  // namespace canopy::gateway

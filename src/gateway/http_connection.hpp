@@ -18,6 +18,7 @@
 
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/ssl/error.hpp>
 #include <boost/asio/ssl/stream.hpp>
 #include <boost/asio/write.hpp>
 
@@ -35,15 +36,19 @@ class HttpConnection final : public AnyConnection,
  public:
   static constexpr bool is_tls = !std::is_same_v<Stream, boost::asio::ip::tcp::socket>;
 
-  HttpConnection(HttpLoop& loop, Stream stream)
-      : loop_(loop), stream_(std::move(stream)), parser_(loop.options.limits, is_tls) {}
+  HttpConnection(HttpLoop& loop, Stream stream, std::string peer)
+      : loop_(loop),
+        stream_(std::move(stream)),
+        peer_(std::move(peer)),
+        parser_(loop.options.limits, is_tls) {}
 
   void start() {
     loop_.add(this->shared_from_this());
     if constexpr (is_tls) {
       expect_within(loop_.options.head_max);
       stream_.async_handshake(Stream::server, [self = this->shared_from_this()](Error error) {
-        if (error) return self->abort();
+        if (error) return self->on_handshake_error(error);
+        if (self->state_ != State::idle) return;  // closed in the meantime
         self->await_request();
         self->read();
       });
@@ -56,11 +61,13 @@ class HttpConnection final : public AnyConnection,
   void on_tick(Clock::time_point now) override {
     if (now < deadline_) return;
     loop_.counts.timed_out.fetch_add(1, std::memory_order_relaxed);
-    abort();
+    if (state_ == State::idle && begin_ != end_)
+      loop_.refusals.record(RefusalCause::protocol, peer_, "the request did not arrive in time");
+    close_now();
   }
 
   void drain() override {
-    if (state_ == State::idle && begin_ == end_) return abort();
+    if (state_ == State::idle && begin_ == end_) return close_now();
     if (state_ != State::calling || !receives_) return;
     // What comes for it from now on goes back to its queue.
     std::exchange(call_, nullptr)->abandon();
@@ -115,6 +122,14 @@ class HttpConnection final : public AnyConnection,
   void expect_transfer(std::size_t bytes) {
     expect_within(loop_.options.transfer_max +
                   std::chrono::seconds(bytes / loop_.options.transfer_bytes_per_second_min));
+  }
+
+  void on_handshake_error(Error error) {
+    // A client that just disconnects, as health checks do, yields an error of another category.
+    if (error.category() == boost::asio::error::get_ssl_category())
+      loop_.refusals.record(RefusalCause::tls_handshake, peer_,
+                            "the TLS handshake failed: " + error.message());
+    abort();
   }
 
   void await_request() {
@@ -198,6 +213,7 @@ class HttpConnection final : public AnyConnection,
     ended_ = true;
     const bool owes_answer = state_ == State::writing || (state_ == State::calling && !receives_);
     if (owes_answer && error == boost::asio::error::eof) return;
+    if (error == boost::asio::error::eof) return close_now();
     abort();
   }
 
@@ -216,7 +232,7 @@ class HttpConnection final : public AnyConnection,
         break;
       case HttpParser::Status::refused:
         loop_.counts.malformed.fetch_add(1, std::memory_order_relaxed);
-        refuse(parser_.refusal());
+        refuse(RefusalCause::protocol, parser_.refusal());
         break;
     }
   }
@@ -242,7 +258,8 @@ class HttpConnection final : public AnyConnection,
     head_only_ = request.method == "HEAD";
     keep_alive_ = parser_.keep_alive();
     version_ = parser_.version();
-    auto taken = loop_.front.take(request, wall_seconds());
+    if (loop_.cors.enabled()) cors_fields_ = loop_.cors.response_fields(request);
+    auto taken = loop_.front.take(request, wall_seconds(), peer_);
     begin_ += parser_.size();
     parser_.next();
     body_begun_ = false;
@@ -263,10 +280,11 @@ class HttpConnection final : public AnyConnection,
 
   void shed() {
     loop_.counts.shed.fetch_add(1, std::memory_order_relaxed);
-    refuse({503, "too much is arriving at the moment: try again"});
+    refuse(RefusalCause::overload, {503, "too much is arriving at the moment: try again"});
   }
 
-  void refuse(const HttpParser::Refusal& refusal) {
+  void refuse(RefusalCause cause, const HttpParser::Refusal& refusal) {
+    loop_.refusals.record(cause, peer_, refusal.reason);
     Answer answer_text;
     answer_text.status = refusal.status;
     answer_text.content_type = "text/plain";
@@ -284,7 +302,8 @@ class HttpConnection final : public AnyConnection,
     state_ = State::writing;
     if (loop_.draining()) keep_alive_ = false;
     head_.clear();
-    append_head(written, {version_, keep_alive_, loop_.date()}, head_);
+    append_head(written, {version_, keep_alive_, loop_.date(), cors_fields_}, head_);
+    cors_fields_.clear();
     body_ = std::move(written.body);
     if (head_only_) body_.clear();
     expect_transfer(body_.size());
@@ -320,6 +339,30 @@ class HttpConnection final : public AnyConnection,
   void finish() {
     state_ = State::closing;
     expect_within(loop_.options.closing_max);
+    if constexpr (is_tls) {
+      // While this flag is set, OpenSSL sends close_notify without waiting for the client's.
+      SSL* session = stream_.native_handle();
+      const int flags = SSL_get_shutdown(session);
+      SSL_set_shutdown(session, flags | SSL_RECEIVED_SHUTDOWN);
+      stream_.async_shutdown([self = this->shared_from_this()](Error) { self->stop_sending(); });
+      SSL_set_shutdown(session, flags | (SSL_get_shutdown(session) & SSL_SENT_SHUTDOWN));
+    } else {
+      stop_sending();
+    }
+  }
+
+  // Closes without waiting for the client. An idle TLS connection sends close_notify first.
+  void close_now() {
+    if constexpr (is_tls) {
+      if (state_ == State::idle && !continuing_ && SSL_is_init_finished(stream_.native_handle())) {
+        ended_ = true;
+        return finish();
+      }
+    }
+    abort();
+  }
+
+  void stop_sending() {
     Error ignored;
     socket().shutdown(boost::asio::ip::tcp::socket::shutdown_send, ignored);
     if (ended_) return abort();
@@ -329,6 +372,7 @@ class HttpConnection final : public AnyConnection,
 
   HttpLoop& loop_;
   Stream stream_;
+  const std::string peer_;  // the remote address
   HttpParser parser_;
   State state_ = State::idle;
   Clock::time_point deadline_ = Clock::time_point::max();
@@ -347,6 +391,7 @@ class HttpConnection final : public AnyConnection,
   int version_ = 11;
   bool receives_ = false;
   Reply reply_;
+  std::string cors_fields_;
   std::shared_ptr<PendingCall> call_;
   std::optional<queue::Outcome> received_;  // until the client has it
 

@@ -38,6 +38,8 @@ HttpLoop::HttpLoop(const HttpOptions& options_in, Shared& shared, HttpCounts& co
       counts(counts_in),
       front(shared, seed),
       service(shared.service),
+      cors(shared.options.cors),
+      refusals(shared.refusals),
       mailbag(std::make_shared<Mailbag>(context, shared.service)),
       work_(io.get_executor()),
       timer_(io) {

@@ -84,6 +84,8 @@ class HttpLoop {
   HttpCounts& counts;
   Front front;
   Service& service;
+  const CorsPolicy& cors;
+  RefusalLog& refusals;
   std::shared_ptr<Mailbag> mailbag;
 
  private:

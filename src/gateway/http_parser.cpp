@@ -5,8 +5,10 @@
 
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/http/basic_parser.hpp>
+#include <fmt/format.h>
 
 #include "base/assert.hpp"
+#include "gateway/http_text.hpp"
 
 namespace canopy::gateway {
 
@@ -26,13 +28,6 @@ constexpr std::size_t chunk_overhead = 8;
 // fails an assertion if it sees a last chunk's line, and then a byte more and no more.
 constexpr std::size_t last_chunk_size_min = 5;
 
-bool is_host(std::string_view text) {
-  return std::all_of(text.begin(), text.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-           std::string_view("-._~:[]%").find(c) != std::string_view::npos;
-  });
-}
-
 // Beast takes a list of equal numbers for one.
 bool is_number(std::string_view text) {
   return !text.empty() &&
@@ -49,14 +44,21 @@ bool may_become_request(std::string_view arrived) {
   return is_text && (!is_whole || line.find(" HTTP/") != std::string_view::npos || line == "\r");
 }
 
-// The path of a target in absolute form, as proxies get it.
-std::string_view path_of_target(std::string_view target) {
+struct AbsoluteTarget {
+  std::string_view host;
+  std::string_view rest;  // the path, which may be missing, and the query
+};
+
+// Splits a target in absolute form (RFC 9112, 3.2.2).
+std::optional<AbsoluteTarget> split_absolute(std::string_view target) {
   for (const std::string_view scheme : {"http://", "https://"}) {
-    if (!target.starts_with(scheme)) continue;
-    const std::size_t slash = target.find('/', scheme.size());
-    return slash == std::string_view::npos ? std::string_view("/") : target.substr(slash);
+    if (!equal_ignoring_case(target.substr(0, scheme.size()), scheme)) continue;
+    target.remove_prefix(scheme.size());
+    const std::string_view host = target.substr(0, target.find_first_of("/?"));
+    if (host.empty() || !is_host(host)) break;
+    return AbsoluteTarget{host, target.substr(host.size())};
   }
-  return target;
+  return std::nullopt;
 }
 
 }  // namespace
@@ -131,8 +133,18 @@ void HttpParser::next() {
 }
 
 HttpParser::Status HttpParser::refuse(unsigned status, std::string_view reason) {
-  refusal_ = {status, reason};
+  refusal_ = {status, std::string(reason)};
   return Status::refused;
+}
+
+HttpParser::Status HttpParser::refuse_long_head() {
+  return refuse(431,
+                fmt::format("the head is too long: the limit is {} bytes", limits_.head_bytes_max));
+}
+
+HttpParser::Status HttpParser::refuse_long_body() {
+  return refuse(413, fmt::format("the body is too long: the limit is {} bytes (--limit-request)",
+                                 limits_.body_bytes_max));
 }
 
 HttpParser::Status HttpParser::parse(std::string_view arrived) {
@@ -140,8 +152,7 @@ HttpParser::Status HttpParser::parse(std::string_view arrived) {
     if (!find_head(arrived)) {
       if (!may_become_request(arrived.substr(skipped_)))
         return refuse(400, "this is no HTTP request; is it TLS?");
-      if (arrived.size() - skipped_ > limits_.head_bytes_max)
-        return refuse(431, "the head is too long");
+      if (arrived.size() - skipped_ > limits_.head_bytes_max) return refuse_long_head();
       return Status::more;
     }
     if (const Status status = read_head(arrived); status != Status::complete) return status;
@@ -162,7 +173,7 @@ bool HttpParser::find_head(std::string_view arrived) {
 
 HttpParser::Status HttpParser::read_head(std::string_view arrived) {
   const std::string_view head = arrived.substr(skipped_, head_size_ - skipped_);
-  if (head.size() > limits_.head_bytes_max) return refuse(431, "the head is too long");
+  if (head.size() > limits_.head_bytes_max) return refuse_long_head();
   if (head.find("\n ") != std::string_view::npos || head.find("\n\t") != std::string_view::npos)
     return refuse(400, "folded header fields are not accepted");
   reader_ = std::make_unique<Reader>(*this);
@@ -170,8 +181,10 @@ HttpParser::Status HttpParser::read_head(std::string_view arrived) {
   error_code error;
   reader_->put(boost::asio::const_buffer(head.data(), head.size()), error);
   if (error == http::error::bad_version) return refuse(505, "the HTTP version is not supported");
-  if (error == http::error::header_limit) return refuse(431, "there are too many header fields");
-  if (error == http::error::body_limit) return refuse(413, "the body is too long");
+  if (error == http::error::header_limit)
+    return refuse(
+        431, fmt::format("there are too many header fields: the limit is {}", limits_.fields_max));
+  if (error == http::error::body_limit) return refuse_long_body();
   // All of it is here, but what is too short for a request line wants more.
   if ((error && error != http::error::need_more) || !reader_->is_header_done())
     return refuse(400, "the head is malformed");
@@ -201,7 +214,8 @@ HttpParser::Status HttpParser::check_head(std::string_view arrived) {
   }
   if (hosts > 1) return refuse(400, "the field Host is there more than once");
   if (hosts == 0 && version_ >= 11) return refuse(400, "the field Host is missing");
-  if (!path_of_target(text(target_)).starts_with('/')) return refuse(400, "the target is no path");
+  if (!text(target_).starts_with('/') && !split_absolute(text(target_)))
+    return refuse(400, "the target is no path");
   return Status::complete;
 }
 
@@ -225,7 +239,7 @@ HttpParser::Status HttpParser::check_framing(std::string_view arrived) {
     if (encodings > 1 || !exactly_chunked || !chunked_)
       return refuse(501, "Transfer-Encoding can only be chunked");
   }
-  if (content_length_ > limits_.body_bytes_max) return refuse(413, "the body is too long");
+  if (content_length_ > limits_.body_bytes_max) return refuse_long_body();
   return Status::complete;
 }
 
@@ -246,7 +260,7 @@ HttpParser::Status HttpParser::read_chunks(std::string_view arrived) {
     const std::size_t used =
         reader_->put(boost::asio::const_buffer(rest.data(), rest.size()), error);
     chunks_read_ += used;
-    if (error == http::error::body_limit) return refuse(413, "the body is too long");
+    if (error == http::error::body_limit) return refuse_long_body();
     const bool waits = error == http::error::need_more;
     // The line of a chunk's size, or the trailers; however it arrives.
     if (error == http::error::header_limit ||
@@ -257,19 +271,26 @@ HttpParser::Status HttpParser::read_chunks(std::string_view arrived) {
     if (error || used == 0) break;
   }
   if (reader_->is_done()) return complete(arrived, chunked_body_, head_size_ + chunks_read_);
-  return chunks_read_ > rest_max ? refuse(413, "the body is too long") : Status::more;
+  return chunks_read_ > rest_max ? refuse_long_body() : Status::more;
 }
 
 HttpParser::Status HttpParser::complete(std::string_view arrived, std::string_view body,
                                         std::size_t size) {
   const auto text = [&](Span span) { return arrived.substr(span.begin, span.size); };
   request_.method = text(method_);
-  request_.target = path_of_target(text(target_));
+  request_.target = text(target_);
   request_.secure = secure_;
   request_.fields.clear();
   request_.fields.reserve(fields_.size());
   for (const FieldSpans& field : fields_)
     request_.fields.push_back({text(field.name), text(field.value)});
+  if (const auto absolute = split_absolute(request_.target)) {
+    origin_form_.assign(absolute->rest.starts_with('/') ? "" : "/").append(absolute->rest);
+    request_.target = origin_form_;
+    std::erase_if(request_.fields,
+                  [](const Field& field) { return equal_ignoring_case(field.name, "host"); });
+    request_.fields.push_back({"Host", absolute->host});
+  }
   request_.body = body;
   size_ = size;
   return Status::complete;

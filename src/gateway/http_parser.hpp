@@ -34,7 +34,7 @@ class HttpParser {
   };
   struct Refusal {
     unsigned status = 400;
-    std::string_view reason;  // for people
+    std::string reason;  // for people
   };
 
   // `secure`: over TLS, which requests say.
@@ -75,6 +75,8 @@ class HttpParser {
   };
 
   Status refuse(unsigned status, std::string_view reason);
+  Status refuse_long_head();
+  Status refuse_long_body();
   bool find_head(std::string_view arrived);
   Status read_head(std::string_view arrived);
   Status check_head(std::string_view arrived);
@@ -96,6 +98,7 @@ class HttpParser {
   std::size_t head_size_ = 0;  // with what was skipped; 0: not found yet
   Span method_;
   Span target_;
+  std::string origin_form_;  // path and query of an absolute target
   std::vector<FieldSpans> fields_;
   int version_ = 11;
   bool keep_alive_ = true;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "gateway/http_text.hpp"
+
 namespace canopy::gateway {
 
 std::string_view Request::path() const noexcept { return target.substr(0, target.find('?')); }
@@ -15,6 +17,15 @@ std::string_view Request::field(std::string_view lower_case_name) const noexcept
   for (const Field& field : fields)
     if (equal_ignoring_case(field.name, lower_case_name)) return field.value;
   return {};
+}
+
+std::string_view Request::json_target() const {
+  const std::string_view header = field("x-amz-target");
+  const std::size_t first = body.find_first_not_of(" \t\r\n");
+  if (header.empty() || (first != std::string_view::npos && body[first] == '{')) return header;
+  const bool is_query = (method == "POST" && form_parameter(body, "Action")) ||
+                        (!header.starts_with("AmazonSQS.") && form_parameter(query(), "Action"));
+  return is_query ? std::string_view() : header;
 }
 
 bool equal_ignoring_case(std::string_view text, std::string_view lower_case) noexcept {

@@ -26,6 +26,9 @@ struct Request {
   std::string_view query() const noexcept;  // without its '?'
   // The first field of the name, which is given in lower case; empty: none.
   std::string_view field(std::string_view lower_case_name) const noexcept;
+  // X-Amz-Target, or nothing if this is a query request. Some older clients send that header with
+  // a form. Content-Type does not decide, because a signature need not cover it.
+  std::string_view json_target() const;
 };
 
 struct Answer {

@@ -1,7 +1,6 @@
 #include "gateway/http_server.hpp"
 
-#include <optional>
-#include <stdexcept>
+#include <memory>
 #include <thread>
 #include <vector>
 
@@ -12,6 +11,7 @@
 #include "base/option_value.hpp"
 #include "gateway/http_connection.hpp"
 #include "gateway/http_loop.hpp"
+#include "gateway/tls_context.hpp"
 #include "net/tcp_listener.hpp"
 #include "net/thread.hpp"
 
@@ -23,21 +23,19 @@ using Tcp = asio::ip::tcp;
 
 namespace {
 
-std::optional<ssl::context> tls_of(const HttpOptions& options) {
-  if (options.certificate_file.empty() && options.key_file.empty()) return std::nullopt;
-  ssl::context context(ssl::context::tls_server);
+std::unique_ptr<TlsContext> tls_of(const HttpOptions& options) {
+  if (options.certificate_file.empty() && options.key_file.empty()) return nullptr;
+  return std::make_unique<TlsContext>(options.certificate_file, options.key_file);
+}
+
+// Without a scope id, and in IPv4 form for an IPv4 client of an IPv6 socket.
+std::string remote_address(const Tcp::socket& socket) {
   boost::system::error_code error;
-  context.set_options(ssl::context::default_workarounds | ssl::context::no_sslv2 |
-                      ssl::context::no_sslv3 | ssl::context::no_tlsv1 | ssl::context::no_tlsv1_1);
-  context.use_certificate_chain_file(options.certificate_file, error);
-  if (error)
-    throw std::runtime_error(
-        fmt::format("{}: not a certificate in PEM: {}", options.certificate_file, error.message()));
-  context.use_private_key_file(options.key_file, ssl::context::pem, error);
-  if (error)
-    throw std::runtime_error(
-        fmt::format("{}: not the certificate's key in PEM: {}", options.key_file, error.message()));
-  return context;
+  const asio::ip::address address = socket.remote_endpoint(error).address();
+  if (error) return "unknown";
+  if (address.is_v4()) return address.to_string();
+  const asio::ip::address_v6 v6(address.to_v6().to_bytes());
+  return v6.is_v4_mapped() ? make_address_v4(asio::ip::v4_mapped, v6).to_string() : v6.to_string();
 }
 
 }  // namespace
@@ -79,7 +77,7 @@ class HttpServer::Impl {
   HttpOptions options_;
   Shared shared_;
   HttpCounts counts_;
-  std::optional<ssl::context> tls_;
+  const std::unique_ptr<TlsContext> tls_;
   Endpoint endpoint_;
 
  private:
@@ -96,6 +94,10 @@ class HttpServer::Impl {
     counts_.accepted.fetch_add(1, std::memory_order_relaxed);
     if (counts_.connections.load(std::memory_order_relaxed) >= options_.connections_max) {
       counts_.refused.fetch_add(1, std::memory_order_relaxed);
+      shared_.refusals.record(
+          RefusalCause::overload, remote_address(socket),
+          fmt::format("the limit of {} connections is reached (--limit-connections)",
+                      options_.connections_max));
       return;  // the socket closes
     }
     counts_.connections.fetch_add(1, std::memory_order_relaxed);
@@ -114,11 +116,15 @@ class HttpServer::Impl {
   }
 
   void serve(HttpLoop& loop, Tcp::socket socket) {
+    std::string peer = remote_address(socket);
     if (tls_) {
       using Stream = ssl::stream<Tcp::socket>;
-      std::make_shared<HttpConnection<Stream>>(loop, Stream(std::move(socket), *tls_))->start();
+      std::make_shared<HttpConnection<Stream>>(loop, Stream(std::move(socket), *tls_->current()),
+                                               std::move(peer))
+          ->start();
     } else {
-      std::make_shared<HttpConnection<Tcp::socket>>(loop, std::move(socket))->start();
+      std::make_shared<HttpConnection<Tcp::socket>>(loop, std::move(socket), std::move(peer))
+          ->start();
     }
   }
 
@@ -136,6 +142,10 @@ const Endpoint& HttpServer::endpoint() const noexcept { return impl_->endpoint_;
 
 void HttpServer::set_credentials(Credentials credentials) {
   impl_->shared_.keys.set(std::move(credentials));
+}
+
+void HttpServer::reload_certificate() {
+  if (impl_->tls_) impl_->tls_->reload();
 }
 
 const Statistics& HttpServer::statistics() const noexcept { return impl_->shared_.statistics; }

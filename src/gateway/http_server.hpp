@@ -66,6 +66,8 @@ class HttpServer {
   const Endpoint& endpoint() const noexcept;
   // Any thread; requests from now on are checked against these.
   void set_credentials(Credentials credentials);
+  // Any thread; applies to new connections. Throws like check_tls(), and then changes nothing.
+  void reload_certificate();
   const Statistics& statistics() const noexcept;
   // For a Front on another thread.
   Shared& shared() noexcept;

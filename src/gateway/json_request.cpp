@@ -45,6 +45,7 @@ struct JsonRequest {
 class JsonFields {
  public:
   static constexpr bool prefers_older_names = false;
+  static constexpr bool is_json = true;
 
   JsonFields(const json::object& object, JsonRequest& request)
       : object_(&object), request_(&request), errors_(&request.errors) {}

@@ -42,6 +42,7 @@ std::vector<const Node*> elements_of(const Node* list) {
 class QueryFields {
  public:
   static constexpr bool prefers_older_names = true;
+  static constexpr bool is_json = false;
 
   QueryFields(const Node& node, FieldErrors& errors) : node_(&node), errors_(&errors) {}
 
@@ -130,6 +131,22 @@ class QueryFields {
 };
 
 }  // namespace
+
+Failure query_over_limit(const QueryTree& parameters, std::size_t batch_entries_max) {
+  using queue::ErrorCode;
+  if (!parameters.overflowed())
+    return failure(
+        ErrorCode::invalid_parameter_value,
+        fmt::format("A parameter name can have at most {} parts.", QueryTree::depth_max));
+  const std::string limit =
+      fmt::format("A query request can have at most {} parameters.", QueryTree::parameters_max);
+  for (const Node& list : parameters.root().children)
+    if (list.name.ends_with("BatchRequestEntry") && elements_of(&list).size() > batch_entries_max)
+      return failure(ErrorCode::too_many_entries_in_batch_request,
+                     fmt::format("Maximum number of entries per request are {}. {}",
+                                 batch_entries_max, limit));
+  return failure(ErrorCode::invalid_parameter_value, limit);
+}
 
 ActionOrFailure read_query_request(std::string_view action, const QueryTree& parameters,
                                    const ReadContext& context) {

@@ -15,4 +15,7 @@ namespace canopy::gateway {
 ActionOrFailure read_query_request(std::string_view action, const QueryTree& parameters,
                                    const ReadContext& context);
 
+// Names the limit that made QueryTree::add() fail.
+Failure query_over_limit(const QueryTree& parameters, std::size_t batch_entries_max);
+
 }  // namespace canopy::gateway

@@ -32,6 +32,7 @@ class QueryTree {
   bool add(std::string_view encoded);
 
   const Node& root() const noexcept { return root_; }
+  bool overflowed() const noexcept { return parameters_ > parameters_max; }
 
  private:
   Node* at(std::string_view dotted_name);

@@ -5,6 +5,11 @@
 
 #include <fmt/format.h>
 
+#include "base/text.hpp"
+#include "gateway/base_url.hpp"
+#include "gateway/percent.hpp"
+#include "queue/arn.hpp"
+
 namespace canopy::gateway {
 
 namespace {
@@ -68,9 +73,11 @@ std::string_view region_of_host(std::string_view host) {
   return host.starts_with("queue.amazonaws.com") ? "us-east-1" : std::string_view();
 }
 
-bool is_account(std::string_view text) noexcept {
-  return text.size() == 12 &&
-         std::all_of(text.begin(), text.end(), [](char c) { return c >= '0' && c <= '9'; });
+bool is_account(std::string_view text) noexcept { return queue::is_account_id(text); }
+
+bool is_url_without_path(std::string_view url) {
+  const UrlParts parts = parts_of(url);
+  return !parts.host.empty() && parts.path.empty();
 }
 
 std::optional<queue::QueueName> parse_queue_url(std::string_view url, const Place& place) {
@@ -82,10 +89,19 @@ std::optional<queue::QueueName> parse_queue_url(std::string_view url, const Plac
                             std::string(account), std::string(name)};
   };
   if (url.find('/') == std::string_view::npos) return named({}, place.account, url);
-  if (!parts.path.starts_with('/')) return std::nullopt;
-  const auto [steps, count] = split<5>(parts.path.substr(1), '/');
-  if (count == 4 && steps[0] == "queue" && is_region(steps[1]) && is_account(steps[2]))
-    return named(steps[1], steps[2], steps[3]);
+  const std::string_view prefix =
+      place.accepts_any_prefix ? longest_prefix(parts.path) : parts_of(place.origin).path;
+  const std::string_view path = without_trailing_slashes(without_prefix(parts.path, prefix));
+  if (!path.starts_with('/')) return std::nullopt;
+  const auto [steps, count] = split<5>(path.substr(1), '/');
+  if (count == 4 && steps[0] == "queue" && is_account(steps[2])) {
+    // Clients of emulators also sign for regions such as "local".
+    constexpr std::size_t region_bytes_max = 64;
+    std::string region;
+    percent_decode(steps[1], false, region);
+    if (region.size() > region_bytes_max || !is_valid_name(region)) return std::nullopt;
+    return named(region, steps[2], steps[3]);
+  }
   if (count != 2) return std::nullopt;
   if (is_account(steps[0])) return named(region_of_host(parts.host), steps[0], steps[1]);
   if (steps[0] == "queue") return named(region_of_host(parts.host), place.account, steps[1]);
@@ -93,7 +109,14 @@ std::optional<queue::QueueName> parse_queue_url(std::string_view url, const Plac
 }
 
 std::string queue_url(const queue::QueueName& queue, const Place& place) {
-  return fmt::format("{}/{}/{}", place.origin, queue.account, queue.name);
+  std::string_view implied = region_of_host(parts_of(place.origin).host);
+  if (implied.empty()) implied = place.default_region;
+  std::string url = place.origin;
+  if (queue.region != place.region || (!implied.empty() && queue.region != implied)) {
+    url += "/queue/";
+    percent_encode(queue.region, false, url);
+  }
+  return fmt::format("{}/{}/{}", url, queue.account, queue.name);
 }
 
 }  // namespace canopy::gateway

@@ -1,13 +1,17 @@
 #include "gateway/signature.hpp"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <chrono>
+#include <map>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "base/text.hpp"
+#include "gateway/http_answer.hpp"
+#include "gateway/http_text.hpp"
 #include "gateway/percent.hpp"
 #include "gateway/sha256.hpp"
 
@@ -18,38 +22,6 @@ namespace {
 constexpr std::string_view algorithm = "AWS4-HMAC-SHA256";
 constexpr std::string_view scope_end = "/aws4_request";
 constexpr std::size_t signed_headers_max = 64;
-
-std::string_view trimmed(std::string_view text) {
-  const std::size_t begin = text.find_first_not_of(" \t");
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(" \t") - begin + 1);
-}
-
-template <class Use>
-void for_each_part(std::string_view text, char separator, Use use) {
-  while (!text.empty()) {
-    const std::string_view part = text.substr(0, text.find(separator));
-    text.remove_prefix(std::min(part.size() + 1, text.size()));
-    use(part);
-  }
-}
-
-std::string decoded(std::string_view encoded) {
-  std::string text;
-  percent_decode(encoded, true, text);
-  return text;
-}
-
-// The decoded value of a query's parameter; nothing: it is not there.
-std::optional<std::string> parameter(std::string_view query, std::string_view name) {
-  std::optional<std::string> value;
-  for_each_part(query, '&', [&](std::string_view pair) {
-    const std::size_t equals = std::min(pair.find('='), pair.size());
-    if (!value && decoded(pair.substr(0, equals)) == name)
-      value = decoded(pair.substr(std::min(equals + 1, pair.size())));
-  });
-  return value;
-}
 
 // Regions become parts of queues' names.
 bool is_label(std::string_view text) {
@@ -96,7 +68,7 @@ boost::system::result<std::optional<Signature>, Failure> from_header(const Reque
   Signature signature;
   std::string_view credential, headers;
   for_each_part(header.substr(algorithm.size()), ',', [&](std::string_view item) {
-    item = trimmed(item);
+    item = trim_header_space(item);
     const std::size_t equals = std::min(item.find('='), item.size());
     const std::string_view name = item.substr(0, equals);
     const std::string_view value = item.substr(std::min(equals + 1, item.size()));
@@ -105,6 +77,11 @@ boost::system::result<std::optional<Signature>, Failure> from_header(const Reque
     if (name == "Signature") signature.signature = value;
   });
   signature.timestamp = request.field("x-amz-date");
+  if (signature.timestamp.empty()) {
+    signature.timestamp = request.field("date");
+    if (const auto seconds = parse_http_date(signature.timestamp))
+      signature.timestamp = format_timestamp(*seconds);
+  }
   std::string missing;
   const auto require = [&](bool there, std::string_view name) {
     if (!there) missing += fmt::format("Authorization header requires '{}' parameter. ", name);
@@ -125,11 +102,11 @@ boost::system::result<std::optional<Signature>, Failure> from_header(const Reque
 boost::system::result<std::optional<Signature>, Failure> from_query(std::string_view query) {
   Signature signature;
   signature.presigned = true;
-  const auto credential = parameter(query, "X-Amz-Credential");
-  const auto headers = parameter(query, "X-Amz-SignedHeaders");
-  const auto expires = parameter(query, "X-Amz-Expires");
-  signature.signature = parameter(query, "X-Amz-Signature").value_or("");
-  signature.timestamp = parameter(query, "X-Amz-Date").value_or("");
+  const auto credential = form_parameter(query, "X-Amz-Credential");
+  const auto headers = form_parameter(query, "X-Amz-SignedHeaders");
+  const auto expires = form_parameter(query, "X-Amz-Expires");
+  signature.signature = form_parameter(query, "X-Amz-Signature").value_or("");
+  signature.timestamp = form_parameter(query, "X-Amz-Date").value_or("");
   if (!credential || !headers || signature.signature.empty() || signature.timestamp.empty())
     return incomplete_signature(
         "AWS query-string parameters must include 'X-Amz-Algorithm', 'X-Amz-Credential', "
@@ -148,33 +125,15 @@ boost::system::result<std::optional<Signature>, Failure> from_query(std::string_
   return std::optional(std::move(signature));
 }
 
-// Without empty and dot segments, and with each segment encoded once more: what
-// was %20 on the way is %2520 here.
-void append_canonical_path(std::string_view path, std::string& out) {
-  std::vector<std::string_view> segments;
-  for_each_part(path, '/', [&](std::string_view segment) {
-    if (segment.empty() || segment == ".") return;
-    if (segment != "..")
-      segments.push_back(segment);
-    else if (!segments.empty())
-      segments.pop_back();
-  });
-  for (const std::string_view segment : segments) {
-    out += '/';
-    percent_encode(segment, false, out);
-  }
-  if (segments.empty() || path.ends_with('/')) out += '/';
-}
-
 void append_canonical_query(std::string_view query, bool presigned, std::string& out) {
   std::vector<std::pair<std::string, std::string>> pairs;
   for_each_part(query, '&', [&](std::string_view pair) {
     const std::size_t equals = std::min(pair.find('='), pair.size());
-    const std::string name = decoded(pair.substr(0, equals));
+    const std::string name = form_decoded(pair.substr(0, equals));
     if (pair.empty() || (presigned && name == "X-Amz-Signature")) return;
     auto& canonical = pairs.emplace_back();
     percent_encode(name, false, canonical.first);
-    percent_encode(decoded(pair.substr(std::min(equals + 1, pair.size()))), false,
+    percent_encode(form_decoded(pair.substr(std::min(equals + 1, pair.size()))), false,
                    canonical.second);
   });
   std::sort(pairs.begin(), pairs.end());
@@ -188,7 +147,7 @@ void append_canonical_query(std::string_view query, bool presigned, std::string&
 
 // Runs of spaces as one, none at the ends.
 void append_canonical_value(std::string_view value, std::string& out) {
-  value = trimmed(value);
+  value = trim_header_space(value);
   if (value.find("  ") == std::string_view::npos && value.find('\t') == std::string_view::npos) {
     out += value;
     return;
@@ -218,6 +177,23 @@ bool append_canonical_header(const Request& request, std::string_view name, std:
 
 constexpr std::string_view unsigned_payload = "UNSIGNED-PAYLOAD";
 
+// The first value of a parameter counts, but a signature does not cover the order of parameters.
+bool has_conflicting_parameters(std::string_view query) {
+  constexpr auto selectors = std::to_array<std::string_view>(
+      {"Action", "QueueUrl", "QueueName", "QueueOwnerAWSAccountId", "SourceArn", "DestinationArn",
+       "TaskHandle", "ReceiptHandle"});
+  std::map<std::string, std::string> values;
+  bool conflict = false;
+  for_each_part(query, '&', [&](std::string_view pair) {
+    const std::size_t equals = std::min(pair.find('='), pair.size());
+    const std::string name = form_decoded(pair.substr(0, equals));
+    if (std::ranges::find(selectors, name) == selectors.end()) return;
+    const std::string value = form_decoded(pair.substr(equals));
+    if (values.emplace(name, value).first->second != value) conflict = true;
+  });
+  return conflict;
+}
+
 }  // namespace
 
 std::string Signature::scope() const {
@@ -230,9 +206,44 @@ boost::system::result<std::optional<Signature>, Failure> signature_of(const Requ
   const std::string_view header = request.field("authorization");
   if (header.starts_with(algorithm)) return from_header(request, header);
   if (header.empty() && request.query().find("X-Amz-Algorithm=") != std::string_view::npos &&
-      parameter(request.query(), "X-Amz-Algorithm") == algorithm)
+      form_parameter(request.query(), "X-Amz-Algorithm") == algorithm)
     return from_query(request.query());
   return std::optional<Signature>();
+}
+
+Signature claimed_credential(const Request& request) {
+  constexpr std::string_view label = "Credential=";
+  const std::string_view header = request.field("authorization");
+  const std::size_t begin = header.find(label);
+  const std::string text = begin == std::string_view::npos
+                               ? form_parameter(request.query(), "X-Amz-Credential").value_or("")
+                               : std::string(header.substr(begin + label.size()));
+  Signature claimed;
+  if (const std::size_t end = text.rfind(scope_end); end != std::string::npos)
+    set_credential(text.substr(0, end + scope_end.size()), claimed);
+  if (!is_label(claimed.region)) claimed.region.clear();
+  return claimed;
+}
+
+std::optional<Failure> check_coverage(const Request& request, const Signature& signature,
+                                      bool body_may_be_unsigned) {
+  const auto is_signed = [&signature](std::string_view name) {
+    return std::ranges::find(signature.signed_headers, name) != signature.signed_headers.end();
+  };
+  if (!is_signed("host"))
+    return signature_does_not_match(
+        "'Host' or ':authority' must be a 'SignedHeader' in the AWS Authorization.");
+  if (!is_signed("x-amz-target") && !request.field("x-amz-target").empty())
+    return signature_does_not_match(
+        "'X-Amz-Target' must be a 'SignedHeader' in the AWS Authorization.");
+  if (!request.body.empty() && request.field("x-amz-content-sha256") == unsigned_payload &&
+      (signature.presigned || !body_may_be_unsigned))
+    return signature_does_not_match(
+        "The request body must be signed: UNSIGNED-PAYLOAD needs TLS and an Authorization header.");
+  if (has_conflicting_parameters(request.query()))
+    return signature_does_not_match(
+        "A signed query must not give its action or resource different values.");
+  return std::nullopt;
 }
 
 std::optional<std::int64_t> parse_timestamp(std::string_view text) noexcept {
@@ -269,7 +280,8 @@ std::optional<std::string> canonical_request(const Request& request, const Signa
   std::string text;
   text.reserve(1'024);
   text.append(request.method).append("\n");
-  append_canonical_path(request.path(), text);
+  // The path is encoded a second time: %20 becomes %2520.
+  percent_encode(normalized_path(request.path()), true, text);
   text += '\n';
   append_canonical_query(request.query(), signature.presigned, text);
   text += '\n';

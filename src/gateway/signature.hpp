@@ -33,6 +33,15 @@ struct Signature {
 // a signature that lacks something.
 boost::system::result<std::optional<Signature>, Failure> signature_of(const Request& request);
 
+// The key id and scope that a request claims, as far as they can be read, even if its signature is
+// malformed. The other fields are empty.
+Signature claimed_credential(const Request& request);
+
+// Fails if something that selects the action or the resource is outside the signature.
+// `body_may_be_unsigned` never applies to presigned URLs, which are made to be passed on.
+std::optional<Failure> check_coverage(const Request& request, const Signature& signature,
+                                      bool body_may_be_unsigned);
+
 // Seconds since 1970 of a 20260101T120000Z; nothing for any other text.
 std::optional<std::int64_t> parse_timestamp(std::string_view text) noexcept;
 std::string format_timestamp(std::int64_t seconds);

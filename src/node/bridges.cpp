@@ -188,7 +188,7 @@ void Bridges::ask(queue::Action action, Then then) {
     const std::lock_guard lock(self->mutex_);
     if (self->service_ != nullptr) then(*self, std::move(outcome));
   };
-  service_->call({account, account}, std::move(action),
+  service_->call(queue::Caller::local_root(account), std::move(action),
                  std::make_shared<AskedOfQueues>(in_order_, std::move(done)));
 }
 

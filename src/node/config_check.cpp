@@ -11,9 +11,12 @@
 #include "node/control_path.hpp"
 #include "node/daemon_log.hpp"
 #include "node/data_directory.hpp"
+#include "node/declared_queues.hpp"
 #include "node/durable_file.hpp"
 #include "node/gateway_options.hpp"
 #include "node/overlay_config.hpp"
+#include "queue/md5.hpp"
+#include "store/recovery.hpp"
 
 namespace canopy::node {
 namespace {
@@ -76,6 +79,16 @@ void check_listen_options(const DaemonSettings& settings) {
     throw StartError(fmt::format("--listen and --gateway both use port {}", peers.port));
 }
 
+std::string find_gateway_problem(const DaemonSettings& settings) {
+  const GatewayOptions options = to_gateway_options(settings.gateway);
+  if (std::string problem = problem_with_files(options, settings.cluster); !problem.empty())
+    return problem;
+  std::error_code ignored;
+  const bool has_store =
+      !settings.data.empty() && fs::exists(store::store_directory(settings.data), ignored);
+  return problem_with_declared_queues(options, has_store);
+}
+
 }  // namespace
 
 std::string find_start_problem(const DaemonSettings& settings) {
@@ -83,6 +96,7 @@ std::string find_start_problem(const DaemonSettings& settings) {
   const NodeOptions options = to_node_options(settings);
   if (std::string problem = problem_with(options); !problem.empty()) return problem;
   try {
+    if (settings.gateway.listen) queue::Md5::require();  // before anything else uses OpenSSL
     check_data_option(options);
     check_control_option(settings);
     check_listen_options(settings);
@@ -90,7 +104,7 @@ std::string find_start_problem(const DaemonSettings& settings) {
     return error.what();
   }
   if (!settings.gateway.listen) return {};
-  return problem_with_files(to_gateway_options(settings.gateway), settings.cluster);
+  return find_gateway_problem(settings);
 }
 
 }  // namespace canopy::node

@@ -73,7 +73,7 @@ std::unique_ptr<QueueRequest> ControlQueues::call(const wire::control::QueueCall
     return nullptr;
   }
   const std::string& account = request.account.empty() ? usual_.default_account : request.account;
-  const gateway::Identity owner{{account, account},
+  const gateway::Identity owner{queue::Caller::local_root(account),
                                 request.region.empty() ? usual_.default_region : request.region};
   auto taken = front_.take_call(request.action, request.body.view(), owner, origin_);
   if (const auto* answer = std::get_if<gateway::Answer>(&taken)) {

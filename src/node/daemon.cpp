@@ -27,6 +27,7 @@
 #include "node/daemon_log.hpp"
 #include "node/file_limit.hpp"
 #include "node/startup_code.hpp"
+#include "queue/md5.hpp"
 
 namespace canopy::node {
 namespace {
@@ -144,17 +145,20 @@ class Daemon {
   bool reloads() const {
     const GatewaySettings& gateway = settings_.gateway;
     return gateway.listen &&
-           !(gateway.values.credentials_file.empty() && gateway.bridge_token_files.empty());
+           !(gateway.values.credentials_file.empty() && gateway.bridge_token_files.empty() &&
+             gateway.values.certificate_file.empty());
   }
 
   void reload() {
     if (stopping_) return;
     try {
+      gateway_->reload_certificate();
+    } catch (const std::exception& problem) {
+      log::error("{}: the previous certificate and key stay in force", problem.what());
+    }
+    try {
       gateway_->reload_credentials();
-      const GatewaySettings& gateway = settings_.gateway;
-      if (!gateway.values.credentials_file.empty())
-        log::info("the credentials in {} are in force", gateway.values.credentials_file);
-      for (const std::string& file : gateway.bridge_token_files)
+      for (const std::string& file : settings_.gateway.bridge_token_files)
         log::info("the token of bridges in {} is in force", file);
     } catch (const std::exception& problem) {
       log::error("{}: those read before stay in force", problem.what());
@@ -228,6 +232,7 @@ int run_daemon(const DaemonSettings& settings) {
   const DaemonLog log(settings.log_level);
   raise_file_limit();
   try {
+    if (settings.gateway.listen) queue::Md5::require();  // before the node first uses OpenSSL
     return Daemon(settings).run();
   } catch (const std::exception& problem) {
     complain(problem.what());

@@ -1,6 +1,5 @@
 #include "node/gateway_core.hpp"
 
-#include <future>
 #include <utility>
 #include <variant>
 
@@ -10,10 +9,14 @@
 #include "gateway/http_server.hpp"
 #include "gateway/queue_url.hpp"
 #include "net/log.hpp"
+#include "node/blocking_call.hpp"
+#include "node/declared_queues.hpp"
 #include "node/entropy.hpp"
+#include "node/file_limit.hpp"
 #include "node/gateway_options.hpp"
 #include "node/node_core.hpp"
 #include "node/signal_guard.hpp"
+#include "queue/md5.hpp"
 
 namespace canopy::detail {
 
@@ -46,21 +49,11 @@ node::QueueServiceOptions service_options(const NodeCore& node, const GatewayOpt
   return service;
 }
 
-// Waits for the outcome of an action at start-up.
-class Answer final : public gateway::Call {
- public:
-  bool cancelled() const noexcept override { return false; }
-  void done(queue::Outcome outcome) override { outcome_.set_value(std::move(outcome)); }
-  queue::Outcome get() { return outcome_.get_future().get(); }
-
- private:
-  std::promise<queue::Outcome> outcome_;
-};
-
-queue::Outcome ask(gateway::Service& service, const std::string& account, queue::Action action) {
-  const auto answer = std::make_shared<Answer>();
-  service.call({account, account}, std::move(action), answer);
-  return answer->get();
+void warn_if_no_keys(const gateway::Credentials& credentials, const GatewayOptions& options) {
+  if (credentials.empty() && !options.allow_anonymous)
+    log::warn(
+        "the gateway knows no access key, so it will refuse every request: give it "
+        "credentials, or allow anonymous requests");
 }
 
 }  // namespace
@@ -72,14 +65,14 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
   if (const std::string problem = node::problem_with(options_); !problem.empty())
     throw StartError(problem);
   try {
+    queue::Md5::require();
     gateway::Credentials credentials = node::read_credentials(options_);
-    if (credentials.empty() && !options_.allow_anonymous)
-      log::warn(
-          "the gateway knows no access key, so it will refuse every request: give it "
-          "credentials, or allow anonymous requests");
+    warn_if_no_keys(credentials, options_);
     queues_ = std::make_unique<node::QueueService>(service_options(*node_, options_));
-    declare_queues();
-    server_ = std::make_unique<gateway::HttpServer>(node::to_http_options(options_),
+    node::declare_queues(*queues_, options_);
+    gateway::HttpOptions http = node::to_http_options(options_);
+    http.connections_max = node::fit_connection_limit(http.connections_max, http.threads);
+    server_ = std::make_unique<gateway::HttpServer>(std::move(http),
                                                     node::to_front_options(options_), *queues_);
     server_->set_credentials(std::move(credentials));
     build_bridges(std::move(executor));
@@ -92,39 +85,25 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
 
 GatewayCore::~GatewayCore() {
   bridges_->stop();
+  const std::uint64_t refused_by_gateway = shared().refusals.count();
   server_.reset();
   const auto counted = queues_->counters();
   log::info("queues: {} commands were applied in {} batches; {} requests were refused",
-            counted.host.commands, counted.host.batches, counted.host.refused + counted.refused);
+            counted.host.commands, counted.host.batches,
+            counted.host.refused + counted.refused + refused_by_gateway);
 }
 
 void GatewayCore::build_bridges(boost::asio::any_io_executor executor) {
   const std::string& account = options_.default_account;
-  bridges_ = std::make_shared<Bridges>(NodeRef(node_, executor), executor, *queues_,
-                                       gateway::Place{options_.default_region, account, url()},
-                                       node_->identity().cluster);
+  bridges_ = std::make_shared<Bridges>(
+      NodeRef(node_, executor), executor, *queues_,
+      shared().options.local_place(options_.default_region, account, url()),
+      node_->identity().cluster);
   bridges_->set_tokens(
       node::read_bridge_tokens(options_.bridge_token_files, node_->identity().cluster));
-  const auto known = ask(*queues_, account, queue::ListBridges{});
+  const auto known = node::call_and_wait(*queues_, account, queue::ListBridges{});
   if (known.has_error()) throw StartError("the bridges cannot be read: " + known.error().message);
   bridges_->resume(std::get<queue::ListBridgesResult>(*known).bridges);
-}
-
-void GatewayCore::declare_queues() {
-  const std::string& account = options_.default_account;
-  for (const GatewayQueue& declared : options_.queues) {
-    const queue::QueueName name{options_.default_region, account, declared.name};
-    queue::Attributes attributes = declared.attributes;
-    if (declared.name.ends_with(".fifo")) attributes.emplace("FifoQueue", "true");
-    auto outcome = ask(*queues_, account, queue::CreateQueue{name, attributes, {}});
-    if (outcome.has_error() && outcome.error().code == queue::ErrorCode::queue_name_exists) {
-      attributes.erase("FifoQueue");
-      outcome = ask(*queues_, account, queue::SetQueueAttributes{name, attributes});
-    }
-    if (outcome.has_error())
-      throw StartError(
-          fmt::format("the queue '{}' cannot be made: {}", declared.name, outcome.error().message));
-  }
 }
 
 std::string GatewayCore::url() const {
@@ -140,11 +119,26 @@ void GatewayCore::reload_credentials() {
   try {
     node::BridgeTokens tokens =
         node::read_bridge_tokens(options_.bridge_token_files, node_->identity().cluster);
-    server_->set_credentials(node::read_credentials(options_));
+    const gateway::Credentials credentials = node::read_credentials(options_);
+    server_->set_credentials(credentials);
+    warn_if_no_keys(credentials, options_);
+    if (!options_.credentials_file.empty())
+      log::info("the credentials in {} are in force: {} key{}", options_.credentials_file,
+                credentials.size(), credentials.size() == 1 ? "" : "s");
     bridges_->set_tokens(std::move(tokens));
   } catch (const std::exception& error) {
     throw StartError(error.what());
   }
+}
+
+void GatewayCore::reload_certificate() {
+  try {
+    server_->reload_certificate();
+  } catch (const std::exception& error) {
+    throw StartError(error.what());
+  }
+  if (!options_.certificate_file.empty())
+    log::info("reloaded the certificate in {}", options_.certificate_file);
 }
 
 bool GatewayCore::drain(std::chrono::milliseconds time_max) {
@@ -166,6 +160,7 @@ std::string Gateway::url() const { return core_->url(); }
 bool Gateway::durable() const { return core_->durable(); }
 std::string Gateway::problem() const { return core_->problem(); }
 void Gateway::reload_credentials() { core_->reload_credentials(); }
+void Gateway::reload_certificate() { core_->reload_certificate(); }
 bool Gateway::drain(std::chrono::milliseconds time_max) { return core_->drain(time_max); }
 
 BridgeCounts Gateway::bridge_counts() const { return core_->bridges()->counted(); }

@@ -33,6 +33,7 @@ class GatewayCore {
   bool durable() const;
   std::string problem() const { return queues_->problem(); }
   void reload_credentials();
+  void reload_certificate();
   bool drain(std::chrono::milliseconds time_max);
   std::vector<Counter> counters() const;
 
@@ -41,7 +42,6 @@ class GatewayCore {
   const std::shared_ptr<Bridges>& bridges() const noexcept { return bridges_; }
 
  private:
-  void declare_queues();
   void build_bridges(boost::asio::any_io_executor executor);
 
   const std::shared_ptr<NodeCore> node_;  // holds the data directory's lock

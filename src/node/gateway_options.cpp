@@ -41,6 +41,8 @@ queue::Limits to_limits(const GatewayOptions& options) {
   limits.deduplication_ms = millis(given.deduplication);
   limits.purge_interval_ms = millis(given.purge_interval);
   limits.deleted_recently_ms = millis(given.deleted_recently);
+  limits.policy_bytes_max = given.policy_bytes_max;
+  limits.relaxed_policies = options.allow_anonymous;
   limits.waiters_max = options.receives_waiting_max;
   return limits;
 }
@@ -65,6 +67,10 @@ gateway::FrontOptions to_front_options(const GatewayOptions& options) {
   front.access.default_account = options.default_account;
   front.access.default_region = options.default_region;
   front.batch_entries_max = options.limits.batch_entries_max;
+  front.proxy.public_url = gateway::parse_base_url(options.public_url);
+  for (const std::string& range : options.trusted_proxies)
+    front.proxy.trusted_proxies.push_back(queue::IpRange::parse(range).value());
+  front.cors = gateway::CorsPolicy(options.cors_origins);
   return front;
 }
 

@@ -1,7 +1,6 @@
 #include "node/gateway_settings.hpp"
 
 #include <algorithm>
-#include <sstream>
 #include <utility>
 
 #include <fmt/format.h>
@@ -10,6 +9,7 @@
 #include "base/option_value.hpp"
 #include "gateway/queue_url.hpp"
 #include "node/bridge_tokens.hpp"
+#include "node/declared_queues.hpp"
 #include "node/gateway_options.hpp"
 #include "queue/attributes.hpp"
 #include "queue/message_checks.hpp"
@@ -43,6 +43,42 @@ std::optional<std::string> check_bridge_token_file(const std::string& text) {
   return "give a file for all groups, or GROUP=FILE, with NAME or NAME@CREATOR for the group";
 }
 
+std::optional<std::string> check_public_url(const std::string& text) {
+  if (gateway::parse_base_url(text)) return std::nullopt;
+  return "give http[s]://HOST[:PORT][/PREFIX], where no part of PREFIX is queue, health, _aws, "
+         "_localstack or an account id";
+}
+
+std::optional<std::string> check_trusted_proxy(const std::string& text) {
+  if (queue::IpRange::parse(text)) return std::nullopt;
+  return "give an IP address or a range, such as 127.0.0.1 or 10.0.0.0/8";
+}
+
+std::optional<std::string> check_cors_origin(const std::string& text) {
+  if (gateway::CorsPolicy::is_valid_origin(text)) return std::nullopt;
+  return "give an origin without a path, such as http://localhost:3000, or *";
+}
+
+void declare_proxy_and_cors(OptionTable& table, GatewayOptions& values) {
+  table
+      .add("public-url", values.public_url,
+           "public base URL of the gateway, used in queue URLs; by default each request's headers "
+           "decide")
+      .value_name("URL")
+      .check(check_public_url);
+  table
+      .add("trusted-proxy", values.trusted_proxies,
+           "address or range of a reverse proxy whose X-Forwarded-For and X-Forwarded-Proto count "
+           "in policy conditions")
+      .value_name("CIDR")
+      .check(check_trusted_proxy);
+  table
+      .add("cors-origin", values.cors_origins,
+           "allowed origin of web pages that call the gateway (CORS), or * for any")
+      .value_name("ORIGIN")
+      .check(check_cors_origin);
+}
+
 std::optional<std::string> check_queue(const std::string& text) {
   if (parse_queue(text)) return std::nullopt;
   return "give a name, and behind spaces ATTRIBUTE=VALUE, as in 'jobs VisibilityTimeout=60'";
@@ -53,7 +89,8 @@ std::optional<std::string> useless_flag(const OptionTable& table, const GatewayS
   if (settings.listen) return std::nullopt;
   for (const std::string_view name :
        {"credentials", "allow-anonymous", "account", "region", "queue", "create-on-first-use",
-        "bridge-token-file", "gateway-certificate", "gateway-key", "gateway-threads"}) {
+        "bridge-token-file", "gateway-certificate", "gateway-key", "gateway-threads", "public-url",
+        "trusted-proxy", "cors-origin"}) {
     const Option* option = table.find(name);
     CANOPY_ASSERT(option != nullptr);
     if (option->source() == OptionSource::flag)
@@ -73,7 +110,7 @@ std::optional<std::string> refused_queue(const GatewaySettings& settings) {
       return fmt::format(
           "the queue '{}' cannot be made: its name has 1 to {} letters, digits, - and _",
           queue.name, limits.queue_name_max);
-    queue::Attributes attributes = queue.attributes;
+    queue::Attributes attributes = queue::normalised(queue.attributes);
     if (fifo) attributes.emplace("FifoQueue", "true");
     if (const auto error = queue::check_attributes(attributes, fifo, true, limits))
       return fmt::format("the queue '{}' cannot be made: {}", queue.name, error->message);
@@ -116,7 +153,7 @@ void declare_gateway(OptionTable& table, GatewaySettings& settings) {
             "make queues when they are first sent to, received from or asked about");
   table
       .add("gateway-certificate", settings.values.certificate_file,
-           "certificate chain in PEM, for TLS at the gateway")
+           "certificate chain in PEM, for TLS at the gateway; reloaded at SIGHUP")
       .value_name("FILE")
       .check(check_file);
   table.add("gateway-key", settings.values.key_file, "the certificate's key in PEM")
@@ -126,6 +163,7 @@ void declare_gateway(OptionTable& table, GatewaySettings& settings) {
       .add("gateway-threads", settings.values.threads,
            "threads for the gateway's connections; 0: by the number of cores, up to four")
       .range(0, 64);
+  declare_proxy_and_cors(table, settings.values);
   table.check([&settings]() -> std::optional<std::string> {
     const GatewayOptions& values = settings.values;
     if (values.certificate_file.empty() == values.key_file.empty()) return std::nullopt;
@@ -188,6 +226,9 @@ void declare_queue_limits(OptionTable& table, GatewaySettings& settings) {
       .range(1, 10'000'000);
   table.add("sqs.attributes", limits.attributes_max, "attributes of a message").range(0, 1'000);
   table.add("sqs.tags", limits.tags_max, "tags of a queue").range(0, 1'000);
+  table.add("sqs.policy-size", limits.policy_bytes_max, "largest access policy of a queue")
+      .bytes()
+      .range(1'024, std::size_t{1} << 20);
   table.add("sqs.deduplication", limits.deduplication, "memory for deduplication ids")
       .range(1s, 24h);
   table.add("sqs.purge-interval", limits.purge_interval, "between two purges of a queue")
@@ -208,18 +249,6 @@ void declare_queue_limits(OptionTable& table, GatewaySettings& settings) {
     return "sqs.retention-min must not be longer than sqs.retention-max";
   });
   table.check([&settings] { return refused_queue(settings); });
-}
-
-std::optional<GatewayQueue> parse_queue(const std::string& text) {
-  std::istringstream words(text);
-  GatewayQueue queue;
-  if (!(words >> queue.name) || queue.name.find('=') != std::string::npos) return std::nullopt;
-  for (std::string word; words >> word;) {
-    const std::size_t equals = word.find('=');
-    if (equals == 0 || equals == std::string::npos) return std::nullopt;
-    queue.attributes[word.substr(0, equals)] = word.substr(equals + 1);
-  }
-  return queue;
 }
 
 GatewayOptions to_gateway_options(const GatewaySettings& settings) {

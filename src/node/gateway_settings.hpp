@@ -25,9 +25,6 @@ struct GatewaySettings {
 void declare_gateway(OptionTable& table, GatewaySettings& settings);
 void declare_queue_limits(OptionTable& table, GatewaySettings& settings);
 
-// A queue as the option `queue` gives it; nothing if it is not of that form.
-std::optional<GatewayQueue> parse_queue(const std::string& text);
-
 // Of settings that have `listen`.
 GatewayOptions to_gateway_options(const GatewaySettings& settings);
 

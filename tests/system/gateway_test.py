@@ -312,7 +312,7 @@ class Options(InFolder):
             self.assertEqual((status, text.count('"Body"')), (200, 12), text)
             self.assertEqual(len(connection.take_all("q")), 12)
             self.assertEqual(connection.get("/health"), (200, '{"status":"ok"}'))
-            self.assertIn('"sqs":"running"', connection.get("/_localstack/health")[1])
+            self.assertIn('"sqs": "running"', connection.get("/_localstack/health")[1])
 
     def test_without_any_key_it_says_that_nobody_can_ask(self):
         daemon = self.daemon()

@@ -141,6 +141,7 @@ void require_utf8(std::string_view what, std::string_view text) {
 }
 
 std::string name_of(std::string_view queue) {
+  while (queue.ends_with('/')) queue.remove_suffix(1);
   return std::string(queue.substr(queue.rfind('/') + 1));
 }
 

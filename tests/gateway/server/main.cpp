@@ -10,11 +10,14 @@
 #include <iostream>
 #include <string>
 
+#include <spdlog/spdlog.h>
+
 #include "../fake_service.hpp"
 #include "gateway/http_server.hpp"
 
 int main(int count, char** arguments) try {
   using namespace canopy::gateway;
+  spdlog::set_level(spdlog::level::off);  // the log would go to the output that tests read
   HttpOptions http;
   FrontOptions front;
   Credentials credentials;

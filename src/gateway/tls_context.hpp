@@ -1,0 +1,30 @@
+// The gateway's certificate and key, which can be reloaded while it serves. Thread-safe.
+#pragma once
+
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include <boost/asio/ssl/context.hpp>
+
+namespace canopy::gateway {
+
+class TlsContext {
+ public:
+  // Reads both PEM files. Throws std::runtime_error, naming the file that cannot be used.
+  TlsContext(std::string certificate_file, std::string key_file);
+
+  // Throws like the constructor, and then keeps the previous pair.
+  void reload();
+
+  // For a new connection. OpenSSL keeps the context alive for the sessions made from it.
+  std::shared_ptr<boost::asio::ssl::context> current() const;
+
+ private:
+  const std::string certificate_file_;
+  const std::string key_file_;
+  mutable std::mutex mutex_;
+  std::shared_ptr<boost::asio::ssl::context> current_;
+};
+
+}  // namespace canopy::gateway
