@@ -15,7 +15,7 @@ KEYS = ["memberships", "tree_nodes", "joins", "tables_per_node_mean", "tables_pe
         "entries_per_node_mean", "entries_per_node_median", "entries_per_node_max", "rad_median",
         "rad_max", "rmd_median", "rmd_max", "link_messages_scribe", "link_messages_ip",
         "link_messages_unicast", "link_stress_max_scribe", "link_stress_max_ip",
-        "link_stress_max_unicast", "remover_moves", "wall_seconds", "max_rss_bytes"]
+        "link_stress_max_unicast", "remover_moves", "wall_seconds", "max_rss_bytes", "source"]
 
 
 def scribe(*arguments):
@@ -116,11 +116,19 @@ class Scribe(unittest.TestCase):
     def test_the_table_has_the_papers_figures_beside_those_measured(self):
         result = scribe("--nodes", 500, "--groups", 20)
         self.assertEqual((result.returncode, result.stderr), (0, ""))
-        for text in ("measured", "paper", "2.4, most 40", "6.2, median 3, most 1,059",
+        for text in ("model", "paper", "2.4, most 40", "6.2, median 3, most 1,059",
                      "2,489,824 / 758,853", "JOINs"):
             self.assertIn(text, result.stdout)
         few = scribe("--nodes", 500, "--groups", 20, "--sizes", "fixed:11", "--collapse")
         self.assertIn("8.5", few.stdout)
+
+    def test_the_output_names_the_source_of_its_figures(self):
+        for tables, source in (("ideal", "model"), ("protocol", "protocol")):
+            options = ("--nodes", 20, "--groups", 2, "--tables", tables)
+            self.assertEqual(scribe_json(*options)["source"], source)
+            table = scribe(*options).stdout
+            self.assertEqual(table.splitlines()[2].split(), [source, "paper"])
+            self.assertIn(f"\n{source}: ", table)
 
     def test_the_plots_are_charts_of_all_curves(self):
         curves = {"delay-penalty.svg": ["average delay (RAD)", "maximum delay (RMD)"],

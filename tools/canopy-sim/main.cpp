@@ -127,7 +127,7 @@ std::string read_sizes(const std::string& text, std::size_t& size) {
 void add_scribe_command(cli::Command program, int& status) {
   const auto command = std::make_shared<ScribeCommand>();
   cli::Command parser =
-      program.command("scribe", "Measure Scribe's trees as its paper does, and print both figures");
+      program.command("scribe", "Compare modelled or simulated trees with the Scribe paper");
   sim::ScribeOptions& options = command->options;
   add_number(parser, "--nodes", options.nodes, {1, nodes_max}, "How many nodes there are")
       .show_default(fmt::format("{}", options.nodes));
@@ -144,9 +144,9 @@ void add_scribe_command(cli::Command program, int& status) {
   add_choice(parser, "--topology", command->topology, {"transit-stub"},
              "Where the nodes live: an internet of 5,050 routers");
   add_choice(parser, "--tables", command->tables, {"ideal", "protocol"},
-             "Where their routing tables come from. ideal: each entry is the nearest of\n"
-             "all nodes that fit, and trees are worked out from the routes. protocol:\n"
-             "the ring is grown by joins, and members join by Scribe's own messages");
+             "How routing tables and trees are built. ideal: a separate model computes\n"
+             "them, choosing the nearest node for each entry. protocol: the daemon's\n"
+             "protocol code builds them on a simulated network");
   add_number(parser, "--remover", options.children_max, {1, 1'000'000},
              "Scribe's bottleneck remover: no node has more children than this, in all its\n"
              "groups together. With tables by the protocol the nodes' own; else it is\n"

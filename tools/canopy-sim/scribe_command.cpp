@@ -31,7 +31,12 @@ struct ScribeResult {
   double wall_seconds = 0;
 };
 
-void print_json(const ScribeResult& result) {
+// What built the trees: a separate model, or the protocol code that canopyd runs.
+std::string tree_source(const ScribeCommand& command) {
+  return command.tables == "protocol" ? "protocol" : "model";
+}
+
+void print_json(const ScribeCommand& command, const ScribeResult& result) {
   const sim::ScribeFigures& figures = result.report.figures;
   JsonLine line;
   line.add("memberships", figures.memberships)
@@ -54,7 +59,8 @@ void print_json(const ScribeResult& result) {
       .add("link_stress_max_unicast", std::uint64_t{figures.unicast.most()})
       .add("remover_moves", result.report.remover_moves)
       .add("wall_seconds", result.wall_seconds, 3)
-      .add("max_rss_bytes", peak_resident_bytes());
+      .add("max_rss_bytes", peak_resident_bytes())
+      .add("source", tree_source(command));
   std::puts(line.text().c_str());
 }
 
@@ -127,7 +133,7 @@ void print_table(const ScribeCommand& command, const ScribeResult& result) {
   const sim::LinkLoads& scribe = figures.scribe;
   const sim::LinkLoads& ip = figures.ip;
   const std::vector<Row> rows{
-      {"", "measured", "paper"},
+      {"", tree_source(command), "paper"},
       {"children tables per node",
        fmt::format("{:.2f}, most {}", result.tables.mean, result.tables.most), paper.tables},
       {"children per node",
@@ -150,7 +156,11 @@ void print_table(const ScribeCommand& command, const ScribeResult& result) {
   for (const Row& row : rows) {
     text += fmt::format("{:<45}{:<29}{}\n", row.what, row.measured, row.paper);
   }
-  text += fmt::format("\nthe paper's: {}\n", paper.experiment);
+  text += command.tables == "protocol"
+              ? "\nprotocol: the daemon's protocol code built these trees on a simulated network.\n"
+              : "\nmodel: these trees were computed from ideal routing tables, without the\n"
+                "daemon's protocol code. Use --tables protocol to run that code.\n";
+  text += fmt::format("the paper's: {}\n", paper.experiment);
   if (command.options.children_max > 0) {
     text += fmt::format("bottleneck remover: {} moves\n", with_commas(result.report.remover_moves));
   }
@@ -212,7 +222,7 @@ int run(const ScribeCommand& command) {
       std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
   bar.clear();
   if (command.json) {
-    print_json(result);
+    print_json(command, result);
   } else {
     print_table(command, result);
   }
