@@ -23,7 +23,7 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr int format_version = 1;
+constexpr int peers_format = 1;
 constexpr auto refresh_pause = std::chrono::hours(24);
 constexpr const char* file_name = "peers.json";
 constexpr std::size_t file_bytes_max = 64 * 1024;
@@ -34,13 +34,13 @@ std::string to_text(const Uuid& cluster, const KnownPeers& peers) {
   for (const KnownPeer& peer : peers)
     entries.push_back({{"address", peer.address}, {"seen", peer.seen.time_since_epoch().count()}});
   const json::value value{
-      {"format", format_version}, {"cluster", cluster.to_string()}, {"peers", std::move(entries)}};
+      {"format", peers_format}, {"cluster", cluster.to_string()}, {"peers", std::move(entries)}};
   return json::serialize(value) + "\n";
 }
 
 KnownPeers from_text(const std::string& text, const Uuid& cluster) {
   const json::value value = parse_json_text(text);
-  if (value.at("format").to_number<int>() != format_version)
+  if (value.at("format").to_number<int>() != peers_format)
     throw std::runtime_error("its format is of another version of canopyd");
   if (json::value_to<std::string>(value.at("cluster")) != cluster.to_string())
     throw std::runtime_error("it is of another cluster");

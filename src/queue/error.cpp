@@ -10,7 +10,7 @@ namespace canopy::queue {
 namespace {
 
 // In the order of ErrorCode. The query codes are those of botocore's query-compatible traits.
-constexpr auto table = std::to_array<ErrorInfo>({
+constexpr auto error_table = std::to_array<ErrorInfo>({
     {"AccessDeniedException", "AccessDenied", 403, true},
     {"BatchEntryIdsNotDistinct", "AWS.SimpleQueueService.BatchEntryIdsNotDistinct", 400, true},
     {"BatchRequestTooLong", "AWS.SimpleQueueService.BatchRequestTooLong", 400, true},
@@ -41,8 +41,8 @@ constexpr auto table = std::to_array<ErrorInfo>({
 
 const ErrorInfo& info(ErrorCode code) noexcept {
   const auto index = static_cast<std::size_t>(code);
-  CANOPY_ASSERT(index < table.size());
-  return table[index];
+  CANOPY_ASSERT(index < error_table.size());
+  return error_table[index];
 }
 
 Error missing_parameter(std::string_view name) {

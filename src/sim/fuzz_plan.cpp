@@ -17,7 +17,7 @@ constexpr std::array<unsigned, 3> id_lengths{16, 32, 160};
 constexpr std::array<std::uint32_t, 5> children_limits{2, 3, 4, 8, 64};
 
 template <class Choices>
-auto one_of(Random& random, const Choices& choices) {
+auto choose(Random& random, const Choices& choices) {
   return choices[random.below(choices.size())];
 }
 
@@ -68,9 +68,9 @@ void FuzzPlan::choose_constants() {
   wan = random.chance(0.3);
   overlay.pastry = wan ? pastry::Config::wan() : pastry::Config::lan();
   overlay.scribe = wan ? scribe::Config::wan() : scribe::Config::lan();
-  overlay.pastry.id_bits = one_of(random, id_lengths);
-  overlay.pastry.b = one_of(random, digit_bits);
-  overlay.pastry.leaf_set_size = one_of(random, leaf_set_sizes);
+  overlay.pastry.id_bits = choose(random, id_lengths);
+  overlay.pastry.b = choose(random, digit_bits);
+  overlay.pastry.leaf_set_size = choose(random, leaf_set_sizes);
   overlay.pastry.neighborhood_size = 2 * overlay.pastry.leaf_set_size;
   nodes = static_cast<std::uint32_t>(30 + random.below(31));
   groups = static_cast<std::uint32_t>(2 + random.below(4));
@@ -105,7 +105,7 @@ void FuzzPlan::plan_use(MonoTime from, MonoTime to, unsigned count) {
                              ActKind::leave_group, ActKind::publish,    ActKind::publish};
   for (unsigned i = 0; i < count; ++i) {
     acts.push_back({.at = within(from, to),
-                    .kind = one_of(random, kinds),
+                    .kind = choose(random, kinds),
                     .node = static_cast<std::uint32_t>(random.below(nodes)),
                     .other = static_cast<std::uint32_t>(random.below(groups))});
   }
@@ -133,7 +133,7 @@ void FuzzPlan::plan_requests() {
                              ActKind::ask_all};
   for (MonoTime at(20s); at < healed; at += request_random_.jittered(2s, 0.9)) {
     acts.push_back({.at = at,
-                    .kind = one_of(request_random_, kinds),
+                    .kind = choose(request_random_, kinds),
                     .node = static_cast<std::uint32_t>(request_random_.below(nodes)),
                     .other = static_cast<std::uint32_t>(request_random_.below(groups))});
   }
@@ -155,7 +155,7 @@ void FuzzPlan::plan_faults() {
     kinds.push_back(static_cast<ActKind>(kind));
   }
   for (std::uint64_t extra = random.below(20); extra > 0; --extra) {
-    kinds.push_back(one_of(random, std::vector<ActKind>(kinds)));
+    kinds.push_back(choose(random, std::vector<ActKind>(kinds)));
   }
   for (const ActKind kind : kinds) {
     if (kind == ActKind::restart) continue;  // follows each crash and departure
@@ -197,7 +197,7 @@ void FuzzPlan::plan_fault(ActKind kind, MonoTime at) {
   // At once, soon, or well after everybody has noticed.
   const std::array<Duration, 3> pauses{Duration(1ms), about(config.probe_timeout),
                                        about(notice_time(config))};
-  const MonoTime back = std::min(at + one_of(random, pauses), healed - 1s);
+  const MonoTime back = std::min(at + choose(random, pauses), healed - 1s);
   const bool comes_back = random.chance(0.8);
   // The first crash is followed by a restart in all schedules.
   if (comes_back || (kind == ActKind::crash && !std::exchange(restarts_, true))) {
@@ -215,7 +215,7 @@ void FuzzPlan::choose_struck(Act& act) {
 }
 
 void FuzzPlan::plan_load() {
-  overlay.scribe.children_entries_max = one_of(load_random_, children_limits);
+  overlay.scribe.children_entries_max = choose(load_random_, children_limits);
   overlay.scribe.path_collapse = load_random_.chance(0.8);
   if (load_random_.chance(0.5)) plan_crowds();
 }

@@ -8,7 +8,7 @@ namespace canopy::sim {
 
 namespace {
 
-constexpr std::size_t findings_max = 10;
+constexpr std::size_t order_findings_max = 10;
 
 std::string text_of(const OrderChecker::Member& member, const Id& group,
                     const wire::Position& position, const char* what) {
@@ -20,7 +20,8 @@ std::string text_of(const OrderChecker::Member& member, const Id& group,
 
 void OrderChecker::find(const Member& member, const Id& group, const wire::Position& position,
                         const char* what) {
-  if (findings_.size() < findings_max) findings_.push_back(text_of(member, group, position, what));
+  if (findings_.size() < order_findings_max)
+    findings_.push_back(text_of(member, group, position, what));
 }
 
 void OrderChecker::seen(const wire::Multicast& multicast) {
@@ -127,7 +128,7 @@ Findings OrderChecker::judge() const {
     const auto end = places_.upper_bound({passed.group, passed.to});
     for (auto place = places_.upper_bound({passed.group, passed.after}); place != end; ++place) {
       if (elsewhere_before(passed, place->first, place->second)) continue;
-      if (had(passed, place->second) || findings.size() >= findings_max) continue;
+      if (had(passed, place->second) || findings.size() >= order_findings_max) continue;
       findings.push_back(text_of(passed.member, passed.group, place->first.second,
                                  "was neither given nor told to miss"));
     }

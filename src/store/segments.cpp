@@ -15,7 +15,7 @@ namespace {
 using boost::system::error_code;
 using boost::system::result;
 
-constexpr std::uint64_t no_end = std::numeric_limits<std::uint64_t>::max();
+constexpr std::uint64_t open_end = std::numeric_limits<std::uint64_t>::max();
 const std::string spare_name = "spare";
 
 }  // namespace
@@ -76,7 +76,7 @@ SegmentHeader Segments::read_header(std::uint64_t number) {
 
 std::string Segments::read_all(std::uint64_t number) {
   std::string name = segment_name(number);
-  result<std::string> bytes = disk_.read(name, 0, no_end);
+  result<std::string> bytes = disk_.read(name, 0, open_end);
   if (!bytes) throw Damage(disk_.path(name), "cannot be read: " + bytes.error().message());
   return std::move(*bytes);
 }
@@ -84,7 +84,7 @@ std::string Segments::read_all(std::uint64_t number) {
 void Segments::read_last() {
   const Segment& last = segments_.back();
   std::string bytes = read_all(last.number);
-  Scan scan = scan_frames(bytes, {last.number, last.first, options_.owner}, no_end,
+  Scan scan = scan_frames(bytes, {last.number, last.first, options_.owner}, open_end,
                           [](std::uint64_t, std::string_view) {});
   if (scan.damaged_before)
     throw Damage(disk_.path(segment_name(last.number)),

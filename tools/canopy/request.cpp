@@ -24,7 +24,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr std::size_t request_bytes_max = std::size_t{1} << 20;
+constexpr std::size_t request_size_max = std::size_t{1} << 20;
 // The daemon keeps the deadline; this is how long its answer may take then.
 constexpr Duration grace = 5s;
 
@@ -47,7 +47,7 @@ class Requesting {
     ask.token = command_.token;
     ask.content.headers = command_.headers;
     ask.content.payload =
-        Buffer::copy_of(command_.text == "-" ? read_input(request_bytes_max) : command_.text);
+        Buffer::copy_of(command_.text == "-" ? read_input(request_size_max) : command_.text);
     ask.to_all = command_.all;
     ask.replies = static_cast<std::uint32_t>(command_.replies);
     if (context_.timeout)

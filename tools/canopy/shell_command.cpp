@@ -24,7 +24,7 @@ using boost::system::error_code;
 
 namespace {
 
-constexpr std::size_t chunk_bytes = std::size_t{64} << 10;
+constexpr std::size_t pipe_read_bytes = std::size_t{64} << 10;
 
 [[noreturn]] void fail(int error) {
   throw Failure(fmt::format("cannot run /bin/sh: {}", std::strerror(error)));
@@ -90,7 +90,7 @@ ShellCommand::ShellCommand(asio::io_context& io, const std::string& command, std
       mark_(std::move(mark)),
       input_(std::move(input)),
       output_bytes_max_(output_bytes_max),
-      chunk_(chunk_bytes, '\0'),
+      chunk_(pipe_read_bytes, '\0'),
       done_(std::move(done)) {
   Pipe in;
   Pipe out;
