@@ -21,7 +21,7 @@ def environment_of(program):
         "PATH": f"{pathlib.Path(program).parent}:{environment['PATH']}",
         "AWS_CONFIG_FILE": "/dev/null", "AWS_SHARED_CREDENTIALS_FILE": "/dev/null",
         "AWS_ACCESS_KEY_ID": "x", "AWS_SECRET_ACCESS_KEY": "x", "AWS_DEFAULT_REGION": "us-east-1",
-        "AWS_PAGER": "", "AWS_MAX_ATTEMPTS": "1"}
+        "AWS_PAGER": "", "AWS_MAX_ATTEMPTS": "1", "AWS_EC2_METADATA_DISABLED": "true"}
 
 
 def readme_example():
