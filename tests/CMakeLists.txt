@@ -4,6 +4,9 @@ find_package(GTest REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 include(GoogleTest)
 
+# Test files reuse many local names, which would clash in larger batches.
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
+
 get_property(layers GLOBAL PROPERTY CANOPY_LAYERS)
 
 # tests/support: helpers that tests of several layers share, included as "support/<name>.hpp".
@@ -25,10 +28,22 @@ add_subdirectory(sim)
 add_subdirectory(gateway)
 canopy_existing(tools_common canopy_tools_common)
 canopy_tests(tools SERIAL SERIAL_SCRIPTS canopy_bench_test DEPENDS node sim LIBS ${tools_common})
-canopy_tests(system SERIAL SERIAL_SCRIPTS chaos_test DEPENDS node PROGRAMS canopyd canopy)
+canopy_tests(system SERIAL_SCRIPTS chaos_test DEPENDS node PROGRAMS canopyd canopy)
 canopy_tests(compat SERIAL_SCRIPTS mixed_ring_test DEPENDS node)
-# This test may have to build the release first.
-set_tests_properties(compat.mixed_ring_test PROPERTIES TIMEOUT 2400)
+set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
+  ${CMAKE_CURRENT_LIST_DIR}/system/schedule.cmake)
+
+if(TEST compat.mixed_ring_test)
+  # This test may have to build the release first.
+  set_tests_properties(compat.mixed_ring_test PROPERTIES TIMEOUT 2400)
+endif()
+if(TEST sim.fuzz_test)
+  set_tests_properties(sim.fuzz_test PROPERTIES TIMEOUT 1800 COST 500)
+endif()
+if(NOT TARGET sim_test AND NOT TEST tools.canopy_bench_test)
+  set_target_properties(canopy_sim canopy-sim canopy-sim-planted canopy-bench
+    PROPERTIES EXCLUDE_FROM_ALL ON)
+endif()
 
 # canopy_test_headers(<name> HEADERS <header>... TESTS <program>...)
 # Precompiles in a target of its own: those that reuse a target's headers wait for all of it.

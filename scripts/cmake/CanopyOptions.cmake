@@ -7,6 +7,8 @@ option(CANOPY_WERROR "Treat warnings as errors" ${PROJECT_IS_TOP_LEVEL})
 option(CANOPY_FUZZERS "Build the libFuzzer targets (clang only)" OFF)
 option(CANOPY_COVERAGE "Instrument for gcov" OFF)
 set(CANOPY_SANITIZE "" CACHE STRING "Sanitizers, separated by commas: address,undefined or thread")
+set(CANOPY_GCC_OPTIONS "" CACHE STRING "Compiler options that are passed only to GCC")
+set(CANOPY_TEST_FOLDERS "" CACHE STRING "Folders of tests/ to build and run; empty means all")
 
 find_program(CANOPY_CCACHE ccache)
 mark_as_advanced(CANOPY_CCACHE)
@@ -38,7 +40,7 @@ target_link_libraries(canopy_options INTERFACE Threads::Threads)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(canopy_options INTERFACE "SHELL:-Xclang -fno-pch-timestamp")
 else()
-  target_compile_options(canopy_options INTERFACE -fpch-preprocess)
+  target_compile_options(canopy_options INTERFACE -fpch-preprocess ${CANOPY_GCC_OPTIONS})
 endif()
 
 target_compile_options(canopy_warnings INTERFACE

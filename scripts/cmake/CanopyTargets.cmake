@@ -74,16 +74,26 @@ function(canopy_program name)
 endfunction()
 
 # Tests need not run fast, and compile a quarter faster so.
-set(CANOPY_TEST_OPTIONS "$<$<CONFIG:Release>:-O1;-g0>")
+set(CANOPY_TEST_OPTIONS "$<$<CONFIG:Release>:-O1;-g0>" CACHE STRING "Compiler options for tests")
+
+# Tests in these folders depend on real clocks. scripts/test gives them priority over the others.
+set(CANOPY_REALTIME_FOLDERS store net gateway node tools system compat)
 
 # canopy_tests(<folder> [SERIAL] [SERIAL_SCRIPTS <name>...] [DEPENDS <layer>...]
 #              [LIBS <target>...] [PROGRAMS <target>...])
 # tests/<folder>/*.cpp -> program <folder>_test, each of its cases a test of ctest;
 # tests/<folder>/*_test.py -> one test each, which finds the programs in CANOPY_BIN_DIR.
 # SERIAL, SERIAL_SCRIPTS: cases, or scripts, that measure times or keep the whole machine
-# busy, so nothing else runs beside them. PROGRAMS: what they start.
+# busy, so no other real-time test runs beside them. PROGRAMS: what they start.
 function(canopy_tests folder)
   cmake_parse_arguments(arg "SERIAL" "" "DEPENDS;LIBS;PROGRAMS;SERIAL_SCRIPTS" ${ARGN})
+  if(CANOPY_TEST_FOLDERS AND NOT folder IN_LIST CANOPY_TEST_FOLDERS)
+    return()
+  endif()
+  set(label ${folder})
+  if(folder IN_LIST CANOPY_REALTIME_FOLDERS)
+    set(label realtime-${folder})
+  endif()
   set(serial OFF)
   if(arg_SERIAL)
     set(serial ON)
@@ -109,7 +119,7 @@ function(canopy_tests folder)
       TEST_PREFIX "${folder}."
       DISCOVERY_MODE PRE_TEST
       DISCOVERY_TIMEOUT 60
-      PROPERTIES TIMEOUT 300 RUN_SERIAL ${serial} LABELS ${folder})
+      PROPERTIES TIMEOUT 300 RUN_SERIAL ${serial} LABELS ${label})
   endif()
 
   file(GLOB scripts CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${folder}/*_test.py)
@@ -126,7 +136,7 @@ function(canopy_tests folder)
       CANOPY_BUILD_DIR=${PROJECT_BINARY_DIR}
       CANOPY_SANITIZE=${CANOPY_SANITIZE})
     set_tests_properties(${folder}.${stem} PROPERTIES
-      TIMEOUT 600 RUN_SERIAL ${script_serial} SKIP_RETURN_CODE 77 LABELS ${folder}
+      TIMEOUT 600 RUN_SERIAL ${script_serial} SKIP_RETURN_CODE 77 LABELS ${label}
       ENVIRONMENT "${environment}")
   endforeach()
 endfunction()

@@ -8,7 +8,8 @@ import unittest
 
 BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
 SANITIZED = bool(os.environ.get("CANOPY_SANITIZE"))
-SEEDS = "1..20" if SANITIZED else "1..200"
+FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
+SEEDS = "1..200" if FULL and not SANITIZED else "1..20"
 PLANTED_SEEDS = "1..500"
 RARE_SEEDS = "340..539"  # which of them take the rarest branches changes with the protocol
 
@@ -28,7 +29,7 @@ class Fuzz(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         self.assertNotIn("failed_seed", json.loads(result.stdout))
 
-    @unittest.skipIf(SANITIZED, "takes long")
+    @unittest.skipIf(SANITIZED or not FULL, "needs a full run without sanitizers")
     def test_every_branch_that_is_marked_as_rare_is_taken(self):
         result = fuzz("--hard", "--rare", "--seeds", RARE_SEEDS)
         self.assertEqual(result.returncode, 0, result.stderr)
@@ -108,6 +109,8 @@ class Fuzz(unittest.TestCase):
             self.assertIn("1..100", result.stderr)
 
     def check_planted(self, name, *options):
+        if not FULL and (SANITIZED or name in ("lost-forgotten", "gap-not-told")):
+            self.skipTest("the search takes long; it needs a full run")
         result = fuzz(*options, "--seeds", PLANTED_SEEDS, "--json", planted_bug=name)
         self.assertEqual(result.returncode, 1, f"{name}: not found in seeds {PLANTED_SEEDS}")
         seed = json.loads(result.stdout)["failed_seed"]

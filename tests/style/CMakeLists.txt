@@ -17,10 +17,15 @@ list(JOIN boost_definitions " " boost_definitions)
 canopy_check(layers)
 canopy_check(format)
 canopy_check(style)
-canopy_check(headers
+set(header_options
   --compiler ${CMAKE_CXX_COMPILER}
   --scratch ${PROJECT_BINARY_DIR}/headers
   "--flags=-I${PROJECT_BINARY_DIR}/proto ${boost_includes} ${boost_definitions}")
+canopy_check(headers --full-run-only ${header_options})
+add_test(NAME style.public_headers
+  COMMAND ${PROJECT_SOURCE_DIR}/scripts/check-headers --public ${header_options})
+set_tests_properties(style.headers style.public_headers PROPERTIES
+  TIMEOUT 1800 SKIP_RETURN_CODE 77 LABELS style RESOURCE_LOCK header_scratch)
 
 # The high cost makes ctest start this long test first.
 add_test(NAME style.lint

@@ -15,6 +15,7 @@
 #include <signal.h>
 
 #include "base/random.hpp"
+#include "support/full_run.hpp"
 #include "system/cluster.hpp"
 #include "system/figures.hpp"
 #include "system/members.hpp"
@@ -30,10 +31,10 @@ constexpr std::size_t hops = 20;
 constexpr std::size_t ordered_daemons = ordered_members + hops;
 constexpr unsigned digit_bits = 2;
 constexpr std::size_t rate = 1000 / slowness;  // messages a second
-constexpr seconds load_time{60};
+const seconds load_time{full_run() ? 60 : 15};
 constexpr seconds settle_time{30};
-constexpr milliseconds kill_interval{1000};  // as long as a forwarder can be spared
-constexpr std::uint64_t kills_min = 3;       // there may be few that can be spared
+constexpr milliseconds kill_interval{1000};          // as long as a forwarder can be spared
+const std::uint64_t kills_min = full_run() ? 3 : 1;  // there may be few that can be spared
 constexpr milliseconds down_time{1000};
 
 class OrderedTest : public testing::Test {

@@ -1,4 +1,4 @@
-// A member that stops reading for half a minute under load, in an ordered and a
+// A member that stops reading for a while under load, in an ordered and a
 // best-effort group: the others get their messages as before, nobody's memory
 // grows beyond its bounds, and once it goes on it gets the rest, or is told how
 // much it does not get. Small digits and leaf sets, so that trees have forwarders.
@@ -18,6 +18,7 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 
+#include "support/full_run.hpp"
 #include "system/cluster.hpp"
 #include "system/figures.hpp"
 #include "system/members.hpp"
@@ -36,10 +37,10 @@ constexpr std::size_t publisher = 0;
 constexpr unsigned bits_per_digit = 2;
 
 constexpr std::size_t load_rate = 160 / slowness;  // messages a second to each group
-constexpr std::size_t payload_size = 4096;         // 20 MB in the time of the stop
-constexpr seconds before_time{10};
-constexpr seconds stop_time{30};
-constexpr seconds after_time{5};
+constexpr std::size_t payload_size = 4096;         // 20 MB during the stop of a full run
+const seconds before_time{full_run() ? 10 : 3};
+const seconds stop_time{full_run() ? 30 : 10};
+const seconds after_time{full_run() ? 5 : 3};
 constexpr seconds calm_time{60};
 
 // What a daemon may keep for members that are behind, of both groups: histories of

@@ -1,0 +1,58 @@
+# shellcheck shell=bash
+# Runs the tests of a build in two concurrent groups and counts the results.
+#
+# Tests labelled realtime-* mostly wait for timers and sockets. All others only compute, so they run
+# at a low priority and use the processor time that the first group leaves idle.
+
+# run_test_group BUILD NAME NICENESS CTEST_ARGUMENT...
+run_test_group() {
+    local directory=$1/test-groups/$2 niceness=$3
+    shift 3
+    # Two ctest processes cannot share a directory.
+    mkdir -p "$directory"
+    : >"$directory/ctest.log"
+    echo 'subdirs("../..")' >"$directory/CTestTestfile.cmake"
+    nice -n "$niceness" ctest --test-dir "$directory" --output-on-failure --no-tests=ignore \
+        --output-log "$directory/ctest.log" "$@" </dev/null ||
+        echo "ctest exited with status $?" >>"$directory/ctest.log"
+}
+
+# run_test_groups BUILD CTEST_ARGUMENT...
+run_test_groups() {
+    local build=$1 cores realtime_jobs
+    shift
+    cores=$(nproc)
+    realtime_jobs=$((cores + 2))
+    if grep -qs '^CANOPY_SANITIZE:STRING=.' "$build/CMakeCache.txt"; then
+        realtime_jobs=$cores
+    fi
+    # Listing the tests writes GoogleTest's discovery files, which both groups then only read.
+    ctest --test-dir "$build" --show-only >/dev/null
+    # Unlike background jobs, both sides of a pipeline receive Ctrl-C.
+    {
+        run_test_group "$build" compute 15 -LE realtime -j "$cores" "$@" >&3 |
+            run_test_group "$build" realtime 0 -L realtime \
+                -j "${CANOPY_TEST_JOBS:-$realtime_jobs}" "$@"
+    } 3>&1
+}
+
+# summarize_tests CTEST_LOG...: fails if a test failed, ctest itself failed, or there was no test.
+summarize_tests() {
+    awk '
+        /^ *[0-9]+\/[0-9]+ +Test +#[0-9]+: / {
+            if (/ Passed +[0-9.]+ sec$/) passed++
+            else if (/\*\*\*Skipped/) { skipped++; print "skipped: " $4 }
+            else if (/\(Disabled\)/) { skipped++; print "skipped: " $4 " (needs --full)" }
+            else { failed++; has_failure[FILENAME] = 1; print "FAILED: " $4 " (" FILENAME ")" }
+        }
+        /^ctest exited with status/ && !has_failure[FILENAME] {
+            failed++
+            print "FAILED: " $0 " (" FILENAME ")"
+        }
+        END {
+            none = passed + failed + skipped == 0
+            if (none) print "no tests ran"
+            printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped
+            exit failed > 0 || none
+        }' "$@"
+}

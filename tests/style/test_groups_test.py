@@ -1,0 +1,48 @@
+"""scripts/test runs both groups of tests and reports passes, failures and skips separately."""
+import os
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+LIBRARY = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"]) / "scripts/lib/test_groups.sh"
+SCRIPT = """set -euo pipefail
+source "$0"
+run_test_groups build -R "$1"
+summarize_tests build/test-groups/*/ctest.log
+"""
+TESTS = """
+add_test(good.compute true)
+add_test(good.realtime true)
+add_test(good.skipped sh -c "exit 77")
+add_test(good.disabled false)
+add_test(bad.compute false)
+add_test(bad.realtime sh -c "kill -KILL $$")
+add_test(bad.missing ./missing)
+add_test(interrupted sh -c "kill -KILL $PPID")
+set_tests_properties(good.realtime bad.realtime PROPERTIES LABELS realtime)
+set_tests_properties(good.skipped PROPERTIES SKIP_RETURN_CODE 77)
+set_tests_properties(good.disabled PROPERTIES DISABLED ON)
+"""
+
+
+class Summary(unittest.TestCase):
+    def test_counts_and_exit_status(self):
+        with tempfile.TemporaryDirectory() as folder:
+            build = pathlib.Path(folder) / "build"
+            build.mkdir()
+            (build / "CTestTestfile.cmake").write_text(TESTS, encoding="utf-8")
+            for pattern, status, summary in (("good|bad", 1, "2 passed, 3 failed, 2 skipped"),
+                                             ("good", 0, "2 passed, 0 failed, 2 skipped"),
+                                             ("good.compute", 0, "1 passed, 0 failed, 0 skipped"),
+                                             ("interrupted", 1, "0 passed, 1 failed, 0 skipped"),
+                                             ("nothing", 1, "0 passed, 0 failed, 0 skipped")):
+                with self.subTest(pattern):
+                    result = subprocess.run(["bash", "-c", SCRIPT, LIBRARY, pattern], cwd=folder,
+                                            capture_output=True, text=True, timeout=60, check=False)
+                    self.assertEqual((result.returncode, result.stdout.splitlines()[-1]),
+                                     (status, summary), result.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
