@@ -27,7 +27,8 @@ endforeach()
 add_subdirectory(sim)
 add_subdirectory(gateway)
 canopy_existing(tools_common canopy_tools_common)
-canopy_tests(tools SERIAL SERIAL_SCRIPTS canopy_bench_test DEPENDS node sim LIBS ${tools_common})
+canopy_tests(tools SERIAL SERIAL_SCRIPTS canopy_bench_test canopy_flow_test
+  DEPENDS node sim LIBS ${tools_common})
 canopy_tests(system SERIAL_SCRIPTS chaos_test DEPENDS node PROGRAMS canopyd canopy)
 canopy_tests(compat SERIAL_SCRIPTS mixed_ring_test DEPENDS node)
 set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES

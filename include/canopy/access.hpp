@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include <canopy/flow.hpp>
 #include <canopy/key.hpp>
 #include <canopy/message.hpp>
 
@@ -50,6 +51,9 @@ struct CreateOptions {
   GroupMode mode = GroupMode::best_effort;
   AccessList access = {};  // manage, if it is nobody: this node
   std::string token = {};  // where roots let not everybody create groups
+  // FlowPolicy::drop keeps every subscriber from slowing the group. Otherwise each subscription
+  // chooses. A group that has been created keeps its setting.
+  FlowPolicy flow = FlowPolicy::automatic;
 };
 
 struct CreateResult {

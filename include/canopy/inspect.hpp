@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include <canopy/flow.hpp>
 #include <canopy/key.hpp>
 #include <canopy/message.hpp>
 
@@ -75,6 +76,7 @@ struct TreeNode {
   bool denied = false;    // it has not told, as the access list that it has forbids it
   // To its parent, as it was measured last; none if it was not yet.
   std::optional<std::chrono::microseconds> round_trip;
+  std::vector<SlowConsumer> slow_consumers = {};  // at most four
 };
 
 struct Tree {

@@ -15,6 +15,7 @@
 
 #include <boost/system/error_code.hpp>
 
+#include <canopy/flow.hpp>
 #include <canopy/key.hpp>
 #include <canopy/payload.hpp>
 
@@ -90,18 +91,24 @@ struct Gap {
   std::uint64_t epoch = 0;
   std::uint64_t first = 0;
   std::uint64_t last = 0;
-  friend bool operator==(const Gap&, const Gap&) = default;
+  LossCause cause = LossCause::unknown;  // not compared
+
+  friend bool operator==(const Gap& a, const Gap& b) {
+    return a.epoch == b.epoch && a.first == b.first && a.last == b.last;
+  }
 };
 
-// So many messages were lost: the subscription's queue was full and dropped the
-// oldest ones, which would have come where this event stands; or, in a
-// best-effort group, they did not come through the tree while it was repaired,
-// told within some heartbeats. The latter is exact as long as the group's root
-// lives: counted from the first message after joining, or after the root before.
+// Messages were lost. If the subscription's queue overflowed, this event stands where they would
+// have come. Losses in a best-effort group's tree are reported two heartbeats later. A count of 0
+// means that an unknown number, possibly none, was lost: the root failed, for example.
 struct Lost {
   std::uint64_t count = 0;
-  bool on_the_way = false;  // in the tree
-  friend bool operator==(const Lost&, const Lost&) = default;
+  bool on_the_way = false;               // in the tree
+  LossCause cause = LossCause::unknown;  // not compared
+
+  friend bool operator==(const Lost& a, const Lost& b) {
+    return a.count == b.count && a.on_the_way == b.on_the_way;
+  }
 };
 
 // The group has had no message yet, or nobody who was asked remembers one

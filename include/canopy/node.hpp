@@ -18,8 +18,10 @@
 // node is a member of the ring, queue_full when the mailbox is full,
 // shutting_down once it departs, cancelled.
 // Cancellation: every operation can be cancelled through its handler's
-// cancellation slot (total): it then completes with errc::cancelled at once,
-// and what the other side does about it is no longer reported.
+// cancellation slot: it then completes with errc::cancelled at once, and what the other side
+// does about it is no longer reported. A publish, anycast, reply or change of a group that the
+// node's thread has started cannot be undone, so it ignores cancellation_type::total. Use
+// terminal or partial to stop waiting for it.
 // Lifetimes: destroying the Node stops it without a goodbye (async_stop says
 // it); operations under way complete with errc::shutting_down and
 // subscriptions end with Detached. The executor's context must outlive it.
@@ -48,6 +50,10 @@
 namespace canopy {
 
 class Gateway;
+
+namespace node {
+class PublishIntake;
+}
 
 enum class Beginning : std::uint8_t {
   founds,   // a new cluster
@@ -174,6 +180,10 @@ class Node {
   // group a node's messages come in the order of its calls, except that one whose
   // publish has failed may come later, or never.
   //
+  // Messages published together are sent as one batch. While a subscriber's queue is full, the
+  // operation waits (flow.hpp); that time does not count towards its timeout. Bound the number of
+  // publishes in flight: beyond 64 MiB of waiting messages they fail with queue_full.
+  //
   // Completion: void(error_code, PublishResult), see Ack for when. The result
   // holds the message's id also when the error says that it may not have
   // arrived. That members lack it is no error. bad_name, too_large,
@@ -191,8 +201,8 @@ class Node {
   }
 
   // Sends a message to one member, the nearest in the tree that is willing: one of
-  // its subscriptions accepts anycasts and has room for it. A peer's subscriptions
-  // take turns.
+  // its subscriptions accepts anycasts and has room for it. Equally near members, and a
+  // peer's subscriptions, take turns. One with a backlog is passed over if another has none.
   //
   // A search that is lost with a peer is begun again; a member does not take a
   // message twice. Two members may have it if the first one dies with it, or its
@@ -316,6 +326,7 @@ class Node {
 
  private:
   friend class Gateway;
+  friend class node::PublishIntake;
 
   std::shared_ptr<detail::NodeCore> core_;
   detail::NodeRef ref_;

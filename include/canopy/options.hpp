@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <canopy/access.hpp>
+#include <canopy/flow.hpp>
 
 namespace canopy {
 
@@ -98,6 +99,7 @@ struct NodeOptions {
   std::size_t walk_peers_max = 100'000;  // nodes that async_tree or async_ring visits
 
   std::chrono::milliseconds departure_time_max{5000};  // for async_stop
+  FlowOptions flow = {};
 };
 
 // A node or its gateway cannot start: what() says what is wrong and what to do.

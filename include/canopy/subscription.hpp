@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,7 +26,8 @@ namespace canopy {
 
 namespace detail {
 class SubscriptionState;
-}
+struct ClientProgress;
+}  // namespace detail
 
 // Room that the queues of several subscriptions share, beside their own bounds.
 // Thread-safe.
@@ -37,13 +39,14 @@ class QueueRoom {
   friend class detail::SubscriptionState;
   const std::size_t bytes_max_;
   std::atomic<std::size_t> bytes_ = 0;
+  std::shared_ptr<detail::ClientProgress> client_;  // of a daemon's client that reports progress
 };
 
-// The queue between the tree and the subscriber. A full one drops its oldest
-// messages and tells how many by Lost. That of an ordered group drops nothing:
-// what does not fit is taken later from what the node keeps of the group anyway
-// (30 seconds, 16 MiB), and what has left that is a Gap. Anycasts are not dropped
-// by either: they go to another member when there is no room.
+// The queue between the tree and the subscriber. While it is full, publishers wait (see `flow`),
+// and messages already in flight may exceed its bounds by up to 32 MiB. A lagging subscriber, or
+// one with FlowPolicy::drop, loses the oldest messages instead and gets Lost. In an ordered group
+// it first catches up from the node's history (30 seconds, 16 MiB), and gets a Gap for the rest.
+// Anycasts are never dropped: they go to another member when there is no room.
 struct JoinOptions {
   std::size_t queue_messages_max = 65'536;
   std::size_t queue_bytes_max = 64U << 20;  // payloads, headers and bookkeeping
@@ -60,6 +63,13 @@ struct JoinOptions {
   // there was none, within some seconds. Where something is published just then,
   // that may come in its stead.
   bool last = false;
+  // Unset: FlowPolicy::drop if the queue's bounds were lowered or `shared_room` is set, otherwise
+  // the node's default.
+  std::optional<FlowPolicy> flow = {};
+  std::string name = {};  // identifies a slow subscriber in logs and in Node::async_tree
+  // Continues after an earlier Subscription::position(), and overrides `last`. An ordered group
+  // replays what its peers still retain. Everything else is reported as Gap or Lost.
+  std::optional<StreamPosition> resume_after = {};
 };
 
 class Subscription {
@@ -99,9 +109,14 @@ class Subscription {
   // Messages that it did not get so far because it read too slowly. Thread-safe.
   std::uint64_t lost() const noexcept;
 
+  // The position after the last event received, for JoinOptions::resume_after. Thread-safe.
+  StreamPosition position() const;
+
   explicit operator bool() const noexcept { return state_ != nullptr; }
 
  private:
+  friend class detail::SubscriptionState;
+
   static void start_receive(const std::shared_ptr<detail::SubscriptionState>& state,
                             std::size_t max_events, detail::Completion<std::vector<Event>> done);
 

@@ -15,6 +15,7 @@ class Fifo {
   bool empty() const noexcept { return head_ == items_.size(); }
   std::size_t size() const noexcept { return items_.size() - head_; }
   const T& front() const noexcept { return items_[head_]; }
+  T& front() noexcept { return items_[head_]; }
 
   void push(T item) { items_.push_back(std::move(item)); }
 

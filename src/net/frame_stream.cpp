@@ -28,8 +28,13 @@ void StreamPool::give_back(std::unique_ptr<WriteBatch> batch) {
 
 FrameStream::FrameStream(Socket socket, std::shared_ptr<StreamPool> pool,
                          std::size_t frame_bytes_max)
-    : socket_(std::move(socket)), pool_(std::move(pool)), parser_(frame_bytes_max) {
+    : socket_(static_cast<asio::io_context&>(
+          asio::query(socket.get_executor(), asio::execution::context))),
+      pool_(std::move(pool)),
+      parser_(frame_bytes_max) {
   error_code ignored;
+  const auto protocol = socket.local_endpoint(ignored).protocol();
+  socket_.assign(protocol, socket.release(ignored), ignored);
   socket_.non_blocking(true, ignored);
 }
 
@@ -167,7 +172,11 @@ void FrameStream::write_turn() {
     if (batch_->empty()) return all_written();
   }
   if (!write_some()) return;
-  pool_->give_back(std::move(batch_));
+  // Another turn is needed only if there is more to write.
+  batch_->clear();
+  gather(*batch_);
+  if (!open_) return;
+  if (batch_->empty()) return all_written();
   post_write_turn();
 }
 

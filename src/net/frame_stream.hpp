@@ -19,6 +19,7 @@
 #include <vector>
 
 #include <boost/asio/generic/stream_protocol.hpp>
+#include <boost/asio/io_context.hpp>
 #include <boost/system/error_code.hpp>
 
 #include "base/time.hpp"
@@ -104,7 +105,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
 
   void set_frame_bytes_max(std::size_t bytes) noexcept { parser_.set_max_frame(bytes); }
   StreamCounters& stream_counters() noexcept { return pool_->counters; }
-  Socket& socket() noexcept { return socket_; }
+  auto& socket() noexcept { return socket_; }
 
  private:
   enum class WriteState {
@@ -127,7 +128,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void write_failed(const boost::system::error_code& error);
   void all_written();
 
-  Socket socket_;
+  // A concrete executor saves copying a polymorphic one for every read and write.
+  Socket::rebind_executor<boost::asio::io_context::executor_type>::other socket_;
   std::shared_ptr<StreamPool> pool_;
   wire::FrameParser parser_;
   std::unique_ptr<WriteBatch> batch_;

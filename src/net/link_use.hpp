@@ -7,9 +7,11 @@
 
 #include <boost/system/error_code.hpp>
 
+#include "base/fifo.hpp"
 #include "base/peer.hpp"
 #include "base/time.hpp"
 #include "wire/group_dictionary.hpp"
+#include "wire/message.hpp"
 
 namespace canopy::net {
 
@@ -26,8 +28,11 @@ struct LinkUse {
   SeedDone seed_done;          // the link is dialled to whoever is there
   PeerEntry* challenged = nullptr;  // waits until this peer answers or does not
   bool handshake_counted = false;
-  bool given_up = false;          // for want of progress
-  std::weak_ptr<Link> successor;  // waits with reading until this link has been read to its end
+  bool given_up = false;            // for want of progress
+  std::weak_ptr<Link> successor;    // waits with reading until this link has been read to its end
+  bool flow_control = false;        // both ends support wire::feature::flow_control
+  Fifo<wire::Message> split_batch;  // the unsent part of a batch, for a peer that does not
+  std::uint64_t bytes_sent = 0;
   wire::SendDictionary send_groups;
   wire::ReceiveDictionary receive_groups;
   MonoTime established_at{};

@@ -11,6 +11,7 @@
 #include "net/clock.hpp"
 #include "net/log.hpp"
 #include "wire/codec.hpp"
+#include "wire/split.hpp"
 
 namespace canopy::net {
 
@@ -21,6 +22,18 @@ namespace {
 
 constexpr Duration sweep_interval_max = std::chrono::seconds(5);
 constexpr Duration idle_before_eviction = std::chrono::seconds(1);
+
+// The next message for the link. Batches are split here if the peer does not support them.
+std::optional<wire::Message> next_message(LinkUse& use, Outbox& outbox) {
+  if (use.split_batch.empty()) {
+    auto message = outbox.pop();
+    if (!message || use.flow_control) return message;
+    for (wire::Message& part : wire::split_for_older_peer(*message))
+      use.split_batch.push(std::move(part));
+    if (use.split_batch.empty()) return message;
+  }
+  return use.split_batch.pop();
+}
 
 Disconnect reason_of(StreamEnd::Kind kind) {
   switch (kind) {
@@ -108,7 +121,7 @@ void Links::link_gather(Link& link, WriteBatch& batch) {
   if (entry->greeting && own_dial_survives(self_.peer.id, entry->id)) return;
   Outbox& outbox = entry->outbox;
   while (!batch.full()) {
-    const auto message = shutting_down_ ? outbox.pop_control() : outbox.pop();
+    const auto message = shutting_down_ ? outbox.pop_control() : next_message(link.use, outbox);
     if (!message) break;
     auto frame = wire::encode(*message, peers_, link.use.send_groups, options_.frame_bytes_max);
     if (frame)
@@ -117,6 +130,7 @@ void Links::link_gather(Link& link, WriteBatch& batch) {
       log::error("a {} for {} exceeds a limit of the protocol and is dropped",
                  wire::type_name(*message), peers_[link.use.peer].name);
   }
+  link.use.bytes_sent += batch.bytes();
   if (!batch.empty()) link.use.last_used = mono_now();
   if (shutting_down_ && !batch.full()) link.leave();
 }
@@ -270,6 +284,12 @@ bool Links::has_link(PeerRef peer) {
 std::size_t Links::queued_bytes(PeerRef peer) {
   const PeerEntry* entry = book_.find(peer);
   return entry ? entry->outbox.bytes() : 0;
+}
+
+wire::LinkStatus Links::status(PeerRef peer) {
+  const PeerEntry* entry = book_.find(peer);
+  if (!entry || !entry->link) return {};
+  return {entry->link->use.flow_control, entry->link->use.bytes_sent};
 }
 
 void Links::collect_refs(std::vector<PeerRef>& refs) const {

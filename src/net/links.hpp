@@ -36,6 +36,7 @@
 #include "net/options.hpp"
 #include "net/peer_book.hpp"
 #include "net/tcp_listener.hpp"
+#include "wire/env.hpp"
 #include "wire/hello.hpp"
 #include "wire/message.hpp"
 
@@ -69,6 +70,7 @@ class Links final : private LinkHost {
   bool has_link(PeerRef peer);
   // What waits for the peer; beyond the limits of OutboxLimits the oldest goes.
   std::size_t queued_bytes(PeerRef peer);
+  wire::LinkStatus status(PeerRef peer);
 
   // Every PeerRef in use here, for PeerTable::sweep(). Duplicates are possible.
   void collect_refs(std::vector<PeerRef>& refs) const;

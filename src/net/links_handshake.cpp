@@ -43,6 +43,7 @@ HelloReject name_in_use(const PeerDescriptor& holder, const Endpoint& remote) {
 }  // namespace
 
 void Links::link_hello(Link& link, wire::Hello hello) {
+  link.use.flow_control = (hello.features & self_.features & wire::feature::flow_control) != 0;
   if (const auto reject = refusal_of(link, hello)) return refuse(link, *reject);
   if (hello.peer.id == self_.peer.id) return refuse_namesake(link, hello.peer);
   const PeerRef peer = peers_.intern(hello.peer);

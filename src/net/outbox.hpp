@@ -22,7 +22,8 @@ struct ClassLimits {
 
 struct OutboxLimits {
   ClassLimits control{16384, std::size_t{2} << 20};
-  ClassLimits bulk{16384, std::size_t{8} << 20};
+  // A last resort: flow control keeps multicasts and publishes below this.
+  ClassLimits bulk{262'144, std::size_t{128} << 20};
 };
 
 class Outbox {

@@ -37,6 +37,7 @@ JoinOptions join_options() {
   JoinOptions options;
   options.queue_messages_max = waiting_messages_max;
   options.queue_bytes_max = waiting_bytes_max;
+  options.flow = FlowPolicy::automatic;
   options.accept_anycast = false;  // an anycast is for one member that takes it
   return options;
 }
@@ -129,8 +130,9 @@ struct Bridges::Bridge {
   const queue::BridgeName name;
   const GroupName group;
   std::string shown_group;
-  BridgeCounts counts;     // as the queue has them
-  std::uint64_t lost = 0;  // in addition
+  BridgeCounts counts;      // as the queue has them
+  std::uint64_t lost = 0;   // in addition
+  StreamPosition position;  // after the last event received; stored with that event
   asio::steady_timer timer;
 
   Subscription subscription;
@@ -268,6 +270,7 @@ Bridges::BridgePtr Bridges::ensure(const queue::Bridge& known) {
   const bool needs_creator = bridge->group.name.find('@') != std::string::npos;
   bridge->shown_group = bridge->group.to_string(needs_creator ? "" : cluster_);
   bridge->counts = known.counts;
+  bridge->position = known.position;
   join(bridge);
   return bridge;
 }
@@ -335,6 +338,8 @@ void Bridges::join(const BridgePtr& bridge) {
   JoinOptions options = join_options();
   const std::string_view token = tokens_.of(bridge->group);
   options.token = bridge->verbatim_token ? token : trim_blanks(token);
+  options.name = "bridge to " + bridge->name.queue.name;
+  if (bridge->position != StreamPosition{}) options.resume_after = bridge->position;
   node_.join(bridge->group, options,
              bound(bridge, [](Bridges& self, const BridgePtr& one, error_code error,
                               Subscription subscription) {
@@ -355,7 +360,10 @@ void Bridges::joined(const BridgePtr& bridge, error_code error, Subscription sub
   if (error == errc::shutting_down) return;  // the node is gone
   if (error) return later(bridge, join_pause, &Bridges::join);
   bridge->subscription = std::move(subscription);
-  receive(bridge);
+  if (bridge->position != StreamPosition{}) return receive(bridge);
+  // Store the starting position, so that a restart before the first message resumes too.
+  bridge->position = bridge->subscription.position();
+  send(bridge);
 }
 
 void Bridges::receive(const BridgePtr& bridge) {
@@ -367,11 +375,12 @@ void Bridges::receive(const BridgePtr& bridge) {
 }
 
 void Bridges::received(const BridgePtr& bridge, error_code error, std::vector<Event> events) {
+  bridge->position = bridge->subscription.position();
   for (Event& event : events) {
     if (auto* message = std::get_if<Message>(&event)) {
       bridge->received.push_back(std::move(*message));
     } else if (const auto* lost = std::get_if<Lost>(&event)) {
-      lose(*bridge, lost->count);
+      lose(*bridge, std::max<std::uint64_t>(lost->count, 1));
     } else if (const auto* gap = std::get_if<Gap>(&event)) {
       lose(*bridge, gap->last >= gap->first ? gap->last - gap->first + 1 : 1);
     } else if (const auto* detached = std::get_if<Detached>(&event)) {
@@ -411,6 +420,7 @@ void Bridges::send(const BridgePtr& bridge) {
   }
   bridge->sending = action.multicasts.size();
   bridge->sending_lost = bridge->lost;
+  if (bridge->sending == bridge->received.size()) action.position = bridge->position;
   ask(std::move(action), [weak = std::weak_ptr(bridge)](Bridges& self, queue::Outcome outcome) {
     const BridgePtr one = weak.lock();
     if (one && !one->over) self.sent(one, outcome);

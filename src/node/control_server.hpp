@@ -1,5 +1,5 @@
 // A daemon's side of the control socket: carries out what `canopy` asks for, on
-// a Node, through its public interface only, and on the queues of its gateway.
+// a Node and on the queues of its gateway.
 //
 // Bounded: the number of clients, each one's requests under way and groups
 // joined, and the bytes queued for it. A client that asks too much at once is
@@ -37,6 +37,7 @@ struct ControlLimits {
   std::size_t subscription_bytes_max = std::size_t{4} << 20;
   std::size_t client_bytes_max = std::size_t{64} << 20;
   std::size_t queue_bytes_max = std::size_t{1} << 20;
+  FlowPolicy flow = FlowPolicy::automatic;  // of joins that name no policy
 };
 
 struct ControlCounters {

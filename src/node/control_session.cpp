@@ -15,6 +15,9 @@
 #include "base/mix.hpp"
 #include "node/access_text.hpp"
 #include "node/control_values.hpp"
+#include "node/message_run.hpp"
+#include "node/publish_intake.hpp"
+#include "node/subscription_state.hpp"
 #include "node/values.hpp"
 #include "scribe/group_name.hpp"
 
@@ -26,8 +29,8 @@ using boost::system::error_code;
 
 namespace {
 
-// Few, so that what is taken from a subscription but not yet written stays small.
-constexpr std::size_t events_per_batch = 16;
+// Taken from a subscription at a time, so that what is taken but not yet written stays small.
+constexpr std::size_t pull_bytes = std::size_t{256} << 10;
 
 GroupName to_public(const wire::GroupName& group) { return {group.name, group.creator}; }
 
@@ -109,7 +112,7 @@ void ControlSession::give_up() {
   outbox_.clear();
   joins_ = 0;
   for (auto& [id, operation] : std::exchange(operations_, {}))
-    operation.cancel->emit(asio::cancellation_type::total);
+    operation.cancel->emit(asio::cancellation_type::terminal);
 }
 
 void ControlSession::on_frame(const wire::Frame& frame) {
@@ -167,7 +170,7 @@ void ControlSession::handle(RequestId id, std::monostate) {
 }
 
 void ControlSession::handle(RequestId id, const control::GetVersion&) {
-  send(id, control::Version{CANOPY_VERSION, static_cast<std::uint32_t>(::getpid())});
+  send(id, control::Version{CANOPY_VERSION, static_cast<std::uint32_t>(::getpid()), true});
 }
 
 void ControlSession::handle(RequestId id, const control::GetStatus&) {
@@ -223,6 +226,7 @@ void ControlSession::handle(RequestId id, const control::GetMembers& request) {
 void ControlSession::handle(RequestId id, const control::Create& request) {
   CreateOptions options;
   options.mode = static_cast<GroupMode>(request.mode);
+  if (request.ignore_subscribers) options.flow = FlowPolicy::drop;
   if (request.access) options.access = to_public(*request.access);
   options.token = request.token;
   add(id);
@@ -260,7 +264,7 @@ void ControlSession::handle(RequestId id, const control::DeleteGroup& request) {
       ends(id, [id](ControlSession& self) { self.send(id, control::Done{}); }));
 }
 
-void ControlSession::handle(RequestId id, const control::Publish& request) {
+PublishOptions ControlSession::options_of(const control::Publish& request) const {
   PublishOptions options;
   options.ack = to_public(request.ack);
   options.headers = request.content.headers;
@@ -268,9 +272,44 @@ void ControlSession::handle(RequestId id, const control::Publish& request) {
   options.token = request.token;
   // Clients choose their numbers each for itself.
   if (request.chain != 0) options.chain = mix64(mix64(number_) + request.chain);
+  return options;
+}
+
+void ControlSession::handle(RequestId id, const control::PublishBatch& request) {
+  add(id).unanswered = request.batch.count;
+  const auto handler =
+      bound(id, [id](ControlSession& self, error_code, const BatchOutcome& outcome) {
+        self.published(id, outcome);
+      });
+  PublishIntake::of(host_->node)
+      .publish(to_public(request.options.group), request.batch, options_of(request.options),
+               [&io = host_->io, handler](BatchOutcome outcome) {
+                 asio::post(io, [handler = handler, outcome = std::move(outcome)]() mutable {
+                   handler(error_code(), std::move(outcome));
+                 });
+               });
+}
+
+void ControlSession::published(RequestId id, const BatchOutcome& outcome) {
+  if (outcome.count == 0 && !outbox_.empty()) return;
+  control::BatchOutcome answer{outcome.offset, outcome.count, to_answer(outcome.first)};
+  if (outcome.error) answer.failure = publish_failure(outcome.error, outcome.first);
+  const bool more = (operations_.at(id).unanswered -= outcome.count) != 0;
+  if (!more) end(id);
+  send(id, std::move(answer), more);
+  update_reading();
+}
+
+void ControlSession::handle(RequestId, const control::Progress& report) {
+  if (!progress_) return;
+  progress_->consumed += report.bytes;
+  progress_->anycasts -= std::min(progress_->anycasts.load(), report.anycasts);
+}
+
+void ControlSession::handle(RequestId id, const control::Publish& request) {
   add(id);
   host_->node.async_publish(
-      to_public(request.group), to_payload(request.content.payload), std::move(options),
+      to_public(request.group), to_payload(request.content.payload), options_of(request),
       bound(id, [id](ControlSession& self, error_code error, const PublishResult& result) {
         self.end(id);
         if (error) {
@@ -410,12 +449,12 @@ void ControlSession::close_queues() {
 void ControlSession::handle(RequestId id, const control::Cancel&) {
   const auto found = operations_.find(id);
   if (found == operations_.end()) return;  // it has just ended by itself
-  if (found->second.queue_request) {
+  if (found->second.queue_request || found->second.unanswered != 0) {
     end(id);
     return fail(id, errc::cancelled);
   }
   if (!found->second.subscription) {
-    found->second.cancel->emit(asio::cancellation_type::total);
+    found->second.cancel->emit(asio::cancellation_type::terminal);
     return;
   }
   end(id);
@@ -440,7 +479,19 @@ void ControlSession::handle(RequestId id, const control::Join& request) {
   options.last = request.last;
   options.accept_anycast = request.accept_anycast;
   options.requests = request.requests;
+  options.flow = request.flow.value_or(host_->limits.flow);
+  options.name =
+      request.subscriber.empty() ? fmt::format("client {}", number_) : request.subscriber;
+  if (request.batches && !progress_) {
+    progress_ = std::make_shared<detail::ClientProgress>();
+    progress_->messages_max = request.messages_max;
+    progress_->prefetch = request.prefetch;
+    // The overlay's thread may be reading the present room.
+    options.shared_room = room_ = std::make_shared<QueueRoom>(host_->limits.client_bytes_max);
+    detail::SubscriptionState::attach(*room_, progress_);
+  }
   add(id).join = true;
+  operations_.at(id).batches = request.batches;
   ++joins_;
   host_->node.async_join(
       to_public(request.group), options,
@@ -465,16 +516,45 @@ void ControlSession::receive(RequestId id) {
   Operation& operation = operations_.at(id);
   if (operation.receiving || !outbox_.empty()) return;
   operation.receiving = true;
-  operation.subscription.async_receive(
-      events_per_batch,
-      bound(id, [id](ControlSession& self, error_code error, const std::vector<Event>& events) {
-        self.operations_.at(id).receiving = false;
-        for (const Event& event : events) self.deliver(id, event);
-        if (!self.operations_.contains(id)) return;  // detached
-        if (!error) return self.receive(id);
-        self.end(id);
-        self.fail(id, error);
-      }));
+  pull_later(id)();
+}
+
+std::function<void()> ControlSession::pull_later(RequestId id) {
+  auto handler = bound(id, [id](ControlSession& self, error_code) { self.pull(id); });
+  return [&io = host_->io, handler = std::move(handler)] {
+    asio::post(io, [handler = handler]() mutable { handler(error_code()); });
+  };
+}
+
+void ControlSession::pull(RequestId id) {
+  Operation& operation = operations_.at(id);
+  operation.receiving = false;
+  if (!outbox_.empty()) return;
+  auto taken =
+      detail::SubscriptionState::of(operation.subscription).take_runs(pull_bytes, pull_later(id));
+  operation.receiving = taken.empty();
+  for (auto& [event, count] : taken) {
+    pulled_last_ = id;
+    if (count > 1) {
+      deliver_run(id, std::get<Message>(std::move(event)), count);
+    } else {
+      deliver(id, event);
+    }
+  }
+  answers_wait_ = false;
+  if (operations_.contains(id)) receive(id);  // unless detached
+}
+
+void ControlSession::deliver_run(RequestId id, Message run, std::uint32_t count) {
+  if (operations_.at(id).batches) {
+    control::Message first = to_answer(run);
+    return send(
+        id, control::MessageBatch{
+                first.id, first.epoch, first.position, {std::move(first.content.payload), count}});
+  }
+  std::vector<Event> messages;
+  take_from_run(run, count, count, &messages);
+  for (const Event& message : messages) deliver(id, message);
 }
 
 void ControlSession::deliver(RequestId id, const Event& event) {
@@ -485,9 +565,9 @@ void ControlSession::deliver(RequestId id, const Event& event) {
     operations_.at(id).requests.erase(ended->id);
     send(id, to_answer(*ended));
   } else if (const auto* gap = std::get_if<Gap>(&event)) {
-    send(id, control::Gap{gap->epoch, gap->first, gap->last});
+    send(id, control::Gap{gap->epoch, gap->first, gap->last, gap->cause});
   } else if (const auto* lost = std::get_if<Lost>(&event)) {
-    send(id, control::Lost{lost->count, lost->on_the_way});
+    send(id, control::Lost{lost->count, lost->on_the_way, lost->cause});
   } else if (const auto* presence = std::get_if<Presence>(&event)) {
     send(id, to_answer(*presence));
   } else if (std::holds_alternative<NoLast>(event)) {
@@ -523,6 +603,7 @@ void ControlSession::send(RequestId id, control::Answer answer, bool more) {
   auto frame = control::encode(control::AnswerEnvelope{id, more, std::move(answer)});
   if (!frame) frame = control::encode(control::AnswerEnvelope{id, false, to_answer(frame.error())});
   if (!outbox_.empty() || !channel_->send(*frame)) outbox_.push_back(std::move(*frame));
+  answers_wait_ = !outbox_.empty();
 }
 
 void ControlSession::send_all(RequestId id, std::vector<control::Answer> answers) {
@@ -547,14 +628,17 @@ void ControlSession::on_writable() {
     if (!channel_->send(outbox_.front())) return;
     outbox_.pop_front();
   }
-  for (auto& [id, operation] : operations_)
-    if (operation.subscription) receive(id);
+  answers_wait_ = false;
+  // Subscriptions take turns, starting after the one that filled the channel.
+  for (const bool later : {true, false})
+    for (auto& [id, operation] : operations_)
+      if (operation.subscription && (id > pulled_last_) == later) receive(id);
   update_reading();
 }
 
 void ControlSession::update_reading() {
   if (!open_) return;
-  if (outbox_.empty() && requests() < host_->limits.requests_max)
+  if (!answers_wait_ && requests() < host_->limits.requests_max)
     channel_->resume_reading();
   else
     channel_->pause_reading();

@@ -3,7 +3,8 @@
 // What cannot be written at once waits in an outbox, and while anything waits
 // there, nothing more is read from the client and no more is taken from its
 // subscriptions: so the outbox holds at most the answers to requests that were
-// under way, and one batch of events.
+// under way, and one batch of events. Events alone do not stop the reading, because a slow
+// subscriber must be able to report its progress.
 #pragma once
 
 #include <cstdint>
@@ -18,8 +19,10 @@
 
 #include "gateway/http_request.hpp"
 #include "net/frame_channel.hpp"
+#include "node/client_progress.hpp"
 #include "node/control_queues.hpp"
 #include "node/control_server.hpp"
+#include "node/publish_handlers.hpp"
 #include "wire/control_codec.hpp"
 
 namespace canopy::node {
@@ -52,7 +55,9 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
     std::unique_ptr<QueueRequest> queue_request;  // of a QueueCall
     std::map<MessageId, Message> requests;        // that came by a Join, without their payloads
     bool join = false;
-    bool receiving = false;
+    bool batches = false;          // a Join whose client accepts MessageBatch
+    bool receiving = false;        // pull() will be called
+    std::uint32_t unanswered = 0;  // messages of a PublishBatch
   };
   using RequestId = std::uint64_t;
 
@@ -74,6 +79,8 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void handle(RequestId id, const wire::control::Join& request);
   void handle(RequestId id, const wire::control::Cancel&);
   void handle(RequestId id, const wire::control::Publish& request);
+  void handle(RequestId id, const wire::control::PublishBatch& request);
+  void handle(RequestId id, const wire::control::Progress& report);
   void handle(RequestId id, const wire::control::Anycast& request);
   void handle(RequestId id, const wire::control::Ask& request);
   void handle(RequestId id, const wire::control::Reply& request);
@@ -91,7 +98,12 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
 
   void joined(RequestId id, Subscription subscription);
   void receive(RequestId id);
+  void pull(RequestId id);
+  std::function<void()> pull_later(RequestId id);
   void deliver(RequestId id, const Event& event);
+  void deliver_run(RequestId id, Message run, std::uint32_t count);
+  PublishOptions options_of(const wire::control::Publish& request) const;
+  void published(RequestId id, const BatchOutcome& outcome);
   void keep_request(RequestId id, const Message& message);
 
   // A handler of this request's operation: it is called with the session in
@@ -121,6 +133,9 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   std::size_t joins_ = 0;
   std::shared_ptr<QueueRoom> room_;  // of all its groups
   std::deque<wire::EncodedFrame> outbox_;
+  bool answers_wait_ = false;  // the outbox holds more than events
+  RequestId pulled_last_ = 0;
+  std::shared_ptr<detail::ClientProgress> progress_;
   bool open_ = true;
 };
 

@@ -53,6 +53,7 @@ control::TreeNode to_answer(const TreeNode& node) {
   out.member = node.member;
   out.answered = node.answered;
   out.denied = node.denied;
+  out.slow_consumers = node.slow_consumers;
   if (node.round_trip) out.round_trip_us = static_cast<std::uint32_t>(node.round_trip->count());
   return out;
 }

@@ -72,7 +72,9 @@ class Daemon {
     const std::string socket = control_path(settings);
     prepare_control_directory(socket);
     if (settings.gateway.listen) gateway_.emplace(node_, to_gateway_options(settings.gateway));
-    control_.emplace(io_, node_, socket, [this] { stop(); });
+    control_.emplace(
+        io_, node_, socket, [this] { stop(); },
+        ControlLimits{.flow = settings.overlay.scribe.flow.policy});
     if (gateway_) control_->serve_queues(*gateway_);
   }
 

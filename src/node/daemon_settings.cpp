@@ -249,10 +249,36 @@ void declare_limits(OptionTable& table, DaemonSettings& settings) {
       .range(100ms, 10min);
 }
 
+void declare_flow(OptionTable& table, FlowOptions& flow) {
+  table
+      .add("flow", flow.policy,
+           "default policy when a subscriber's queue is full: auto slows publishers down to a "
+           "minimum rate, wait slows them to any rate, drop discards messages")
+      .choice("auto", FlowPolicy::automatic)
+      .choice("wait", FlowPolicy::wait)
+      .choice("drop", FlowPolicy::drop);
+  table
+      .add("flow-min-bytes", flow.min_bytes,
+           "a subscriber or link that takes less than this per --flow-period is lagging, and no "
+           "longer slows publishers")
+      .bytes()
+      .range(1, std::size_t{1} << 40);
+  table.add("flow-period", flow.period, "the period for --flow-min-bytes").range(100ms, 24h);
+  table
+      .add("flow-wait-timeout", flow.wait_timeout,
+           "a subscriber with --flow wait is lagging after taking nothing for this long")
+      .range(100ms, 24h);
+  table
+      .add("flow-recovery", flow.recovery_time,
+           "how long a lagging subscriber or link must keep up before publishers wait for it again")
+      .range(100ms, 24h);
+}
+
 }  // namespace
 
 void declare_options(OptionTable& table, DaemonSettings& settings) {
   declare_place(table, settings);
+  declare_flow(table, settings.overlay.scribe.flow);
   declare_gateway(table, settings.gateway);
   declare_access(table, settings);
   declare_cluster(table, settings);
@@ -312,6 +338,7 @@ NodeOptions to_node_options(const DaemonSettings& settings) {
   options.history_bytes_max = overlay.scribe.history_bytes_max;
   options.history_node_bytes_max = overlay.scribe.history_node_bytes_max;
   options.last_bytes_max = overlay.scribe.last_bytes_max;
+  options.flow = overlay.scribe.flow;
   options.payload_bytes_max = settings.payload_max;
   options.mailbox_bytes_max = settings.mailbox_max;
   options.departure_time_max =

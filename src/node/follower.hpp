@@ -22,10 +22,22 @@ namespace canopy::node {
 class Follower {
  public:
   using State = detail::SubscriptionState;
-  // A multicast as users see it; false if it makes no sense.
+  // A multicast as users see it, or a batch as a run (message_run.hpp); false if it makes no sense.
   using Translate = std::function<bool(const wire::Multicast& multicast, Message& message)>;
 
-  explicit Follower(std::shared_ptr<State> subscription) : subscription_(std::move(subscription)) {}
+  explicit Follower(std::shared_ptr<State> subscription, FlowPolicy policy = FlowPolicy::drop)
+      : lag(policy), subscription_(std::move(subscription)) {}
+
+  LagDetector lag;
+
+  // It waits for other peers, while the history that it will need fills up.
+  bool is_starting() const noexcept { return replaying_ || (held_ && position_); }
+
+  // Continues an ordered group after this position. Returns true if that needs Scribe::replay().
+  bool resume(const wire::Position& after, const scribe::OrderHistory* history,
+              const Translate& translate);
+  void replayed(const scribe::OrderItem& item, const scribe::OrderHistory* history,
+                const Translate& translate);
 
   State& subscription() const noexcept { return *subscription_; }
   const std::shared_ptr<State>& handle() const noexcept { return subscription_; }
@@ -58,12 +70,14 @@ class Follower {
 
   bool is_over(const scribe::OrderHistory* history) const;
   void tell_rest();
-  void hold(const Message& message);
+  void hold(Message message, std::uint32_t count);
+  bool offer(const wire::Multicast& multicast, const Translate& translate);
   void release(const std::optional<Message>& last = {}, bool none = false);
 
   std::shared_ptr<State> subscription_;
   wire::Position position_;  // of an ordered group: up to here it was told everything
   bool behind_ = false;
+  bool replaying_ = false;
   std::unique_ptr<Held> held_;  // while it waits
 };
 

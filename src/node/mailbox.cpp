@@ -28,6 +28,14 @@ Mailbox::Posted Mailbox::push(Call call, std::size_t bytes, bool bounded) {
   return Posted::taken;
 }
 
+bool Mailbox::enqueue(Call call) {
+  std::lock_guard lock(mutex_);
+  if (closed_) return false;
+  incoming_.push_back({std::move(call), 0});
+  ++calls_;
+  return !std::exchange(awake_, true);
+}
+
 void Mailbox::close() {
   std::vector<Entry> dropped;  // destroyed without the lock: calls own other objects
   std::vector<Entry> rest;

@@ -41,10 +41,16 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
   // Calls that free something: always taken, except after close().
   void post_always(Call call);
 
+  // post_always() in two steps, for a caller that holds a lock and keeps the loop alive. If
+  // enqueue() returns true, the caller must call wake().
+  bool enqueue(Call call);
+  void wake();
+
   // Drops what waits, and everything from now on.
   void close();
 
   std::uint64_t refused() const noexcept { return refused_.load(std::memory_order_relaxed); }
+  void count_refusal() noexcept { refused_.fetch_add(1, std::memory_order_relaxed); }
 
  private:
   struct Entry {
@@ -54,7 +60,7 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
   static constexpr std::size_t turn_calls_max = 256;
 
   Posted push(Call call, std::size_t bytes, bool bounded);
-  void wake();
+
   void run_turn();
   bool take_next(Entry& entry);
 

@@ -3,15 +3,42 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.hpp"
+#include "net/log.hpp"
 #include "node/access_text.hpp"
 #include "node/values.hpp"
+#include "scribe/loss_meter.hpp"
+#include "wire/batch.hpp"
 #include "wire/content.hpp"
+#include "wire/split.hpp"
 
 namespace canopy::node {
 
-Memberships::Memberships(scribe::Scribe& scribe, std::shared_ptr<Mailbox> mailbox,
-                         boost::asio::any_io_executor executor, const Limits& limits)
+namespace {
+
+// A program that lowers the bounds and names no policy expects the oldest messages to be dropped.
+FlowPolicy policy_of(const JoinOptions& options, FlowPolicy usual) {
+  const JoinOptions defaults;
+  const bool lowered = options.queue_messages_max < defaults.queue_messages_max ||
+                       options.queue_bytes_max < defaults.queue_bytes_max || options.shared_room;
+  return options.flow.value_or(lowered ? FlowPolicy::drop : usual);
+}
+
+// The best-effort messages after loss number `last`; nothing if that cannot be known.
+std::optional<std::uint64_t> sent_since(std::uint64_t last, const wire::StreamState& stream) {
+  if (last == 0) return std::nullopt;
+  if (scribe::same_reign(last, stream.latest)) return std::max(stream.latest, last) - last;
+  if (!scribe::same_reign(last, stream.previous)) return std::nullopt;
+  return std::max(stream.previous, last) - last + scribe::count_of(stream.latest);
+}
+
+}  // namespace
+
+Memberships::Memberships(scribe::Scribe& scribe, TimerQueue& timers,
+                         std::shared_ptr<Mailbox> mailbox, boost::asio::any_io_executor executor,
+                         const Limits& limits)
     : scribe_(scribe),
+      timers_(timers),
       mailbox_(std::move(mailbox)),
       executor_(std::move(executor)),
       limits_(limits),
@@ -81,8 +108,13 @@ void Memberships::joined(const Id& id, boost::system::error_code error) {
 
 void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) {
   if (!waiting.join->claim()) return;  // cancelled
-  auto subscription =
-      std::make_shared<State>(executor_, to_group_name(group.name), waiting.options);
+  JoinOptions options = waiting.options;
+  ++subscriptions_made_;
+  if (!is_valid_name(options.name))
+    options.name = fmt::format("subscription {}", subscriptions_made_);
+  auto subscription = std::make_shared<State>(executor_, to_group_name(group.name), options);
+  const wire::Position position = scribe_.position(id);
+  subscription->set_position({position.epoch, position.sequence});
   if (scribe_.history(id)) subscription->set_mode(GroupMode::ordered);
   subscription->on_end([this, id, mailbox = mailbox_, weak = std::weak_ptr(subscription)] {
     mailbox->post_always([this, id, weak] { ended(id, weak.lock()); });
@@ -90,11 +122,90 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) 
   subscription->on_drained([this, id, mailbox = mailbox_, weak = std::weak_ptr(subscription)] {
     mailbox->post_always([this, id, weak] { drained(id, weak.lock()); });
   });
-  Follower& follower = group.subscriptions.emplace_back(subscription);
+  Follower& follower =
+      group.subscriptions.emplace_back(subscription, policy_of(options, limits_.flow.policy));
+  subscription->set_paced(follower.lag.paced());
   ++subscriptions_;
-  if (waiting.options.last) begin_last(id, follower);
+  if (options.resume_after) {
+    resume(id, group, follower, *options.resume_after);
+  } else if (options.last) {
+    begin_last(id, follower);
+  }
   if (waiting.options.presence) begin_presence(id, *subscription);
   waiting.join->finish({}, Subscription(std::move(subscription)));
+}
+
+void Memberships::resume(const Id& id, Group& group, Follower& follower,
+                         const StreamPosition& after) {
+  if (const wire::Position position{after.epoch, after.sequence}) {
+    follower.subscription().set_position(after);
+    if (follower.resume(position, scribe_.history(id), translation(group)))
+      scribe_.replay(id, position);
+  } else if (const auto missed = sent_since(after.sequence, scribe_.stream(id)); missed != 0U) {
+    follower.subscription().push(Lost{missed.value_or(0), true, LossCause::not_subscribed});
+  }
+}
+
+void Memberships::replayed(const scribe::OrderItem& item) {
+  const Id& id = scribe::group_of(item);
+  const auto position = groups_.find(id);
+  if (position == groups_.end()) return;
+  for (Follower& follower : position->second.subscriptions)
+    follower.replayed(item, scribe_.history(id), translation(position->second));
+  review_flow(id);
+}
+
+// Tells Scribe whether publishers must wait, and looks again soon while that may change.
+void Memberships::review_flow(const Id& id) {
+  const auto position = groups_.find(id);
+  if (position == groups_.end()) return;
+  const bool ignored = scribe_.ignores_subscribers(id);
+  const MonoTime now = net::mono_now();
+  bool full = false;
+  bool lagging = false;
+  for (Follower& follower : position->second.subscriptions) {
+    const bool was_lagging = follower.lag.lagging();
+    follower.lag.update(follower.subscription().sample(), limits_.flow, now);
+    follower.subscription().set_paced(follower.lag.paced() && !ignored);
+    if (follower.lag.lagging() != was_lagging) report_lag(position->second, follower);
+    full |= follower.lag.limiting() || (follower.lag.paced() && follower.is_starting());
+    lagging |= follower.lag.lagging();
+  }
+  scribe_.set_subscribers_full(id, full);
+  if (!full && !lagging) return;
+  if (under_pressure_.empty()) {
+    timers_.after(std::chrono::milliseconds(50), [this] {
+      for (const Id& group : std::exchange(under_pressure_, {})) review_flow(group);
+      scribe_.flush();
+    });
+  }
+  under_pressure_.insert(id);
+}
+
+void Memberships::report_lag(const Group& group, const Follower& follower) {
+  if (follower.lag.lagging()) ++times_lagging_;
+  if (!lag_log_.allow()) return;
+  const std::string& name = follower.subscription().name();
+  if (follower.lag.lagging()) {
+    log::warn(
+        "group '{}': subscriber '{}' is lagging. Publishers do not wait for it, so it may lose "
+        "messages.",
+        group.name.name, name);
+  } else {
+    log::info("group '{}': subscriber '{}' has caught up", group.name.name, name);
+  }
+}
+
+std::vector<SlowConsumer> Memberships::slow_subscribers(const Id& id) const {
+  std::vector<SlowConsumer> slow;
+  const auto position = groups_.find(id);
+  if (position == groups_.end()) return slow;
+  for (const Follower& follower : position->second.subscriptions) {
+    if (follower.lag.lagging() || follower.lag.limiting())
+      slow.push_back({follower.subscription().name(), follower.lag.lagging()});
+  }
+  std::ranges::stable_sort(slow, {}, &SlowConsumer::lagging);
+  return slow;
 }
 
 // What others were told is the first that this one is; else it comes by itself.
@@ -159,6 +270,8 @@ void Memberships::drained(const Id& id, const std::shared_ptr<State>& subscripti
   auto found = find(position->second, subscription);
   if (found == position->second.subscriptions.end()) return;
   found->catch_up(scribe_.history(id), translation(position->second));
+  review_flow(id);
+  scribe_.flush();
 }
 
 std::vector<Follower>::iterator Memberships::find(Group& group,
@@ -185,11 +298,15 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   if (position == groups_.end()) return 0;
   Group& group = position->second;
   Message message;
-  if (!to_message(group, multicast, message)) return 0;
+  if (!to_message(group, multicast, message)) {
+    if (multicast.count == 1) return 0;
+    for (const wire::Multicast& single : wire::split(multicast)) this->multicast(single);
+    return 0;
+  }
   const auto* history = multicast.epoch == 0 ? nullptr : scribe_.history(multicast.group);
   const auto translate = translation(group);
   const wire::Asking& asking = multicast.asking;
-  const bool asks = asking.asker && asking.within_ms != 0;
+  const bool asks = asking.asker && asking.within_ms != 0 && multicast.count == 1;
   std::size_t repliers = 0;
   for (Follower& follower : group.subscriptions) {
     if (asks && follower.subscription().replies()) {
@@ -202,6 +319,7 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
       follower.multicast(multicast, message, history, translate);
     }
   }
+  review_flow(multicast.group);
   return repliers;
 }
 
@@ -214,11 +332,22 @@ void Memberships::gap(const Id& id, const scribe::Missed& missed) {
     follower.gap(missed, history, translate);
 }
 
-void Memberships::lost(const Id& id, std::uint64_t count) {
+void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;
   for (const Follower& follower : position->second.subscriptions)
-    follower.subscription().push(Lost{count, true});
+    follower.subscription().push(Lost{count, true, cause});
+}
+
+std::optional<std::uint32_t> Memberships::anycast_backlog(const Id& id) const {
+  std::optional<std::uint32_t> least;
+  const auto position = groups_.find(id);
+  if (position == groups_.end()) return least;
+  for (const Follower& follower : position->second.subscriptions) {
+    const auto backlog = follower.subscription().anycast_backlog();
+    if (backlog && (!least || backlog < least)) least = backlog;
+  }
+  return least;
 }
 
 bool Memberships::anycast(const wire::Anycast& anycast) {
@@ -229,8 +358,12 @@ bool Memberships::anycast(const wire::Anycast& anycast) {
   Message message;
   if (all.empty() || !to_message(group, anycast.id, anycast.body, message)) return false;
   message.anycast = true;
-  for (std::size_t n = 0; n < all.size(); ++n) {
-    if (!give(all[(group.next_anycast + n) % all.size()], anycast, message)) continue;
+  // The first pass leaves out subscriptions that have much more to do than another.
+  const std::uint32_t backlog_max = 2 * anycast_backlog(anycast.group).value_or(0) + 3;
+  for (std::size_t n = anycast.wants_reply ? all.size() : 0; n < 2 * all.size(); ++n) {
+    Follower& follower = all[(group.next_anycast + n) % all.size()];
+    if (n < all.size() && follower.subscription().anycast_backlog() > backlog_max) continue;
+    if (!give(follower, anycast, message)) continue;
     group.next_anycast += n + 1;
     return true;
   }
@@ -239,7 +372,7 @@ bool Memberships::anycast(const wire::Anycast& anycast) {
 
 bool Memberships::give(Follower& follower, const wire::Anycast& anycast, Message& message) {
   State& subscription = follower.subscription();
-  if (!anycast.wants_reply) return subscription.accepts_anycast() && subscription.take(message);
+  if (!anycast.wants_reply) return subscription.anycast_backlog() && subscription.take(message);
   if (!subscription.takes_request()) return false;
   message.request = requests_.issue(anycast.id, anycast.within_ms, follower.handle());
   const auto request = message.request->handle;
@@ -255,9 +388,18 @@ void Memberships::request_over(const wire::MessageId& id, boost::system::error_c
 
 bool Memberships::to_message(const Group& group, const wire::Multicast& multicast,
                              Message& message) {
-  if (!to_message(group, multicast.id, multicast.body, message)) return false;
+  if (multicast.count == 1) {
+    if (!to_message(group, multicast.id, multicast.body, message)) return false;
+  } else {
+    if (!wire::has_valid_contents(multicast.body.view(), multicast.count,
+                                  limits_.payload_bytes_max))
+      return false;
+    message.group = to_group_name(group.name);
+    message.id = to_message_id(wire::first_id(multicast));
+    message.payload = to_payload(multicast.body);
+  }
   message.epoch = multicast.epoch;
-  if (message.epoch != 0) message.position = multicast.sequence;
+  if (message.epoch != 0) message.position = multicast.sequence - (multicast.count - 1);
   return true;
 }
 

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,10 +20,12 @@
 #include <canopy/subscription.hpp>
 
 #include "base/id.hpp"
+#include "net/log_limit.hpp"
 #include "node/follower.hpp"
 #include "node/mailbox.hpp"
 #include "node/operation.hpp"
 #include "node/request_book.hpp"
+#include "node/timer_queue.hpp"
 #include "scribe/scribe.hpp"
 #include "wire/scribe_messages.hpp"
 
@@ -36,9 +39,10 @@ class Memberships {
     std::size_t subscriptions_max = 100'000;  // of this node
     std::size_t groups_max = 100'000;
     std::size_t payload_bytes_max = 0;
+    FlowOptions flow = {};
   };
 
-  Memberships(scribe::Scribe& scribe, std::shared_ptr<Mailbox> mailbox,
+  Memberships(scribe::Scribe& scribe, TimerQueue& timers, std::shared_ptr<Mailbox> mailbox,
               boost::asio::any_io_executor executor, const Limits& limits);
 
   // The creator is filled in. Becomes a member if this node is none yet.
@@ -48,7 +52,10 @@ class Memberships {
   // So many subscriptions owe a reply, if it asks for any.
   std::size_t multicast(const wire::Multicast& message);
   void gap(const Id& group, const scribe::Missed& missed);
-  void lost(const Id& group, std::uint64_t count);
+  void lost(const Id& group, std::uint64_t count, LossCause cause);
+  void replayed(const scribe::OrderItem& item);
+  std::optional<std::uint32_t> anycast_backlog(const Id& group) const;
+  std::vector<SlowConsumer> slow_subscribers(const Id& group) const;
   void presence(const Id& group, const Presence& presence);
   bool anycast(const wire::Anycast& message);
   // Nobody waits for what is still to be replied to it.
@@ -63,6 +70,7 @@ class Memberships {
   std::size_t subscriptions() const noexcept { return subscriptions_; }
   std::size_t subscriptions_of(const Id& group) const;
   std::uint64_t malformed() const noexcept { return malformed_; }
+  std::uint64_t times_lagging() const noexcept { return times_lagging_; }
   // For want of room for another group or subscription.
   std::uint64_t refused() const noexcept { return refused_; }
   // Messages that subscribers were too slow for.
@@ -87,6 +95,9 @@ class Memberships {
   void joined(const Id& id, boost::system::error_code error);
   bool try_other_token(const Id& id, Group& group);
   void subscribe(const Id& id, Group& group, const Waiting& waiting);
+  void resume(const Id& id, Group& group, Follower& follower, const StreamPosition& after);
+  void review_flow(const Id& id);
+  void report_lag(const Group& group, const Follower& follower);
   void begin_presence(const Id& id, State& subscription);
   void begin_last(const Id& id, Follower& follower);
   void last(const Id& id, const std::shared_ptr<State>& subscription,
@@ -104,11 +115,16 @@ class Memberships {
   bool give(Follower& follower, const wire::Anycast& anycast, Message& message);
 
   scribe::Scribe& scribe_;
+  TimerQueue& timers_;
   std::shared_ptr<Mailbox> mailbox_;
   boost::asio::any_io_executor executor_;
   Limits limits_;
   RequestBook requests_;
   std::map<Id, Group> groups_;
+  std::set<Id> under_pressure_;  // groups to review when the timer fires
+  net::LogLimit lag_log_;
+  std::uint64_t times_lagging_ = 0;
+  std::uint64_t subscriptions_made_ = 0;
   std::size_t subscriptions_ = 0;
   std::size_t waiting_ = 0;  // joins, of all groups; cancelled ones stay until the tree answers
   std::uint64_t malformed_ = 0;

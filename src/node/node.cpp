@@ -23,6 +23,7 @@ node::Mailbox::Posted start_on(const std::weak_ptr<NodeCore>& node,
     operation->fail(errc::shutting_down);
     return node::Mailbox::Posted::closed;
   }
+  core->intake().seal();
   // The mailbox is closed before the core goes.
   const auto posted = core->mailbox().post(
       [raw = core.get(), operation, call = std::move(call)] { call(raw->overlay(), operation); },
@@ -107,17 +108,11 @@ void NodeRef::join(GroupName group, JoinOptions options, Completion<Subscription
 
 void NodeRef::publish(GroupName group, Payload payload, PublishOptions options,
                       Completion<PublishResult> done) const {
-  const std::size_t bytes = size_of(payload, options.headers);
-  const std::uint64_t chain = options.chain;
-  const auto posted =
-      start_on(core_, executor_, std::move(done), bytes,
-               [group = std::move(group), payload = std::move(payload),
-                options = std::move(options)](node::Overlay& overlay, const auto& operation) {
-                 overlay.publish(group, payload, options, operation);
-               });
-  const std::shared_ptr<NodeCore> core = core_.lock();
-  if (posted != node::Mailbox::Posted::full || chain == 0 || !core) return;
-  core->mailbox().post_always([raw = core.get(), chain] { raw->overlay().break_chain(chain); });
+  if (const std::shared_ptr<NodeCore> core = core_.lock()) {
+    core->intake().publish(std::move(group), payload, std::move(options), std::move(done));
+  } else {
+    node::Operation<PublishResult>::start(executor_, std::move(done))->fail(errc::shutting_down);
+  }
 }
 
 void NodeRef::anycast(GroupName group, Payload payload, AnycastOptions options,

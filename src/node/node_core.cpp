@@ -16,6 +16,7 @@ wire::Hello hello_of(const node::Identity& identity, const NodeOptions& options)
   wire::Hello hello;
   hello.cluster = identity.cluster_uuid;
   hello.cluster_name = identity.cluster;
+  hello.features = wire::feature::flow_control;
   hello.peer.id = identity.id;
   hello.peer.incarnation = identity.incarnation;
   hello.peer.name = identity.name;
@@ -59,12 +60,13 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options) {
       overlay_loop_.context(),
       node::Mailbox::Limits{options.mailbox_calls_max, options.mailbox_bytes_max});
   try {
-    overlay_ = std::make_unique<node::Overlay>(overlay_loop_.context(), options,
-                                               hello_of(identity, options), mailbox_,
-                                               std::move(executor), hooks());
+    overlay_ = std::make_unique<node::Overlay>(
+        overlay_loop_.context(), options, hello_of(identity, options), mailbox_, executor, hooks());
   } catch (const net::ListenError& error) {
     throw StartError(error.what());
   }
+  intake_ =
+      std::make_shared<node::PublishIntake>(*overlay_, mailbox_, std::move(executor), options);
   overlay_->restore(groups);
   if (!identity_.cluster_uuid.is_nil()) overlay_->returned(known);
   self_ = node::to_peer_info(overlay_->self());
@@ -77,6 +79,7 @@ void NodeCore::close() {
   overlay_loop_.stop();
   if (disk_loop_) disk_loop_->drain();  // what was to be kept is kept
   mailbox_->close();
+  intake_->close();
   overlay_.reset();
 }
 

@@ -19,6 +19,7 @@
 #include "node/known_peers.hpp"
 #include "node/mailbox.hpp"
 #include "node/overlay.hpp"
+#include "node/publish_intake.hpp"
 
 namespace canopy::detail {
 
@@ -32,6 +33,7 @@ class NodeCore {
   void close();
 
   node::Mailbox& mailbox() noexcept { return *mailbox_; }
+  node::PublishIntake& intake() noexcept { return *intake_; }
   // On the overlay's thread only.
   node::Overlay& overlay() noexcept { return *overlay_; }
 
@@ -57,6 +59,7 @@ class NodeCore {
   std::optional<node::EventLoop> disk_loop_;
   std::shared_ptr<node::Mailbox> mailbox_;
   std::unique_ptr<node::Overlay> overlay_;
+  std::shared_ptr<node::PublishIntake> intake_;
 
   std::string data_directory_;  // empty: nothing is kept
   node::Identity identity_;

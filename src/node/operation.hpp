@@ -46,31 +46,40 @@ class Operation : public std::enable_shared_from_this<Operation<Results...>> {
   }
 
   Operation(const boost::asio::any_io_executor& executor, Handler handler)
-      : executor_(tracked(executor)),
-        handler_executor_(tracked(boost::asio::any_completion_executor(
-            boost::asio::get_associated_executor(handler, executor)))),
-        handler_(std::move(handler)) {}
+      : executor_(boost::asio::require(tracked(executor), boost::asio::execution::blocking.never)),
+        handler_(std::move(handler)) {
+    const boost::asio::any_completion_executor usual(executor);
+    const auto own = boost::asio::get_associated_executor(handler_, usual);
+    if (own != usual) handler_executor_ = tracked(own);
+  }
   Operation(const Operation&) = delete;
   Operation& operator=(const Operation&) = delete;
   ~Operation() { complete(errc::shutting_down, Results{}...); }
 
   // True for the one caller that has to finish() it.
-  bool claim() noexcept { return !claimed_.exchange(true, std::memory_order_acq_rel); }
-  bool claimed() const noexcept { return claimed_.load(std::memory_order_acquire); }
+  bool claim() noexcept {
+    return stage_.exchange(Stage::claimed, std::memory_order_acq_rel) != Stage::claimed;
+  }
+  bool claimed() const noexcept { return stage_.load(std::memory_order_acquire) == Stage::claimed; }
+
+  // Call before the first side effect: total cancellation is ignored from then on. Returns false
+  // if the operation was cancelled first.
+  bool commit() noexcept { return leave_start(Stage::committed); }
 
   // Only after claim().
   void finish(Error error, Results... results) {
-    boost::asio::post(
-        std::move(*executor_),
-        [executor = std::move(*handler_executor_), handler = std::move(handler_), error,
-         values = std::tuple<Results...>(std::move(results)...)]() mutable {
-          auto call = [handler = std::move(handler), error, values = std::move(values)]() mutable {
-            boost::asio::get_associated_cancellation_slot(handler).clear();
-            std::apply([&](auto&&... value) { std::move(handler)(error, std::move(value)...); },
-                       std::move(values));
-          };
-          executor.execute(std::move(call));
-        });
+    auto call = [handler = std::move(handler_), error,
+                 values = std::tuple<Results...>(std::move(results)...)]() mutable {
+      boost::asio::get_associated_cancellation_slot(handler).clear();
+      std::apply([&](auto&&... value) { std::move(handler)(error, std::move(value)...); },
+                 std::move(values));
+    };
+    if (handler_executor_) {
+      executor_->execute([executor = std::move(*handler_executor_),
+                          call = std::move(call)]() mutable { executor.execute(std::move(call)); });
+    } else {
+      executor_->execute(std::move(call));
+    }
     executor_.reset();
     handler_executor_.reset();
   }
@@ -82,6 +91,12 @@ class Operation : public std::enable_shared_from_this<Operation<Results...>> {
   void fail(Error error) { complete(error, Results{}...); }
 
  private:
+  enum class Stage : std::uint8_t { started, committed, claimed };
+
+  bool leave_start(Stage next) noexcept {
+    Stage expected = Stage::started;
+    return stage_.compare_exchange_strong(expected, next, std::memory_order_acq_rel);
+  }
   template <class Executor>
   static Executor tracked(const Executor& executor) {
     return boost::asio::prefer(executor, boost::asio::execution::outstanding_work.tracked);
@@ -94,16 +109,18 @@ class Operation : public std::enable_shared_from_this<Operation<Results...>> {
                  cancelled = std::move(cancelled)](boost::asio::cancellation_type type) {
       if (type == boost::asio::cancellation_type::none) return;
       const auto operation = weak.lock();
-      if (!operation || !operation->claim()) return;
+      const bool total = type == boost::asio::cancellation_type::total;
+      if (!operation || !(total ? operation->leave_start(Stage::claimed) : operation->claim()))
+        return;
       if (cancelled) cancelled();
       operation->finish(errc::cancelled, Results{}...);
     });
   }
 
   std::optional<boost::asio::any_io_executor> executor_;
-  std::optional<boost::asio::any_completion_executor> handler_executor_;
+  std::optional<boost::asio::any_completion_executor> handler_executor_;  // if it is another
   Handler handler_;
-  std::atomic<bool> claimed_ = false;
+  std::atomic<Stage> stage_ = Stage::started;
 };
 
 }  // namespace canopy::node

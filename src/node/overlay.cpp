@@ -45,6 +45,7 @@ Memberships::Limits membership_limits(const NodeOptions& options) {
   Memberships::Limits limits;
   limits.payload_bytes_max = options.payload_bytes_max;
   limits.groups_max = options.groups_joined_max;
+  limits.flow = options.flow;
   return limits;
 }
 
@@ -69,7 +70,8 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
       links_(loop, peers_, *this, hello, link_options(options), random_.next()),
       self_(listen(hello)),
       peer_(config_, self_, *this, *this),
-      memberships_(peer_.scribe(), mailbox_, std::move(executor), membership_limits(options)),
+      memberships_(peer_.scribe(), timers_, mailbox_, std::move(executor),
+                   membership_limits(options)),
       inspector_(peer_, *this, inspector_limits(options)),
       arrival_(founding_facts(options, hello), options.name, options.join, arrival_config(options),
                timers_, random_.fork(), *this),
@@ -146,7 +148,21 @@ void Overlay::gap(const Id& group, const scribe::Missed& missed) {
   memberships_.gap(group, missed);
 }
 
-void Overlay::lost(const Id& group, std::uint64_t count) { memberships_.lost(group, count); }
+void Overlay::lost(const Id& group, std::uint64_t count, LossCause cause) {
+  memberships_.lost(group, count, cause);
+}
+
+void Overlay::child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) {
+  if (!lagging_log_.allow()) return;
+  if (lagging) {
+    log::warn(
+        "group '{}': peer '{}' is lagging, because its link is congested or it does not respond. "
+        "Publishers no longer wait for it, so its subscribers may lose messages.",
+        group.name, peers_[child].name);
+  } else {
+    log::info("group '{}': peer '{}' has caught up", group.name, peers_[child].name);
+  }
+}
 
 void Overlay::presence(const Id& group, const scribe::Presence& presence) {
   const auto names = [this](const wire::Peers& peers) {

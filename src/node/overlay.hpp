@@ -40,8 +40,10 @@
 #include "node/memberships.hpp"
 #include "node/operation.hpp"
 #include "node/peer_record.hpp"
+#include "node/publish_handlers.hpp"
 #include "node/timer_queue.hpp"
 #include "scribe/overlay_peer.hpp"
+#include "wire/batch.hpp"
 #include "wire/env.hpp"
 
 namespace canopy::node {
@@ -77,6 +79,7 @@ class Overlay final : private wire::Env,
 
   const PeerDescriptor& self() const { return peers_[self_]; }
   FoundingStep first_step() const noexcept { return arrival_.first(); }
+  TimerQueue& timers() noexcept { return timers_; }
 
   // --- The operations of the public interface ---
   void start(std::shared_ptr<Operation<>> done);
@@ -93,8 +96,9 @@ class Overlay final : private wire::Env,
                     const std::shared_ptr<Operation<>>& done);
   void join(const GroupName& group, const JoinOptions& options,
             std::shared_ptr<Operation<Subscription>> done);
-  void publish(const GroupName& group, const Payload& payload, const PublishOptions& options,
-               const std::shared_ptr<Operation<PublishResult>>& done);
+  // `offset` is added to the offsets of the outcomes.
+  void publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
+               const PublishOptions& options, const BatchCompletion& done);
   // One of its publishes has failed before it came here.
   void break_chain(std::uint64_t chain);
   void anycast(const GroupName& group, const Payload& payload, const AnycastOptions& options,
@@ -124,12 +128,21 @@ class Overlay final : private wire::Env,
   PeerTable& peers() override { return peers_; }
   void send(PeerRef to, wire::Message message) override;
   std::size_t backlog(PeerRef to) override { return links_.queued_bytes(to); }
+  wire::LinkStatus link_status(PeerRef to) override { return links_.status(to); }
   void wake_at(MonoTime deadline) override;
 
   // scribe::Events
   void multicast(const wire::Multicast& message) override;
   void gap(const Id& group, const scribe::Missed& missed) override;
-  void lost(const Id& group, std::uint64_t count) override;
+  void lost(const Id& group, std::uint64_t count, LossCause cause) override;
+  void replayed(const scribe::OrderItem& item) override { memberships_.replayed(item); }
+  void child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) override;
+  std::vector<SlowConsumer> slow_subscribers(const Id& group) override {
+    return memberships_.slow_subscribers(group);
+  }
+  std::optional<std::uint32_t> anycast_backlog(const Id& group) override {
+    return memberships_.anycast_backlog(group);
+  }
   void presence(const Id& group, const scribe::Presence& presence) override;
   bool anycast(const wire::Anycast& message) override;
   void request_over(const wire::MessageId& id, boost::system::error_code reason) override;
@@ -174,6 +187,7 @@ class Overlay final : private wire::Env,
   template <class... Results>
   bool refuse(const std::shared_ptr<Operation<Results...>>& done,
               const wire::GroupName* group) const;
+  errc refusal(const wire::GroupName* group) const;
   wire::GroupName full_name(const GroupName& group) const;
   scribe::StateCompletion tells(const std::shared_ptr<Operation<GroupDefinition>>& done) const;
   std::vector<PeerInfo> infos(std::span<const PeerRef> peers) const;
@@ -218,6 +232,7 @@ class Overlay final : private wire::Env,
   std::uint64_t namesakes_dropped_ = 0;     // joins that came to nothing so
   std::vector<Endpoint> refusers_;          // of this node's name, since they were linked last
   net::LogLimit refusals_;                  // what others say may be said often
+  net::LogLimit lagging_log_;
   bool join_begun_ = false;
   bool flushing_ = false;  // said goodbye; the links write what is left
   std::size_t peers_after_sweep_ = 512;

@@ -14,7 +14,7 @@ namespace canopy::node {
 void Overlay::create(const GroupName& group, const CreateOptions& options,
                      const std::shared_ptr<Operation<CreateResult>>& done) {
   const wire::GroupName name = full_name(group);
-  if (refuse(done, &name)) return;
+  if (refuse(done, &name) || !done->commit()) return;
   AccessList access = options.access;
   if (access.manage == Grant{.everybody = false}) access.manage.peers.push_back(to_key(self().id));
   const auto finish = [done](boost::system::error_code error,
@@ -22,7 +22,7 @@ void Overlay::create(const GroupName& group, const CreateOptions& options,
     done->complete(error, {outcome.existed, static_cast<GroupMode>(outcome.mode)});
   };
   peer_.scribe().create(name, static_cast<wire::GroupMode>(options.mode), to_wire(access),
-                        token_key(options.token), finish);
+                        token_key(options.token), finish, options.flow == FlowPolicy::drop);
   after_input();
 }
 
@@ -54,7 +54,7 @@ void Overlay::set_access(const GroupName& group, std::uint64_t version, const Ac
                          const std::string& secret,
                          const std::shared_ptr<Operation<GroupDefinition>>& done) {
   const wire::GroupName name = full_name(group);
-  if (refuse(done, &name)) return;
+  if (refuse(done, &name) || !done->commit()) return;
   peer_.scribe().set_access(name, version, to_wire(access), token_key(secret), tells(done));
   after_input();
 }
@@ -62,7 +62,7 @@ void Overlay::set_access(const GroupName& group, std::uint64_t version, const Ac
 void Overlay::delete_group(const GroupName& group, const std::string& secret,
                            const std::shared_ptr<Operation<>>& done) {
   const wire::GroupName name = full_name(group);
-  if (refuse(done, &name)) return;
+  if (refuse(done, &name) || !done->commit()) return;
   peer_.scribe().remove(
       name, token_key(secret),
       [done](boost::system::error_code error, const wire::GroupState&) { done->complete(error); });

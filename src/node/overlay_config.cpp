@@ -49,6 +49,7 @@ scribe::OverlayConfig overlay_config(const NodeOptions& options) {
   config.scribe.history_bytes_max = options.history_bytes_max;
   config.scribe.history_node_bytes_max = options.history_node_bytes_max;
   config.scribe.last_bytes_max = options.last_bytes_max;
+  config.scribe.flow = options.flow;
   return config;
 }
 
@@ -81,6 +82,13 @@ std::string problem_with(const NodeOptions& options) {
   for (const std::string& address : options.join)
     if (auto endpoint = parse_endpoint(address); !endpoint || endpoint->port == 0)
       return fmt::format("cannot join through '{}': give HOST:PORT", address);
+  for (const Duration time :
+       {options.flow.period, options.flow.wait_timeout, options.flow.recovery_time}) {
+    if (time < std::chrono::milliseconds(100) || time > std::chrono::hours(24))
+      return "flow.period, flow.wait_timeout and flow.recovery_time must be between 100 ms and 24 "
+             "h";
+  }
+  if (options.flow.min_bytes == 0) return "flow.min_bytes must be at least 1";
   const pastry::Config ring = overlay_config(options).pastry;
   if (ring.probes_per_second == 0) return "tuning.probes_per_second must be at least 1";
   if (ring.entry_probe_min > ring.entry_probe_max)

@@ -143,6 +143,9 @@ void add_trees(Names& names, const scribe::Counters& trees) {
   names.add("tree.refills_sent", trees.refills_sent);
   names.add("tree.publishes_early", trees.publishes_early);
   names.add("tree.children_paused", trees.children_paused);
+  names.add("flow.publishes_held", trees.publishes_held);
+  names.add("flow.peers_lagging", trees.children_lagging);
+  names.add("flow.congestion_drops", trees.congestion_drops);
   names.add("tree.epochs_begun", trees.epochs_begun);
   names.add("tree.anycasts_handled", trees.anycasts_handled);
   names.add("tree.anycasts_cut_short", trees.anycasts_cut_short);
@@ -185,6 +188,7 @@ std::vector<Counter> Overlay::counters(const net::LinkCounters& links) const {
   add_ring(names, peer_.pastry().counters());
   add_trees(names, peer_.scribe().counters());
   names.add("node.calls_refused", mailbox_->refused());
+  names.add("flow.subscribers_lagging", memberships_.times_lagging());
   names.add("node.disk_failures",
             record_.failures() + groups_kept_.failures() + peers_kept_.failures());
   names.add("node.joins_over_limit", memberships_.refused());

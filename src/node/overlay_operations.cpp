@@ -83,7 +83,7 @@ void Overlay::wait(std::shared_ptr<Operation<>> done) {
 void Overlay::create(const GroupName& group, GroupMode mode,
                      const std::shared_ptr<Operation<>>& done) {
   const wire::GroupName name = full_name(group);
-  if (refuse(done, &name)) return;
+  if (refuse(done, &name) || !done->commit()) return;
   peer_.scribe().create(name, static_cast<wire::GroupMode>(mode),
                         [done](boost::system::error_code error) { done->complete(error); });
   after_input();
@@ -97,22 +97,22 @@ void Overlay::join(const GroupName& group, const JoinOptions& options,
   after_input();
 }
 
-void Overlay::publish(const GroupName& group, const Payload& payload, const PublishOptions& options,
-                      const std::shared_ptr<Operation<PublishResult>>& done) {
+void Overlay::publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
+                      const PublishOptions& options, const BatchCompletion& done) {
   const wire::GroupName name = full_name(group);
-  if (refuse(done, &name)) return break_chain(options.chain);
-  auto body = wire::encode_content(options.headers, payload.view(), options_.payload_bytes_max);
-  if (!body) {
+  if (const errc error = refusal(&name); error != errc{}) {
     break_chain(options.chain);
-    return done->fail(body.error());
+    return done({offset, batch.count, error});
   }
-  const auto finish = [this, done, ack = options.ack](const scribe::PublishOutcome& outcome) {
-    done->complete(outcome.error, result_of(outcome, ack));
+  auto finish = [this, done, offset, ack = options.ack](const scribe::PublishOutcome& outcome) {
+    done({offset + outcome.offset, outcome.count, outcome.error, result_of(outcome, ack)});
   };
-  peer_.scribe().publish(name, to_wire(options.ack), std::move(*body), finish,
+  peer_.scribe().publish(name, to_wire(options.ack), std::move(batch.body), std::move(finish),
                          {.within = bounded(options.members_time),
                           .key = token_key(options.token),
-                          .chain = options.chain});
+                          .chain = options.chain,
+                          .count = batch.count,
+                          .on_wait = [done] { done({}); }});
   after_input();
 }
 
@@ -137,7 +137,7 @@ PublishResult Overlay::result_of(const scribe::PublishOutcome& outcome, Ack ack)
 void Overlay::anycast(const GroupName& group, const Payload& payload, const AnycastOptions& options,
                       const std::shared_ptr<Operation<AnycastResult>>& done) {
   const wire::GroupName name = full_name(group);
-  if (refuse(done, &name)) return;
+  if (refuse(done, &name) || !done->commit()) return;
   auto body = wire::encode_content(options.headers, payload.view(), options_.payload_bytes_max);
   if (!body) return done->fail(body.error());
   const auto finish = [this, done](const scribe::AnycastOutcome& outcome) {
@@ -207,7 +207,7 @@ void Overlay::cancel_request(const wire::MessageId& id) {
 
 void Overlay::reply(const std::shared_ptr<detail::OpenRequest>& request, const Payload& payload,
                     const ReplyOptions& options, const std::shared_ptr<Operation<>>& done) {
-  if (refuse(done, nullptr)) return;
+  if (refuse(done, nullptr) || !done->commit()) return;
   auto body = wire::encode_content(options.headers, payload.view(), options_.payload_bytes_max);
   if (!body) return done->fail(body.error());
   if (!request || !request->claim()) return done->fail(errc::not_awaited);

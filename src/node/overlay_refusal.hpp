@@ -15,16 +15,17 @@ template <class... Results>
 bool Overlay::refuse(const std::shared_ptr<Operation<Results...>>& done,
                      const wire::GroupName* group) const {
   if (done->claimed()) return true;  // cancelled while it waited
-  if (state_ != NodeState::active) {
-    const bool over = state_ == NodeState::departing || state_ == NodeState::stopped;
-    done->fail(over ? errc::shutting_down : errc::not_active);
-    return true;
-  }
-  if (group && !(is_valid_name(group->name) && is_valid_name(group->creator))) {
-    done->fail(errc::bad_name);
-    return true;
-  }
-  return false;
+  const errc error = refusal(group);
+  if (error != errc{}) done->fail(error);
+  return error != errc{};
+}
+
+inline errc Overlay::refusal(const wire::GroupName* group) const {
+  if (state_ == NodeState::departing || state_ == NodeState::stopped) return errc::shutting_down;
+  if (state_ != NodeState::active) return errc::not_active;
+  if (group && !(is_valid_name(group->name) && is_valid_name(group->creator)))
+    return errc::bad_name;
+  return {};
 }
 
 }  // namespace canopy::node

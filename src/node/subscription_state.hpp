@@ -5,6 +5,8 @@
 // gaps as the messages that they stand for, and tells how many in their place;
 // or it refuses what is offered, and says when it has room. Anycasts are never
 // dropped, as nobody else has them: they are not taken if there is no room.
+// While publishers wait for the subscriber (set_paced), the queue also takes what was in flight
+// when it filled up. Batches stay whole in it (message_run.hpp).
 // Thread-safe.
 #pragma once
 
@@ -23,6 +25,8 @@
 #include <canopy/subscription.hpp>
 
 #include "base/fifo.hpp"
+#include "node/client_progress.hpp"
+#include "node/lag_detector.hpp"
 #include "node/operation.hpp"
 
 namespace canopy::detail {
@@ -34,6 +38,19 @@ class SubscriptionState {
   SubscriptionState(boost::asio::any_io_executor executor, GroupName group, JoinOptions options);
   ~SubscriptionState();
 
+  // An event, or a run of `count` messages.
+  struct Delivery {
+    Event event;
+    std::uint32_t count = 1;
+  };
+
+  static SubscriptionState& of(const Subscription& subscription) { return *subscription.state_; }
+  // Subscriptions made with this room from now on are judged by the client's reports.
+  static void attach(QueueRoom& room, std::shared_ptr<ClientProgress> client) {
+    room.client_ = std::move(client);
+  }
+
+  const std::string& name() const noexcept { return options_.name; }
   const GroupName& group() const noexcept { return group_; }
   bool accepts_anycast() const noexcept { return options_.accept_anycast; }
   bool wants_presence() const noexcept { return options_.presence; }
@@ -52,15 +69,26 @@ class SubscriptionState {
   // --- The subscriber ---
   void receive(std::size_t max_events, std::shared_ptr<Receive> operation);
   void leave();
+  StreamPosition position();
+
+  // Takes whole runs, about `bytes_max` of them. If there are none, `ready` is called once there
+  // are, on any thread. It must not block or call back.
+  std::vector<Delivery> take_runs(std::size_t bytes_max, std::function<void()> ready);
 
   // --- The overlay ---
   // Called once, from any thread, when the subscriber ends it.
   void on_end(std::function<void()> ended);
-  // Called when half of the queue is free after it had no room. Must not block
-  // or call back.
+  // Called when half of the queue is free after it had no room, and when it is no longer full
+  // after sample() said so. Must not block or call back.
   void on_drained(std::function<void()> drained);
+  void set_position(const StreamPosition& position);
+  void set_paced(bool paced);
+  node::QueueSample sample();
+  // Its unprocessed anycasts; nothing if it would not take another.
+  std::optional<std::uint32_t> anycast_backlog();
+
   // Takes the message if there is room, or nothing else is there.
-  bool offer(Message message);
+  bool offer(Message message, std::uint32_t count = 1);
   // The same of an anycast; one that is not taken stays as it is. None is once the
   // subscription is over.
   bool take(Message& message);
@@ -68,7 +96,7 @@ class SubscriptionState {
   // What it was too slow for.
   void miss(const Gap& gap);
   // Makes room.
-  void push(Message message);
+  void push(Message message, std::uint32_t count = 1, std::uint64_t loss_number = 0);
   void push(const Gap& gap);
   void push(const Lost& lost);
   void push(const NoLast& none);
@@ -87,26 +115,38 @@ class SubscriptionState {
     Event event;
     std::size_t bytes = 0;
     std::uint64_t number = 0;  // in the order of coming
+    std::uint32_t count = 1;
+    std::uint64_t loss_number = 0;  // of its last message, in a best-effort group
   };
   static bool is_idle(const Event& event);
-  std::size_t size() const noexcept { return queue_.size() + kept_.size(); }
+  std::size_t size() const noexcept { return events_; }
   bool empty() const noexcept { return queue_.empty() && kept_.empty(); }
-  bool fits(std::size_t bytes) const noexcept;
+  bool fits(std::size_t bytes, std::size_t count = 1) const noexcept;
+  bool accepts(std::size_t bytes, std::size_t count) const noexcept;
+  bool full() const noexcept;
+  bool half_empty() const noexcept;
   void occupy(std::size_t bytes);
   void release(std::size_t bytes);
-  bool overfull() const noexcept;
+
   void copy_if_it_waits(Message& message) const;
   bool deliverable();
-  void enqueue(Fifo<Queued>& queue, Event event, std::size_t bytes);
+  void enqueue(Fifo<Queued>& queue, Event event, std::size_t bytes, std::uint32_t count = 1,
+               std::uint64_t loss_number = 0);
+  Queued dequeue(Fifo<Queued>& queue);
+  void take_part(std::uint32_t count, std::vector<Event>* events);
+  void advance_position(const Queued& queued, std::uint32_t count) noexcept;
+  std::optional<Delivery> take_next(bool first);
+  void notify_if_drained();
   Fifo<Queued>& next_queue() noexcept;
-  void hand_over();
+  void hand_over(std::unique_lock<std::mutex>& lock);
   void shed();
-  void answer(std::shared_ptr<Receive> operation, std::size_t max_events);
+
   std::vector<Event> take(std::size_t max_events);
 
   const boost::asio::any_io_executor executor_;
   const GroupName group_;
   const JoinOptions options_;
+  const std::shared_ptr<ClientProgress> client_;
   GroupMode mode_ = GroupMode::best_effort;
   std::atomic<std::uint64_t> lost_ = 0;
   std::atomic<std::size_t> requests_ = 0;
@@ -115,6 +155,13 @@ class SubscriptionState {
   std::function<void()> ended_;
   std::function<void()> drained_;
   bool refused_ = false;  // has had no room since drained_ was called
+  bool paced_ = false;
+  bool reported_full_ = false;
+  bool overflowed_ = false;  // since the last sample
+  std::function<void()> ready_;
+  StreamPosition position_;
+  std::uint64_t consumed_ = 0;
+  std::size_t events_ = 0;  // queued, with every message of a run
   Fifo<Queued> queue_;
   Fifo<Queued> kept_;  // what is never dropped
   std::uint64_t arrivals_ = 0;

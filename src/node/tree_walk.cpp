@@ -66,6 +66,7 @@ void TreeWalk::answered(std::size_t index, boost::system::error_code error,
     TreeNode& node = tree_.nodes[index];
     node.answered = true;
     node.member = reply.member;
+    node.slow_consumers = reply.slow_consumers;
     if (reply.round_trip_us != 0) node.round_trip = std::chrono::microseconds(reply.round_trip_us);
     if (is_root && reply.position) tree_.mode = GroupMode::ordered;
     if (reply.more_children) tree_.complete = false;

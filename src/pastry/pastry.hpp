@@ -101,6 +101,9 @@ class Pastry {
   void send(PeerRef to, wire::Message message);
   // Bytes that wait to leave for the peer, or for the one that they go by way of.
   std::size_t backlog(PeerRef to) { return state_.env.backlog(state_.relays.first_hop(to)); }
+  wire::LinkStatus link_status(PeerRef to) {
+    return state_.env.link_status(state_.relays.first_hop(to));
+  }
 
   // --- Services for people who look. The handler is called exactly once, from
   // receive, tick or depart; at once, with errc::limit, if too many are under

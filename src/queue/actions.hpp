@@ -17,6 +17,7 @@
 #include <boost/system/result.hpp>
 
 #include <canopy/bridge_counts.hpp>
+#include <canopy/flow.hpp>
 
 #include "base/buffer.hpp"
 #include "base/id.hpp"
@@ -300,6 +301,7 @@ struct BridgeName {
 struct Bridge {
   BridgeName name;
   BridgeCounts counts;
+  StreamPosition position = {};  // in its group, after the last event stored; zero if unknown
 };
 
 // Again: changes nothing. The result is a Bridge.
@@ -330,7 +332,8 @@ struct SendMulticasts {
   BridgeName bridge;
   std::string shown_group;  // as people call it, for an attribute
   std::vector<Multicast> multicasts;
-  std::uint64_t lost = 0;  // since the last time
+  std::uint64_t lost = 0;        // since the last time
+  StreamPosition position = {};  // after these; zero leaves the stored one
 };
 
 struct Done {};

@@ -36,6 +36,8 @@ std::string Bridging::encode(const Record& record) {
   out.varint(record.generation);
   out.varint(record.publishers);
   for_each_count([&](const char*, auto count) { out.varint(record.counts.*count); });
+  out.varint(record.position.epoch);
+  out.varint(record.position.sequence);
   return out.take();
 }
 
@@ -46,6 +48,8 @@ Bridging::Record Bridging::decode(std::string_view bytes) {
   record.generation = in.varint();
   record.publishers = in.varint();
   for_each_count([&](const char*, auto count) { record.counts.*count = in.varint(); });
+  // Records from earlier versions end here.
+  if (!in.rest().empty()) record.position = {in.varint(), in.varint()};
   if (!known || !in.finished()) damaged("bridge of a queue");
   return record;
 }
@@ -53,7 +57,7 @@ Bridging::Record Bridging::decode(std::string_view bytes) {
 Outcome Bridging::shown(const Key& key, const Record& record) {
   const Queue* queue = state_.find(key.queue);
   if (queue == nullptr) return queue_does_not_exist();
-  return Bridge{{queue->definition.name, key.group}, record.counts};
+  return Bridge{{queue->definition.name, key.group}, record.counts, record.position};
 }
 
 // --- Which there are. ---
@@ -122,6 +126,7 @@ Prepared Bridging::prepare(SendMulticasts action, const Caller& caller) {
   command::SendMulticasts send{(*queue)->number(), std::move(action.bridge.group), {}, {}};
   if (!bridges_.contains({send.queue, send.group})) return Outcome(no_such_bridge());
   send.counted.lost = action.lost;
+  send.position = action.position;
   for (Multicast& multicast : action.multicasts) {
     const MulticastId id = multicast.id;
     MulticastEntry made =
@@ -172,6 +177,7 @@ Outcome Bridging::apply(const Command& command, const command::SendMulticasts& s
   if (found == bridges_.end()) return no_such_bridge();
   Record& record = found->second;
   add_to(record.counts, send.counted);
+  if (send.position != StreamPosition{}) record.position = send.position;
   std::map<Publisher, MulticastWindow> windows;
   for (const command::BridgedMessage& bridged : send.messages) {
     const Publisher publisher{bridged.id.publisher, bridged.id.incarnation};

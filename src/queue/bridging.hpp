@@ -39,6 +39,7 @@ class Bridging {
   using Key = keys::BridgeKey;
   struct Record {
     BridgeCounts counts;
+    StreamPosition position;
     std::uint64_t generation = 0;  // the newer one
     std::uint64_t publishers = 0;  // in it
   };

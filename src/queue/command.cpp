@@ -43,7 +43,11 @@ void fields(auto& f, command::StartTask& c) {
 void fields(auto& f, command::EndTask& c) { f(c.queue, c.task, c.status, c.reason); }
 void fields(auto& f, command::AddBridge& c) { f(c.queue, c.group); }
 void fields(auto& f, command::RemoveBridge& c) { f(c.queue, c.group); }
-void fields(auto& f, command::SendMulticasts& c) { f(c.queue, c.group, c.counted, c.messages); }
+void fields(auto& f, command::SendMulticasts& c) {
+  f(c.queue, c.group, c.counted, c.messages);
+  f.added(c.position.epoch);
+  f.added(c.position.sequence);
+}
 
 void fields(auto& f, QueueName& n) { f(n.region, n.account, n.name); }
 void fields(auto& f, Position& p) { f(p.lane, p.time, p.sequence); }

@@ -218,6 +218,7 @@ struct SendMulticasts {
   BridgedGroup group;
   BridgeCounts counted;  // in addition to what is found out of the messages
   std::vector<BridgedMessage> messages;
+  StreamPosition position = {};
 };
 
 }  // namespace command

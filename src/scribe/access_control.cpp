@@ -116,9 +116,9 @@ bool AccessControl::may_create(const Id& group, PeerRef who, const wire::ProofRe
 }
 
 Duration AccessControl::wait_to_publish(PeerRef origin, const wire::MessageId& id,
-                                        std::size_t bytes) {
+                                        std::size_t bytes, std::uint32_t count) {
   if (!limits_rates() || state().counted.contains(id)) return Duration::zero();
-  const Duration wait = state().rates.take(env_.peers().id(origin), bytes, env_.now());
+  const Duration wait = state().rates.take(env_.peers().id(origin), bytes, env_.now(), count);
   if (wait == Duration::zero()) state().counted.insert(id, counted_max);
   return wait;
 }

@@ -44,7 +44,8 @@ class AccessControl {
   // A message at this root, or an anycast that enters a tree here: nothing if it is
   // within the peer's rate, else how long it has to wait. One that comes again is not
   // counted again.
-  Duration wait_to_publish(PeerRef origin, const wire::MessageId& id, std::size_t bytes);
+  Duration wait_to_publish(PeerRef origin, const wire::MessageId& id, std::size_t bytes,
+                           std::uint32_t count = 1);
 
  private:
   struct State;

@@ -22,11 +22,11 @@ constexpr std::size_t told_every = 8;  // nodes that a search has seen
 
 }  // namespace
 
-Anycasts::State::State(const Config& config)
-    : room(config.pending_publishes_max, config.pending_bytes_max) {}
+Anycasts::State::State(Core& core)
+    : room(core.config.pending_publishes_max, core.config.pending_bytes_max), balancer(core) {}
 
 Anycasts::State& Anycasts::ensure() {
-  if (!state_) state_ = std::make_unique<State>(core_.config);
+  if (!state_) state_ = std::make_unique<State>(core_);
   return *state_;
 }
 
@@ -55,6 +55,11 @@ wire::MessageId Anycasts::start(const wire::GroupName& name, Buffer body, const 
   message.proof = core_.access.prove(message.group, wire::Right::publish, terms.key);
   const Duration within =
       terms.within == Duration::zero() ? core_.config.request_timeout : terms.within;
+  const auto& pending = ensure().pending;
+  const wire::Anycast* previous =
+      pending.empty() ? nullptr : &pending.rbegin()->second.search.message;
+  state_->balancer.start(message, previous && previous->group == message.group &&
+                                      previous->balance.phase != wire::AnycastPhase::search);
   const wire::MessageId id = message.id;
   begin({std::move(message), core_.now() + within, terms.patience, std::move(done)});
   return id;
@@ -94,6 +99,7 @@ void Anycasts::schedule(const Pending& pending, Duration pause) {
 }
 
 void Anycasts::look_again(Pending& pending) {
+  if (auto& attempt = pending.search.message.balance.attempt; attempt != 0) ++attempt;
   ++pending.looks;
   schedule(pending, pending.look_pause);
   pending.look_pause =
@@ -210,15 +216,27 @@ void Anycasts::visit(wire::Anycast message) {
       ++core_.counters.anycasts_known;
       return reply(message, {}, core_.self);
     }
+    if (const PeerRef next = group ? ensure().balancer.steer(*group, message) : PeerRef{}) {
+      return core_.send(next, std::move(message));
+    }
     const bool again = is_among(message.visited, core_.self);
     if (group && group->member && group->been_in_tree() && !again) {
-      if (offer(message)) return reply(message, {}, core_.self);
+      if (state_->balancer.should_offer(message)) {
+        if (offer(message)) return reply(message, {}, core_.self);
+        state_->balancer.declined(message);
+      }
       message.met_busy = true;
     }
   }
   const SearchStep step =
       next_step(message, core_.self, group ? group->parent() : PeerRef{},
                 group ? nearest_first(*group) : wire::Peers{}, core_.config.anycast_visits_max);
+  // A peer of an earlier version would forget the fallback member.
+  const bool exhausted = !step.next || !core_.pastry.link_status(step.next).flow_control;
+  if (const PeerRef fallback = AnycastBalancer::conclude(message, exhausted)) {
+    return fallback == core_.self ? visit(std::move(message))
+                                  : core_.send(fallback, std::move(message));
+  }
   if (step.cut_short) ++core_.counters.anycasts_cut_short;
   if (!step.next) {
     // An earlier version does not expect the other error.
@@ -234,7 +252,7 @@ void Anycasts::visit(wire::Anycast message) {
 bool Anycasts::may_enter(const wire::Anycast& message) {
   const bool enters = std::ranges::all_of(
       message.visited, [&](PeerRef visited) { return visited == message.origin; });
-  if (!enters || message.origin == core_.self) return true;
+  if (!enters || message.balance.hops > 1 || message.origin == core_.self) return true;
   const Duration wait =
       core_.access.wait_to_publish(message.origin, message.id, message.body.size());
   if (wait == Duration::zero()) return true;

@@ -2,8 +2,8 @@
 //
 // The search starts at the first tree node on the way to the root and goes
 // through the tree depth-first, nearest child first (anycast_search.hpp), until a
-// member takes the message. Nearest first means just that: as long as the nearest
-// member is willing, it gets everything.
+// member takes the message. Equally near members share the messages that want no reply
+// (anycast_balancer.hpp).
 //
 // A search may get lost with a peer. The origin then begins another one, under the
 // same id, until it has an answer or time is up; long searches tell it that they
@@ -25,6 +25,7 @@
 #include <canopy/error.hpp>
 
 #include "base/quota.hpp"
+#include "scribe/anycast_balancer.hpp"
 #include "scribe/core.hpp"
 #include "scribe/deadline_set.hpp"
 #include "scribe/operations.hpp"
@@ -79,11 +80,12 @@ class Anycasts {
     bool too_fast = false;  // the latest answer: it is to wait
   };
   struct State {
-    explicit State(const Config& config);
+    explicit State(Core& core);
     std::map<std::uint64_t, Pending> pending;  // by sequence
     Quota room;
     DeadlineSet<std::uint64_t> timers;
     DuplicateWindow taken;  // by this node's member
+    AnycastBalancer balancer;
   };
 
   State& ensure();

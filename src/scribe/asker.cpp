@@ -9,8 +9,8 @@
 #include "base/rare.hpp"
 #include "scribe/anycast_search.hpp"
 #include "scribe/anycasts.hpp"
-#include "scribe/dissemination.hpp"
 #include "scribe/group_name.hpp"
+#include "scribe/publisher.hpp"
 #include "scribe/replier.hpp"
 
 namespace canopy::scribe {
@@ -50,8 +50,7 @@ Duration Asker::taker_patience() const {
 
 wire::MessageId Asker::start(const wire::GroupName& name, Buffer body, const RequestTerms& terms,
                              RequestCompletion done) {
-  errc error = terms.to_all ? dissemination_.refusal(name, wire::AckMode::members, body)
-                            : anycasts_.refusal(name, body);
+  errc error = terms.to_all ? publisher_.refusal(name, body) : anycasts_.refusal(name, body);
   if (error == errc{} && !ensure().room.has_room_for(body.size())) error = errc::queue_full;
   if (error != errc{}) return refuse(error, std::move(done));
   Asked asked;
@@ -144,7 +143,7 @@ void Asker::move_on(std::uint64_t sequence, Asked& asked) {
 void Asker::ask_all(const wire::GroupName& name, Asked& asked, Buffer body) {
   const Duration within = asked.deadline - core_.now();
   const auto sequence = std::make_shared<std::uint64_t>(0);
-  asked.outcome.id = dissemination_.publish(
+  asked.outcome.id = publisher_.publish(
       name, wire::AckMode::members, std::move(body),
       [this, sequence](const PublishOutcome& outcome) { published(*sequence, outcome); },
       {.within = within, .key = asked.terms.key, .replies_until = asked.deadline});

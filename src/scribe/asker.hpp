@@ -33,13 +33,13 @@
 namespace canopy::scribe {
 
 class Anycasts;
-class Dissemination;
+class Publisher;
 class Replier;
 
 class Asker {
  public:
-  Asker(Core& core, Anycasts& anycasts, Dissemination& dissemination, Replier& replier)
-      : core_(core), anycasts_(anycasts), dissemination_(dissemination), replier_(replier) {}
+  Asker(Core& core, Anycasts& anycasts, Publisher& publisher, Replier& replier)
+      : core_(core), anycasts_(anycasts), publisher_(publisher), replier_(replier) {}
 
   // The request's id; zero if it cannot be sent, which `done` is told.
   wire::MessageId start(const wire::GroupName& name, Buffer body, const RequestTerms& terms,
@@ -117,7 +117,7 @@ class Asker {
 
   Core& core_;
   Anycasts& anycasts_;
-  Dissemination& dissemination_;
+  Publisher& publisher_;
   Replier& replier_;
   std::unique_ptr<State> state_;
 };

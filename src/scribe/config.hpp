@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <memory>
 
+#include <canopy/flow.hpp>
+
 #include "base/time.hpp"
 #include "wire/access.hpp"
 
@@ -42,11 +44,11 @@ struct Config {
   std::uint32_t children_max = 65'536;  // per group
   // Over all groups; a node with more relieves itself of some. 0: it does not.
   std::uint32_t children_entries_max = 64;
-  std::uint32_t pending_publishes_max = 4096;  // awaiting an ack
-  std::uint32_t root_cache_max = 1024;         // groups whose root's address is cached
-  std::uint32_t duplicate_window = 1024;       // message ids remembered at a root, per group
-  std::uint32_t tree_duplicate_window = 128;   // the same at every other node of a tree
-  std::uint32_t held_publishes_max = 1024;     // at a root that is asking around
+  std::uint32_t pending_publishes_max = 4096;             // awaiting an ack
+  std::uint32_t root_cache_max = 1024;                    // groups whose root's address is cached
+  std::uint32_t duplicate_window = 1024;                  // batches a root remembers per publisher
+  std::uint32_t tree_duplicate_window = 128;              // the same at every other node of a tree
+  std::uint32_t held_publishes_max = 1024;                // at a root that is asking around
   std::size_t held_bytes_max = std::size_t{32} << 20;     // of these together
   std::size_t pending_bytes_max = std::size_t{64} << 20;  // of those that await an ack
   std::uint32_t anycast_visits_max = 256;                 // nodes that one search may see
@@ -67,6 +69,15 @@ struct Config {
   // the history, or is told what has left that. In bytes.
   std::size_t child_backlog_max = std::size_t{2} << 20;
 
+  // Flow control (flow_control.hpp). Windows are bytes in flight in one group.
+  FlowOptions flow = {};
+  std::size_t window_min = std::size_t{512} << 10;
+  std::size_t window_usual = std::size_t{2} << 20;  // unless the bandwidth-delay product is larger
+  std::size_t window_max = std::size_t{8} << 20;
+  std::size_t window_budget = std::size_t{32} << 20;  // shared by the node's busy groups
+  // Best-effort messages for a lagging child are dropped while this much waits for its link.
+  std::size_t lagging_backlog_max = std::size_t{8} << 20;
+
   // Requests.
   Duration reply_timeout = 10s;         // unless the asker says another
   std::uint32_t requests_max = 16'384;  // of this node that wait; the same of others, had here
@@ -74,7 +85,7 @@ struct Config {
 
   // Tracked multicasts.
   Duration tracked_timeout = 10s;  // unless the publisher says another; child_expiry at the most
-  std::uint32_t tracked_rounds_max = 4096;                // remembered until their time is up
+  std::uint32_t tracked_rounds_max = 4096;                // unfinished; as many results are kept
   std::size_t tracked_bytes_max = std::size_t{64} << 20;  // kept to be sent again
 
   // The latest message of each group, for those who join.

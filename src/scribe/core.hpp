@@ -26,6 +26,8 @@
 
 namespace canopy::scribe {
 
+class FlowControl;
+class LossReports;
 class MemberCounts;
 
 struct Core {
@@ -70,14 +72,17 @@ struct Core {
   };
   std::unique_ptr<std::vector<MemberNews>> member_news;  // since MemberCounts looked last
   MemberCounts* counts = nullptr;                        // told before a tree is left
+  FlowControl* flow = nullptr;
+  LossReports* losses = nullptr;
   LastStore last;
 
   std::uint64_t last_sequence = 0;  // of messages that this node has named
 
   MonoTime now() const { return env.now(); }
-  wire::MessageId next_message_id() {
+  // Reserves `count` consecutive ids and returns the last.
+  wire::MessageId next_message_id(std::uint32_t count = 1) {
     const PeerDescriptor& descriptor = env.peers()[self];
-    return {descriptor.id, descriptor.incarnation, ++last_sequence};
+    return {descriptor.id, descriptor.incarnation, last_sequence += count};
   }
   std::uint32_t next_nonce() noexcept {
     if (++last_nonce == 0) ++last_nonce;

@@ -53,6 +53,11 @@ struct Counters {
   std::uint64_t changes_late = 0;        // likewise, of creates and changes of groups
   std::uint64_t anycasts_known = 0;      // came again to the member that had taken them
 
+  // Flow control
+  std::uint64_t publishes_held = 0;    // messages that waited for credit at this root
+  std::uint64_t children_lagging = 0;  // times a child was declared lagging
+  std::uint64_t congestion_drops = 0;  // best-effort messages not sent to a child
+
   // Requests
   std::uint64_t requests = 0;          // by this node
   std::uint64_t requests_moved = 0;    // of these, on to another member

@@ -1,18 +1,17 @@
-// Remembers the last messages of one group, so that a retry or a second way
-// through the tree does not reach a member twice; and which of them this node's
-// member was given: it may have become one since.
+// Remembers the recent messages of one group, so that a retry or a second path through the tree
+// does not reach a member twice. It also records whether this node's member was given each one,
+// because the node may have become a member since.
 //
-// Keeps a 63-bit hash of each message id: among a thousand remembered ones, a
-// new message is taken for a duplicate once in 10^16. Bounded, oldest out
-// first; grows with use, so that a silent group costs nothing. Looked up
-// linearly as long as that is quick, by an index of hashes from then on.
+// A batch takes one entry. Each publisher has its own capacity, so that a fast publisher does not
+// push out what a slow one may still retry. All together take at most 16 times that capacity.
 // Not thread-safe.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <unordered_set>
-#include <vector>
+#include <map>
+
+#include <boost/circular_buffer.hpp>
 
 #include "wire/scribe_messages.hpp"
 
@@ -20,25 +19,35 @@ namespace canopy::scribe {
 
 class DuplicateWindow {
  public:
-  // Remembers the message; false if it was remembered already. `capacity` may
-  // differ from call to call (a node that becomes root remembers more).
-  bool insert(const wire::MessageId& id, std::size_t capacity, bool given = false);
-  bool contains(const wire::MessageId& id) const;
+  // Remembers the `count` messages up to `last`; false if any was remembered already. `capacity`
+  // may differ from call to call (a node that becomes root remembers more).
+  bool insert(const wire::MessageId& last, std::size_t capacity, bool given = false,
+              std::uint32_t count = 1);
+  bool contains(const wire::MessageId& id) const { return find(id, 1) != nullptr; }
+  // Whether some of these are remembered, but not all in one entry.
+  bool overlaps_partly(const wire::MessageId& last, std::uint32_t count) const;
 
-  // --- Of a remembered message; in time that grows with their number ---
   bool given(const wire::MessageId& id) const;
-  // Given from now on; false if it was.
+  // Marks the message's entry as given; false if it was, or if there is none.
   bool give(const wire::MessageId& id);
 
-  std::size_t size() const noexcept { return hashes_.size(); }
+  std::size_t size() const noexcept { return size_; }
 
  private:
-  bool holds(std::uint64_t hash) const;
+  struct Entry {
+    std::uint64_t last = 0;
+    std::uint32_t inserted = 0;  // the value of insertions_, which wraps around
+    std::uint16_t count = 0;
+    mutable bool given = false;
+  };
 
-  // A ring once it is full. The last bit: given.
-  std::vector<std::uint64_t> hashes_;
-  std::size_t oldest_ = 0;
-  std::unordered_set<std::uint64_t> index_;  // of hashes_ without that bit, once they are many
+  // The first entry that overlaps these messages.
+  const Entry* find(const wire::MessageId& last, std::uint32_t count) const;
+  void keep_newest(std::size_t entries);
+
+  std::map<std::uint64_t, boost::circular_buffer<Entry>> by_publisher_;  // each sorted by `last`
+  std::uint32_t size_ = 0;
+  std::uint32_t insertions_ = 0;
 };
 
 }  // namespace canopy::scribe

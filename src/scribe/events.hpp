@@ -5,6 +5,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <boost/system/error_code.hpp>
 
@@ -28,8 +29,18 @@ class Events {
   virtual void multicast(const wire::Multicast& message) = 0;
   // In an ordered group: these would come now, and cannot be got any more.
   virtual void gap(const Id& /*group*/, const Missed& /*missed*/) {}
-  // In a best-effort group: so many did not come, a while ago.
-  virtual void lost(const Id& /*group*/, std::uint64_t /*count*/) {}
+  // In a best-effort group: messages did not arrive. A count of 0 means that the number is unknown.
+  virtual void lost(const Id& /*group*/, std::uint64_t /*count*/, LossCause /*cause*/) {}
+
+  // An item from before this node's history, in answer to Scribe::replay().
+  virtual void replayed(const OrderItem& /*item*/) {}
+
+  // A child started or stopped lagging. These three must not call Scribe.
+  virtual void child_lagging(const wire::GroupName& /*group*/, PeerRef /*child*/,
+                             bool /*lagging*/) {}
+  virtual std::vector<SlowConsumer> slow_subscribers(const Id& /*group*/) { return {}; }
+  // Unprocessed anycasts of the least loaded subscriber that would take one; nothing if none would.
+  virtual std::optional<std::uint32_t> anycast_backlog(const Id& /*group*/) { return 0; }
   // The group's members have changed, and this node watches them; the first time, how
   // many there are.
   virtual void presence(const Id& /*group*/, const Presence& /*presence*/) {}

@@ -109,9 +109,9 @@ SenderVerdict Group::judge(PeerRef sender, MonoTime now) const noexcept {
   return SenderVerdict::tolerated;
 }
 
-bool Group::first_sight(const wire::MessageId& id, std::size_t window) {
+bool Group::first_sight(const wire::MessageId& id, std::size_t window, std::uint32_t count) {
   if (!seen_) seen_ = std::make_unique<DuplicateWindow>();
-  const bool fresh = seen_->insert(id, window, member);
+  const bool fresh = seen_->insert(id, window, member, count);
   if (fresh && seen_since_attached_ < std::numeric_limits<std::uint32_t>::max()) {
     ++seen_since_attached_;
   }

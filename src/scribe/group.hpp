@@ -78,9 +78,11 @@ class Group {
   std::uint64_t told_path_hash = 0;   // of the path that the children were told
   std::unique_ptr<GroupOrder> order;  // of an ordered group, as far as this node knows
   std::unique_ptr<FormerOrder> former_order;
-  std::unique_ptr<LossMeter> losses;   // a member's, in a best-effort group
-  std::uint64_t multicasts = 0;        // that this node, the root of such a group, has begun
-  std::uint64_t multicasts_epoch = 0;  // in which they count
+  std::unique_ptr<LossMeter> losses;  // in a best-effort group
+  std::uint64_t last_number = 0;      // the latest loss number that this node assigned as its root
+  std::uint32_t unmarked_bytes = 0;   // at the root: sent since the last CreditRequest
+  bool subscribers_full = false;      // a local subscriber wants publishers to wait
+  bool ignore_subscribers = false;    // the group's setting, as last heard from the root
 
   std::unique_ptr<GroupAccess> access;
   wire::AccessRef list() const { return access ? access->list : nullptr; }
@@ -170,7 +172,10 @@ class Group {
   void step_down() noexcept { become(Standing::joining); }
 
   // Whether the message is new here, and so to the member; remembers it.
-  bool first_sight(const wire::MessageId& id, std::size_t window);
+  bool first_sight(const wire::MessageId& id, std::size_t window, std::uint32_t count = 1);
+  bool has_seen_part(const wire::MessageId& last, std::uint32_t count) const {
+    return seen_ && seen_->overlaps_partly(last, count);
+  }
   // Of one that is not: whether it is new to the member, who has become one since, and
   // has it from now on.
   bool new_to_member(const wire::MessageId& id) { return member && seen_ && seen_->give(id); }

@@ -37,7 +37,7 @@ bool of_its_mode(const Group& group, const wire::Position& stamp) {
 bool possible(const Group& group, const RootRecord* record, const wire::Position& stamp) {
   if (!record || !record->own) return false;
   if (stamp.epoch != record->state.epoch) return stamp.epoch < record->state.epoch;
-  if (!group.order) return (stamp.sequence & ~best_effort_stamp) <= group.multicasts;
+  if (!group.order) return (stamp.sequence & ~best_effort_stamp) <= count_of(group.last_number);
   return group.order->sequencer && stamp <= group.order->sequencer->last();
 }
 

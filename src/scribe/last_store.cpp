@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "scribe/loss_meter.hpp"
+#include "wire/batch.hpp"
 
 namespace canopy::scribe {
 
@@ -39,7 +40,7 @@ wire::LastReply reply_of(const wire::Multicast& message) {
   reply.sequence = message.sequence;
   reply.reign = message.reign;
   reply.stamp = stamp_of(message);
-  reply.body = message.body;
+  reply.body = wire::slice_batch(message.body, message.count, message.count - 1, 1);
   return reply;
 }
 

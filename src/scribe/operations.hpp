@@ -25,6 +25,10 @@ struct PublishOutcome {
   std::uint64_t sequence = 0;
   wire::Reach reach;                        // ack members
   Duration retry_after = Duration::zero();  // errc::limit: then there is room at the root
+  // The outcome covers `count` messages of the batch from index `offset`. `id` and `sequence` are
+  // those of the first.
+  std::uint32_t offset = 0;
+  std::uint32_t count = 1;
 };
 
 struct PublishTerms {
@@ -36,6 +40,10 @@ struct PublishTerms {
   // (publish_chains.hpp). One that nobody waits for fails unnoticed and breaks nothing.
   std::uint64_t chain = 0;
   MonoTime replies_until{};  // of a request (asker.hpp)
+  // Messages in the body (wire/batch.hpp). A batch may complete in several parts.
+  std::uint32_t count = 1;
+  // Called now and then while the publish waits for credit. Must not call Scribe.
+  std::function<void()> on_wait = nullptr;
 };
 
 // Of a create. `mode`: the group's, also where that is the error.

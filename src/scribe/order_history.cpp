@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "wire/split.hpp"
+
 namespace canopy::scribe {
 
 namespace {
@@ -82,6 +84,15 @@ Duration OrderHistory::age_of(const wire::Position& position, MonoTime now) cons
 
 void OrderHistory::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const Kept& kept : kept_) collect_peers_of(kept.item, in_use);
+}
+
+void OrderHistory::split(const wire::Position& position, std::uint32_t count) {
+  const auto next = after(position);
+  if (next == kept_.begin()) return;
+  const auto kept = kept_.begin() + (next - kept_.cbegin() - 1);
+  const auto batch = std::get<wire::Multicast>(kept->item);
+  kept->item = wire::slice(batch, count, batch.count - count);
+  kept_.insert(kept, {wire::slice(batch, 0, count), 0, kept->at});  // they share the bytes
 }
 
 void OrderHistory::withhold(const wire::Position& position, Withheld why) noexcept {

@@ -67,6 +67,9 @@ class OrderHistory {
   const OrderItem* next_after(const wire::Position& position) const noexcept;
   // How long the item at this position has been kept.
   Duration age_of(const wire::Position& position, MonoTime now) const noexcept;
+  // Cuts the batch at this position in two, after `count` messages.
+  void split(const wire::Position& position, std::uint32_t count);
+
   // Members do not get the message at this position.
   void withhold(const wire::Position& position, Withheld why) noexcept;
   Withheld withheld(const wire::Position& position) const noexcept;

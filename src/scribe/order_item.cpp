@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "scribe/time_left.hpp"
+#include "wire/split.hpp"
 
 namespace canopy::scribe {
 
@@ -17,6 +18,19 @@ wire::Position position_of(const OrderItem& item) noexcept {
   return std::get<wire::LostUpTo>(item).position;
 }
 
+wire::Position first_position(const OrderItem& item) noexcept {
+  wire::Position position = position_of(item);
+  if (const auto* batch = std::get_if<wire::Multicast>(&item))
+    position.sequence -= batch->count - 1;
+  return position;
+}
+
+wire::Multicast rest_after(const wire::Multicast& batch, const wire::Position& last) {
+  if (last.epoch != batch.epoch || batch.sequence - last.sequence >= batch.count) return batch;
+  const auto rest = static_cast<std::uint32_t>(batch.sequence - last.sequence);
+  return wire::slice(batch, batch.count - rest, rest);
+}
+
 const Id& group_of(const OrderItem& item) noexcept {
   return std::visit([](const auto& any) -> const Id& { return any.group; }, item);
 }
@@ -24,7 +38,7 @@ const Id& group_of(const OrderItem& item) noexcept {
 wire::Position before(const OrderItem& item) noexcept {
   if (const auto* start = std::get_if<wire::EpochStart>(&item)) return start->previous;
   wire::Position position = position_of(item);
-  if (std::holds_alternative<wire::Multicast>(item)) --position.sequence;
+  if (const auto* batch = std::get_if<wire::Multicast>(&item)) position.sequence -= batch->count;
   return position;
 }
 
@@ -32,7 +46,7 @@ bool follows(const OrderItem& item, const wire::Position& last) noexcept {
   const wire::Position position = position_of(item);
   if (position <= last) return false;
   if (std::holds_alternative<wire::Multicast>(item)) {
-    return position.epoch == last.epoch && position.sequence == last.sequence + 1;
+    return position.epoch == last.epoch && before(item) <= last;
   }
   const auto* start = std::get_if<wire::EpochStart>(&item);
   return !start || last >= start->previous;
@@ -46,7 +60,8 @@ std::optional<Missed> missed_by(const OrderItem& item, const wire::Position& las
   }
   const wire::Position position = position_of(item);
   const bool within = position.epoch == last.epoch;
-  return Missed{last.epoch, last.sequence + 1, within ? position.sequence : 0};
+  return Missed{last.epoch, last.sequence + 1, within ? position.sequence : 0,
+                std::get<wire::LostUpTo>(item).congestion};
 }
 
 void collect_peers_of(const OrderItem& item, std::vector<PeerRef>& in_use) {

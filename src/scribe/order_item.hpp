@@ -19,6 +19,10 @@ namespace canopy::scribe {
 using OrderItem = std::variant<wire::Multicast, wire::EpochStart, wire::LostUpTo>;
 
 wire::Position position_of(const OrderItem& item) noexcept;
+// A batch has the position of its last message. This is the position of its first.
+wire::Position first_position(const OrderItem& item) noexcept;
+// The part of a batch that comes after `last`, which must be before its end.
+wire::Multicast rest_after(const wire::Multicast& batch, const wire::Position& last);
 const Id& group_of(const OrderItem& item) noexcept;
 // The position that a stream has to be at, at least, for it to take the item.
 wire::Position before(const OrderItem& item) noexcept;
@@ -33,6 +37,7 @@ struct Missed {
   std::uint64_t epoch = 0;
   std::uint64_t first = 0;
   std::uint64_t last = 0;
+  bool congestion = false;  // as in LostUpTo
   friend bool operator==(const Missed&, const Missed&) = default;
 };
 // What is missed by taking the item after `last`, on which it follows.

@@ -21,7 +21,7 @@ OrderStream::Verdict OrderStream::offer(OrderItem item, MonoTime now, std::vecto
     pass_over(*lost, now, steps);
     return Verdict::in_order;
   }
-  if (held_.contains(position)) return Verdict::old;
+  if (held_.contains(position) && !follows(item, position_)) return Verdict::old;
   if (follows(item, position_)) {
     take(std::move(item), now, steps);
     take_held(now, steps);
@@ -35,6 +35,8 @@ OrderStream::Verdict OrderStream::offer(OrderItem item, MonoTime now, std::vecto
 }
 
 void OrderStream::take(OrderItem item, MonoTime now, std::vector<Step>& steps) {
+  if (auto* batch = std::get_if<wire::Multicast>(&item); batch && before(item) < position_)
+    *batch = rest_after(*batch, position_);
   Step step{std::move(item), {}};
   step.missed = missed_by(step.item, position_);
   position_ = position_of(step.item);
@@ -77,7 +79,7 @@ void OrderStream::collect_peers(std::vector<PeerRef>& in_use) const {
 void OrderStream::heard_of(const wire::Position& latest) { latest_ = std::max(latest_, latest); }
 
 std::optional<OrderStream::Hole> OrderStream::hole() const {
-  if (!held_.empty()) return Hole{position_, held_.begin()->first};
+  if (!held_.empty()) return Hole{position_, first_position(held_.begin()->second.item)};
   if (latest_ <= position_) return std::nullopt;
   return Hole{position_, {latest_.epoch, latest_.sequence + 1}};
 }

@@ -39,6 +39,9 @@ class OrderStream {
   const OrderHistory& history() const noexcept { return history_; }
   void expire_history(MonoTime kept_before) { history_.expire(kept_before); }
   void withhold(const wire::Position& position, Withheld why) { history_.withhold(position, why); }
+  void split(const wire::Position& position, std::uint32_t count) {
+    history_.split(position, count);
+  }
 
   struct Step {
     OrderItem item;

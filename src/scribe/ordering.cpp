@@ -4,10 +4,12 @@
 #include <utility>
 
 #include "base/rare.hpp"
+#include "scribe/flow_control.hpp"
 #include "scribe/planted_bug.hpp"
 #include "scribe/roots.hpp"
 #include "scribe/tracking.hpp"
 #include "scribe/tree.hpp"
+#include "wire/split.hpp"
 
 namespace canopy::scribe {
 
@@ -230,23 +232,38 @@ void Ordering::deliver(GroupOrder& order, const Id& id, const OrderStream::Step&
   if (!multicast) return;
   const wire::Position position = position_of(step.item);
   order.placed.erase(multicast->id);
+  // Another root may have placed the first part of the batch before, as single messages.
+  const std::uint64_t first = wire::first_id(*multicast).sequence;
+  std::uint64_t old = 0;
+  if (const auto latest = order.latest.latest_of(multicast->id); latest >= first)
+    old = latest - first + 1;
+  if (order.former >= first_position(step.item) && order.former < position)
+    old = multicast->count - (position.sequence - order.former.sequence);
+  if (old != 0 && old < multicast->count) {
+    const auto count = static_cast<std::uint32_t>(old);
+    order.stream.split(position, count);
+    deliver(order, id, {wire::slice(*multicast, 0, count), {}}, member);
+    return deliver(order, id, {wire::slice(*multicast, count, multicast->count - count), {}},
+                   member);
+  }
   if (order.in_former_gap(position)) return order.stream.withhold(position, Withheld::overtaken);
   if (order.overtaken(multicast->id)) {
     rare<"ordering: a message has been overtaken by a later one">();
     ++core_.counters.order_overtaken;
     order.stream.withhold(position, Withheld::overtaken);
-    return miss(id, {position.epoch, position.sequence, position.sequence}, member);
+    return miss(id, {position.epoch, first_position(step.item).sequence, position.sequence},
+                member);
   }
   const std::size_t window = core_.config.ordered_duplicate_window;
-  if (!order.seen.insert(multicast->id, window, member) ||
+  if (!order.seen.insert(multicast->id, window, member, multicast->count) ||
       order.latest.latest_of(multicast->id) == multicast->id.sequence) {
-    ++core_.counters.duplicates_dropped;
+    core_.counters.duplicates_dropped += multicast->count;
     return order.stream.withhold(position, Withheld::had);
   }
   order.latest.note(multicast->id, window);
   core_.passed(*multicast);
   if (member) {
-    ++core_.counters.multicasts_delivered;
+    core_.counters.multicasts_delivered += multicast->count;
     core_.upcalls.multicast(*multicast);
   }
 }
@@ -257,14 +274,15 @@ void Ordering::forward(Group& group, const OrderItem& item, PeerRef except) {
     if (!child.acknowledged || child.peer == except || order.refills.catching_up(child.peer)) {
       continue;
     }
-    if (std::holds_alternative<wire::Multicast>(item) &&
-        core_.pastry.backlog(child.peer) > core_.config.child_backlog_max) {
+    const auto* batch = std::get_if<wire::Multicast>(&item);
+    if (batch && core_.pastry.backlog(child.peer) > core_.config.child_backlog_max &&
+        !core_.flow->is_paced(batch->group, child.peer)) {
       rare<"ordering: a child is paused">();
       ++core_.counters.children_paused;
-      order.refills.add(child.peer, before(item), {});
+      order.refills.add(child.peer, before(item), {}, true);
       continue;
     }
-    ++core_.counters.multicasts_sent;
+    core_.counters.multicasts_sent += batch ? batch->count : 1;
     core_.neighbors.sent_to(child.peer, core_.now());
     core_.send(child.peer, to_message(item));
   }
@@ -287,8 +305,8 @@ bool Ordering::relay(Group& group, const OrderItem& item) {
     // From its base on, this node has it itself.
     const auto* lost = std::get_if<wire::LostUpTo>(&item);
     const wire::Position position = lost ? std::min(lost->position, base) : position_of(item);
-    if (!owed.wants(position) && !lost) continue;
-    core_.send(owed.peer, lost ? wire::LostUpTo{lost->group, position} : to_message(item));
+    if (!owed.wants(first_position(item), position) && !lost) continue;
+    give(owed, lost ? wire::LostUpTo{lost->group, position, owed.congestion} : item);
     ++core_.counters.refills_sent;
     owed.cursor = position;
     order.fetch_at = core_.now() + core_.config.heartbeat_interval / ask_again_share;
@@ -385,6 +403,24 @@ void Ordering::on_refill_request(PeerRef from, const wire::RefillRequest& reques
   review(*group, request.group);
 }
 
+void Ordering::replay(const Id& id, const wire::Position& after) {
+  Group* group = core_.find(id);
+  if (!group || !group->order) return;
+  Refills::List& all = group->order->refills.all();
+  const auto own = std::ranges::find(all, core_.self, &Refill::peer);
+  group->order->refills.add(core_.self, own == all.end() ? after : std::min(after, own->cursor),
+                            {});
+  review(*group, id);
+}
+
+void Ordering::give(const Refill& owed, const OrderItem& item) {
+  if (owed.peer == core_.self) {
+    core_.upcalls.call([&events = core_.events, item] { events.replayed(item); });
+  } else {
+    core_.send(owed.peer, to_message(item));
+  }
+}
+
 // Gives what is there, fetches what is not.
 void Ordering::refill(Group& group, const Id& id) {
   GroupOrder& order = *group.order;
@@ -397,7 +433,7 @@ void Ordering::refill(Group& group, const Id& id) {
     const Child* child = group.children.find(owed.peer);
     if (child && !child->acknowledged) return false;
     if (!order.stream.history().covers(owed.cursor)) return false;
-    if (send_batch(order, owed)) return true;
+    if (owed.peer == core_.self || send_batch(order, owed)) return true;
     order.refill_at = core_.now() + batch_pace;
     return false;
   });
@@ -406,12 +442,16 @@ void Ordering::refill(Group& group, const Id& id) {
 
 // Whether that was all.
 bool Ordering::send_batch(GroupOrder& order, Refill& owed) {
-  if (core_.pastry.backlog(owed.peer) > core_.config.child_backlog_max) return false;
+  // Other groups may keep the link busy for good; a paced child must still catch up.
+  const OrderItem* first = order.stream.history().next_after(owed.cursor);
+  const bool paced = first && core_.flow->is_paced(group_of(*first), owed.peer);
+  if (first && !paced && core_.pastry.backlog(owed.peer) > core_.config.child_backlog_max)
+    return false;
   const OrderHistory& history = order.stream.history();
   std::size_t bytes = 0;
   for (std::size_t items = 0; items < batch_items && bytes < batch_bytes; ++items) {
     const OrderItem* next = history.next_after(owed.cursor);
-    if (!next || !owed.wants(position_of(*next))) return true;
+    if (!next || !owed.wants(first_position(*next), position_of(*next))) return true;
     owed.cursor = position_of(*next);
     bytes += bytes_of(*next);
     ++core_.counters.refills_sent;
@@ -450,7 +490,7 @@ void Ordering::give_up_fetch(GroupOrder& order, const Id& id) {
   const wire::Position base = order.stream.history().base();
   for (Refill& owed : order.refills.all()) {
     if (owed.cursor >= base) continue;
-    core_.send(owed.peer, wire::LostUpTo{id, base});
+    give(owed, wire::LostUpTo{id, base, owed.congestion});
     owed.cursor = base;
   }
   order.fetch_at = order.fetch_give_up_at = never;

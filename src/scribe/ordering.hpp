@@ -57,6 +57,9 @@ class Ordering {
   void on_latest(PeerRef from, const wire::LatestPosition& latest);
   void on_refill_request(PeerRef from, const wire::RefillRequest& request);
 
+  // Fetches what lies between `after` and this node's history, for Events::replayed.
+  void replay(const Id& id, const wire::Position& after);
+
   // --- For Roots ---
   // This node, the root, begins an epoch above this and all that it has heard
   // of. `closed`: the old root's last position, if that has handed over.
@@ -102,6 +105,7 @@ class Ordering {
   void watch_hole(GroupOrder& order, Duration patience);
   void close_hole(Group& group, const Id& id);
   void refill(Group& group, const Id& id);
+  void give(const Refill& owed, const OrderItem& item);
   bool send_batch(GroupOrder& order, Refill& owed);
   void fetch(Group& group, const Id& id);
   void give_up_fetch(GroupOrder& order, const Id& id);

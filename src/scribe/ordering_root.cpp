@@ -4,6 +4,7 @@
 
 #include "base/assert.hpp"
 #include "base/rare.hpp"
+#include "scribe/flow_control.hpp"
 #include "scribe/ordering.hpp"
 #include "scribe/roots.hpp"
 #include "scribe/tracking.hpp"
@@ -105,7 +106,7 @@ void Ordering::serve(Group& group, const Id& id, const wire::Publish& publish) {
   if (order.frozen) {
     if (!order.waiting.add(publish, core_.now())) ++core_.counters.publishes_shed;
   } else if (order.knows(publish.id)) {
-    ++core_.counters.duplicates_dropped;
+    core_.counters.duplicates_dropped += publish.count;
     placed_(publish, order.stream.history().find(publish.id));
   } else if (publish.after != 0 && !order.knows(earlier)) {
     const MonoTime now = core_.now();
@@ -137,6 +138,7 @@ void Ordering::place(const Id& id, const wire::Publish& publish, const wire::Pos
   message.epoch = position.epoch;
   message.sequence = position.sequence;
   message.body = publish.body;
+  message.count = publish.count;
   message.asking = asking_of(publish);
   if (publish.ack == wire::AckMode::members)
     message.tracking.within_ms = time_below(core_.config, publish.within_ms);
@@ -148,6 +150,7 @@ void Ordering::place(const Id& id, const wire::Publish& publish, const wire::Pos
     group->order->placed.insert(publish.id);
   }
   advance(*group, steps, {});
+  core_.flow->charge(*group, message);
   review(*group, id);
 }
 

@@ -33,14 +33,15 @@ PublishRates::Bucket& PublishRates::bucket_of(const Id& publisher, MonoTime now)
   return buckets_[publisher] = {messages_, bytes_, now, std::prev(oldest_first_.end())};
 }
 
-Duration PublishRates::take(const Id& publisher, std::size_t bytes, MonoTime now) {
+Duration PublishRates::take(const Id& publisher, std::size_t bytes, MonoTime now,
+                            std::uint32_t count) {
   if (messages_ == 0 && bytes_ == 0) return Duration::zero();
   Bucket& bucket = bucket_of(publisher, now);
   const auto size = static_cast<double>(bytes);
   const double wait =
       std::max(missing(messages_, bucket.messages, 1), missing(bytes_, bucket.bytes, size));
   if (wait > 0) return std::chrono::ceil<Duration>(std::chrono::duration<double>(wait));
-  bucket.messages -= 1;
+  bucket.messages -= count;
   bucket.bytes -= size;
   return Duration::zero();
 }

@@ -22,7 +22,7 @@ class PublishRates {
   PublishRates(std::uint32_t messages, std::uint64_t bytes) : messages_(messages), bytes_(bytes) {}
 
   // Nothing to wait for: it is taken. Else how long until there is room for it.
-  Duration take(const Id& publisher, std::size_t bytes, MonoTime now);
+  Duration take(const Id& publisher, std::size_t bytes, MonoTime now, std::uint32_t count = 1);
 
   std::size_t size() const noexcept { return buckets_.size(); }
   static constexpr std::size_t publishers_max = 4096;

@@ -33,7 +33,15 @@ struct PendingPublish {
   bool last_try = false;     // one before it has failed: the root's next word counts
   // ack members: the root has said that it has it, and will say more.
   std::optional<wire::PublishAck> placed = {};
-  bool rerouted = false;  // since then, as that root could not be reached
+  bool rerouted = false;     // since then, as that root could not be reached
+  std::uint32_t offset = 0;  // of its first message in the batch that was submitted
+  bool in_window = false;    // it counts against its group's window
+  bool routed = false;
+  bool retried = false;
+  // Values of LinkStatus::bytes_sent: when it will have left, and at its last review.
+  std::uint64_t leaves_link_at = 0;
+  std::uint64_t link_seen_at = 0;
+  std::function<void()> on_wait = nullptr;
 };
 
 class PublishTable {

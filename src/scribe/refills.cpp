@@ -4,10 +4,11 @@
 
 namespace canopy::scribe {
 
-void Refills::add(PeerRef peer, const wire::Position& after, const wire::Position& before) {
+void Refills::add(PeerRef peer, const wire::Position& after, const wire::Position& before,
+                  bool congestion) {
   const auto known = std::ranges::find(refills_, peer, &Refill::peer);
   if (known == refills_.end()) {
-    refills_.push_back({peer, after, before});
+    refills_.push_back({peer, after, before, congestion});
   } else {
     known->cursor = after;
     if (!known->catches_up()) known->before = before;

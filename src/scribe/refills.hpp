@@ -20,10 +20,13 @@ struct Refill {
   // goes to it before that.
   wire::Position before;
 
+  bool congestion = false;  // it fell behind because its link was too slow
+
   bool catches_up() const noexcept { return !before; }
   // Whether an item after the cursor is still part of it.
-  bool wants(const wire::Position& position) const noexcept {
-    return position > cursor && (catches_up() || position < before);
+  bool wants(const wire::Position& position) const noexcept { return wants(position, position); }
+  bool wants(const wire::Position& first, const wire::Position& last) const noexcept {
+    return last > cursor && (catches_up() || first < before);
   }
 };
 
@@ -32,7 +35,8 @@ class Refills {
   using List = std::vector<Refill>;
 
   // Whoever is catching up goes on doing so, from the cursor of the newer word.
-  void add(PeerRef peer, const wire::Position& after, const wire::Position& before);
+  void add(PeerRef peer, const wire::Position& after, const wire::Position& before,
+           bool congestion = false);
   void remove(PeerRef peer);
   bool catching_up(PeerRef peer) const noexcept;
 

@@ -6,6 +6,7 @@
 #include <canopy/error.hpp>
 
 #include "pastry/proximity.hpp"
+#include "scribe/flow_control.hpp"
 #include "scribe/group_name.hpp"
 #include "scribe/membership.hpp"
 #include "scribe/ordering.hpp"
@@ -24,7 +25,7 @@ constexpr std::size_t reply_children_max = 1024;  // as the codec carries them
 // --- Asking ---
 
 void Requests::create(const wire::GroupName& name, wire::GroupMode mode, wire::AccessRef access,
-                      const TokenKey& key, CreateCompletion done) {
+                      const TokenKey& key, CreateCompletion done, bool ignore_subscribers) {
   errc error{};
   if (!valid_name(name)) error = errc::bad_name;
   if (mode == wire::GroupMode::durable) error = errc::unsupported;
@@ -37,6 +38,7 @@ void Requests::create(const wire::GroupName& name, wire::GroupMode mode, wire::A
   message.state.group = group_id(name, core_.pastry.config().id_bits);
   message.state.name = name;
   message.state.mode = mode;
+  message.state.ignore_subscribers = ignore_subscribers;
   message.state.access = std::move(access);
   message.proof = core_.access.prove(message.state.group, wire::Right::create, key);
   message.origin = core_.self;
@@ -217,6 +219,7 @@ wire::TreeReply Requests::place_in(const wire::TreeRequest& request) {
     reply.position = Ordering::position(*group);
     reply.below = to_wire(tally_of(*group, core_.now()));
     if (request.brief) return reply;
+    reply.slow_consumers = core_.flow->slow_consumers(request.group);
     reply.root_path = group->root_path();
     reply.children = group->children.peers();
     reply.more_children = reply.children.size() > reply_children_max;

@@ -63,6 +63,7 @@ Roots::Created Roots::create(const wire::GroupCreate& create) {
     state.group = id;
     state.name = wished.name;
     state.mode = wished.mode;
+    state.ignore_subscribers = wished.ignore_subscribers;
     state.created = true;
     state.access = new_list(nullptr, wished.access);
     if (record) {  // once more
@@ -79,6 +80,7 @@ Roots::Created Roots::create(const wire::GroupCreate& create) {
   }
   if (!existed) {
     record->state.created = true;
+    record->state.ignore_subscribers = wished.ignore_subscribers;
     if (wished.access) record->state.access = new_list(record->state.access, wished.access);
     access_changed(id, *record);
   }

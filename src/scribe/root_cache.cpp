@@ -4,20 +4,21 @@
 
 namespace canopy::scribe {
 
-const CachedRoot* RootCache::use(const Id& group) {
+CachedRoot* RootCache::use(const Id& group) {
   const auto found = roots_.find(group);
   if (found == roots_.end()) return nullptr;
   found->second.used = ++uses_;
   return &found->second;
 }
 
-void RootCache::set(const Id& group, PeerRef root, MonoTime now, bool ordered) {
+void RootCache::set(const Id& group, PeerRef root, MonoTime now, bool ordered,
+                    std::uint32_t window) {
   if (capacity_ == 0) return;
   if (roots_.size() >= capacity_ && !roots_.contains(group)) {
     roots_.erase(
         std::ranges::min_element(roots_, {}, [](const auto& entry) { return entry.second.used; }));
   }
-  roots_[group] = {root, now, ordered, ++uses_};
+  roots_[group] = {root, now, ordered, ++uses_, window};
 }
 
 void RootCache::forget(const Id& group, PeerRef root) {

@@ -15,9 +15,11 @@ namespace canopy::scribe {
 
 struct CachedRoot {
   PeerRef root;
-  MonoTime confirmed{};    // when it was last known to answer
-  bool ordered = false;    // the group
-  std::uint64_t used = 0;  // larger is later
+  MonoTime confirmed{};         // when it was last known to answer
+  bool ordered = false;         // the group
+  std::uint64_t used = 0;       // larger is later
+  std::uint32_t window = 0;     // as in PublishAck
+  std::size_t unconfirmed = 0;  // bytes sent without asking for an ack since `confirmed`
 };
 
 class RootCache {
@@ -25,8 +27,9 @@ class RootCache {
   explicit RootCache(std::size_t capacity) : capacity_(capacity) {}
 
   // The entry, now the most recently used one; nothing if there is none.
-  const CachedRoot* use(const Id& group);
-  void set(const Id& group, PeerRef root, MonoTime now, bool ordered = false);
+  CachedRoot* use(const Id& group);
+  void set(const Id& group, PeerRef root, MonoTime now, bool ordered = false,
+           std::uint32_t window = 0);
   void forget(const Id& group) { roots_.erase(group); }
   // Only if it is this one that is cached.
   void forget(const Id& group, PeerRef root);

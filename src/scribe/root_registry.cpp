@@ -47,6 +47,7 @@ RootRecord* RootRegistry::merge(const wire::GroupState& state, MonoTime now) {
 
 wire::GroupState RootRegistry::told(const RootRecord& record, MonoTime now) {
   wire::GroupState state = record.state;
+  state.last_number = 0;  // it belongs to one handover
   if (state.deleted() && record.forget_at > now) {
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(record.forget_at - now);
     state.deleted_for_ms = static_cast<std::uint32_t>(left.count());
@@ -142,6 +143,7 @@ wire::GroupState merged(const wire::GroupState& a, const wire::GroupState& b) {
   if (a.life != b.life) return state;
   state.mode = std::max(a.mode, b.mode);
   state.created = a.created || b.created;
+  state.ignore_subscribers = a.ignore_subscribers || b.ignore_subscribers;
   state.access = merged(a.access, b.access);
   return state;
 }

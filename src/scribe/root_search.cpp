@@ -8,6 +8,7 @@
 #include "base/assert.hpp"
 #include "base/rare.hpp"
 #include "scribe/group_name.hpp"
+#include "scribe/loss_reports.hpp"
 #include "scribe/ordering.hpp"
 #include "scribe/roots.hpp"
 #include "scribe/tracking.hpp"
@@ -104,6 +105,7 @@ void Roots::end_doubt(const Id& id, RootRecord& record, const Search& search) {
   rare<"roots: one in doubt had a stand-in meanwhile">();
   tracking_.root_lost(*core_.find(id), {});  // whom the other had below it, nobody knows here
   renew_epoch(id);
+  core_.losses->begin_reign(*core_.find(id), id);
 }
 
 // Another peer is the root, and closer: this node's view of the ring is behind.
@@ -136,13 +138,17 @@ void Roots::on_state_request(PeerRef from, const wire::RootStateRequest& request
   const Duration bereft = std::max(bereft_until_ - core_.now(), Duration::zero());
   reply.bereft_for_ms =
       static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(bereft).count());
-  core_.send(from, reply);
-
   const PeerTable& peers = core_.env.peers();
-  if (reply.root && group->standing() == Standing::root && !core_.departing &&
+  if (reply.root && group->standing() == Standing::root &&
       closer_to(request.group, peers.id(from), peers.id(core_.self))) {
     begin_handover(request.group, *record, from);
   }
+  if (reply.root && record->successor == from) {
+    reply.states.back().closed = ordering_.last_position(request.group);
+    reply.states.back().last_number = group->last_number;
+    reply.handover = true;
+  }
+  core_.send(from, reply);
 }
 
 void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
@@ -158,11 +164,20 @@ void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
       ++core_.counters.malformed;
       continue;
     }
+
     search.best = search.best ? merged(*search.best, state) : state;
   }
   const PeerTable& peers = core_.env.peers();
   if (reply.root && closer_to(reply.group, peers.id(from), peers.id(core_.self))) {
     return redirect_search(reply.group, from);
+  }
+  // The reply says where the old root stopped, so members need not be told of a gap.
+  if (reply.handover && !reply.states.empty()) {
+    const wire::GroupState& state = reply.states.front();
+    if (state.group == reply.group && valid(state) && !state.deleted()) {
+      take_over(from, state);
+      return;
+    }
   }
   RootRecord* record = registry_.find(reply.group);
   if (reply.root && record && record->doubted) return abdicate(reply.group, *record);

@@ -6,6 +6,7 @@
 #include "base/assert.hpp"
 #include "base/rare.hpp"
 #include "scribe/access.hpp"
+#include "scribe/loss_reports.hpp"
 #include "scribe/ordering.hpp"
 #include "scribe/roots.hpp"
 #include "scribe/tree.hpp"
@@ -126,13 +127,16 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
   if (record.state.deleted()) return true;
   Group* group = core_.find(state.group);
   const bool again = group && group->standing() == Standing::root && record.predecessor == from &&
-                     state.closed && record.taken == state.closed;
+                     (state.closed ? record.taken == state.closed
+                                   : state.last_number != 0 &&
+                                         LossReports::state(*group).previous == state.last_number);
   if (again) {  // the confirmation got lost
     rare<"roots: a group is handed over twice">();
     return true;
   }
   record.predecessor = record.given_by = from;
   record.taken = state.closed;
+  record.offered = true;
   if (record.doubted) abdicate(state.group, record);
   if (group && group->serves_as_root()) {
     rare<"roots: two roots become one">();
@@ -144,9 +148,11 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
     record.successor = {};
     group->become_root();
     begin_epoch(state.group, record);
+
+    core_.losses->begin_reign(*group, state.group);
     replicate(state.group, record);
   } else {
-    serve(state.group, record, Start::takeover, state.closed);
+    serve(state.group, record, Start::takeover, state.closed, state.last_number);
     group = core_.find(state.group);
     if (!group) return false;
   }
@@ -304,6 +310,8 @@ void Roots::send_transfers() {
       message.states.push_back(RootRegistry::told(*record, core_.now()));
       message.states.back().closed =
           message.handover ? ordering_.last_position(id) : wire::Position{};
+      const Group* group = message.handover ? core_.find(id) : nullptr;
+      if (group) message.states.back().last_number = group->last_number;
     }
     ++core_.counters.replica_updates_sent;
     core_.send(batch.peer, std::move(message));

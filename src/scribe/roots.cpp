@@ -8,6 +8,7 @@
 #include "base/assert.hpp"
 #include "base/rare.hpp"
 #include "scribe/access.hpp"
+#include "scribe/loss_reports.hpp"
 #include "scribe/ordering.hpp"
 #include "scribe/routed.hpp"
 #include "scribe/sequencer.hpp"
@@ -121,7 +122,8 @@ void Roots::expect_strays(Group& group) {
   tracking_.root_lost(group, {}, until);
 }
 
-void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Position& closed) {
+void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Position& closed,
+                  std::uint64_t last_number) {
   const Group* other = core_.find(id);
   const bool conflicts = other && *other->name() != record.state.name;
   if (other && !conflicts) learn_from_tree(record.state, *other);
@@ -150,6 +152,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Pos
   } else {
     begin_rounds(*group, record);
   }
+  core_.losses->begin_reign(*group, id, last_number);
   tree_.take_list(*group, id, record.state.access, record.state.life);
   tree_.settled(id, path_changed);
   replicate(id, record);
@@ -217,12 +220,15 @@ void Roots::resume(const Id& id, RootRecord& record) {
   // It may have taken others for its children, too.
   Group& group = *core_.find(id);
   tracking_.root_lost(group, record.successor);
+  const bool refused = is_leaving(record.successor);
   record.successor = {};
   group.become_root();
   // It may have begun one, and have told it to some.
   if (record.state.mode == wire::GroupMode::ordered || Ordering::serves(group)) {
     begin_epoch(id, record);
   }
+  // A successor that refused because it is leaving has accepted no publishes.
+  if (!refused) core_.losses->begin_reign(group, id);
   replicate(id, record);
 }
 

@@ -128,6 +128,7 @@ class Roots {
     std::uint32_t nonce = 0;
     wire::Peers unanswered;
     std::optional<wire::GroupState> best;
+
     std::vector<wire::RoutedBody> held;
     MonoTime deadline = never;
   };
@@ -144,7 +145,8 @@ class Roots {
   bool valid(const wire::GroupState& state) const;
 
   enum class Start { founding, takeover };
-  void serve(const Id& id, RootRecord& record, Start start, const wire::Position& closed = {});
+  void serve(const Id& id, RootRecord& record, Start start, const wire::Position& closed = {},
+             std::uint64_t last_number = 0);
   void begin_epoch(const Id& id, RootRecord& record, const wire::Position& closed = {});
   void begin_rounds(Group& group, RootRecord& record);
   void resume(const Id& id, RootRecord& record);

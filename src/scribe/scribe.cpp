@@ -10,7 +10,9 @@
 #include "scribe/bottleneck_remover.hpp"
 #include "scribe/core.hpp"
 #include "scribe/dissemination.hpp"
+#include "scribe/flow_control.hpp"
 #include "scribe/last_messages.hpp"
+#include "scribe/loss_reports.hpp"
 #include "scribe/member_counts.hpp"
 #include "scribe/membership.hpp"
 #include "scribe/ordering.hpp"
@@ -31,6 +33,8 @@ using pastry::ForwardAction;
 struct Scribe::Parts {
   Parts(const Config& config, pastry::Pastry& pastry, wire::Env& env, Events& events)
       : core(config, pastry, env, events),
+        flow(core),
+        losses(core),
         tracking(core, [this](const TrackedRound& round) { dissemination.report(round); }),
         tree(core, roots, ordering, tracking),
         roots(core, tree, ordering, tracking,
@@ -39,9 +43,13 @@ struct Scribe::Parts {
                  [this](const wire::Publish& publish, const wire::Position& position) {
                    dissemination.placed(publish, position);
                  }),
-        dissemination(core, roots, tree, ordering, tracking),
+        publisher(core,
+                  [this](const wire::Publish& publish) {
+                    dissemination.serve(publish, Dissemination::Way::direct);
+                  }),
+        dissemination(core, roots, tree, ordering, tracking, publisher),
         anycasts(core, replier),
-        asker(core, anycasts, dissemination, replier),
+        asker(core, anycasts, publisher, replier),
         replier(core, asker),
         requests(core, roots),
         administration(core, roots),
@@ -89,8 +97,8 @@ struct Scribe::Parts {
   void on(PeerRef from, const wire::RootPathUpdate& m) { tree.on_root_path(from, m); }
   void on(PeerRef from, const wire::TreeHeartbeat& m) { repair.on_heartbeat(from, m); }
   void on(PeerRef from, const wire::GroupSetPage& m) { repair.on_page(from, m); }
-  void on(PeerRef from, const wire::PublishAck& m) { dissemination.on_publish_ack(from, m); }
-  void on(PeerRef, const wire::RootAddress& m) { dissemination.on_root_address(m); }
+  void on(PeerRef from, const wire::PublishAck& m) { publisher.on_publish_ack(from, m); }
+  void on(PeerRef, const wire::RootAddress& m) { publisher.on_root_address(m); }
   void on(PeerRef, const wire::AnycastReply& m) { anycasts.on_reply(m); }
   void on(PeerRef from, const wire::Reply& m) { asker.on(from, m); }
   void on(PeerRef from, const wire::RequestCheck& m) { asker.on(from, m); }
@@ -114,6 +122,10 @@ struct Scribe::Parts {
   void on(PeerRef from, const wire::PresenceUpdate& m) { counts.on_presence(from, m); }
   void on(PeerRef from, const wire::LastRequest& m) { last.on_request(from, m); }
   void on(PeerRef from, const wire::LastReply& m) { last.on_reply(from, m, roots.record(m.group)); }
+  void on(PeerRef from, const wire::CreditRequest& m) { flow.on_request(from, m); }
+  void on(PeerRef from, const wire::Credit& m) { flow.on_credit(from, m); }
+  void on(PeerRef, const wire::PublishHeld& m) { publisher.on_held(m); }
+  void on(PeerRef from, const wire::StreamUpdate& m) { losses.on_update(from, m); }
   template <class OfPastry>
   void on(PeerRef, const OfPastry&) {
     ++core.counters.malformed;
@@ -121,6 +133,9 @@ struct Scribe::Parts {
 
   // What follows from this node's places in the trees as they are now.
   void watch() {
+    do {
+      publisher.send_queued();
+    } while (dissemination.admit());
     remover.watch();
     collapse.watch();
     counts.look();
@@ -132,10 +147,13 @@ struct Scribe::Parts {
   }
 
   Core core;
+  FlowControl flow;
+  LossReports losses;
   Tracking tracking;
   Tree tree;
   Roots roots;
   Ordering ordering;
+  Publisher publisher;
   Dissemination dissemination;
   Anycasts anycasts;
   Asker asker;
@@ -166,8 +184,8 @@ void Scribe::create(const wire::GroupName& name, wire::GroupMode mode, Completio
 }
 
 void Scribe::create(const wire::GroupName& name, wire::GroupMode mode, wire::AccessRef access,
-                    const TokenKey& key, CreateCompletion done) {
-  parts_->requests.create(name, mode, std::move(access), key, std::move(done));
+                    const TokenKey& key, CreateCompletion done, bool ignore_subscribers) {
+  parts_->requests.create(name, mode, std::move(access), key, std::move(done), ignore_subscribers);
   parts_->tell_later();
 }
 
@@ -209,11 +227,11 @@ void Scribe::leave(const Id& group) {
 void Scribe::publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
                      PublishCompletion done, const PublishTerms& terms) {
   parts_->core.pastry.look_at_clock();
-  parts_->dissemination.publish(name, ack, std::move(body), std::move(done), terms);
+  parts_->publisher.publish(name, ack, std::move(body), std::move(done), terms);
   parts_->tell_later();
 }
 
-void Scribe::break_chain(std::uint64_t chain) { parts_->dissemination.break_chain(chain); }
+void Scribe::break_chain(std::uint64_t chain) { parts_->publisher.break_chain(chain); }
 
 wire::MessageId Scribe::anycast(const wire::GroupName& name, Buffer body, AnycastCompletion done,
                                 const AnycastTerms& terms) {
@@ -275,6 +293,30 @@ void Scribe::last(const Id& group, LastCompletion done) {
   parts_->tell_later();
 }
 
+void Scribe::set_subscribers_full(const Id& group, bool full) {
+  parts_->flow.set_subscribers_full(group, full);
+}
+
+bool Scribe::ignores_subscribers(const Id& id) const {
+  const Group* group = parts_->core.find(id);
+  return group && group->ignore_subscribers;
+}
+
+wire::Position Scribe::position(const Id& id) const {
+  const Group* group = parts_->core.find(id);
+  return group && group->order ? Ordering::position(*group) : wire::Position{0, stream(id).latest};
+}
+
+wire::StreamState Scribe::stream(const Id& id) const {
+  const Group* group = parts_->core.find(id);
+  return group ? LossReports::state(*group) : wire::StreamState{};
+}
+
+void Scribe::replay(const Id& group, const wire::Position& after) {
+  parts_->ordering.replay(group, after);
+  parts_->tell_later();
+}
+
 void Scribe::depart() {
   Core& core = parts_->core;
   if (core.departing) return;
@@ -283,7 +325,7 @@ void Scribe::depart() {
   core.wake_at(parts_->departure_deadline);
   parts_->roots.depart();
   parts_->tree.depart();
-  parts_->dissemination.shut_down();
+  parts_->publisher.shut_down();
   parts_->asker.shut_down();
   parts_->replier.shut_down();
   parts_->anycasts.shut_down();
@@ -319,7 +361,10 @@ void Scribe::tick() {
   parts.roots.tick();
   parts.ordering.tick();
   parts.tracking.tick();
+  parts.flow.tick();
+  parts.losses.tick();
   parts.dissemination.tick();
+  parts.publisher.tick();
   parts.anycasts.tick();
   parts.asker.tick();
   parts.replier.tick();
@@ -331,20 +376,35 @@ void Scribe::tick() {
     parts.tracking.give_up_all();
   }
   flush();
-  parts.core.wake_at(std::min(
-      {maintenance ? parts.core.neighbors.next_deadline() : never, parts.tree.next_deadline(),
-       parts.roots.next_deadline(), parts.ordering.next_deadline(), parts.tracking.next_deadline(),
-       parts.dissemination.next_deadline(), parts.anycasts.next_deadline(),
-       parts.asker.next_deadline(), parts.replier.next_deadline(), parts.requests.next_deadline(),
-       parts.administration.next_deadline(), parts.relocations.next_deadline(),
-       parts.remover.next_deadline(), parts.collapse.next_deadline(), parts.counts.next_deadline(),
-       parts.last.next_deadline(), parts.departure_deadline}));
+  parts.core.wake_at(std::min({maintenance ? parts.core.neighbors.next_deadline() : never,
+                               parts.tree.next_deadline(),
+                               parts.roots.next_deadline(),
+                               parts.ordering.next_deadline(),
+                               parts.tracking.next_deadline(),
+                               parts.dissemination.next_deadline(),
+                               parts.publisher.next_deadline(),
+                               parts.flow.next_deadline(),
+                               parts.losses.next_deadline(),
+                               parts.anycasts.next_deadline(),
+                               parts.asker.next_deadline(),
+                               parts.replier.next_deadline(),
+                               parts.requests.next_deadline(),
+                               parts.administration.next_deadline(),
+                               parts.relocations.next_deadline(),
+                               parts.remover.next_deadline(),
+                               parts.collapse.next_deadline(),
+                               parts.counts.next_deadline(),
+                               parts.last.next_deadline(),
+                               parts.departure_deadline}));
 }
 
 void Scribe::unreachable(PeerRef peer) {
-  parts_->dissemination.avoid(peer);
+  parts_->publisher.avoid(peer);
   parts_->asker.unreachable(peer);
-  if (is_tree_neighbor(peer)) parts_->core.pastry.suspect(peer);
+  if (is_tree_neighbor(peer)) {
+    parts_->losses.link_broken(peer);
+    parts_->core.pastry.suspect(peer);
+  }
   flush();
 }
 
@@ -414,6 +474,8 @@ void Scribe::collect_peers(std::vector<PeerRef>& in_use) const {
   parts_->roots.collect_peers(in_use);
   parts_->tracking.collect_peers(in_use);
   parts_->dissemination.collect_peers(in_use);
+  parts_->publisher.collect_peers(in_use);
+  parts_->flow.collect_peers(in_use);
   parts_->anycasts.collect_peers(in_use);
   parts_->asker.collect_peers(in_use);
   parts_->replier.collect_peers(in_use);
@@ -446,7 +508,7 @@ void Scribe::leaf_failed(PeerRef peer) { parts_->roots.leaf_failed(peer); }
 
 void Scribe::peer_failed(PeerRef peer) {
   Parts& parts = *parts_;
-  parts.dissemination.peer_failed(peer);
+  parts.publisher.peer_failed(peer);
   parts.roots.peer_failed(peer);
   parts.requests.peer_failed(peer);
   parts.asker.peer_failed(peer);
@@ -474,6 +536,7 @@ void Scribe::activated() {
 void Scribe::stalled() {
   parts_->core.stalled();
   parts_->roots.doubt();
+  parts_->dissemination.stalled();
 }
 
 void Scribe::join_stalled(std::string_view reason) {

@@ -58,7 +58,7 @@ class Scribe final : public pastry::Application {
   // With an access list (null: everybody may everything). Keys are those of tokens,
   // here and below: shown where a list asks for one.
   void create(const wire::GroupName& name, wire::GroupMode mode, wire::AccessRef access,
-              const TokenKey& key, CreateCompletion done);
+              const TokenKey& key, CreateCompletion done, bool ignore_subscribers = false);
   // Done when this node is in the tree: a publish made from then on reaches it.
   void join(const wire::GroupName& name, Completion done, const TokenKey& key = nullptr);
   void leave(const Id& group);
@@ -94,6 +94,17 @@ class Scribe final : public pastry::Application {
   std::optional<Presence> presence(const Id& group) const;
   // The group's latest message, for a member of it. Done within Config::last_timeout.
   void last(const Id& group, LastCompletion done);
+
+  // --- Flow control and resuming, for this node's subscribers ---
+
+  // While set, this node returns no credit for the group. Takes effect with the next flush().
+  void set_subscribers_full(const Id& group, bool full);
+  bool ignores_subscribers(const Id& group) const;
+  // The latest position of an ordered group; in a best-effort one, epoch 0 and a loss number.
+  wire::Position position(const Id& group) const;
+  wire::StreamState stream(const Id& group) const;
+  // Asks upstream for the items between `after` and history(). They come by Events::replayed.
+  void replay(const Id& group, const wire::Position& after);
 
   // --- Requests that this node's members have ---
   // Of a multicast that has an asker, from within Events::multicast or after it.

@@ -30,7 +30,7 @@ class RootSequencer final : public Sequencer {
   explicit RootSequencer(std::uint64_t epoch) noexcept : last_{epoch, 0} {}
 
   void submit(const wire::Publish& publish, const Placed& placed) override {
-    ++last_.sequence;
+    last_.sequence += publish.count;
     placed(publish, last_);
   }
   wire::Position last() const override { return last_; }

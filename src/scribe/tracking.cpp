@@ -8,6 +8,7 @@
 #include "base/assert.hpp"
 #include "base/rare.hpp"
 #include "scribe/planted_bug.hpp"
+#include "wire/batch.hpp"
 
 namespace canopy::scribe {
 
@@ -56,6 +57,10 @@ void Tracking::begin(Group& group, const wire::Multicast& message, PeerRef asker
   const MonoTime now = core_.now();
   const wire::Position round = round_of(message);
   if (message.epoch == 0) group.tracked = std::max(group.tracked, round);
+  while (finished_.size() > core_.config.tracked_rounds_max) {
+    const auto oldest = rounds_.find(finished_.pop());
+    if (oldest != rounds_.end() && oldest->second.done()) forget(oldest);
+  }
   if (const auto before = rounds_.find(message.id); before != rounds_.end()) forget(before);
   if (!has_room_for(message.body)) {
     ++core_.counters.tracked_refused;
@@ -111,7 +116,7 @@ void Tracking::finish(TrackedRound& round) {
   const wire::Multicast& message = round.message();
   if (const Group* group = core_.find(message.group)) note_lost(round, *group);
   room_.give_back(message.body.size());
-  room_.take(0);
+  finished_.push(message.id);
   round.finish();
   look_at(round, round.forget_at());
   for (const PeerRef asker : round.askers()) answer(round, asker);
@@ -120,7 +125,7 @@ void Tracking::finish(TrackedRound& round) {
 
 void Tracking::forget(Rounds::iterator round) {
   timers_.cancel(round->first);
-  room_.give_back(round->second.message().body.size());
+  if (!round->second.done()) room_.give_back(round->second.message().body.size());
   rounds_.erase(round);
 }
 
@@ -133,7 +138,8 @@ void Tracking::ask_again(TrackedRound& round) {
   for (const PeerRef child : round.awaited()) {
     if (round.has_it(child)) {
       core_.send(child, wire::AckRequest{message.group, message.id, round.round()});
-    } else {
+    } else if (core_.pastry.backlog(child) < wire::batch_bytes_max) {
+      // Behind a backlog, the first copy has probably not left yet.
       ++core_.counters.tracked_repeated;
       core_.neighbors.sent_to(child, core_.now());
       core_.send(child, again);

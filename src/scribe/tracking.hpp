@@ -27,6 +27,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/fifo.hpp"
 #include "base/quota.hpp"
 #include "scribe/core.hpp"
 #include "scribe/deadline_set.hpp"
@@ -127,7 +128,8 @@ class Tracking {
   Report report_;
   Rounds rounds_;
   DeadlineSet<wire::MessageId> timers_;
-  Quota room_;
+  Quota room_;                      // for unfinished rounds
+  Fifo<wire::MessageId> finished_;  // oldest first; some may be forgotten already
 };
 
 }  // namespace canopy::scribe

@@ -10,6 +10,7 @@
 #include "base/rare.hpp"
 #include "scribe/group_name.hpp"
 #include "scribe/load_rule.hpp"
+#include "scribe/loss_reports.hpp"
 #include "scribe/member_counts.hpp"
 #include "scribe/membership.hpp"
 #include "scribe/ordering.hpp"
@@ -67,7 +68,11 @@ void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion don
       key ? core_.access.prove(id, wire::Right::join, key) : group->proof();
   if (group->in_tree() && !may_be_member(*group, id, proof)) return fail_with(errc::denied);
   if (proof || group->access) group->ensure_access().proof = proof;
-  if (!group->member) ordering_.begin_membership(*group);
+  if (!group->member) {
+    ordering_.begin_membership(*group);
+    core_.losses->begin_membership(*group);
+    group->subscribers_full = false;
+  }
   group->member = true;
   core_.members_changed(id);
   waiting_joins_[id].push_back(std::move(done));
@@ -98,7 +103,6 @@ void Tree::leave(const Id& id) {
   group->watching = false;
   core_.place_changed(id);
   core_.members_changed(id);
-  group->losses.reset();
   complete(id, errc::cancelled);
   send_claim(*group, id);
   prune(id);
@@ -200,9 +204,10 @@ void Tree::acknowledge(Group& group, const Id& id, Child& child) {
   }
   tracking_.child_taken(group, child.peer);
   core_.members_changed(id);
-  core_.send(child.peer, wire::JoinAck{id, child.nonce, path_below(group),
-                                       Ordering::position(group), group.tracked, group.list(),
-                                       to_wire(child.below), core_.last.newest(id), group.life()});
+  core_.send(child.peer,
+             wire::JoinAck{id, child.nonce, path_below(group), Ordering::position(group),
+                           group.tracked, group.list(), to_wire(child.below), core_.last.newest(id),
+                           group.life(), LossReports::state(group)});
   if (child.below.watched && group.shown.known) core_.send(child.peer, presence_of(group, id));
   ordering_.acknowledged(group, id);
 }
@@ -373,6 +378,7 @@ void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
       refuse_pending_ancestors(*group, id);
       take_list(*group, id, ack.access, ack.life.value_or(group->life()));
       ordering_.attached(*group, id, ack.position);
+      core_.losses->expect(*group, id, ack.stream);
       settled(id, group->root_path() != path_before);
       core_.place_changed(id);
       prune(id);  // the refused may have been all that it was in the tree for

@@ -73,9 +73,7 @@ void Tree::check_membership(const Id& id) {
 }
 
 void Tree::end_membership(const Id& id, errc reason) {
-  Group* group = core_.find(id);
   tell_end(id, reason);
-  group->losses.reset();
   core_.place_changed(id);
   prune(id);
 }

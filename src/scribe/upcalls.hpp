@@ -24,7 +24,6 @@ class Upcalls {
   void call(Call call) { waiting_.emplace_back(std::move(call)); }
   void multicast(const wire::Multicast& message) { waiting_.emplace_back(message); }
   void gap(const Id& group, const Missed& missed) { waiting_.emplace_back(Gap{group, missed}); }
-  void lost(const Id& group, std::uint64_t count) { waiting_.emplace_back(Lost{group, count}); }
 
   bool empty() const noexcept { return waiting_.empty(); }
 
@@ -36,11 +35,8 @@ class Upcalls {
     Id group;
     Missed missed;
   };
-  struct Lost {
-    Id group;
-    std::uint64_t count = 0;
-  };
-  std::vector<std::variant<Call, wire::Multicast, Gap, Lost>> waiting_;
+
+  std::vector<std::variant<Call, wire::Multicast, Gap>> waiting_;
   bool running_ = false;
 };
 

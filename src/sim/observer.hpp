@@ -25,6 +25,7 @@ class Observer {
   // Upcalls of Scribe to the members on a node.
   virtual void multicast(NodeIndex /*node*/, const wire::Multicast& /*message*/) {}
   virtual void gap(NodeIndex /*node*/, const Id& /*group*/, const scribe::Missed& /*missed*/) {}
+  virtual void lost(NodeIndex /*node*/, const Id& /*group*/, std::uint64_t /*count*/, LossCause) {}
   virtual void presence(NodeIndex /*node*/, const Id& /*group*/, const scribe::Presence&) {}
   // Of a multicast that asks for replies: how many will come from this node.
   virtual std::size_t asked(NodeIndex /*node*/, const wire::Multicast& /*message*/) { return 0; }

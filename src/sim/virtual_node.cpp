@@ -35,6 +35,10 @@ void VirtualNode::gap(const Id& group, const scribe::Missed& missed) {
   for (Observer* observer : simulation_.observers_) observer->gap(index_, group, missed);
 }
 
+void VirtualNode::lost(const Id& group, std::uint64_t count, LossCause cause) {
+  for (Observer* observer : simulation_.observers_) observer->lost(index_, group, count, cause);
+}
+
 void VirtualNode::presence(const Id& group, const scribe::Presence& presence) {
   for (Observer* observer : simulation_.observers_) observer->presence(index_, group, presence);
 }

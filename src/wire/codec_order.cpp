@@ -23,12 +23,13 @@ EpochStart from_proto(Reader& reader, const overlay::EpochStart& from) {
 
 overlay::LostUpTo to_proto(Writer& writer, const LostUpTo& from) {
   overlay::LostUpTo to;
+  to.set_congestion(from.congestion);
   to.set_group(bytes_of(from.group));
   writer.put_position(from.position, [&] { return to.mutable_position(); });
   return to;
 }
 LostUpTo from_proto(Reader& reader, const overlay::LostUpTo& from) {
-  return {reader.id(from.group(), "group"), reader.position(from.position())};
+  return {reader.id(from.group(), "group"), reader.position(from.position()), from.congestion()};
 }
 
 overlay::LatestPosition to_proto(Writer& writer, const LatestPosition& from) {

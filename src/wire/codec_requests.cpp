@@ -18,6 +18,12 @@ overlay::Anycast to_proto(Writer& writer, const Anycast& from) {
   to.set_wants_reply(from.wants_reply);
   writer.put_list(to.mutable_passed_over(), from.passed_over, limit::passed_over);
   to.set_met_busy(from.met_busy);
+  to.set_phase(static_cast<std::uint32_t>(from.balance.phase));
+  to.set_turn(from.balance.turn);
+  to.set_hops(from.balance.hops);
+  if (from.balance.fallback) writer.put(to.mutable_fallback(), from.balance.fallback);
+  to.set_fallback_backlog(from.balance.fallback_backlog);
+  to.set_attempt(from.balance.attempt);
   writer.body = from.body;
   return to;
 }
@@ -33,6 +39,12 @@ Anycast from_proto(Reader& reader, const overlay::Anycast& from) {
   to.wants_reply = from.wants_reply();
   to.passed_over = reader.list<PeerRef>(from.passed_over(), limit::passed_over, "passed_over");
   to.met_busy = from.met_busy();
+  to.balance = {reader.enumeration(from.phase(), AnycastPhase::search, AnycastPhase::compare),
+                from.turn(),
+                from.hops(),
+                reader.optional_peer(from.fallback(), from.has_fallback(), "fallback"),
+                from.fallback_backlog(),
+                from.attempt()};
   to.body = reader.body;
   return to;
 }

@@ -139,6 +139,8 @@ overlay::Publish to_proto(Writer& writer, const Publish& from) {
   writer.put(to.mutable_origin(), from.origin);
   to.set_ack(static_cast<std::uint32_t>(from.ack));
   to.set_after(from.after);
+  to.set_preceding(from.count - 1);
+  to.set_waits_for_credit(from.waits_for_credit);
   to.set_within_ms(from.within_ms);
   writer.put_shared(from.proof, [&] { return to.mutable_proof(); });
   to.set_reply_within_ms(from.reply_within_ms);
@@ -153,6 +155,8 @@ Publish from_proto(Reader& reader, const overlay::Publish& from) {
   to.origin = reader.needed_peer(from.origin(), from.has_origin(), "origin");
   to.ack = reader.enumeration(from.ack(), AckMode::none, AckMode::members);
   to.after = from.after();
+  to.count = reader.batch_count(from.preceding(), to.id.sequence);
+  to.waits_for_credit = from.waits_for_credit();
   to.within_ms = from.within_ms();
   to.proof = reader.proof(from.proof(), from.has_proof());
   to.reply_within_ms = from.reply_within_ms();
@@ -205,6 +209,8 @@ overlay::JoinAck to_proto(Writer& writer, const JoinAck& from) {
   writer.put_position(from.tracked, [&] { return to.mutable_tracked(); });
   writer.put_shared(from.access, [&] { return to.mutable_access(); });
   put_membership(to, from.counted, &overlay::JoinAck::mutable_counted);
+  to.set_stream_latest(from.stream.latest);
+  to.set_stream_previous(from.stream.previous);
   writer.put_position(from.last, [&] { return to.mutable_last(); });
   if (from.life) to.set_life(*from.life);
   return to;
@@ -218,6 +224,7 @@ JoinAck from_proto(Reader& reader, const overlay::JoinAck& from) {
   to.tracked = reader.position(from.tracked());
   to.access = reader.access(from.access(), from.has_access());
   to.counted = membership(from.counted());
+  to.stream = {from.stream_latest(), from.stream_previous()};
   to.last = reader.position(from.last());
   if (from.has_life()) to.life = from.life();
   return to;
@@ -288,6 +295,8 @@ overlay::Multicast to_proto(Writer& writer, const Multicast& from) {
   to.set_epoch(from.epoch);
   to.set_sequence(from.sequence);
   to.set_stripe(from.stripe);
+  to.set_preceding(from.count - 1);
+  to.set_after_congestion(from.after_congestion);
   writer.check(from.key.size() <= limit::key);
   to.set_key(bytes_of(from.key));
   to.set_ack_within_ms(from.tracking.within_ms);
@@ -309,6 +318,8 @@ Multicast from_proto(Reader& reader, const overlay::Multicast& from) {
     reader.fail(fmt::format("key has {} bytes, more than {}", from.key().size(), limit::key));
   }
   to.key = Buffer::copy_of(from.key());
+  to.count = reader.batch_count(from.preceding(), std::min(to.id.sequence, to.sequence));
+  to.after_congestion = from.after_congestion();
   to.body = reader.body;
   to.tracking = {from.ack_within_ms(), reader.position(from.round())};
   to.reign = from.reign();
@@ -365,6 +376,8 @@ overlay::PublishAck to_proto(Writer& writer, const PublishAck& from) {
   to.set_sequence(from.sequence);
   to.set_ordered(from.ordered);
   to.set_pending(from.pending);
+  to.set_preceding(from.count - 1);
+  to.set_window(from.window);
   if (has_content(from.reach)) writer.put(to.mutable_reach(), from.reach);
   to.set_retry_after_ms(from.retry_after_ms);
   return to;
@@ -378,6 +391,8 @@ PublishAck from_proto(Reader& reader, const overlay::PublishAck& from) {
   to.sequence = from.sequence();
   to.ordered = from.ordered();
   to.pending = from.pending();
+  to.count = from.preceding() + 1;
+  to.window = from.window();
   to.reach = reader.reach(from.reach());
   to.retry_after_ms = from.retry_after_ms();
   return to;
@@ -446,6 +461,7 @@ overlay::RootStateReply to_proto(Writer& writer, const RootStateReply& from) {
   to.set_root(from.root);
   writer.put_list(to.mutable_states(), from.states, limit::states);
   to.set_bereft_for_ms(from.bereft_for_ms);
+  to.set_handover(from.handover);
   return to;
 }
 RootStateReply from_proto(Reader& reader, const overlay::RootStateReply& from) {
@@ -455,6 +471,7 @@ RootStateReply from_proto(Reader& reader, const overlay::RootStateReply& from) {
   to.root = from.root();
   to.states = reader.list<GroupState>(from.states(), limit::states, "states");
   to.bereft_for_ms = from.bereft_for_ms();
+  to.handover = from.handover();
   return to;
 }
 
@@ -468,6 +485,7 @@ overlay::TreeReply to_proto(Writer& writer, const TreeReply& from) {
   writer.put_list(to.mutable_root_path(), from.root_path, limit::peers);
   writer.put_list(to.mutable_children(), from.children, limit::peers);
   to.set_more_children(from.more_children);
+  writer.put_list(to.mutable_slow_consumers(), from.slow_consumers, limit::slow_consumers);
   to.set_round_trip_us(from.round_trip_us);
   writer.put_position(from.position, [&] { return to.mutable_position(); });
   put_membership(to, from.below, &overlay::TreeReply::mutable_below);
@@ -484,6 +502,8 @@ TreeReply from_proto(Reader& reader, const overlay::TreeReply& from) {
   to.root_path = reader.list<PeerRef>(from.root_path(), limit::peers, "root_path");
   to.children = reader.list<PeerRef>(from.children(), limit::peers, "children");
   to.more_children = from.more_children();
+  to.slow_consumers =
+      reader.list<SlowConsumer>(from.slow_consumers(), limit::slow_consumers, "slow_consumers");
   to.round_trip_us = from.round_trip_us();
   to.position = reader.position(from.position());
   to.below = membership(from.below());

@@ -5,6 +5,7 @@
 
 #include "base/text.hpp"
 #include "overlay.pb.h"
+#include "wire/batch.hpp"
 
 namespace canopy::wire::detail {
 
@@ -74,6 +75,13 @@ void Writer::put(overlay::GroupState* to, const GroupState& from) {
   put_shared(from.access, [&] { return to->mutable_access(); });
   to->set_life(from.life);
   to->set_deleted_for_ms(from.deleted_for_ms);
+  to->set_ignore_subscribers(from.ignore_subscribers);
+  to->set_last_number(from.last_number);
+}
+
+void Writer::put(overlay::SlowConsumer* to, const SlowConsumer& from) {
+  to->set_name(from.name);
+  to->set_lagging(from.lagging);
 }
 
 void Writer::put(overlay::Position* to, const Position& from) {
@@ -162,6 +170,19 @@ void Reader::get(GroupState& to, const overlay::GroupState& from, std::string_vi
   to.access = access(from.access(), from.has_access());
   to.life = from.life();
   to.deleted_for_ms = from.deleted_for_ms();
+  to.ignore_subscribers = from.ignore_subscribers();
+  to.last_number = from.last_number();
+}
+
+void Reader::get(SlowConsumer& to, const overlay::SlowConsumer& from, std::string_view field) {
+  to = {text(from.name(), field), from.lagging()};
+}
+
+std::uint32_t Reader::batch_count(std::uint32_t preceding, std::uint64_t last) {
+  if (preceding != 0 && (preceding >= last || !is_batch(body.view(), preceding + 1))) {
+    fail("its batch does not match its message count");
+  }
+  return preceding + 1;
 }
 
 void Reader::get(LostSubtree& to, const overlay::LostSubtree& from, std::string_view field) {

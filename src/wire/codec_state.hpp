@@ -34,6 +34,7 @@ class LostSubtree;
 class Grant;
 class AccessList;
 class Proof;
+class SlowConsumer;
 }  // namespace canopy::overlay
 
 namespace canopy::wire::detail {
@@ -68,6 +69,7 @@ class Writer {
   void put(overlay::Grant* to, const Grant& from);
   void put(overlay::AccessList* to, const AccessList& from);
   void put(overlay::Proof* to, const Proof& from);
+  void put(overlay::SlowConsumer* to, const SlowConsumer& from);
 
   // Not at all if there is none.
   template <class T, class Mutable>
@@ -138,6 +140,9 @@ class Reader {
   void get(MessageId& to, const overlay::MessageId& from, std::string_view field);
   void get(GroupState& to, const overlay::GroupState& from, std::string_view field);
   void get(LostSubtree& to, const overlay::LostSubtree& from, std::string_view field);
+  void get(SlowConsumer& to, const overlay::SlowConsumer& from, std::string_view field);
+  // Checks that the body is a batch with `preceding` messages before the one numbered `last`.
+  std::uint32_t batch_count(std::uint32_t preceding, std::uint64_t last);
   Reach reach(const overlay::Reach& from);
   AccessRef access(const overlay::AccessList& from, bool present);
   ProofRef proof(const overlay::Proof& from, bool present);

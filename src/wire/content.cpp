@@ -51,8 +51,8 @@ char* put(char* to, std::string_view bytes) noexcept {
 
 }  // namespace
 
-boost::system::result<Buffer> encode_content(const Headers& headers, std::string_view payload,
-                                             std::size_t max_payload) {
+boost::system::result<std::size_t> encoded_size(const Headers& headers, std::string_view payload,
+                                                std::size_t max_payload) {
   if (headers.size() > max_content_headers || payload.size() > max_payload) return errc::too_large;
   std::size_t header_bytes = 0;
   for (const auto& [key, value] : headers) {
@@ -62,10 +62,10 @@ boost::system::result<Buffer> encode_content(const Headers& headers, std::string
   }
   if (header_bytes > max_content_header_bytes) return errc::too_large;
 
-  const std::size_t size =
-      prefix_size + headers.size() * pair_overhead + header_bytes + payload.size();
-  const std::shared_ptr<char[]> slab(new char[size]);
-  char* to = slab.get();
+  return prefix_size + headers.size() * pair_overhead + header_bytes + payload.size();
+}
+
+void write_content(char* to, const Headers& headers, std::string_view payload) noexcept {
   *to++ = format;
   *to++ = static_cast<char>(headers.size());
   for (const auto& [key, value] : headers) {
@@ -75,19 +75,28 @@ boost::system::result<Buffer> encode_content(const Headers& headers, std::string
     to = put(to + sizeof(std::uint16_t), value);
   }
   put(to, payload);
-  return Buffer(slab, 0, size);
 }
 
-boost::system::result<Content> decode_content(const Buffer& bytes, std::size_t max_payload) {
-  Cursor cursor(bytes.view());
+boost::system::result<Buffer> encode_content(const Headers& headers, std::string_view payload,
+                                             std::size_t max_payload) {
+  const auto size = encoded_size(headers, payload, max_payload);
+  if (!size) return size.error();
+  const std::shared_ptr<char[]> slab(new char[*size]);
+  write_content(slab.get(), headers, payload);
+  return Buffer(slab, 0, *size);
+}
+
+boost::system::result<std::string_view> parse_content(std::string_view bytes, Headers& headers,
+                                                      std::size_t max_payload) {
+  Cursor cursor(bytes);
   const auto prefix = cursor.take(prefix_size);
   if (!prefix) return errc::protocol;
   if ((*prefix)[0] != format) return errc::version;
   const auto pairs = static_cast<std::uint8_t>((*prefix)[1]);
   if (pairs > max_content_headers) return errc::too_large;
 
-  Content content;
-  content.headers.reserve(pairs);
+  headers.clear();
+  headers.reserve(pairs);
   std::size_t header_bytes = 0;
   for (unsigned i = 0; i < pairs; ++i) {
     const auto key = cursor.take_sized<std::uint8_t>();
@@ -95,10 +104,17 @@ boost::system::result<Content> decode_content(const Buffer& bytes, std::size_t m
     if (!value || key->empty()) return errc::protocol;
     header_bytes += key->size() + value->size();
     if (header_bytes > max_content_header_bytes) return errc::too_large;
-    content.headers.emplace_back(*key, *value);
+    headers.emplace_back(*key, *value);
   }
   if (cursor.remaining() > max_payload) return errc::too_large;
-  content.payload = bytes.slice(bytes.size() - cursor.remaining(), cursor.remaining());
+  return bytes.substr(bytes.size() - cursor.remaining());
+}
+
+boost::system::result<Content> decode_content(const Buffer& bytes, std::size_t max_payload) {
+  Content content;
+  const auto payload = parse_content(bytes.view(), content.headers, max_payload);
+  if (!payload) return payload.error();
+  content.payload = bytes.slice(bytes.size() - payload->size(), payload->size());
   return content;
 }
 

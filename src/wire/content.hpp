@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -36,6 +37,23 @@ struct Content {
 // Errors: too_large (payload, or headers in number or size), bad_name (a key).
 boost::system::result<Buffer> encode_content(const Headers& headers, std::string_view payload,
                                              std::size_t max_payload = default_max_payload);
+
+// The two steps of encode_content(), for callers that own the memory. `to` must have room for
+// encoded_size() bytes.
+boost::system::result<std::size_t> encoded_size(const Headers& headers, std::string_view payload,
+                                                std::size_t max_payload);
+void write_content(char* to, const Headers& headers, std::string_view payload) noexcept;
+
+// Returns the payload and fills `headers`, without taking a share of the bytes. Errors are those
+// of decode_content().
+boost::system::result<std::string_view> parse_content(std::string_view bytes, Headers& headers,
+                                                      std::size_t max_payload);
+
+// The payload of a content without headers. This is the fast path of parse_content().
+inline std::optional<std::string_view> plain_payload(std::string_view bytes) noexcept {
+  if (bytes.size() < 2 || bytes[0] != 1 || bytes[1] != 0) return std::nullopt;
+  return bytes.substr(2);
+}
 
 // Errors: version (a later format), protocol (malformed), too_large.
 boost::system::result<Content> decode_content(const Buffer& bytes,

@@ -80,6 +80,8 @@ struct AnswerDecoder : detail::Decoder {
       added.member = node.member();
       added.answered = node.answered();
       added.denied = node.denied();
+      for (const pb::SlowConsumer& slow : node.slow_consumers())
+        added.slow_consumers.push_back({slow.name(), slow.lagging()});
       if (node.has_round_trip_us()) added.round_trip_us = node.round_trip_us();
     }
     return out;
@@ -206,6 +208,7 @@ class AnswerWriter {
   Result operator()(const Version& in) {
     out_.mutable_version()->set_version(in.version);
     out_.mutable_version()->set_pid(in.pid);
+    out_.mutable_version()->set_batches(in.batches);
     return Buffer();
   }
   Result operator()(const Status& in) {
@@ -257,6 +260,11 @@ class AnswerWriter {
       added.set_member(node.member);
       added.set_answered(node.answered);
       added.set_denied(node.denied);
+      for (const SlowConsumer& slow : node.slow_consumers) {
+        pb::SlowConsumer& consumer = *added.add_slow_consumers();
+        consumer.set_name(slow.name);
+        consumer.set_lagging(slow.lagging);
+      }
       if (node.round_trip_us) added.set_round_trip_us(*node.round_trip_us);
     }
     return Buffer();
@@ -278,8 +286,26 @@ class AnswerWriter {
     }
     return Buffer();
   }
-  Result operator()(const Published& in) {
-    pb::Published& out = *out_.mutable_published();
+  Result operator()(const MessageBatch& in) {
+    pb::MessageBatch& out = *out_.mutable_message_batch();
+    put(*out.mutable_id(), in.id);
+    out.set_epoch(in.epoch);
+    out.set_position(in.position);
+    out.set_count(in.batch.count);
+    return in.batch.body;
+  }
+  Result operator()(const BatchOutcome& in) {
+    pb::BatchOutcome& out = *out_.mutable_batch_outcome();
+    out.set_offset(in.offset);
+    out.set_count(in.count);
+    if (in.failure) {
+      out.mutable_failure()->set_error(in.failure->error);
+      out.mutable_failure()->set_text(in.failure->text);
+    }
+    return write(*out.mutable_published(), in.first);
+  }
+  Result operator()(const Published& in) { return write(*out_.mutable_published(), in); }
+  static Result write(pb::Published& out, const Published& in) {
     put(*out.mutable_id(), in.id);
     if (in.root) put(*out.mutable_root(), *in.root);
     out.set_epoch(in.epoch);
@@ -320,12 +346,14 @@ class AnswerWriter {
     pb::Gap& out = *out_.mutable_gap();
     out.set_epoch(in.epoch);
     out.set_first(in.first);
+    out.set_cause(static_cast<std::uint32_t>(in.cause));
     out.set_last(in.last);
     return Buffer();
   }
   Result operator()(const Lost& in) {
     out_.mutable_lost()->set_count(in.count);
     out_.mutable_lost()->set_on_the_way(in.on_the_way);
+    out_.mutable_lost()->set_cause(static_cast<std::uint32_t>(in.cause));
     return Buffer();
   }
   Result operator()(const Bridges& in) {
@@ -394,6 +422,15 @@ class AnswerWriter {
   pb::Answer& out_;
 };
 
+LossCause cause_of(std::uint32_t in) {
+  const bool known = in <= static_cast<std::uint32_t>(LossCause::not_subscribed);
+  return known ? static_cast<LossCause>(in) : LossCause::unknown;
+}
+
+Failure failure_of(const pb::Failure& in) {
+  return {static_cast<std::uint16_t>(in.error()), in.text()};
+}
+
 }  // namespace
 
 boost::system::result<EncodedFrame> encode(const AnswerEnvelope& envelope) {
@@ -415,11 +452,9 @@ Decoded<AnswerEnvelope> decode_answer(const Frame& frame) {
       out.answer = Done{in.done().existed(), decoder.mode(in.done().mode())};
       break;
     case pb::Answer::kAccess: out.answer = decoder.access(in.access()); break;
-    case pb::Answer::kFailure:
-      out.answer = Failure{static_cast<std::uint16_t>(in.failure().error()), in.failure().text()};
-      break;
+    case pb::Answer::kFailure: out.answer = failure_of(in.failure()); break;
     case pb::Answer::kVersion:
-      out.answer = Version{in.version().version(), in.version().pid()};
+      out.answer = Version{in.version().version(), in.version().pid(), in.version().batches()};
       break;
     case pb::Answer::kStatus: out.answer = decoder.status(in.status()); break;
     case pb::Answer::kRing:
@@ -448,6 +483,19 @@ Decoded<AnswerEnvelope> decode_answer(const Frame& frame) {
         std::get<Message>(out.answer).reply_within =
             std::chrono::milliseconds(in.message().reply_within_ms());
       break;
+    case pb::Answer::kMessageBatch: {
+      const pb::MessageBatch& batch = in.message_batch();
+      out.answer = MessageBatch{decoder.message_id(batch.id()), batch.epoch(), batch.position(),
+                                decoder.batch(frame, batch.count())};
+      break;
+    }
+    case pb::Answer::kBatchOutcome: {
+      const pb::BatchOutcome& part = in.batch_outcome();
+      BatchOutcome outcome{part.offset(), part.count(), decoder.published(part.published())};
+      if (part.has_failure()) outcome.failure = failure_of(part.failure());
+      out.answer = std::move(outcome);
+      break;
+    }
     case pb::Answer::kTaken:
       out.answer = Taken{decoder.message_id(in.taken().id()), decoder.peer(in.taken().member())};
       break;
@@ -458,9 +506,12 @@ Decoded<AnswerEnvelope> decode_answer(const Frame& frame) {
                                 in.request_ended().text()};
       break;
     case pb::Answer::kGap:
-      out.answer = Gap{in.gap().epoch(), in.gap().first(), in.gap().last()};
+      out.answer =
+          Gap{in.gap().epoch(), in.gap().first(), in.gap().last(), cause_of(in.gap().cause())};
       break;
-    case pb::Answer::kLost: out.answer = Lost{in.lost().count(), in.lost().on_the_way()}; break;
+    case pb::Answer::kLost:
+      out.answer = Lost{in.lost().count(), in.lost().on_the_way(), cause_of(in.lost().cause())};
+      break;
     case pb::Answer::kQueueAnswer:
       out.answer = QueueAnswer{in.queue_answer().status(), frame.body};
       break;

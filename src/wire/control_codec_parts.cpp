@@ -51,6 +51,12 @@ MessageId Decoder::message_id(const pb::MessageId& in) {
   return {id(in.publisher()), in.incarnation(), in.sequence()};
 }
 
+Batch Decoder::batch(const Frame& frame, std::uint32_t count) {
+  const std::string_view body = frame.body.view();
+  ok = ok && is_batch(body, count) && has_valid_contents(body, count, body.size());
+  return {frame.body, count};
+}
+
 Content Decoder::content(const Frame& frame) {
   auto decoded = decode_content(frame.body, frame.body.size());
   if (decoded) return std::move(*decoded);

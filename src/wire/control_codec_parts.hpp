@@ -38,6 +38,7 @@ struct Decoder {
   std::optional<AccessRights> rights(const pb::AccessRights& in, bool present);
   MessageId message_id(const pb::MessageId& in);
   Content content(const Frame& frame);
+  Batch batch(const Frame& frame, std::uint32_t count);
 };
 
 std::string bytes_of(const Id& id);

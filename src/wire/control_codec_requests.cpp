@@ -29,6 +29,29 @@ void put(pb::BridgeName& out, const Named& in) {
   out.set_queue(in.queue);
 }
 
+void put(pb::Publish& out, const Publish& in) {
+  put(*out.mutable_group(), in.group);
+  out.set_ack(static_cast<std::uint32_t>(in.ack));
+  out.set_members_time_ms(milliseconds(in.members_time));
+  out.set_token(in.token);
+  out.set_chain(in.chain);
+}
+
+Publish publish_of(const pb::Publish& in, Content content) {
+  return {Decoder::group_name(in.group()),
+          static_cast<AckMode>(in.ack()),
+          std::move(content),
+          std::chrono::milliseconds(in.members_time_ms()),
+          in.token(),
+          in.chain()};
+}
+
+// A policy of a later version counts as unset.
+std::optional<FlowPolicy> flow_of(std::uint32_t in) {
+  if (in == 0 || in > static_cast<std::uint32_t>(FlowPolicy::drop)) return std::nullopt;
+  return static_cast<FlowPolicy>(in);
+}
+
 // Fills the header of an envelope, and gives the body.
 class RequestWriter {
  public:
@@ -60,6 +83,7 @@ class RequestWriter {
     out.set_name(in.group.name);
     out.set_creator(in.group.creator);
     out.set_mode(static_cast<std::uint32_t>(in.mode));
+    out.set_ignore_subscribers(in.ignore_subscribers);
     if (in.access) put(*out.mutable_access(), *in.access);
     out.set_token(in.token);
     return Buffer();
@@ -73,6 +97,11 @@ class RequestWriter {
     out.set_last(in.last);
     out.set_no_anycast(!in.accept_anycast);
     out.set_requests(in.requests);
+    if (in.flow) out.set_flow(static_cast<std::uint32_t>(*in.flow));
+    out.set_batches(in.batches);
+    out.set_subscriber(in.subscriber);
+    out.set_messages_max(in.messages_max);
+    out.set_prefetch(in.prefetch);
     return Buffer();
   }
   Result operator()(const GetAccess& in) { return put(*out_.mutable_access(), in.group), Buffer(); }
@@ -120,13 +149,20 @@ class RequestWriter {
     return encoded(in.content);
   }
   Result operator()(const Publish& in) {
-    pb::Publish& publish = *out_.mutable_publish();
-    put(*publish.mutable_group(), in.group);
-    publish.set_ack(static_cast<std::uint32_t>(in.ack));
-    publish.set_members_time_ms(milliseconds(in.members_time));
-    publish.set_token(in.token);
-    publish.set_chain(in.chain);
+    put(*out_.mutable_publish(), in);
     return encoded(in.content);
+  }
+
+  Result operator()(const PublishBatch& in) {
+    put(*out_.mutable_publish_batch(), in.options);
+    out_.mutable_publish_batch()->set_count(in.batch.count);
+    return in.batch.body;
+  }
+
+  Result operator()(const Progress& in) {
+    out_.mutable_progress()->set_bytes(in.bytes);
+    out_.mutable_progress()->set_anycasts(in.anycasts);
+    return Buffer();
   }
   Result operator()(const QueueCall& in) {
     pb::QueueCall& out = *out_.mutable_queue_call();
@@ -169,7 +205,8 @@ Decoded<RequestEnvelope> decode_request(const Frame& frame) {
       out.request = Create{{in.create().name(), in.create().creator()},
                            decoder.mode(in.create().mode()),
                            decoder.rights(in.create().access(), in.create().has_access()),
-                           in.create().token()};
+                           in.create().token(),
+                           in.create().ignore_subscribers()};
       break;
     case pb::Request::kJoin:
       out.request = Join{{in.join().name(), in.join().creator()},
@@ -177,7 +214,12 @@ Decoded<RequestEnvelope> decode_request(const Frame& frame) {
                          in.join().presence(),
                          in.join().last(),
                          !in.join().no_anycast(),
-                         in.join().requests()};
+                         in.join().requests(),
+                         flow_of(in.join().flow()),
+                         in.join().batches(),
+                         in.join().subscriber(),
+                         in.join().messages_max(),
+                         in.join().prefetch()};
       break;
     case pb::Request::kAccess: out.request = GetAccess{Decoder::group_name(in.access())}; break;
     case pb::Request::kSetAccess:
@@ -213,12 +255,16 @@ Decoded<RequestEnvelope> decode_request(const Frame& frame) {
     case pb::Request::kPublish:
       if (in.publish().ack() > static_cast<std::uint32_t>(AckMode::members))
         return malformed("an unknown ack mode");
-      out.request = Publish{Decoder::group_name(in.publish().group()),
-                            static_cast<AckMode>(in.publish().ack()),
-                            decoder.content(frame),
-                            std::chrono::milliseconds(in.publish().members_time_ms()),
-                            in.publish().token(),
-                            in.publish().chain()};
+      out.request = publish_of(in.publish(), decoder.content(frame));
+      break;
+    case pb::Request::kPublishBatch:
+      if (in.publish_batch().ack() > static_cast<std::uint32_t>(AckMode::members))
+        return malformed("an unknown ack mode");
+      out.request = PublishBatch{publish_of(in.publish_batch(), {}),
+                                 decoder.batch(frame, in.publish_batch().count())};
+      break;
+    case pb::Request::kProgress:
+      out.request = Progress{in.progress().bytes(), in.progress().anycasts()};
       break;
     case pb::Request::kShutdown: out.request = Shutdown{}; break;
     case pb::Request::kQueueCall:

@@ -19,6 +19,7 @@
 #include <canopy/bridge_counts.hpp>
 
 #include "base/id.hpp"
+#include "wire/batch.hpp"
 #include "wire/content.hpp"
 #include "wire/frame.hpp"
 #include "wire/scribe_messages.hpp"
@@ -62,6 +63,7 @@ struct Create {
   GroupMode mode = GroupMode::best_effort;
   std::optional<AccessRights> access = {};
   std::string token = {};
+  bool ignore_subscribers = false;  // subscribers never slow the group's publishers
   friend bool operator==(const Create&, const Create&) = default;
 };
 struct Join {
@@ -71,6 +73,12 @@ struct Join {
   bool last = false;      // the group's last message first, or NoLast
   bool accept_anycast = true;
   std::uint32_t requests = 0;  // that the client may have at once, to reply to
+  std::optional<FlowPolicy> flow = {};
+  bool batches = false;         // the client accepts MessageBatch and sends Progress
+  std::string subscriber = {};  // its name in logs and trees
+  // Limits on anycasts, shared by the connection's joins that set `batches`. 0 means no limit.
+  std::uint64_t messages_max = 0;  // the client exits after this many messages
+  std::uint32_t prefetch = 0;      // unprocessed anycasts
   friend bool operator==(const Join&, const Join&) = default;
 };
 struct Cancel {};  // the request of this id, which answers (once more) with Done or Failure
@@ -83,6 +91,23 @@ struct Publish {
   std::uint64_t chain = 0;  // of the client's publishes; none
   friend bool operator==(const Publish&, const Publish&) = default;
 };
+// Answered by BatchOutcome parts that together cover the batch.
+struct PublishBatch {
+  Publish options;  // its content is unused
+  Batch batch;
+
+  friend bool operator==(const PublishBatch&, const PublishBatch&) = default;
+};
+
+// What the client has processed since its previous report. Not answered. It lets the daemon tell a
+// slow reader from a stopped one, however much the socket buffers.
+struct Progress {
+  std::uint64_t bytes = 0;  // by flow_bytes()
+  std::uint32_t anycasts = 0;
+
+  friend bool operator==(const Progress&, const Progress&) = default;
+};
+
 struct GetAccess {
   GroupName group;
   friend bool operator==(const GetAccess&, const GetAccess&) = default;
@@ -159,7 +184,8 @@ struct Shutdown {};  // Done when it has begun; the connection closes when it is
 struct Request
     : std::variant<std::monostate, GetVersion, GetStatus, GetRing, GetGroups, GetRoute, GetTree,
                    Create, Join, Cancel, Publish, Shutdown, QueueCall, AddBridge, RemoveBridge,
-                   GetBridges, GetAccess, SetAccess, DeleteGroup, GetMembers, Anycast, Ask, Reply> {
+                   GetBridges, GetAccess, SetAccess, DeleteGroup, GetMembers, Anycast, Ask, Reply,
+                   PublishBatch, Progress> {
   using variant::variant;
   Request();
   Request(const Request&);
@@ -196,6 +222,7 @@ struct Failure {
 struct Version {
   std::string version;
   std::uint32_t pid = 0;
+  bool batches = false;  // the daemon accepts PublishBatch
   friend bool operator==(const Version&, const Version&) = default;
 };
 
@@ -245,6 +272,7 @@ struct TreeNode {
   bool answered = false;
   std::optional<std::uint32_t> round_trip_us;  // to its parent, where known
   bool denied = false;                         // it has answered that it may not tell
+  std::vector<SlowConsumer> slow_consumers = {};
   friend bool operator==(const TreeNode&, const TreeNode&) = default;
 };
 
@@ -289,6 +317,27 @@ struct Published {
   friend bool operator==(const Published&, const Published&) = default;
 };
 
+// The outcome of `count` messages from index `offset`. A count of 0 means that the batch is
+// waiting for flow control.
+struct BatchOutcome {
+  std::uint32_t offset = 0;
+  std::uint32_t count = 0;
+  Published first = {};  // later messages have consecutive ids and positions
+  std::optional<Failure> failure = {};
+
+  friend bool operator==(const BatchOutcome&, const BatchOutcome&) = default;
+};
+
+// Consecutive multicasts of one publisher. `id` and `position` are those of the first.
+struct MessageBatch {
+  MessageId id;
+  std::uint64_t epoch = 0;
+  std::uint64_t position = 0;
+  Batch batch;
+
+  friend bool operator==(const MessageBatch&, const MessageBatch&) = default;
+};
+
 // The member is in the tree.
 struct Joined {
   GroupName group;
@@ -312,12 +361,14 @@ struct Gap {
   std::uint64_t epoch = 0;
   std::uint64_t first = 0;
   std::uint64_t last = 0;
+  LossCause cause = LossCause::unknown;
   friend bool operator==(const Gap&, const Gap&) = default;
 };
 
 struct Lost {
   std::uint64_t count = 0;
   bool on_the_way = false;  // in the tree; else for want of a quicker reader
+  LossCause cause = LossCause::unknown;
   friend bool operator==(const Lost&, const Lost&) = default;
 };
 
@@ -409,9 +460,10 @@ struct Access {
 };
 
 // monostate: an answer that this version does not know; to be skipped.
-struct Answer : std::variant<std::monostate, Done, Failure, Version, Status, Ring, Route, Tree,
-                             Groups, Published, Joined, Message, Gap, Lost, QueueAnswer, Bridges,
-                             Access, MemberCount, Presence, NoLast, Taken, Replied, RequestEnded> {
+struct Answer
+    : std::variant<std::monostate, Done, Failure, Version, Status, Ring, Route, Tree, Groups,
+                   Published, Joined, Message, Gap, Lost, QueueAnswer, Bridges, Access, MemberCount,
+                   Presence, NoLast, Taken, Replied, RequestEnded, BatchOutcome, MessageBatch> {
   using variant::variant;
   Answer();
   Answer(const Answer&);

@@ -12,6 +12,11 @@
 
 namespace canopy::wire {
 
+struct LinkStatus {
+  bool flow_control = true;      // false once the peer is known not to support it
+  std::uint64_t bytes_sent = 0;  // that have left the backlog; 0 if unknown
+};
+
 class Env {
  public:
   virtual MonoTime now() const = 0;
@@ -25,6 +30,8 @@ class Env {
   // Bytes that were handed over for this peer and have not left yet; 0 where that
   // is not known.
   virtual std::size_t backlog(PeerRef /*to*/) { return 0; }
+
+  virtual LinkStatus link_status(PeerRef /*to*/) { return {}; }
 
   // Asks for a tick() at this time at the latest. The earliest of all requests
   // since the last tick counts; the layer asks anew in every tick.

@@ -24,6 +24,11 @@ constexpr std::size_t largest_shared_slab_size = std::size_t{64} << 10;
 
 // With less room than this at its end, a slab is left for a new one.
 constexpr std::size_t least_room = 512;
+// Large frames are read into slabs that end just after a frame, assuming that the next ones have
+// the same size. Almost nothing is then copied from one slab to the next.
+constexpr std::size_t large_frame_size = std::size_t{16} << 10;
+constexpr std::size_t lookahead_size = 1024;
+constexpr std::size_t large_frames_bytes_max = std::size_t{272} << 10;
 
 // Where the parts of a frame lie behind its prefix.
 struct Layout {
@@ -134,7 +139,15 @@ std::span<char> FrameParser::prepare() {
   const bool frame_begun = pending() >= frame_prefix_size;
   const bool worn_out = room == 0 || (room < least_room && !frame_begun);
   const bool outgrown = begin_ == end_ && capacity_ < slab_size_;
-  if (!fits || worn_out || outgrown) renew_slab(std::max(slab_size_, wanted()));
+  if (!fits && wanted() >= large_frame_size) {
+    // Other frames before it in a full slab show that more are waiting.
+    const bool streaming = begin_ >= large_frame_size && room == 0;
+    const std::size_t frames =
+        streaming ? std::max<std::size_t>(large_frames_bytes_max / wanted(), 1) : 1;
+    renew_slab(frames * wanted() + lookahead_size);
+  } else if (!fits || worn_out || outgrown) {
+    renew_slab(std::max(slab_size_, wanted()));
+  }
   return {slab_.get() + end_, capacity_ - end_};
 }
 
@@ -196,6 +209,7 @@ std::optional<Frame> FrameParser::next() {
     shared_ = true;
   }
   begin_ += size;
+  if (size >= large_frame_size) slab_size_ = idle_slab_size;
   return frame;
 }
 

@@ -22,13 +22,18 @@ namespace canopy::wire {
 inline constexpr std::uint16_t protocol_version_min = 1;
 inline constexpr std::uint16_t protocol_version_max = 1;
 
+// Bits of Hello::features.
+namespace feature {
+inline constexpr std::uint64_t flow_control = 1;  // batches and credit
+}  // namespace feature
+
 struct Hello {
   Uuid cluster = {};  // nil: not a member yet, ready to join the other side's
   std::string cluster_name = {};
   PeerDescriptor peer = {};
   std::uint16_t version_min = protocol_version_min;
   std::uint16_t version_max = protocol_version_max;
-  std::uint64_t features = 0;  // optional abilities, none so far; both sides' "and" is used
+  std::uint64_t features = 0;  // optional abilities; both sides' "and" is used
   std::uint8_t digit_bits = 4;
   std::uint16_t leaf_set_size = 16;
 

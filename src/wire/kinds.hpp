@@ -78,6 +78,10 @@ enum class Kind : std::uint8_t {
   access_claim = 0x68,
   group_change = 0x69,  // routed only
   group_change_reply = 0x6a,
+  credit_request = 0x6b,
+  credit = 0x6c,
+  publish_held = 0x6d,
+  stream_update = 0x6e,
 };
 
 inline constexpr Kind first_scribe_kind = Kind::group_join;
@@ -216,6 +220,17 @@ inline constexpr KindInfo kind_info<RequestCheck>{Kind::request_check, "RequestC
 template <>
 inline constexpr KindInfo kind_info<RequestCancel>{Kind::request_cancel, "RequestCancel"};
 
+template <>
+inline constexpr KindInfo kind_info<Credit>{Kind::credit, "Credit"};
+template <>
+inline constexpr KindInfo kind_info<PublishHeld>{Kind::publish_held, "PublishHeld"};
+// These two must not overtake the multicasts that they refer to.
+template <>
+inline constexpr KindInfo kind_info<CreditRequest>{Kind::credit_request, "CreditRequest",
+                                                   TrafficClass::bulk};
+template <>
+inline constexpr KindInfo kind_info<StreamUpdate>{Kind::stream_update, "StreamUpdate",
+                                                  TrafficClass::bulk};
 // Carried under its own kind, whatever that is.
 template <>
 inline constexpr KindInfo kind_info<OpaqueBody>{Kind::none, "OpaqueBody"};

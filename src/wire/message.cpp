@@ -182,6 +182,10 @@ std::size_t content_size(const Reply& m) noexcept {
 std::size_t content_size(const ReplyAck&) noexcept { return message_id_bytes + number_bytes; }
 std::size_t content_size(const RequestCheck&) noexcept { return message_id_bytes; }
 std::size_t content_size(const RequestCancel&) noexcept { return message_id_bytes; }
+std::size_t content_size(const CreditRequest&) noexcept { return id_bytes + number_bytes; }
+std::size_t content_size(const Credit&) noexcept { return id_bytes + 2 * number_bytes; }
+std::size_t content_size(const PublishHeld&) noexcept { return id_bytes + number_bytes; }
+std::size_t content_size(const StreamUpdate&) noexcept { return id_bytes + 4 * number_bytes; }
 std::size_t content_size(const Routed& m) noexcept {
   CANOPY_ASSERT(m.body);
   return id_bytes + 3 * number_bytes + size_of(m.leaving) +

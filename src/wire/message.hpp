@@ -78,7 +78,8 @@ struct Message
                    RootStateRequest, RootStateReply, GroupJoin, Relocation, EpochStart, LostUpTo,
                    LatestPosition, RefillRequest, MulticastAck, AckRequest, ReplicaDigest,
                    AccessUpdate, AccessClaim, GroupChangeReply, MemberWords, PresenceUpdate,
-                   LastRequest, LastReply, Reply, ReplyAck, RequestCheck, RequestCancel> {
+                   LastRequest, LastReply, Reply, ReplyAck, RequestCheck, RequestCancel,
+                   CreditRequest, Credit, PublishHeld, StreamUpdate> {
   using variant::variant;
   Message();
   Message(const Message&);

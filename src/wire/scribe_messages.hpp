@@ -10,6 +10,8 @@
 #include <string>
 #include <vector>
 
+#include <canopy/flow.hpp>
+
 #include "base/buffer.hpp"
 #include "base/id.hpp"
 #include "base/peer.hpp"
@@ -64,6 +66,8 @@ struct GroupState {
   AccessRef access = {};
   std::uint32_t life = 0;            // odd: the group was deleted; then, created anew
   std::uint32_t deleted_for_ms = 0;  // so long that is still to be remembered
+  bool ignore_subscribers = false;   // subscribers never slow the group's publishers
+  std::uint64_t last_number = 0;     // best-effort handover: the old root's last loss number
 
   bool deleted() const noexcept { return life % 2 == 1; }
 };
@@ -156,6 +160,25 @@ struct Publish {
   std::uint32_t within_ms = 0;  // ack members: so long the publisher waits
   ProofRef proof = {};
   std::uint32_t reply_within_ms = 0;  // so long it waits for replies; 0: it wants none
+  std::uint32_t count = 1;  // messages in `body`; the other fields describe the last (batch.hpp)
+  bool waits_for_credit = false;  // the publisher understands PublishHeld
+};
+
+// How an anycast is shared among equally near members (scribe/anycast_balancer.hpp).
+enum class AnycastPhase : std::uint8_t {
+  search = 0,   // the first member with room takes it
+  ascend = 1,   // it travels up the tree while the parent is near
+  descend = 2,  // it travels down to the member whose turn it is
+  compare = 3,  // the first member without a backlog takes it
+};
+
+struct AnycastBalance {
+  AnycastPhase phase = AnycastPhase::search;
+  std::uint32_t turn = 0;
+  std::uint32_t hops = 0;  // while ascending and descending
+  PeerRef fallback = {};   // the least loaded member so far
+  std::uint32_t fallback_backlog = 0;
+  std::uint32_t attempt = 0;  // from 1; a retry after silence keeps it; 0 if not balanced
 };
 
 // Depth-first search for one willing member. The origin sends it again, with the
@@ -172,6 +195,7 @@ struct Anycast {
   bool wants_reply = false;     // from the member that takes it
   Peers passed_over = {};       // members that have had it, and are not to have it again
   bool met_busy = false;        // others that do not take it now
+  AnycastBalance balance = {};
 };
 
 // --- Direct ---
@@ -190,6 +214,14 @@ struct GroupChangeReply {
   std::vector<GroupState> states = {};  // the group as it is now; none if there is none
 };
 
+// How far a best-effort group's multicasts have got, in loss numbers (scribe/loss_meter.hpp).
+struct StreamState {
+  std::uint64_t latest = 0;    // 0 if unknown
+  std::uint64_t previous = 0;  // the previous root's last number, if it handed over
+
+  friend bool operator==(const StreamState&, const StreamState&) = default;
+};
+
 // The child is in the tree: its parents from the root down, the sender last.
 struct JoinAck {
   Id group = {};
@@ -204,6 +236,7 @@ struct JoinAck {
   Position last = {};       // the stamp of the latest message that the sender knows of
   // The group's, which the list is of; none: the sender does not say.
   std::optional<std::uint32_t> life = {};
+  StreamState stream = {};
 };
 
 // A parent's list is another one now; null: everybody may everything. Answered by an
@@ -302,6 +335,8 @@ struct Multicast {
   // which of two messages is the later one; 0: the root is of an earlier version.
   std::uint64_t reign = 0;
   Asking asking = {};
+  std::uint32_t count = 1;  // messages in `body`; the other fields describe the last (batch.hpp)
+  bool after_congestion = false;  // a congested link dropped the messages just before these
 };
 
 enum class TrackState : std::uint8_t {
@@ -345,6 +380,7 @@ struct EpochStart {
 struct LostUpTo {
   Id group = {};
   Position position = {};
+  bool congestion = false;  // the messages left the history while a link was too slow
 };
 
 // The sender's latest position, once a group has fallen quiet: what was last may
@@ -447,6 +483,8 @@ struct PublishAck {
   bool pending = false;              // ack members: the root has it; the answer follows
   Reach reach = {};                  // ack members
   std::uint32_t retry_after_ms = 0;  // errc::limit: too early; then there is room again
+  std::uint32_t count = 1;           // messages with consecutive positions, up to `sequence`
+  std::uint32_t window = 0;          // unacknowledged bytes allowed; 0 if the root wants no batches
 };
 
 // Tells a publisher who routed, without asking for an ack, where the root is.
@@ -537,6 +575,7 @@ struct RootStateReply {
   std::vector<GroupState> states = {};  // one, or none if the group is unknown here
   // For so long yet a group that the sender does not know may have a tree.
   std::uint32_t bereft_for_ms = 0;
+  bool handover = false;  // the sender has begun to hand the group over to the asker
 };
 
 // For people who look: one peer's place in a tree.
@@ -560,6 +599,7 @@ struct TreeReply {
   Position position = {};           // ordered: up to here the peer has everything
   Membership below = {};
   std::uint16_t error = 0;  // errc: nothing but that is told
+  std::vector<SlowConsumer> slow_consumers = {};
 };
 
 // The sender is to be relieved of the receiver, its child, which looks for the
@@ -570,6 +610,36 @@ struct Relocation {
   std::uint32_t entries = 0;  // a candidate with fewer children entries takes the child
   Peers candidates = {};
   std::vector<std::uint32_t> round_trips_us = {};  // of each to the sender; 0: not known
+};
+
+// Sent down a best-effort tree after a repair, so that members notice losses in a quiet group.
+struct StreamUpdate {
+  Id group = {};
+  StreamState stream = {};
+};
+
+// --- Flow control (scribe/flow_control.hpp) ---
+
+// Follows a stretch of multicasts down a tree edge. Marks grow.
+struct CreditRequest {
+  Id group = {};
+  std::uint64_t mark = 0;
+  bool ignore_subscribers = false;  // as in GroupState
+};
+
+// The sender's subtree has room for everything up to `mark`. A mark below the requested one means
+// that the sender is alive and is waiting for a consumer.
+struct Credit {
+  Id group = {};
+  std::uint64_t mark = 0;
+  std::uint32_t window = 0;  // the most bytes in flight that the subtree has memory for
+};
+
+// The root holds the receiver's publishes, from sequence number `first`, until it has credit.
+struct PublishHeld {
+  Id group = {};
+  std::uint64_t first = 0;
+  bool overflow = false;  // the root had no room for some, which must be sent again
 };
 
 }  // namespace canopy::wire

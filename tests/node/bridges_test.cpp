@@ -37,6 +37,8 @@ class FakeQueues final : public gateway::Service {
     if (std::holds_alternative<queue::ListBridges>(action))
       return call->done(queue::Result(queue::ListBridgesResult{bridges}));
     if (auto* send = std::get_if<queue::SendMulticasts>(&action)) {
+      if (send->multicasts.empty() && send->lost == 0)
+        return call->done(queue::Result(bridges.front()));  // only a position
       ++asked;
       if (error) return call->done(*error);
       held_.emplace_back(std::move(*send), std::move(call));
@@ -200,7 +202,7 @@ TEST_F(BridgesTest, WhatComesFasterThanTheQueueTakesItIsDroppedAndCounted) {
   publish("first");
   EXPECT_TRUE(eventually([this] { return queues_.asked == 1; }));
   const std::string large(std::size_t{1} << 19, 'x');
-  constexpr std::size_t count = 40;  // 20 MiB
+  constexpr std::size_t count = 60;  // 30 MiB
   for (std::size_t i = 0; i < count; ++i) publish(large);
   EXPECT_EQ(queues_.asked, 1U);
   queues_.release();

@@ -84,6 +84,72 @@ class NodeTest : public testing::Test {
   std::thread runner_;
 };
 
+TEST_F(NodeTest, ABurstKeepsEachMessagesIdPositionAndHeaders) {
+  Node& publisher = start("a");
+  Node& member = start("b");
+  wait(publisher.async_create({"g", ""}, GroupMode::ordered, use_future));
+  Subscription group = wait(member.async_join(
+      {"g", ""}, {.queue_messages_max = 100, .flow = FlowPolicy::wait}, use_future));
+  const auto headers_of = [](std::size_t i) {
+    return i % 3 == 0 ? Headers{{"n", std::to_string(i)}} : Headers{};
+  };
+  std::vector<std::promise<PublishResult>> results(20'000);
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    publisher.async_publish(
+        {"g", ""}, Payload(std::to_string(i)), {.headers = headers_of(i)},
+        [&results, i](error_code, const PublishResult& result) { results[i].set_value(result); });
+  }
+  for (std::size_t i = 0; i < results.size();) {
+    for (const Event& event : wait(group.async_receive(37, use_future))) {
+      const auto& message = std::get<Message>(event);
+      const PublishResult result = wait(results[i].get_future());
+      EXPECT_EQ(message.payload.view(), std::to_string(i));
+      EXPECT_EQ(message.headers, headers_of(i));
+      EXPECT_EQ(message.id, result.id);
+      EXPECT_EQ(message.position, ++i);
+      EXPECT_EQ(result.position, i);
+    }
+    EXPECT_EQ(group.position().sequence, i);
+  }
+}
+
+TEST_F(NodeTest, ALoopThatPublishesToItsOwnFullSubscriptionGoesOn) {
+  NodeOptions impatient = options("a");
+  impatient.flow.period = 100ms;
+  Node& node = add(impatient);
+  wait(node.async_start(use_future));
+  Subscription group = wait(node.async_join(
+      {"g", ""}, {.queue_messages_max = 2, .flow = FlowPolicy::automatic}, use_future));
+  const Payload large(std::string(100'000, 'x'));
+  for (int i = 0; i < 100; ++i) wait(node.async_publish({"g", ""}, large, {}, use_future));
+  const Lost lost = std::get<Lost>(wait(group.async_receive(1, use_future)).at(0));
+  EXPECT_EQ(lost.count, 98U);
+  EXPECT_EQ(lost.cause, LossCause::slow_subscriber);
+}
+
+TEST_F(NodeTest, ASentPublishIgnoresTotalCancellationButNotTerminal) {
+  Node& node = start("a");
+  Subscription full = wait(
+      node.async_join({"g", ""}, {.queue_messages_max = 1, .flow = FlowPolicy::wait}, use_future));
+  const Payload large(std::string(1'000'000, 'x'));
+  for (int i = 0; i < 10; ++i)
+    node.async_publish({"g", ""}, large, {}, [](error_code, const PublishResult&) {});
+  boost::asio::cancellation_signal total;
+  boost::asio::cancellation_signal terminal;
+  auto goes_on = node.async_publish({"g", ""}, large, {},
+                                    boost::asio::bind_cancellation_slot(total.slot(), use_future));
+  auto ends = node.async_publish({"g", ""}, large, {},
+                                 boost::asio::bind_cancellation_slot(terminal.slot(), use_future));
+  wait(node.async_status(use_future));
+  boost::asio::post(io_, [&] {
+    total.emit(boost::asio::cancellation_type::total);
+    terminal.emit(boost::asio::cancellation_type::terminal);
+  });
+  EXPECT_EQ(error_of(std::move(ends)), errc::cancelled);
+  full.leave();
+  EXPECT_EQ(error_of(std::move(goes_on)), error_code());
+}
+
 TEST_F(NodeTest, AccessListsSayWhoJoinsPublishesAndManages) {
   Node& first = start("a");
   Node& second = start("b");

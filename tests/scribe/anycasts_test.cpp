@@ -164,11 +164,11 @@ TEST_F(AnycastsTest, WhoWasStoppedWhileItLeftDoesNotPassOnWhatIsGivenUp) {
   EXPECT_GE(net[root].scribe().counters().anycasts_late, 1U);
 }
 
-TEST_F(AnycastsTest, TheNearestTakesAllUntilItIsNotWilling) {
+TEST_F(AnycastsTest, TheOwnMemberTakesAllUntilItIsNotWilling) {
   build(20);
-  for (std::size_t i = 0; i < 5; ++i) ASSERT_FALSE(net.join(refs[i], prices));
-  const PeerRef nearest = net.anycast(refs[10], prices, "0").second;
-  for (int i = 1; i < 10; ++i) {
+  for (std::size_t i = 6; i <= 10; ++i) ASSERT_FALSE(net.join(refs[i], prices));
+  const PeerRef nearest = refs[10];
+  for (int i = 0; i < 10; ++i) {
     EXPECT_EQ(net.anycast(refs[10], prices, std::to_string(i)).second, nearest);
   }
   net[nearest].willing = false;

@@ -37,6 +37,20 @@ TEST(DuplicateWindow, KnowsWhatTheMemberWasGiven) {
   EXPECT_FALSE(window.insert(message(201), 500));
 }
 
+TEST(DuplicateWindow, AFastPublisherDoesNotPushOutASlowOnesBatch) {
+  DuplicateWindow window;
+  window.insert(message(10), 4, false, 5);
+  for (std::uint64_t i = 0; i < 1000; ++i) window.insert({Id::hash_of("fast"), 1, i}, 4);
+  EXPECT_FALSE(window.contains(message(5)));
+  EXPECT_TRUE(window.contains(message(6)));
+  EXPECT_FALSE(window.overlaps_partly(message(9), 3));
+  EXPECT_TRUE(window.overlaps_partly(message(11), 3));
+  EXPECT_TRUE(window.overlaps_partly(message(7), 3));
+  for (std::uint64_t boot = 0; boot < 1000; ++boot)
+    window.insert({Id::hash_of("many"), boot, 1}, 4);
+  EXPECT_LE(window.size(), 64U);
+}
+
 TEST(DuplicateWindow, ForgetsTheOldestFirst) {
   DuplicateWindow window;
   for (std::uint64_t i = 0; i < 5; ++i) EXPECT_TRUE(window.insert(message(i), 4));

@@ -9,6 +9,7 @@
 
 #include "base/assert.hpp"
 #include "scribe/access.hpp"
+#include "wire/split.hpp"
 
 namespace canopy::scribe::test {
 
@@ -34,6 +35,10 @@ void Box::wake_at(MonoTime deadline) {
 }
 
 void Box::multicast(const wire::Multicast& message) {
+  if (message.count > 1) {
+    for (const wire::Multicast& single : wire::split(message)) multicast(single);
+    return;
+  }
   delivered.push_back({message.group,
                        message.id,
                        std::string(message.body.view()),
@@ -44,7 +49,10 @@ void Box::multicast(const wire::Multicast& message) {
   for (std::size_t i = 0; i < repliers; ++i) had.push_back(message.id);
 }
 
-void Box::lost(const Id&, std::uint64_t count) { told_lost += count; }
+void Box::lost(const Id&, std::uint64_t count, LossCause cause) {
+  told_lost += count;
+  loss_causes.push_back(cause);
+}
 
 void Box::presence(const Id&, const Presence& presence) { presences.push_back(presence); }
 

@@ -47,7 +47,7 @@ class Box final : public wire::Env, public Events {
   // Events
   void multicast(const wire::Multicast& message) override;
   void gap(const Id& group, const Missed& missed) override;
-  void lost(const Id& group, std::uint64_t count) override;
+  void lost(const Id& group, std::uint64_t count, LossCause cause) override;
   void presence(const Id& group, const Presence& presence) override;
   bool anycast(const wire::Anycast& message) override;
   void request_over(const wire::MessageId& id, boost::system::error_code reason) override;
@@ -70,6 +70,7 @@ class Box final : public wire::Env, public Events {
   std::vector<Missed> gaps;
   std::vector<Presence> presences;
   std::uint64_t told_lost = 0;
+  std::vector<LossCause> loss_causes;
   std::vector<std::string> anycasts;
   std::size_t repliers = 0;          // subscribers that have what is asked of all
   std::vector<wire::MessageId> had;  // requests

@@ -594,24 +594,29 @@ TEST_P(TrackingTest, ChildrenThatMoveAreAnsweredForAllTheTime) {
   expect_no_duplicates();
 }
 
-TEST_P(TrackingTest, WhatHasNoRoomIsNotCompleteAndCounted) {
+TEST_P(TrackingTest, ARootWithoutRoomMakesThePublisherWait) {
   net.config.scribe.tracked_rounds_max = 3;
   grow(30);
   const PeerRef publisher = outsider();
-  for (int i = 0; i < 3; ++i) EXPECT_TRUE(publish(publisher).reach.complete);
-  const PublishOutcome& outcome = publish(publisher);
-  EXPECT_FALSE(outcome.error);
-  EXPECT_FALSE(outcome.reach.complete);
-  EXPECT_GT(counted(&Counters::tracked_refused), 0u);
-  net.run_for(1s);
-  EXPECT_EQ(having(all.back()->text), net.members(group).size());
-  net.run_for(20s);  // what is remembered is forgotten once nobody can ask any more
-  EXPECT_TRUE(publish(publisher).reach.complete);
+  int complete = 0;
+  for (int i = 0; i < 20; ++i) {
+    net[publisher].scribe().publish(
+        prices, wire::AckMode::members, Buffer::copy_of("x"),
+        [&](const PublishOutcome& outcome) { complete += outcome.reach.complete; });
+  }
+  net.run_for(5s);
+  EXPECT_EQ(complete, 20);
+  EXPECT_EQ(counted(&Counters::tracked_refused), 0u);
 }
 
 TEST_P(TrackingTest, ForwardersWithoutRoomMakeItIncomplete) {
+  net.config.scribe.tracked_rounds_max = 8;
   grow(30);
   const PeerRef full = forwarder();
+  net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
+    const auto* ack = std::get_if<wire::MulticastAck>(&message);
+    return ack && ack->id.publisher == Id::hash_of("flood");
+  };
   wire::Multicast flood;
   for (std::uint64_t i = 1; i <= net.config.scribe.tracked_rounds_max; ++i) {
     flood.group = group;

@@ -19,6 +19,7 @@
 
 #include "base/random.hpp"
 #include "base/text.hpp"
+#include "support/batches.hpp"
 #include "wire/message.hpp"
 
 namespace canopy::wire::testing {
@@ -103,6 +104,7 @@ class Sampler {
   void fill(ReplyKind& to) { fill_enum(to, ReplyKind::given, ReplyKind::declined); }
   void fill(AskerState& to) { fill_enum(to, AskerState::waits, AskerState::over); }
 
+  void fill(AnycastPhase& to) { fill_enum(to, AnycastPhase::search, AnycastPhase::compare); }
   void fill(Claim& to) { fill_enum(to, Claim::none, Claim::member); }
   void fill(ChangeKind& to) { fill_enum(to, ChangeKind::look, ChangeKind::offer); }
 
@@ -178,6 +180,14 @@ class Sampler {
   requires std::is_aggregate_v<T>
   void fill(T& to) {
     boost::pfr::for_each_field(to, [this](auto& field) { fill(field); });
+    if constexpr (std::is_same_v<T, TreeReply>)
+      to.slow_consumers.resize(to.slow_consumers.size() / 2);
+    if constexpr (std::is_same_v<T, Publish> || std::is_same_v<T, Multicast>) {
+      to.count = 1 + to.count % 4;
+      to.id.sequence |= 4;
+      if constexpr (std::is_same_v<T, Multicast>) to.sequence |= 4;
+      if (to.count > 1) to.body = numbered_batch(0, to.count).body;
+    }
   }
 
   Random& random_;

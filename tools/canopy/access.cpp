@@ -122,7 +122,8 @@ control::Access change(Context& context, const AccessCommand& command,
 int run(Context& context, const CreateCommand& command) {
   const std::string cluster = cluster_name(context);
   wire::GroupName group = parse_group(command.group);
-  control::Create request{group, command.mode, std::nullopt, command.token};
+  control::Create request{group, command.mode, std::nullopt, command.token,
+                          command.flow == FlowPolicy::drop};
   if (!command.access.empty()) {
     AccessList list;
     command.access.apply(list);
@@ -132,6 +133,8 @@ int run(Context& context, const CreateCommand& command) {
     return context.client.ask<control::Done>(request, context.deadline());
   });
   if (group.creator.empty()) group.creator = cluster;
+  if (done.existed && command.flow)
+    complain("the group already exists, so it keeps its --flow setting");
   const Id id = id_of(group);
   if (context.json) {
     json::object object;

@@ -70,6 +70,25 @@ std::string group_mode(const std::string& text) {
              : "'" + text + "' is not allowed: give best-effort or ordered";
 }
 
+std::optional<FlowPolicy> parse_flow(const std::string& text) {
+  if (text == "auto") return FlowPolicy::automatic;
+  if (text == "wait") return FlowPolicy::wait;
+  if (text == "drop") return FlowPolicy::drop;
+  return std::nullopt;
+}
+
+std::string subscriber_flow(const std::string& text) {
+  return parse_flow(text) ? "" : "'" + text + "' is not allowed: give auto, wait or drop";
+}
+
+std::string group_flow(const std::string& text) {
+  return text == "auto" || text == "drop" ? "" : "'" + text + "' is not allowed: give auto or drop";
+}
+
+std::string subscriber_name(const std::string& text) {
+  return is_valid_name(text) ? "" : "give 1 to 255 bytes of printable text";
+}
+
 class Parser {
  public:
   Parser() : line_("canopy", summary, "Print the version") {
@@ -170,6 +189,9 @@ class Parser {
     command.option("--mode", mode_, "What it promises its members (best-effort, the default)")
         .check(group_mode)
         .value_name("best-effort|ordered");
+    command.option("--flow", flow_, "With drop, no subscriber can slow this group's publishers")
+        .check(group_flow)
+        .value_name("auto|drop");
     add_allow_options(command, create_.access);
     add_token_option(command, token_file_);
     command.footer(
@@ -193,7 +215,23 @@ class Parser {
     command.flag("--presence", join_.presence, "Tell on standard error who comes and who goes");
     add_token_option(command, token_file_);
     command.flag("--no-anycast", join_.no_anycast, "Take no messages to one member (--to-one)");
+    command.option("--prefetch", join_.prefetch, "Hold at most this many unread --to-one messages")
+        .check(counting_number)
+        .value_name("N");
+    command.option("--flow", flow_, "What happens when the output is read too slowly")
+        .check(subscriber_flow)
+        .value_name("auto|wait|drop");
+    command.flag("--fail-on-loss", join_.fail_on_loss,
+                 "Exit with status 1 if a message may have been lost");
+    command.option("--name", join_.name, "Name in the daemon's log and in `canopy tree`")
+        .check(subscriber_name)
+        .value_name("TEXT");
     command.footer(
+        "--flow auto  Publishers wait while this command takes at least 256 KiB per 2 s. Below\n"
+        "             that it is lagging, and loses messages. This is the daemon's default.\n"
+        "--flow wait  Publishers wait unless it takes nothing for 30 s.\n"
+        "--flow drop  Publishers never wait. It loses the oldest messages and reports that.\n"
+        "\n"
         "\"joined\" on standard error (with --json, an event line) says that the daemon\n"
         "is in the tree: whatever anybody publishes from then on arrives. What is missed\n"
         "after a failure is told: in an ordered group as a gap, in a best-effort one as a\n"
@@ -234,16 +272,18 @@ class Parser {
         "answer, or were lost within the last minute, are named. The status is 0 if the root has\n"
         "the message, 1 if fewer members have it than --require says.\n"
         "\n"
-        "--lines has up to 32 lines under way. What is too much for the root (canopyd\n"
+        "--lines sends batches, and reads its input only as fast as the subscribers take them.\n"
+        "That wait does not count towards --timeout. What is too much for the root (canopyd\n"
         "--limit-publish-messages) is slowed down and sent again, in its order, until none has\n"
         "been taken for --timeout (30 s). Whatever ends it early, it says which of the lines that\n"
         "it has read were not published, which may have been, and from which line on nothing\n"
         "was read; the status is 1.\n"
         "\n"
-        "--to-one sends it to one member only: the nearest in the group's tree whose queue has\n"
-        "room, so that several share the work when the nearest is busy. The status is 1 if nobody\n"
-        "takes it; with --wait it looks again until --timeout (5 s). A member that dies with it\n"
-        "takes it along, and one whose word gets lost may not be the only one who has it.");
+        "--to-one sends each message to one subscriber. Equally near subscribers take turns, and\n"
+        "one with a backlog is passed over. The status is 1 if none has room; --wait retries "
+        "until\n"
+        "--timeout (5 s). The message is lost if its receiver crashes, and may be delivered twice\n"
+        "if the acknowledgement is lost.");
 
     request_.emplace(
         add("request", "Send a message to a member that replies, or to all, and print replies",
@@ -331,6 +371,7 @@ class Parser {
   void finish_create() {
     parse_group(create_.group);
     if (mode_ == "ordered") create_.mode = wire::GroupMode::ordered;
+    create_.flow = parse_flow(flow_);
     check(create_.access);
     create_.token = presented_token(token_file_);
     arguments_.command = create_;
@@ -352,6 +393,7 @@ class Parser {
   void finish_join() {
     for (const std::string& group : join_.groups) parse_group(group);
     join_.token = presented_token(token_file_);
+    join_.flow = parse_flow(flow_);
     arguments_.command = join_;
   }
 
@@ -383,6 +425,7 @@ class Parser {
   std::vector<std::string> headers_;
   std::string ack_;
   std::string mode_;
+  std::string flow_;
   std::string token_file_;
   std::optional<cli::Option> text_;
   StatusCommand status_;

@@ -7,6 +7,8 @@
 #include <variant>
 #include <vector>
 
+#include <canopy/flow.hpp>
+
 #include "base/id.hpp"
 #include "base/time.hpp"
 #include "canopy/access_arguments.hpp"
@@ -32,6 +34,7 @@ struct CreateCommand {
   wire::GroupMode mode = wire::GroupMode::best_effort;
   AccessChanges access;
   std::string token;
+  std::optional<FlowPolicy> flow;
 };
 struct JoinCommand {
   std::vector<std::string> groups;
@@ -40,6 +43,10 @@ struct JoinCommand {
   bool presence = false;
   bool last = false;
   bool no_anycast = false;
+  std::optional<FlowPolicy> flow;
+  bool fail_on_loss = false;
+  std::uint64_t prefetch = 0;  // 0: no limit
+  std::string name;
 };
 struct PublishCommand {
   std::string group;

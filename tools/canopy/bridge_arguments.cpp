@@ -35,9 +35,10 @@ constexpr const char* list_footer =
     "SENT        multicasts that became messages\n"
     "DUPLICATES  came again and were not sent: by a second way, or by a retry\n"
     "LATE        too old to tell whether they had been sent: they were not\n"
-    "UNSEEN      numbers of publishers that were passed over: multicasts that never came, were\n"
-    "            lost or refused, or went to other groups\n"
-    "LOST        came faster than the queue took them\n"
+    "UNSEEN      gaps in publishers' sequence numbers. Includes messages sent to other groups,\n"
+    "            so it is not a count of losses.\n"
+    "LOST        messages of this group that the bridge missed, also while it was stopped.\n"
+    "            A gap of unknown size counts as 1. Alert on this counter.\n"
     "REFUSED     larger than the queue's MaximumMessageSize, or empty\n"
     "All since the bridge was added, whenever the daemon was restarted. --json has also how\n"
     "many came in base64 (encoded), and headers that cannot be attributes (headers_left_out).";

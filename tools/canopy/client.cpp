@@ -31,6 +31,7 @@ std::string connect_problem(const std::string& path, const boost::system::error_
 bool is_event(const control::Answer& answer) {
   return std::holds_alternative<control::Joined>(answer) ||
          std::holds_alternative<control::Message>(answer) ||
+         std::holds_alternative<control::MessageBatch>(answer) ||
          std::holds_alternative<control::Gap>(answer) ||
          std::holds_alternative<control::Lost>(answer) ||
          std::holds_alternative<control::Presence>(answer) ||
@@ -80,6 +81,11 @@ std::uint64_t Client::start(control::Request request, Handler handler) {
   outbox_.push_back(std::move(*frame));
   flush();
   return id;
+}
+
+bool Client::notify(control::Request request) {
+  return channel_->send(
+      control::encode(control::RequestEnvelope{next_id_++, std::move(request)}).value());
 }
 
 void Client::flush() {

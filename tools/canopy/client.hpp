@@ -40,6 +40,14 @@ class Client {
   // comes out of run(). The request's id.
   std::uint64_t start(wire::control::Request request, Handler handler);
 
+  // Sends a request that has no answer. Returns false, and sends nothing, if the daemon is behind.
+  bool notify(wire::control::Request request);
+
+  // While it does not read, the daemon holds back its answers.
+  void set_reading(bool reading) {
+    reading ? channel_->resume_reading() : channel_->pause_reading();
+  }
+
   // Handles events until done() says true; false when the deadline comes first.
   // Throws Failure when the daemon hangs up.
   bool run(const std::function<bool()>& done, Deadline deadline);

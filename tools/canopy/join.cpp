@@ -2,13 +2,16 @@
 #include <csignal>
 
 #include <boost/asio/signal_set.hpp>
+#include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include "canopy/commands.hpp"
 #include "canopy/descriptor_watch.hpp"
+#include "canopy/loss_text.hpp"
 #include "canopy/output.hpp"
 #include "canopy/presence.hpp"
+#include "canopy/subscriber_output.hpp"
 #include "canopy/values.hpp"
 
 namespace canopy::tools {
@@ -25,7 +28,8 @@ class Joining {
       : context_(context),
         command_(command),
         signals_(context.client.io(), SIGINT, SIGTERM),
-        output_(context.client.io(), STDOUT_FILENO, 0) {
+        output_(context.client.io(), STDOUT_FILENO, 0),
+        lines_(context.client) {
     // Where nobody reads standard output any more, the groups are left before
     // the next message comes.
     if (output_.works()) output_.wait([this] { output_closed_ = true; });
@@ -38,8 +42,16 @@ class Joining {
     Client::Deadline deadline;
     if (context_.timeout) deadline = std::chrono::steady_clock::now() + *context_.timeout;
     for (const std::string& text : command_.groups) start(parse_group(text));
-    const bool in_time = context_.client.run([this] { return over(); }, deadline);
+    bool in_time = false;
+    try {
+      in_time = context_.client.run([this] { return over(); }, deadline);
+    } catch (const Failure&) {
+      lines_.drain();
+      throw;
+    }
     if (output_closed_) throw OutputClosed();
+    lines_.drain();
+    if (failed_on_loss_) return 1;
     // The end of the connection leaves the groups.
     if (enough() || (command_.count == 0 && all_joined())) return 0;
     if (interrupted_) return 1;
@@ -61,7 +73,9 @@ class Joining {
   };
 
   bool enough() const { return command_.count > 0 && received_ >= command_.count; }
-  bool over() const { return interrupted_ || output_closed_ || enough() || active_ == 0; }
+  bool over() const {
+    return interrupted_ || failed_on_loss_ || output_closed_ || enough() || active_ == 0;
+  }
 
   bool all_joined() const {
     for (const auto& membership : memberships_)
@@ -82,8 +96,16 @@ class Joining {
     membership->group = group;
     membership->label = display_name(group, "");
     ++active_;
-    context_.client.start(control::Join{group, command_.token, command_.presence, command_.last,
-                                        !command_.no_anycast},
+    control::Join join{group, command_.token, command_.presence, command_.last,
+                       !command_.no_anycast};
+    join.flow = command_.flow;
+    join.batches = true;
+    join.subscriber =
+        command_.name.empty() ? fmt::format("canopy join, pid {}", ::getpid()) : command_.name;
+    join.messages_max = command_.count;
+    join.prefetch =
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(command_.prefetch, UINT32_MAX));
+    context_.client.start(std::move(join),
                           [this, &member = *membership](control::Answer answer, bool) {
                             if (over()) return;
                             std::visit([&](auto& value) { on(member, value); }, answer);
@@ -95,6 +117,12 @@ class Joining {
     object["event"] = name;
     put_group(object, member.group);
     return object;
+  }
+
+  // Events keep their place among the messages.
+  void print_json(const json::object& object) {
+    lines_.text() += json::serialize(object) + '\n';
+    lines_.commit({});
   }
 
   template <class Other>
@@ -114,8 +142,24 @@ class Joining {
   }
 
   void on(Membership& member, const control::Message& message) {
+    append(member, message, message.content.payload.view());
+    lines_.commit({wire::flow_bytes(message.content.payload.size(), 1), message.anycast ? 1U : 0U});
+  }
+
+  void on(Membership& member, const control::MessageBatch& run) {
+    control::Message message{run.id, run.epoch, run.position, false, {}};
+    for (wire::BatchReader reader(run.batch.body.view(), run.batch.count);
+         !reader.done() && !enough();) {
+      append(member, message, reader.next_payload(message.content.headers));
+      ++message.id.sequence;
+      ++message.position;
+    }
+    lines_.commit({wire::flow_bytes(run.batch.body.size(), run.batch.count)});
+  }
+
+  void append(const Membership& member, const control::Message& message, std::string_view payload) {
     ++received_;
-    const std::string_view payload = message.content.payload.view();
+    std::string& text = lines_.text();
     if (context_.json) {
       json::object object = event("message", member);
       object["id"] = to_json(message.id);
@@ -127,12 +171,12 @@ class Joining {
       if (message.last) object["last"] = true;
       put_headers(object, message.content.headers);
       put_bytes(object, "payload", payload);
-      print_json(object);
-    } else if (memberships_.size() > 1) {
-      print_line(member.label + "\t" + escaped(payload));
+      text += json::serialize(object);
     } else {
-      print_line(escaped(payload));
+      if (memberships_.size() > 1) text.append(member.label) += '\t';
+      append_escaped(text, payload);
     }
+    text += '\n';
   }
 
   void on(Membership& member, const control::NoLast&) {
@@ -159,12 +203,12 @@ class Joining {
       json::object object = event("lost", member);
       object["count"] = lost.count;
       object["on_the_way"] = lost.on_the_way;
+      object["cause"] = cause_name(lost.cause);
       print_json(object);
     } else {
-      complain(fmt::format(
-          "{}: {} messages lost, because {}", member.label, lost.count,
-          lost.on_the_way ? "a peer on their way has failed" : "this command reads too slowly"));
+      complain(fmt::format("{}: {}", member.label, loss_text(lost)));
     }
+    failed_on_loss_ = command_.fail_on_loss;
   }
 
   void on(Membership& member, const control::Gap& gap) {
@@ -173,16 +217,12 @@ class Joining {
       object["epoch"] = gap.epoch;
       object["first"] = gap.first;
       object["last"] = gap.last == 0 ? json::value(nullptr) : json::value(gap.last);
+      object["cause"] = cause_name(gap.cause);
       print_json(object);
-    } else if (gap.last == 0) {
-      complain(
-          fmt::format("{}: the root of its order has changed without handing over: messages "
-                      "from {} of epoch {} on may be missing",
-                      member.label, gap.first, gap.epoch));
     } else {
-      complain(fmt::format("{}: messages {} to {} of epoch {} could not be got any more",
-                           member.label, gap.first, gap.last, gap.epoch));
+      complain(fmt::format("{}: {}", member.label, loss_text(gap)));
     }
+    failed_on_loss_ = command_.fail_on_loss;
   }
 
   void on(Membership& member, const control::Failure& failure) {
@@ -201,10 +241,12 @@ class Joining {
   const JoinCommand& command_;
   asio::signal_set signals_;
   DescriptorWatch output_;
+  SubscriberOutput lines_;
   std::vector<std::unique_ptr<Membership>> memberships_;
   std::uint64_t received_ = 0;
   std::size_t active_ = 0;
   bool interrupted_ = false;
+  bool failed_on_loss_ = false;
   bool output_closed_ = false;
 };
 

@@ -12,37 +12,37 @@ namespace {
 
 constexpr std::size_t ranges_max = 16;
 
+auto line_range(std::uint64_t line, std::uint64_t count) {
+  return LineSet::interval_type::right_open(line, line + count);
+}
+
 }  // namespace
 
-std::string line_ranges(const std::set<std::uint64_t>& lines, std::size_t count_max) {
+std::string line_ranges(const LineSet& lines, std::size_t count_max) {
   std::string text = lines.size() == 1 ? "line " : "lines ";
   std::size_t count = 0;
-  for (auto first = lines.begin(); first != lines.end(); ++count) {
+  for (const auto& range : lines) {
     if (count == count_max) return text + " and more";
-    auto last = first;
-    for (auto next = std::next(last); next != lines.end() && *next == *last + 1; ++next)
-      last = next;
-    text += fmt::format("{}{}", count == 0 ? "" : ", ", *first);
-    if (last != first) text += fmt::format("-{}", *last);
-    first = std::next(last);
+    text += fmt::format("{}{}", count++ == 0 ? "" : ", ", first(range));
+    if (last(range) != first(range)) text += fmt::format("-{}", last(range));
   }
   return text;
 }
 
-void LineTally::sent(std::uint64_t line) {
-  sent_ = std::max(sent_, line);
-  refused_.erase(line);
-  open_.insert(line);
+void LineTally::sent(std::uint64_t line, std::uint64_t count) {
+  sent_ = std::max(sent_, line + count - 1);
+  refused_ -= line_range(line, count);
+  open_ += line_range(line, count);
 }
 
-void LineTally::published(std::uint64_t line) {
-  ++published_;
-  open_.erase(line);
+void LineTally::published(std::uint64_t line, std::uint64_t count) {
+  published_ += count;
+  open_ -= line_range(line, count);
 }
 
-void LineTally::refused(std::uint64_t line) {
-  open_.erase(line);
-  refused_.insert(line);
+void LineTally::refused(std::uint64_t line, std::uint64_t count) {
+  open_ -= line_range(line, count);
+  refused_ += line_range(line, count);
 }
 
 std::string LineTally::text(bool all) const {

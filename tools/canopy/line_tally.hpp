@@ -2,19 +2,23 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
 #include <string>
+
+#include <boost/icl/interval_set.hpp>
 
 namespace canopy::tools {
 
+using LineSet = boost::icl::interval_set<std::uint64_t>;
+
 // Returns "line 3" or "lines 3-7, 9", with at most `count_max` ranges.
-std::string line_ranges(const std::set<std::uint64_t>& lines, std::size_t count_max);
+std::string line_ranges(const LineSet& lines, std::size_t count_max);
 
 class LineTally {
  public:
-  void sent(std::uint64_t line);
-  void published(std::uint64_t line);
-  void refused(std::uint64_t line);  // for certain
+  // Each applies to `count` lines from `line` on.
+  void sent(std::uint64_t line, std::uint64_t count = 1);
+  void published(std::uint64_t line, std::uint64_t count = 1);
+  void refused(std::uint64_t line, std::uint64_t count = 1);  // for certain
 
   std::uint64_t sent() const noexcept { return sent_; }
   std::uint64_t published() const noexcept { return published_; }
@@ -26,8 +30,8 @@ class LineTally {
  private:
   std::uint64_t sent_ = 0;  // different ones
   std::uint64_t published_ = 0;
-  std::set<std::uint64_t> open_;
-  std::set<std::uint64_t> refused_;
+  LineSet open_;
+  LineSet refused_;
 };
 
 }  // namespace canopy::tools

@@ -3,11 +3,14 @@
 #include <chrono>
 #include <map>
 #include <string>
+#include <sys/stat.h>
 #include <utility>
 
+#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/json/array.hpp>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <canopy/error.hpp>
 
@@ -16,6 +19,7 @@
 #include "canopy/line_tally.hpp"
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
+#include "common/progress_bar.hpp"
 
 namespace canopy::tools {
 
@@ -29,8 +33,12 @@ namespace {
 constexpr std::size_t payload_bytes_max =
     wire::default_max_frame - wire::max_content_header_bytes - wire::max_short_header;
 
-// Publishes under way, so that lines do not wait for each other's answers.
-constexpr std::size_t window_max = 32;
+// Unanswered requests, and the bytes and lines in them. The window of lines starts small, so that
+// little has been read when the first line is refused.
+constexpr std::size_t requests_max = 48;
+constexpr std::size_t request_bytes_max = std::size_t{4} << 20;
+constexpr std::size_t window_min = 32;
+constexpr std::size_t window_max = requests_max * wire::batch_count_max;
 
 // Before lines that were too much for the root are sent again. The daemon has waited
 // for it in vain, and will do so again.
@@ -87,6 +95,9 @@ class Publishing {
         pause_(context.client.io()) {
     if (group_.creator.empty()) default_creator_ = cluster_name(context);
     if (group_.creator.empty()) group_.creator = default_creator_;
+    batches_ =
+        !command.to_one &&
+        context.client.ask<control::Version>(control::GetVersion{}, context.deadline()).batches;
   }
 
   int run() {
@@ -96,6 +107,7 @@ class Publishing {
       if (!command_.lines) throw;
       throw Failure(fmt::format("{}: {}", failure.what(), tally_.text(all_read())), failure.code());
     }
+    progress_.clear();
     if (command_.lines && !command_.to_one && !context_.json) print_line(summary());
     return 0;
   }
@@ -106,6 +118,7 @@ class Publishing {
       publish_lines();
     } else {
       publish(command_.text == "-" ? read_input(payload_bytes_max) : command_.text);
+      send_open_batch();
       ended_ = true;
     }
     wait();
@@ -134,11 +147,15 @@ class Publishing {
           publish(line);
           return has_room();
         },
-        [this] { ended_ = true; });
+        [this] {
+          send_open_batch();
+          ended_ = true;
+        });
   }
 
   // Of the input, also of one whose end has not been seen yet.
   bool all_read() {
+    if (open_.count() != 0) return false;
     if (ended_ || left_out_) return ended_;
     try {
       return lines_ && lines_->at_end();
@@ -147,7 +164,12 @@ class Publishing {
     }
   }
 
-  bool has_room() const { return !slowing_down_ && again_.empty() && under_way_.size() < window_; }
+  bool window_open() const {
+    return !slowing_down_ && under_way_.size() < requests_max &&
+           bytes_under_way_ < request_bytes_max && lines_under_way_ + open_.count() < window_;
+  }
+
+  bool has_room() const { return again_.empty() && window_open(); }
 
   // Answers are waited for as long as --timeout says since the last one, lines
   // for ever.
@@ -172,23 +194,57 @@ class Publishing {
     if (payload.size() > payload_bytes_max)
       throw Failure(fmt::format("the message has {} bytes, more than the {} that fit a frame",
                                 payload.size(), payload_bytes_max));
-    if (under_way_.empty()) progress_until_ = context_.deadline();
-    send(tally_.sent() + 1, std::string(payload));
+    const auto size = wire::encoded_size(command_.headers, payload, payload_bytes_max);
+    if (!size) throw Failure(size.error().message());
+    if (!open_.has_room_for(*size)) send_open_batch();
+    open_.append(command_.headers, payload, *size);
+    if (!batches_) return send_open_batch();
+    // The batch takes the lines that have been read, and waits for no others.
+    if (open_.count() == 1) boost::asio::post(context_.client.io(), [this] { send_open_batch(); });
   }
 
-  void send(std::uint64_t number, std::string payload) {
-    control::Request message = request(payload);
-    tally_.sent(number);
-    under_way_[number] = command_.lines ? std::move(payload) : "";
-    context_.client.start(std::move(message), [this, number](control::Answer answer, bool) {
-      std::string sent = std::move(under_way_.extract(number).mapped());
-      ++answers_;
-      if (is_too_fast(answer) && !failure_ && lines_)
-        slow_down(number, std::move(sent), answer);
-      else
-        on_answer(number, answer);
-      go_on();
+  void send_open_batch() {
+    if (open_.count() == 0) return;
+    if (under_way_.empty()) progress_until_ = context_.deadline();
+    send(tally_.sent() + 1, open_.finish());
+  }
+
+  void send(std::uint64_t number, const wire::Batch& batch) {
+    tally_.sent(number, batch.count);
+    under_way_[number] = batch;
+    lines_under_way_ += batch.count;
+    bytes_under_way_ += batch.body.size();
+    context_.client.start(request(batch), [this, number](const control::Answer& answer, bool more) {
+      answered(number, answer, more);
     });
+  }
+
+  void answered(std::uint64_t number, const control::Answer& answer, bool more) {
+    send_open_batch();  // as part of the present chain
+    const wire::Batch batch = under_way_.at(number);
+    const auto* part = std::get_if<control::BatchOutcome>(&answer);
+    if (part && part->count == 0) {
+      // The group is waiting for a subscriber. Only a single message's --timeout still applies.
+      if (command_.lines || !context_.timeout) ++answers_;
+      return;
+    }
+    ++answers_;
+    if (!more) {
+      under_way_.erase(number);
+      bytes_under_way_ -= batch.body.size();
+    }
+    const std::uint32_t offset = part ? part->offset : 0;
+    const std::uint32_t count = part ? part->count : batch.count;
+    lines_under_way_ -= count;
+    control::Answer outcome = answer;
+    if (part)
+      outcome = part->failure ? control::Answer(*part->failure) : control::Answer(part->first);
+    if (is_too_fast(outcome) && !failure_ && lines_)
+      slow_down(number + offset, {wire::slice_batch(batch.body, batch.count, offset, count), count},
+                outcome);
+    else
+      on_answer(number + offset, count, outcome);
+    go_on();
   }
 
   // --- Lines that are too much for the root, or the daemon ---
@@ -202,11 +258,14 @@ class Publishing {
 
   // Lines are a chain, so those after it are refused, too, and can be sent again in their
   // order: when all have been answered, as a new chain, and fewer at a time.
-  void slow_down(std::uint64_t number, std::string payload, const control::Answer& answer) {
-    tally_.refused(number);
-    again_[number] = std::move(payload);
-    if (std::chrono::steady_clock::now() >= progress_until_) return fail(number, answer);
-    if (!std::exchange(slowing_down_, true)) window_ = std::max<std::size_t>(1, window_ / 2);
+  void slow_down(std::uint64_t number, const wire::Batch& batch, const control::Answer& answer) {
+    tally_.refused(number, batch.count);
+    for (std::uint32_t i = 0; i < batch.count; ++i)
+      again_[number + i] = {wire::slice_batch(batch.body, batch.count, i, 1), 1};
+    if (std::chrono::steady_clock::now() >= progress_until_)
+      return fail(number, batch.count, answer);
+    if (!std::exchange(slowing_down_, true))
+      window_ = std::max<std::size_t>(1, std::min(window_, window_min) / 2);
   }
 
   void go_on() {
@@ -219,17 +278,30 @@ class Publishing {
         if (!error) go_on();
       });
     }
-    while (!again_.empty() && !slowing_down_ && under_way_.size() < window_) {
+    while (!again_.empty() && window_open()) {
       auto first = again_.extract(again_.begin());
-      send(first.key(), std::move(first.mapped()));
+      send(first.key(), first.mapped());
     }
     if (lines_ && has_room()) lines_->resume();
   }
 
-  void done_with(std::uint64_t number) {
-    tally_.published(number);
+  void done_with(std::uint64_t number, std::uint32_t count) {
+    tally_.published(number, count);
     progress_until_ = context_.deadline();
-    if (tally_.published() % window_ == 0) window_ = std::min(window_ + 1, window_max);
+    // A root that takes whole batches has no rate limit to probe for.
+    if (count > 1) window_ = std::min(window_ + count, window_max);
+    if (tally_.published() % window_ == 0 && window_ < window_min) ++window_;
+    show_progress();
+  }
+
+  // Only a file has a known size.
+  void show_progress() {
+    struct stat input {};
+    if (!command_.lines || command_.to_one || context_.json || ::fstat(STDIN_FILENO, &input) != 0 ||
+        input.st_size == 0)
+      return;
+    progress_.show("publishing", static_cast<double>(::lseek(STDIN_FILENO, 0, SEEK_CUR)) /
+                                     static_cast<double>(input.st_size));
   }
 
   // Whether the error says that nobody has got the message, nor will.
@@ -239,9 +311,9 @@ class Publishing {
            error != errc::cancelled;
   }
 
-  void fail(std::uint64_t number, const control::Answer& answer) {
+  void fail(std::uint64_t number, std::uint32_t count, const control::Answer& answer) {
     const auto& failure = std::get<control::Failure>(answer);
-    if (is_refusal(failure)) tally_.refused(number);
+    if (is_refusal(failure)) tally_.refused(number, count);
     if (!failure_)
       failure_.emplace(fmt::format("{}: {}", what(number), failure.text), failure.error);
   }
@@ -250,18 +322,21 @@ class Publishing {
     return command_.lines ? fmt::format("line {}", number) : name();
   }
 
-  control::Request request(std::string_view payload) const {
-    wire::Content content{command_.headers, Buffer::copy_of(payload)};
+  control::Request request(const wire::Batch& batch) const {
+    wire::Content content;
+    if (!batches_) content = wire::decode_content(batch.body, batch.body.size()).value();
     if (command_.to_one)
       return control::Anycast{group_, std::move(content), daemons_time(), command_.wait,
                               command_.token};
     const bool tracked = command_.ack == wire::AckMode::members;
-    return control::Publish{group_,
-                            command_.ack,
-                            std::move(content),
-                            tracked ? daemons_time() : std::chrono::milliseconds(),
-                            command_.token,
-                            command_.lines ? chain_ : 0};
+    control::Publish publish{group_,
+                             command_.ack,
+                             std::move(content),
+                             tracked ? daemons_time() : std::chrono::milliseconds(),
+                             command_.token,
+                             command_.lines ? chain_ : 0};
+    if (batches_) return control::PublishBatch{std::move(publish), batch};
+    return publish;
   }
 
   // So much of --timeout that the daemon's answer comes within it.
@@ -271,20 +346,25 @@ class Publishing {
     return std::clamp<std::chrono::milliseconds>(time * 7 / 8, 1ms, 1h);
   }
 
-  void on_answer(std::uint64_t number, const control::Answer& answer) {
+  void on_answer(std::uint64_t number, std::uint32_t lines, const control::Answer& answer) {
     if (std::holds_alternative<control::Failure>(answer)) {
-      fail(number, answer);
+      fail(number, lines, answer);
     } else if (const auto* taken = std::get_if<control::Taken>(&answer)) {
-      done_with(number);
+      done_with(number, lines);
       tell(*taken);
     } else if (const auto* published = std::get_if<control::Published>(&answer)) {
-      done_with(number);
+      done_with(number, lines);
       if (context_.json)
-        print_json(to_json(*published));
+        print_each(*published, lines);
       else if (!command_.lines)
         print_line(text_of(*published));
-      if (command_.ack == wire::AckMode::members) count(what(number), *published);
+      if (command_.ack == wire::AckMode::members) count(what(number), lines, *published);
     }
+  }
+
+  void print_each(control::Published published, std::uint32_t lines) const {
+    for (; lines > 0; --lines, ++published.id.sequence, ++published.position)
+      print_json(to_json(published));
   }
 
   void tell(const control::Taken& taken) const {
@@ -303,10 +383,10 @@ class Publishing {
   }
 
   // A daemon of an earlier version counts nobody.
-  void count(const std::string& what, const control::Published& published) {
+  void count(const std::string& what, std::uint32_t lines, const control::Published& published) {
     const std::uint64_t members = published.members.value_or(0);
-    fewest_ = tally_.published() == 1 ? members : std::min(fewest_, members);
-    if (!published.complete) ++incomplete_;
+    fewest_ = tally_.published() == lines ? members : std::min(fewest_, members);
+    if (!published.complete) incomplete_ += lines;
     if (members >= command_.require || failure_) return;
     std::string text =
         fmt::format("{}: {} {} it, fewer than the {} required", what, members_text(members),
@@ -354,15 +434,20 @@ class Publishing {
   bool left_out_ = false;  // a line of it
   LineTally tally_;
   std::uint64_t answers_ = 0;
-  std::uint64_t fewest_ = 0;                        // members that have one of them
-  std::uint64_t incomplete_ = 0;                    // that may not have reached all
-  std::optional<Failure> failure_;                  // the first of the daemon's
-  std::map<std::uint64_t, std::string> under_way_;  // lines, kept to be sent again
-  std::map<std::uint64_t, std::string> again_;      // those that the root had no room for
+  std::uint64_t fewest_ = 0;        // members that have one of them
+  std::uint64_t incomplete_ = 0;    // that may not have reached all
+  std::optional<Failure> failure_;  // the first of the daemon's
+  bool batches_ = false;            // the daemon accepts them
+  wire::BatchWriter open_;
+  std::size_t lines_under_way_ = 0;
+  std::size_t bytes_under_way_ = 0;
+  ProgressBar progress_;
+  std::map<std::uint64_t, wire::Batch> under_way_;  // lines, kept to be sent again
+  std::map<std::uint64_t, wire::Batch> again_;      // those that the root had no room for
   boost::asio::steady_timer pause_;
   bool slowing_down_ = false;  // nothing is sent until the pause is over
   std::uint64_t chain_ = 1;    // of lines
-  std::size_t window_ = window_max;
+  std::size_t window_ = window_min;
   Client::Deadline progress_until_;  // else it gives up
 };
 

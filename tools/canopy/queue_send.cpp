@@ -1,5 +1,4 @@
 // queue send: one message, or one for each line of standard input, ten at a time.
-#include <set>
 #include <vector>
 
 #include <boost/asio/post.hpp>
@@ -257,8 +256,8 @@ class SendingLines {
   std::uint64_t lines_read_ = 0;
   std::uint64_t empty_ = 0;
   std::vector<std::uint64_t> entry_lines_;  // the line number of each entry
-  std::set<std::uint64_t> unsent_;          // lines that are refused or still wait for a batch
-  std::set<std::uint64_t> unconfirmed_;     // lines whose outcome is unknown
+  LineSet unsent_;                          // lines that are refused or still wait for a batch
+  LineSet unconfirmed_;                     // lines whose outcome is unknown
   std::uint64_t sent_ = 0;
   std::optional<Failure> failure_;  // the first one
 };

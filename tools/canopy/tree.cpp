@@ -97,6 +97,10 @@ class TreeView {
       object["forwarder"] = is_forwarder(i);
       object["answered"] = node.answered;
       object["denied"] = node.denied;
+      json::array& slow = object["slow_consumers"].emplace_array();
+      for (const SlowConsumer& consumer : node.slow_consumers)
+        slow.push_back(json::object{{"name", consumer.name},
+                                    {"state", consumer.lagging ? "lagging" : "limiting"}});
       if (i == 0)
         object["parent"] = nullptr;
       else
@@ -154,6 +158,8 @@ class TreeView {
     text += fmt::format("  {}  {}", short_id(node.peer.id), first_address(node.peer));
     text += "  " + (index == 0 ? std::string("root") : place(index));
     if (is_forwarder(index)) text += "  forwarder";
+    for (const SlowConsumer& consumer : node.slow_consumers)
+      text += fmt::format("  [{}: {}]", consumer.lagging ? "lagging" : "limiting", consumer.name);
     if (node.denied)
       text += "  (denied)";
     else if (!node.answered)

@@ -30,4 +30,21 @@ std::string escaped(std::string_view text) {
   return out;
 }
 
+void append_escaped(std::string& out, std::string_view text) {
+  const auto is_special = [](char byte) {
+    return static_cast<unsigned char>(byte - ' ') > '~' - ' ';
+  };
+  // The compiler vectorises blocks of a fixed size.
+  constexpr std::size_t block = 16;
+  unsigned char special = 0;
+  std::size_t at = 0;
+  for (; at + block <= text.size(); at += block)
+    for (std::size_t i = 0; i < block; ++i) special |= is_special(text[at + i]);
+  for (; at < text.size(); ++at) special |= is_special(text[at]);
+  if (special != 0)
+    out += escaped(text);
+  else
+    out += text;
+}
+
 }  // namespace canopy::tools

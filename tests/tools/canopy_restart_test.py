@@ -1,0 +1,82 @@
+"""What subscribers and bridges get, and are told, when daemons restart or crash."""
+
+import pathlib
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
+from daemon_case import DEADLINE_S, add_daemon, eventually  # noqa: E402
+from flow_case import FlowCase  # noqa: E402
+
+
+class RestartTest(FlowCase):
+    @classmethod
+    def start_daemons(cls):
+        first = add_daemon(cls.ring, [])
+        cls.ring.add(2, ["--join", first.address])
+        cls.ring.add(3, ["--join", first.address, "--gateway", "127.0.0.1:0"])
+        cls.ring.wait_for(cls.ring.is_complete, DEADLINE_S, "the ring")
+
+    def group_rooted_at(self, daemon, mode):
+        for number in range(200):
+            group = f"{self.group[:30]}-{mode}-{number}"
+            if self.ask(self.first, "route", "--group", group)["root"]["name"] == daemon.name:
+                self.canopy(self.first, "create", group, "--mode", mode)
+                return group
+        raise AssertionError(f"no group has {daemon.name} as its root")
+
+    def stop_last(self):
+        self.last.process.terminate()
+        self.last.process.wait(DEADLINE_S)
+
+    def start_last(self):
+        self.last.start()
+        self.ring.wait_for(self.ring.is_complete, DEADLINE_S, "the ring")
+
+    def bridge(self, group):
+        found = next(bridge for bridge in self.ask(self.last, "bridge", "list")["bridges"]
+                     if bridge["group"] == group)
+        return found["sent"], found["lost"]
+
+    def test_bridge_resumes_or_counts_what_it_missed(self):
+        expected = {self.group_rooted_at(self.first, "ordered"): (100, 0),
+                    self.group_rooted_at(self.last, "ordered"): (100, 0),
+                    self.group_rooted_at(self.first, "best-effort"): (0, 100)}
+        for group in expected:
+            self.subscribe(self.ring.daemons[1], group=group)
+            self.canopy(self.last, "queue", "create", group)
+            self.canopy(self.last, "bridge", "add", group, group)
+        for restarts in 1, 2:
+            self.stop_last()
+            for group in expected:
+                self.finish(self.publish(self.first, self.lines(100), group=group))
+            self.start_last()
+            for group, (sent, lost) in expected.items():
+                eventually(lambda: sum(self.bridge(group)) >= 100 * restarts, f"bridge {group}")
+                self.assertEqual(self.bridge(group), (sent * restarts, lost * restarts))
+
+    def test_handover_reports_no_loss_but_a_crash_does(self):
+        groups = [self.group_rooted_at(self.last, mode) for mode in ("best-effort", "ordered")]
+        readers = [self.subscribe(self.ring.daemons[1], "--json", group=group) for group in groups]
+        lines = self.lines(10_000)
+        for step in self.stop_last, self.start_last:
+            publishers = [self.publish(self.first, lines, group=group) for group in groups]
+            step()
+            for publisher in publishers:
+                self.finish(publisher)
+        for reader in readers:
+            eventually(lambda: len(self.events(reader, "message")) == 20_000, "every message")
+        # These have had no message when the root dies.
+        readers += [self.subscribe(self.first, "--json", group=group) for group in groups]
+        self.last.process.kill()
+        self.last.process.wait()
+        for reader in reversed(readers):
+            eventually(lambda: self.events(reader, "lost", "gap"), "a loss report")
+            self.assertEqual([event["cause"] for event in self.events(reader, "lost", "gap")],
+                             ["root_change"])
+        self.start_last()
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,54 @@
+#include "canopy/loss_text.hpp"
+
+#include <fmt/format.h>
+
+namespace canopy::tools {
+namespace {
+
+const char* cause_text(LossCause cause) noexcept {
+  switch (cause) {
+    case LossCause::slow_subscriber: return "this command reads too slowly (see --flow)";
+    case LossCause::congestion: return "of congestion: a link or peer on their way was too slow";
+    case LossCause::peer_failure: return "a peer or link on their way has failed";
+    case LossCause::root_change: return "the group's root failed or was cut off, and was replaced";
+    case LossCause::not_subscribed:
+      return "they were published while this command was disconnected";
+    case LossCause::unknown: break;
+  }
+  return "they could not be delivered";
+}
+
+std::string count_text(std::uint64_t count) {
+  return fmt::format("{} {} lost", count, count == 1 ? "message" : "messages");
+}
+
+}  // namespace
+
+const char* cause_name(LossCause cause) noexcept {
+  switch (cause) {
+    case LossCause::slow_subscriber: return "slow_subscriber";
+    case LossCause::congestion: return "congestion";
+    case LossCause::peer_failure: return "peer_failure";
+    case LossCause::root_change: return "root_change";
+    case LossCause::not_subscribed: return "not_subscribed";
+    case LossCause::unknown: break;
+  }
+  return "unknown";
+}
+
+std::string loss_text(const wire::control::Lost& lost) {
+  return fmt::format("{}, because {}",
+                     lost.count == 0 ? "messages may be missing" : count_text(lost.count),
+                     cause_text(lost.on_the_way ? lost.cause : LossCause::slow_subscriber));
+}
+
+std::string loss_text(const wire::control::Gap& gap) {
+  if (gap.last == 0)
+    return fmt::format("messages from #{} on may be missing, because {}", gap.first,
+                       cause_text(gap.cause));
+  return fmt::format("{} (#{}{}), because {}", count_text(gap.last - gap.first + 1), gap.first,
+                     gap.last == gap.first ? "" : fmt::format(" to #{}", gap.last),
+                     cause_text(gap.cause));
+}
+
+}  // namespace canopy::tools

@@ -1,0 +1,124 @@
+#include "canopy/subscriber_output.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <climits>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+
+#include <boost/asio/post.hpp>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "canopy/output.hpp"
+
+namespace canopy::tools {
+namespace {
+
+constexpr std::size_t output_buffer_max = std::size_t{256} << 10;
+constexpr std::chrono::milliseconds report_interval{50};
+
+}  // namespace
+
+SubscriberOutput::SubscriberOutput(Client& client)
+    : client_(client),
+      pipe_(client.io()),
+      timer_(client.io()),
+      seekable_(::lseek(STDOUT_FILENO, 0, SEEK_CUR) >= 0) {
+  struct stat status {};
+  if (::fstat(STDOUT_FILENO, &status) != 0 || !S_ISFIFO(status.st_mode)) return;
+  // Opening it again keeps O_NONBLOCK away from the other processes that share the pipe.
+  const int reopened = ::open("/proc/self/fd/1", O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+  if (reopened >= 0) pipe_.assign(reopened);
+}
+
+void SubscriberOutput::commit(const wire::control::Progress& progress) {
+  if (unread_.empty()) read_at_ = Clock::now();
+  unread_.push_back({written_ + buffer_.size(), progress});
+  anycasts_unread_ += progress.anycasts;
+  if (buffer_.size() >= output_buffer_max && !std::exchange(paused_, true))
+    client_.set_reading(false);
+  if (!std::exchange(writing_, true)) boost::asio::post(client_.io(), [this] { write(); });
+}
+
+void SubscriberOutput::drain() { print(std::exchange(buffer_, {})); }
+
+void SubscriberOutput::write() {
+  // Blocking writes must leave time for the reports.
+  const Clock::time_point yield_at = Clock::now() + report_interval;
+  std::string_view rest = buffer_;
+  std::size_t size = 0;
+  do {
+    size = write_piece(rest);
+    rest.remove_prefix(size);
+    written_ += size;
+  } while (size != 0 && !rest.empty() && Clock::now() < yield_at);
+  buffer_.erase(0, buffer_.size() - rest.size());
+
+  if (buffer_.empty()) {
+    writing_ = false;
+    if (std::exchange(paused_, false)) client_.set_reading(true);
+  } else if (size == 0) {
+    pipe_.async_wait(boost::asio::posix::stream_descriptor::wait_write,
+                     [this](boost::system::error_code error) {
+                       if (!error) write();
+                     });
+  } else {
+    boost::asio::post(client_.io(), [this] { write(); });
+  }
+  if (!timer_set_ || anycasts_unread_ != 0) report();
+}
+
+// Returns 0 if the pipe is full. Pieces of whole lines up to PIPE_BUF are written atomically, so
+// that several subscribers can share a pipe.
+std::size_t SubscriberOutput::write_piece(std::string_view text) {
+  if (!seekable_ && text.size() > PIPE_BUF) {
+    const std::size_t end = text.rfind('\n', PIPE_BUF - 1);
+    text = text.substr(0, end != std::string_view::npos
+                              ? end + 1
+                              : std::min(text.find('\n') + 1, wire::batch_bytes_max));
+  }
+  if (pipe_.is_open()) {
+    const ssize_t written = ::write(pipe_.native_handle(), text.data(), text.size());
+    if (written >= 0) return static_cast<std::size_t>(written);
+    if (errno == EAGAIN) return 0;
+  }
+  print(text);
+  return text.size();
+}
+
+void SubscriberOutput::count_read() {
+  int in_pipe = 0;
+  if (pipe_.is_open()) ::ioctl(pipe_.native_handle(), FIONREAD, &in_pipe);
+  const std::uint64_t read = written_ - std::min(written_, static_cast<std::uint64_t>(in_pipe));
+  if (read_ < read) read_at_ = Clock::now();
+  while (read_ < read) {
+    Stretch& oldest = unread_.front();
+    const std::uint64_t end = std::min(read, oldest.end);
+    const std::uint64_t share = oldest.progress.bytes * (end - read_) / (oldest.end - read_);
+    oldest.progress.bytes -= share;
+    unreported_.bytes += share;
+    read_ = end;
+    if (end < oldest.end) break;
+    unreported_.anycasts += oldest.progress.anycasts;
+    anycasts_unread_ -= oldest.progress.anycasts;
+    unread_.pop_front();
+  }
+}
+
+// A pipe does not signal that part of it was read, so it is polled while it holds something.
+void SubscriberOutput::report() {
+  count_read();
+  const bool progressed = unreported_ != wire::control::Progress{};
+  if (progressed && client_.notify(unreported_)) unreported_ = {};
+  timer_set_ = progressed || !unread_.empty();
+  if (!timer_set_) return;
+  const auto soon = std::clamp<Clock::duration>((Clock::now() - read_at_) / 4,
+                                                std::chrono::milliseconds(1), report_interval);
+  timer_.expires_after(anycasts_unread_ != 0 ? soon : report_interval);
+  timer_.async_wait([this](boost::system::error_code error) {
+    if (!error) report();
+  });
+}
+
+}  // namespace canopy::tools

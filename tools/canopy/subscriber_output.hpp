@@ -1,0 +1,59 @@
+// The standard output of a subscriber. It writes what one turn of the event loop has produced, and
+// reports to the daemon how much of that has been read.
+//
+// The reports let the daemon tell a slow reader from a stopped one, and share anycasts by backlog.
+// Bytes still in a pipe count as unread. While the buffer is full, nothing is read from the daemon.
+#pragma once
+
+#include <chrono>
+#include <deque>
+#include <string>
+
+#include <boost/asio/posix/stream_descriptor.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include "canopy/client.hpp"
+
+namespace canopy::tools {
+
+class SubscriberOutput {
+ public:
+  explicit SubscriberOutput(Client& client);
+
+  // Append whole lines to text(), then commit them with the progress that they stand for.
+  std::string& text() noexcept { return buffer_; }
+  void commit(const wire::control::Progress& progress);
+
+  // Writes the rest, blocking. Throws like print(), as the event loop may.
+  void drain();
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  struct Stretch {
+    std::uint64_t end = 0;  // in bytes of output
+    wire::control::Progress progress;
+  };
+
+  void write();
+  std::size_t write_piece(std::string_view text);
+  void count_read();
+  void report();
+
+  Client& client_;
+  boost::asio::posix::stream_descriptor pipe_;  // non-blocking; closed unless the output is a pipe
+  boost::asio::steady_timer timer_;
+  bool seekable_;
+  std::string buffer_;
+  std::deque<Stretch> unread_;
+  std::uint64_t written_ = 0;
+  std::uint64_t read_ = 0;
+  wire::control::Progress unreported_;
+  std::uint32_t anycasts_unread_ = 0;
+  Clock::time_point read_at_;
+  bool writing_ = false;
+  bool paused_ = false;
+  bool timer_set_ = false;
+};
+
+}  // namespace canopy::tools
