@@ -13,6 +13,7 @@
 
 #include <canopy/error.hpp>
 
+#include "sim/fuzz_overload.hpp"
 #include "sim/fuzz_runner.hpp"
 #include "sim/plane.hpp"
 #include "sim/transit_stub.hpp"
@@ -577,6 +578,10 @@ void FuzzRunner::end_faults() {
   }
 }
 
-FuzzOutcome run_fuzz(const FuzzOptions& options) { return FuzzRunner(options).run(); }
+FuzzOutcome run_fuzz(const FuzzOptions& options) {
+  FuzzOutcome outcome = options.overload_only ? FuzzOutcome{} : FuzzRunner(options).run();
+  if (outcome.findings.empty()) run_overload(options, outcome);
+  return outcome;
+}
 
 }  // namespace canopy::sim

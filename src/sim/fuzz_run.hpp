@@ -24,6 +24,7 @@ struct FuzzOptions {
   bool hard = false;  // half of the schedules are
   bool encode = false;
   std::ostream* trace = nullptr;  // must outlive the run
+  bool overload_only = false;     // skip the schedule of faults; see fuzz_overload.hpp
 };
 
 struct FuzzOutcome {
@@ -37,6 +38,7 @@ struct FuzzOutcome {
   std::uint64_t tracked_complete = 0;
   std::uint64_t anycasts_taken = 0;
   std::uint64_t replies = 0;
+  std::uint64_t overload_deliveries = 0;
 };
 
 FuzzOutcome run_fuzz(const FuzzOptions& options);

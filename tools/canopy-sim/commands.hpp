@@ -48,6 +48,7 @@ struct DisasterCommand {
 };
 
 struct FuzzCommand {
+  bool overload = false;
   std::string seeds;
   std::string trace;
   bool hard = false;
