@@ -173,12 +173,18 @@ class SendingLines {
       ++answers_;
       // After a server error the batch may have been stored all the same.
       if (!reply.failure || reply.failure->queue_code() != "ServiceUnavailable")
-        for (const std::uint64_t line : lines) unsent_.insert(unconfirmed_.extract(line));
+        for (const std::uint64_t line : lines) {
+          unconfirmed_.erase(line);
+          unsent_.insert(line);
+        }
       on_answer(reply);
       if (has_room()) lines_->resume();
       if (has_room()) send();
     });
-    for (const std::uint64_t line : lines) unconfirmed_.insert(unsent_.extract(line));
+    for (const std::uint64_t line : lines) {
+      unsent_.erase(line);
+      unconfirmed_.insert(line);
+    }
   }
 
   void on_answer(const QueueReply& reply) {
