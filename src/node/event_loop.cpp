@@ -8,7 +8,7 @@ namespace canopy::node {
 void EventLoop::start() {
   const SignalGuard guard;
   thread_ = std::thread([this] {
-    net::begin_serving_thread(name_);
+    net::begin_forwarding_thread(name_);
     context_.run();
   });
 }
