@@ -14,7 +14,7 @@ struct BridgeCounts {
   // were lost or refused, or that were meant for other groups, since publishers
   // count over all groups.
   std::uint64_t unseen = 0;
-  std::uint64_t lost = 0;              // of this group, missed; a gap of unknown size counts 1
+  std::uint64_t lost = 0;              // of this group, missed; a root failure counts 1
   std::uint64_t refused = 0;           // larger than the queue's messages may be, or empty
   std::uint64_t encoded = 0;           // came in base64
   std::uint64_t headers_left_out = 0;  // that cannot be attributes

@@ -380,9 +380,9 @@ void Bridges::received(const BridgePtr& bridge, error_code error, std::vector<Ev
     if (auto* message = std::get_if<Message>(&event)) {
       bridge->received.push_back(std::move(*message));
     } else if (const auto* lost = std::get_if<Lost>(&event)) {
-      lose(*bridge, std::max<std::uint64_t>(lost->count, 1));
+      missed(*bridge, lost->count, lost->cause);
     } else if (const auto* gap = std::get_if<Gap>(&event)) {
-      lose(*bridge, gap->last >= gap->first ? gap->last - gap->first + 1 : 1);
+      missed(*bridge, gap->last >= gap->first ? gap->last - gap->first + 1 : 0, gap->cause);
     } else if (const auto* detached = std::get_if<Detached>(&event)) {
       error = detached->reason;
     }
@@ -396,6 +396,17 @@ void Bridges::received(const BridgePtr& bridge, error_code error, std::vector<Ev
   }
   if (bridge->received.empty() && bridge->lost == 0) return go_on(bridge);
   send(bridge);
+}
+
+// A loss of unknown size counts as one, except after a restart: a lone daemon's root changes with
+// every restart, and that must not raise alerts.
+void Bridges::missed(Bridge& bridge, std::uint64_t count, LossCause cause) {
+  if (count != 0 || cause != LossCause::not_subscribed)
+    return lose(bridge, std::max<std::uint64_t>(count, 1));
+  log::info(
+      "the bridge from {} to {} resumes under a new root, so it cannot count messages that it "
+      "missed from the previous one",
+      bridge.shown_group, bridge.name.queue.name);
 }
 
 void Bridges::lose(Bridge& bridge, std::uint64_t count) {

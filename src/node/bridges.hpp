@@ -88,6 +88,7 @@ class Bridges : public std::enable_shared_from_this<Bridges> {
   void later(const BridgePtr& bridge, std::chrono::milliseconds pause,
              void (Bridges::*step)(const BridgePtr&));
   void lose(Bridge& bridge, std::uint64_t count);
+  void missed(Bridge& bridge, std::uint64_t count, LossCause cause);
 
   const NodeRef node_;
   const boost::asio::any_io_executor executor_;

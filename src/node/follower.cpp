@@ -108,6 +108,11 @@ void Follower::replayed(const scribe::OrderItem& item, const scribe::OrderHistor
     const bool expired = std::holds_alternative<wire::LostUpTo>(item);
     subscription_->push(
         to_gap(*missed, expired ? LossCause::not_subscribed : LossCause::root_change));
+    // The part of an open gap that lies in the last epoch has a known size.
+    if (const wire::Position end = scribe::position_of(item);
+        missed->last == 0 && end.sequence != 0) {
+      subscription_->push(Gap{end.epoch, 1, end.sequence, LossCause::not_subscribed});
+    }
   }
   const auto* multicast = std::get_if<wire::Multicast>(&item);
   if (multicast && !offer(*multicast, translate)) {

@@ -143,6 +143,9 @@ void Memberships::resume(const Id& id, Group& group, Follower& follower,
       scribe_.replay(id, position);
   } else if (const auto missed = sent_since(after.sequence, scribe_.stream(id)); missed != 0U) {
     follower.subscription().push(Lost{missed.value_or(0), true, LossCause::not_subscribed});
+    // Everything that the present root has sent was certainly missed.
+    const std::uint64_t certain = missed ? 0 : scribe::count_of(scribe_.stream(id).latest);
+    if (certain != 0) follower.subscription().push(Lost{certain, true, LossCause::not_subscribed});
   }
 }
 

@@ -185,7 +185,9 @@ class BridgeOfAPeer(unittest.TestCase):
             self.assertEqual((counts[queue]["sent"], counts[queue]["unseen"]),
                              (sum(map(len, numbers)), missed))
             self.assertGreater(counts[queue]["sent"], 3 * MESSAGES_A_ROUND)
-            self.assertEqual((counts[queue]["refused"], counts[queue]["lost"]), (0, 0))
+            self.assertEqual(counts[queue]["refused"], 0)
+            if self.group == BridgeOfAPeer.group:  # a root's own last messages cannot be counted
+                self.assertGreaterEqual(counts[queue]["lost"], missed)
 
 
 class BridgeOfTheRoot(BridgeOfAPeer):

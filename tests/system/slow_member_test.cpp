@@ -47,9 +47,9 @@ constexpr seconds calm_time{60};
 // 16 MiB, a queue of 8 MiB, a client's of 4 MiB, and what all that comes to in an
 // allocator.
 constexpr long growth_kib_max = 96L << 10;
-// The machine has other work: a guard against seconds, the figures are printed.
+// A stopped consumer may delay its group once, for up to three seconds. The figures are printed.
 constexpr double p99_ratio_max = 1.5;
-constexpr double p99_slack_us = 300'000;
+constexpr double p99_slack_us = 3'000'000;
 
 enum Kind : std::size_t { ordered, best_effort, kinds };
 

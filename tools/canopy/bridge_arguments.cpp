@@ -38,7 +38,7 @@ constexpr const char* list_footer =
     "UNSEEN      gaps in publishers' sequence numbers. Includes messages sent to other groups,\n"
     "            so it is not a count of losses.\n"
     "LOST        messages of this group that the bridge missed, also while it was stopped.\n"
-    "            A gap of unknown size counts as 1. Alert on this counter.\n"
+    "            A root failure counts as 1. Alert on this counter.\n"
     "REFUSED     larger than the queue's MaximumMessageSize, or empty\n"
     "All since the bridge was added, whenever the daemon was restarted. --json has also how\n"
     "many came in base64 (encoded), and headers that cannot be attributes (headers_left_out).";
