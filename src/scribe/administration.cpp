@@ -9,7 +9,6 @@
 #include "scribe/answers.hpp"
 #include "scribe/deadline_set.hpp"
 #include "scribe/group_name.hpp"
-#include "scribe/roots.hpp"
 #include "scribe/time_left.hpp"
 
 namespace canopy::scribe {
@@ -32,7 +31,9 @@ struct Administration::State {
   Answers<wire::GroupChangeReply> answers;
 };
 
-Administration::Administration(Core& core, Roots& roots) : core_(core), roots_(roots) {}
+Administration::Administration(Core& core, Roots& roots, RootAdministration& changes,
+                               Keeping& keeping)
+    : core_(core), roots_(roots), changes_(changes), keeping_(keeping) {}
 Administration::~Administration() = default;
 
 Administration::State& Administration::state() {
@@ -84,10 +85,7 @@ void Administration::ask(wire::GroupChange change, const wire::GroupName& name,
   const MonoTime deadline = core_.now() + core_.config.change_timeout;
   change.within_ms = time_left(deadline, core_.now());
   const std::uint32_t nonce = change.nonce = ++state_->last_nonce;
-  if (core_.config.maintenance) {
-    state_->timers.schedule(nonce, core_.now() + core_.config.request_retry_interval);
-    core_.wake_at(state_->timers.next());
-  }
+  core_.start_timer(state_->timers, nonce, core_.now() + core_.config.request_retry_interval);
   state_->pending.emplace(nonce, State::Pending{change, std::move(done), deadline});
   core_.pastry.route(change.group, change);
 }
@@ -167,11 +165,11 @@ void Administration::on_change(const wire::GroupChange& change) {
 
 void Administration::carry_out(const wire::GroupChange& change) {
   state_->answers.begin(change.origin, change.nonce);
-  const auto error =
-      change.kind == wire::ChangeKind::remove ? roots_.remove(change) : roots_.set_access(change);
+  const auto error = change.kind == wire::ChangeKind::remove ? changes_.remove(change)
+                                                             : changes_.set_access(change);
   if (error) return answer(change, error);
-  roots_.when_kept(change.group, change.origin, change.within_ms,
-                   [this, change](boost::system::error_code unkept) { answer(change, unkept); });
+  keeping_.when_kept(change.group, change.origin, change.within_ms,
+                     [this, change](boost::system::error_code unkept) { answer(change, unkept); });
 }
 
 void Administration::answer(const wire::GroupChange& change, boost::system::error_code error) {
@@ -183,7 +181,7 @@ void Administration::answer(const wire::GroupChange& change, boost::system::erro
     if (const RootRecord* record = roots_.record(change.group)) {
       reply.states.push_back(RootRegistry::told(*record, core_.now()));
     }
-  } else if (const auto known = roots_.known(change.group)) {
+  } else if (const auto known = changes_.known(change.group)) {
     reply.states.push_back(*known);
   } else if (change.kind == wire::ChangeKind::look) {
     reply.error = static_cast<std::uint16_t>(errc::no_such_group);

@@ -14,14 +14,13 @@
 
 #include "scribe/core.hpp"
 #include "scribe/operations.hpp"
+#include "scribe/root_administration.hpp"
 
 namespace canopy::scribe {
 
-class Roots;
-
 class Administration {
  public:
-  Administration(Core& core, Roots& roots);
+  Administration(Core& core, Roots& roots, RootAdministration& changes, Keeping& keeping);
   ~Administration();
 
   void look(const wire::GroupName& name, StateCompletion done);
@@ -45,12 +44,13 @@ class Administration {
   void ask(wire::GroupChange change, const wire::GroupName& name, StateCompletion done);
   void end(std::uint32_t nonce, boost::system::error_code error,
            const wire::GroupState& state = {});
-  bool busy_with(const Id& group) const;
   void carry_out(const wire::GroupChange& change);
   void answer(const wire::GroupChange& change, boost::system::error_code error);
 
   Core& core_;
   Roots& roots_;
+  RootAdministration& changes_;
+  Keeping& keeping_;
   std::unique_ptr<State> state_;
 };
 

@@ -92,10 +92,8 @@ void Anycasts::launch(Pending& pending) {
 }
 
 void Anycasts::schedule(const Pending& pending, Duration pause) {
-  if (!core_.config.maintenance) return;
-  state_->timers.schedule(pending.search.message.id.sequence,
-                          std::min(core_.now() + pause, pending.search.deadline));
-  core_.wake_at(state_->timers.next());
+  core_.start_timer(state_->timers, pending.search.message.id.sequence,
+                    std::min(core_.now() + pause, pending.search.deadline));
 }
 
 void Anycasts::look_again(Pending& pending) {

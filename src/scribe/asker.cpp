@@ -295,9 +295,7 @@ void Asker::shut_down() {
 // --- Time and failures ---
 
 void Asker::schedule(std::uint64_t sequence, const Asked& asked) {
-  if (!core_.config.maintenance) return;
-  state_->timers.schedule(sequence, std::min(asked.deadline, asked.taker_lost_at));
-  core_.wake_at(state_->timers.next());
+  core_.start_timer(state_->timers, sequence, std::min(asked.deadline, asked.taker_lost_at));
 }
 
 void Asker::tick() {

@@ -13,7 +13,7 @@
 // a request to all does not know: there each one learns it by its reply, or when
 // it asks next.
 //
-// A part of a Scribe node; shares its Core. Takes no memory before it is used. Not
+// A part of a Scribe node; shares its Environment. Takes no memory before it is used. Not
 // thread-safe.
 #pragma once
 
@@ -26,8 +26,8 @@
 #include <canopy/error.hpp>
 
 #include "base/quota.hpp"
-#include "scribe/core.hpp"
 #include "scribe/deadline_set.hpp"
+#include "scribe/environment.hpp"
 #include "scribe/operations.hpp"
 
 namespace canopy::scribe {
@@ -38,7 +38,7 @@ class Replier;
 
 class Asker {
  public:
-  Asker(Core& core, Anycasts& anycasts, Publisher& publisher, Replier& replier)
+  Asker(Environment& core, Anycasts& anycasts, Publisher& publisher, Replier& replier)
       : core_(core), anycasts_(anycasts), publisher_(publisher), replier_(replier) {}
 
   // The request's id; zero if it cannot be sent, which `done` is told.
@@ -115,7 +115,7 @@ class Asker {
   template <class Message>
   void tell(PeerRef replier, const Message& message);
 
-  Core& core_;
+  Environment& core_;
   Anycasts& anycasts_;
   Publisher& publisher_;
   Replier& replier_;

@@ -35,13 +35,16 @@ bool is_partly_known(const Group& group, const wire::Publish& publish) {
 }  // namespace
 
 Dissemination::Dissemination(Core& core, Roots& roots, Tree& tree, Ordering& ordering,
-                             Tracking& tracking, Publisher& publisher)
+                             Tracking& tracking, Publisher& publisher, FlowControl& flow,
+                             LossReports& losses)
     : core_(core),
       roots_(roots),
       tree_(tree),
       ordering_(ordering),
       tracking_(tracking),
       publisher_(publisher),
+      flow_(flow),
+      losses_(losses),
       admission_(core.config) {}
 
 // --- At the root ---
@@ -62,7 +65,7 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
 
 // A root that hands over has told its successor where its messages end, and sends no more.
 bool Dissemination::can_admit(const Group& group, const wire::Publish& publish) const {
-  return group.standing() == Standing::root && core_.flow->has_credit(publish.group) &&
+  return group.standing() == Standing::root && flow_.has_credit(publish.group) &&
          (publish.ack != wire::AckMode::members || tracking_.has_room_for(publish.body));
 }
 
@@ -70,9 +73,8 @@ void Dissemination::hold(const wire::Publish& publish) {
   const MonoTime now = core_.now();
   if (admission_.hold(publish, now)) {
     core_.counters.publishes_held += publish.count;
-    if (!core_.config.maintenance || notify_at_ != never) return;
-    notify_at_ = now + core_.config.request_retry_interval / 4;
-    core_.wake_at(notify_at_);
+    if (notify_at_ != never) return;
+    notify_at_ = core_.start_timer(now + core_.config.request_retry_interval / 4);
   } else if (publish.waits_for_credit && publish.ack != wire::AckMode::none) {
     ++core_.counters.publishes_shed;
     notify({publish.origin, {publish.group, publish.id.sequence, true}});
@@ -195,14 +197,14 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
     message.body = publish.body;
     message.count = publish.count;
     message.asking = asking_of(publish);
-    core_.losses->number(*group, message);
+    losses_.number(*group, message);
     if (tracked) {
       message.tracking = {time_below(core_.config, publish.within_ms),
                           Tracking::next_round(*group)};
       tracking_.begin(*group, message, {}, true, group->member);
     }
     spread(message, *group, {}, fresh);
-    core_.flow->charge(*group, message);
+    flow_.charge(*group, message);
   }
   acknowledge(publish, {}, way);
 }
@@ -315,7 +317,7 @@ void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
   const bool late = !awaited && group->in_tree() && from != group->parent() &&
                     group->seen_since_attached() >= window_of(*group);
   const bool forgotten = (received || late) && !group->has_seen(message.id);
-  if (!forgotten) core_.losses->received(*group, message);
+  if (!forgotten) losses_.received(*group, message);
   const bool fresh = !forgotten && group->first_sight(message.id, window_of(*group), message.count);
   tree_.on_multicast(*group, message.group, from, fresh);
   if (!fresh) core_.counters.duplicates_dropped += message.count;
@@ -337,7 +339,7 @@ void Dissemination::spread(const wire::Multicast& message, Group& group, PeerRef
     if (child.peer == except || !group.may_get(child)) continue;
     core_.counters.multicasts_sent += message.count;
     core_.neighbors.sent_to(child.peer, core_.now());
-    core_.flow->forward(group, child.peer, message);
+    flow_.forward(group, child.peer, message);
   }
   if (fresh) core_.passed(message);
   if (fresh ? group.member : message.tracking.within_ms != 0 && group.new_to_member(message.id)) {

@@ -15,6 +15,8 @@
 
 namespace canopy::scribe {
 
+class FlowControl;
+class LossReports;
 class Ordering;
 class Roots;
 class TrackedRound;
@@ -24,7 +26,7 @@ class Tree;
 class Dissemination {
  public:
   Dissemination(Core& core, Roots& roots, Tree& tree, Ordering& ordering, Tracking& tracking,
-                Publisher& publisher);
+                Publisher& publisher, FlowControl& flow, LossReports& losses);
 
   // --- At the root ---
   enum class Way { routed, direct };
@@ -75,6 +77,8 @@ class Dissemination {
   Ordering& ordering_;
   Tracking& tracking_;
   Publisher& publisher_;
+  FlowControl& flow_;
+  LossReports& losses_;
   Admission admission_;
   MonoTime notify_at_ = never;
 };

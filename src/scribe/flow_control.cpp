@@ -234,7 +234,7 @@ MonoTime FlowControl::progress_of(PeerRef child) {
 void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, ChildCredit& child) {
   const MonoTime now = core_.now();
   const FlowOptions& flow = core_.config.flow;
-  if (now < core_.stale_until) child.waiting_since = now;  // this process was the silent one
+  if (core_.clock.is_stale(now)) child.waiting_since = now;  // this process was the silent one
   if (child.dropped && !is_congested(peer, false))
     core_.send(peer, *std::exchange(child.dropped, {}));
   const bool behind = child.dropped || is_catching_up(group, peer);

@@ -30,7 +30,7 @@ std::size_t credit_cost(const Batched& batch) noexcept {
 
 class FlowControl {
  public:
-  explicit FlowControl(Core& core) : core_(core) { core.flow = this; }
+  explicit FlowControl(Core& core) : core_(core) {}
 
   // --- At the root ---
 

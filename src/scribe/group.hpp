@@ -63,6 +63,8 @@ class Group {
   explicit Group(Name name) : name_(std::move(name)) {}
 
   const Name& name() const noexcept { return name_; }
+  // Up to where this node has everything; none where the group is not ordered.
+  wire::Position position() const { return order ? order->stream.position() : wire::Position{}; }
 
   bool member = false;
   std::uint8_t refused_for_want_of_room = 0;  // of its JOINs since begin_join

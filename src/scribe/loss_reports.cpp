@@ -1,7 +1,5 @@
 #include "scribe/loss_reports.hpp"
 
-#include "scribe/flow_control.hpp"
-
 namespace canopy::scribe {
 namespace {
 
@@ -71,11 +69,10 @@ void LossReports::link_broken(PeerRef peer) {
 }
 
 void LossReports::schedule_report(const Group& group, const Id& id) {
-  if (!core_.config.maintenance || reports_.contains(id)) return;
+  if (reports_.contains(id)) return;
   const MonoTime oldest = group.losses->oldest();
   if (oldest == never) return;
-  reports_.schedule(id, oldest + patience());
-  core_.wake_at(reports_.next());
+  core_.start_timer(reports_, id, oldest + patience());
 }
 
 void LossReports::report(Group& group, const Id& id) {
@@ -94,9 +91,7 @@ void LossReports::report(Group& group, const Id& id) {
 }
 
 void LossReports::schedule_announcement(const Id& id) {
-  if (!core_.config.maintenance) return;
-  announcements_.schedule(id, core_.now());
-  core_.wake_at(core_.now());
+  core_.start_timer(announcements_, id, core_.now());
 }
 
 bool LossReports::announce(const Id& id) {
@@ -104,7 +99,7 @@ bool LossReports::announce(const Id& id) {
   if (!group || state(*group).latest == 0) return false;
   for (const Child& child : group->children) {
     // A child whose messages are being dropped learns the count with its cause later.
-    if (!group->may_get(child) || core_.flow->is_dropping(id, child.peer)) continue;
+    if (!group->may_get(child) || flow_.is_dropping(id, child.peer)) continue;
     core_.send(child.peer, wire::StreamUpdate{id, state(*group)});
   }
   return !group->children.empty();

@@ -8,12 +8,13 @@
 
 #include "scribe/core.hpp"
 #include "scribe/deadline_set.hpp"
+#include "scribe/flow_control.hpp"
 
 namespace canopy::scribe {
 
 class LossReports {
  public:
-  explicit LossReports(Core& core) : core_(core) { core.losses = this; }
+  LossReports(Core& core, const FlowControl& flow) : core_(core), flow_(flow) {}
 
   // This node, the root, starts numbering. `previous` is the last number of a root that handed
   // over; with 0, members are told that they may have missed messages.
@@ -44,6 +45,7 @@ class LossReports {
   Duration patience() const { return 2 * core_.config.heartbeat_interval; }
 
   Core& core_;
+  const FlowControl& flow_;
   std::uint64_t reigns_ = 0;
   DeadlineSet<Id> reports_;
   DeadlineSet<Id> announcements_;

@@ -60,8 +60,8 @@ std::optional<Presence> MemberCounts::shown(const Id& id) const {
 }
 
 void MemberCounts::look() {
-  if (!core_.member_news || core_.member_news->empty()) return;
-  const auto news = std::exchange(*core_.member_news, {});
+  if (core_.member_news.empty()) return;
+  const auto news = std::exchange(core_.member_news, {});
   for (const auto& [id, left] : news) {
     Group* group = core_.find(id);
     if (!group) {

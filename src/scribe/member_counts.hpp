@@ -43,9 +43,7 @@ namespace canopy::scribe {
 
 class MemberCounts {
  public:
-  explicit MemberCounts(Core& core) : core_(core) { core.counts = this; }
-  MemberCounts(const MemberCounts&) = delete;
-  MemberCounts& operator=(const MemberCounts&) = delete;
+  explicit MemberCounts(Core& core) : core_(core) {}
 
   // The own members want to know of each other (Events::presence), or no more.
   void watch(const Id& id, bool wanted);

@@ -4,9 +4,7 @@
 #include <utility>
 
 #include "base/rare.hpp"
-#include "scribe/flow_control.hpp"
 #include "scribe/planted_bug.hpp"
-#include "scribe/roots.hpp"
 #include "scribe/tracking.hpp"
 #include "scribe/tree.hpp"
 #include "wire/split.hpp"
@@ -83,8 +81,7 @@ void Ordering::tell_highest(const Group& group, const Id& id, const wire::Positi
 
 PeerRef Ordering::upstream(const Group& group, const Id& id) const {
   if (group.parent() || !group.root_role()) return group.parent();
-  const RootRecord* record = roots_.record(id);
-  return record ? record->predecessor : PeerRef{};
+  return root_.predecessor(id);
 }
 
 Duration Ordering::patience(const Group& group) const {
@@ -92,10 +89,6 @@ Duration Ordering::patience(const Group& group) const {
 }
 
 // --- Joining ---
-
-wire::Position Ordering::position(const Group& group) {
-  return group.order ? group.order->stream.position() : wire::Position{};
-}
 
 void Ordering::on_join(Group& group, const Id& id, const wire::GroupJoin& join) {
   if (group.order) group.order->refills.remove(join.child);
@@ -150,14 +143,14 @@ void Ordering::on_item(PeerRef from, OrderItem item) {
     return;
   }
   core_.neighbors.heard_from_parent(from, core_.now());
-  if (position(*group) == wire::Position{}) {
+  if (group->position() == wire::Position{}) {
     if (from != group->parent()) {
       ++core_.counters.order_unplaced;
       return;
     }
     const wire::Position base = before(item);
     ensure(*group, id).stream.start(base ? base : position_of(item));
-    tell_highest(*group, id, position(*group));
+    tell_highest(*group, id, group->position());
   }
   GroupOrder& order = *group->order;
   std::vector<OrderStream::Step> steps;
@@ -195,7 +188,7 @@ void Ordering::track(Group& group, const OrderItem& item, PeerRef from) {
 void Ordering::answer_old(const Group& group, const OrderItem& item, PeerRef from) {
   const auto* multicast = tracked(item);
   if (!multicast || tracking_.repeated(from, *multicast)) return;
-  if (position_of(item) > position(group)) {
+  if (position_of(item) > group.position()) {
     tracking_.not_yet(from, *multicast);
   } else {
     tracking_.passed_by(from, *multicast);
@@ -276,7 +269,7 @@ void Ordering::forward(Group& group, const OrderItem& item, PeerRef except) {
     }
     const auto* batch = std::get_if<wire::Multicast>(&item);
     if (batch && core_.pastry.backlog(child.peer) > core_.config.child_backlog_max &&
-        !core_.flow->is_paced(batch->group, child.peer)) {
+        !flow_.is_paced(batch->group, child.peer)) {
       rare<"ordering: a child is paused">();
       ++core_.counters.children_paused;
       order.refills.add(child.peer, before(item), {}, true);
@@ -322,7 +315,7 @@ void Ordering::on_latest(PeerRef from, const wire::LatestPosition& latest) {
     return tree_.answer_stray(from, latest.group);
   }
   core_.neighbors.heard_from_parent(from, core_.now());
-  if (from != group->parent() || position(*group) == wire::Position{}) return;
+  if (from != group->parent() || group->position() == wire::Position{}) return;
   OrderStream& stream = group->order->stream;
   const wire::Position known = std::max(stream.position(), group->order->highest);
   if (latest.position.epoch < known.epoch) {
@@ -383,12 +376,12 @@ void Ordering::on_refill_request(PeerRef from, const wire::RefillRequest& reques
       group && (child || from == group->parent() || from == group->untold_parent());
   const bool known =
       neighbor || (group && group->serves_as_root() &&
-                   (!restricts_joining(group->list()) || roots_.is_successor(request.group, from)));
+                   (!restricts_joining(group->list()) || root_.successor(request.group) == from));
   if (!known) {
     ++core_.counters.strays_dropped;
     return core_.send(from, wire::Orphaned{request.group});
   }
-  if (position(*group) == wire::Position{} || !request.after) return;
+  if (group->position() == wire::Position{} || !request.after) return;
   heard_of(*group, request.group, request.after);
   if (request.before && request.before <= request.after) return;
   GroupOrder& order = *group->order;
@@ -444,7 +437,7 @@ void Ordering::refill(Group& group, const Id& id) {
 bool Ordering::send_batch(GroupOrder& order, Refill& owed) {
   // Other groups may keep the link busy for good; a paced child must still catch up.
   const OrderItem* first = order.stream.history().next_after(owed.cursor);
-  const bool paced = first && core_.flow->is_paced(group_of(*first), owed.peer);
+  const bool paced = first && flow_.is_paced(group_of(*first), owed.peer);
   if (first && !paced && core_.pastry.backlog(owed.peer) > core_.config.child_backlog_max)
     return false;
   const OrderHistory& history = order.stream.history();

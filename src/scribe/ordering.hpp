@@ -24,10 +24,10 @@
 
 #include "scribe/core.hpp"
 #include "scribe/deadline_set.hpp"
+#include "scribe/flow_control.hpp"
 
 namespace canopy::scribe {
 
-class Roots;
 class Tracking;
 class Tree;
 
@@ -37,13 +37,26 @@ class Ordering {
   // is not known any more.
   using Placed = std::function<void(const wire::Publish& publish, const wire::Position& position)>;
 
-  Ordering(Core& core, Tree& tree, Roots& roots, Tracking& tracking, Placed placed)
-      : core_(core), tree_(tree), roots_(roots), tracking_(tracking), placed_(std::move(placed)) {}
+  // What Ordering needs from this node's role as a group's root.
+  struct Root {
+    virtual ~Root() = default;
+    // The peers that handed the group over to this node, and that it is handing it to; may be
+    // empty.
+    virtual PeerRef predecessor(const Id& id) const = 0;
+    virtual PeerRef successor(const Id& id) const = 0;
+    virtual void renew_epoch(const Id& id) = 0;
+  };
+
+  Ordering(Core& core, Tree& tree, Root& root, Tracking& tracking, FlowControl& flow, Placed placed)
+      : core_(core),
+        tree_(tree),
+        root_(root),
+        tracking_(tracking),
+        flow_(flow),
+        placed_(std::move(placed)) {}
 
   // --- For Tree ---
   static void begin_membership(Group& group);
-  // Up to where this node has everything; none where the group is not ordered.
-  static wire::Position position(const Group& group);
   // The child has joined, with this position.
   void on_join(Group& group, const Id& id, const wire::GroupJoin& join);
   // It was told that it is in the tree.
@@ -116,8 +129,9 @@ class Ordering {
 
   Core& core_;
   Tree& tree_;
-  Roots& roots_;
+  Root& root_;
   Tracking& tracking_;
+  FlowControl& flow_;
   Placed placed_;
   DeadlineSet<Id> timers_;
 };

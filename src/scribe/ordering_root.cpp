@@ -4,9 +4,7 @@
 
 #include "base/assert.hpp"
 #include "base/rare.hpp"
-#include "scribe/flow_control.hpp"
 #include "scribe/ordering.hpp"
-#include "scribe/roots.hpp"
 #include "scribe/tracking.hpp"
 
 namespace canopy::scribe {
@@ -68,7 +66,7 @@ void Ordering::heard_of(Group& group, const Id& id, const wire::Position& positi
   GroupOrder& order = *group.order;
   order.highest = std::max(order.highest, position);
   if (order.sequencer && group.standing() == Standing::root) {
-    if (position > order.sequencer->last()) roots_.renew_epoch(id);
+    if (position > order.sequencer->last()) root_.renew_epoch(id);
   } else if (group.parent() && position.epoch > order.stream.position().epoch) {
     core_.send(group.parent(), wire::RefillRequest{id, position, position});
   }
@@ -150,7 +148,7 @@ void Ordering::place(const Id& id, const wire::Publish& publish, const wire::Pos
     group->order->placed.insert(publish.id);
   }
   advance(*group, steps, {});
-  core_.flow->charge(*group, message);
+  flow_.charge(*group, message);
   review(*group, id);
 }
 

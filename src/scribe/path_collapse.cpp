@@ -27,7 +27,7 @@ bool PathCollapse::superfluous(const Id& id) const {
 void PathCollapse::watch() {
   if (core_.changed_places.empty()) return;
   const std::vector<Id> changed = std::exchange(core_.changed_places, {});
-  if (core_.departing || !core_.config.maintenance || !core_.config.path_collapse) return;
+  if (core_.departing) return;
   for (const Id& id : changed) {
     if (!core_.find(id)) {
       due_.cancel(id);
@@ -45,8 +45,7 @@ void PathCollapse::schedule(const Id& id) {
     known->second.until = core_.now() + memory;
   }
   const Duration wait = settling_intervals * core_.config.heartbeat_interval * (1 << times);
-  due_.schedule(id, core_.now() + core_.env.random().jittered(wait, collapse_jitter));
-  core_.wake_at(due_.next());
+  core_.start_timer(due_, id, core_.now() + core_.env.random().jittered(wait, collapse_jitter));
 }
 
 void PathCollapse::tick() {

@@ -135,9 +135,8 @@ void Publisher::send_queued(const Id& group) {
   }
   if (lane.queued.empty()) {
     if (lane.batches_in_flight == 0) lanes_.erase(found);
-  } else if (core_.config.maintenance && expire_at_ == never) {
-    expire_at_ = core_.now() + core_.config.request_retry_interval / 10;
-    core_.wake_at(expire_at_);
+  } else if (expire_at_ == never) {
+    expire_at_ = core_.start_timer(core_.now() + core_.config.request_retry_interval / 10);
   }
 }
 
@@ -218,12 +217,9 @@ void Publisher::launch(Lane& lane, PendingPublish publish) {
   ++lane.batches_in_flight;
 
   const bool in_line = lines_.any(message.group);
-  const MonoTime look_at = !core_.config.maintenance ? never
-                           : in_line                 ? publish.line_until
-                                                     : now + core_.config.request_retry_interval;
+  const MonoTime look_at = in_line ? publish.line_until : now + core_.config.request_retry_interval;
   const wire::Publish copy = message;  // the ack may come within send()
-  pending_.add(sequence, std::move(publish), look_at);
-  core_.wake_at(look_at);
+  pending_.add(sequence, std::move(publish), core_.start_timer(look_at));
   if (in_line) {
     lines_.add(copy.group, sequence);
   } else {
@@ -259,7 +255,7 @@ void Publisher::expire_queued() {
   for (auto& [group, lane] : lanes_) {
     if (lane.queued.empty()) continue;
     // It waits only for room in the table, whose entries have timeouts of their own.
-    if (lane.batches_in_flight == 0 && core_.now() >= core_.stale_until)
+    if (lane.batches_in_flight == 0 && !core_.clock.is_stale(core_.now()))
       lane.progress_at = core_.now();
     lanes_to_review_.push_back(group);
   }
@@ -267,7 +263,7 @@ void Publisher::expire_queued() {
 
 void Publisher::on_held(const wire::PublishHeld& held) {
   const auto found = lanes_.find(held.group);
-  if (found == lanes_.end() || core_.now() < core_.stale_until) return;
+  if (found == lanes_.end() || core_.clock.is_stale(core_.now())) return;
   Lane& lane = found->second;
   lane.progress_at = core_.now();
   lane.progress_from = held.overflow ? UINT64_MAX : held.first;
@@ -426,7 +422,7 @@ void Publisher::take_answer(const wire::PublishAck& ack) {
   if (ack.root && ack.error == 0 && ack.root != core_.self) {
     roots_known_.set(pending->message.group, ack.root, core_.now(), ack.ordered, ack.window);
   }
-  if (pending->in_window && ack.retry_after_ms == 0 && core_.now() >= core_.stale_until) {
+  if (pending->in_window && ack.retry_after_ms == 0 && !core_.clock.is_stale(core_.now())) {
     Lane& lane = lanes_.at(pending->message.group);
     lane.progress_at = core_.now();
     // If this one had to be sent again, the later ones may be lost as well.

@@ -6,8 +6,6 @@
 
 #include <canopy/error.hpp>
 
-#include "scribe/asker.hpp"
-
 namespace canopy::scribe {
 
 namespace {
@@ -73,9 +71,7 @@ void Replier::add(const wire::MessageId& id, PeerRef asker, std::uint32_t within
 }
 
 void Replier::schedule(const wire::MessageId& id, const Open& open) {
-  if (!core_.config.maintenance) return;
-  state_->timers.schedule(id, std::min(core_.now() + open.pause, open.deadline));
-  core_.wake_at(state_->timers.next());
+  core_.start_timer(state_->timers, id, std::min(core_.now() + open.pause, open.deadline));
 }
 
 // --- Replying ---
@@ -125,7 +121,7 @@ void Replier::send(Open& open, wire::Reply reply, Completion done) {
 template <class Message>
 void Replier::tell(PeerRef asker, const Message& message) {
   if (asker == core_.self) {
-    core_.upcalls.call([this, message] { asker_.on(core_.self, message); });
+    core_.upcalls.call([this, local = ToAsker(message)] { asker_(local); });
   } else {
     core_.send(asker, message);
   }

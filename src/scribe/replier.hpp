@@ -6,7 +6,7 @@
 // acknowledged. A request is over here when everybody has replied, when its time
 // is up, when the asker waits no longer, or when it is gone.
 //
-// A part of a Scribe node; shares its Core. Takes no memory before it is used. Not
+// A part of a Scribe node; shares its Environment. Takes no memory before it is used. Not
 // thread-safe.
 #pragma once
 
@@ -17,17 +17,19 @@
 #include <vector>
 
 #include "base/quota.hpp"
-#include "scribe/core.hpp"
 #include "scribe/deadline_set.hpp"
+#include "scribe/environment.hpp"
 #include "scribe/operations.hpp"
 
 namespace canopy::scribe {
 
-class Asker;
-
 class Replier {
  public:
-  Replier(Core& core, Asker& asker) : core_(core), asker_(asker) {}
+  // Receives the messages for requests that this node made itself.
+  using ToAsker = std::variant<wire::Reply, wire::RequestCheck>;
+  using LocalAsker = std::function<void(const ToAsker& message)>;
+
+  Replier(Environment& core, LocalAsker asker) : core_(core), asker_(std::move(asker)) {}
 
   bool has_room() const;
   // This node's member has taken it.
@@ -85,8 +87,8 @@ class Replier {
   template <class Message>
   void tell(PeerRef asker, const Message& message);
 
-  Core& core_;
-  Asker& asker_;
+  Environment& core_;
+  LocalAsker asker_;
   std::unique_ptr<State> state_;
 };
 

@@ -6,11 +6,8 @@
 #include <canopy/error.hpp>
 
 #include "pastry/proximity.hpp"
-#include "scribe/flow_control.hpp"
 #include "scribe/group_name.hpp"
 #include "scribe/membership.hpp"
-#include "scribe/ordering.hpp"
-#include "scribe/roots.hpp"
 #include "scribe/time_left.hpp"
 
 namespace canopy::scribe {
@@ -94,10 +91,7 @@ bool Requests::acceptable(errc& error) const {
 }
 
 void Requests::ask(std::uint32_t nonce, std::variant<Creation, Look> what) {
-  if (core_.config.maintenance) {
-    timers_.schedule(nonce, core_.now() + core_.config.request_retry_interval);
-    core_.wake_at(timers_.next());
-  }
+  core_.start_timer(timers_, nonce, core_.now() + core_.config.request_retry_interval);
   const bool creates = std::holds_alternative<Creation>(what);
   const Duration within = creates ? core_.config.change_timeout : core_.config.request_timeout;
   const auto entry = pending_.emplace(nonce, Pending{std::move(what), core_.now() + within});
@@ -163,15 +157,16 @@ void Requests::on_create(const wire::GroupCreate& create) {
     return;
   }
   answers_->begin(create.origin, create.nonce);
-  const Roots::Created created = roots_.create(create);
+  const RootAdministration::Created created = changes_.create(create);
   wire::GroupCreateReply reply{create.nonce, static_cast<std::uint16_t>(created.error.value()),
                                created.existed, static_cast<std::uint8_t>(created.mode)};
   if (created.error || created.existed) return answer_create(create.origin, reply);
-  roots_.when_kept(create.state.group, create.origin, create.within_ms,
-                   [this, origin = create.origin, reply](boost::system::error_code unkept) mutable {
-                     reply.error = static_cast<std::uint16_t>(unkept.value());
-                     answer_create(origin, reply);
-                   });
+  keeping_.when_kept(
+      create.state.group, create.origin, create.within_ms,
+      [this, origin = create.origin, reply](boost::system::error_code unkept) mutable {
+        reply.error = static_cast<std::uint16_t>(unkept.value());
+        answer_create(origin, reply);
+      });
 }
 
 void Requests::answer_create(PeerRef origin, const wire::GroupCreateReply& reply) {
@@ -216,10 +211,10 @@ wire::TreeReply Requests::place_in(const wire::TreeRequest& request) {
     reply.in_tree = group->in_tree();
     reply.root = group->serves_as_root();
     reply.member = group->member;
-    reply.position = Ordering::position(*group);
+    reply.position = group->position();
     reply.below = to_wire(tally_of(*group, core_.now()));
     if (request.brief) return reply;
-    reply.slow_consumers = core_.flow->slow_consumers(request.group);
+    reply.slow_consumers = flow_.slow_consumers(request.group);
     reply.root_path = group->root_path();
     reply.children = group->children.peers();
     reply.more_children = reply.children.size() > reply_children_max;

@@ -14,15 +14,17 @@
 #include "scribe/answers.hpp"
 #include "scribe/core.hpp"
 #include "scribe/deadline_set.hpp"
+#include "scribe/flow_control.hpp"
 #include "scribe/operations.hpp"
+#include "scribe/root_administration.hpp"
 
 namespace canopy::scribe {
 
-class Roots;
-
 class Requests {
  public:
-  Requests(Core& core, Roots& roots) : core_(core), roots_(roots) {}
+  Requests(Core& core, Roots& roots, RootAdministration& changes, Keeping& keeping,
+           const FlowControl& flow)
+      : core_(core), roots_(roots), changes_(changes), keeping_(keeping), flow_(flow) {}
 
   // `access`: the list that it is to have; null: everybody may everything.
   void create(const wire::GroupName& name, wire::GroupMode mode, wire::AccessRef access,
@@ -72,6 +74,9 @@ class Requests {
 
   Core& core_;
   Roots& roots_;
+  RootAdministration& changes_;
+  Keeping& keeping_;
+  const FlowControl& flow_;
   std::map<std::uint32_t, Pending> pending_;
   DeadlineSet<std::uint32_t> timers_;
   std::uint32_t last_nonce_ = 0;

@@ -3,14 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include <canopy/error.hpp>
-
 #include "base/assert.hpp"
 #include "base/rare.hpp"
 #include "scribe/access.hpp"
+#include "scribe/group_name.hpp"
 #include "scribe/loss_reports.hpp"
-#include "scribe/ordering.hpp"
-#include "scribe/routed.hpp"
 #include "scribe/sequencer.hpp"
 #include "scribe/tracking.hpp"
 #include "scribe/tree.hpp"
@@ -21,18 +18,29 @@ namespace {
 
 // Replicas are kept for this many refreshes without a root's confirmation.
 constexpr int replica_refreshes = 20;
+constexpr std::size_t states_max = 1024;  // in one message, as the codec carries them
+
+// An old root that departs is closer than its successor until its goodbye; it
+// is not to be given back what it has just handed over.
+Duration predecessor_grace(const Config& config) {
+  return config.departure_timeout + 2 * config.heartbeat_interval;
+}
 
 }  // namespace
 
-Roots::Roots(Core& core, Tree& tree, Ordering& ordering, Tracking& tracking, Replay replay)
+Roots::Roots(Core& core, Tree& tree, Ordering& ordering, Tracking& tracking, LossReports& losses,
+             RootSearch& search, RootStates& states, Keeping& keeping, Replay replay)
     : core_(core),
       tree_(tree),
       ordering_(ordering),
       tracking_(tracking),
-      replay_(std::move(replay)),
-      registry_(core.config.groups_max, core.config.deletion_memory),
-      transfers_(core.config.request_retry_interval),
-      held_(core.config.held_publishes_max, core.config.held_bytes_max) {}
+      losses_(losses),
+      search_(search),
+      states_(states),
+      keeping_(keeping),
+      registry_(states.registry()),
+      transfers_(states.transfers()),
+      replay_(std::move(replay)) {}
 
 // --- Becoming the root ---
 
@@ -65,18 +73,6 @@ bool Roots::hold_in_doubt(const Id& id, const wire::RoutedBody& body) {
   return true;
 }
 
-void Roots::hold(const Id& id, const wire::RoutedBody& body) {
-  const std::size_t bytes = wire::size_estimate(body);
-  // It may be from before this process was stopped, as what doubt() drops.
-  if (core_.now() < core_.stale_until || !held_.has_room_for(bytes)) {
-    ++core_.counters.publishes_shed;
-    return;
-  }
-  searches_[id].held.push_back(body);
-  held_.take(bytes);
-  start_search(id);
-}
-
 void Roots::prepare_for_join(const Id& id) {
   if (const Group* group = core_.find(id)) {
     if (!group->root_role()) become_root_of(id);
@@ -89,18 +85,6 @@ void Roots::prepare_for_join(const Id& id) {
 RootRecord* Roots::usable(const Id& id) {
   RootRecord* record = registry_.find(id);
   return record && record->offered ? record : nullptr;
-}
-
-// Only of a group that nobody has created, and nobody is in the tree of.
-boost::system::error_code Roots::change_mode(RootRecord& record, wire::GroupMode mode) {
-  const Id id = record.state.group;
-  Group* group = core_.find(id);
-  if (record.state.created || !record.own || !group || group->member || !group->children.empty()) {
-    return errc::mode_conflict;
-  }
-  record.state.mode = mode;
-  begin_epoch(id, record);
-  return {};
 }
 
 void Roots::found(wire::GroupState state) {
@@ -116,7 +100,7 @@ void Roots::found(wire::GroupState state) {
 
 // Members of a tree that nobody remembers, who look for a parent yet.
 void Roots::expect_strays(Group& group) {
-  const MonoTime until = std::max(bereft_until_, others_bereft_until_);
+  const MonoTime until = search_.strays_until();
   if (until <= core_.now() || core_.pastry.leaf_set().empty()) return;
   rare<"roots: a group is founded that may have strays">();
   tracking_.root_lost(group, {}, until);
@@ -152,16 +136,14 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Pos
   } else {
     begin_rounds(*group, record);
   }
-  core_.losses->begin_reign(*group, id, last_number);
+  losses_.begin_reign(*group, id, last_number);
   tree_.take_list(*group, id, record.state.access, record.state.life);
   tree_.settled(id, path_changed);
-  replicate(id, record);
-  note_change(id);
+  states_.replicate(id, record);
+  keeping_.note_change(id);
   plan_refresh();
-  if (core_.config.maintenance) {
-    review_at_ = std::min(review_at_, core_.now() + core_.config.heartbeat_interval);
-    core_.wake_at(review_at_);
-  }
+  const MonoTime review_at = std::min(review_at_, core_.now() + core_.config.heartbeat_interval);
+  review_at_ = std::min(review_at_, core_.start_timer(review_at));
 }
 
 // A replica may be older than the tree: of an earlier list, or of an earlier life.
@@ -210,8 +192,8 @@ void Roots::renew_epoch(const Id& id) {
   RootRecord* record = registry_.find(id);
   CANOPY_ASSERT(record && record->own);
   begin_epoch(id, *record);
-  replicate(id, *record);
-  note_change(id);
+  states_.replicate(id, *record);
+  keeping_.note_change(id);
 }
 
 // The peer that was to be the root will not be.
@@ -220,7 +202,7 @@ void Roots::resume(const Id& id, RootRecord& record) {
   // It may have taken others for its children, too.
   Group& group = *core_.find(id);
   tracking_.root_lost(group, record.successor);
-  const bool refused = is_leaving(record.successor);
+  const bool refused = states_.is_leaving(record.successor);
   record.successor = {};
   group.become_root();
   // It may have begun one, and have told it to some.
@@ -228,8 +210,8 @@ void Roots::resume(const Id& id, RootRecord& record) {
     begin_epoch(id, record);
   }
   // A successor that refused because it is leaving has accepted no publishes.
-  if (!refused) core_.losses->begin_reign(group, id);
-  replicate(id, record);
+  if (!refused) losses_.begin_reign(group, id);
+  states_.replicate(id, record);
 }
 
 // --- Changes of the ring ---
@@ -244,11 +226,7 @@ void Roots::ring_changed() {
 // served it meanwhile, or it has failed.
 void Roots::doubt() {
   for (auto& [id, record] : registry_.records()) record.doubted = record.own;
-  for (auto& [id, search] : searches_) {
-    core_.counters.publishes_shed += search.held.size();
-    give_back_room(search);
-    search.held.clear();
-  }
+  search_.drop_held();
 }
 
 void Roots::review() {
@@ -266,15 +244,10 @@ void Roots::review() {
       } else {
         start_search(id);
       }
-    } else if (record.rootless && !among_closest(id, core_.config.root_replicas)) {
-      offer_again(record);
+    } else if (record.rootless && !states_.among_closest(id, core_.config.root_replicas)) {
+      states_.offer_again(record);
     }
   }
-}
-
-bool Roots::among_closest(const Id& id, std::size_t count) const {
-  const wire::Peers closest = core_.pastry.closest(id, count);
-  return std::ranges::find(closest, core_.self) != closest.end();
 }
 
 void Roots::review_own(const Id& id, RootRecord& record) {
@@ -286,54 +259,36 @@ void Roots::review_own(const Id& id, RootRecord& record) {
       transfers_.cancel(record.successor, Purpose::handover, id);
       resume(id, record);
     } else {
-      replicate(id, record);
+      states_.replicate(id, record);
     }
-  } else if (is_leaving(closer) ||
+  } else if (states_.is_leaving(closer) ||
              (closer == record.predecessor && core_.now() < record.predecessor_until)) {
-    replicate(id, record);
+    states_.replicate(id, record);
   } else if (!transfers_.queued(closer, Purpose::handover, id)) {
     begin_handover(id, record, closer);
   }
 }
 
-// Near enough for both to have known of a group.
-bool Roots::stood_beside(PeerRef peer) const {
-  return among_closest(core_.env.peers().id(peer), core_.config.root_replicas + 1);
-}
-
+// A neighbour this close may have held the same groups as this node.
 void Roots::leaf_failed(PeerRef peer) {
-  if (stood_beside(peer)) bereft_until_ = core_.now() + core_.config.child_expiry;
+  const Id& id = core_.env.peers().id(peer);
+  if (states_.among_closest(id, core_.config.root_replicas + 1)) search_.suspect_lost_states();
 }
 
 void Roots::peer_failed(PeerRef peer) {
-  std::erase(leaving_, peer);
-  undecided_.erase(peer);
+  states_.forget_peer(peer);
   lose_successor(peer);
   registry_.root_gone(peer);
   for (auto& [id, record] : registry_.records()) {
     if (record.predecessor == peer) record.predecessor = {};
   }
-  std::vector<Id> finished;
-  for (auto& [id, search] : searches_) {
-    if (std::erase(search.unanswered, peer) > 0 && search.unanswered.empty()) {
-      finished.push_back(id);
-    }
-  }
-  for (const Id& id : finished) finish_search(id);
+  for (const Id& id : search_.peer_failed(peer)) finish_search(id);
   ring_changed();
 }
 
-PeerRef Roots::successor(const Id& id) const {
-  for (const PeerRef peer : core_.pastry.closest(id, leaving_.size() + 2)) {
-    if (peer != core_.self && !is_leaving(peer)) return peer;
-  }
-  return {};
-}
-
 void Roots::depart() {
-  while (!searches_.empty()) {
-    const Id id = searches_.begin()->first;
-    take_search(id);  // who asked asks again, and somebody else then
+  for (const Id& id : search_.due_by(never)) {
+    search_.take(id);  // who asked asks again, and somebody else then
     if (Group* group = core_.find(id); group && group->standing() == Standing::searching) {
       group->step_down();
     }
@@ -341,10 +296,432 @@ void Roots::depart() {
   for (auto& [id, record] : registry_.records()) {
     if (record.own) hand_over_or_drop(id, record);
   }
-  send_transfers();
+  states_.send_transfers();
+}
+
+// --- Searches ---
+
+void Roots::hold(const Id& id, const wire::RoutedBody& body) {
+  if (search_.hold(id, body)) start_search(id);
+}
+
+void Roots::start_search(const Id& id) {
+  if (!search_.start(id)) finish_search(id);
+}
+
+void Roots::finish_search(const Id& id) {
+  const Search search = search_.take(id);
+  Group* group = core_.find(id);
+  const bool wanted = group && (group->member || !group->children.empty());
+  if (!group || !group->serves_as_root()) {
+    RootRecord* record =
+        search.best ? registry_.merge(*search.best, core_.now()) : registry_.find(id);
+    if (record) {
+      record->offered = true;
+      keeping_.note_change(id);
+      serve(id, *record, Start::takeover);
+    } else if (wanted && core_.config.creators && !group->list()) {
+      ++core_.counters.changes_denied;
+      tree_.fail(id, wire::JoinRefusal::no_such_group);
+    } else if (wanted) {
+      found(state_from_tree(*group, id));
+    }
+  }
+  if (RootRecord* record = registry_.find(id); record && record->doubted) {
+    end_doubt(id, *record, search);
+  }
+  group = core_.find(id);
+  if (group && group->standing() == Standing::searching) {
+    rare<"roots: a search ends that nobody wants">();
+    group->step_down();  // nobody wants it any more, or there was no room
+    tree_.prune(id);
+  }
+  for (const wire::RoutedBody& body : search.held) {
+    group = core_.find(id);
+    replay_(body, group && group->serves_as_root());
+  }
+}
+
+// There is another root, which hands the group over to this closer node: its order
+// is taken up where that ends.
+void Roots::abdicate(const Id& id, RootRecord& record) {
+  rare<"roots: one in doubt finds another">();
+  record.own = record.doubted = false;
+  Group* group = core_.find(id);
+  ordering_.resign(*group);
+  group->become_searching();
+}
+
+// If others have had another root meanwhile, what that has numbered comes before
+// what this one will.
+void Roots::end_doubt(const Id& id, RootRecord& record, const Search& search) {
+  record.doubted = false;
+  if (!record.own || !search.best || !supersedes(*search.best, record.state)) return;
+  if (!keep(*search.best) || !record.own) return;
+  rare<"roots: one in doubt had a stand-in meanwhile">();
+  tracking_.root_lost(*core_.find(id), {});  // whom the other had below it, nobody knows here
+  renew_epoch(id);
+  losses_.begin_reign(*core_.find(id), id);
+}
+
+// Another peer is the root, and closer: this node's view of the ring is behind.
+void Roots::redirect_search(const Id& id, PeerRef root) {
+  rare<"roots: a search finds a closer root">();
+  const Search search = search_.take(id);
+  for (const wire::RoutedBody& body : search.held) core_.pastry.route_via(root, id, body);
+  Group* group = core_.find(id);
+  if (!group || group->standing() != Standing::searching) return;
+  group->step_down();
+  if (group->needed()) {
+    tree_.look_for_parent(id, core_.config.join_retry_interval);
+  } else {
+    tree_.prune(id);
+  }
+}
+
+void Roots::on_state_request(PeerRef from, const wire::RootStateRequest& request) {
+  const Group* group = core_.find(request.group);
+  RootRecord* record = registry_.find(request.group);
+  wire::RootStateReply reply;
+  reply.nonce = request.nonce;
+  reply.group = request.group;
+  reply.root = record && group && group->serves_as_root() && !core_.departing;
+  if (record) reply.states.push_back(RootRegistry::told(*record, core_.now()));
+  const Duration bereft = std::max(search_.bereft_until() - core_.now(), Duration::zero());
+  reply.bereft_for_ms =
+      static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(bereft).count());
+  const PeerTable& peers = core_.env.peers();
+  if (reply.root && group->standing() == Standing::root &&
+      closer_to(request.group, peers.id(from), peers.id(core_.self))) {
+    begin_handover(request.group, *record, from);
+  }
+  if (reply.root && record->successor == from) {
+    reply.states.back().closed = ordering_.last_position(request.group);
+    reply.states.back().last_number = group->last_number;
+    reply.handover = true;
+  }
+  core_.send(from, reply);
+}
+
+void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
+  const Search* search = search_.on_reply(from, reply);
+  if (!search) return;
+  const PeerTable& peers = core_.env.peers();
+  if (reply.root && closer_to(reply.group, peers.id(from), peers.id(core_.self))) {
+    return redirect_search(reply.group, from);
+  }
+  // The reply says where the old root stopped, so members need not be told of a gap.
+  if (reply.handover && !reply.states.empty()) {
+    const wire::GroupState& state = reply.states.front();
+    if (state.group == reply.group && valid(state) && !state.deleted()) {
+      take_over(from, state);
+      return;
+    }
+  }
+  RootRecord* record = registry_.find(reply.group);
+  if (reply.root && record && record->doubted) return abdicate(reply.group, *record);
+  if (search->unanswered.empty() || (reply.root && search->best)) finish_search(reply.group);
+  const Group* group = core_.find(reply.group);
+  if (reply.root && group && group->serves_as_root()) tree_.adopt_old_root(reply.group, from);
+}
+
+// --- States from other nodes and from disk ---
+
+bool Roots::valid(const wire::GroupState& state) const {
+  return names(state.name, state.group, core_.pastry.config().id_bits);
+}
+
+bool Roots::keep(const wire::GroupState& state) {
+  const RootRecord* before = registry_.find(state.group);
+  const wire::AccessRef list_before = before ? before->state.access : nullptr;
+  const std::uint32_t life_before = before ? before->state.life : 0;
+  const bool served = before && before->own;
+  const wire::GroupState own = served ? before->state : wire::GroupState{};
+  RootRecord* record = registry_.merge(state, core_.now());
+  if (!record) {
+    ++core_.counters.limits_met;
+    return false;
+  }
+  keeping_.note_change(state.group);
+  if (served) report_lost(own, lost_between(own, state, record->state));
+  const std::uint64_t mark = mark_of(record->state.access);
+  if (mark != mark_of(list_before) && mark != mark_of(state.access)) {
+    rare<"access: two lists were made at once">();
+    ++core_.counters.access_conflicts;
+  }
+  if (record->own && withdraw_deleted(state.group, *record)) return true;
+  const bool changed = mark != mark_of(list_before) || record->state.life != life_before;
+  if (record->own && changed) access_changed(state.group, *record);
+  if (record->own && *core_.find(state.group)->name() != record->state.name) {
+    // Two groups of one id, founded apart: this node's has lost.
+    record->own = record->doubted = false;
+    tree_.fail(state.group, wire::JoinRefusal::name_conflict);
+  }
+  if (record->own) settle_mode(state.group, *record);
+  plan_refresh();
+  return true;
+}
+
+// A group whose state was lost may have been founded anew by a JOIN, in another mode.
+void Roots::settle_mode(const Id& id, const RootRecord& record) {
+  const Group& group = *core_.find(id);
+  const bool ordered = record.state.mode == wire::GroupMode::ordered;
+  if (group.standing() == Standing::root && Ordering::serves(group) != ordered) renew_epoch(id);
+}
+
+void Roots::report_lost(const wire::GroupState& state, std::string what) {
+  if (what.empty()) return;
+  rare<"roots: what one of two roots had is not kept">();
+  ++core_.counters.root_states_lost;
+  core_.upcalls.call([this, name = state.name, what = std::move(what)] {
+    core_.events.root_state_lost(name, what);
+  });
+}
+
+// Members of the one have not had what the other gave places, and are told a gap.
+void Roots::report_other_order(const wire::GroupState& theirs) {
+  const wire::Position own = ordering_.last_position(theirs.group);
+  if (!own || !theirs.closed || own.epoch == theirs.closed.epoch) return;
+  const auto text = [](const wire::Position& position) {
+    return std::to_string(position.sequence) + " of epoch " + std::to_string(position.epoch);
+  };
+  report_lost(theirs, "one order of its messages: they end at " + text(own) + " and at " +
+                          text(theirs.closed) + ", and members have had one of these");
+}
+
+bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {
+  if (!keep(state)) return false;
+  RootRecord& record = *registry_.find(state.group);
+  record.root = from;
+  record.rootless = false;
+  // It may be stricter than the root knows, or deleted.
+  const bool newer =
+      mark_of(record.state.access) != mark_of(state.access) || record.state.life > state.life;
+  if (!record.own && newer) {
+    record.offered = false;
+    states_.offer(record);
+  } else {
+    record.offered = true;
+  }
+  return true;
+}
+
+void Roots::on_states(PeerRef from, const wire::RootStates& message) {
+  if (message.states.size() > states_max) return;
+  if (core_.departing) return core_.send(from, wire::RootStatesAck{message.nonce, true});
+  bool all_kept = true;
+  for (const wire::GroupState& state : message.states) {
+    if (!valid(state)) {
+      ++core_.counters.malformed;
+      continue;
+    }
+    const bool handed = message.handover && !state.deleted();
+    all_kept &= handed ? take_over(from, state) : keep_replica(from, state);
+  }
+  if (all_kept) core_.send(from, wire::RootStatesAck{message.nonce, false});
+}
+
+void Roots::on_states_ack(PeerRef from, const wire::RootStatesAck& message) {
+  if (message.nonce == 0) {
+    states_.on_digest_answer(from, message.differs && !message.leaving);
+    if (message.leaving) on_leaving(from);
+    return;
+  }
+  const auto batch = transfers_.confirmed(from, message.nonce, core_.now());
+  if (!batch) return;
+  if (message.leaving) return on_leaving(from);
+  for (const Id& id : batch->groups) {
+    RootRecord* record = registry_.find(id);
+    if (!record) continue;
+    if (batch->purpose == Purpose::handover) {
+      if (record->successor == from) handed_over_to(from, id);
+    } else if (!transfers_.queued(from, Purpose::replica, id)) {
+      // Else it has changed since, and goes once more.
+      RootRegistry::confirm(*record, from, record->state.epoch, record->state.version);
+    }
+  }
+  keeping_.look_after_kept();
+  core_.wake_at(transfers_.next_deadline());
+}
+
+void Roots::access_changed(const Id& id, RootRecord& record) {
+  ++record.state.version;
+  if (Group* group = core_.find(id); group && record.own) {
+    tree_.take_list(*group, id, record.state.access, record.state.life);
+    tree_.check_membership(id);
+  }
+  states_.replicate(id, record);
+  keeping_.note_change(id);
+}
+
+bool Roots::withdraw_deleted(const Id& id, RootRecord& record) {
+  if (!record.state.deleted()) return false;
+  if (record.successor) transfers_.cancel(record.successor, Purpose::handover, id);
+  record.successor = record.predecessor = {};
+  record.own = record.doubted = false;
+  record.holders.clear();
+  if (core_.find(id)) tree_.fail(id, wire::JoinRefusal::no_such_group);
+  return true;
+}
+
+void Roots::forget(const Id& id) {
+  registry_.erase(id);
+  keeping_.note_change(id);
+}
+
+void Roots::restore(const wire::GroupState& state) {
+  if (!valid(state)) {
+    ++core_.counters.malformed;
+    return;
+  }
+  RootRecord* record = registry_.merge(state, core_.now());
+  if (!record) {
+    ++core_.counters.limits_met;
+    return;
+  }
+  record->offered = false;
+  keeping_.on_restored(record->state);
+  plan_refresh();
+}
+
+void Roots::adopt(const wire::GroupState& state) {
+  if (!valid(state)) {
+    ++core_.counters.malformed;
+    return;
+  }
+  if (!keep(state)) return;
+  RootRecord& record = *registry_.find(state.group);
+  record.offered = true;
+  if (!record.own && core_.pastry.is_root(state.group)) {
+    serve(state.group, record, Start::takeover);
+  }
+}
+
+void Roots::on_offered(const wire::GroupChangeReply& reply) {
+  const RootRecord* offered = registry_.find(reply.group);
+  if (!offered || offered->offered) return;  // nothing was asked
+  for (const wire::GroupState& state : reply.states) {
+    if (state.group == reply.group && valid(state)) keep(state);
+  }
+  if (RootRecord* record = registry_.find(reply.group)) {
+    record->offered = true;
+    record->touched = core_.now();
+  }
+}
+
+// --- Handovers ---
+
+// Neighbours that leave at once, as when a whole cluster stops, do not wait for
+// each other.
+void Roots::on_leaving(PeerRef peer) {
+  states_.mark_leaving(peer);
+  lose_successor(peer);
+}
+
+bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
+  if (!keep(state)) return false;
+  RootRecord& record = *registry_.find(state.group);
+  if (record.state.deleted()) return true;
+  Group* group = core_.find(state.group);
+  const bool again = group && group->standing() == Standing::root && record.predecessor == from &&
+                     (state.closed ? record.taken == state.closed
+                                   : state.last_number != 0 &&
+                                         LossReports::state(*group).previous == state.last_number);
+  if (again) {  // the confirmation got lost
+    rare<"roots: a group is handed over twice">();
+    return true;
+  }
+  record.predecessor = record.given_by = from;
+  record.taken = state.closed;
+  record.offered = true;
+  if (record.doubted) abdicate(state.group, record);
+  if (group && group->serves_as_root()) {
+    rare<"roots: two roots become one">();
+    ++core_.counters.roots_merged;
+    report_other_order(state);
+    // Two trees become one: this node's, and the old root's below it. Neither
+    // has what the other was told.
+    if (record.successor) transfers_.cancel(record.successor, Purpose::handover, state.group);
+    record.successor = {};
+    group->become_root();
+    begin_epoch(state.group, record);
+
+    losses_.begin_reign(*group, state.group);
+    states_.replicate(state.group, record);
+  } else {
+    serve(state.group, record, Start::takeover, state.closed, state.last_number);
+    group = core_.find(state.group);
+    if (!group) return false;
+  }
+  record.predecessor_until = core_.now() + predecessor_grace(core_.config);
+  if (record.state.name == state.name) tree_.adopt_old_root(state.group, from);
+  if (search_.contains(state.group)) finish_search(state.group);
+  return true;
+}
+
+void Roots::lose_successor(PeerRef peer) {
+  transfers_.cancel(peer);
+  for (auto& [id, record] : registry_.records()) {
+    if (!record.own || record.successor != peer) continue;
+    resume(id, record);
+    if (core_.departing) {
+      rare<"roots: the successor of one that departs is lost">();
+      hand_over_or_drop(id, record);
+    }
+  }
+  states_.send_transfers();
+}
+
+// This node leaves.
+void Roots::hand_over_or_drop(const Id& id, RootRecord& record) {
+  if (const PeerRef next = states_.successor(id)) return begin_handover(id, record, next);
+  record.own = record.doubted = false;
+  core_.find(id)->step_down();
+  tree_.prune(id);
+}
+
+void Roots::begin_handover(const Id& id, RootRecord& record, PeerRef closer) {
+  Group* group = core_.find(id);
+  CANOPY_ASSERT(group && group->serves_as_root());
+  if (record.successor && record.successor != closer) {
+    // It may have begun: an order is handed over to one only.
+    transfers_.cancel(record.successor, Purpose::handover, id);
+    resume(id, record);
+  }
+  group->hand_over();
+  ordering_.freeze(*group);
+  record.successor = closer;
+  transfers_.enqueue(closer, Purpose::handover, id, core_.now());
+  core_.wake_at(core_.now());
+}
+
+// The new root has the state, and this node for its child. A JOIN makes that
+// last; a node that serves nobody any more says goodbye instead.
+void Roots::handed_over_to(PeerRef peer, const Id& id) {
+  Group* group = core_.find(id);
+  if (!group || group->standing() != Standing::handing_over) return;
+  ++core_.counters.handovers;
+  RootRecord& record = *registry_.find(id);
+  record.own = record.doubted = false;
+  record.successor = {};
+  record.touched = core_.now();
+  if (auto last = core_.last.find(id)) core_.send(peer, std::move(*last));
+  tree_.step_down_below(*group, id, peer);
+  ordering_.handed_over(*group, peer);
+  if (search_.contains(id)) redirect_search(id, peer);
+  if (group->needed() && !core_.departing) {
+    tree_.look_for_parent(id, Duration::zero());
+  } else {
+    tree_.prune(id);
+  }
 }
 
 // --- Time ---
+
+void Roots::plan_refresh() {
+  if (refresh_at_ != never) return;
+  refresh_at_ = core_.start_timer(core_.now() + core_.config.child_refresh_interval);
+}
 
 bool Roots::abandoned(const Id& id, RootRecord& record) {
   const Group* group = core_.find(id);
@@ -360,7 +737,7 @@ void Roots::refresh() {
     if (abandoned(id, record)) {
       forgotten.push_back(id);
     } else {
-      replicate(id, record);
+      states_.replicate(id, record);
     }
   }
   for (const Id& id : forgotten) {
@@ -369,19 +746,15 @@ void Roots::refresh() {
     core_.find(id)->step_down();
     tree_.prune(id);
   }
-  send_digests();
+  states_.send_digests();
   const MonoTime since = core_.now() - replica_refreshes * core_.config.child_refresh_interval;
   for (const Id& id : registry_.expired(since, core_.now())) forget(id);
-  offer_kept();
+  states_.offer_kept();
 }
 
 void Roots::tick() {
   const MonoTime now = core_.now();
-  std::vector<Id> overdue;
-  for (const auto& [id, search] : searches_) {
-    if (search.deadline <= now) overdue.push_back(id);
-  }
-  for (const Id& id : overdue) finish_search(id);
+  for (const Id& id : search_.due_by(now)) finish_search(id);
   if (review_at_ <= now) {
     review_at_ = core_.config.maintenance && !registry_.records().empty()
                      ? now + core_.config.heartbeat_interval
@@ -392,35 +765,13 @@ void Roots::tick() {
     refresh_at_ = registry_.records().empty() ? never : now + core_.config.child_refresh_interval;
     if (!core_.departing) refresh();
   }
-  send_transfers();
-  look_after_kept();
+  states_.send_transfers();
+  keeping_.look_after_kept();
 }
 
 MonoTime Roots::next_deadline() const {
-  MonoTime next = std::min({review_at_, refresh_at_, transfers_.next_deadline()});
-  if (keeping_) next = std::min(next, keeping_->next_deadline());
-  for (const auto& [id, search] : searches_) next = std::min(next, search.deadline);
-  return next;
-}
-
-void Roots::collect_peers(std::vector<PeerRef>& in_use) const {
-  transfers_.collect_peers(in_use);
-  in_use.insert(in_use.end(), leaving_.begin(), leaving_.end());
-  in_use.insert(in_use.end(), undecided_.begin(), undecided_.end());
-  for (const auto& [id, search] : searches_) {
-    in_use.insert(in_use.end(), search.unanswered.begin(), search.unanswered.end());
-    for (const wire::RoutedBody& body : search.held) collect_peers_of(body, in_use);
-  }
-  if (keeping_) {
-    for (const Keeping::Wait& wait : keeping_->waits) in_use.push_back(wait.asker);
-  }
-  for (const auto& [id, record] : registry_.records()) {
-    for (const RootRecord::Holder& holder : record.holders) in_use.push_back(holder.peer);
-    if (record.root) in_use.push_back(record.root);
-    if (record.predecessor) in_use.push_back(record.predecessor);
-    if (record.given_by) in_use.push_back(record.given_by);
-    if (record.successor) in_use.push_back(record.successor);
-  }
+  return std::min({review_at_, refresh_at_, transfers_.next_deadline(), keeping_.next_deadline(),
+                   search_.next_deadline()});
 }
 
 }  // namespace canopy::scribe

@@ -30,35 +30,73 @@ namespace canopy::scribe {
 
 using pastry::ForwardAction;
 
-struct Scribe::Parts {
+// Each part refers only to parts declared before it. Calls in the other direction go through the
+// callbacks and interfaces that are connected here.
+struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   Parts(const Config& config, pastry::Pastry& pastry, wire::Env& env, Events& events)
       : core(config, pastry, env, events),
         flow(core),
-        losses(core),
+        losses(core, flow),
         tracking(core, [this](const TrackedRound& round) { dissemination.report(round); }),
-        tree(core, roots, ordering, tracking),
-        roots(core, tree, ordering, tracking,
-              [this](const wire::RoutedBody& body, bool known) { answer(body, known); }),
-        ordering(core, tree, roots, tracking,
+        tree(core, *this, tracking),
+        ordering(core, tree, *this, tracking, flow,
                  [this](const wire::Publish& publish, const wire::Position& position) {
                    dissemination.placed(publish, position);
                  }),
+        search(core),
+        states(core, ordering),
+        keeping(core, states),
+        roots(core, tree, ordering, tracking, losses, search, states, keeping,
+              [this](const wire::RoutedBody& body, bool known) { answer(body, known); }),
+        changes(core, roots, states, keeping),
         publisher(core,
                   [this](const wire::Publish& publish) {
                     dissemination.serve(publish, Dissemination::Way::direct);
                   }),
-        dissemination(core, roots, tree, ordering, tracking, publisher),
+        dissemination(core, roots, tree, ordering, tracking, publisher, flow, losses),
+        replier(core,
+                [this](const Replier::ToAsker& message) {
+                  std::visit([this](const auto& m) { asker.on(core.self, m); }, message);
+                }),
         anycasts(core, replier),
         asker(core, anycasts, publisher, replier),
-        replier(core, asker),
-        requests(core, roots),
-        administration(core, roots),
-        repair(core, tree, counts),
+        requests(core, roots, changes, keeping, flow),
+        administration(core, roots, changes, keeping),
         counts(core),
+        repair(core, tree, counts),
         last(core),
         relocations(core, tree),
         remover(core),
         collapse(core) {}
+
+  // --- Tree::Listener ---
+  void membership_begins(Group& group) override {
+    Ordering::begin_membership(group);
+    losses.begin_membership(group);
+  }
+  void child_joins(Group& group, const wire::GroupJoin& join) override {
+    ordering.on_join(group, join.group, join);
+  }
+  void child_acknowledged(Group& group, const Id& id) override { ordering.acknowledged(group, id); }
+  void child_removed(Group& group, PeerRef child) override { ordering.child_removed(group, child); }
+  void attached(Group& group, const wire::JoinAck& ack) override {
+    ordering.attached(group, ack.group, ack.position);
+    losses.expect(group, ack.group, ack.stream);
+  }
+  void leaves_parent(const Id& id) override { counts.take_leave(id); }
+  void reached_root(const Id& id) override { roots.become_root_of(id); }
+  void has_newer_list(const Group& group, const Id& id) override { states.offer_list(group, id); }
+
+  // --- Ordering::Root ---
+  PeerRef predecessor(const Id& id) const override {
+    const RootRecord* record = roots.record(id);
+    return record ? record->predecessor : PeerRef{};
+  }
+  PeerRef successor(const Id& id) const override {
+    const RootRecord* record = roots.record(id);
+    return record && record->own ? record->successor : PeerRef{};
+  }
+  void renew_epoch(const Id& id) override { roots.renew_epoch(id); }
 
   // --- Routed messages ---
   ForwardAction forward(PeerRef from, wire::Routed& message, PeerRef& next_hop);
@@ -106,7 +144,7 @@ struct Scribe::Parts {
   void on(PeerRef from, const wire::RequestCancel& m) { replier.on(from, m); }
   void on(PeerRef from, const wire::RootStates& m) { roots.on_states(from, m); }
   void on(PeerRef from, const wire::RootStatesAck& m) { roots.on_states_ack(from, m); }
-  void on(PeerRef from, const wire::ReplicaDigest& m) { roots.on_digest(from, m); }
+  void on(PeerRef from, const wire::ReplicaDigest& m) { states.on_digest(from, m); }
   void on(PeerRef from, const wire::RootStateRequest& m) { roots.on_state_request(from, m); }
   void on(PeerRef from, const wire::RootStateReply& m) { roots.on_state_reply(from, m); }
   void on(PeerRef from, const wire::EpochStart& m) { ordering.on_item(from, m); }
@@ -151,17 +189,21 @@ struct Scribe::Parts {
   LossReports losses;
   Tracking tracking;
   Tree tree;
-  Roots roots;
   Ordering ordering;
+  RootSearch search;
+  RootStates states;
+  Keeping keeping;
+  Roots roots;
+  RootAdministration changes;
   Publisher publisher;
   Dissemination dissemination;
+  Replier replier;
   Anycasts anycasts;
   Asker asker;
-  Replier replier;
   Requests requests;
   Administration administration;
-  Repair repair;
   MemberCounts counts;
+  Repair repair;
   LastMessages last;
   Relocations relocations;
   BottleneckRemover remover;
@@ -212,10 +254,10 @@ void Scribe::remove(const wire::GroupName& name, const TokenKey& key, StateCompl
 
 void Scribe::restore(const wire::GroupState& state) { parts_->roots.restore(state); }
 
-void Scribe::returned() { parts_->roots.returned(); }
+void Scribe::returned() { parts_->search.suspect_lost_states(); }
 
 void Scribe::written(const Id& group, std::uint64_t epoch, std::uint64_t version) {
-  parts_->roots.on_written(group, epoch, version);
+  parts_->keeping.on_written(group, epoch, version);
   parts_->tell_later();
 }
 
@@ -304,7 +346,7 @@ bool Scribe::ignores_subscribers(const Id& id) const {
 
 wire::Position Scribe::position(const Id& id) const {
   const Group* group = parts_->core.find(id);
-  return group && group->order ? Ordering::position(*group) : wire::Position{0, stream(id).latest};
+  return group && group->order ? group->position() : wire::Position{0, stream(id).latest};
 }
 
 wire::StreamState Scribe::stream(const Id& id) const {
@@ -349,7 +391,7 @@ void Scribe::receive(PeerRef from, wire::Message message) {
 void Scribe::tick() {
   Parts& parts = *parts_;
   parts.core.look_at_clock();
-  parts.core.next_wake = never;
+  parts.core.clock.clear_wake();
   const bool maintenance = parts.core.config.maintenance;
   if (maintenance) parts.repair.tick();
   parts.relocations.tick();
@@ -410,16 +452,16 @@ void Scribe::unreachable(PeerRef peer) {
 
 void Scribe::flush() {
   parts_->core.look_at_clock();
-  parts_->core.active_at = parts_->core.now();
+  parts_->core.clock.record_activity(parts_->core.now());
   parts_->watch();
-  parts_->roots.write_changes();
+  parts_->keeping.write_changes();
   if (parts_->core.upcalls.empty()) return;
   parts_->core.upcalls.run(parts_->core.events);
   parts_->tell_later();
 }
 
 void Scribe::parent_failed(PeerRef peer, const Id& group) {
-  parts_->tree.parent_failed(group, peer);
+  parts_->tree.give_up_parent(group, peer, Tree::Loss::failed);
   flush();
 }
 
@@ -430,12 +472,7 @@ void Scribe::child_failed(PeerRef peer) {
 
 // --- State ---
 
-std::vector<Id> Scribe::groups() const {
-  std::vector<Id> ids;
-  ids.reserve(parts_->core.groups.size());
-  for (const auto& [id, group] : parts_->core.groups) ids.push_back(id);
-  return ids;
-}
+std::vector<Id> Scribe::groups() const { return parts_->core.group_ids(); }
 
 std::optional<GroupView> Scribe::view(const Id& id) const {
   const Group* group = parts_->core.find(id);
@@ -450,7 +487,7 @@ std::optional<GroupView> Scribe::view(const Id& id) const {
   view.root_path = group->root_path();
   view.children = group->children.peers();
   view.ordered = group->order != nullptr;
-  view.position = Ordering::position(*group);
+  view.position = group->position();
   view.access = group->list();
   const MemberTally below = tally_of(*group, parts_->core.now());
   view.below = {below.members, below.complete == 1};
@@ -471,7 +508,9 @@ void Scribe::collect_peers(std::vector<PeerRef>& in_use) const {
   const Core& core = parts_->core;
   for (const auto& [id, group] : core.groups) group.collect_peers(in_use);
   core.neighbors.collect_peers(in_use);
-  parts_->roots.collect_peers(in_use);
+  parts_->search.collect_peers(in_use);
+  parts_->states.collect_peers(in_use);
+  parts_->keeping.collect_peers(in_use);
   parts_->tracking.collect_peers(in_use);
   parts_->dissemination.collect_peers(in_use);
   parts_->publisher.collect_peers(in_use);
@@ -529,7 +568,7 @@ void Scribe::measured(PeerRef peer, Duration round_trip) {
 void Scribe::activated() {
   parts_->tree.activated();
   parts_->roots.ring_changed();
-  parts_->roots.offer_kept();
+  parts_->states.offer_kept();
 }
 
 // `reason` is a literal, and lives as long as anybody.
@@ -591,10 +630,10 @@ bool Scribe::Parts::age(wire::RoutedBody& body, std::uint32_t waited_ms) {
 // unless it had to wait itself.
 bool Scribe::Parts::outlived(const wire::Publish& publish, std::uint32_t waited_ms) {
   const MonoTime came = core.now() - std::chrono::milliseconds(waited_ms);
-  if (publish.origin == core.self || came >= core.stale_until) return false;
+  if (publish.origin == core.self || !core.clock.is_stale(came)) return false;
   const Group* group = core.find(publish.group);
   const bool serves = group && group->serves_as_root();
-  const bool long_ago = !serves && core.stale_by >= core.config.request_timeout;
+  const bool long_ago = !serves && core.clock.stale_by() >= core.config.request_timeout;
   if (waited_ms == 0 && !long_ago) return false;
   ++core.counters.publishes_shed;
   return true;
@@ -604,7 +643,7 @@ bool Scribe::Parts::outlived(const wire::Publish& publish, std::uint32_t waited_
 // if its sender waits no longer, and has been told that nothing was done.
 std::shared_ptr<const wire::RoutedBody> Scribe::Parts::aged(const wire::Routed& message) {
   core.look_at_clock();
-  if (message.waited_ms == 0 && core.now() >= core.stale_until) return message.body;
+  if (message.waited_ms == 0 && !core.clock.is_stale(core.now())) return message.body;
   const auto* publish = std::get_if<wire::Publish>(message.body.get());
   if (publish && outlived(*publish, message.waited_ms)) return nullptr;
   auto older = std::make_shared<wire::RoutedBody>(*message.body);

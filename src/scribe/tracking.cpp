@@ -96,9 +96,8 @@ void Tracking::await_children(TrackedRound& round, const Group& group, PeerRef a
 }
 
 void Tracking::look_at(TrackedRound& round, MonoTime at) {
-  if (!core_.config.maintenance) return;
-  timers_.schedule(round.message().id, round.done() ? at : std::min(at, round.give_up_at()));
-  core_.wake_at(timers_.next());
+  core_.start_timer(timers_, round.message().id,
+                    round.done() ? at : std::min(at, round.give_up_at()));
 }
 
 void Tracking::settle(TrackedRound& round) {

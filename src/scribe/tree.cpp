@@ -11,11 +11,8 @@
 #include "scribe/group_name.hpp"
 #include "scribe/load_rule.hpp"
 #include "scribe/loss_reports.hpp"
-#include "scribe/member_counts.hpp"
 #include "scribe/membership.hpp"
-#include "scribe/ordering.hpp"
 #include "scribe/planted_bug.hpp"
-#include "scribe/roots.hpp"
 #include "scribe/tracking.hpp"
 
 namespace canopy::scribe {
@@ -66,23 +63,21 @@ void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion don
   if (!group) return fail_with(errc::limit);
   const wire::ProofRef proof =
       key ? core_.access.prove(id, wire::Right::join, key) : group->proof();
-  if (group->in_tree() && !may_be_member(*group, id, proof)) return fail_with(errc::denied);
+  if (group->in_tree() && !access_.may_be_member(*group, id, proof)) return fail_with(errc::denied);
   if (proof || group->access) group->ensure_access().proof = proof;
   if (!group->member) {
-    ordering_.begin_membership(*group);
-    core_.losses->begin_membership(*group);
+    listener_.membership_begins(*group);
     group->subscribers_full = false;
   }
   group->member = true;
   core_.members_changed(id);
   waiting_joins_[id].push_back(std::move(done));
   if (group->in_tree()) {
-    send_claim(*group, id);
+    access_.send_claim(*group, id);
     return complete(id, {});
   }
-  if (core_.config.maintenance && !user_joins_.contains(id)) {
-    user_joins_.schedule(id, core_.now() + core_.config.join_timeout);
-    core_.wake_at(user_joins_.next());
+  if (!user_joins_.contains(id)) {
+    core_.start_timer(user_joins_, id, core_.now() + core_.config.join_timeout);
   }
   if (fresh) look_for_parent(id, Duration::zero());
 }
@@ -104,7 +99,7 @@ void Tree::leave(const Id& id) {
   core_.place_changed(id);
   core_.members_changed(id);
   complete(id, errc::cancelled);
-  send_claim(*group, id);
+  access_.send_claim(*group, id);
   prune(id);
 }
 
@@ -154,15 +149,15 @@ Tree::Outcome Tree::on_join(const wire::GroupJoin& join, bool may_pass_on) {
     ++core_.counters.limits_met;
     return decline(wire::JoinRefusal::limit);
   }
-  if (has_too_many_entries(*group, join.child)) {
+  if (access_.has_too_many_entries(*group, join.child)) {
     ++core_.counters.child_limits_met;
     return decline(wire::JoinRefusal::limit);
   }
   Child& child = group->children.adopt(join.child, join.nonce, core_.now());
-  note_claim(*group, child, join);
-  ordering_.on_join(*group, join.group, join);
+  access_.note_claim(*group, child, join);
+  listener_.child_joins(*group, join);
   if (group->in_tree()) {
-    admit(*group, join.group, join.child);
+    if (access_.admit(*group, join.group, join.child)) acknowledge(*group, join.group, child);
   } else if (child.acknowledged) {
     forget_acknowledgement(*group, join.group, child);  // it asks again: answered when settled
   }
@@ -205,11 +200,11 @@ void Tree::acknowledge(Group& group, const Id& id, Child& child) {
   tracking_.child_taken(group, child.peer);
   core_.members_changed(id);
   core_.send(child.peer,
-             wire::JoinAck{id, child.nonce, path_below(group), Ordering::position(group),
-                           group.tracked, group.list(), to_wire(child.below), core_.last.newest(id),
-                           group.life(), LossReports::state(group)});
+             wire::JoinAck{id, child.nonce, path_below(group), group.position(), group.tracked,
+                           group.list(), to_wire(child.below), core_.last.newest(id), group.life(),
+                           LossReports::state(group)});
   if (child.below.watched && group.shown.known) core_.send(child.peer, presence_of(group, id));
-  ordering_.acknowledged(group, id);
+  listener_.child_acknowledged(group, id);
 }
 
 void Tree::forget_acknowledgement(const Group& group, const Id& id, Child& child) {
@@ -228,7 +223,7 @@ void Tree::remove_child(Group& group, const Id& id, PeerRef peer) {
   if (group.access) group.access->proofs.erase(peer);
   core_.place_changed(id);
   core_.members_changed(id);
-  ordering_.child_removed(group, peer);
+  listener_.child_removed(group, peer);
 }
 
 // It may still be there, and count on this node.
@@ -271,10 +266,9 @@ void Tree::adopt_old_root(const Id& id, PeerRef peer) {
 void Tree::look_for_parent(const Id& id, Duration delay, Way way) {
   Group* group = core_.find(id);
   CANOPY_ASSERT(group);
-  group->begin_join(core_.next_nonce(), way);
+  group->begin_join(next_nonce(), way);
   if (delay == Duration::zero() || !core_.config.maintenance) return send_join(id);
-  join_timers_.schedule(id, core_.now() + delay);
-  core_.wake_at(join_timers_.next());
+  core_.start_timer(join_timers_, id, core_.now() + delay);
 }
 
 // Not by others who would have to join first: where all ways to the root are by one that
@@ -290,7 +284,7 @@ void Tree::send_join(const Id& id) {
   const bool root = core_.pastry.active() && core_.pastry.is_root(id);
   if (root && core_.pastry.may_act(id)) {
     join_timers_.cancel(id);
-    roots_.become_root_of(id);
+    listener_.reached_root(id);
     return;
   }
   if (core_.config.maintenance) {
@@ -298,9 +292,8 @@ void Tree::send_join(const Id& id) {
     const Duration wait =
         std::min(core_.config.join_retry_interval * (1 << doublings), core_.config.join_retry_max);
     const Duration patience = patience_per_join * join_timers_.size();
-    join_timers_.schedule(id,
-                          core_.now() + core_.env.random().jittered(wait + patience, retry_jitter));
-    core_.wake_at(join_timers_.next());
+    core_.start_timer(join_timers_, id,
+                      core_.now() + core_.env.random().jittered(wait + patience, retry_jitter));
   }
   // activated() goes on from here, or the next try: the root before may still act.
   if (!core_.pastry.active() || root) return;
@@ -308,7 +301,7 @@ void Tree::send_join(const Id& id) {
       group->way() == Way::detour || group->join_attempts() >= attempts_before_detour;
   group->join_sent();
   ++core_.counters.joins_sent;
-  wire::GroupJoin join = make_join(*group, id, group->join_nonce());
+  wire::GroupJoin join = access_.make_join(*group, id, group->join_nonce());
   join.straight = group->way() == Way::straight;
   const PeerRef first_hop = detour ? random_first_hop() : PeerRef{};
   if (first_hop) {
@@ -336,9 +329,9 @@ void Tree::ask_candidate(const Id& id, PeerRef candidate, std::uint32_t entries)
     farewells_.cancel(id);
     group->take_untold_parent();
   }
-  group->ask(candidate, core_.next_nonce());
+  group->ask(candidate, next_nonce());
   ++core_.counters.joins_sent;
-  core_.send(candidate, make_join(*group, id, core_.last_nonce, entries));
+  core_.send(candidate, access_.make_join(*group, id, last_nonce_, entries));
 }
 
 // For a candidate that has taken this node; the parent may be lost already.
@@ -377,19 +370,13 @@ void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
       plan_farewell(*group, id);
       refuse_pending_ancestors(*group, id);
       take_list(*group, id, ack.access, ack.life.value_or(group->life()));
-      ordering_.attached(*group, id, ack.position);
-      core_.losses->expect(*group, id, ack.stream);
+      listener_.attached(*group, ack);
       settled(id, group->root_path() != path_before);
       core_.place_changed(id);
       prune(id);  // the refused may have been all that it was in the tree for
       break;
     }
-    case AckVerdict::path_changed:
-      path_changed(*group, id, path_before);
-      take_list(*group, id, ack.access, ack.life.value_or(group->life()));
-      core_.members_changed(id);
-      check_membership(id);
-      break;
+    case AckVerdict::path_changed: path_changed(*group, id, path_before); [[fallthrough]];
     case AckVerdict::unchanged:
       take_list(*group, id, ack.access, ack.life.value_or(group->life()));
       core_.members_changed(id);
@@ -427,12 +414,13 @@ void Tree::settled(const Id& id, bool path_changed) {
   core_.members_changed(id);
   if (path_changed) tell_children_path(*group, id);
   for (const PeerRef peer : group->children.peers()) {
-    const Child& child = *group->children.find(peer);
-    if (!child.acknowledged && child.nonce != 0) admit(*group, id, peer);
+    Child& child = *group->children.find(peer);
+    if (child.acknowledged || child.nonce == 0) continue;
+    if (access_.admit(*group, id, peer)) acknowledge(*group, id, child);
   }
   if (!group->member) return;
-  if (may_be_member(*group, id)) {
-    send_claim(*group, id);  // its JOIN may have been sent before it was a member
+  if (access_.may_be_member(*group, id)) {
+    access_.send_claim(*group, id);  // its JOIN may have been sent before it was a member
     complete(id, {});
   } else {
     end_membership(id, errc::denied);
@@ -448,7 +436,7 @@ void Tree::on_join_refused(PeerRef from, const wire::JoinRefused& refusal) {
     dropped_by_parent(*group, refusal.group);
     // Its word to the parent may have got lost: the answer to a JOIN is final.
     if (refusal.reason == wire::JoinRefusal::denied && group->member &&
-        may_be_member(*group, refusal.group)) {
+        access_.may_be_member(*group, refusal.group)) {
       return look_for_parent(refusal.group, Duration::zero());
     }
   } else if (group->standing() != Standing::joining || refusal.nonce != group->join_nonce()) {
@@ -470,8 +458,8 @@ void Tree::look_for_room(Group& group, const Id& id) {
   if (!core_.config.maintenance) return;
   if (group.refused_for_want_of_room < room_refusals_max) {
     group.take_detour();
-    join_timers_.schedule(id, core_.now() + core_.env.random().jittered(detour_delay, 0.5));
-    core_.wake_at(join_timers_.next());
+    core_.start_timer(join_timers_, id,
+                      core_.now() + core_.env.random().jittered(detour_delay, 0.5));
   } else if (user_joins_.contains(id)) {
     give_up_join(id);
   }
@@ -543,15 +531,14 @@ void Tree::plan_farewell(Group& group, const Id& id) {
   group.welcome_former_until(core_.now() + core_.config.heartbeat_interval);
   if (!group.untold_parent()) return;
   if (!core_.config.maintenance) return say_farewell(group, id);
-  farewells_.schedule(id, core_.now() + core_.config.heartbeat_interval / farewell_share);
-  core_.wake_at(farewells_.next());
+  core_.start_timer(farewells_, id, core_.now() + core_.config.heartbeat_interval / farewell_share);
 }
 
 void Tree::say_farewell(Group& group, const Id& id) {
   farewells_.cancel(id);
   const PeerRef former = group.untold_parent();
   if (!former) return;
-  send_leave(former, id, core_.last_nonce);
+  send_leave(former, id, last_nonce_);
   core_.unsettle(group, id);
   // Else it is told once more, by whom this node is answered for.
   if (group.in_tree() || !group.needed()) group.take_untold_parent();
@@ -574,9 +561,9 @@ void Tree::prune(const Id& id) {
   Group* group = core_.find(id);
   if (!group || group->needed()) return;
   join_timers_.cancel(id);
-  claim_checks_.cancel(id);
+  access_.forget(id);
   if (group->parent()) {
-    core_.counts->take_leave(id);
+    listener_.leaves_parent(id);
     forget_parent(*group, id);
     send_leave(group->parent(), id, group->join_nonce(), wire::LeaveReason::gone);
   }
@@ -626,15 +613,17 @@ void Tree::disclaim(PeerRef from, const Id& id) {
   if (farewell_planned || (group && group->standing() == Standing::joining)) return;
   // Two roots: this one's tree is not below the other's yet.
   if (group && group->serves_as_root()) {
-    return send_leave(from, id, core_.last_nonce, wire::LeaveReason::orphaned);
+    return send_leave(from, id, last_nonce_, wire::LeaveReason::orphaned);
   }
-  send_leave(from, id, core_.last_nonce);
+  send_leave(from, id, last_nonce_);
 }
 
 void Tree::tick() {
   for (const Id& id : user_joins_.take_due(core_.now())) give_up_join(id);
   for (const Id& id : farewells_.take_due(core_.now())) say_farewell(*core_.find(id), id);
-  for (const Id& id : claim_checks_.take_due(core_.now())) deny_silent_children(id);
+  for (const Id& id : access_.take_due()) {
+    if (access_.deny_silent_children(id)) prune(id);
+  }
   for (const Id& id : join_timers_.take_due(core_.now())) {
     const Group* group = core_.find(id);
     if (group && group->standing() == Standing::joining) send_join(id);

@@ -1,8 +1,7 @@
 // Growing and keeping the trees: JOINs and LEAVEs, parents and children, the
-// path from the root; and who may be in them (tree_access.cpp).
+// path from the root; and who may be in them (TreeAccess).
 //
-// A part of a Scribe node; shares its Core and asks Roots where this node turns
-// out to be a group's root. Not thread-safe.
+// A part of a Scribe node; shares its Core. Not thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -16,17 +15,36 @@
 #include "scribe/core.hpp"
 #include "scribe/deadline_set.hpp"
 #include "scribe/operations.hpp"
+#include "scribe/tree_access.hpp"
 
 namespace canopy::scribe {
 
-class Ordering;
-class Roots;
 class Tracking;
 
 class Tree {
  public:
-  Tree(Core& core, Roots& roots, Ordering& ordering, Tracking& tracking)
-      : core_(core), roots_(roots), ordering_(ordering), tracking_(tracking) {}
+  // Lets the parts above Tree react to changes. Calls are synchronous and may re-enter Tree.
+  struct Listener {
+    virtual ~Listener() = default;
+    virtual void membership_begins(Group& group) = 0;
+    virtual void child_joins(Group& group, const wire::GroupJoin& join) = 0;
+    virtual void child_acknowledged(Group& group, const Id& id) = 0;
+    virtual void child_removed(Group& group, PeerRef child) = 0;
+    virtual void attached(Group& group, const wire::JoinAck& ack) = 0;
+    virtual void leaves_parent(const Id& id) = 0;
+    // This node looked for a parent, but is itself the closest to the group's id.
+    virtual void reached_root(const Id& id) = 0;
+    // This node was given an older access list than the one it has.
+    virtual void has_newer_list(const Group& group, const Id& id) = 0;
+  };
+
+  Tree(Core& core, Listener& listener, Tracking& tracking)
+      : core_(core),
+        listener_(listener),
+        tracking_(tracking),
+        access_(core,
+                [this](Group& group, const Id& id, PeerRef peer) { lose_child(group, id, peer); }) {
+  }
 
   // --- The node's own membership ---
   // `key`: of a token, to be shown where the group asks for one.
@@ -46,7 +64,9 @@ class Tree {
   void on_leave(PeerRef from, const wire::Leave& leave);
   void on_orphaned(PeerRef from, const wire::Orphaned& orphaned);
   void on_access_update(PeerRef from, const wire::AccessUpdate& update);
-  void on_access_claim(PeerRef from, const wire::AccessClaim& claim);
+  void on_access_claim(PeerRef from, const wire::AccessClaim& claim) {
+    if (access_.on_claim(from, claim)) prune(claim.group);
+  }
   void on_root_path(PeerRef from, const wire::RootPathUpdate& update);
   // A peer takes this node for its child in a group, and is told that it is not;
   // of a flood of such messages, not each is answered.
@@ -65,7 +85,6 @@ class Tree {
   void parent_lost(PeerRef peer, Loss loss, Duration spread);
   // In one group.
   void give_up_parent(const Id& id, PeerRef peer, Loss loss);
-  void parent_failed(const Id& id, PeerRef peer);
   void child_lost(PeerRef peer);
   // One edge only: the child is dead, or found by repair to be none.
   void strike_child(const Id& id, PeerRef peer, Loss loss);
@@ -102,10 +121,14 @@ class Tree {
   void tick();
   MonoTime next_deadline() const {
     return std::min(
-        {join_timers_.next(), farewells_.next(), user_joins_.next(), claim_checks_.next()});
+        {join_timers_.next(), farewells_.next(), user_joins_.next(), access_.next_deadline()});
   }
 
  private:
+  std::uint32_t next_nonce() noexcept {
+    if (++last_nonce_ == 0) ++last_nonce_;
+    return last_nonce_;
+  }
   PeerRef random_first_hop();         // empty if there is nobody else
   void look_elsewhere(const Id& id);  // after a loop
   void look_for_room(Group& group, const Id& id);
@@ -119,23 +142,11 @@ class Tree {
   void refuse(const wire::GroupJoin& join, wire::JoinRefusal reason);
 
   // --- Access ---
-  wire::GroupJoin make_join(const Group& group, const Id& id, std::uint32_t nonce,
-                            std::uint32_t entries = 0) const;
-  bool may_be_member(const Group& group, const Id& id) const;
-  bool may_be_member(const Group& group, const Id& id, const wire::ProofRef& proof) const;
-  void note_claim(Group& group, Child& child, const wire::GroupJoin& join) const;
-  bool may_be_child(Group& group, const Id& id, const Child& child, const wire::ProofRef& proof);
-  bool admit(Group& group, const Id& id, PeerRef peer);
-  void deny(Group& group, const Id& id, PeerRef peer);
-  void doubt_children(Group& group, const Id& id);
-  void deny_silent_children(const Id& id);
-  void send_claim(const Group& group, const Id& id);
   void end_membership(const Id& id, errc reason);
   void on_denied(const Id& id);
   void dropped_by_parent(Group& group, const Id& id);
   // Of the edge to this child, as told_path_hash is another than before.
   void change_path_hash(const Group& group, const Id& id, const Child& child, std::uint64_t before);
-  bool has_too_many_entries(const Group& group, PeerRef child) const;
 
   void send_leave(PeerRef to, const Id& id, std::uint32_t nonce);
   void send_leave(PeerRef to, const Id& id, std::uint32_t nonce, wire::LeaveReason reason);
@@ -156,16 +167,15 @@ class Tree {
   void complete(const Id& id, boost::system::error_code error);
   void tell_end(const Id& id, boost::system::error_code error);
   void give_up_join(const Id& id);
-  std::vector<Id> groups_where(PeerRef parent) const;
 
   Core& core_;
-  Roots& roots_;
-  Ordering& ordering_;
+  Listener& listener_;
   Tracking& tracking_;
+  TreeAccess access_;
+  std::uint32_t last_nonce_ = 0;  // of JOINs; 0 is never drawn
   DeadlineSet<Id> join_timers_;
-  DeadlineSet<Id> farewells_;     // LEAVEs that former parents are owed
-  DeadlineSet<Id> user_joins_;    // of waiting_joins_, the first's
-  DeadlineSet<Id> claim_checks_;  // by when children have to answer a new access list
+  DeadlineSet<Id> farewells_;   // LEAVEs that former parents are owed
+  DeadlineSet<Id> user_joins_;  // of waiting_joins_, the first's
   std::map<Id, std::vector<Completion>> waiting_joins_;
   // Against floods: the latest stray that was answered.
   PeerRef stray_peer_;

@@ -101,6 +101,76 @@ void Tree::drop_looped_parent(Group& group, const Id& id) {
   look_elsewhere(id);
 }
 
+// --- The access list ---
+
+void Tree::check_membership(const Id& id) {
+  const Group* group = core_.find(id);
+  if (group && group->member && group->in_tree() && !access_.may_be_member(*group, id)) {
+    end_membership(id, errc::denied);
+  } else {
+    prune(id);  // its children may have been denied
+  }
+}
+
+void Tree::end_membership(const Id& id, errc reason) {
+  tell_end(id, reason);
+  core_.place_changed(id);
+  prune(id);
+}
+
+void Tree::on_denied(const Id& id) {
+  Group* group = core_.find(id);
+  if (group->member) end_membership(id, errc::denied);
+  group = core_.find(id);
+  if (!group || group->standing() != Standing::joining) return;
+  if (!group->needed()) return prune(id);
+  look_for_parent(id, core_.config.join_retry_interval);  // for its children, who need no right
+}
+
+// It has forgotten this node already, which is to tell who answers for it.
+void Tree::dropped_by_parent(Group& group, const Id& id) {
+  say_farewell(group, id);
+  const PeerRef parent = group.parent();
+  forget_parent(group, id);
+  group.drop_parent();
+  group.owe_leave_to(parent);
+}
+
+void Tree::take_list(Group& group, const Id& id, const wire::AccessRef& list, std::uint32_t life) {
+  const wire::AccessRef known = group.list();
+  if (life == group.life() && mark_of(known) == mark_of(list)) return;
+  // Nobody takes a list of the same life away, or back to an earlier version: what this
+  // node has was lost with all who were to keep it.
+  const bool later = life == group.life() && known && (!list || descends(*known, *list));
+  if (life < group.life() || later) return listener_.has_newer_list(group, id);
+  const Edge above = edge_above(group, id);
+  group.ensure_access().list = list;
+  group.access->life = life;
+  if (group.parent()) {
+    core_.neighbors.change(group.parent(), Side::child_of, above, edge_above(group, id));
+  }
+  const std::uint64_t before = group.told_path_hash;
+  group.told_path_hash = edge_hash(core_, group, path_below(group));
+  for (const Child& child : group.children) {
+    if (!child.acknowledged) continue;
+    change_path_hash(group, id, child, before);
+    core_.send(child.peer, wire::AccessUpdate{id, list, life});
+  }
+  access_.doubt_children(group, id);
+}
+
+void Tree::on_access_update(PeerRef from, const wire::AccessUpdate& update) {
+  Group* group = core_.find(update.group);
+  if (!group || group->judge(from, core_.now()) == SenderVerdict::stray) {
+    return answer_stray(from, update.group);
+  }
+  if (from != group->parent()) return;
+  take_list(*group, update.group, update.access, update.life.value_or(group->life()));
+  check_membership(update.group);
+  group = core_.find(update.group);
+  if (group) access_.send_claim(*group, update.group);
+}
+
 // --- Lost neighbours ---
 
 void Tree::lose_parent(Group& group, const Id& id, Loss loss, Duration spread) {
@@ -119,7 +189,8 @@ void Tree::lose_parent(Group& group, const Id& id, Loss loss, Duration spread) {
 }
 
 void Tree::parent_lost(PeerRef peer, Loss loss, Duration spread) {
-  for (const Id& id : groups_where(peer)) lose_parent(*core_.find(id), id, loss, spread);
+  const auto below = [&](const Group& group) { return group.parent() == peer; };
+  for (const Id& id : core_.groups_where(below)) lose_parent(*core_.find(id), id, loss, spread);
 }
 
 void Tree::give_up_parent(const Id& id, PeerRef peer, Loss loss) {
@@ -127,25 +198,9 @@ void Tree::give_up_parent(const Id& id, PeerRef peer, Loss loss) {
   if (group && group->parent() == peer) lose_parent(*group, id, loss, Duration::zero());
 }
 
-void Tree::parent_failed(const Id& id, PeerRef peer) {
-  Group* group = core_.find(id);
-  if (group && group->parent() == peer) lose_parent(*group, id, Loss::failed, Duration::zero());
-}
-
-std::vector<Id> Tree::groups_where(PeerRef parent) const {
-  std::vector<Id> ids;
-  for (const auto& [id, group] : core_.groups) {
-    if (group.parent() == parent) ids.push_back(id);
-  }
-  return ids;
-}
-
 void Tree::child_lost(PeerRef peer) {
-  std::vector<Id> ids;
-  for (const auto& [id, group] : core_.groups) {
-    if (group.children.contains(peer)) ids.push_back(id);
-  }
-  for (const Id& id : ids) strike_child(id, peer, Loss::failed);
+  const auto above = [&](const Group& group) { return group.children.contains(peer); };
+  for (const Id& id : core_.groups_where(above)) strike_child(id, peer, Loss::failed);
 }
 
 void Tree::strike_child(const Id& id, PeerRef peer, Loss loss) {
@@ -182,17 +237,12 @@ void Tree::step_down_below(Group& group, const Id& id, PeerRef root) {
 }
 
 void Tree::activated() {
-  std::vector<Id> ids;
-  for (const auto& [id, group] : core_.groups) {
-    if (group.standing() == Standing::joining) ids.push_back(id);
-  }
-  for (const Id& id : ids) send_join(id);
+  const auto joining = [](const Group& group) { return group.standing() == Standing::joining; };
+  for (const Id& id : core_.groups_where(joining)) send_join(id);
 }
 
 void Tree::depart() {
-  std::vector<Id> ids;
-  for (const auto& [id, group] : core_.groups) ids.push_back(id);
-  for (const Id& id : ids) {
+  for (const Id& id : core_.group_ids()) {
     Group& group = *core_.find(id);
     join_timers_.cancel(id);
     group.member = false;
@@ -217,9 +267,7 @@ void Tree::send_off(Group& group, const Id& id, PeerRef peer) {
 }
 
 void Tree::leave_all() {
-  std::vector<Id> ids;
-  for (const auto& [id, group] : core_.groups) ids.push_back(id);
-  for (const Id& id : ids) {
+  for (const Id& id : core_.group_ids()) {
     Group& group = *core_.find(id);
     for (const PeerRef peer : group.children.peers()) lose_child(group, id, peer);
     if (group.root_role()) group.step_down();
