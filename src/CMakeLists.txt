@@ -11,7 +11,8 @@ canopy_layer(store DEPENDS base LIBS RocksDB::rocksdb ZLIB::ZLIB)
 canopy_layer(queue DEPENDS base store)
 canopy_layer(net DEPENDS base wire LIBS spdlog::spdlog OpenSSL::SSL)
 canopy_layer(gateway DEPENDS base queue net LIBS OpenSSL::SSL)
-canopy_layer(node DEPENDS base wire pastry scribe store queue net gateway)
+canopy_layer(node WITH runtime service control daemon
+  DEPENDS base wire pastry scribe store queue net gateway)
 canopy_layer(sim DEPENDS base wire pastry scribe)
 
 # For programs that embed a node or a gateway: add_subdirectory(), then this target.

@@ -12,12 +12,29 @@ function(canopy_existing out)
   set(${out} ${found} PARENT_SCOPE)
 endfunction()
 
-# canopy_layer(<name> [DEPENDS <layer>...] [LIBS <target>...])
-# src/<name>/*.cpp -> static library canopy_<name>.
+# canopy_sources(<out> <root> FOLDERS <folder>... PATTERNS <glob>...)
+# The matching files, sorted by file name so that moving one does not regroup the unity units.
+function(canopy_sources out root)
+  cmake_parse_arguments(arg "" "" "FOLDERS;PATTERNS" ${ARGN})
+  set(sources)
+  foreach(folder IN LISTS arg_FOLDERS)
+    list(TRANSFORM arg_PATTERNS PREPEND ${PROJECT_SOURCE_DIR}/${root}/${folder}/
+         OUTPUT_VARIABLE patterns)
+    file(GLOB found CONFIGURE_DEPENDS ${patterns})
+    list(APPEND sources ${found})
+  endforeach()
+  list(SORT sources COMPARE FILE_BASENAME)
+  set(${out} ${sources} PARENT_SCOPE)
+endfunction()
+
+# canopy_layer(<name> [WITH <folder>...] [DEPENDS <layer>...] [LIBS <target>...])
+# src/<name> and its subfolders -> static library canopy_<name>.
+# WITH: further layers that share this library and its test program, which shortens the build.
 function(canopy_layer name)
-  cmake_parse_arguments(arg "" "" "DEPENDS;LIBS" ${ARGN})
+  cmake_parse_arguments(arg "" "" "WITH;DEPENDS;LIBS" ${ARGN})
   set_property(GLOBAL APPEND PROPERTY CANOPY_LAYERS ${name})
-  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${name}/*.cpp)
+  set_property(GLOBAL PROPERTY CANOPY_WITH_${name} ${arg_WITH})
+  canopy_sources(sources src FOLDERS ${name} ${arg_WITH} PATTERNS *.cpp */*.cpp)
   if(NOT sources)
     return()
   endif()
@@ -81,7 +98,7 @@ set(CANOPY_REALTIME_FOLDERS store net gateway node tools system compat)
 
 # canopy_tests(<folder> [SERIAL] [SERIAL_SCRIPTS <name>...] [DEPENDS <layer>...]
 #              [LIBS <target>...] [PROGRAMS <target>...])
-# tests/<folder>/*.cpp -> program <folder>_test, each of its cases a test of ctest;
+# tests/<folder>/*.cpp and */*_test.cpp -> program <folder>_test, each of its cases a test of ctest;
 # tests/<folder>/*_test.py -> one test each, which finds the programs in CANOPY_BIN_DIR.
 # SERIAL, SERIAL_SCRIPTS: cases, or scripts, that measure times or keep the whole machine
 # busy, so no other real-time test runs beside them. PROGRAMS: what they start.
@@ -98,7 +115,8 @@ function(canopy_tests folder)
   if(arg_SERIAL)
     set(serial ON)
   endif()
-  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${folder}/*.cpp)
+  get_property(with GLOBAL PROPERTY CANOPY_WITH_${folder})
+  canopy_sources(sources tests FOLDERS ${folder} ${with} PATTERNS *.cpp */*_test.cpp)
   if(sources)
     list(TRANSFORM arg_DEPENDS PREPEND canopy_)
     canopy_existing(below canopy_test_support ${arg_DEPENDS})
@@ -122,7 +140,7 @@ function(canopy_tests folder)
       PROPERTIES TIMEOUT 300 RUN_SERIAL ${serial} LABELS ${label})
   endif()
 
-  file(GLOB scripts CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${folder}/*_test.py)
+  canopy_sources(scripts tests FOLDERS ${folder} ${with} PATTERNS *_test.py)
   foreach(script IN LISTS scripts)
     cmake_path(GET script STEM stem)
     add_test(NAME ${folder}.${stem} COMMAND Python3::Interpreter -B ${script})

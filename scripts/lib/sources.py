@@ -5,13 +5,25 @@ import pathlib
 import re
 import sys
 
+# The layers that are built into the library canopy_node.
+NODE_LAYERS = ["runtime", "node", "service", "control", "daemon"]
+
 # The layers of src/, in order: each may include only those before it. raft, cells, topic and
 # placement are still to come.
 LAYERS = ["base", "wire", "pastry", "scribe", "raft", "store", "cells", "queue", "topic",
-          "placement", "net", "gateway", "node", "sim"]
+          "placement", "net", "gateway", *NODE_LAYERS, "sim"]
+
+# The subfolders of a layer, in order: each may include only those before it. The files directly in
+# the layer's folder come last.
+SUBFOLDERS = {
+    "scribe": ["common", "state", "flow", "members", "tree", "order", "root", "publish", "request"],
+    "queue": ["text", "api", "policy", "validation", "format", "state", "handlers"],
+    "node": ["disk", "bootstrap", "convert", "subscriptions"],
+    "sim": ["topology", "engine", "model", "check", "scenario", "fuzz", "experiments"],
+}
 
 # Layers that never touch a clock, a socket, a thread or a global random source.
-SANS_IO = [layer for layer in LAYERS if layer not in ("store", "net", "gateway", "node")]
+SANS_IO = [layer for layer in LAYERS if layer not in ("store", "net", "gateway", *NODE_LAYERS)]
 
 CPP_FOLDERS = ["include", "src", "tests", "tools"]
 TEXT_FOLDERS = CPP_FOLDERS + ["proto", "scripts", ".ci"]

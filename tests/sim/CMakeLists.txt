@@ -4,7 +4,7 @@
 function(canopy_sim_with_planted_bugs)
   set(planted)
   foreach(layer IN LISTS ARGN)
-    file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${layer}/*.cpp)
+    get_target_property(sources canopy_${layer} SOURCES)
     foreach(source IN LISTS sources)
       file(STRINGS ${source} mentions REGEX "planted_bug")
       if(mentions)

@@ -77,6 +77,30 @@ class LayersTest(CheckTest):
         self.plant("src/sim/world.cpp", "#include <canopy/node.hpp>\n")
         self.assert_caught("check-layers", "src/sim/world.cpp:1:", "below the public interface")
 
+    def test_orders_the_subfolders_of_a_layer(self):
+        self.plant("src/scribe/root/roots.cpp", '#include "scribe/tree/tree.hpp"\n')
+        self.plant("src/scribe/scribe.cpp", '#include "scribe/root/roots.hpp"\n')
+        self.plant("tests/scribe/tree/tree_test.cpp", '#include "scribe/scribe.hpp"\n')
+        self.assert_clean("check-layers")
+        self.plant("src/scribe/state/core.cpp",
+                   '#include "scribe/root/roots.hpp"\n#include "scribe/scribe.hpp"\n')
+        self.assert_caught("check-layers", "core.cpp:1:", "core.cpp:2:", "only common, state")
+
+    def test_catches_an_unlisted_subfolder(self):
+        self.plant("src/scribe/misc/things.cpp", "int things;\n")
+        self.assert_caught("check-layers", "src/scribe/misc is not in SUBFOLDERS")
+
+    def test_catches_a_cycle_through_a_source_file_or_a_forward_declaration(self):
+        self.plant("src/scribe/roots.hpp", '#include "scribe/tree.hpp"\nclass Roots {};\n')
+        self.plant("src/scribe/tree.hpp", "")
+        for name, text in [("tree.cpp", '#include "scribe/roots.hpp"\n'),
+                           ("tree_upkeep.cpp", '#include "scribe/roots.hpp"\n'),
+                           ("tree.hpp", "class Roots;\n")]:
+            self.assert_clean("check-layers")
+            self.plant(f"src/scribe/{name}", text)
+            self.assert_caught("check-layers", "dependency cycle: roots -> tree -> roots")
+            self.plant(f"src/scribe/{name}", "")
+
     def test_catches_a_folder_that_is_no_layer(self):
         self.plant("src/misc/things.cpp", "int things;\n")
         self.assert_caught("check-layers", "src/misc is no layer")
