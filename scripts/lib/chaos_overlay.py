@@ -1,19 +1,16 @@
-"""Disturbs a cluster of real daemons while members receive, and tells what they missed.
+"""Injects faults into a cluster of real daemons under load, and reports what subscribers missed.
 
-Each daemon has a network of its own, with a link to all others that loses some packets. Some
-daemons publish all the time, to an ordered group and to a best-effort one, and wait for the root's
-word of each message; most are members of both. By a schedule that the seed gives, daemons are
-killed and started again, stopped and continued, cut off in both directions or in one, cut off from
-the next on the ring only, and the cluster is split in two. At the end everything is healed.
+Each daemon runs in its own network namespace with a lossy link. Some daemons publish continuously
+to an ordered and a best-effort group, and most subscribe to both. On a seeded schedule, daemons are
+killed and restarted, paused, or disconnected (both ways, one way, or from one ring neighbour), and
+the cluster is split in two. All faults are healed at the end.
 
-  promised  acknowledged messages of the ordered group are delivered, or told as a gap, to every
-            member that was there; all have one order, without holes that are not told; nothing
-            comes twice (in the best-effort group: within 128 messages); no daemon ends by itself;
-            after the end all daemons are one ring, and every member gets what is published then
-  counted   for each fault: the longest time that a member got nothing, how many deliveries of
-            acknowledged messages are missing, and what members were told of that
+  checked   Every acknowledged message of the ordered group is delivered or reported as a gap, in
+            the same order everywhere. Nothing arrives twice (best-effort: within 128 messages).
+            No daemon exits unexpectedly. Afterwards there is one ring, and delivery works.
+  measured  For each fault: the longest pause in delivery, and the missed and reported messages.
 
-A member that is hit itself, by a fault of one daemon, does not count for the longest pause.
+The longest pause excludes a daemon that is itself the target of the fault.
 """
 
 import argparse
@@ -419,21 +416,21 @@ def parse():
     parser.add_argument("--bin", type=pathlib.Path, default=pathlib.Path("build/release/bin"),
                         metavar="DIR", help="the folder of canopyd and canopy; else they are built")
     parser.add_argument("--daemons", type=number(int, 5, 200), default=30, metavar="N",
-                        help="(30)")
+                        help="number of daemons (30)")
     parser.add_argument("--seconds", type=number(float, 10, 86_400), default=300, metavar="S",
-                        help="how long it is disturbed (300)")
-    parser.add_argument("--seed", type=int, default=1, metavar="N", help="of the schedule (1)")
+                        help="duration of the fault schedule (300)")
+    parser.add_argument("--seed", type=int, default=1, metavar="N", help="schedule seed (1)")
     parser.add_argument("--rate", type=number(float, 1, 1000), default=20, metavar="R",
                         help="messages a second to each group (20)")
     parser.add_argument("--loss", type=number(float, 0, 50), default=0.5, metavar="P",
                         help="percent of packets that get lost (0.5)")
     parser.add_argument("--delay", type=number(int, 0, 1000), default=5, metavar="MS",
-                        help="of each packet, one way (5), if the kernel can")
-    parser.add_argument("--json", action="store_true", help="one object with every figure")
+                        help="one-way packet delay, if the kernel supports it (5)")
+    parser.add_argument("--json", action="store_true", help="print one JSON object")
     parser.add_argument("--keep", action="store_true",
-                        help="keep logs and events in a folder, and say which")
+                        help="keep logs and events and print their directory")
     parser.add_argument("--try", dest="tries", action="store_true",
-                        help="only say, by the status, whether it can be done here")
+                        help="only check that this machine can run it (exit status)")
     parser.add_argument("--folder", type=pathlib.Path, help=argparse.SUPPRESS)
     return parser.parse_args()
 
@@ -443,7 +440,7 @@ def inside(options):
     try:
         chaos = Chaos(options, options.folder)
     except network.NotAllowed as problem:
-        print(f"chaos: skipped, no networks of its own here: {problem}", file=sys.stderr)
+        print(f"chaos: skipped, cannot create network namespaces: {problem}", file=sys.stderr)
         return network.NOT_ALLOWED
     if options.tries:
         return 0

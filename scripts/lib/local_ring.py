@@ -186,7 +186,7 @@ def show_once(ring):
             raise Failure(f"publishing failed: {publish.stderr.strip()}")
         arrived, complaint = join.communicate(timeout=DELIVERY_TIMEOUT_S + UP_TIMEOUT_S)
     except subprocess.TimeoutExpired as expired:
-        raise Failure(f"no end of: {' '.join(map(str, expired.cmd))}") from expired
+        raise Failure(f"timed out: {' '.join(map(str, expired.cmd))}") from expired
     finally:
         if join.poll() is None:
             join.kill()
@@ -256,7 +256,7 @@ Join a group in another terminal, and leave it with Ctrl-C:
 Publish into it from a third:
   {program} --control {first.control} publish demo 'hello'
 
-Look around:
+Inspect the cluster:
   {program} --control {first.control} ring
   {program} --control {first.control} tree demo
 
@@ -305,7 +305,7 @@ def run(args):
         stubborn = ring.stop()
         shutil.rmtree(folder, ignore_errors=True)
     if stubborn:
-        raise Failure(f"killed after {STOP_TIMEOUT_S} s without heed to SIGTERM: "
+        raise Failure(f"killed after {STOP_TIMEOUT_S} s for ignoring SIGTERM: "
                       f"{', '.join(stubborn)}")
 
 

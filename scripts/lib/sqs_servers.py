@@ -119,7 +119,7 @@ def add_bench_options(parser):
     parser.add_argument("--bin", type=pathlib.Path, default=build,
                         help="the folder of canopyd and canopy-bench (build/release/bin)")
     parser.add_argument("--directory", type=pathlib.Path, default=pathlib.Path.cwd(),
-                        help="a folder on the disk that matters, for a temporary one (.)")
+                        help="where to put temporary data, on the disk to measure (.)")
     parser.add_argument("--canopyd", action="append", default=[], metavar="OPTION",
                         help="one more word for canopyd, as in --canopyd=--gateway-threads=2")
     parser.add_argument("--json", action="store_true", help="one object with every figure")

@@ -128,7 +128,7 @@ class OptionTable::Collector {
                         name, OptionSource::environment};
       } else if (const auto near = suggest_variable(name, value, known); !near.empty()) {
         warnings.push_back(
-            fmt::format("{} is no option and is ignored: did you mean {}?", name, near));
+            fmt::format("{} is not an option and is ignored: did you mean {}?", name, near));
       }
     }
   }
@@ -194,7 +194,7 @@ class OptionTable::Collector {
     for (const auto& option : table_.options_)
       if (option->in_file()) known.push_back(option->name());
     const std::string_view near = nearest_word(key, known);
-    if (near.empty()) return fmt::format(": {} --help lists all", table_.program_);
+    if (near.empty()) return fmt::format(": {} --help-all lists all options", table_.program_);
     return fmt::format(": did you mean '{}'?", near);
   }
 
@@ -290,22 +290,26 @@ std::vector<std::string> OptionTable::apply(const OptionInputs& inputs) {
 }
 
 std::string OptionTable::suggest_flag(std::string_view word) const {
-  std::vector<std::string> known{"help", "version"};
+  std::vector<std::string> known{"help", "help-all", "version"};
   for (const auto& option : options_) known.push_back(option->flag());
   word.remove_prefix(std::min(word.find_first_not_of('-'), word.size()));
   const std::string_view near = nearest_word(word, known);
-  if (near.empty()) return fmt::format(": {} --help lists all options", program_);
+  if (near.empty()) return fmt::format(": {} --help-all lists all options", program_);
   return fmt::format(": did you mean --{}?", near);
 }
 
-std::string OptionTable::help() const {
+std::string OptionTable::help(const std::vector<std::string>& only) const {
   constexpr std::size_t left = 28;
   constexpr std::size_t width = 80;
   std::string out;
   const auto list_group = [&](const std::string& group, const std::string& title) {
-    out += fmt::format("{}{}:\n", out.empty() ? "" : "\n", title);
+    std::string heading = fmt::format("{}{}:\n", out.empty() ? "" : "\n", title);
     for (const auto& option : options_) {
       if (group_of(*option) != group) continue;
+      if (!only.empty() && std::find(only.begin(), only.end(), option->name()) == only.end())
+        continue;
+      out += heading;
+      heading.clear();
       std::string head = "  --" + option->flag();
       if (!option->is_switch()) head += " " + option->value_name();
       std::string text = option->help();

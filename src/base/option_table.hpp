@@ -325,7 +325,7 @@ class TypedOption final : public Option {
 
 class OptionTable {
  public:
-  // `program` is named in messages ("canopyd --help lists all options").
+  // `program` is named in messages ("canopyd --help-all lists all options").
   explicit OptionTable(std::string program) : program_(std::move(program)) {}
 
   // Declares an option. The name is lower case words with dashes, and one dot
@@ -370,8 +370,8 @@ class OptionTable {
   const std::vector<std::unique_ptr<Option>>& options() const noexcept { return options_; }
   const Option* find(std::string_view name) const;
 
-  // The options with their defaults, for --help.
-  std::string help() const;
+  // The options with their defaults, for --help. A non-empty `only` selects options by name.
+  std::string help(const std::vector<std::string>& only = {}) const;
 
   // What is in force, as a configuration file, with each value's source.
   std::string effective_toml() const;

@@ -17,7 +17,7 @@ std::string read_file(const std::string& path, std::size_t bytes_max, FileKind k
   std::error_code error;
   const bool regular = std::filesystem::is_regular_file(path, error);
   if (error) throw std::runtime_error(error.message());
-  if (!regular && kind == FileKind::regular) throw std::runtime_error("it is no regular file");
+  if (!regular && kind == FileKind::regular) throw std::runtime_error("it is not a regular file");
   std::ifstream file(path, std::ios::binary);
   std::string bytes;
   std::array<char, 4096> chunk{};

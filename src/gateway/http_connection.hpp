@@ -280,7 +280,7 @@ class HttpConnection final : public AnyConnection,
 
   void shed() {
     loop_.counts.shed.fetch_add(1, std::memory_order_relaxed);
-    refuse(RefusalCause::overload, {503, "too much is arriving at the moment: try again"});
+    refuse(RefusalCause::overload, {503, "too many requests are arriving: try again"});
   }
 
   void refuse(RefusalCause cause, const HttpParser::Refusal& refusal) {

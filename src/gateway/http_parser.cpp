@@ -138,8 +138,8 @@ HttpParser::Status HttpParser::refuse(unsigned status, std::string_view reason) 
 }
 
 HttpParser::Status HttpParser::refuse_long_head() {
-  return refuse(431,
-                fmt::format("the head is too long: the limit is {} bytes", limits_.head_bytes_max));
+  return refuse(431, fmt::format("the request header is too long: the limit is {} bytes",
+                                 limits_.head_bytes_max));
 }
 
 HttpParser::Status HttpParser::refuse_long_body() {
@@ -151,7 +151,7 @@ HttpParser::Status HttpParser::parse(std::string_view arrived) {
   if (head_size_ == 0) {
     if (!find_head(arrived)) {
       if (!may_become_request(arrived.substr(skipped_)))
-        return refuse(400, "this is no HTTP request; is it TLS?");
+        return refuse(400, "this is not an HTTP request: is the client using TLS?");
       if (arrived.size() - skipped_ > limits_.head_bytes_max) return refuse_long_head();
       return Status::more;
     }
@@ -187,7 +187,7 @@ HttpParser::Status HttpParser::read_head(std::string_view arrived) {
   if (error == http::error::body_limit) return refuse_long_body();
   // All of it is here, but what is too short for a request line wants more.
   if ((error && error != http::error::need_more) || !reader_->is_header_done())
-    return refuse(400, "the head is malformed");
+    return refuse(400, "the request header is malformed");
   keep_alive_ = reader_->keep_alive();
   chunked_ = reader_->chunked();
   between_chunks_ = head_size_;
@@ -205,17 +205,17 @@ HttpParser::Status HttpParser::check_head(std::string_view arrived) {
     const std::string_view value = text(field.value);
     if (equal_ignoring_case(name, "host")) {
       ++hosts;
-      if (!is_host(value)) return refuse(400, "the field Host is malformed");
+      if (!is_host(value)) return refuse(400, "the Host header is malformed");
     } else if (equal_ignoring_case(name, "expect")) {
       if (!equal_ignoring_case(value, "100-continue"))
-        return refuse(417, "only 100-continue can be expected");
+        return refuse(417, "only Expect: 100-continue is supported");
       expects_continue_ = version_ >= 11;
     }
   }
-  if (hosts > 1) return refuse(400, "the field Host is there more than once");
-  if (hosts == 0 && version_ >= 11) return refuse(400, "the field Host is missing");
+  if (hosts > 1) return refuse(400, "duplicate Host header");
+  if (hosts == 0 && version_ >= 11) return refuse(400, "the Host header is missing");
   if (!text(target_).starts_with('/') && !split_absolute(text(target_)))
-    return refuse(400, "the target is no path");
+    return refuse(400, "the request target is not a path");
   return Status::complete;
 }
 
@@ -226,16 +226,16 @@ HttpParser::Status HttpParser::check_framing(std::string_view arrived) {
   for (const FieldSpans& field : fields_) {
     if (equal_ignoring_case(text(field.name), "content-length")) {
       ++lengths;
-      if (!is_number(text(field.value))) return refuse(400, "the Content-Length is no number");
+      if (!is_number(text(field.value))) return refuse(400, "Content-Length is not a number");
     }
     if (!equal_ignoring_case(text(field.name), "transfer-encoding")) continue;
     ++encodings;
     exactly_chunked = exactly_chunked && equal_ignoring_case(text(field.value), "chunked");
   }
-  if (lengths > 1) return refuse(400, "the field Content-Length is there more than once");
+  if (lengths > 1) return refuse(400, "duplicate Content-Length header");
   if (encodings > 0) {
     if (version_ < 11) return refuse(400, "HTTP/1.0 has no Transfer-Encoding");
-    if (lengths > 0) return refuse(400, "both Content-Length and Transfer-Encoding are there");
+    if (lengths > 0) return refuse(400, "Content-Length and Transfer-Encoding cannot be combined");
     if (encodings > 1 || !exactly_chunked || !chunked_)
       return refuse(501, "Transfer-Encoding can only be chunked");
   }
@@ -266,7 +266,7 @@ HttpParser::Status HttpParser::read_chunks(std::string_view arrived) {
     if (error == http::error::header_limit ||
         ((waits || reader_->is_done()) &&
          is_too_long(waits ? arrived.size() : head_size_ + chunks_read_)))
-      return refuse(400, "a chunk's head is too long");
+      return refuse(400, "a chunk header is too long");
     if (error && !waits) return refuse(400, "a chunk is malformed");
     if (error || used == 0) break;
   }

@@ -147,7 +147,7 @@ void Dial::out_of_time() {
   if (!dialer_) return;
   if (!tried_ && asked_) return out_of_time_after(options_.time_max);
   for (const auto& attempt : connecting_) note(text_of(attempt->address), "no answer");
-  for (const auto& [lookup, name] : resolving_) note(name, "the name is not resolved in time");
+  for (const auto& [lookup, name] : resolving_) note(name, "name resolution timed out");
   finish(asio::error::timed_out, nullptr);
 }
 

@@ -81,7 +81,7 @@ void Link::on_frame(const wire::Frame& frame) {
 void Link::on_handshake_frame(const wire::Frame& frame) {
   if (frame.kind == wire::frame_kind::hello_reject) return on_reject(frame);
   if (frame.kind != wire::frame_kind::hello)
-    return refuse_malformed("a frame came before the Hello");
+    return refuse_malformed("received a frame before the handshake");
   auto hello = wire::decode_hello(frame);
   if (!hello) return refuse_malformed(hello.error().reason);
   state_ = State::deciding;
@@ -103,10 +103,11 @@ void Link::on_established_frame(const wire::Frame& frame) {
       return;
     case wire::frame_kind::link_pong: return host_->link_alive(*this);
     case wire::frame_kind::hello_reject: return on_reject(frame);
-    case wire::frame_kind::hello: return fail({StreamEnd::Kind::malformed, "a second Hello came"});
+    case wire::frame_kind::hello:
+      return fail({StreamEnd::Kind::malformed, "received a second handshake"});
     default:
       if (frame.kind >= wire::frame_kind::first_control)
-        return fail({StreamEnd::Kind::malformed, "a frame of the control socket came"});
+        return fail({StreamEnd::Kind::malformed, "received a control socket frame on a peer link"});
       host_->link_frame(*this, frame);
   }
 }

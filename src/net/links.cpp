@@ -52,10 +52,10 @@ std::string_view to_string(Disconnect reason) noexcept {
     case Disconnect::closed: return "closed by the other side";
     case Disconnect::idle: return "idle";
     case Disconnect::broken: return "broken";
-    case Disconnect::stalled: return "the other side reads nothing";
+    case Disconnect::stalled: return "the other side has stopped reading";
     case Disconnect::malformed: return "malformed frame";
     case Disconnect::refused: return "refused by the other side";
-    case Disconnect::restarted: return "the other side has started anew";
+    case Disconnect::restarted: return "the other side has restarted";
   }
   return "unknown";
 }
@@ -100,7 +100,7 @@ void Links::send(PeerRef to, wire::Message message) {
     const bool full = !entry && book_.size() >= options_.peers_max;
     if (shutting_down_ || stale || full || peer.id == self_.peer.id) {
       ++counters_.dropped_unreachable.of(traffic);
-      const char* why = stale ? "the peer has started anew" : "too many peers at once";
+      const char* why = stale ? "the peer has restarted" : "too many peers at once";
       if (stale || full)
         asio::post(io_, guarded([this, to, why] { events_.unreachable(to, why); }));
       return;
@@ -254,7 +254,7 @@ void Links::sweep_later() {
 void Links::sweep() {
   sweep_armed_ = false;
   if (const auto suppressed = log_.take_suppressed())
-    log::warn("{} more lines about links were left out", suppressed);
+    log::warn("{} more link messages were not logged", suppressed);
   const MonoTime now = mono_now();
   std::vector<PeerEntry*> idle;
   std::vector<std::shared_ptr<Link>> stalled;
@@ -271,7 +271,7 @@ void Links::sweep() {
   for (const auto& link : stalled) {
     ++counters_.stalled;
     link->use.given_up = true;
-    link->fail({StreamEnd::Kind::failed, "the peer reads nothing"});
+    link->fail({StreamEnd::Kind::failed, "the peer has stopped reading"});
   }
   if (counters_.links > 0) sweep_later();
 }

@@ -51,7 +51,7 @@ void Links::link_hello(Link& link, wire::Hello hello) {
   if (rival)
     settle(link, hello, peer, *rival);
   else if (link.side() == Link::Side::accepted && !make_room_for_link())
-    refuse(link, {RejectCode::busy, "this peer has as many links as it may have"});
+    refuse(link, {RejectCode::busy, "this peer has reached its connection limit"});
   else
     take(link, hello, peer);
 }
@@ -62,9 +62,9 @@ std::optional<HelloReject> Links::refusal_of(const Link& link, const wire::Hello
   if (reject && reject->code != RejectCode::duplicate_name) return reject;
   const PeerEntry* wanted = link.use.entry;
   if (wanted && wanted->id != hello.peer.id)
-    return HelloReject{
-        RejectCode::wrong_peer,
-        fmt::format("wanted {} there, but found {}", peers_[wanted->peer()].name, hello.peer.name)};
+    return HelloReject{RejectCode::wrong_peer,
+                       fmt::format("expected {} at this address, but found {}",
+                                   peers_[wanted->peer()].name, hello.peer.name)};
   return std::nullopt;
 }
 
@@ -75,7 +75,7 @@ void Links::refuse_namesake(Link& link, const PeerDescriptor& other) {
   const HelloReject reject = name_in_use(other, link.remote());
   events_.rejected({link.remote(), reject.code, reject.text});
   refuse_quietly(link, {RejectCode::shutting_down,
-                        fmt::format("this process was started with your name {} and has to go",
+                        fmt::format("this process has the same name, {}, and is shutting down",
                                     self_.peer.name)});
 }
 
@@ -125,7 +125,7 @@ void Links::settle(Link& link, const wire::Hello& hello, PeerRef peer, PeerEntry
     case Verdict::keep_both: return take_beside(link, peer, rival, verdict);
     case Verdict::ask_old: return challenge(rival, link, hello, peer);
     case Verdict::refuse_stale:
-      return refuse(link, {RejectCode::duplicate_name, "this peer has started anew since"});
+      return refuse(link, {RejectCode::duplicate_name, "this peer has restarted since"});
   }
 }
 
@@ -189,7 +189,7 @@ void Links::retire_others(const PeerEntry& entry, const PeerEntry* wanted) {
     if (other->incarnation < entry.incarnation)
       retire(*other);
     else if (other == wanted)
-      dial_failed(*other, "an earlier start of the peer answers there");
+      dial_failed(*other, "an older instance of the peer answers at this address");
   }
 }
 
@@ -200,7 +200,7 @@ void Links::retire(PeerEntry& entry) {
   if (entry.dial) dialer_.cancel(std::exchange(entry.dial, nullptr));
   if (const auto greeting = std::exchange(entry.greeting, nullptr)) drop(*greeting);
   if (entry.challenge)
-    end_challenge(entry, {RejectCode::busy, "the peer of this name has just started anew"});
+    end_challenge(entry, {RejectCode::busy, "the peer with this name has just restarted"});
   const auto links = links_;
   for (const auto& [number, link] : links) {
     if (link->use.entry == &entry) drop(*link);
@@ -213,7 +213,7 @@ void Links::retire(PeerEntry& entry) {
   const bool announced = std::exchange(entry.announced, false);
   if (announced) events_.disconnected(refs.front(), Disconnect::restarted);
   for (const PeerRef peer : refs) {
-    if (!announced) events_.unreachable(peer, "the peer has started anew");
+    if (!announced) events_.unreachable(peer, "the peer has restarted");
   }
   book_.erase(entry);
 }
@@ -230,7 +230,7 @@ void Links::drop(Link& link) {
 // The one that is linked stays if it still answers.
 void Links::challenge(PeerEntry& entry, Link& link, const wire::Hello& hello, PeerRef peer) {
   if (entry.challenge)
-    return refuse(link, {RejectCode::busy, "another process claims the same name just now"});
+    return refuse(link, {RejectCode::busy, "another process is connecting with the same name"});
   entry.challenge = std::make_shared<Challenge>(
       Challenge{links_.at(link.number()), hello, peer,
                 boost::asio::steady_timer(io_, options_.alive_check_time_max)});

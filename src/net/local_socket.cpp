@@ -31,7 +31,7 @@ constexpr std::size_t path_bytes_max = sizeof(sockaddr_un::sun_path) - 1;
 bool path_fits(const std::string& path) { return !path.empty() && path.size() <= path_bytes_max; }
 
 std::string too_long_text() {
-  return fmt::format("a socket path has 1 to {} bytes: choose another with --control",
+  return fmt::format("a socket path must have 1 to {} bytes: choose another with --control",
                      path_bytes_max);
 }
 
@@ -43,7 +43,7 @@ void remove_stale(asio::io_context& io, const std::string& path) {
     return;
   }
   if (!S_ISSOCK(file.st_mode))
-    refuse(path, "the file exists and is no socket: choose another with --control");
+    refuse(path, "the file exists and is not a socket: choose another with --control");
   Local::socket probe(io, Local());
   probe.non_blocking(true);
   error_code error;
@@ -55,7 +55,9 @@ void remove_stale(asio::io_context& io, const std::string& path) {
   if (error == asio::error::access_denied)
     refuse(path, "belongs to another user: choose another with --control");
   // Connected, or its queue of callers is full.
-  refuse(path, "another daemon answers on it: stop that one or choose another with --control");
+  refuse(path,
+         "another daemon is listening on it: stop that daemon or choose another socket with "
+         "--control");
 }
 
 // The file's mode keeps other users out already; this holds even where somebody
@@ -170,7 +172,7 @@ class LocalConnect : public std::enable_shared_from_this<LocalConnect> {
   static std::string text_of(const error_code& error) {
     if (error == boost::system::errc::no_such_file_or_directory ||
         error == asio::error::connection_refused)
-      return "no daemon runs there: start canopyd, or say with --control where its socket is";
+      return "no daemon is listening: start canopyd, or name its socket with --control";
     if (error == asio::error::access_denied) return "that daemon belongs to another user";
     return error.message();
   }

@@ -42,7 +42,7 @@ std::string text_of(const Endpoint& where, std::string_view option, const error_
     return fmt::format("{} is in use by another process: choose another {} or stop it", text,
                        option);
   if (error == boost::system::errc::address_not_available)
-    return fmt::format("{} is no address of this machine: choose another {}", text, option);
+    return fmt::format("{} is not an address of this machine: choose another {}", text, option);
   if (error == asio::error::access_denied)
     return fmt::format("{}: ports below 1024 need privileges: choose another {}", text, option);
   return fmt::format("cannot listen on {}: {}", text, error.message());

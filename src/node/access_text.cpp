@@ -70,8 +70,8 @@ Entry parse_entry(std::string_view text) {
     return token_entry(*source);
   }
   return fmt::format(
-      "'{}' is nobody: give anyone, nobody, peer:NAME, id:HEX (40 digits), key:HEX (64 digits), "
-      "token:FILE or token:@VARIABLE",
+      "'{}' is not a valid principal: give anyone, nobody, peer:NAME, id:HEX (40 digits), key:HEX "
+      "(64 digits), token:FILE or token:@VARIABLE",
       text);
 }
 
@@ -122,7 +122,8 @@ std::string remove_from(Grant& grant, std::string_view text) {
   const Entry entry = parse_entry(text);
   if (const auto* problem = std::get_if<std::string>(&entry)) return *problem;
   if (grant.everybody) {
-    return fmt::format("anyone may: to leave {} out, say first who may", text);
+    return fmt::format("this right is open to anyone: to exclude {}, first list who is allowed",
+                       text);
   }
   std::size_t removed = 0;
   if (const auto* peer = std::get_if<Key>(&entry)) removed = std::erase(grant.peers, *peer);
@@ -158,11 +159,11 @@ TokenText checked(std::string_view text, const std::string& where) {
   const std::string token(trim_blanks(verbatim));
   if (token.find_first_of("\r\n") != std::string::npos) {
     if (looks_like_utf16(token)) return {{}, fmt::format("{}: {}", where, utf16_problem)};
-    return {{}, fmt::format("{} holds more than one line: a token is one line alone", where)};
+    return {{}, fmt::format("{} holds more than one line: a token must be a single line", where)};
   }
   if (token.size() >= token_size_min) return {token, {}, verbatim};
   return {{},
-          fmt::format("{} holds no token: it needs {} bytes at least; `canopy token` makes one",
+          fmt::format("{} holds no token of at least {} bytes: generate one with `canopy token`",
                       where, token_size_min)};
 }
 

@@ -136,7 +136,7 @@ void Arrival::seed_refused(const std::string& seed, boost::system::error_code er
   const Duration pause = seeds_.refused(seed, net::mono_now());
   if (!knew_cluster_ || (contacts_.empty() && seeds_.all_refuse()))
     return host_.give_up(error, fmt::format("{} refuses: {}", described(seed), text));
-  log::warn("{}: {} refuses ({}) and is passed over; trying it again in {:.1f} s", name_,
+  log::warn("{}: skipping {}, which refuses the connection ({}); trying again in {:.1f} s", name_,
             described(seed), text, in_seconds(pause));
   dial_due();
 }
@@ -146,8 +146,8 @@ void Arrival::seed_is_self(const std::string& seed) {
   log::info("{}: {} is this node itself and is not used", name_, described(seed));
   if (seeds_.only_self() && !facts_.is_member && !facts_.may_found)
     log::warn(
-        "{}: no seed but this node itself is given, so that nobody can be joined: give another "
-        "with --join, or --found to found a cluster",
+        "{}: cannot join, because the only seed is this node itself: name another peer with "
+        "--join, or use --found to start a new cluster",
         name_);
   if (!active_) dial_due();
 }
@@ -181,8 +181,9 @@ void Arrival::patience_over() {
   const bool unheard = contacts_.empty() && seeds_.all_tried();
   const bool all_wait = !contacts_.empty() && smallest && step == FoundingStep::resume;
   if (step != FoundingStep::ask_seeds && (unheard || all_wait)) {
-    log::warn("{}: no {} {}: going ahead alone", name_,
-              facts_.has_seeds ? "seed" : "peer that it knows", all_wait ? "is active" : "answers");
+    log::warn("{}: no {} {}: continuing as a single-node ring", name_,
+              facts_.has_seeds ? "seed" : "previously known peer",
+              all_wait ? "is active" : "answers");
     return begin_alone(step);
   }
   patience_timer_ = timers_.after(config_.patience, [this] { patience_over(); });

@@ -34,10 +34,11 @@ BridgeTokens read_bridge_tokens(const std::vector<BridgeTokenFile>& files,
   BridgeTokens tokens;
   for (const BridgeTokenFile& one : files) {
     TokenText read = read_token(one.file);
-    if (!read.problem.empty()) throw StartError("the token of bridges: " + read.problem);
+    if (!read.problem.empty()) throw StartError("bridge token: " + read.problem);
     if (!one.group) {
       if (!tokens.of_others.empty())
-        throw StartError("bridges have two tokens for all groups: give one, or say of which group");
+        throw StartError(
+            "bridges have two tokens for all groups: give only one, or use GROUP=FILE");
       tokens.of_others = std::move(read.verbatim);
       continue;
     }

@@ -77,7 +77,7 @@ errc to_errc(queue::ErrorCode code) {
 // Why a bridge is no member, in BridgeInfo's words.
 std::string problem_of(const error_code& error) {
   if (error != errc::denied) return error ? error.message() : "";
-  return "access denied: the group lets not everybody join: give canopyd a token that may, by "
+  return "access denied: joining this group is restricted: give canopyd an authorised token with "
          "--bridge-token-file";
 }
 
@@ -391,7 +391,7 @@ void Bridges::received(const BridgePtr& bridge, error_code error, std::vector<Ev
     bridge->joined = false;
     bridge->problem = problem_of(error);
     if (log_.allow())
-      log::warn("the bridge from {} to {} has lost its group: {}", bridge->shown_group,
+      log::warn("the bridge from {} to {} lost its subscription: {}", bridge->shown_group,
                 bridge->name.queue.name, bridge->problem);
   }
   if (bridge->received.empty() && bridge->lost == 0) return go_on(bridge);
@@ -443,14 +443,14 @@ void Bridges::sent(const BridgePtr& bridge, const queue::Outcome& outcome) {
     const queue::Error& error = outcome.error();
     const errc code = to_errc(error.code);
     if (code == errc::no_such_queue || code == errc::no_such_bridge) {
-      log::info("the bridge from {} ends: the queue {} was deleted", bridge->shown_group,
+      log::info("the bridge from {} was removed: the queue {} was deleted", bridge->shown_group,
                 bridge->name.queue.name);
       return end(bridge->name);
     }
     if (bridge->joined) bridge->problem = error.message;
     if (passes(error.code)) return later(bridge, send_pause, &Bridges::send);
     if (log_.allow())
-      log::error("the queue {} refuses what came from {}: {}", bridge->name.queue.name,
+      log::error("the queue {} rejected a message from {}: {}", bridge->name.queue.name,
                  bridge->shown_group, error.message);
     lose(*bridge, bridge->sending);
   } else {

@@ -17,12 +17,11 @@ void ClusterRecord::store(const Uuid& cluster) {
 
 void ClusterRecord::tried(const Uuid& cluster, boost::system::error_code error) {
   if (!error) {
-    if (failures_ > 0) log::info("{}: the cluster's UUID is on disk now", name_);
+    if (failures_ > 0) log::info("{}: saved the cluster's UUID", name_);
     return;
   }
   if (failures_++ == 0)
-    log::error("{}: cannot keep the cluster's UUID on disk: {}: trying again until it is there",
-               name_, error.message());
+    log::error("{}: cannot save the cluster's UUID: {}: retrying", name_, error.message());
   retry_ = timers_.after(pause_, [this, cluster] { store(cluster); });
   pause_ = std::min(2 * pause_, pause_max);
 }

@@ -40,9 +40,9 @@ void prepare_control_directory(const std::string& path) {
   if (::mkdir(directory.c_str(), owner_only) != 0 && errno != EEXIST) refuse(std::strerror(errno));
   struct stat status {};
   if (::lstat(directory.c_str(), &status) != 0) refuse(std::strerror(errno));
-  if (!S_ISDIR(status.st_mode)) refuse("is no directory");
+  if (!S_ISDIR(status.st_mode)) refuse("is not a directory");
   if (status.st_uid != ::geteuid()) refuse("belongs to another user");
-  if ((status.st_mode & others) != 0) refuse("is open to other users");
+  if ((status.st_mode & others) != 0) refuse("is accessible to other users");
 }
 
 }  // namespace canopy::node

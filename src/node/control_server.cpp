@@ -90,9 +90,9 @@ void ControlServer::accept(std::shared_ptr<net::FrameChannel> channel) {
 void ControlServer::turn_away(net::FrameChannel& channel) {
   ++host_->counters.refused;
   const std::string text =
-      fmt::format("this daemon has {} clients, as many as it may have: end one, or try again later",
+      fmt::format("this daemon has reached its limit of {} clients: close one, or try again later",
                   host_->limits.clients_max);
-  if (log_.allow()) log::warn("control client turned away: {}", text);
+  if (log_.allow()) log::warn("control client rejected: {}", text);
   channel.start({});
   const control::Failure failure{static_cast<std::uint16_t>(errc::limit), text};
   channel.send(control::encode(control::AnswerEnvelope{0, false, failure}).value());

@@ -50,9 +50,9 @@ AccessList to_public(const control::AccessRights& rights) {
 control::Failure publish_failure(const error_code& error, const PublishResult& result) {
   control::Failure failure = to_answer(error);
   if (result.retry_after > std::chrono::milliseconds(0)) {
-    failure.text =
-        fmt::format("the group's root takes no more of this peer for now: try again in {} ms",
-                    result.retry_after.count());
+    failure.text = fmt::format(
+        "this peer exceeds the publish rate limit of the group's root: try again in {} ms",
+        result.retry_after.count());
   }
   return failure;
 }
@@ -61,14 +61,16 @@ control::Failure create_failure(const error_code& error, const CreateResult& res
   control::Failure failure = to_answer(error);
   if (error == errc::denied)
     failure.text =
-        "access denied: the group's root lets others create groups (its --group-creators): give a "
-        "token that may, by --token-file or CANOPY_TOKEN";
+        "access denied: the group's root restricts group creation (--group-creators): give an "
+        "authorised token with --token-file or CANOPY_TOKEN";
   if (error == errc::version)
     failure.text =
-        "the group's root is of an earlier version, without access lists: anyone may "
-        "join and publish to the group, which is there now";
+        "the group was created, but anyone may join and publish, because its root runs an earlier "
+        "version without access lists: upgrade that peer";
   if (error == errc::mode_conflict)
-    failure.text += fmt::format(": it is {0}, for which `--mode {0}` asks", to_string(result.mode));
+    failure.text +=
+        fmt::format(": it is {0}, and a mode cannot be changed. Use `--mode {0}` or another name",
+                    to_string(result.mode));
   return failure;
 }
 
@@ -125,7 +127,7 @@ void ControlSession::on_frame(const wire::Frame& frame) {
   const bool cancels = std::holds_alternative<control::Cancel>(decoded->request);
   if (!cancels && operations_.contains(decoded->id)) {
     ++host_->counters.malformed;
-    return on_closed(fmt::format("a second request with the id {}", decoded->id));
+    return on_closed(fmt::format("duplicate request id {}", decoded->id));
   }
   std::visit([&](const auto& request) { handle(decoded->id, request); }, decoded->request);
   update_reading();
@@ -164,9 +166,10 @@ auto ControlSession::ends(RequestId id, Answer answer) {
 }
 
 void ControlSession::handle(RequestId id, std::monostate) {
-  send(id, control::Failure{static_cast<std::uint16_t>(errc::unsupported),
-                            "canopyd " CANOPY_VERSION
-                            " does not know this request: use the canopy of its version"});
+  send(id, control::Failure{
+               static_cast<std::uint16_t>(errc::unsupported),
+               "canopyd " CANOPY_VERSION
+               " does not support this request: use matching versions of canopy and canopyd"});
 }
 
 void ControlSession::handle(RequestId id, const control::GetVersion&) {
@@ -465,9 +468,10 @@ void ControlSession::handle(RequestId id, const control::Cancel&) {
 
 void ControlSession::handle(RequestId id, const control::Join& request) {
   if (joins_ >= host_->limits.joins_max) {
-    send(id, control::Failure{static_cast<std::uint16_t>(errc::limit),
-                              fmt::format("one connection may join {} groups: use several",
-                                          host_->limits.joins_max)});
+    send(id, control::Failure{
+                 static_cast<std::uint16_t>(errc::limit),
+                 fmt::format("one connection may join at most {} groups: open another connection",
+                             host_->limits.joins_max)});
     return;
   }
   JoinOptions options;

@@ -109,9 +109,10 @@ class Daemon {
   void announce_gateway() {
     write_out(STDOUT_FILENO, fmt::format("queues at {}\n", gateway_->url()));
     if (!gateway_->durable())
-      log::warn("queues are kept in memory and end with this process: give --data to keep them");
+      log::warn(
+          "queues are kept in memory and will be lost on exit: use --data to store them on disk");
     if (settings_.gateway.values.allow_anonymous)
-      log::warn("the gateway accepts requests of anybody who reaches it");
+      log::warn("the gateway accepts unauthenticated requests (--allow-anonymous)");
   }
 
   // With a file of secrets SIGHUP reads it anew, as with other daemons. Without one
@@ -133,7 +134,7 @@ class Daemon {
         return wait_for_signal();
       }
       if (stopping_ && signal != SIGHUP) {
-        log::warn("{} again: stopping at once", ::strsignal(signal));
+        log::warn("received {} again: stopping immediately", ::strsignal(signal));
         at_once_ = true;
         return finish(1);
       }
@@ -156,14 +157,14 @@ class Daemon {
     try {
       gateway_->reload_certificate();
     } catch (const std::exception& problem) {
-      log::error("{}: the previous certificate and key stay in force", problem.what());
+      log::error("{}: keeping the previous certificate and key", problem.what());
     }
     try {
       gateway_->reload_credentials();
       for (const std::string& file : settings_.gateway.bridge_token_files)
-        log::info("the token of bridges in {} is in force", file);
+        log::info("reloaded the bridge token in {}", file);
     } catch (const std::exception& problem) {
-      log::error("{}: those read before stay in force", problem.what());
+      log::error("{}: keeping the previous values", problem.what());
     }
   }
 
@@ -199,7 +200,8 @@ class Daemon {
 
   void depart() {
     node_.async_stop([this](error_code error) {
-      if (error) log::warn("stopped before everything was handed over: {}", error.message());
+      if (error)
+        log::warn("stopped before the handover to other peers was complete: {}", error.message());
       finish(0);
     });
   }

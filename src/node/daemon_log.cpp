@@ -57,7 +57,7 @@ class CountingSink final : public spdlog::sinks::stderr_sink_mt {
   void log(const spdlog::details::log_msg& message) override {
     const std::size_t dropped = pool_.overrun_counter();
     if (const std::size_t fresh = dropped - std::exchange(told_, dropped)) {
-      const std::string text = fmt::format("{} lines were left out before this one", fresh);
+      const std::string text = fmt::format("{} log lines were dropped before this one", fresh);
       spdlog::details::log_msg notice(message.logger_name, spdlog::level::warn, text);
       spdlog::sinks::stderr_sink_mt::log(notice);
     }

@@ -23,7 +23,7 @@ std::optional<std::string> check_name(const std::string& name) {
 
 std::optional<std::string> check_directory(const std::string& path) {
   if (!path.empty()) return std::nullopt;
-  return "give a directory, or leave the option out to keep nothing";
+  return "give a directory, or omit the option to run without storage";
 }
 
 std::optional<std::string> check_peer(const Endpoint& endpoint) {
@@ -33,27 +33,24 @@ std::optional<std::string> check_peer(const Endpoint& endpoint) {
 
 std::optional<std::string> check_socket_path(const std::string& path) {
   if (!path.empty() && path.size() < sizeof(sockaddr_un::sun_path)) return std::nullopt;
-  return fmt::format("a socket's path has 1 to {} bytes", sizeof(sockaddr_un::sun_path) - 1);
+  return fmt::format("a socket path must have 1 to {} bytes", sizeof(sockaddr_un::sun_path) - 1);
 }
 
 void declare_place(OptionTable& table, DaemonSettings& settings) {
-  table
-      .add("name", settings.name,
-           "the peer's name, unique in its cluster; the machine's host name if not given")
+  table.add("name", settings.name, "peer name, unique in the cluster; defaults to the host name")
       .check(check_name);
-  table.add("listen", settings.listen, "address for other peers; port 0 lets the system choose");
+  table.add("listen", settings.listen, "address to listen on for peers; port 0 picks a free port");
   table
       .add("advertise", settings.advertise,
-           "address under which other peers reach this one, where it differs from --listen")
+           "address that other peers connect to, if it differs from --listen")
       .check(check_peer);
-  table.add("join", settings.join, "a peer of the cluster to join by; any that answers will do")
+  table.add("join", settings.join, "address of an existing peer (a seed) to bootstrap from")
       .check(check_peer);
-  table.add("found", settings.found, "found a new cluster if no peer given by --join answers");
-  table.add("cluster", settings.cluster, "the cluster's name").check(check_name);
+  table.add("found", settings.found, "start a new cluster if no --join peer answers");
+  table.add("cluster", settings.cluster, "cluster name, the same on all peers").check(check_name);
   table
       .add("data", settings.data,
-           "directory that keeps the peer's identity, some peers, created groups and its queues "
-           "across restarts")
+           "directory that stores the peer's identity, known peers, created groups and queues")
       .value_name("DIR")
       .check(check_directory);
   table
@@ -61,31 +58,28 @@ void declare_place(OptionTable& table, DaemonSettings& settings) {
            "socket for the canopy command; " + default_control_path() + " if not given")
       .value_name("SOCKET")
       .check(check_socket_path);
-  table.add("config", settings.config, "file with options in TOML")
+  table.add("config", settings.config, "configuration file in TOML")
       .value_name("FILE")
       .not_in_file();
   table
       .add("check-config", settings.check_config,
-           "check the options, print what is in force, and exit")
+           "validate the options, print the effective configuration, and exit")
       .flag_only();
   table
-      .add(
-          "check-store", settings.check_store,
-          "verify the queues and groups in this data directory, and exit: with 0 if all is well, 1 "
-          "if not, 2 if it cannot be checked")
+      .add("check-store", settings.check_store,
+           "verify this data directory and exit with 0 if it is intact, 1 if it is damaged, 2 if "
+           "it cannot be checked")
       .value_name("DIR")
       .check(check_directory)
       .flag_only();
   table.add("json", settings.json, "with --check-store: print one JSON object").flag_only();
-  table.add("profile", settings.profile, "network that timeouts are meant for")
+  table.add("profile", settings.profile, "network type, which selects the default timeouts")
       .choice("lan", Profile::lan)
       .choice("wan", Profile::wan);
   table.profiles("profile");
-  table.add(
-      "zone", settings.zone,
-      "label of the site that this peer is in: routes prefer peers with the same one, then those "
-      "that answer sooner");
-  table.add("log-level", settings.log_level, "how much goes to standard error")
+  table.add("zone", settings.zone,
+            "site label; routing prefers peers in the same zone, then those with lower latency");
+  table.add("log-level", settings.log_level, "minimum level of log messages on standard error")
       .choice("trace", LogLevel::trace)
       .choice("debug", LogLevel::debug)
       .choice("info", LogLevel::info)
@@ -105,19 +99,22 @@ std::optional<std::string> check_creators(const std::vector<std::string>& creato
 void declare_access(OptionTable& table, DaemonSettings& settings) {
   table
       .add("group-creators", settings.group_creators,
-           "who may create groups that this peer is the root of: peer:NAME, id:HEX, key:HEX, "
-           "token:FILE or anyone, which is the default; joining founds none where not anyone may")
+           "who may create groups rooted at this peer: peer:NAME, id:HEX, key:HEX, token:FILE or "
+           "anyone (the default). If creation is restricted, joining an unknown group does not "
+           "create it")
       .value_name("WHO");
   table.check([&settings] { return check_creators(settings.group_creators); });
 }
 
 void declare_cluster(OptionTable& table, DaemonSettings& settings) {
-  table.add("digit-bits", settings.digit_bits, "bits of a digit of ids (b); one for the cluster")
+  table
+      .add("digit-bits", settings.digit_bits,
+           "bits per routing digit (Pastry's b), the same on all peers")
       .check([](unsigned b) -> std::optional<std::string> {
         if (b >= 1 && b <= 8 && Id::bits % b == 0) return std::nullopt;
         return "give 1, 2, 4, 5 or 8";
       });
-  table.add("leaf-set", settings.leaf_set_size, "size of leaf sets (|L|); one for the cluster")
+  table.add("leaf-set", settings.leaf_set_size, "leaf set size (Pastry's L), the same on all peers")
       .range(2, 128)
       .check([](unsigned size) -> std::optional<std::string> {
         if (size % 2 == 0) return std::nullopt;
@@ -131,31 +128,39 @@ void declare_tuning(OptionTable& table, DaemonSettings& settings) {
   auto& pastry = settings.overlay.pastry;
   auto& scribe = settings.overlay.scribe;
   table.heading("pastry", "Ring");
-  table.add("pastry.heartbeat", pastry.heartbeat_interval, "between signs of life to a neighbour")
+  table
+      .add("pastry.heartbeat", pastry.heartbeat_interval,
+           "interval between heartbeats to ring neighbours")
       .range(10ms, 1h)
       .in_profile("wan", wan_pastry.heartbeat_interval);
   table
       .add("pastry.lease", pastry.lease,
-           "that a neighbour grants: so long it leaves a silent peer's keys alone")
+           "how long to wait before taking over the keys of an unresponsive peer")
       .range(10ms, 1h)
       .in_profile("wan", wan_pastry.lease);
-  table.add("pastry.probe-timeout", pastry.probe_timeout, "for the answer to a probe")
+  table
+      .add("pastry.probe-timeout", pastry.probe_timeout,
+           "how long to wait for the reply to a probe")
       .range(10ms, 1h)
       .in_profile("wan", wan_pastry.probe_timeout);
-  table.add("pastry.probe-retries", pastry.probe_retries, "before a silent peer is held for dead")
+  table
+      .add("pastry.probe-retries", pastry.probe_retries,
+           "probe retries before a peer is declared dead")
       .range(0, 10)
       .in_profile("wan", wan_pastry.probe_retries);
   table
       .add("pastry.probes-per-second", pastry.probes_per_second,
-           "that this peer sends, and half as many more at once after a pause; others wait, the "
-           "least important for longest")
+           "probe rate limit, with bursts after idle periods; leaf set probes have priority")
       .range(1, 100'000);
   table
       .add("pastry.entry-probe-min", pastry.entry_probe_min,
-           "between probes of a silent peer of the routing table, at least: how long it is follows "
-           "from how often peers fail")
+           "minimum interval between probes of an idle routing table entry; the interval adapts to "
+           "the failure rate")
       .range(1s, 24h);
-  table.add("pastry.entry-probe-max", pastry.entry_probe_max, "the same, at most").range(1s, 24h);
+  table
+      .add("pastry.entry-probe-max", pastry.entry_probe_max,
+           "maximum interval between probes of an idle routing table entry")
+      .range(1s, 24h);
   table.check([&pastry]() -> std::optional<std::string> {
     if (pastry.entry_probe_min <= pastry.entry_probe_max) return std::nullopt;
     return "pastry.entry-probe-min must be at most pastry.entry-probe-max";
@@ -164,39 +169,42 @@ void declare_tuning(OptionTable& table, DaemonSettings& settings) {
     return lease_problem(pastry, {"pastry.lease", "pastry.heartbeat", "pastry.probe-timeout"});
   });
   table.heading("scribe", "Trees");
-  table.add("scribe.heartbeat", scribe.heartbeat_interval, "between a parent's signs of life")
+  table.add("scribe.heartbeat", scribe.heartbeat_interval, "interval between a parent's heartbeats")
       .range(10ms, 1h)
       .in_profile("wan", wan_scribe.heartbeat_interval);
   table
       .add("scribe.heartbeats-missed", scribe.heartbeats_missed,
-           "before a child looks for another parent")
+           "missed heartbeats before a child looks for another parent")
       .range(1, 100)
       .in_profile("wan", wan_scribe.heartbeats_missed);
   table
-      .add("scribe.child-refresh", scribe.child_refresh_interval, "between a child's signs of life")
+      .add("scribe.child-refresh", scribe.child_refresh_interval,
+           "interval between a child's heartbeats")
       .range(100ms, 24h)
       .in_profile("wan", wan_scribe.child_refresh_interval);
-  table.add("scribe.child-expiry", scribe.child_expiry, "before a silent child is dropped")
+  table
+      .add("scribe.child-expiry", scribe.child_expiry,
+           "how long a parent keeps an unresponsive child")
       .range(200ms, 48h)
       .in_profile("wan", wan_scribe.child_expiry);
   table
       .add("scribe.request-timeout", scribe.request_timeout,
-           "for the answer to a create, publish or anycast")
+           "timeout of a create, publish or anycast")
       .range(10ms, 1h)
       .in_profile("wan", wan_scribe.request_timeout);
   table
       .add("scribe.root-replicas", scribe.root_replicas,
-           "peers that know of a group, its root included")
+           "number of peers that store a group's state, including its root")
       .range(1, 32)
       .in_profile("wan", wan_scribe.root_replicas);
   table
       .add("scribe.children", scribe.children_entries_max,
-           "children over all groups; a peer with more moves some below their siblings; 0 for any "
-           "number")
+           "children per peer across all groups, above which some move below their siblings; 0 for "
+           "no limit")
       .range(0, 1'000'000);
-  table.add("scribe.path-collapse", scribe.path_collapse,
-            "a peer that is no member of a group and has one child leaves its tree; on, unless "
-            "said =false");
+  table.add(
+      "scribe.path-collapse", scribe.path_collapse,
+      "remove forwarders with a single child from trees; on by default, turn off with =false");
   table.check([&scribe]() -> std::optional<std::string> {
     if (scribe.child_expiry > scribe.child_refresh_interval) return std::nullopt;
     return "scribe.child-expiry must be longer than scribe.child-refresh: raise the one or lower "
@@ -209,31 +217,36 @@ void declare_limits(OptionTable& table, DaemonSettings& settings) {
   table.add("limit.payload", settings.payload_max, "largest payload of a message")
       .bytes()
       .range(1, std::size_t{1} << 20);
-  table.add("limit.mailbox", settings.mailbox_max, "messages on their way to be published")
+  table.add("limit.mailbox", settings.mailbox_max, "memory for publishes waiting to be sent")
       .bytes()
       .range(std::size_t{1} << 20, std::size_t{1} << 32);
   auto& scribe = settings.overlay.scribe;
-  table.add("limit.groups", settings.groups_joined_max, "groups that clients of this peer join")
+  table
+      .add("limit.groups", settings.groups_joined_max,
+           "maximum number of groups that this peer's clients can join")
       .range(1, 10'000'000);
   table
       .add("limit.child-entries", scribe.child_entries_max,
-           "groups in which one other peer gets messages from this one; 0 for any number")
+           "maximum number of groups forwarded to any one peer; 0 for no limit")
       .range(0, 100'000'000);
   table
-      .add(
-          "limit.publish-messages", scribe.publish_messages_max,
-          "messages a second, requests included, that one peer publishes to groups of this root; 0 "
-          "for any number")
+      .add("limit.publish-messages", scribe.publish_messages_max,
+           "messages and requests per second that one peer may publish to groups rooted here; 0 "
+           "for no limit")
       .range(0, 100'000'000);
-  table.add("limit.publish-bytes", scribe.publish_bytes_max, "the same in bytes; 0 for any number")
+  table
+      .add("limit.publish-bytes", scribe.publish_bytes_max,
+           "bytes per second that one peer may publish to groups rooted here; 0 for no limit")
       .bytes()
       .range(0, std::uint64_t{1} << 40);
   table
       .add("limit.history", scribe.history_bytes_max,
-           "messages of an ordered group, of the last 30 s, kept for who missed them")
+           "memory per ordered group for retransmitting the last 30 s of messages")
       .bytes()
       .range(std::size_t{64} << 10, std::size_t{1} << 40);
-  table.add("limit.histories", scribe.history_node_bytes_max, "the same of all groups together")
+  table
+      .add("limit.histories", scribe.history_node_bytes_max,
+           "memory for the histories of all ordered groups")
       .bytes()
       .range(std::size_t{64} << 10, std::size_t{1} << 40);
   table.check([&scribe]() -> std::optional<std::string> {
@@ -242,10 +255,12 @@ void declare_limits(OptionTable& table, DaemonSettings& settings) {
   });
   table
       .add("limit.last-messages", scribe.last_bytes_max,
-           "latest messages of all groups, kept for who joins; 0 for none")
+           "memory for the last messages of all groups (join --last); 0 keeps none")
       .bytes()
       .range(0, std::size_t{1} << 40);
-  table.add("limit.departure", settings.departure_time_max, "for handing over before the end")
+  table
+      .add("limit.departure", settings.departure_time_max,
+           "time allowed for the handover at shutdown")
       .range(100ms, 10min);
 }
 

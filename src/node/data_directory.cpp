@@ -59,7 +59,7 @@ Uuid uuid_from(const json::value& value, std::string_view key) {
 Identity from_text(const std::string& text) {
   json::value value = parse_json_text(text);
   if (value.at("format").to_number<int>() != format_version)
-    throw std::runtime_error("its format is of another version of canopyd");
+    throw std::runtime_error("it was written by an incompatible version of canopyd");
   Identity identity;
   identity.name = json::value_to<std::string>(value.at("name"));
   std::optional<Id> id = Id::from_hex(json::value_to<std::string>(value.at("id")));
@@ -78,15 +78,15 @@ Identity from_text(const std::string& text) {
 
 [[noreturn]] void not_understood(const std::string& name, std::string_view problem) {
   throw StartError(fmt::format(
-      "{} cannot be understood ({}): restore it, or start with an empty directory", name, problem));
+      "{} cannot be parsed ({}): restore it, or start with an empty directory", name, problem));
 }
 
 // Nothing if they agree; else what differs, and what to do.
 std::string contradiction(const Identity& kept, const Identity& wanted) {
   if (kept.name != wanted.name || kept.id != wanted.id)
     return fmt::format(
-        "belongs to the node '{0}', not to '{1}' (without --name, that is the machine's name): "
-        "start with --name {0}",
+        "belongs to the node '{0}', not to '{1}' (--name defaults to the host name): start with "
+        "--name {0}",
         kept.name, wanted.name);
   const std::string advice = ": start with the same options as before";
   if (kept.cluster != wanted.cluster)
@@ -115,7 +115,7 @@ std::string holder_of(int lock) {
 
 int lock_directory(const std::string& path) {
   if (const error_code made = store::make_private_directory(path))
-    throw StartError(fmt::format("cannot make the data directory {}: {}", path, made.message()));
+    throw StartError(fmt::format("cannot create the data directory {}: {}", path, made.message()));
   std::string name = path + "/lock";
   int lock = ::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (lock < 0)
@@ -125,9 +125,8 @@ int lock_directory(const std::string& path) {
     std::string holder = holder_of(lock);
     ::close(lock);
     throw StartError(fmt::format(
-        "the data directory {} is in use by {}: stop that one first, or give this node a "
-        "directory of its own",
-        path, holder));
+        "the data directory {} is in use by {}: stop that process, or choose another --data", path,
+        holder));
   }
   return lock;
 }
@@ -228,7 +227,7 @@ std::optional<Identity> DataDirectory::read() const {
   // A pipe would keep the start waiting.
   if (info.st_mode != 0 && !S_ISREG(info.st_mode))
     throw StartError(
-        fmt::format("{} is no regular file: remove it, or give another directory", name));
+        fmt::format("{} is not a regular file: remove it, or give another directory", name));
   std::string text;
   try {
     text = read_file(name, identity_bytes_max);

@@ -27,7 +27,7 @@ void create_or_update(gateway::Service& service, const queue::QueueName& name,
   }
   if (outcome.has_error())
     throw StartError(
-        fmt::format("the queue '{}' cannot be made: {}", name.name, outcome.error().message));
+        fmt::format("the queue '{}' cannot be created: {}", name.name, outcome.error().message));
 }
 
 void create_dead_letter_targets(gateway::Service& service, const GatewayOptions& options) {

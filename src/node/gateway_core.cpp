@@ -52,8 +52,8 @@ node::QueueServiceOptions service_options(const NodeCore& node, const GatewayOpt
 void warn_if_no_keys(const gateway::Credentials& credentials, const GatewayOptions& options) {
   if (credentials.empty() && !options.allow_anonymous)
     log::warn(
-        "the gateway knows no access key, so it will refuse every request: give it "
-        "credentials, or allow anonymous requests");
+        "the gateway has no access key, so it will refuse every request: use --credentials or "
+        "--allow-anonymous");
 }
 
 }  // namespace
@@ -123,7 +123,7 @@ void GatewayCore::reload_credentials() {
     server_->set_credentials(credentials);
     warn_if_no_keys(credentials, options_);
     if (!options_.credentials_file.empty())
-      log::info("the credentials in {} are in force: {} key{}", options_.credentials_file,
+      log::info("loaded the credentials in {}: {} key{}", options_.credentials_file,
                 credentials.size(), credentials.size() == 1 ? "" : "s");
     bridges_->set_tokens(std::move(tokens));
   } catch (const std::exception& error) {

@@ -81,7 +81,7 @@ void declare_proxy_and_cors(OptionTable& table, GatewayOptions& values) {
 
 std::optional<std::string> check_queue(const std::string& text) {
   if (parse_queue(text)) return std::nullopt;
-  return "give a name, and behind spaces ATTRIBUTE=VALUE, as in 'jobs VisibilityTimeout=60'";
+  return "give a name followed by ATTRIBUTE=VALUE pairs, as in 'jobs VisibilityTimeout=60'";
 }
 
 // In a file that several peers share they may stand for those with a gateway.
@@ -94,7 +94,7 @@ std::optional<std::string> useless_flag(const OptionTable& table, const GatewayS
     const Option* option = table.find(name);
     CANOPY_ASSERT(option != nullptr);
     if (option->source() == OptionSource::flag)
-      return fmt::format("--{} is for a gateway: give --gateway HOST:PORT, too", name);
+      return fmt::format("--{} needs a gateway: add --gateway HOST:PORT", name);
   }
   return std::nullopt;
 }
@@ -108,12 +108,12 @@ std::optional<std::string> refused_queue(const GatewaySettings& settings) {
     const bool fifo = queue.name.ends_with(".fifo");
     if (!queue::is_queue_name(queue.name, fifo, limits))
       return fmt::format(
-          "the queue '{}' cannot be made: its name has 1 to {} letters, digits, - and _",
+          "the queue '{}' cannot be created: its name must have 1 to {} letters, digits, - and _",
           queue.name, limits.queue_name_max);
     queue::Attributes attributes = queue::normalised(queue.attributes);
     if (fifo) attributes.emplace("FifoQueue", "true");
     if (const auto error = queue::check_attributes(attributes, fifo, true, limits))
-      return fmt::format("the queue '{}' cannot be made: {}", queue.name, error->message);
+      return fmt::format("the queue '{}' cannot be created: {}", queue.name, error->message);
   }
   return std::nullopt;
 }
@@ -122,35 +122,34 @@ std::optional<std::string> refused_queue(const GatewaySettings& settings) {
 
 void declare_gateway(OptionTable& table, GatewaySettings& settings) {
   table.add("gateway", settings.listen,
-            "serve the Amazon SQS API here; port 0 lets the system choose");
+            "address to serve the Amazon SQS API on; port 0 picks a free port");
   table
       .add("credentials", settings.values.credentials_file,
-           "access keys that requests are checked against, as in ~/.aws/credentials; read anew at "
+           "access keys for verifying requests, in the format of ~/.aws/credentials; reloaded at "
            "SIGHUP")
       .value_name("FILE")
       .check(check_file);
   table
       .add("bridge-token-file", settings.bridge_token_files,
-           "token that bridges show where a group lets not everybody join, of all groups or, as "
-           "GROUP=FILE, of one; read anew at SIGHUP; several are separated by ; in the environment")
+           "token that bridges use to join restricted groups: FILE for all groups, or GROUP=FILE; "
+           "reloaded at SIGHUP; separate several with ; in the environment")
       .value_name("[GROUP=]FILE")
       .separated_by(";")
       .check(check_bridge_token_file);
   table.add("allow-anonymous", settings.values.allow_anonymous,
             "accept unsigned requests and unknown keys, unverified");
-  table.add("account", settings.values.default_account, "account of requests that name none")
+  table.add("account", settings.values.default_account, "default AWS account id")
       .check(check_account);
-  table.add("region", settings.values.default_region, "region of requests that name none")
-      .check(check_region);
+  table.add("region", settings.values.default_region, "default AWS region").check(check_region);
   table
       .add("queue", settings.queues,
-           "queue that is there from the start, with its attributes: 'NAME ATTRIBUTE=VALUE ...'; "
-           "several are separated by ; in the environment")
+           "queue to create at startup, as 'NAME ATTRIBUTE=VALUE ...'; separate several with ; in "
+           "the environment")
       .value_name("QUEUE")
       .separated_by(";")
       .check(check_queue);
   table.add("create-on-first-use", settings.values.create_on_first_use,
-            "make queues when they are first sent to, received from or asked about");
+            "create a missing queue when a request uses it");
   table
       .add("gateway-certificate", settings.values.certificate_file,
            "certificate chain in PEM, for TLS at the gateway; reloaded at SIGHUP")
@@ -161,7 +160,7 @@ void declare_gateway(OptionTable& table, GatewaySettings& settings) {
       .check(check_file);
   table
       .add("gateway-threads", settings.values.threads,
-           "threads for the gateway's connections; 0: by the number of cores, up to four")
+           "number of HTTP threads; 0 chooses up to four from the number of cores")
       .range(0, 64);
   declare_proxy_and_cors(table, settings.values);
   table.check([&settings]() -> std::optional<std::string> {
@@ -174,33 +173,37 @@ void declare_gateway(OptionTable& table, GatewaySettings& settings) {
 
 void declare_queue_limits(OptionTable& table, GatewaySettings& settings) {
   QueueLimits& limits = settings.values.limits;
-  table.add("limit.connections", settings.values.connections_max, "connections of the gateway")
+  table
+      .add("limit.connections", settings.values.connections_max,
+           "maximum number of gateway connections")
       .range(1, 1'000'000);
-  table.add("limit.request", settings.values.request_bytes_max, "body of a request at the gateway")
+  table
+      .add("limit.request", settings.values.request_bytes_max,
+           "maximum size of an HTTP request body")
       .bytes()
       .range(std::size_t{64} << 10, std::size_t{256} << 20);
   table
       .add("limit.requests-arriving", settings.values.arriving_bytes_max,
-           "requests that are still arriving, over all connections")
+           "memory for partly received requests on all connections")
       .bytes()
       .range(std::size_t{16} << 20, std::size_t{1} << 40);
   table
       .add("limit.requests-waiting", settings.values.waiting_bytes_max,
-           "requests on their way to the queues")
+           "memory for requests waiting for the storage thread")
       .bytes()
       .range(std::size_t{1} << 20, std::size_t{1} << 32);
   table
       .add("limit.receives-waiting", settings.values.receives_waiting_max,
-           "long polls; more are answered at once")
+           "maximum number of waiting long polls; further ones return immediately")
       .range(0, 1'000'000);
   table
       .add("limit.storage-memory", settings.values.storage_memory_bytes,
-           "memory of the store of queues: write buffers and cache")
+           "memory for the queue store's write buffers and cache")
       .bytes()
       .range(std::uint64_t{8} << 20, std::uint64_t{1} << 40);
   table
       .add("limit.queues-in-memory", settings.values.queues_in_memory_bytes_max,
-           "messages of queues without a data directory; more are refused")
+           "memory for queued messages without --data; further messages are refused")
       .bytes()
       .range(std::uint64_t{1} << 20, std::uint64_t{1} << 40);
   table.heading("sqs", "Queues (Amazon's limits by default)");
@@ -210,32 +213,41 @@ void declare_queue_limits(OptionTable& table, GatewaySettings& settings) {
   table.add("sqs.batch-size", limits.batch_bytes_max, "largest batch of messages")
       .bytes()
       .range(1'024, std::size_t{8} << 20);
-  table.add("sqs.batch-entries", limits.batch_entries_max, "messages of a batch or a receive")
+  table
+      .add("sqs.batch-entries", limits.batch_entries_max,
+           "maximum number of messages per batch or receive")
       .range(1, 1'000);
-  table.add("sqs.visibility-timeout-max", limits.visibility_timeout_max, "of a message received")
+  table
+      .add("sqs.visibility-timeout-max", limits.visibility_timeout_max,
+           "longest visibility timeout")
       .range(1s, 24h * 365);
-  table.add("sqs.delay-max", limits.delay_max, "of a message sent").range(0s, 24h * 365);
-  table.add("sqs.retention-min", limits.retention_min, "of messages that nobody deletes")
+  table.add("sqs.delay-max", limits.delay_max, "longest delivery delay").range(0s, 24h * 365);
+  table.add("sqs.retention-min", limits.retention_min, "shortest message retention period")
       .range(1s, 24h * 365);
-  table.add("sqs.retention-max", limits.retention_max, "of messages that nobody deletes")
+  table.add("sqs.retention-max", limits.retention_max, "longest message retention period")
       .range(1s, 24h * 3650);
-  table.add("sqs.wait-max", limits.wait_max, "of a receive").range(0s, 1h);
-  table.add("sqs.in-flight", limits.in_flight_max, "messages received and not deleted, a queue")
+  table.add("sqs.wait-max", limits.wait_max, "longest wait of a long poll").range(0s, 1h);
+  table
+      .add("sqs.in-flight", limits.in_flight_max,
+           "maximum number of in-flight messages per standard queue")
       .range(1, 10'000'000);
-  table.add("sqs.in-flight-fifo", limits.in_flight_fifo_max, "the same of a FIFO queue")
+  table
+      .add("sqs.in-flight-fifo", limits.in_flight_fifo_max,
+           "maximum number of in-flight messages per FIFO queue")
       .range(1, 10'000'000);
-  table.add("sqs.attributes", limits.attributes_max, "attributes of a message").range(0, 1'000);
-  table.add("sqs.tags", limits.tags_max, "tags of a queue").range(0, 1'000);
+  table.add("sqs.attributes", limits.attributes_max, "maximum number of attributes per message")
+      .range(0, 1'000);
+  table.add("sqs.tags", limits.tags_max, "maximum number of tags per queue").range(0, 1'000);
   table.add("sqs.policy-size", limits.policy_bytes_max, "largest access policy of a queue")
       .bytes()
       .range(1'024, std::size_t{1} << 20);
-  table.add("sqs.deduplication", limits.deduplication, "memory for deduplication ids")
+  table.add("sqs.deduplication", limits.deduplication, "how long deduplication ids are remembered")
       .range(1s, 24h);
-  table.add("sqs.purge-interval", limits.purge_interval, "between two purges of a queue")
+  table.add("sqs.purge-interval", limits.purge_interval, "minimum time between purges of a queue")
       .range(0s, 1h);
   table
       .add("sqs.deleted-recently", limits.deleted_recently,
-           "before a deleted queue's name can be used again; Amazon has 60s")
+           "time before a deleted queue's name can be reused; Amazon uses 60s")
       .range(0s, 1h);
   table.check([&settings]() -> std::optional<std::string> {
     // One that never fits would be tried again and again.

@@ -56,10 +56,9 @@ struct Problem {
 };
 
 [[noreturn]] void damaged(std::string_view problem) {
-  throw Problem{
-      fmt::format("is damaged ({}): restore it; or remove it, if other peers of the cluster keep "
-                  "the group, too",
-                  problem)};
+  throw Problem{fmt::format(
+      "is damaged ({}): restore it, or remove it if other peers have a replica of the group",
+      problem)};
 }
 
 struct Kept {
@@ -69,7 +68,7 @@ struct Kept {
 
 Kept from_bytes(const fs::path& file, std::string_view bytes, WallTime now) {
   if (bytes.size() < file_magic.size() + time_size + digest_size || !bytes.starts_with(file_magic))
-    damaged("it is no group's, or cut short");
+    damaged("it is truncated or not a group file");
   const std::string_view content = bytes.substr(0, bytes.size() - digest_size);
   if (digest_of(content) != bytes.substr(content.size())) damaged("its checksum is wrong");
   std::uint64_t forget_at = 0;
@@ -77,7 +76,7 @@ Kept from_bytes(const fs::path& file, std::string_view bytes, WallTime now) {
     forget_at = forget_at << 8 | static_cast<std::uint8_t>(content[file_magic.size() + i]);
   auto state = wire::decode_state(content.substr(file_magic.size() + time_size));
   if (!state) damaged(state.error().reason);
-  if (file.stem().string() != state->group.to_hex()) damaged("it is another group's");
+  if (file.stem().string() != state->group.to_hex()) damaged("it belongs to another group");
   Kept kept{std::move(*state)};
   if (!kept.state.deleted()) return kept;
   kept.over = forget_at <= millis(now);
@@ -89,7 +88,7 @@ Kept from_bytes(const fs::path& file, std::string_view bytes, WallTime now) {
 }
 
 std::string contents_of(const fs::path& file) {
-  if (!fs::is_regular_file(file)) damaged("it is no regular file");
+  if (!fs::is_regular_file(file)) damaged("it is not a regular file");
   std::ifstream stream(file, std::ios::binary);
   if (!stream) throw Problem{fmt::format("cannot be read: {}", last_error().message())};
   return {std::istreambuf_iterator<char>(stream), {}};
@@ -111,7 +110,7 @@ std::vector<fs::path> files_in(const std::string& directory, std::error_code& un
 GroupFiles::GroupFiles(const std::string& data_directory)
     : directory_(directory_of(data_directory)) {
   if (const error_code made = store::make_private_directory(directory_))
-    throw StartError(fmt::format("cannot make the directory {}: {}", directory_, made.message()));
+    throw StartError(fmt::format("cannot create the directory {}: {}", directory_, made.message()));
   if (const error_code error = store::sync_directory(data_directory))
     throw StartError(fmt::format("cannot write to {}: {}", data_directory, error.message()));
 }

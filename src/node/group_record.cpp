@@ -36,13 +36,12 @@ void GroupRecord::tried(boost::system::error_code error) {
   if (error) {
     ++failures_;
     if (!std::exchange(failing_, true))
-      log::error("{}: cannot keep groups on disk: {}: trying again until they are there", name_,
-                 error.message());
+      log::error("{}: cannot save groups: {}: retrying", name_, error.message());
     retry_ = timers_.after(pause_, [this] { write(); });
     pause_ = std::min(2 * pause_, pause_max);
     return;
   }
-  if (std::exchange(failing_, false)) log::info("{}: groups are on disk again", name_);
+  if (std::exchange(failing_, false)) log::info("{}: saved groups after an earlier failure", name_);
   pause_ = pause_min;
   for (const GroupFiles::Change& change : std::exchange(under_way_, {}))
     if (change.state) written_(*change.state);

@@ -41,9 +41,9 @@ std::string to_text(const Uuid& cluster, const KnownPeers& peers) {
 KnownPeers from_text(const std::string& text, const Uuid& cluster) {
   const json::value value = parse_json_text(text);
   if (value.at("format").to_number<int>() != peers_format)
-    throw std::runtime_error("its format is of another version of canopyd");
+    throw std::runtime_error("it was written by an incompatible version of canopyd");
   if (json::value_to<std::string>(value.at("cluster")) != cluster.to_string())
-    throw std::runtime_error("it is of another cluster");
+    throw std::runtime_error("it belongs to another cluster");
   KnownPeers peers;
   for (const json::value& entry : value.at("peers").as_array()) {
     KnownPeer peer;
@@ -99,7 +99,7 @@ KnownPeers read_known_peers(const std::string& directory, const Uuid& cluster) {
   } catch (const std::exception& error) {
     problem = error.what();
   }
-  log::warn("{} cannot be used ({}): it is left out", path, problem);
+  log::warn("{} cannot be used ({}): ignoring it", path, problem);
   return {};
 }
 

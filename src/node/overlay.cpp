@@ -186,8 +186,9 @@ void Overlay::detached(const Id& group, boost::system::error_code reason) {
 }
 
 void Overlay::root_state_lost(const wire::GroupName& group, const std::string& what) {
-  log::warn("{}: the group '{}' had two roots, which are one now; not kept is {}", options_.name,
-            group.name, what);
+  log::warn(
+      "{}: group '{}' had two roots, as after a network partition, and has merged. Discarded: {}",
+      options_.name, group.name, what);
 }
 
 void Overlay::join_stalled(std::string_view reason) {
@@ -197,8 +198,8 @@ void Overlay::join_stalled(std::string_view reason) {
 void Overlay::superseded(PeerRef by) {
   const PeerDescriptor& other = peers_[by];
   give_up(errc::name_conflict,
-          fmt::format("another process has this node's place in the ring: the one at {}, started "
-                      "later under the name {}",
+          fmt::format("another process has taken over this node's id: it runs at {} and was "
+                      "started later with the name {}. Give each peer a unique --name",
                       other.addresses.empty() ? "an unknown address"
                                               : format_endpoint(other.addresses.front()),
                       other.name));
@@ -242,11 +243,11 @@ void Overlay::rejected(const net::Rejection& rejection) {
   if (duplicate && is_replaced(rejection.remote))
     return give_up(
         errc::name_conflict,
-        fmt::format("another process has this node's place in the ring: {}", rejection.text));
+        fmt::format("another process has taken over this node's id: {}", rejection.text));
   // Seeds are Arrival's business; what others say is for people to read.
   if (!refusals_.allow()) return;
   if (const auto left_out = refusals_.take_suppressed())
-    log::warn("{}: {} more refusals were left out", options_.name, left_out);
+    log::warn("{}: {} more refusals were not logged", options_.name, left_out);
   if (duplicate)
     log::error("{}: {}", options_.name, rejection.text);
   else
@@ -325,11 +326,11 @@ void Overlay::dial_seed(const std::string& seed) {
 void Overlay::found_cluster() {
   const Uuid cluster = Uuid::from_random_bits(system_entropy(), system_entropy());
   founded_ = true;
-  log::info("{}: founds the cluster {} ({})", options_.name, options_.cluster, cluster.to_string());
+  log::info("{}: created the cluster {} ({})", options_.name, options_.cluster,
+            cluster.to_string());
   hooks_.keep_cluster(cluster, [this, cluster](boost::system::error_code error) {
     if (error)
-      return give_up(
-          error, fmt::format("cannot keep the new cluster's UUID on disk: {}", error.message()));
+      return give_up(error, fmt::format("cannot save the new cluster's UUID: {}", error.message()));
     if (state_ != NodeState::joining) return;  // stopped meanwhile
     wire::Hello hello = links_.self();
     hello.cluster = cluster;
@@ -349,7 +350,8 @@ void Overlay::member_of(const Uuid& cluster) {
   hello.cluster = cluster;
   links_.set_self(hello);
   arrival_.became_member();
-  log::info("{}: joins the cluster {} ({})", options_.name, options_.cluster, cluster.to_string());
+  log::info("{}: joining the cluster {} ({})", options_.name, options_.cluster,
+            cluster.to_string());
   record_.store(cluster);
 }
 

@@ -56,7 +56,7 @@ scribe::OverlayConfig overlay_config(const NodeOptions& options) {
 std::optional<std::string> lease_problem(const pastry::Config& ring, const LeaseNames& names) {
   if (ring.lease >= ring.heartbeat_interval + ring.probe_timeout) return std::nullopt;
   return fmt::format(
-      "{} must be at least {} and {} together: it would run out before it is renewed", names.lease,
+      "{} must be at least {} plus {}, or the lease would expire before it is renewed", names.lease,
       names.heartbeat, names.probe_timeout);
 }
 

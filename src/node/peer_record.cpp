@@ -37,14 +37,13 @@ void PeerRecord::tried(const KnownPeers& peers, boost::system::error_code error)
   if (!error) {
     on_disk_ = peers;
     if (std::exchange(failing_, false))
-      log::info("{}: the peers that it knows are on disk again", name_);
+      log::info("{}: saved the known peers after an earlier failure", name_);
     if (are_news(peers_, on_disk_)) write();
     return;
   }
   ++failures_;
   if (!std::exchange(failing_, true))
-    log::error("{}: cannot keep the peers that it knows on disk: {}: trying again", name_,
-               error.message());
+    log::error("{}: cannot save the known peers: {}: retrying", name_, error.message());
 }
 
 }  // namespace canopy::node

@@ -108,13 +108,13 @@ void QueueHost::replay() {
     auto command = queue::decode_command(Buffer::copy_of(record));
     if (!command)
       throw store::Damage(fmt::format("record {} of the log", index),
-                          "is no command that this version knows");
+                          "is not a command that this version supports");
     machine_->apply(*std::move(command), index, batch_);
     last = index;
     if (++count == batch_commands_max) write();
   });
   write();
-  if (replayed > 0) log::info("queues: {} commands of the log were applied again", replayed);
+  if (replayed > 0) log::info("queues: replayed {} commands from the log", replayed);
 }
 
 WallTime QueueHost::time() const { return machine_->now(); }
@@ -201,7 +201,7 @@ void QueueHost::refuse(const CallPtr& call) {
 queue::Error QueueHost::unavailable() const {
   const std::string why = problem();
   return {queue::ErrorCode::service_unavailable,
-          fmt::format("The service cannot do this at the moment{}{}. Try again.",
+          fmt::format("The service is temporarily unavailable{}{}. Try again.",
                       why.empty() ? "" : ": ", why)};
 }
 
@@ -289,7 +289,7 @@ void QueueHost::apply(WallTime now) {
     begin(now_);
     if (begun_) {
       problem_.clear();
-      log::info("queues: they are served again");
+      log::info("queues: service has resumed");
     }
   }
 }
@@ -323,7 +323,7 @@ void QueueHost::write_batch() {
   if (const auto error = disk_.store->apply(batch_, std::prev(end)->index)) {
     problem_ = "the store cannot be written: " + error.message();
     if (!std::exchange(batch_waits_, true))
-      log::error("queues: {}: nothing is served until it can", problem_);
+      log::error("queues: {}: all requests are refused until it recovers", problem_);
     retry_ = now_ + retry_pause;
     return;
   }
@@ -392,7 +392,7 @@ void QueueHost::set_store_problem(std::string problem) {
 
 void QueueHost::set_room_problem(std::string problem) {
   if (!problem.empty() && room_problem_.empty()) log::error("queues: {}", problem);
-  if (problem.empty() && !room_problem_.empty()) log::info("queues: there is room again");
+  if (problem.empty() && !room_problem_.empty()) log::info("queues: space is available again");
   room_problem_ = std::move(problem);
 }
 
@@ -421,13 +421,13 @@ bool QueueHost::guarded(Use use) {
 // The store's own words name the file.
 std::string QueueHost::explain(const std::string& failure) const {
   const std::string why = disk_.store ? disk_.store->problem() : std::string();
-  return why.empty() ? failure : why + " (canopyd --check-store tells more)";
+  return why.empty() ? failure : why + " (run canopyd --check-store for details)";
 }
 
 // It may have stopped half way through a change.
 void QueueHost::lose_machine(const std::string& reason) {
   problem_ = "the store cannot be read: " + explain(reason);
-  log::error("queues: {}: nothing is served until it can", problem_);
+  log::error("queues: {}: all requests are refused until it recovers", problem_);
   close();
   for (Pending& pending : pending_) {
     refuse(std::exchange(pending.call, nullptr));

@@ -141,7 +141,7 @@ void QueueService::call_all(std::vector<gateway::Ask>& asks) {
   for (const gateway::Ask& ask : asks)
     if (ask.call)
       ask.call->done(queue::Error{queue::ErrorCode::service_unavailable,
-                                  "Too much is being asked at the moment. Try again."});
+                                  "The service is overloaded. Try again."});
 }
 
 // Counts it in if so.
@@ -249,13 +249,14 @@ void QueueService::look_at_room() {
 std::string QueueService::room_problem() const {
   if (in_memory_) {
     if (in_memory_->bytes() < stored_bytes_max_) return {};
-    return "queues in memory hold all they may: messages are not taken until some are deleted";
+    return "queues in memory are full (--limit-queues-in-memory): new messages are refused until "
+           "some are deleted";
   }
   struct statvfs disk {};
   if (::statvfs(directory_.c_str(), &disk) != 0) return {};
   const std::uint64_t whole = disk.f_blocks * disk.f_frsize;
   if (disk.f_bavail * disk.f_frsize >= std::min(room_kept_max, whole / room_kept_share)) return {};
-  return "the disk is almost full: messages are not taken until it has room";
+  return "the disk is almost full: new messages are refused until space is freed";
 }
 
 void QueueService::publish_state() {

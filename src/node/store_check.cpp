@@ -87,11 +87,10 @@ StoreCheck check_store(const std::string& directory, bool json) {
   const bool groups = GroupFiles::any(directory);
   if (!queues && !groups)
     return obstacle(directory,
-                    "keeps no queues and no groups: give the directory that canopyd has as --data",
-                    json);
+                    "contains no queues and no groups: give the daemon's --data directory", json);
   const DirectoryHold hold(directory);
   if (!hold.other().empty())
-    return obstacle(directory, "is in use by " + hold.other() + ": stop that one first", json);
+    return obstacle(directory, "is in use by " + hold.other() + ": stop that process first", json);
   Reports reports;
   if (queues) reports.queues = store::check(directory);
   if (groups) reports.groups = GroupFiles::check(directory, net::wall_now());

@@ -62,7 +62,7 @@ void Joiner::fail(std::string_view reason) {
 
 void Joiner::begin_attempt() {
   if (contacts_.empty()) {
-    fail("no contact is known: give the address of a peer that runs");
+    fail("no contact is known: give the address of a running peer");
     return;
   }
   near_ = contacts_[next_contact_++ % contacts_.size()];

@@ -150,14 +150,14 @@ wire::GroupState merged(const wire::GroupState& a, const wire::GroupState& b) {
 
 std::string lost_between(const wire::GroupState& a, const wire::GroupState& b,
                          const wire::GroupState& kept) {
-  if (a.name != b.name) return "another group, whose id is the same";
-  if (a.life != b.life) return "the group as it was before the other root deleted it";
+  if (a.name != b.name) return "another group with the same id";
+  if (a.life != b.life) return "the group's state from before its deletion";
   std::string lost;
-  if (a.mode != b.mode) lost = "that it is best-effort";
+  if (a.mode != b.mode) lost = "the best-effort mode";
   const std::uint64_t mark = mark_of(kept.access);
   if (mark != mark_of(a.access) && mark != mark_of(b.access)) {
     lost += lost.empty() ? "" : ", ";
-    lost += "rights that only one of two access lists gave";
+    lost += "rights that only one of the two access lists granted";
   }
   return lost;
 }

@@ -482,11 +482,9 @@ void Roots::report_lost(const wire::GroupState& state, std::string what) {
 void Roots::report_other_order(const wire::GroupState& theirs) {
   const wire::Position own = ordering_.last_position(theirs.group);
   if (!own || !theirs.closed || own.epoch == theirs.closed.epoch) return;
-  const auto text = [](const wire::Position& position) {
-    return std::to_string(position.sequence) + " of epoch " + std::to_string(position.epoch);
-  };
-  report_lost(theirs, "one order of its messages: they end at " + text(own) + " and at " +
-                          text(theirs.closed) + ", and members have had one of these");
+  report_lost(
+      theirs,
+      "one side's message order. Subscribers may have missed messages published on the other side");
 }
 
 bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {

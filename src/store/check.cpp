@@ -55,7 +55,8 @@ class LogCheck {
     std::optional<SegmentHeader> header = decode_segment_header(*bytes);
     if (!header || header->number != number) return add(name, "its header is damaged");
     if (!owner_) owner_ = header->owner;
-    if (header->owner != *owner_) add(name, "belongs to another cluster or node than the others");
+    if (header->owner != *owner_)
+      add(name, "belongs to another cluster or node than the other files");
     if (end && header->first > *end)
       add(name,
           fmt::format("begins with record {}, the file after it with {}", header->first, *end));
@@ -106,7 +107,7 @@ class StoreCheck {
     std::string bytes;
     db_->Get({}, {owner_key.data(), owner_key.size()}, &bytes);
     std::optional<Owner> owner = decode_owner(bytes);
-    if (!owner) add(directory_, "does not say whose it is");
+    if (!owner) add(directory_, "has no owner record");
     if (owner && owner_of_log && *owner != *owner_of_log)
       add(directory_, "belongs to another cluster or node than the log");
     bytes.clear();

@@ -122,7 +122,7 @@ class PosixFile final : public File {
 
 PosixDisk::PosixDisk(std::string directory) : directory_path_(std::move(directory)) {
   if (const error_code failed = make_private_directory(directory_path_))
-    throw Damage(directory_path_, "cannot be made: " + failed.message());
+    throw Damage(directory_path_, "cannot be created: " + failed.message());
   directory_ = ::open(directory_path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (directory_ < 0) throw Damage(directory_path_, "cannot be opened: " + last_error().message());
   try {
@@ -135,7 +135,7 @@ PosixDisk::PosixDisk(std::string directory) : directory_path_(std::move(director
 
 void PosixDisk::lock() {
   lock_ = ::openat(directory_, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  if (lock_ < 0) throw Damage(path("lock"), "cannot be made: " + last_error().message());
+  if (lock_ < 0) throw Damage(path("lock"), "cannot be created: " + last_error().message());
   if (::flock(lock_, LOCK_EX | LOCK_NB) == 0) return;
   ::close(lock_);
   throw Damage(directory_path_, "is in use by another process");

@@ -146,7 +146,7 @@ void make_store(const std::string& directory, rocksdb::Options options, const Ow
   std::error_code failed;
   fs::remove_all(unfinished, failed);
   if (error_code error = make_private_directory(unfinished))
-    throw Damage(directory, "cannot be made: " + error.message());
+    throw Damage(directory, "cannot be created: " + error.message());
   options.create_if_missing = true;
   options.listeners.clear();
   rocksdb::DB* opened = nullptr;
@@ -155,12 +155,12 @@ void make_store(const std::string& directory, rocksdb::Options options, const Ow
   if (status.ok()) status = db->Put(write_options(), slice(owner_key), encode_owner(owner));
   if (status.ok()) status = db->Flush({});
   if (status.ok()) status = db->Close();
-  if (!status.ok()) throw Damage(directory, "cannot be made: " + status.ToString());
+  if (!status.ok()) throw Damage(directory, "cannot be created: " + status.ToString());
   db.reset();
   fs::rename(unfinished, directory, failed);
-  if (failed) throw Damage(directory, "cannot be made: " + failed.message());
+  if (failed) throw Damage(directory, "cannot be created: " + failed.message());
   if (error_code error = sync_directory(fs::path(directory).parent_path().string()))
-    throw Damage(directory, "cannot be made: " + error.message());
+    throw Damage(directory, "cannot be created: " + error.message());
 }
 
 rocksdb::Status get_index(rocksdb::DB& db, const rocksdb::ReadOptions& options,
@@ -180,7 +180,7 @@ void check_owner(rocksdb::DB& db, const std::string& directory, const Owner& wan
   std::string bytes;
   rocksdb::Status status = db.Get({}, slice(owner_key), &bytes);
   std::optional<Owner> owner = decode_owner(bytes);
-  if (!status.ok() || !owner) throw Damage(directory, "does not say whose it is");
+  if (!status.ok() || !owner) throw Damage(directory, "has no owner record");
   if (owner->cluster != wanted.cluster)
     throw Damage(directory, "belongs to another cluster, " + owner->cluster.to_string());
   if (owner->node != wanted.node)

@@ -64,8 +64,9 @@ SegmentHeader Segments::read_header(std::uint64_t number) {
   std::optional<SegmentHeader> header = decode_segment_header(*bytes);
   if (!header) throw Damage(disk_.path(name), "its header is damaged");
   if (header->number != number)
-    throw Damage(disk_.path(name),
-                 fmt::format("is number {}, not what its name says", header->number));
+    throw Damage(
+        disk_.path(name),
+        fmt::format("has segment number {}, which does not match its name", header->number));
   if (header->owner.cluster != options_.owner.cluster)
     throw Damage(disk_.path(name),
                  "belongs to another cluster, " + header->owner.cluster.to_string());
@@ -92,9 +93,9 @@ void Segments::read_last() {
   // It was made as long as it may get, and is only ever cut behind a frame.
   const bool cut_short = bytes.size() < options_.segment_bytes && bytes.size() != scan.end;
   if (cut_short && bytes.find_first_not_of('\0', scan.end) != std::string::npos)
-    throw Damage(disk_.path(segment_name(last.number)),
-                 fmt::format("ends within record {}, at byte {}: it has been cut short", scan.next,
-                             scan.end));
+    throw Damage(
+        disk_.path(segment_name(last.number)),
+        fmt::format("ends within record {}, at byte {}: it is truncated", scan.next, scan.end));
   last_ = scan.next - 1;
   // What is behind does not count; its room is wanted back.
   if (bytes.size() > scan.end)
@@ -115,10 +116,10 @@ void Segments::replay(std::uint64_t from, const UseRecord& use) {
                               if (index >= from) use(index, record);
                             });
     if (scan.next < end)
-      throw Damage(disk_.path(segment_name(segment.number)),
-                   fmt::format("record {}, at byte {}, is damaged or missing; there have to be "
-                               "records up to {}",
-                               scan.next, scan.end, end - 1));
+      throw Damage(
+          disk_.path(segment_name(segment.number)),
+          fmt::format("record {}, at byte {}, is damaged or missing; expected records up to {}",
+                      scan.next, scan.end, end - 1));
   }
 }
 

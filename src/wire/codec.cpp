@@ -150,7 +150,7 @@ Relay from_proto(Reader& reader, const overlay::Relay& from) {
   to.from = reader.needed_peer(from.from(), from.has_from(), "from");
   to.to = reader.needed_peer(from.to(), from.has_to(), "to");
   const auto kind = reader.number<std::uint8_t>(from.kind(), "kind");
-  if (kind == static_cast<std::uint8_t>(Kind::relay)) reader.fail("it holds another one");
+  if (kind == static_cast<std::uint8_t>(Kind::relay)) reader.fail("it contains a nested relay");
   if (!reader.problem().empty()) return to;
   to.received = std::make_shared<const OpaqueBody>(
       OpaqueBody{kind, Buffer::copy_of(from.header()), reader.body});

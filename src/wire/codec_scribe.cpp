@@ -30,10 +30,10 @@ std::vector<Id> unpack(Reader& reader) {
   const std::string_view bytes = reader.body.view();
   std::vector<Id> ids;
   if (bytes.size() % Id::byte_count != 0) {
-    reader.fail(fmt::format("groups have {} bytes, no whole number of ids", bytes.size()));
+    reader.fail(fmt::format("groups have {} bytes, not a whole number of ids", bytes.size()));
   } else if (bytes.size() / Id::byte_count > limit::groups) {
-    reader.fail(
-        fmt::format("groups are {}, more than {}", bytes.size() / Id::byte_count, limit::groups));
+    reader.fail(fmt::format("there are {} groups, more than {}", bytes.size() / Id::byte_count,
+                            limit::groups));
   } else {
     ids.reserve(bytes.size() / Id::byte_count);
     for (std::size_t at = 0; at < bytes.size(); at += Id::byte_count) {
@@ -599,7 +599,8 @@ overlay::MemberWords to_proto(Writer& writer, const MemberWords& from) {
 MemberWords from_proto(Reader& reader, const overlay::MemberWords& from) {
   MemberWords to;
   if (static_cast<std::size_t>(from.words_size()) > limit::groups) {
-    reader.fail(fmt::format("words are {}, more than {}", from.words_size(), limit::groups));
+    reader.fail(
+        fmt::format("there are {} member reports, more than {}", from.words_size(), limit::groups));
     return to;
   }
   for (const overlay::MemberWord& word : from.words()) {

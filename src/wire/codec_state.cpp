@@ -204,16 +204,17 @@ Position Reader::position(const overlay::Position& from) const noexcept {
 Id Reader::group(const std::string& bytes, std::uint32_t number) {
   if (number == 0) return id(bytes, "group");
   if (groups_ == nullptr) {
-    fail("group is a number where numbers are not known");
+    fail("group is a numeric alias, which is not allowed here");
     return {};
   }
   if (!bytes.empty()) {
     const Id group = id(bytes, "group");
-    if (!groups_->define(number, group)) fail(fmt::format("group is given number {}", number));
+    if (!groups_->define(number, group))
+      fail(fmt::format("group has the invalid alias {}", number));
     return group;
   }
   const auto group = groups_->find(number);
-  if (!group) fail(fmt::format("group has the number {}, which was never given to one", number));
+  if (!group) fail(fmt::format("group has the undefined alias {}", number));
   return group.value_or(Id());
 }
 

@@ -188,7 +188,10 @@ std::optional<Frame> FrameParser::next() {
     return std::nullopt;
   }
   if (size > max_frame_) {
-    fail(errc::too_large, fmt::format("frame of {} bytes, more than {}", size, max_frame_));
+    const bool http = std::string_view(front, length_size) == "HTTP";
+    fail(errc::too_large,
+         http ? "this is an HTTP server, not a Canopy peer: use the peer's --listen address"
+              : fmt::format("frame of {} bytes, more than {}", size, max_frame_));
     return std::nullopt;
   }
   if (pending() < size) return std::nullopt;

@@ -49,8 +49,9 @@ std::optional<HelloReject> check_cluster(const Hello& mine, const Hello& theirs)
   if (theirs.cluster_name != mine.cluster_name) {
     return HelloReject{
         RejectCode::wrong_cluster,
-        fmt::format("{} is of the cluster '{}', {} of the cluster '{}'", name_of(mine),
-                    mine.cluster_name, name_of(theirs), theirs.cluster_name)};
+        fmt::format("{} belongs to the cluster '{}', but {} to the cluster '{}': check --cluster "
+                    "and --join",
+                    name_of(mine), mine.cluster_name, name_of(theirs), theirs.cluster_name)};
   }
   if (mine.cluster.is_nil() && theirs.cluster.is_nil()) {
     return HelloReject{RejectCode::not_member,
@@ -60,26 +61,26 @@ std::optional<HelloReject> check_cluster(const Hello& mine, const Hello& theirs)
   if (mine.cluster.is_nil() || theirs.cluster.is_nil() || mine.cluster == theirs.cluster) {
     return std::nullopt;
   }
-  return HelloReject{RejectCode::wrong_cluster,
-                     fmt::format("two clusters have the name '{}': the UUID of {}'s is {}, of {}'s "
-                                 "{}",
-                                 mine.cluster_name, name_of(mine), mine.cluster.to_string(),
-                                 name_of(theirs), theirs.cluster.to_string())};
+  return HelloReject{
+      RejectCode::wrong_cluster,
+      fmt::format("two separate clusters have the name '{}': {} has the UUID {}, but {} has {}",
+                  mine.cluster_name, name_of(mine), mine.cluster.to_string(), name_of(theirs),
+                  theirs.cluster.to_string())};
 }
 
 std::optional<HelloReject> check_parameters(const Hello& mine, const Hello& theirs) {
   if (theirs.digit_bits != mine.digit_bits) {
     return HelloReject{
         RejectCode::parameters,
-        fmt::format("{} has digits of {} bits, {} of {}: all peers of a cluster "
-                    "need the same --digit-bits",
+        fmt::format("{} has digits of {} bits, but {} uses {}: all peers of a cluster need the "
+                    "same --digit-bits",
                     name_of(mine), mine.digit_bits, name_of(theirs), theirs.digit_bits)};
   }
   if (theirs.leaf_set_size != mine.leaf_set_size) {
     return HelloReject{
         RejectCode::parameters,
-        fmt::format("{} has leaf sets of {}, {} of {}: all peers of a cluster need "
-                    "the same --leaf-set",
+        fmt::format("{} has leaf sets of {}, but {} uses {}: all peers of a cluster need the same "
+                    "--leaf-set",
                     name_of(mine), mine.leaf_set_size, name_of(theirs), theirs.leaf_set_size)};
   }
   return std::nullopt;
@@ -95,11 +96,11 @@ std::optional<HelloReject> check_compatible(const Hello& mine, const Hello& thei
                        fmt::format("the address leads back to {} itself", name_of(mine))};
   }
   if (theirs.version_min > mine.version_max || mine.version_min > theirs.version_max) {
-    return HelloReject{RejectCode::version,
-                       fmt::format("{} speaks the protocol versions {} to {}, {} {} to {}: none in "
-                                   "common",
-                                   name_of(mine), mine.version_min, mine.version_max,
-                                   name_of(theirs), theirs.version_min, theirs.version_max)};
+    return HelloReject{
+        RejectCode::version,
+        fmt::format("no common protocol version: {} supports {} to {}, but {} supports {} to {}",
+                    name_of(mine), mine.version_min, mine.version_max, name_of(theirs),
+                    theirs.version_min, theirs.version_max)};
   }
   if (auto reject = check_cluster(mine, theirs)) return reject;
   if (auto reject = check_parameters(mine, theirs)) return reject;
@@ -135,7 +136,7 @@ EncodedFrame encode(const HelloReject& reject) {
 Decoded<Hello> decode_hello(const Frame& frame) {
   overlay::Hello from;
   if (frame.kind != frame_kind::hello) {
-    return malformed("Hello", fmt::format("a frame of kind {} came instead", frame.kind));
+    return malformed("Hello", fmt::format("unexpected frame of kind {}", frame.kind));
   }
   if (!parse_header(frame, from)) return malformed("Hello", "its header is not valid Protobuf");
 
@@ -162,7 +163,7 @@ Decoded<Hello> decode_hello(const Frame& frame) {
 Decoded<HelloReject> decode_hello_reject(const Frame& frame) {
   overlay::HelloReject from;
   if (frame.kind != frame_kind::hello_reject) {
-    return malformed("HelloReject", fmt::format("a frame of kind {} came instead", frame.kind));
+    return malformed("HelloReject", fmt::format("unexpected frame of kind {}", frame.kind));
   }
   if (!parse_header(frame, from) || from.code() > UINT16_MAX) {
     return malformed("HelloReject", "its header is malformed");

@@ -25,7 +25,7 @@ Decoded<GroupState> decode_state(std::string_view bytes) {
   GroupState state;
   reader.get(state, proto, "state");
   if (!reader.problem().empty()) return Malformed{errc::protocol, reader.problem()};
-  if (reader.is_foreign()) return Malformed{errc::protocol, "it is of a later version"};
+  if (reader.is_foreign()) return Malformed{errc::protocol, "it was written by a later version"};
   return state;
 }
 

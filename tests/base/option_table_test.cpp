@@ -224,11 +224,11 @@ TEST_F(OptionTableTest, unknown_names_are_errors_with_a_suggestion) {
             "canopy.toml:2: unknown option 'pastry.probe_timeout': did you mean "
             "'pastry.probe-timeout'?");
   EXPECT_EQ(problems_of_file("zebra-crossing = 1\n"),
-            "canopy.toml:1: unknown option 'zebra-crossing': canopyd --help lists all");
+            "canopy.toml:1: unknown option 'zebra-crossing': canopyd --help-all lists all options");
   EXPECT_EQ(problems_of_file("config = \"x\"\n").substr(0, 38),
             "canopy.toml:1: unknown option 'config'");
   EXPECT_EQ(table.suggest_flag("--lefa-set"), ": did you mean --leaf-set?");
-  EXPECT_EQ(table.suggest_flag("--"), ": canopyd --help lists all options");
+  EXPECT_EQ(table.suggest_flag("--"), ": canopyd --help-all lists all options");
 }
 
 TEST_F(OptionTableTest, warns_of_a_variable_that_looks_like_a_misspelt_option) {
@@ -237,7 +237,7 @@ TEST_F(OptionTableTest, warns_of_a_variable_that_looks_like_a_misspelt_option) {
   const auto warnings = table.apply(inputs);
   ASSERT_EQ(warnings.size(), 1U);
   EXPECT_EQ(warnings[0],
-            "CANOPY_LEAFSET is no option and is ignored: did you mean CANOPY_LEAF_SET?");
+            "CANOPY_LEAFSET is not an option and is ignored: did you mean CANOPY_LEAF_SET?");
   EXPECT_EQ(settings.leaf_set, 16U);
 }
 

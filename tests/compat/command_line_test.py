@@ -13,7 +13,8 @@ class CommandLineTest(unittest.TestCase):
         for command, flags in load_fixture("flags.json").items():
             with self.subTest(command):
                 program, *words = command.split()
-                offered = flags_in(run(CURRENT / program, *words, "--help"))
+                help_flag = "--help-all" if program == "canopyd" else "--help"
+                offered = flags_in(run(CURRENT / program, *words, help_flag))
                 self.assertEqual(set(flags.split()) - set(offered), set())
 
     def test_json_fields_keep_their_names_and_types(self):

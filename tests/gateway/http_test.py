@@ -316,7 +316,7 @@ class Limits(unittest.TestCase):
                         break
                 status, _, text = connection.answer()
                 self.assertEqual((status, text), (
-                    503, b"too much is arriving at the moment: try again\n"))
+                    503, b"too many requests are arriving: try again\n"))
                 self.assertTrue(connection.closed())
             self.wait_until_taken(server, request("SendMessage", body))
 

@@ -75,7 +75,7 @@ TEST(LinksHostile, WhoseHelloIsNoneIsToldSo) {
       {wire::encode(borrowed).head, "not its name's SHA-1"},
       {wire::encode(nameless).head, "no valid name"},
       {prefix(7, wire::frame_kind::hello, 3) + "\xff\xff\xff", "not valid Protobuf"},
-      {prefix(4, 0x10, 0), "a frame came before the Hello"},
+      {prefix(4, 0x10, 0), "received a frame before the handshake"},
   };
   for (const auto& [bytes, reason] : all) {
     RawClient client(io, a.endpoint);

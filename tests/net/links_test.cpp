@@ -235,7 +235,7 @@ TEST(Links, AnotherPeerAtTheDialledAddressIsRefused) {
   EXPECT_EQ(a.unreachables[0], a.ref_of(wanted));
   ASSERT_EQ(a.rejections.size(), 1u);
   EXPECT_EQ(a.rejections[0].code, wire::RejectCode::wrong_peer);
-  EXPECT_EQ(a.rejections[0].text, "wanted c there, but found b");
+  EXPECT_EQ(a.rejections[0].text, "expected c at this address, but found b");
   ASSERT_TRUE(run_until(io, [&] { return b.links->counters().rejects_received == 1; }));
   EXPECT_TRUE(b.inbox.empty());
 }

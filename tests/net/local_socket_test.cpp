@@ -115,12 +115,12 @@ TEST_F(LocalSocketTest, ReplacesTheSocketOfADeadProcess) {
 
 TEST_F(LocalSocketTest, RefusesThePathOfALiveDaemonAndOfOtherFiles) {
   auto listener = listen();
-  EXPECT_NE(failure_to_listen().find("another daemon answers on it"), std::string::npos);
+  EXPECT_NE(failure_to_listen().find("another daemon is listening on it"), std::string::npos);
   EXPECT_TRUE(connect());
   listener.reset();
   EXPECT_FALSE(fs::exists(path));
   std::ofstream(path) << "precious";
-  EXPECT_NE(failure_to_listen().find("is no socket"), std::string::npos);
+  EXPECT_NE(failure_to_listen().find("is not a socket"), std::string::npos);
   EXPECT_TRUE(fs::exists(path));
   fs::remove(path);
   path = std::string(200, 'x');

@@ -41,7 +41,7 @@ TEST(TcpListener, SaysThatAHostCannotBeListenedOn) {
   EXPECT_NE(failure_of(io, {"no-such-host.invalid", 0}).find("cannot be resolved"),
             std::string::npos);
   EXPECT_EQ(failure_of(io, {"203.0.113.1", 7000}),
-            "203.0.113.1:7000 is no address of this machine: choose another --listen");
+            "203.0.113.1:7000 is not an address of this machine: choose another --listen");
 }
 
 TEST(TcpListener, APortCanBeUsedAgainWhileOldConnectionsFade) {

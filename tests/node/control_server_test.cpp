@@ -344,7 +344,7 @@ TEST_F(ControlServerTest, clients_beyond_the_limit_are_turned_away) {
   const auto* failure = c->find<control::Failure>(0);
   ASSERT_TRUE(failure);
   EXPECT_EQ(failure->error, static_cast<std::uint16_t>(errc::limit));
-  EXPECT_NE(log.str().find("has 2 clients"), std::string::npos) << log.str();
+  EXPECT_NE(log.str().find("limit of 2 clients"), std::string::npos) << log.str();
   EXPECT_TRUE(ask<control::Status>(*b, 1, control::GetStatus{}));
 }
 

@@ -117,7 +117,7 @@ TEST_F(DataDirectoryTest, ThatCannotBeUnderstoodIsRefusedAndLeftAlone) {
   for (const char* text : {"", "{", "[]", "{\"format\":2}", "{\"format\":1}"}) {
     write(text);
     const std::string complaint_of_it = complaint(wanted());
-    EXPECT_NE(complaint_of_it.find("cannot be understood"), std::string::npos) << text;
+    EXPECT_NE(complaint_of_it.find("cannot be parsed"), std::string::npos) << text;
     EXPECT_EQ(complaint_of_it.find("/boost/"), std::string::npos) << complaint_of_it;
     std::ifstream file(path_ + "/node.json");
     EXPECT_EQ(std::string(std::istreambuf_iterator<char>(file), {}), text);
@@ -129,10 +129,10 @@ TEST_F(DataDirectoryTest, WhoseFileIsAPipeOrADirectoryIsRefusedAtOnce) {
   const std::string file = path_ + "/node.json";
   std::filesystem::remove(file);
   ASSERT_EQ(::mkfifo(file.c_str(), 0600), 0);
-  EXPECT_NE(complaint(wanted()).find("node.json is no regular file"), std::string::npos);
+  EXPECT_NE(complaint(wanted()).find("node.json is not a regular file"), std::string::npos);
   std::filesystem::remove(file);
   std::filesystem::create_directory(file);
-  EXPECT_NE(complaint(wanted()).find("node.json is no regular file"), std::string::npos);
+  EXPECT_NE(complaint(wanted()).find("node.json is not a regular file"), std::string::npos);
 }
 
 TEST_F(DataDirectoryTest, SurvivesACrashWhileItWasWritten) {
@@ -144,7 +144,7 @@ TEST_F(DataDirectoryTest, SurvivesACrashWhileItWasWritten) {
 TEST_F(DataDirectoryTest, ThatCannotBeMadeIsSaid) {
   std::ofstream(root_ + "/file") << "x";
   path_ = root_ + "/file/data";
-  EXPECT_NE(complaint(wanted()).find("cannot make the data directory"), std::string::npos);
+  EXPECT_NE(complaint(wanted()).find("cannot create the data directory"), std::string::npos);
 }
 
 }  // namespace

@@ -141,7 +141,7 @@ TEST_F(GatewayTest, SaysWhyItCannotStart) {
   EXPECT_NE(refusal(node, options).find("twelve digits"), std::string::npos);
   options = anonymous();
   options.queues = {{"a b"}};
-  EXPECT_NE(refusal(node, options).find("'a b' cannot be made"), std::string::npos);
+  EXPECT_NE(refusal(node, options).find("'a b' cannot be created"), std::string::npos);
 }
 
 TEST_F(GatewayTest, ChecksEveryOptionAsTheDaemonDoes) {
@@ -168,9 +168,10 @@ TEST_F(GatewayTest, ChecksEveryOptionAsTheDaemonDoes) {
                      [](GatewayOptions& o) { o.request_bytes_max = 200U << 20; }));
   EXPECT_TRUE(starts("sqs.retention-min must not be longer",
                      [](GatewayOptions& o) { o.limits.retention_max = seconds(59); }));
-  EXPECT_TRUE(starts("the queue 'q' cannot be made: Unknown Attribute Foo", [](GatewayOptions& o) {
-    o.queues = {{"q", {{"Foo", "1"}}}};
-  }));
+  EXPECT_TRUE(
+      starts("the queue 'q' cannot be created: Unknown Attribute Foo", [](GatewayOptions& o) {
+        o.queues = {{"q", {{"Foo", "1"}}}};
+      }));
 }
 
 TEST_F(GatewayTest, KeepsTheKeysItHasWhenNewOnesCannotBeRead) {

@@ -408,7 +408,7 @@ TEST_P(OrderingTest, OfTwoOrdersThatBecomeOneIsToldWhereEachHasEnded) {
   }
   EXPECT_GE(merged, 1U);
   ASSERT_FALSE(told.empty());
-  for (const std::string& text : told) EXPECT_EQ(text.find("one order"), 0U) << text;
+  for (const std::string& text : told) EXPECT_EQ(text.find("one side's message order"), 0U) << text;
 }
 
 // Both sides of a parted ring publish, and the order of the one that has kept the old root

@@ -35,10 +35,10 @@ TEST(RootRegistry, SaysWhatOfTwoStatesIsNotKept) {
   EXPECT_EQ(lost(state(3, 7)), "");
   wire::GroupState other = state(3, 7);
   other.mode = wire::GroupMode::ordered;
-  EXPECT_EQ(lost(other), "that it is best-effort");
+  EXPECT_EQ(lost(other), "the best-effort mode");
   other.life = 1;
-  EXPECT_EQ(lost(other), "the group as it was before the other root deleted it");
-  EXPECT_EQ(lost(state(3, 7, "b")), "another group, whose id is the same");
+  EXPECT_EQ(lost(other), "the group's state from before its deletion");
+  EXPECT_EQ(lost(state(3, 7, "b")), "another group with the same id");
 }
 
 TEST(RootRegistry, TwoNamesWithEqualNumbersAreDecidedTheSameEverywhere) {

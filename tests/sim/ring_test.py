@@ -93,7 +93,7 @@ class Ring(unittest.TestCase):
                            ["--seed", 1 << 64], ["--seed", "1e3"], ["--join-rate", 0],
                            ["--join-rate", "1e-300"], ["--join-rate", "1e300"])):
             self.check_refused(arguments, arguments[0])
-            self.assertRegex(ring(*arguments).stderr, r"is no number from [0-9.]+ to [0-9.]+")
+            self.assertRegex(ring(*arguments).stderr, r"is not a number from [0-9.]+ to [0-9.]+")
 
     def test_leading_zeros_make_no_octal_number(self):
         self.assertEqual(ring_json("--nodes", "010")["nodes"], 10)

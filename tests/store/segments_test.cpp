@@ -215,7 +215,7 @@ TEST_F(SegmentsTest, NamesAFileThatWasRenamed) {
   open();
   append_many(30);
   disk_.rename(disk_.list()->back(), segment_name(77));
-  expect_complaint(segment_name(77), "not what its name says");
+  expect_complaint(segment_name(77), "does not match its name");
 }
 
 TEST_F(SegmentsTest, RefusesAnotherOwnersFiles) {

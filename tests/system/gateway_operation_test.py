@@ -197,7 +197,7 @@ class Tls(GatewayCase):
         self.assert_healthy(self.connect())
         self.tls_key.write_text("broken")
         self.daemon.signal(signal.SIGHUP)
-        self.assert_logged("the previous certificate and key stay in force")
+        self.assert_logged("keeping the previous certificate and key")
         self.assert_healthy(self.connect())
         self.assert_healthy(earlier)
 
@@ -216,7 +216,7 @@ class Operation(GatewayCase):
         self.tls_key.write_text("broken")
         self.daemon.signal(signal.SIGHUP)
         self.assert_logged("0 keys")
-        self.assert_logged("the gateway knows no access key")
+        self.assert_logged("the gateway has no access key")
 
     def test_connections_leave_descriptors_for_the_store_and_the_operator(self):
         self.start("--gateway-threads", 1, data=True, prefix=("prlimit", "--nofile=900:900"))

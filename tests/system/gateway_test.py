@@ -219,7 +219,7 @@ class Starting(InFolder):
                 (["--gateway-key", "k"], "both or none"),
                 (["--gateway", "9324"], "HOST:PORT"),
                 (["--sqs-wait-max", "1500ms"], "whole seconds"),
-                (["--queue", "q VisibilityTimeout=-1"], "'q' cannot be made")]:
+                (["--queue", "q VisibilityTimeout=-1"], "'q' cannot be created")]:
             daemon = self.daemon(*arguments)
             self.assertEqual(daemon.run(), 2, arguments)
             self.assertIn(text, daemon.errors())
@@ -318,7 +318,7 @@ class Options(InFolder):
         daemon = self.daemon()
         daemon.command.remove("--allow-anonymous")
         daemon.start()
-        self.assertTrue(daemon.says("knows no access key"))
+        self.assertTrue(daemon.says("has no access key"))
         with daemon.connect() as connection, self.assertRaises(Failed) as raised:
             connection.call("ListQueues")
         self.assertEqual((raised.exception.status, raised.exception.code),
@@ -369,7 +369,7 @@ class Signals(InFolder):
         self.assertEqual(self.ask_by(daemon, "AKIDONE"), "InvalidClientTokenId")
         self.keys.write_text("no keys at all", encoding="utf-8")
         daemon.signal(signal.SIGHUP)
-        self.assertTrue(daemon.says("stay in force"))
+        self.assertTrue(daemon.says("keeping the previous values"))
         self.assertEqual(self.ask_by(daemon, "AKIDTWO"), "SignatureDoesNotMatch")
         self.assertEqual(daemon.stop(), 0)
 

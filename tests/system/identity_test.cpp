@@ -86,7 +86,7 @@ TEST_F(IdentityTest, WhoHungUntilAnotherTookItsPlaceStopsAndSaysSo) {
   Daemon& successor = other.add("peer-2", {"--join", cluster_[0].address()});
   ASSERT_TRUE(becomes_active(successor)) << successor.process().err();
   cluster_[2].process().signal(SIGCONT);
-  expect_failure(cluster_[2], "another process has this node's place in the ring");
+  expect_failure(cluster_[2], "another process has taken over this node's id");
   EXPECT_TRUE(successor.becomes_active());
 }
 
@@ -94,7 +94,7 @@ TEST_F(IdentityTest, AnotherClustersNameIsRefused) {
   Daemon& first = cluster_.add("a");
   ASSERT_TRUE(first.up());
   Daemon& second = cluster_.add("b", {"--cluster", "other"});
-  expect_failure(second, "is of the cluster");
+  expect_failure(second, "belongs to the cluster");
   EXPECT_TRUE(first.becomes_active());
 }
 
@@ -114,7 +114,7 @@ TEST_F(IdentityTest, ADirectoryOfAnotherClusterOfTheSameNameIsRefused) {
   end(wanderer);
   cluster_.remove(1);
   Daemon& refused = cluster_.add("b", {"--data", data("b")});
-  expect_failure(refused, "two clusters have the name 'canopy'");
+  expect_failure(refused, "two separate clusters have the name 'canopy'");
 }
 
 TEST_F(IdentityTest, AMemberPassesOverASeedOfAnotherCluster) {
@@ -133,8 +133,8 @@ TEST_F(IdentityTest, AMemberPassesOverASeedOfAnotherCluster) {
   cluster_.remove(2);
   Daemon& waiting = cluster_.add_stranger(
       "c", {"--data", data("c"), "--join", wrong.address(), "--join", nobody});
-  expect_log(waiting, "two clusters have the name 'canopy'");
-  expect_log(waiting, "is passed over");
+  expect_log(waiting, "two separate clusters have the name 'canopy'");
+  expect_log(waiting, "skipping seed");
   EXPECT_TRUE(becomes_active(waiting)) << waiting.process().err();
 }
 
@@ -145,7 +145,7 @@ TEST_F(IdentityTest, SeedsOfTwoClustersAreRefusedByWhoKnowsNeither) {
   Daemon& joiner = cluster_.add_stranger("c", {"--join", one.address(), "--join", other.address()});
   // Whose second seed answers when it is active already says so and goes on.
   EXPECT_TRUE(cluster_.until(seconds(15) * slowness, [&] {
-    return joiner.process().err().find("two clusters have the name") != std::string::npos;
+    return joiner.process().err().find("two separate clusters have the name") != std::string::npos;
   }));
 }
 
@@ -208,7 +208,7 @@ TEST_F(IdentityTest, ASeedThatIsTheNodeItselfIsNoSeed) {
   const std::string address = "127.0.0.1:" + std::to_string(free_port());
   Daemon& joiner = cluster_.add_stranger("a", {"--listen", address, "--join", address});
   ASSERT_TRUE(joiner.up());
-  expect_log(joiner, "no seed but this node itself is given");
+  expect_log(joiner, "the only seed is this node itself");
 }
 
 TEST_F(IdentityTest, FoundOnAFoundedDirectoryDoesNothing) {
@@ -327,10 +327,10 @@ TEST_F(IdentityTest, AJoinerWhoseDiskIsFullKeepsItsClusterOnceThereIsRoom) {
   std::filesystem::create_directory(obstacle);
   Daemon& seed = cluster_.add_stranger("a", {"--listen", address});
   ASSERT_TRUE(seed.up());
-  expect_log(joiner, "cannot keep the cluster's UUID on disk");
+  expect_log(joiner, "cannot save the cluster's UUID");
   EXPECT_GT(joiner.counter("node.disk_failures"), 0U);
   std::filesystem::remove(obstacle);
-  expect_log(joiner, "the cluster's UUID is on disk now");
+  expect_log(joiner, "saved the cluster's UUID");
   std::ifstream file(data("b") + "/node.json");
   const std::string kept{std::istreambuf_iterator<char>(file), {}};
   EXPECT_NE(kept.find(seed.status().cluster_uuid), std::string::npos) << kept;

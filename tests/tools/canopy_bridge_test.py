@@ -82,7 +82,7 @@ class BridgeTest(DaemonCase):
         self.assertEqual(self.output("bridge", "remove", self.name, self.name),
                          f"removed the bridge from {self.name} to {self.name}\n")
         self.output("bridge", "remove", self.name, self.name, status=1)
-        self.assertIn("`canopy bridge list` lists those that there are", self.complaint)
+        self.assertIn("see `canopy bridge list`", self.complaint)
         self.publish("d")
         self.assertEqual(self.ask("queue", "ls", self.name)["queues"][0]["available"], 3)
         self.output("bridge", "add", self.name, self.name)
@@ -157,14 +157,14 @@ class BridgeTest(DaemonCase):
 
     def test_mistakes(self):
         self.output("bridge", "add", self.name, "nowhere", status=1)
-        self.assertIn("`canopy queue create nowhere` makes it", self.complaint)
+        self.assertIn("create it with `canopy queue create nowhere`", self.complaint)
         self.assertEqual(self.ask("bridge", "add", self.name, "nowhere", status=1)["error"]["code"],
                          21)
         self.output("bridge", "add", self.name, "http://x/y/z/w", status=1)
         self.output("bridge", "add", "a\nb", "q", status=2)
-        self.assertIn("is no group", self.complaint)
+        self.assertIn("is not a valid group name", self.complaint)
         self.output("bridge", "add", self.name, status=2)
-        self.assertIn("canopy bridge add --help shows how", self.complaint)
+        self.assertIn("see canopy bridge add --help", self.complaint)
         self.output("bridge", status=2)
         self.output("bridge", "ad", "g", "q", status=2)
         self.assertIn("did you mean bridge add?", self.complaint)
@@ -177,7 +177,7 @@ class BridgeTest(DaemonCase):
         for number in range(left):
             self.output("bridge", "add", f"{self.name}_{number}", self.name)
         self.output("bridge", "add", f"{self.name}_more", self.name, status=1)
-        self.assertIn("as many bridges as it may have", self.complaint)
+        self.assertIn("bridge limit is reached", self.complaint)
         self.assertEqual(len(self.ask("bridge", "list")["bridges"]), 64)
 
     def test_help_teaches(self):
@@ -250,7 +250,7 @@ class TokenTest(DaemonCase):
         eventually(lambda: self.is_joined("sports"), "the bridge to join by the common token")
 
         self.reload("common", b"")
-        eventually(lambda: "stay in force" in self.daemon.log.read_text(encoding="utf-8"),
+        eventually(lambda: "keeping the previous" in self.daemon.log.read_text(encoding="utf-8"),
                    "a complaint")
 
     def reload(self, name, token):

@@ -44,8 +44,8 @@ class MembersTest(CanopyCase):
         try:
             self.assertIn("(no answer)", self.canopy(self.first, "tree", "silence"))
             self.assertRegex(self.complaint,
-                             rf"^canopy: {silent.name} did not answer .* who is below it is not "
-                             r"known: try again in a moment\n$")
+                             rf"^canopy: {silent.name} did not answer .* which peers are below "
+                             r"it: try again in a moment\n$")
         finally:
             os.kill(silent.process.pid, signal.SIGCONT)
         for member in members:
@@ -57,7 +57,7 @@ class MembersTest(CanopyCase):
             os.kill(daemon.process.pid, signal.SIGSTOP)
         try:
             self.canopy(self.first, "ring", "--timeout", "0.2", status=1)
-            self.assertIn("not all peers could be found in time", self.complaint)
+            self.assertIn("timed out listing the ring", self.complaint)
             ring = json.loads(self.canopy(self.first, "ring", "--json"))
             self.assertEqual([peer["name"] for peer in ring["peers"]], [self.first.name])
         finally:

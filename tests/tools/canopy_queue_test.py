@@ -91,10 +91,10 @@ class QueueTest(DaemonCase):
         for host in ("127.0.0.1:1", f"elsewhere:{port}", "sqs.us-east-1.amazonaws.com"):
             other = f"http://{host}/{url.split('/', 3)[3]}"
             self.queue("send", other, "hello")
-            self.assertEqual(self.complaint, f"canopy: note: {host} is not asked: a queue of this "
-                                             f"daemon's gateway, 127.0.0.1:{port}, is meant\n")
+            self.assertEqual(self.complaint, f"canopy: note: ignoring the host {host} and using "
+                                             f"this daemon's gateway, 127.0.0.1:{port}\n")
             self.queue("send", other + "_no", "hello", status=1)
-            self.assertIn("is no queue of this daemon, which is asked whatever host",
+            self.assertIn("is not a queue of this daemon (the host in a URL is ignored)",
                           self.complaint)
 
     def test_stats_show_attributes(self):
@@ -127,7 +127,7 @@ class QueueTest(DaemonCase):
         name = self.created()
         self.queue("send", name, "a")
         for command, question in (("purge", f"Delete all messages of {name} (1 messages)? [y/N]"),
-                                  ("rm", f"Delete the queue {name} and all in it")):
+                                  ("rm", f"Delete the queue {name} and all its messages")):
             for answer in (b"\n", b"n\n", b"\x04"):
                 status, complaint = self.on_terminal(answer, command, name)
                 self.assertEqual(status, 1)
@@ -331,7 +331,8 @@ class QueueTest(DaemonCase):
             with self.subTest(arguments):
                 said = self.ask(*arguments, status=1, data=b"line\n")
                 self.assertEqual(said["error"]["code"], "QueueDoesNotExist")
-                self.assertIn("there is no queue nobody: `canopy queue ls`", self.complaint)
+                self.assertIn("there is no queue nobody: list queues with `canopy queue ls`",
+                          self.complaint)
 
     def test_mistakes_in_the_command_line_say_what_to_do(self):
         for arguments, text in (

@@ -237,7 +237,7 @@ class RequestTest(CanopyCase):
         self.assertIn("no such group", self.complaint)
         with self.running(self.second, "reply", "--exec", "sleep 1000"):
             self.request("x", "--timeout", "0.5", status=1)
-            self.assertIn("longer than --timeout", self.complaint)
+            self.assertIn("raise --timeout", self.complaint)
             self.request("x", "--all", "--replies", "1", "--timeout", "0.5", status=1)
             self.assertIn("no reply before the deadline", self.complaint)
 
@@ -306,7 +306,7 @@ class RequestTest(CanopyCase):
                 (["reply", "g"], "TEXT and --exec"),
                 (["reply", "g", "x", "--exec", "y"], "TEXT and --exec"),
                 (["reply", "g", "x", "--parallel", "0"], "--parallel"),
-                (["reply", "g", "x", "--header", "k" * 256 + "=v"], "up to 255"),
+                (["reply", "g", "x", "--header", "k" * 256 + "=v"], "limit is 255"),
                 (["publish", "g", "x", "--to-one", "--ack", "root"], "--ack"),
                 (["publish", "g", "x", "--wait"], "--to-one"),
         ):

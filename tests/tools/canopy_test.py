@@ -373,7 +373,7 @@ class CanopyTest(CanopyCase):
             self.assertIn("was there already", again)
             self.canopy(self.last, "create", group, status=1)
             self.assertTrue(self.complaint.startswith(f"canopy: {group}: "), self.complaint)
-            self.assertIn("it is ordered, for which `--mode ordered` asks", self.complaint)
+            self.assertIn("it is ordered, and a mode cannot be changed", self.complaint)
             key = self.canopy(self.first, "token", str(secret)).strip()
             shown = self.ask(self.last, "access", group)
             self.assertEqual(shown["join"], [key])
@@ -493,9 +493,9 @@ class CanopyTest(CanopyCase):
                 (["publish", "g", "x", "--ack", "all"], "--ack"),
                 (["publish", "g", "x", "--require", "0"], "--require"),
                 (["publish", "g", "x", "--ack", "root", "--require", "2"], "--ack members"),
-                (["publish", "g", "x", *["--header=k=v"] * 65], "up to 64"),
-                (["publish", "g", "x", "--header", "k" * 256 + "=v"], "up to 255"),
-                (["publish", "g", "x", "--header", "k=" + "v" * 70_000], "up to 65536"),
+                (["publish", "g", "x", *["--header=k=v"] * 65], "limit is 64"),
+                (["publish", "g", "x", "--header", "k" * 256 + "=v"], "limit is 255"),
+                (["publish", "g", "x", "--header", "k=" + "v" * 70_000], "65536 bytes in total"),
                 (["status", "--timeout", "soon"], "--timeout"),
         ):
             with self.subTest(arguments):
@@ -592,6 +592,16 @@ class CanopyTest(CanopyCase):
             self.assertIn(command, overview)
             self.assertIn("--", self.canopy(self.first, command, "--help"))
 
+    def test_daemon_help_shows_tuning_options_only_on_request(self):
+        common, complete = (subprocess.check_output([BIN / "canopyd", flag], text=True)
+                            for flag in ("--help", "--help-all"))
+        for text in ("  --join ", "  --gateway ", "  --help-all "):
+            self.assertIn(text, common)
+            self.assertIn(text, complete)
+        for text in ("  --pastry-lease ", "Limits:"):
+            self.assertNotIn(text, common)
+            self.assertIn(text, complete)
+
     # --- The socket ---
 
     def test_the_socket_is_its_users_only(self):
@@ -625,7 +635,7 @@ class CanopyTest(CanopyCase):
             for client in clients:
                 client.connect(str(self.first.control))
             self.canopy(self.first, "status", status=1)
-            self.assertIn("has 64 clients, as many as it may have", self.complaint)
+            self.assertIn("has reached its limit of 64 clients", self.complaint)
         eventually(lambda: self.ring.ask(self.first, "status"), "room again")
 
     def test_too_many_clients_are_turned_away(self):
@@ -659,7 +669,7 @@ class LonelyDaemonTest(unittest.TestCase):
                 second = subprocess.run(start, env=environment, capture_output=True, text=True,
                                         timeout=DEADLINE_S, check=False)
                 self.assertEqual(second.returncode, 1)
-                self.assertIn("another daemon answers", second.stderr)
+                self.assertIn("another daemon is listening", second.stderr)
                 self.assertIn("--control", second.stderr)
                 self.assertEqual(canopy("shutdown").returncode, 0)
                 self.assertEqual(daemon.wait(DEADLINE_S), 0)

@@ -76,7 +76,7 @@ TEST(Hello, MalformedOnesAreRefusedWithTheirReason) {
   }
   const auto other = decode_hello({0x4b, 0, "", {}});
   ASSERT_FALSE(other);
-  EXPECT_EQ(other.error().reason, "Hello: a frame of kind 75 came instead");
+  EXPECT_EQ(other.error().reason, "Hello: unexpected frame of kind 75");
 }
 
 TEST(Hello, ToleratesWhatALaterVersionAdds) {
@@ -126,19 +126,21 @@ TEST(CheckCompatible, NamesExactlyWhatDiffers) {
   const Hello base = hello_of(2);
   const std::vector<Case> all = {
       {"name", changed(base, [](Hello& h) { h.cluster_name = "other"; }), RejectCode::wrong_cluster,
-       "node-1 is of the cluster 'canopy', node-2 of the cluster 'other'"},
+       "node-1 belongs to the cluster 'canopy', but node-2 to the cluster 'other': check --cluster "
+       "and --join"},
       {"UUID", changed(base, [](Hello& h) { h.cluster = Uuid::from_random_bits(3, 4); }),
        RejectCode::wrong_cluster,
-       "two clusters have the name 'canopy': the UUID of node-1's is "
-       "00000000-0000-4001-8000-000000000002, of node-2's 00000000-0000-4003-8000-000000000004"},
+       "two separate clusters have the name 'canopy': node-1 has the UUID "
+       "00000000-0000-4001-8000-000000000002, but node-2 has 00000000-0000-4003-8000-000000000004"},
       {"version", changed(base, [](Hello& h) { h.version_min = 2, h.version_max = 4; }),
        RejectCode::version,
-       "node-1 speaks the protocol versions 1 to 1, node-2 2 to 4: none in common"},
+       "no common protocol version: node-1 supports 1 to 1, but node-2 supports 2 to 4"},
       {"digits", changed(base, [](Hello& h) { h.digit_bits = 2; }), RejectCode::parameters,
-       "node-1 has digits of 4 bits, node-2 of 2: all peers of a cluster need the same "
+       "node-1 has digits of 4 bits, but node-2 uses 2: all peers of a cluster need the same "
        "--digit-bits"},
       {"leaf set", changed(base, [](Hello& h) { h.leaf_set_size = 8; }), RejectCode::parameters,
-       "node-1 has leaf sets of 16, node-2 of 8: all peers of a cluster need the same --leaf-set"},
+       "node-1 has leaf sets of 16, but node-2 uses 8: all peers of a cluster need the same "
+       "--leaf-set"},
       {"namesake", changed(hello_of(1), [](Hello& h) { ++h.peer.incarnation; }),
        RejectCode::duplicate_name,
        "two running peers have the name node-1 and so the same id: give one of them another "

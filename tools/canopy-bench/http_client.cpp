@@ -107,7 +107,7 @@ Target resolve(const std::string& url) {
   const std::size_t colon = target.url.rfind(':');
   if (!target.url.starts_with(scheme) || colon < scheme.size() ||
       target.url.find('/', scheme.size()) != std::string::npos)
-    throw std::runtime_error(fmt::format("'{}' is no http://HOST:PORT", url));
+    throw std::runtime_error(fmt::format("'{}' is not of the form http://HOST:PORT", url));
   target.host = target.url.substr(scheme.size());
   std::string name = target.url.substr(scheme.size(), colon - scheme.size());
   if (name.starts_with('[') && name.ends_with(']')) name = name.substr(1, name.size() - 2);

@@ -42,7 +42,7 @@ Descriptor connect_to(const Target& target);
 // What came is no HTTP.
 class BadHttp : public std::runtime_error {
  public:
-  BadHttp() : runtime_error("an answer is no HTTP") {}
+  BadHttp() : runtime_error("the response is not HTTP") {}
 };
 
 struct HttpAnswer {

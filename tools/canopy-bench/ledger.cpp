@@ -38,7 +38,8 @@ unsigned Ledger::grant(unsigned wanted) noexcept {
 
 std::uint64_t Ledger::number(unsigned count) {
   const std::uint64_t first = next_.fetch_add(count, std::memory_order_relaxed);
-  if (first + count > numbers_max) throw std::runtime_error("more messages than it can tell apart");
+  if (first + count > numbers_max)
+    throw std::runtime_error("too many messages to track: shorten the run");
   return first;
 }
 

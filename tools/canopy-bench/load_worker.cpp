@@ -132,7 +132,7 @@ bool LoadWorker::has_pending() const {
 
 void LoadWorker::give_up_pending() {
   for (const auto& connection : connections_)
-    if (!connection->pending.empty()) lose(*connection, "no answer in time");
+    if (!connection->pending.empty()) lose(*connection, "timed out");
 }
 
 // Pacing.
@@ -244,7 +244,7 @@ void LoadWorker::lose(Connection& connection, const std::string& why) {
   const bool busy = !connection.pending.empty();
   if (busy) counts_.errors[why] += static_cast<unsigned>(connection.pending.size());
   connection.pending.clear();
-  if (++lost_ > lost_max) throw std::runtime_error("too many connections ended: " + why);
+  if (++lost_ > lost_max) throw std::runtime_error("too many connections were closed: " + why);
   open(connection);
   if (busy) next(connection, Clock::now());
 }
@@ -306,7 +306,7 @@ unsigned LoadWorker::successes(const Pending& pending, std::string_view body) {
   unsigned good = count_members(body, pending.kind == send_kind ? R"("MessageId")" : R"("Id")");
   if (pending.kind == delete_kind) good -= std::min(good, failed);
   if (good + failed == pending.messages) return good;
-  ++counts_.errors["incomplete answer"];
+  ++counts_.errors["incomplete response"];
   return std::min(good, pending.messages);
 }
 
@@ -319,7 +319,7 @@ void LoadWorker::on_messages(Connection& connection, const Pending& pending, std
   }
   find_texts(body, R"("Body")", bodies_);
   if (bodies_.size() != handles_.size() || handles_.size() > pending.messages) {
-    ++counts_.errors["incomplete answer"];
+    ++counts_.errors["incomplete response"];
     return next(connection, now);
   }
   const unsigned fresh = count_arrivals();

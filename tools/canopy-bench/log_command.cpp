@@ -198,16 +198,17 @@ void add_log_command(cli::Command program, int& status) {
   const auto bench = std::make_shared<LogBench>();
   cli::Command command = program.command(
       "log", "Compare the store's log with plain write and fdatasync of the same bytes");
-  command.option("--directory", bench->directory, "Where: on the disk that matters").show_default();
-  command.option("--size", bench->size, "Bytes of a record").show_default();
-  command.option("--seconds", bench->seconds, "How long for each batch size")
+  command.option("--directory", bench->directory, "Directory on the disk to measure")
+      .show_default();
+  command.option("--size", bench->size, "Record size in bytes").show_default();
+  command.option("--seconds", bench->seconds, "Seconds to run each batch size")
       .positive()
       .show_default();
-  command.option("--batch", bench->batches, "Records a sync; several numbers are several runs")
+  command.option("--batch", bench->batches, "Records per sync; each value is a separate run")
       .positive()
       .separated_by(',')
       .show_default();
-  command.flag("--json", bench->json, "One object a line");
+  command.flag("--json", bench->json, "Print one JSON object per line");
   command.action([bench, &status] { status = run(*bench); });
 }
 

@@ -6,9 +6,9 @@
 int main(int argc, char** argv) {
   canopy::tools::keep_standard_files();
   canopy::tools::cli::CommandLine program(
-      "canopy-bench", "Measures parts of Canopy on this machine, each beside what bounds it.");
+      "canopy-bench", "Benchmarks parts of Canopy against baselines on this machine.");
   program.require_command();
-  program.footer("canopy-bench COMMAND --help tells more of each.");
+  program.footer("Run canopy-bench COMMAND --help for details.");
   int status = 0;
   canopy::tools::add_queue_command(program, status);
   canopy::tools::add_http_echo_command(program, status);

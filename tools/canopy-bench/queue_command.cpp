@@ -51,27 +51,27 @@ std::string check_batch(const std::string& text) {
 }
 
 void add_load_options(cli::Command command, const Command& options) {
-  command.option("--connections", options->plan.connections, "Connections, kept open")
+  command.option("--connections", options->plan.connections, "Number of persistent connections")
       .range(1, 50'000)
       .show_default();
-  command.option("--threads", options->plan.threads, "Threads that make the load")
+  command.option("--threads", options->plan.threads, "Number of load generator threads")
       .range(1, 64)
       .show_default();
-  command.option("--size", options->plan.size, "Bytes of a message's body")
+  command.option("--size", options->plan.size, "Message body size in bytes")
       .range(body_size_min, std::size_t{batch_bytes_max})
       .show_default();
-  command.option("--seconds", options->settings.seconds, "How long it is measured")
+  command.option("--seconds", options->settings.seconds, "Measurement time in seconds")
       .positive()
       .show_default();
-  command.option("--warm-up", options->settings.warm_up_seconds, "How long it runs before")
+  command.option("--warm-up", options->settings.warm_up_seconds, "Warm-up time in seconds")
       .not_negative()
       .show_default();
   command
       .option("--rate", options->settings.rate,
-              "Messages a second to start, however slow the answers are; a request's latency "
-              "counts from the time at which it was due")
+              "Fixed rate in messages per second (open loop); latency counts from each request's "
+              "scheduled time")
       .positive();
-  command.flag("--json", options->json, "One object on one line");
+  command.flag("--json", options->json, "Print one JSON object");
 }
 
 void add_mode_options(cli::Command command, const Command& options) {
@@ -83,14 +83,13 @@ void add_mode_options(cli::Command command, const Command& options) {
       .show_default("send");
   command
       .option("--batch", options->batch,
-              "Messages a request, 1 to 10; 1..10 draws each time between both")
+              "Messages per request, 1 to 10, or a range such as 1..10 for random sizes")
       .check(check_batch)
       .show_default();
   command
       .option("--backlog", options->settings.backlog,
-              "Messages in the queues before it receives; in mode receive they are filled "
-              "again, uncounted, whenever they are empty. Without it, mode receive takes what "
-              "can be sent in --seconds, up to 100,000")
+              "Messages to enqueue before receiving. Receive mode refills empty queues outside the "
+              "measurement, by default with what can be sent in --seconds, up to 100,000")
       .check(counting_number);
   command.option("--queues", options->settings.queues, "Queues to spread the connections over")
       .range(1, 1'000)
@@ -99,18 +98,17 @@ void add_mode_options(cli::Command command, const Command& options) {
                "FIFO queues, with a message group for each connection; checks the order");
   command
       .option("--blocked", options->settings.blocked,
-              "With --fifo: messages of one more group before all others, which wait as its first "
-              "is being received")
+              "With --fifo: number of messages in a blocked message group at the head of the queue")
       .check(counting_number);
   command.flag("--prefetch", options->plan.prefetch,
-               "Receivers ask for the next messages together with deleting the last");
+               "Request the next messages while deleting the previous ones");
 }
 
 void add_signing_options(cli::Command command, const Command& options) {
   command.flag("--signed", options->is_signed, "Sign every request (version 4)");
   command.option("--access-key", options->key.key_id, "Key id to sign with")
       .environment("AWS_ACCESS_KEY_ID");
-  command.option("--secret", options->key.secret, "Its secret")
+  command.option("--secret", options->key.secret, "Secret access key")
       .environment("AWS_SECRET_ACCESS_KEY");
   command.option("--region", options->key.region, "Region to sign for").show_default();
 }
@@ -119,15 +117,15 @@ void check(QueueCommand& options) {
   options.settings.batch = *parse_batch(options.batch);
   options.plan.threads = std::min(options.plan.threads, options.plan.connections);
   if (options.plan.size * options.settings.batch.max > batch_bytes_max)
-    throw cli::Mistake("--size: a batch of these has more than 1,048,576 bytes");
+    throw cli::Mistake("--size: a batch would exceed 1,048,576 bytes");
   if (options.settings.mode == Mode::mixed && options.plan.connections < 2)
-    throw cli::Mistake("--connections: mode mixed takes at least 2");
+    throw cli::Mistake("--connections: mixed mode needs at least 2");
   if (2 * options.settings.queues > std::max(2U, options.plan.connections))
-    throw cli::Mistake("--queues: each takes two connections");
+    throw cli::Mistake("--queues: each queue needs two connections");
   if (options.settings.blocked > 0 && !options.plan.fifo)
     throw cli::Mistake("--blocked: needs --fifo");
   if (options.plan.prefetch && options.settings.rate)
-    throw cli::Mistake("--prefetch: does not go with --rate");
+    throw cli::Mistake("--prefetch: cannot be combined with --rate");
   if (options.is_signed && (options.key.key_id.empty() || options.key.secret.empty()))
     throw cli::Mistake("--signed: needs --access-key and --secret");
   if (options.is_signed) options.plan.key = options.key;
@@ -158,10 +156,10 @@ int run_echo(QueueCommand& options) {
 
 void add_queue_command(cli::Command program, int& status) {
   const auto options = std::make_shared<QueueCommand>();
-  cli::Command command = program.command(
-      "queue",
-      "Load an SQS endpoint and check what comes back. Creates queues of its own and deletes them "
-      "in the end. The exit status is 1 if messages were lost or invented");
+  cli::Command command =
+      program.command("queue",
+                      "Load an SQS endpoint using temporary queues, and verify the messages. The "
+                      "exit status is 1 if messages are lost or unexpected ones arrive");
   add_mode_options(command, options);
   add_load_options(command, options);
   add_signing_options(command, options);
@@ -170,8 +168,8 @@ void add_queue_command(cli::Command program, int& status) {
 
 void add_http_echo_command(cli::Command program, int& status) {
   const auto options = std::make_shared<QueueCommand>();
-  cli::Command command = program.command(
-      "http-echo", "The same load on a bare HTTP server that answers with what it is sent");
+  cli::Command command =
+      program.command("http-echo", "Run the same load against a bare HTTP echo server");
   add_load_options(command, options);
   command.option("--server-threads", options->server_threads, "Threads of the server")
       .range(1, 64)

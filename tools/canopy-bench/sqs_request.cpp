@@ -96,7 +96,7 @@ HttpAnswer receive_answer(const Descriptor& socket, std::string& bytes, std::str
     const ssize_t received = ::recv(socket.fd(), buffer, sizeof buffer, 0);
     if (received == 0) throw std::runtime_error("the server closed the connection");
     if (received < 0)
-      throw std::runtime_error(errno == EAGAIN ? "no answer in time" : std::strerror(errno));
+      throw std::runtime_error(errno == EAGAIN ? "timed out" : std::strerror(errno));
     bytes.append(buffer, static_cast<std::size_t>(received));
     if (const auto answer = scan_answer(bytes, unchunked)) return *answer;
   }

@@ -37,7 +37,7 @@ std::string read_number(const std::string& text, Number& value,
   const auto [stop, error] = std::from_chars(text.data(), end, number);
   const bool within = number >= range.min && number <= range.max;  // nan is not
   if (error != std::errc() || stop != end || !within)
-    return fmt::format("'{}' is no number from {} to {}", text, range.min, range.max);
+    return fmt::format("'{}' is not a number from {} to {}", text, range.min, range.max);
   value = number;
   return {};
 }
@@ -68,16 +68,16 @@ cli::Option add_choice(cli::Command command, const std::string& name, std::strin
 
 void add_scenario_command(cli::Command program, int& status) {
   const auto command = std::make_shared<ScenarioCommand>();
-  cli::Command parser = program.command(
-      "scenario", "Run the steps of a scenario file; one JSON line each says what came of it");
+  cli::Command parser =
+      program.command("scenario", "Run a scenario file and print one JSON line per step");
   parser.option("FILE", command->file, "A scenario in JSON, as in tests/data/scenarios/")
       .required();
   parser.option("--trace", command->trace,
                 "Write every message to this file: time_us from to type bytes");
   parser.flag("--encode", command->encode, "Pass every message through the wire format");
   parser.footer(
-      "Exit status: 0 if all steps ran and routes and trees were sound, 1 if not,\n"
-      "2 if FILE is no scenario.\n\n"
+      "Exit status: 0 if all steps ran and routes and trees were correct, 1 if not,\n"
+      "2 if FILE is not a valid scenario.\n\n"
       "Example: canopy-sim scenario tests/data/scenarios/tree-64-build.json");
   parser.action([command, &status] { status = run(*command); });
 }
@@ -92,19 +92,18 @@ void add_ring_command(cli::Command program, int& status) {
   add_number(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run")
       .show_default(fmt::format("{}", options.seed));
   add_number(parser, "--join-rate", options.join_rate, {0.001, 1'000'000},
-             "Joins a second once the ring has grown to ten times as many nodes; until\n"
-             "then a tenth of its nodes (default: nodes / 300)");
+             "Joins per second, capped at a tenth of the current ring size\n"
+             "(default: nodes / 300)");
   add_number(parser, "--zones", options.zones, {1, 1000},
-             "Give nodes as many zone labels, by neighbouring routers (10: a label a transit\n"
-             "domain), and say how many entries of tables are of the node's own zone\n"
-             "(default: no labels)");
+             "Divide nodes into this many zones by router (10: one per transit domain), and\n"
+             "count routing table entries in each node's own zone (default: no zones)");
   parser.flag("--json", command->json, "Print one JSON object instead of a table");
   parser.option("--trace", command->trace,
                 "Write every message to this file: time_us from to type bytes");
   parser.flag("--encode", options.encode, "Pass every message through the wire format");
   parser.footer(
       "Nodes live on a transit-stub internet of 5,050 routers and use the WAN profile.\n"
-      "Delay stretch is the delay along the hops over the direct one. The same lookups\n"
+      "Delay stretch is the routed delay divided by the direct delay. The same lookups\n"
       "are made again in the same ring with ideal tables, for comparison.\n"
       "Exit status: 0 if every leaf set is exact and every lookup was delivered by the\n"
       "closest node, 1 if not, 2 for wrong usage.\n\n"
@@ -129,36 +128,33 @@ void add_scribe_command(cli::Command program, int& status) {
   cli::Command parser =
       program.command("scribe", "Compare modelled or simulated trees with the Scribe paper");
   sim::ScribeOptions& options = command->options;
-  add_number(parser, "--nodes", options.nodes, {1, nodes_max}, "How many nodes there are")
+  add_number(parser, "--nodes", options.nodes, {1, nodes_max}, "Number of nodes")
       .show_default(fmt::format("{}", options.nodes));
-  add_number(parser, "--groups", options.groups, {1, 1'000'000}, "How many groups there are")
+  add_number(parser, "--groups", options.groups, {1, 1'000'000}, "Number of groups")
       .show_default(fmt::format("{}", options.groups));
   parser
       .option_read_by(
           "--sizes",
           [&options](const std::string& text) { return read_sizes(text, options.group_size); },
-          "Members of each group: zipf, for nodes * rank^-1.25 of the group of each\n"
-          "rank, or fixed:N")
+          "Group sizes: zipf (nodes * rank^-1.25) or fixed:N")
       .value_name("SIZES")
       .show_default("zipf");
   add_choice(parser, "--topology", command->topology, {"transit-stub"},
-             "Where the nodes live: an internet of 5,050 routers");
+             "Network topology, with 5,050 routers");
   add_choice(parser, "--tables", command->tables, {"ideal", "protocol"},
              "How routing tables and trees are built. ideal: a separate model computes\n"
              "them, choosing the nearest node for each entry. protocol: the daemon's\n"
              "protocol code builds them on a simulated network");
   add_number(parser, "--remover", options.children_max, {1, 1'000'000},
-             "Scribe's bottleneck remover: no node has more children than this, in all its\n"
-             "groups together. With tables by the protocol the nodes' own; else it is\n"
-             "worked out on the finished trees")
+             "Bottleneck remover: maximum children per node across all groups. Runs in the\n"
+             "protocol with --tables protocol, and on the finished trees otherwise")
       .value_name("CAP");
   parser.flag("--collapse", options.collapse,
-              "Scribe's path collapse: nodes that are no members and have one child leave.\n"
-              "By the nodes or worked out, as --remover");
+              "Path collapse: remove forwarders with a single child. Applied like --remover");
   add_number(parser, "--failures", options.failures, {0, 0.9},
-             "When all have joined, this share of the nodes fails at once. With tables by\n"
-             "the protocol the rest repair ring and trees; ideal trees are those of a ring\n"
-             "without them. Nodes that have failed do not count")
+             "Fraction of nodes that fail together after all have joined. With --tables\n"
+             "protocol the survivors repair the trees; the model rebuilds them. Failed\n"
+             "nodes are excluded from the figures")
       .value_name("P");
   add_number(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same trees")
       .show_default(fmt::format("{}", options.seed));
@@ -192,7 +188,7 @@ std::string read_time(const std::string& text, Duration& time) {
     time = Duration(static_cast<std::int64_t>(number * unit->second * 1e6));
     return {};
   }
-  return fmt::format("'{}' is no time of a second or more, like 90s, 5m or 2.3h", text);
+  return fmt::format("'{}' is not a duration of at least a second, such as 90s, 5m or 2.3h", text);
 }
 
 // One of the words of sim::Disaster.
@@ -218,8 +214,7 @@ std::string read_disaster(const std::string& text, DisasterCommand& command) {
 void add_churn_command(cli::Command program, int& status) {
   const auto command = std::make_shared<ChurnCommand>();
   cli::Command parser = program.command(
-      "churn",
-      "Let nodes come and go all the time, and measure lost and wrong deliveries and upkeep");
+      "churn", "Measure lost lookups, misrouting and control traffic under continuous churn");
   sim::ChurnOptions& options = command->options;
   const auto add_time = [&](const std::string& name, Duration& time, const std::string& help,
                             const std::string& by_default) {
@@ -229,14 +224,15 @@ void add_churn_command(cli::Command program, int& status) {
         .value_name("TIME")
         .show_default(by_default);
   };
-  add_number(parser, "--nodes", options.nodes, {8, 200'000}, "How many nodes there are on average")
+  add_number(parser, "--nodes", options.nodes, {8, 200'000}, "Average number of nodes")
       .show_default(fmt::format("{}", options.nodes));
-  add_time("--session", options.session, "How long a node stays on average", "2.3h");
+  add_time("--session", options.session, "Average lifetime of a node", "2.3h");
   add_number(parser, "--hours", command->hours, {0.01, 1'000}, "How long to measure")
       .show_default("10");
-  add_number(parser, "--loss", options.loss, {0, 0.9}, "The share of all messages that is lost")
+  add_number(parser, "--loss", options.loss, {0, 0.9},
+             "Fraction of messages that the network drops")
       .show_default("0");
-  add_number(parser, "--lookups", options.lookups, {0.00001, 1'000}, "Lookups a second and node")
+  add_number(parser, "--lookups", options.lookups, {0.00001, 1'000}, "Lookups per second per node")
       .show_default("0.01");
   add_number(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run")
       .show_default(fmt::format("{}", options.seed));
@@ -251,10 +247,10 @@ void add_churn_command(cli::Command program, int& status) {
   parser.flag("--encode", options.encode, "Pass every message through the wire format");
   parser.footer(
       "Nodes live on a transit-stub internet and use the WAN profile. They stay for an\n"
-      "exponentially distributed time and then fail without a word; others take their\n"
+      "exponentially distributed time and then crash; others take their\n"
       "places. A lookup is lost if nobody delivers it within 60 s, and delivered wrongly\n"
-      "if another node than the closest active one does. Control traffic is all but the\n"
-      "lookups and their answers; acknowledgements of their hops are in it.\n"
+      "if a node other than the closest active one does. Control traffic is all but the\n"
+      "lookups and their answers; it includes per-hop acknowledgements.\n"
       "Exit status: 0 done, 1 if FILE cannot be written, 2 for wrong usage.\n\n"
       "Example: canopy-sim churn --session 30m --hours 2 --loss 0.05");
   parser.action([command, &status] { status = run(*command); });
@@ -262,35 +258,32 @@ void add_churn_command(cli::Command program, int& status) {
 
 void add_disaster_command(cli::Command program, int& status) {
   const auto command = std::make_shared<DisasterCommand>();
-  cli::Command parser = program.command(
-      "disaster", "Let something happen to a large ring, and measure how it comes right again");
+  cli::Command parser =
+      program.command("disaster", "Inject a large failure into a ring and measure its recovery");
   sim::DisasterOptions& options = command->options;
   parser
       .option_read_by(
           "WHAT", [command](const std::string& text) { return read_disaster(text, *command); },
-          "half: of all nodes die at once.\n"
-          "neighbors: |L|/2 - 1 nodes next to each other die at once.\n"
-          "zone: all nodes of a tenth of the network die at once.\n"
-          "partition: the network parts the nodes, 60 and 40 of a hundred, and heals.\n"
-          "strangers: two rings, of 60 and of 40 in a hundred, that never met; one has a seed in\n"
-          "the other.\n"
-          "flash-crowd: as many nodes as there are join within a minute.\n"
-          "stuck: a node hangs, and comes back.\n"
-          "calm: nothing happens for as long, to compare")
+          "half: half of the nodes crash at once.\n"
+          "neighbors: |L|/2 - 1 adjacent nodes crash at once.\n"
+          "zone: all nodes in a tenth of the network crash at once.\n"
+          "partition: the network splits 60:40, then heals.\n"
+          "strangers: two separate rings (60:40) merge through one seed.\n"
+          "flash-crowd: the ring doubles within a minute.\n"
+          "stuck: a node hangs, then resumes.\n"
+          "calm: no failure, as a baseline")
       .required();
-  add_number(parser, "--nodes", options.nodes, {20, 200'000}, "How many nodes there are before")
+  add_number(parser, "--nodes", options.nodes, {20, 200'000}, "Initial number of nodes")
       .show_default(fmt::format("{}", options.nodes));
   add_choice(parser, "--profile", command->profile, {"lan", "wan"},
-             "lan: in a machine room. wan: on an internet of 5,050 routers");
+             "lan: one data centre. wan: an internet of 5,050 routers");
   add_number(parser, "--groups", options.groups, {0, 100'000},
-             "Groups of twenty members each, every other one ordered; messages go to them\n"
-             "all the time")
+             "Number of groups with twenty members and continuous traffic; half are ordered")
       .show_default(fmt::format("{}", options.groups));
   parser
       .option_read_by(
           "--span", [&options](const std::string& text) { return read_time(text, options.span); },
-          "How long the partition lasts (default: 10m), or the node hangs, or nothing happens\n"
-          "(both 1h)")
+          "Duration of partition (default 10m), stuck or calm (default 1h)")
       .value_name("TIME");
   add_number(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run")
       .show_default(fmt::format("{}", options.seed));
@@ -299,34 +292,35 @@ void add_disaster_command(cli::Command program, int& status) {
                 "Write every message to this file: time_us from to type bytes");
   parser.flag("--encode", options.encode, "Pass every message through the wire format");
   parser.footer(
-      "The ring is watched for 3 minutes (lan) or 5 (wan), and looked at ten times a\n"
-      "second or once. Keys are all nodes' ids, the midpoints between neighbours and a\n"
-      "thousand others: each is to have one node that would deliver it.\n"
-      "Exit status: 0 if all is well at the end, 1 if not, 2 for wrong usage.\n\n"
+      "The ring is sampled ten times a second for 3 minutes (lan), or once a second for\n"
+      "5 minutes (wan). Each sampled key must have exactly one owner. The keys are all\n"
+      "node ids, the midpoints between neighbours and a thousand others.\n"
+      "Exit status: 0 if the ring recovers, 1 if not, 2 for wrong usage.\n\n"
       "Example: canopy-sim disaster partition --nodes 1000 --profile wan --groups 300");
   parser.action([command, &status] { status = run(*command); });
 }
 
 void add_fuzz_command(cli::Command program, int& status) {
   const auto command = std::make_shared<FuzzCommand>();
-  cli::Command parser = program.command(
-      "fuzz", "Run random schedules of every fault and check that the ring comes right again");
-  parser.option("--seeds", command->seeds, "One schedule a seed: A..B, both included").required();
+  cli::Command parser =
+      program.command("fuzz", "Run random fault schedules and check that the ring recovers");
+  parser.option("--seeds", command->seeds, "Inclusive range of seeds, A..B; each is one schedule")
+      .required();
   parser.flag("--overload", command->overload, "Run only the overload part of each seed");
   parser.flag("--hard", command->hard,
-              "Half of the schedules have long cuts and hangs, roots struck in turn, streams of\n"
-              "messages, slow links, and constants so small that they are met");
+              "Add long partitions and hangs, repeated root failures, message streams, slow\n"
+              "links and very small limits to half of the schedules");
   parser.flag("--twice", command->twice, "Run each seed twice and compare trace hashes");
   parser.flag("--hashes", command->hashes, "Print each seed's trace hash");
   parser.flag("--rare", command->rare,
-              "Say how often each branch that the code marks as rare was taken; one that never\n"
-              "was is a finding");
+              "Count how often each branch marked as rare is taken, and fail if one never is");
   parser.flag("--encode", command->encode, "Pass every message through the wire format");
   parser.flag("--json", command->json, "Print one JSON object at the end");
-  parser.option("--trace", command->trace, "Write every message of the one seed to this file");
+  parser.option("--trace", command->trace,
+                "Write every message to this file (needs a single seed)");
   parser.footer(
-      "Stops at the first seed with a finding and prints it with the command line that\n"
-      "runs it again. Exit status: 0 no finding, 1 a finding, 2 wrong usage.\n\n"
+      "Stops at the first failing seed and prints the command that reproduces it.\n"
+      "Exit status: 0 if all seeds pass, 1 if one fails, 2 for wrong usage.\n\n"
       "Example: canopy-sim fuzz --seeds 1..100 --twice");
   parser.action([command, &status] { status = run(*command); });
 }
@@ -335,7 +329,7 @@ void add_trace_hash_command(cli::Command program, int& status) {
   const auto command = std::make_shared<TraceHashCommand>();
   cli::Command parser = program.command(
       "trace-hash", "Print the hash of a trace file: the trace_hash of the run that wrote it");
-  parser.option("FILE", command->path, "What --trace wrote").required();
+  parser.option("FILE", command->path, "A file written by --trace").required();
   parser.action([command, &status] { status = run(*command); });
 }
 
@@ -349,7 +343,7 @@ int main(int argc, char** argv) {
       "daemon's, in virtual time and on a virtual network. The same seed gives the same run,\n"
       "down to its trace hash.");
   program.require_command();
-  program.footer("canopy-sim COMMAND --help tells more of each.");
+  program.footer("Run canopy-sim COMMAND --help for details.");
   int status = 0;
   canopy::tools::add_scenario_command(program, status);
   canopy::tools::add_ring_command(program, status);

@@ -26,14 +26,16 @@ void apply_to(Grant& grant, const AccessChanges::Right& right, const std::string
 }  // namespace
 
 const char* const who_footer =
-    "WHO is one of\n"
-    "  anyone           everybody\n"
-    "  nobody           nobody\n"
-    "  peer:NAME        the daemon of this name; id:HEX by its id of 40 digits\n"
-    "  token:FILE       whoever has the token in this file; token:@VARIABLE, in a variable of the\n"
-    "                   environment; key:HEX by its public half, as `canopy token FILE` tells it\n"
-    "Options may be repeated. Naming somebody makes a list of what was open to anyone. Daemons do\n"
-    "not prove who they are to each other: where you do not trust the network, use tokens.";
+    "WHO is one of:\n"
+    "  anyone           every peer\n"
+    "  nobody           no peer\n"
+    "  peer:NAME        the daemon with this name\n"
+    "  id:HEX           the daemon with this 40-digit id\n"
+    "  token:FILE       holders of the token in this file\n"
+    "  token:@VARIABLE  holders of the token in this environment variable\n"
+    "  key:HEX          holders of the token with this public key (see `canopy token FILE`)\n"
+    "Options can be repeated. Naming a peer or token restricts a right that was open to anyone.\n"
+    "Peers are not authenticated, so prefer tokens on a network that you do not trust.";
 
 void AccessChanges::apply(AccessList& list) const {
   apply_to(list.publish, publish, "publish");
@@ -41,33 +43,33 @@ void AccessChanges::apply(AccessList& list) const {
   apply_to(list.manage, manage, "manage");
   const bool changed = !manage.allow.empty() || !manage.deny.empty();
   if (changed && list.manage == Grant{.everybody = false})
-    throw UsageError(
-        "nobody could change or delete the group any more: leave somebody who may manage it");
+    throw UsageError("nobody could change or delete the group any more: keep at least one manager");
 }
 
 void add_allow_options(cli::Command command, AccessChanges& changes) {
   const auto add = [&](const char* name, std::vector<std::string>& who, const char* help) {
     command.option(name, who, help).value_name("WHO").repeatable();
   };
-  add("--allow-publish", changes.publish.allow, "Who may publish to the group");
-  add("--allow-join", changes.join.allow, "Who may join it");
-  add("--allow-manage", changes.manage.allow, "Who may change this, and delete the group");
+  add("--allow-publish", changes.publish.allow, "Allow WHO to publish");
+  add("--allow-join", changes.join.allow, "Allow WHO to join");
+  add("--allow-manage", changes.manage.allow,
+      "Allow WHO to change the access list and delete the group");
 }
 
 void add_deny_options(cli::Command command, AccessChanges& changes) {
   const auto add = [&](const char* name, std::vector<std::string>& who, const char* help) {
     command.option(name, who, help).value_name("WHO").repeatable();
   };
-  add("--deny-publish", changes.publish.deny, "Takes somebody off the list of publishers");
-  add("--deny-join", changes.join.deny, "Off the list of members, who are put out at once");
-  add("--deny-manage", changes.manage.deny, "Off the list of managers");
+  add("--deny-publish", changes.publish.deny, "Revoke the right to publish");
+  add("--deny-join", changes.join.deny,
+      "Revoke the right to join, which ends existing subscriptions");
+  add("--deny-manage", changes.manage.deny, "Revoke the right to manage");
 }
 
 void add_token_option(cli::Command command, std::string& file) {
   command
       .option("--token-file", file,
-              "File with the token that gives the right, if this daemon has it not by itself; "
-              "without it, CANOPY_TOKEN holds the token")
+              "File with an access token (default: the token in CANOPY_TOKEN)")
       .value_name("FILE");
 }
 

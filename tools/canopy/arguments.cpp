@@ -21,32 +21,30 @@ namespace canopy::tools {
 namespace {
 
 constexpr const char* summary =
-    "canopy: join groups of a Canopy cluster, publish to them, use queues, and look around,\n"
-    "through the canopyd daemon of this machine";
+    "canopy: subscribe, publish, use queues and inspect a Canopy cluster\n"
+    "through the local canopyd daemon";
 
 constexpr const char* examples =
-    "A group is named NAME@CREATOR; NAME alone means the cluster's own group of that\n"
-    "name, the same one for everybody.\n"
-    "\n"
+    "A group is named NAME or NAME@CREATOR. A plain NAME means the same group on every\n"
+    "peer of the cluster.\n\n"
     "Examples:\n"
     "  canopy join prices                      print what arrives, until Ctrl-C\n"
     "  canopy join prices --count 1 --json     wait for one message, as JSON\n"
-    "  canopy join prices --last --count 1     the latest message, and end\n"
+    "  canopy join prices --last --count 1     print the latest message and exit\n"
     "  canopy publish prices 'ACME 12.50'\n"
-    "  canopy publish jobs 'resize 17.png' --to-one  to one member, which is near\n"
+    "  canopy publish jobs 'resize 17.png' --to-one  deliver to one subscriber\n"
     "  canopy request upper 'hello'            ask a member, and print its reply\n"
     "  tail -f app.log | canopy publish logs - --lines\n"
     "  canopy tree prices --dot | dot -Tsvg > prices.svg\n"
     "  canopy create prices --allow-publish peer:a\n"
-    "  canopy route --name order-4711          the peers on the way to a key\n"
+    "  canopy route --name order-4711          show the route to a key\n"
     "  canopy queue send jobs 'resize 17.png'  canopy queue --help shows more\n"
-    "  canopy bridge add prices jobs           what is published becomes messages of a queue\n"
-    "  canopy --control /tmp/a.sock status     the daemon with that socket\n"
-    "\n"
-    "Status: 0 done, 1 failed, 2 a mistake in the command line. With --json a failure is\n"
-    "an object on standard output as well: {\"error\": {\"code\": C, \"message\": TEXT}}, C only\n"
-    "if it comes from the daemon (a number) or its queues (AWS's name of the error); join says\n"
-    "it of a group by an event.\n";
+    "  canopy bridge add prices jobs           copy a group's messages into a queue\n"
+    "  canopy --control /tmp/a.sock status     use another daemon\n\n"
+    "Exit status: 0 success, 1 failure, 2 usage error. With --json, a failure also prints\n"
+    "{\"error\": {\"code\": C, \"message\": TEXT}} on standard output. C is a number for daemon\n"
+    "errors, the AWS error name for queue errors, and absent otherwise. join reports the\n"
+    "failure of a group as an event.\n";
 
 // What is wrong with a --timeout. A third of a year is longer than anybody
 // waits, and can be added to any time.
@@ -55,7 +53,7 @@ std::string seconds(const std::string& text) {
   double value = 0;
   const auto [stop, error] = std::from_chars(text.data(), end, value);
   if (error == std::errc() && stop == end && value >= 0.001 && value <= 1e7) return "";
-  return "'" + text + "' is no time: give seconds, from 0.001 to 10000000";
+  return "'" + text + "' is not a valid time: give seconds, from 0.001 to 10000000";
 }
 
 std::string ack_mode(const std::string& text) {
@@ -99,8 +97,8 @@ class Parser {
                 "Socket of the daemon (default " + node::default_control_path() + ")")
         .environment("CANOPY_CONTROL")
         .value_name("SOCKET");
-    line_.flag("--json", arguments_.json, "Print JSON, one object a line");
-    line_.option("--timeout", timeout_, "Longest wait, in seconds (default 30; join: no end)")
+    line_.flag("--json", arguments_.json, "Print JSON, one object per line");
+    line_.option("--timeout", timeout_, "Timeout in seconds (default 30; none for join)")
         .check(seconds)
         .value_name("S");
     add_looking();
@@ -108,8 +106,7 @@ class Parser {
     add_access();
     queue_.emplace(add("queue", "Work with the queues of the daemon's gateway",
                        [this] { arguments_.command = queue_->command(); }));
-    bridge_.emplace(add("bridge", "Let queues of the daemon's gateway subscribe to groups",
-                        [this] { finish_bridge(); }));
+    bridge_.emplace(add("bridge", "Subscribe queues to groups", [this] { finish_bridge(); }));
   }
 
   std::optional<Arguments> parse(int argc, const char* const* argv) {
@@ -141,25 +138,23 @@ class Parser {
     add("ring", "List every peer of the cluster, in id order",
         [this] { arguments_.command = RingCommand{}; });
 
-    command = add("route", "Show the peers on the way to a key", [this] { finish_route(); });
+    command = add("route", "Show the route to a key", [this] { finish_route(); });
     command.footer("Give one of KEY, --name and --group.");
-    command.option("key", key_, "Up to 40 hexadecimal digits; missing ones are 0")
-        .value_name("KEY");
+    command.option("key", key_, "Up to 40 hexadecimal digits, padded with zeros").value_name("KEY");
     command.option("--name", route_.name, "The key is the hash of this text").value_name("TEXT");
     command.option("--group", route_.group, "The key is the id of this group").value_name("GROUP");
 
-    add("groups", "List the groups in whose trees the daemon is",
+    add("groups", "List the groups that the daemon subscribes to, forwards or is the root of",
         [this] { arguments_.command = GroupsCommand{}; });
 
-    command = add("tree", "Draw the whole tree of a group, its members marked with *",
+    command = add("tree", "Draw a group's multicast tree, with members marked *",
                   [this] { finish_tree(); });
     add_group(command, tree_.group);
     add_token_option(command, token_file_);
-    command.flag("--dot", tree_.dot, "For Graphviz");
+    command.flag("--dot", tree_.dot, "Print in Graphviz DOT format");
     command.footer(
-        "Of each peer: how deep it is below the root, the round trip to its parent and\n"
-        "all the way from the root, as far as measured, and whether it is no member but\n"
-        "forwards only. Who is told of a group that not anyone may join: see members.");
+        "Shows each peer's depth, its measured round trips to its parent and from the root,\n"
+        "and whether it only forwards. Needs the same rights as `canopy members`.");
 
     command = add("members", "Count the members of a group", [this] {
       parse_group(members_.group);
@@ -168,25 +163,22 @@ class Parser {
     });
     add_group(command, members_.group);
     add_token_option(command, token_file_);
-    command.flag("--watch", members_.watch, "Ask again every second, print when it has changed");
+    command.flag("--watch", members_.watch, "Poll every second and print each change");
     command.footer(
-        "Members are daemons, however many programs have joined through each. The group's\n"
-        "root knows the number; \"about\" it says while some may be counted twice or not at\n"
-        "all: for some seconds after peers of the tree have changed their places, and for a\n"
-        "minute after one was lost. Of a group that not anyone may join, only those are told\n"
-        "who may, or are listed as allowed to publish or manage. join --presence tells who\n"
-        "comes and who goes.");
+        "A member is a daemon with at least one subscriber. The count is marked \"about\" for a\n"
+        "few seconds after the tree changes shape, and for a minute after a peer is lost.\n"
+        "If joining is restricted, you need the right to join, or to be listed as a publisher\n"
+        "or manager. Use `canopy join --presence` to follow arrivals and departures.");
 
-    add("shutdown", "Let the daemon leave the ring and end",
+    add("shutdown", "Shut the daemon down gracefully",
         [this] { arguments_.command = ShutdownCommand{}; });
   }
 
   void add_messages() {
-    cli::Command command =
-        add("create", "Make a group known before anybody joins it (joining does so, too)",
-            [this] { finish_create(); });
+    cli::Command command = add("create", "Create a group with a delivery mode and an access list",
+                               [this] { finish_create(); });
     add_group(command, create_.group);
-    command.option("--mode", mode_, "What it promises its members (best-effort, the default)")
+    command.option("--mode", mode_, "Delivery mode (default best-effort)")
         .check(group_mode)
         .value_name("best-effort|ordered");
     command.option("--flow", flow_, "With drop, no subscriber can slow this group's publishers")
@@ -196,25 +188,25 @@ class Parser {
     add_token_option(command, token_file_);
     command.footer(
         std::string(
-            "best-effort  a message may be lost where the tree is being repaired.\n"
-            "ordered      all members get the same messages in the same order; what is missing is\n"
-            "             filled in, or told as a gap. Who joins a group follows its mode.\n"
-            "\n"
-            "Without more, anyone may publish and join, and this daemon manages the group.\n") +
+            "best-effort  Messages may be lost while the tree is being repaired.\n"
+            "ordered      All subscribers get the same messages in the same order. Missing "
+            "messages\n"
+            "             are retransmitted, or reported as a gap.\n\n"
+            "By default anyone may publish and join, and this daemon manages the group.\n") +
         who_footer);
 
-    command = add("join", "Join groups and print what is published, until Ctrl-C",
+    command = add("join", "Subscribe to groups and print their messages until Ctrl-C",
                   [this] { finish_join(); });
-    command.option("groups", join_.groups, "NAME or NAME@CREATOR, several if you like")
+    command.option("groups", join_.groups, "One or more groups, as NAME or NAME@CREATOR")
         .required()
         .value_name("GROUP");
-    command.option("--count", join_.count, "End after this many messages")
+    command.option("--count", join_.count, "Exit after this many messages")
         .check(counting_number)
         .value_name("N");
-    command.flag("--last", join_.last, "Print the latest message first, as if it came now");
-    command.flag("--presence", join_.presence, "Tell on standard error who comes and who goes");
+    command.flag("--last", join_.last, "Print the group's most recent message first");
+    command.flag("--presence", join_.presence, "Report arrivals and departures on standard error");
     add_token_option(command, token_file_);
-    command.flag("--no-anycast", join_.no_anycast, "Take no messages to one member (--to-one)");
+    command.flag("--no-anycast", join_.no_anycast, "Do not accept --to-one messages");
     command.option("--prefetch", join_.prefetch, "Hold at most this many unread --to-one messages")
         .check(counting_number)
         .value_name("N");
@@ -230,55 +222,45 @@ class Parser {
         "--flow auto  Publishers wait while this command takes at least 256 KiB per 2 s. Below\n"
         "             that it is lagging, and loses messages. This is the daemon's default.\n"
         "--flow wait  Publishers wait unless it takes nothing for 30 s.\n"
-        "--flow drop  Publishers never wait. It loses the oldest messages and reports that.\n"
-        "\n"
-        "\"joined\" on standard error (with --json, an event line) says that the daemon\n"
-        "is in the tree: whatever anybody publishes from then on arrives. What is missed\n"
-        "after a failure is told: in an ordered group as a gap, in a best-effort one as a\n"
-        "number of lost messages. With --json each is an event; a gap whose last is null\n"
-        "has no known end.\n"
-        "\n"
-        "--presence: \"3 members (+1: b)\", at most once a second; the number is right as soon\n"
-        "as nothing changes any more, names are as far as known. --last: peers of the tree\n"
-        "remember the latest message as long as anybody is in it. Where nobody has one, \"no\n"
-        "message yet\" on standard error (an event no_last) says so, and join waits for the\n"
-        "first: `--last --count 1` prints the current value and ends, or the first one when it\n"
-        "comes. --timeout ends the waiting, with status 1 if --count asks for more messages.");
+        "--flow drop  Publishers never wait. It loses the oldest messages and reports that.\n\n"
+        "\"joined\" on standard error means that the subscription is active. Missed messages are\n"
+        "reported as a gap in an ordered group, and as a count in a best-effort group. With\n"
+        "--json these are events; a gap whose \"last\" is null has no known end.\n\n"
+        "--presence prints lines such as \"3 members (+1: b)\", at most once a second.\n\n"
+        "--last --count 1 prints the current value and exits. If there is none, it reports \"no\n"
+        "message yet\" (the event no_last) and waits for the first message.\n\n"
+        "The exit status is 1 if --timeout expires before --count messages have arrived.");
 
     command =
         add("publish", "Send a message to the members of a group", [this] { finish_publish(); });
     add_group(command, publish_.group);
     text_ = command.option("text", publish_.text, "The message, or - for standard input")
                 .value_name("TEXT");
-    command.flag("--lines", publish_.lines, "Standard input has a message in each line");
+    command.flag("--lines", publish_.lines, "Send each line of standard input as a message");
     command.option("--header", headers_, "A header for each message; repeatable")
         .value_name("KEY=VALUE")
         .repeatable();
-    command.option("--ack", ack_, "Wait until the group's root has it (root, the default)")
+    command.option("--ack", ack_, "Acknowledgement to wait for (default root)")
         .check(ack_mode)
         .value_name("none|root|members");
     command
         .option("--require", publish_.require,
-                "Fail if fewer members have it; waits as --ack members")
+                "Fail if fewer members confirm; implies --ack members")
         .check(counting_number)
         .value_name("N");
     add_token_option(command, token_file_);
-    command.flag("--to-one", publish_.to_one, "Send it to one member, and say which took it");
-    command.flag("--wait", publish_.wait, "Wait until a member takes it: --to-one");
+    command.flag("--to-one", publish_.to_one, "Deliver to one subscriber and print its peer");
+    command.flag("--wait", publish_.wait, "With --to-one: wait for a free subscriber");
     command.footer(
-        "--ack members waits until every member has the message, or 10 s (25 s with canopyd\n"
-        "--profile wan; with --timeout, a little less than that), and says how many have it at\n"
-        "least. That these are all it says only if it is certain: parts of the tree that do not\n"
-        "answer, or were lost within the last minute, are named. The status is 0 if the root has\n"
-        "the message, 1 if fewer members have it than --require says.\n"
-        "\n"
+        "--ack members waits until every member confirms the message, for at most 10 s (25 s with\n"
+        "canopyd --profile wan, or just under --timeout). It prints the number of confirmations\n"
+        "and names subtrees that did not answer or were lost in the last minute. The exit status\n"
+        "is 0 if the root has the message, unless fewer than --require members confirmed it.\n\n"
         "--lines sends batches, and reads its input only as fast as the subscribers take them.\n"
-        "That wait does not count towards --timeout. What is too much for the root (canopyd\n"
-        "--limit-publish-messages) is slowed down and sent again, in its order, until none has\n"
-        "been taken for --timeout (30 s). Whatever ends it early, it says which of the lines that\n"
-        "it has read were not published, which may have been, and from which line on nothing\n"
-        "was read; the status is 1.\n"
-        "\n"
+        "That wait does not count towards --timeout. Lines over the root's rate limit (canopyd\n"
+        "--limit-publish-messages) are retried in order, until none has been accepted for\n"
+        "--timeout (30 s). On failure it lists the lines that were not published, unconfirmed\n"
+        "or unread, and exits with status 1.\n\n"
         "--to-one sends each message to one subscriber. Equally near subscribers take turns, and\n"
         "one with a backlog is passed over. The status is 1 if none has room; --wait retries "
         "until\n"
@@ -286,35 +268,35 @@ class Parser {
         "if the acknowledgement is lost.");
 
     request_.emplace(
-        add("request", "Send a message to a member that replies, or to all, and print replies",
+        add("request", "Send a request to one or all responders and print the replies",
             [this] { finish_request(); }),
         add("reply", "Join a group and reply to requests", [this] { finish_reply(); }));
   }
 
   void add_access() {
-    cli::Command command =
-        add("access", "Show or change who may do what in a group that was created",
-            [this] { finish_access(); });
+    cli::Command command = add("access", "Show or change the access list of a created group",
+                               [this] { finish_access(); });
     add_group(command, access_.group);
     add_allow_options(command, access_.changes);
     add_deny_options(command, access_.changes);
     add_token_option(command, token_file_);
-    command.footer(std::string("Without options it shows. A change needs the right to manage.\n") +
-                   who_footer);
+    command.footer(
+        std::string("Without options, prints the list. Changing it needs the right to manage.\n") +
+        who_footer);
 
-    command = add("delete", "Delete a group that was created, and put its members out",
+    command = add("delete", "Delete a created group and end its subscriptions",
                   [this] { finish_delete(); });
     add_group(command, delete_.group);
     add_token_option(command, token_file_);
     command.footer(
-        "It needs the right to manage. Nobody can join the group until it is created anew.");
+        "Needs the right to manage. The group cannot be joined until it is created again.");
 
-    command = add("token", "Print a fresh token, a secret that gives rights in groups",
+    command = add("token", "Generate a secret token for access lists",
                   [this] { arguments_.command = token_; });
-    command.option("file", token_.file, "Print the public half of the token in this file instead")
+    command.option("file", token_.file, "Print the public key of the token in this file instead")
         .value_name("FILE");
     command.footer(
-        "canopy token > secret                           keep it, and hand it to whom you like\n"
+        "(umask 077; canopy token > secret)\n"
         "canopy create prices --allow-join token:secret\n"
         "canopy join prices --token-file secret");
   }
@@ -330,9 +312,10 @@ class Parser {
     if (!key_.empty()) {
       route_.key = Id::from_hex(key_);
       if (!route_.key) {
-        throw UsageError(fmt::format(
-            "route: '{}' is no key of 1 to 40 hexadecimal digits: use --name or --group for names",
-            key_));
+        throw UsageError(
+            fmt::format("route: '{}' is not a key of 1 to 40 hexadecimal digits: use --name or "
+                        "--group for names",
+                        key_));
       }
     }
     arguments_.command = route_;
@@ -410,9 +393,8 @@ class Parser {
     if (publish_.text.empty() && !text_->given())
       throw UsageError("publish: no message: give its text, or - for standard input");
     if (publish_.to_one && (!ack_.empty() || publish_.require != 0))
-      throw UsageError("publish: --to-one waits for its one member: leave --ack and --require out");
-    if (publish_.wait && !publish_.to_one)
-      throw UsageError("publish: --wait is for a member to take the message: give --to-one");
+      throw UsageError("publish: --to-one cannot be combined with --ack or --require");
+    if (publish_.wait && !publish_.to_one) throw UsageError("publish: --wait needs --to-one");
     publish_.headers = parse_headers("publish", headers_);
     publish_.token = presented_token(token_file_);
     arguments_.command = publish_;
@@ -455,8 +437,8 @@ wire::GroupName parse_group(const std::string& text) {
   if (!is_valid_name(group.name) || creator_missing ||
       (!group.creator.empty() && !is_valid_name(group.creator))) {
     throw UsageError("'" + text +
-                     "' is no group: give NAME or NAME@CREATOR, each of 1 to 255 bytes of "
-                     "printable text");
+                     "' is not a valid group name: give NAME or NAME@CREATOR, each of 1 to 255 "
+                     "bytes of printable text");
   }
   return {std::move(group.name), std::move(group.creator)};
 }

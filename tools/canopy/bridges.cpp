@@ -21,17 +21,16 @@ namespace {
                                   const std::string& queue) {
   switch (static_cast<errc>(failure.code())) {
     case errc::no_such_queue:
-      throw Failure(fmt::format("there is no queue {0}: `canopy queue ls` lists those that there "
-                                "are, `canopy queue create {0}` makes it",
+      throw Failure(fmt::format("there is no queue {0}: list queues with `canopy queue ls`, or "
+                                "create it with `canopy queue create {0}`",
                                 name_of(queue)),
                     failure);
     case errc::no_such_bridge:
-      throw Failure(fmt::format("there is no bridge from {} to {}: `canopy bridge list` lists "
-                                "those that there are",
-                                group, name_of(queue)),
+      throw Failure(fmt::format("there is no bridge from {} to {}: see `canopy bridge list`", group,
+                                name_of(queue)),
                     failure);
     case errc::limit:
-      throw Failure("the daemon has as many bridges as it may have: `canopy bridge remove` one",
+      throw Failure("the daemon's bridge limit is reached: remove one with `canopy bridge remove`",
                     failure);
     default: throw failure;
   }
@@ -71,7 +70,8 @@ int run(Context& context, const BridgeAdd& command) {
       context, control::AddBridge{parse_group(command.group), command.queue}, command.group,
       command.queue);
   if (added.bridges.empty())
-    throw Failure("the daemon gave another answer than expected: is it of this version?");
+    throw Failure(
+        "unexpected response from the daemon: check that canopy and canopyd have the same version");
   const control::Bridge& bridge = added.bridges.front();
   if (context.json)
     print_json(to_json(bridge));
@@ -79,7 +79,7 @@ int run(Context& context, const BridgeAdd& command) {
     print_line(fmt::format("bridged {} to {}", command.group, bridge.queue_url));
   tell_of_another_host(command.queue, bridge.queue_url);
   if (!bridge.joined)
-    complain(fmt::format("the daemon is no member of {} yet, and goes on trying: {}", command.group,
+    complain(fmt::format("the daemon has not joined {} yet and will keep trying: {}", command.group,
                          state_of(bridge)));
   return 0;
 }

@@ -99,8 +99,8 @@ bool Client::run(const std::function<bool()>& done, Deadline deadline) {
   while (!done()) {
     if (hung_up_) {
       if (hangup_expected_) return false;
-      throw Failure(
-          fmt::format("the daemon at {} has hung up ({}): see its log", path_, hangup_reason_));
+      throw Failure(fmt::format("the daemon at {} closed the connection ({}): see its log", path_,
+                                hangup_reason_));
     }
     io_.restart();
     if (!deadline) {

@@ -104,10 +104,11 @@ T Client::ask(wire::control::Request request, Deadline deadline,
   const bool in_time = run([&] { return done; }, deadline);
   handlers_.erase(id);
   if (!in_time)
-    throw Failure("no answer in time: try a longer --timeout",
-                  static_cast<unsigned>(errc::timed_out));
+    throw Failure("timed out: try a longer --timeout", static_cast<unsigned>(errc::timed_out));
   if (failure) throw Failure(*failure);
-  if (!whole) throw Failure("the daemon gave another answer than expected: is it of this version?");
+  if (!whole)
+    throw Failure(
+        "unexpected response from the daemon: check that canopy and canopyd have the same version");
   return std::move(*whole);
 }
 

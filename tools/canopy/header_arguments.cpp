@@ -14,19 +14,18 @@ constexpr std::size_t header_value_bytes_max = 0xffff;
 
 void check_headers(const std::string& command, const wire::Headers& headers) {
   if (headers.size() > wire::max_content_headers)
-    throw UsageError(fmt::format("{}: {} headers are too many: a message has up to {}", command,
+    throw UsageError(fmt::format("{}: {} headers are too many: the limit is {}", command,
                                  headers.size(), wire::max_content_headers));
   std::size_t bytes = 0;
   for (const auto& [key, value] : headers) {
     if (key.size() > header_key_bytes_max)
-      throw UsageError(fmt::format("{}: a header's key of {} bytes is too long: it has up to {}",
+      throw UsageError(fmt::format("{}: a header's key of {} bytes is too long: the limit is {}",
                                    command, key.size(), header_key_bytes_max));
     bytes += key.size() + value.size();
     if (value.size() > header_value_bytes_max || bytes > wire::max_content_header_bytes)
-      throw UsageError(
-          fmt::format("{}: the headers are too long: one's value has up to {} bytes, all keys and "
-                      "values of a message up to {}",
-                      command, header_value_bytes_max, wire::max_content_header_bytes));
+      throw UsageError(fmt::format(
+          "{}: the headers are too long: the limit is {} bytes per value and {} bytes in total",
+          command, header_value_bytes_max, wire::max_content_header_bytes));
   }
 }
 

@@ -42,9 +42,10 @@ std::string read_input(std::size_t bytes_max) {
   std::string text;
   while (read_chunk(text)) {
     if (text.size() > bytes_max) {
-      throw Failure(fmt::format(
-          "standard input holds more than {} bytes: send less, or use --lines for a message a line",
-          bytes_max));
+      throw Failure(
+          fmt::format("standard input holds more than {} bytes: send less, or use --lines for one "
+                      "message per line",
+                      bytes_max));
     }
   }
   return text;
@@ -93,8 +94,8 @@ bool LineReader::hand_over_lines() {
     std::size_t end = buffer_.find('\n', begin_);
     if (end == std::string::npos) {
       if (buffer_.size() - begin_ > line_bytes_max_ + line_framing_bytes)
-        throw Failure(
-            fmt::format("line {} has more than {} bytes: send less", number_, line_bytes_max_));
+        throw Failure(fmt::format("line {} has more than {} bytes: split or shorten it", number_,
+                                  line_bytes_max_));
       if (!ended_) break;
       end = buffer_.size();
     }

@@ -60,8 +60,8 @@ class Joining {
     if (!missing.empty())
       throw Failure(fmt::format("could not join {} in time: try a longer --timeout", missing));
     if (command_.count == 0) return 1;  // a membership ended; said already
-    throw Failure(
-        fmt::format("{} of {} messages came before --timeout ran out", received_, command_.count));
+    throw Failure(fmt::format("{} of {} messages arrived before --timeout expired", received_,
+                              command_.count));
   }
 
  private:

@@ -96,8 +96,8 @@ control::Ring walk(Context& context, const Client::Deadline& deadline) {
       if (failure.code() != static_cast<unsigned>(errc::timed_out)) throw;
       if (std::chrono::steady_clock::now() + walk_pause >= *deadline) {
         throw Failure(
-            "not all peers could be found in time: some that were asked who comes next do not "
-            "answer (dead, or hard to reach): try again in a moment, or a longer --timeout",
+            "timed out listing the ring because some peers do not answer: try again in a moment, "
+            "or use a longer --timeout",
             failure);
       }
     }
@@ -228,7 +228,8 @@ int run(Context& context, const ShutdownCommand&) {
   client.ask<control::Done>(control::Shutdown{}, deadline);
   client.run([&client] { return client.hung_up(); }, deadline);
   if (!client.hung_up())
-    throw Failure(fmt::format("{} is leaving, but has not ended in time", status.self.name));
+    throw Failure(
+        fmt::format("{} is shutting down, but did not exit before the timeout", status.self.name));
   if (context.json) {
     json::object object;
     object["stopped"] = status.self.name;

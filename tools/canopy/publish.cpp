@@ -132,8 +132,10 @@ class Publishing {
                                    tally_.sent() == 1 ? "message" : "messages", name());
     if (command_.ack != wire::AckMode::members || tally_.sent() == 0) return text;
     text += fmt::format(", each to at least {}", members_text(fewest_));
-    return incomplete_ == 0 ? text + ", which is all"
-                            : text + fmt::format("; {} may not have reached all", incomplete_);
+    return incomplete_ == 0
+               ? text + ", which is all"
+               : text +
+                     fmt::format("; delivery of {} to all members was not confirmed", incomplete_);
   }
 
   void publish_lines() {
@@ -184,15 +186,17 @@ class Publishing {
         return done() || answers_ != before || waiting != !under_way_.empty();
       };
       if (!context_.client.run(progress, waiting ? context_.deadline() : Client::Deadline())) {
-        throw Failure(command_.lines ? "no answer in time"
-                                     : "no answer in time: the message may have arrived");
+        throw Failure(
+            command_.lines
+                ? "timed out"
+                : "timed out waiting for the acknowledgement: the message may have arrived");
       }
     }
   }
 
   void publish(std::string_view payload) {
     if (payload.size() > payload_bytes_max)
-      throw Failure(fmt::format("the message has {} bytes, more than the {} that fit a frame",
+      throw Failure(fmt::format("the message has {} bytes, more than the limit of {}",
                                 payload.size(), payload_bytes_max));
     const auto size = wire::encoded_size(command_.headers, payload, payload_bytes_max);
     if (!size) throw Failure(size.error().message());

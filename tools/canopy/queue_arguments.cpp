@@ -11,49 +11,46 @@ namespace canopy::tools {
 namespace {
 
 constexpr const char* queue_examples =
-    "QUEUE is a name, or a URL as AWS's clients have it. The daemon asked needs a gateway:\n"
-    "canopyd --gateway 127.0.0.1:9324 --data DIR.\n"
-    "\n"
+    "QUEUE is a queue name or URL. The daemon needs a gateway:\n"
+    "canopyd --gateway 127.0.0.1:9324 --data DIR.\n\n"
     "Examples:\n"
     "  canopy queue create jobs --attribute VisibilityTimeout=60\n"
     "  canopy queue send jobs 'resize 17.png' --attribute kind=image\n"
-    "  canopy queue receive jobs --wait 20 --delete       the next message, once there is one\n"
+    "  canopy queue receive jobs --wait 20 --delete        wait for the next message\n"
     "  tail -f app.log | canopy queue send logs - --lines\n"
     "  canopy queue receive logs --max 1000 --delete --json > logs.jsonl\n"
     "  canopy queue create orders --fifo --attribute ContentBasedDeduplication=true\n"
     "  canopy queue send orders.fifo 'order 4711' --group customer-12\n"
-    "  canopy queue ls                                     all queues, and what waits in them\n"
+    "  canopy queue ls                                     list queues and message counts\n"
     "  canopy queue call TagQueue '{\"QueueUrl\": \"/queue/jobs\", \"Tags\": {\"team\": \"a\"}}'\n";
 
 constexpr const char* receive_footer =
-    "What is received and not deleted is there again after the visibility timeout. With\n"
+    "A message that is not deleted reappears after the visibility timeout. With\n"
     "--delete a message is deleted once it has been printed.\n"
     "Each body is printed on one line, with tabs and line breaks as backslash escapes. Use\n"
     "--json to keep the exact bodies.";
 
 constexpr const char* call_footer =
-    "Prints the answer as it is. Every action of the Amazon SQS API can be called; JSON is\n"
-    "what AWS's documentation shows as its request, and a QueueUrl may be /queue/NAME.";
+    "Prints the response unchanged. JSON is the request body from the Amazon SQS API\n"
+    "reference. A QueueUrl can be shortened to /queue/NAME.";
 
 // A third of a year, as that of --timeout.
 std::string whole_seconds(const std::string& text) {
   const auto value = OptionValue<std::uint64_t>::parse(text);
   if (value && *value <= 10'000'000) return "";
-  return "'" + text + "' is no time: give whole seconds";
+  return "'" + text + "' is not a valid time: give whole seconds";
 }
 
 std::string account(const std::string& text) {
   const bool digits = text.find_first_not_of("0123456789") == std::string::npos;
-  return text.size() == 12 && digits ? "" : "'" + text + "' is no account: give twelve digits";
+  return text.size() == 12 && digits ? ""
+                                     : "'" + text + "' is not an account id: give twelve digits";
 }
 
 std::pair<std::string, std::string> key_and_value(const std::string& text) {
   const std::size_t equals = text.find('=');
   if (equals == 0 || equals == std::string::npos)
-    throw UsageError(
-        fmt::format("queue: --attribute '{}' has no name and value: give them with "
-                    "= in between",
-                    text));
+    throw UsageError(fmt::format("queue: --attribute '{}' is not NAME=VALUE", text));
   return {text.substr(0, equals), text.substr(equals + 1)};
 }
 
@@ -71,10 +68,10 @@ class QueueParser::Words {
   explicit Words(cli::Command queue) : queue_(queue) {
     queue.require_command();
     queue.footer(queue_examples);
-    queue.option("--account", account_, "Whose queues (default: the daemon's default account)")
+    queue.option("--account", account_, "Account of the queues (default: the daemon's --account)")
         .check(account)
         .value_name("DIGITS");
-    queue.option("--region", region_, "Of the queues (default: the daemon's default region)")
+    queue.option("--region", region_, "Region of the queues (default: the daemon's --region)")
         .value_name("NAME");
     add_list();
     add_create();
@@ -118,18 +115,18 @@ class QueueParser::Words {
     command.option("--attribute", attributes, help).value_name(form).repeatable();
   }
   static void add_yes(cli::Command command, bool& sure) {
-    command.flag("--yes,-y", sure, "Do not ask first, which is done on a terminal only");
+    command.flag("--yes,-y", sure, "Skip the confirmation prompt on a terminal");
   }
 
   void add_list() {
     cli::Command command = add("ls", "List the queues and how many messages are in them", list_);
     command.also_called("list");
-    command.option("prefix", list_.prefix, "Only those whose names begin like this")
+    command.option("prefix", list_.prefix, "List only queues with this name prefix")
         .value_name("PREFIX");
   }
 
   void add_create() {
-    cli::Command command = add("create", "Make a queue", Finish([this](QueueCommand& result) {
+    cli::Command command = add("create", "Create a queue", Finish([this](QueueCommand& result) {
                                  QueueCreate create = create_;
                                  for (const std::string& text : attributes_)
                                    create.attributes.insert(key_and_value(text));
@@ -138,10 +135,10 @@ class QueueParser::Words {
     command.option("name", create_.name, "1 to 80 letters, digits, - and _")
         .required()
         .value_name("NAME");
-    command.flag("--fifo", create_.fifo, "In strict order; .fifo is put behind the name");
-    add_attributes(command, attributes_, "K=V",
-                   "As CreateQueue of AWS has it: VisibilityTimeout, DelaySeconds, "
-                   "RedrivePolicy...; repeatable");
+    command.flag("--fifo", create_.fifo, "Create a FIFO queue; appends .fifo to the name");
+    add_attributes(
+        command, attributes_, "K=V",
+        "Queue attribute, such as VisibilityTimeout, DelaySeconds or RedrivePolicy; repeatable");
   }
 
   void add_send() {
@@ -151,16 +148,16 @@ class QueueParser::Words {
     add_queue(command, send_.queue);
     text_ = command.option("text", send_.text, "The message, or - for standard input")
                 .value_name("TEXT");
-    command.flag("--lines", send_.lines, "Standard input has a message in each line");
+    command.flag("--lines", send_.lines, "Send each line of standard input as a message");
     command.option("--group", send_.group, "Message group, which a FIFO queue keeps in order");
     command.option("--dedup", send_.deduplication,
-                   "Deduplication id of a FIFO queue: sent again within 5 minutes it is dropped");
+                   "FIFO deduplication id: repeats within 5 minutes are dropped");
     command.option("--delay", send_.delay_seconds, "Seconds until it can be received")
         .check(whole_seconds)
         .value_name("S");
     add_attributes(command, attributes_, "NAME[:TYPE]=VALUE",
-                   "Sent along with each message; a type other than String is Number or Binary "
-                   "(in base64), or begins like that; repeatable");
+                   "Message attribute of type String, Number or Binary (base64), with an optional "
+                   "type suffix; repeatable");
   }
 
   QueueSend finished_send() const {
@@ -169,7 +166,7 @@ class QueueParser::Words {
     if (send.lines && send.text != "-")
       throw UsageError("queue send: --lines reads standard input: give - instead of the text");
     if (send.lines && send.deduplication)
-      throw UsageError("queue send: with one --dedup for all --lines only the first would stay");
+      throw UsageError("queue send: --dedup with --lines would discard all lines but the first");
     if (send.text.empty())
       throw UsageError(text_->given()
                            ? "queue send: a message cannot be empty"
@@ -182,24 +179,24 @@ class QueueParser::Words {
     cli::Command command = add("receive", "Receive messages and print them", receive_);
     command.footer(receive_footer);
     add_queue(command, receive_.queue);
-    command.option("--max", receive_.messages_max, "Up to so many messages (default 1)")
+    command.option("--max", receive_.messages_max, "Maximum number of messages (default 1)")
         .check(counting_number)
         .value_name("N");
-    command.option("--wait", receive_.wait_seconds, "Wait so long for them (default 0)")
+    command.option("--wait", receive_.wait_seconds, "Seconds to wait for messages (default 0)")
         .check(whole_seconds)
         .value_name("S");
     command
         .option("--visibility", receive_.visibility_seconds,
-                "Hide them so long from others (default: as the queue has it)")
+                "Visibility timeout in seconds (default: the queue's)")
         .check(whole_seconds)
         .value_name("S");
-    command.flag("--delete", receive_.remove, "Delete what has been printed");
+    command.flag("--delete", receive_.remove, "Delete each message after printing it");
   }
 
   void add_peek() {
     cli::Command command = add("peek", "Print messages without receiving them", peek_);
     add_queue(command, peek_.queue);
-    command.option("--max", peek_.messages_max, "Up to so many messages (default 10)")
+    command.option("--max", peek_.messages_max, "Maximum number of messages (default 10)")
         .check(counting_number)
         .value_name("N");
   }
@@ -207,7 +204,7 @@ class QueueParser::Words {
   void add_delete() {
     cli::Command command = add("delete", "Delete messages that were received", delete_);
     add_queue(command, delete_.queue);
-    command.option("handles", delete_.receipt_handles, "As receive printed them")
+    command.option("handles", delete_.receipt_handles, "Receipt handles printed by receive")
         .required()
         .value_name("HANDLE");
   }

@@ -23,7 +23,9 @@ json::object parse(const std::string& text) {
   boost::system::error_code error;
   json::value value = json::parse(text, error);
   if (error || !value.is_object())
-    throw Failure("the daemon's answer is no JSON object: is it of this version?");
+    throw Failure(
+        "the daemon's response is not a JSON object: check that canopy and canopyd have the same "
+        "version");
   return std::move(value.get_object());
 }
 
@@ -53,17 +55,17 @@ Failure failure_of(const std::string& queue, const std::string& json) {
   const std::string code = type.substr(type.find('#') + 1);
   const std::string name = name_of(queue);
   if (code == "QueueDoesNotExist" && !host_of(queue).empty())
-    return {fmt::format("{} is no queue of this daemon, which is asked whatever host a URL names: "
-                        "`canopy queue ls` lists those that there are",
+    return {fmt::format("{} is not a queue of this daemon (the host in a URL is ignored): see "
+                        "`canopy queue ls`",
                         queue),
             code};
   if (code == "QueueDoesNotExist" && !name.empty())
-    return {fmt::format("there is no queue {0}: `canopy queue ls` lists those that there are, "
-                        "`canopy queue create {0}` makes it",
+    return {fmt::format("there is no queue {0}: list queues with `canopy queue ls`, or create it "
+                        "with `canopy queue create {0}`",
                         name),
             code};
   if (code == "UnknownOperationException")
-    return {"there is no such action: AWS's documentation of Amazon SQS lists them", code};
+    return {"there is no such action: see the Amazon SQS API reference", code};
   if (code == "AccessDeniedException" && is_url(queue))
     return {fmt::format("{} belongs to another account: give --account", queue), code};
   const std::string message = text_of(object, "message");
@@ -96,10 +98,9 @@ void QueueClient::start(std::string_view action, std::string json,
                         std::function<void(QueueReply)> done) {
   require_utf8("the action", action);
   if (json.size() > control::queue_call_bytes_max)
-    throw Failure(
-        fmt::format("the message has {} bytes as JSON, more than the {} that fit a "
-                    "request: send less",
-                    json.size(), control::queue_call_bytes_max));
+    throw Failure(fmt::format(
+        "the message has {} bytes as JSON, more than the request limit of {}: shorten it",
+        json.size(), control::queue_call_bytes_max));
   control::QueueCall call{std::string(action), command_.account, command_.region,
                           Buffer::copy_of(json)};
   auto whole = std::make_shared<std::string>();
@@ -111,7 +112,9 @@ void QueueClient::start(std::string_view action, std::string json,
     if (part) whole->append(part->body.view());
     if (more) return;
     if (!part)
-      throw Failure("the daemon gave another answer than expected: is it of this version?");
+      throw Failure(
+          "unexpected response from the daemon: check that canopy and canopyd have the same "
+          "version");
     if (part->status >= first_failing_status) return done({{}, failure_of(queue, *whole)});
     done({std::move(*whole), std::nullopt});
   });
@@ -132,7 +135,7 @@ QueueReply QueueClient::ask(std::string_view action, std::string json, Duration 
   start(action, std::move(json), [&](QueueReply came) { reply = std::move(came); });
   const Client::Deadline deadline = *context_.deadline() + wait;
   if (!context_.client.run([&] { return reply.has_value(); }, deadline))
-    throw Failure("no answer in time: try a longer --timeout");
+    throw Failure("timed out: try a longer --timeout");
   return *std::move(reply);
 }
 
@@ -158,7 +161,7 @@ void tell_of_another_host(std::string_view queue, std::string_view own_url) {
   const bool same = asked.host == gateway.host || is_wildcard(gateway.host) ||
                     (is_this_machine(asked.host) && is_this_machine(gateway.host));
   if (asked.host.empty() || (same && asked.port == gateway.port)) return;
-  complain(fmt::format("note: {} is not asked: a queue of this daemon's gateway, {}, is meant",
+  complain(fmt::format("note: ignoring the host {} and using this daemon's gateway, {}",
                        host_of(queue), host_of(own_url)));
 }
 

@@ -58,7 +58,7 @@ std::size_t attribute_bytes(const QueueSend& command) {
 }
 
 Failure no_text(const std::string& what) {
-  return Failure(what + " is not UTF-8, and queues hold text: encode it, as with base64");
+  return Failure(what + " is not UTF-8, and queues hold text: encode it, for example with base64");
 }
 
 void print_sent(const QueueClient& queues, bool as_json, const json::object& sent) {
@@ -80,7 +80,8 @@ void print_sent(const QueueClient& queues, bool as_json, const json::object& sen
 int send_one(QueueClient& queues, const QueueSend& command) {
   const std::string body = command.text == "-" ? read_input(body_bytes_max) : command.text;
   if (looks_like_utf16(body)) throw Failure(std::string(utf16_problem));
-  if (body.empty()) throw Failure("standard input is empty, and a message cannot be");
+  if (body.empty())
+    throw Failure("standard input is empty: a message needs at least one character");
   if (!is_utf8(body)) throw no_text("the message");
   json::object parameters = queues.parameters();
   parameters["MessageBody"] = body;
@@ -217,7 +218,7 @@ class SendingLines {
         return over() || answers_ != before || waiting != (under_way_ > 0);
       };
       const Client::Deadline deadline = waiting ? queues_.context().deadline() : Client::Deadline();
-      if (!queues_.context().client.run(progress, deadline)) throw Failure("no answer in time");
+      if (!queues_.context().client.run(progress, deadline)) throw Failure("timed out");
     }
   }
 

@@ -102,7 +102,7 @@ class Listing {
       const std::size_t before = under_way;
       if (!queues_.context().client.run([&] { return under_way < before; },
                                         queues_.context().deadline()))
-        throw Failure("no answer in time: try a longer --timeout");
+        throw Failure("timed out: try a longer --timeout");
     }
   }
 
@@ -222,7 +222,7 @@ int run(QueueClient& queues, const QueuePurge& command) {
 
 int run(QueueClient& queues, const QueueRemove& command) {
   const std::string name = name_of(command.queue);
-  if (!agreed(queues, command.sure, fmt::format("Delete the queue {} and all in it", name)))
+  if (!agreed(queues, command.sure, fmt::format("Delete the queue {} and all its messages", name)))
     throw Failure("nothing was deleted");
   queues.ask("DeleteQueue", queues.parameters());
   return tell(queues, "deleted");

@@ -58,7 +58,7 @@ class Replying {
     if (enough() || (command_.count == 0 && joined_)) return 0;
     if (in_time) return 1;
     throw Failure(
-        joined_ ? fmt::format("{} of {} replies were given before --timeout ran out", given_,
+        joined_ ? fmt::format("{} of {} replies were sent before --timeout expired", given_,
                               command_.count)
                 : fmt::format("could not join {} in time: try a longer --timeout", command_.group));
   }
@@ -143,7 +143,7 @@ class Replying {
     if (result.cut) {
       complain(fmt::format("{}: the command wrote more than {} bytes, and was killed",
                            command_.group, reply_bytes_max));
-      return reply(id, cut_status, "more output than a reply may have");
+      return reply(id, cut_status, "the command's output exceeds the reply size limit");
     }
     reply(id, static_cast<std::uint32_t>(result.status), result.output);
   }

@@ -58,7 +58,7 @@ class Requesting {
     });
     const bool in_time = context_.client.run([this] { return ended_ || interrupted_; }, deadline());
     if (interrupted_) return 1;
-    if (!in_time) throw Failure("no answer in time: is the daemon alive?");
+    if (!in_time) throw Failure("the daemon did not answer in time: check it with `canopy status`");
     return status();
   }
 
@@ -121,8 +121,8 @@ class Requesting {
     if (command_.all && command_.replies == 0 && !ended_->complete)
       complain(fmt::format("{}: not every member has replied in time", command_.group));
     if (good_ < command_.replies)
-      throw Failure(fmt::format("{}: {} of {} replies came, and no more will", command_.group,
-                                good_, command_.replies));
+      throw Failure(fmt::format("{}: {} of {} replies arrived, and all responders have finished",
+                                command_.group, good_, command_.replies));
     const bool enough = command_.replies != 0;
     return good_ != 0 && (enough || failed_ == 0) ? 0 : 1;
   }
@@ -130,15 +130,16 @@ class Requesting {
   std::string problem() const {
     const auto error = static_cast<errc>(ended_->error);
     if (error == errc::timed_out && good_ != 0)
-      return fmt::format("{} of {} replies came before the deadline", good_,
+      return fmt::format("{} of {} replies arrived before the deadline", good_,
                          std::max<std::uint64_t>(command_.replies, 1));
     if (error == errc::timed_out)
-      return "no reply before the deadline: nobody there replies (canopy reply does), or it takes "
-             "longer than --timeout";
+      return "no reply before the deadline: start a responder with `canopy reply`, or raise "
+             "--timeout";
     if (error == errc::no_member && ended_->declined != 0)
-      return "no member replied: nobody there does (canopy reply does), or all have declined";
+      return "no member replied: all responders declined, or none is running (see `canopy reply`)";
     if (error == errc::no_member)
-      return "no member took it: nobody there replies (canopy reply does), or all are busy";
+      return "no member took the request: all responders are busy, or none is running (see `canopy "
+             "reply`)";
     return ended_->text;
   }
 

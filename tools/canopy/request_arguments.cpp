@@ -12,33 +12,27 @@ namespace canopy::tools {
 namespace {
 
 constexpr const char* request_footer =
-    "One member gets it: the nearest that replies (canopy reply) and is not busy; one that\n"
-    "declines it, or is lost with it, is followed by the next. With --all every member gets it,\n"
-    "and as many reply as like: it ends when all have said their last, or after --replies that\n"
-    "say that all went well. All this takes --timeout at the most (10 s; 30 s with canopyd\n"
-    "--profile wan). Ctrl-C cancels the request where it is worked on.\n"
-    "\n"
-    "Prints the reply: as it is into a file or a pipe, on a terminal in one line of printable\n"
-    "text. With --all each reply is such a line, behind the peer's name and a tab; --json has\n"
-    "any bytes. The status is 1 if no reply came, or one that says that it failed; with --replies\n"
-    "if fewer came that say that all went well.\n"
-    "\n"
+    "The request goes to one nearby responder (see canopy reply) that is not busy. If that one\n"
+    "declines or fails, the next is tried. With --all it goes to every member, and the command\n"
+    "exits when all have finished, or after --replies successful replies. The deadline is\n"
+    "--timeout (10 s; 30 s with canopyd --profile wan). Ctrl-C cancels the request.\n\n"
+    "The reply is written unchanged to a file or pipe, and as one escaped line to a terminal.\n"
+    "With --all, each line has the peer's name, a tab and the escaped reply. --json preserves\n"
+    "all bytes. The exit status is 1 if there is no reply or a failed one; with --replies, if\n"
+    "too few succeed.\n\n"
     "Examples:\n"
-    "  canopy reply upper --exec 'tr a-z A-Z'     in another terminal, of any peer\n"
+    "  canopy reply upper --exec 'tr a-z A-Z'     in another terminal, on any peer\n"
     "  canopy request upper 'hello'\n"
     "  canopy request load '' --all --json";
 
 constexpr const char* reply_footer =
-    "Joins the group and replies to requests: always the same TEXT, or what COMMAND prints. It is\n"
-    "run by /bin/sh for each request, whose text is its standard input; its output, up to 1 MiB,\n"
-    "is the reply. If it fails, so does the reply, with its status. It is killed when nobody\n"
-    "waits for it any more: at the deadline, or when the request is cancelled; so is what it has\n"
-    "started, even in sessions of its own: whatever has its CANOPY_REQUEST, which is different\n"
-    "for each request, in the environment. When it ends by itself, what is left of its process\n"
-    "group is killed, and daemons live on.\n"
-    "\n"
-    "Several of it share the requests to one member: the nearest to who asks gets them first,\n"
-    "until it has --parallel of them. Prints the text of each request.";
+    "Prints each request and replies with TEXT, or with the output of COMMAND (up to 1 MiB).\n"
+    "/bin/sh runs COMMAND with the request on standard input. A non-zero exit status makes\n"
+    "the reply a failure with that status.\n\n"
+    "If the request expires or is cancelled, COMMAND is killed, along with every process that\n"
+    "inherited its CANOPY_REQUEST environment variable. If COMMAND exits by itself, only the\n"
+    "rest of its process group is killed.\n\n"
+    "Several responders share a group's requests. Each handles up to --parallel at a time.";
 
 }  // namespace
 
@@ -49,7 +43,9 @@ class RequestParser::Words {
     text_ = request.option("text", request_.text, "The message, or - for standard input")
                 .value_name("TEXT");
     request.flag("--all", request_.all, "Ask all members");
-    request.option("--replies", request_.replies, "End after so many replies: with --all")
+    request
+        .option("--replies", request_.replies,
+                "With --all: exit after this many successful replies")
         .check(counting_number)
         .value_name("N");
     add_headers(request, request_headers_, "A header of the message; repeatable");
@@ -58,12 +54,12 @@ class RequestParser::Words {
 
     add_group(reply, reply_.group);
     reply.option("text", reply_.text, "The reply").value_name("TEXT");
-    reply.option("--exec", reply_.exec, "A shell command that makes the reply")
+    reply.option("--exec", reply_.exec, "Shell command that produces the reply")
         .value_name("COMMAND");
-    reply.option("--parallel", reply_.parallel, "Work on so many requests at once (1)")
+    reply.option("--parallel", reply_.parallel, "Maximum number of concurrent requests (default 1)")
         .check(counting_number)
         .value_name("N");
-    reply.option("--count", reply_.count, "End after this many replies")
+    reply.option("--count", reply_.count, "Exit after this many replies")
         .check(counting_number)
         .value_name("N");
     add_headers(reply, reply_headers_, "A header of each reply; repeatable");
@@ -76,9 +72,9 @@ class RequestParser::Words {
     if (!text_->given())
       throw UsageError("request: no message: give its text, or - for standard input");
     if (command.replies > 1 && !command.all)
-      throw UsageError("request: one member replies once: give --all for more --replies");
+      throw UsageError("request: more than one reply needs --all");
     if (command.replies > replies_max)
-      throw UsageError("request: --replies are at most " + std::to_string(replies_max));
+      throw UsageError("request: --replies must be at most " + std::to_string(replies_max));
     command.headers = parse_headers("request", request_headers_);
     command.token = presented_token(token_file_);
     return command;
@@ -89,7 +85,7 @@ class RequestParser::Words {
     if (command.text.has_value() == command.exec.has_value())
       throw UsageError("reply: give one of TEXT and --exec COMMAND");
     if (command.parallel > parallel_max)
-      throw UsageError("reply: --parallel is at most " + std::to_string(parallel_max));
+      throw UsageError("reply: --parallel must be at most " + std::to_string(parallel_max));
     command.headers = parse_headers("reply", reply_headers_);
     command.token = presented_token(token_file_);
     return command;

@@ -206,8 +206,8 @@ struct Unknown {
     const std::string more =
         count > named_max ? fmt::format(" and {} more", count - named_max) : std::string();
     return fmt::format(
-        "{}{} {}, so whether {} a member and who is below {} is not known: try "
-        "again in a moment",
+        "{}{} {}, so it is unknown whether {} a member and which peers are below {}: try again in "
+        "a moment",
         names, more, why, count == 1 ? "it is" : "each is", count == 1 ? "it" : "them");
   }
 };
@@ -224,13 +224,13 @@ std::vector<std::string> what_is_missing(const control::Tree& tree) {
     }
   }
   std::vector<std::string> lines;
-  if (silent.count != 0) lines.push_back(silent.text("did not answer (dead, or hard to reach)"));
+  if (silent.count != 0) lines.push_back(silent.text("did not answer (down or unreachable)"));
   if (denied.count != 0)
-    lines.push_back(denied.text("denied it, by another access list than the root's"));
+    lines.push_back(denied.text("denied access (the access list there differs from the root's)"));
   if (lines.empty()) {
     lines.emplace_back(
-        "the tree changed while it was read, or has more peers than can be shown: a part is "
-        "missing, or stands where it was; try again in a moment");
+        "the tree changed while it was read, or is too large to show, so parts may be missing or "
+        "outdated: try again in a moment");
   }
   return lines;
 }

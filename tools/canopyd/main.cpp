@@ -15,7 +15,7 @@ namespace {
 
 constexpr const char* summary =
     "canopyd runs one peer of a Canopy cluster.\n"
-    "Without --join it founds a cluster, unless its data directory belongs to one already.";
+    "Without --join it starts a new cluster, unless its data directory belongs to one.";
 
 constexpr const char* examples =
     "Examples:\n"
@@ -42,7 +42,12 @@ int main(int argc, char** argv) {
   canopy::node::DaemonSettings settings;
   canopy::OptionTable table("canopyd");
   canopy::node::declare_options(table, settings);
-  if (auto status = canopy::tools::read_command_line(table, {summary, examples}, argc, argv))
+  const canopy::tools::CommandLineText text{
+      summary,
+      examples,
+      {"name", "listen", "advertise", "join", "data", "control", "config", "check-config",
+       "profile", "log-level", "flow", "gateway", "credentials", "allow-anonymous", "queue"}};
+  if (auto status = canopy::tools::read_command_line(table, text, argc, argv))
     return canopy::tools::end_output("canopyd", *status);
   if (settings.check_config) return check_config(table, settings);
   if (!settings.check_store.empty()) {

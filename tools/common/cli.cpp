@@ -169,8 +169,7 @@ std::string CommandLine::explained(const std::string& problem) const {
   const std::vector<std::string> rest = app_->remaining(true);
   for (const std::string& word : rest)
     if (word.starts_with("-")) return unknown("option", "", word, options_of(*innermost), words);
-  if (rest.empty() || commands.empty())
-    return fmt::format("{}: {}--help shows how", problem, words);
+  if (rest.empty() || commands.empty()) return fmt::format("{}: see {}--help", problem, words);
   const std::string before = words.substr(words.find(' ') + 1);
   return unknown("command", before, rest.front(), commands, words);
 }

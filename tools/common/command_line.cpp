@@ -53,6 +53,7 @@ class Flags {
  public:
   Flags(const OptionTable& table, const CommandLineText& text) : table_(table), app_(text.summary) {
     app_.set_version_flag("--version", CANOPY_VERSION);
+    app_.set_help_all_flag("--help-all");
     app_.allow_extras();
     for (const auto& option : table.options()) {
       const std::string flag = "--" + option->flag();
@@ -87,16 +88,18 @@ class Flags {
   std::vector<std::pair<std::string, CLI::Option*>> options_;
 };
 
-void print_help(const OptionTable& table, const CommandLineText& text) {
-  std::cout << text.summary << "\n\n" << table.help();
-  std::cout << "  -h, --help                print this\n"
+void print_help(const OptionTable& table, const CommandLineText& text, bool all) {
+  std::cout << text.summary << "\n\n" << (all ? table.help() : table.help(text.common_options));
+  std::cout << "\nHelp:\n"
+               "  -h, --help                print the common options\n"
+               "  --help-all                print all options, including limits and timeouts\n"
                "  --version                 print the version\n";
   for (const auto& option : table.options()) {
     if (!option->in_file()) continue;
     std::cout << "\nEach option can also be given in the environment (--" << option->flag()
               << " as " << option->environment_name() << ")\nor in the file named by --config ("
-              << option->name() << " = ..., or below a [group]); a flag beats\n"
-              << "the environment, which beats the file.\n";
+              << option->name() << " = ..., or below a [section]).\n"
+              << "Flags override the environment, which overrides the file.\n";
     break;
   }
   if (!text.examples.empty()) std::cout << "\n" << text.examples;
@@ -132,7 +135,10 @@ std::optional<int> read_command_line(OptionTable& table, const CommandLineText& 
       std::cerr << program << "warning: " << escaped(warning) << "\n";
     return std::nullopt;
   } catch (const CLI::CallForHelp&) {
-    print_help(table, text);
+    print_help(table, text, false);
+    return 0;
+  } catch (const CLI::CallForAllHelp&) {
+    print_help(table, text, true);
     return 0;
   } catch (const CLI::CallForVersion&) {
     std::cout << table.program() << " " << CANOPY_VERSION << "\n";

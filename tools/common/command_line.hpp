@@ -4,14 +4,16 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/option_table.hpp"
 
 namespace canopy::tools {
 
 struct CommandLineText {
-  std::string summary;   // what the program is, above the options
-  std::string examples;  // below them
+  std::string summary;                      // what the program is, above the options
+  std::string examples;                     // below them
+  std::vector<std::string> common_options;  // shown by --help; --help-all shows every option
 };
 
 // Fills the table's variables. An option named "config" gives the path of the
