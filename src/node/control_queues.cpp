@@ -21,11 +21,11 @@ bool is_region(std::string_view text) {
          std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c <= '~'; });
 }
 
-std::optional<gateway::Failure> problem_of(const wire::control::QueueCall& request) {
-  if (!request.account.empty() && !gateway::is_account(request.account))
-    return gateway::invalid_parameter(request.account, "account", "Must be twelve digits.");
-  if (!is_region(request.region))
-    return gateway::invalid_parameter(request.region, "region", "Must be a short name.");
+std::optional<gateway::Failure> problem_of(const control::QueueCall& request) {
+  if (!request.account().empty() && !gateway::is_account(request.account()))
+    return gateway::invalid_parameter(request.account(), "account", "Must be twelve digits.");
+  if (!is_region(request.region()))
+    return gateway::invalid_parameter(request.region(), "region", "Must be a short name.");
   return std::nullopt;
 }
 
@@ -66,16 +66,18 @@ void ControlQueues::close() {
   mailbag_->close();
 }
 
-std::unique_ptr<QueueRequest> ControlQueues::call(const wire::control::QueueCall& request,
-                                                  Handler handler) {
+std::unique_ptr<QueueRequest> ControlQueues::call(const control::QueueCall& request,
+                                                  std::string_view json, Handler handler) {
   if (const auto problem = problem_of(request)) {
     handler(gateway::write_failure(gateway::Protocol::json, *problem, {}));
     return nullptr;
   }
-  const std::string& account = request.account.empty() ? usual_.default_account : request.account;
-  const gateway::Identity owner{queue::Caller::local_root(account),
-                                request.region.empty() ? usual_.default_region : request.region};
-  auto taken = front_.take_call(request.action, request.body.view(), owner, origin_);
+  const std::string& account =
+      request.account().empty() ? usual_.default_account : request.account();
+  const gateway::Identity owner{queue::Caller::local_root(account), request.region().empty()
+                                                                        ? usual_.default_region
+                                                                        : request.region()};
+  auto taken = front_.take_call(request.action(), json, owner, origin_);
   if (const auto* answer = std::get_if<gateway::Answer>(&taken)) {
     handler(*answer);
     return nullptr;

@@ -50,7 +50,8 @@ class ControlQueues {
 
   // Not after close(). The handler may be called at once: nothing is under way
   // then. It may destroy the request.
-  std::unique_ptr<QueueRequest> call(const wire::control::QueueCall& request, Handler handler);
+  std::unique_ptr<QueueRequest> call(const control::QueueCall& request, std::string_view json,
+                                     Handler handler);
 
   // For its bridges. Not after close().
   Gateway& gateway() noexcept { return gateway_; }

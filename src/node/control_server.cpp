@@ -10,11 +10,10 @@
 #include "net/log.hpp"
 #include "node/control_queues.hpp"
 #include "node/control_session.hpp"
+#include "node/control_values.hpp"
 #include "wire/control_codec.hpp"
 
 namespace canopy::node {
-
-namespace control = wire::control;
 
 namespace {
 
@@ -94,8 +93,8 @@ void ControlServer::turn_away(net::FrameChannel& channel) {
                   host_->limits.clients_max);
   if (log_.allow()) log::warn("control client rejected: {}", text);
   channel.start({});
-  const control::Failure failure{static_cast<std::uint16_t>(errc::limit), text};
-  channel.send(control::encode(control::AnswerEnvelope{0, false, failure}).value());
+  const auto failure = control::make_answer(failure_answer(errc::limit, text));
+  channel.send(control::encode(0, failure).value());
   channel.finish();
 }
 

@@ -66,32 +66,33 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void on_closed(std::string_view reason);
   void give_up();
 
-  // One overload for each request.
-  void handle(RequestId id, std::monostate);
-  void handle(RequestId id, const wire::control::GetVersion&);
-  void handle(RequestId id, const wire::control::GetStatus&);
-  void handle(RequestId id, const wire::control::GetRing&);
-  void handle(RequestId id, const wire::control::GetGroups&);
-  void handle(RequestId id, const wire::control::GetRoute& request);
-  void handle(RequestId id, const wire::control::GetTree& request);
-  void handle(RequestId id, const wire::control::GetMembers& request);
-  void handle(RequestId id, const wire::control::Create& request);
-  void handle(RequestId id, const wire::control::Join& request);
-  void handle(RequestId id, const wire::control::Cancel&);
-  void handle(RequestId id, const wire::control::Publish& request);
-  void handle(RequestId id, const wire::control::PublishBatch& request);
-  void handle(RequestId id, const wire::control::Progress& report);
-  void handle(RequestId id, const wire::control::Anycast& request);
-  void handle(RequestId id, const wire::control::Ask& request);
-  void handle(RequestId id, const wire::control::Reply& request);
-  void handle(RequestId id, const wire::control::Shutdown&);
-  void handle(RequestId id, const wire::control::QueueCall& request);
-  void handle(RequestId id, const wire::control::AddBridge& request);
-  void handle(RequestId id, const wire::control::RemoveBridge& request);
-  void handle(RequestId id, const wire::control::GetBridges&);
-  void handle(RequestId id, const wire::control::GetAccess& request);
-  void handle(RequestId id, const wire::control::SetAccess& request);
-  void handle(RequestId id, const wire::control::DeleteGroup& request);
+  // Calls the handler of the request's verb.
+  void dispatch(RequestId id, const control::RequestEnvelope& request);
+  void on_unknown(RequestId id);
+  void on_version(RequestId id);
+  void on_status(RequestId id);
+  void on_ring(RequestId id);
+  void on_groups(RequestId id);
+  void on_route(RequestId id, const std::string& key);
+  void on_tree(RequestId id, const control::GetTree& request);
+  void on_members(RequestId id, const control::GetMembers& request);
+  void on_create(RequestId id, const control::Create& request);
+  void on_join(RequestId id, const control::Join& request);
+  void on_cancel(RequestId id);
+  void on_publish(RequestId id, const control::Publish& request, const wire::Content& content);
+  void on_publish_batch(RequestId id, const control::Publish& request, const Buffer& body);
+  void on_progress(const control::Progress& report);
+  void on_anycast(RequestId id, const control::Anycast& request, const wire::Content& content);
+  void on_ask(RequestId id, const control::Ask& request, const wire::Content& content);
+  void on_reply(RequestId id, const control::Reply& request, const wire::Content& content);
+  void on_shutdown(RequestId id);
+  void on_queue_call(RequestId id, const control::QueueCall& request, const Buffer& body);
+  void on_add_bridge(RequestId id, const control::BridgeName& request);
+  void on_remove_bridge(RequestId id, const control::BridgeName& request);
+  void on_bridges(RequestId id);
+  void on_access(RequestId id, const control::GroupName& name);
+  void on_set_access(RequestId id, const control::SetAccess& request);
+  void on_delete_group(RequestId id, const control::DeleteGroup& request);
 
   // Whether there are queues; else it has said so.
   bool has_queues(RequestId id);
@@ -102,7 +103,7 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   std::function<void()> pull_later(RequestId id);
   void deliver(RequestId id, const Event& event);
   void deliver_run(RequestId id, Message run, std::uint32_t count);
-  PublishOptions options_of(const wire::control::Publish& request) const;
+  PublishOptions options_of(const control::Publish& request) const;
   void published(RequestId id, const BatchOutcome& outcome);
   void keep_request(RequestId id, const Message& message);
 
@@ -119,8 +120,12 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void end(RequestId id);
   std::size_t requests() const noexcept { return operations_.size() - joins_; }
 
-  void send(RequestId id, wire::control::Answer answer, bool more = false);
-  void send_all(RequestId id, std::vector<wire::control::Answer> answers);
+  void send(RequestId id, control::AnswerEnvelope answer, bool more = false);
+  template <class T>
+  void send(RequestId id, T answer, bool more = false) {
+    send(id, control::make_answer(std::move(answer)), more);
+  }
+  void send_all(RequestId id, std::vector<control::AnswerEnvelope> answers);
   void send(RequestId id, const gateway::Answer& answer);
   void fail(RequestId id, const boost::system::error_code& error);
   void update_reading();

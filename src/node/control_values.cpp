@@ -2,234 +2,333 @@
 
 #include <algorithm>
 #include <memory>
-
-#include <canopy/error.hpp>
+#include <set>
 
 #include "node/access_text.hpp"
 #include "node/values.hpp"
+#include "wire/control_requests.hpp"
 
 namespace canopy::node {
 
-namespace control = wire::control;
-
 namespace {
 
-control::Peer to_answer(const PeerInfo& peer) {
-  return {to_id(peer.id), peer.name, peer.addresses, peer.incarnation, peer.zone};
+std::string to_answer(const Key& key) { return control::to_proto(to_id(key)); }
+
+control::GroupName to_answer(const GroupName& group) {
+  return control::to_proto(wire::GroupName{group.name, group.creator});
 }
 
-std::vector<control::Peer> to_answer(const std::vector<PeerInfo>& peers) {
-  std::vector<control::Peer> out;
-  out.reserve(peers.size());
-  for (const PeerInfo& peer : peers) out.push_back(to_answer(peer));
+control::MessageId to_answer(const MessageId& id) {
+  return control::to_proto(wire::MessageId{to_id(id.publisher), id.incarnation, id.sequence});
+}
+
+control::Peer to_answer(const PeerInfo& peer) {
+  control::Peer out;
+  out.set_id(to_answer(peer.id));
+  out.set_name(peer.name);
+  for (const std::string& address : peer.addresses) out.add_addresses(address);
+  out.set_incarnation(peer.incarnation);
+  out.set_zone(peer.zone);
   return out;
 }
 
-wire::GroupName to_answer(const GroupName& group) { return {group.name, group.creator}; }
+control::Counter to_answer(const Counter& counter) {
+  control::Counter out;
+  out.set_name(counter.name);
+  out.set_value(counter.value);
+  return out;
+}
 
-wire::MessageId to_answer(const MessageId& id) {
-  return {to_id(id.publisher), id.incarnation, id.sequence};
+control::MemberName to_answer(const MemberName& member) {
+  control::MemberName out;
+  out.set_id(to_answer(member.id));
+  out.set_name(member.name);
+  return out;
+}
+
+control::SlowConsumer to_answer(const SlowConsumer& consumer) {
+  control::SlowConsumer out;
+  out.set_name(consumer.name);
+  out.set_lagging(consumer.lagging);
+  return out;
 }
 
 control::Group to_answer(const GroupInfo& group) {
   control::Group out;
-  out.name = to_answer(group.name);
-  out.id = to_id(group.id);
-  out.member = group.member;
-  out.root = group.root;
-  out.attached = group.attached;
-  if (group.parent) out.parent = to_answer(*group.parent);
-  out.depth = static_cast<std::uint32_t>(group.root_path.size());
-  out.children = group.children.size();
-  out.subscriptions = group.subscriptions;
-  out.mode = static_cast<wire::GroupMode>(group.mode);
+  *out.mutable_name() = to_answer(group.name);
+  out.set_id(to_answer(group.id));
+  out.set_member(group.member);
+  out.set_root(group.root);
+  out.set_attached(group.attached);
+  if (group.parent) *out.mutable_parent() = to_answer(*group.parent);
+  out.set_depth(static_cast<std::uint32_t>(group.root_path.size()));
+  out.set_children(group.children.size());
+  out.set_subscriptions(group.subscriptions);
+  out.set_mode(static_cast<std::uint32_t>(group.mode));
   return out;
 }
 
 control::TreeNode to_answer(const TreeNode& node) {
   control::TreeNode out;
-  out.peer = to_answer(node.peer);
-  if (node.parent) out.parent = static_cast<std::uint32_t>(*node.parent);
-  out.member = node.member;
-  out.answered = node.answered;
-  out.denied = node.denied;
-  out.slow_consumers = node.slow_consumers;
-  if (node.round_trip) out.round_trip_us = static_cast<std::uint32_t>(node.round_trip->count());
+  *out.mutable_peer() = to_answer(node.peer);
+  if (node.parent) out.set_parent(static_cast<std::uint32_t>(*node.parent));
+  out.set_member(node.member);
+  out.set_answered(node.answered);
+  out.set_denied(node.denied);
+  for (const auto& item : node.slow_consumers) *out.add_slow_consumers() = to_answer(item);
+  if (node.round_trip) out.set_round_trip_us(static_cast<std::uint32_t>(node.round_trip->count()));
+  return out;
+}
+
+control::BridgeCounts to_answer(const BridgeCounts& counts) {
+  control::BridgeCounts out;
+  out.set_sent(counts.sent);
+  out.set_duplicates(counts.duplicates);
+  out.set_late(counts.late);
+  out.set_unseen(counts.unseen);
+  out.set_lost(counts.lost);
+  out.set_refused(counts.refused);
+  out.set_encoded(counts.encoded);
+  out.set_headers_left_out(counts.headers_left_out);
   return out;
 }
 
 control::Bridge to_answer(const BridgeInfo& bridge) {
-  return {to_answer(bridge.group), bridge.queue,   bridge.queue_url,
-          bridge.joined,           bridge.problem, bridge.counts};
+  control::Bridge out;
+  *out.mutable_group() = to_answer(bridge.group);
+  out.set_queue(bridge.queue);
+  out.set_queue_url(bridge.queue_url);
+  out.set_joined(bridge.joined);
+  out.set_problem(bridge.problem);
+  *out.mutable_counts() = to_answer(bridge.counts);
+  return out;
 }
 
-Buffer to_buffer(const Payload& payload) {
-  const std::string_view bytes = payload.view();
-  return {std::shared_ptr<const char[]>(payload.owner(), bytes.data()), 0, bytes.size()};
+template <class T>
+control::AnswerEnvelope with_content(T answer, const wire::Headers& headers,
+                                     std::string_view payload) {
+  auto body = wire::encode_content(headers, payload, payload.size());
+  if (!body) return control::make_answer(node::to_answer(body.error()));
+  return control::make_answer(std::move(answer), std::move(*body));
 }
 
-// Cuts a list into pages; `page` makes the empty answer that `list_of` fills.
-template <class Item, class Page, class ListOf>
-std::vector<control::Answer> paged(const std::vector<Item>& items, const Page& page, ListOf list_of,
-                                   std::size_t size = control::page_size) {
-  std::vector<control::Answer> answers;
+// Cuts a list into pages, each a copy of `page` to which `add` appends entries.
+template <class Item, class Page, class Entry>
+std::vector<control::AnswerEnvelope> paged(const std::vector<Item>& items, const Page& page,
+                                           Entry* (Page::*add)(),
+                                           std::size_t size = control::page_size) {
+  std::vector<control::AnswerEnvelope> answers;
   std::size_t next = 0;
   do {
     Page part = page;
     const std::size_t end = std::min(items.size(), next + size);
-    for (; next < end; ++next) list_of(part).push_back(to_answer(items[next]));
-    answers.emplace_back(std::move(part));
+    for (; next < end; ++next) *(part.*add)() = to_answer(items[next]);
+    answers.push_back(control::make_answer(std::move(part)));
   } while (next < items.size());
   return answers;
 }
 
 }  // namespace
 
+AccessList to_access_list(const control::AccessRights& rights) {
+  return {to_grant(from_proto(rights.publish())), to_grant(from_proto(rights.join())),
+          to_grant(from_proto(rights.manage()))};
+}
+
+control::AccessRights to_rights(const AccessList& list) {
+  control::AccessRights out;
+  *out.mutable_publish() = control::to_proto(to_wire(list.publish));
+  *out.mutable_join() = control::to_proto(to_wire(list.join));
+  *out.mutable_manage() = control::to_proto(to_wire(list.manage));
+  return out;
+}
+
 control::Status to_answer(const NodeStatus& status) {
   control::Status out;
-  out.self = to_answer(status.self);
-  out.state = to_string(status.state);
-  out.version = CANOPY_VERSION;
-  out.cluster = status.cluster;
-  out.cluster_uuid = status.cluster_uuid;
-  out.founded = status.founded;
-  out.digit_bits = status.digit_bits;
-  out.leaf_set_size = status.leaf_set_size;
-  out.uptime = status.uptime;
+  *out.mutable_self() = to_answer(status.self);
+  out.set_state(std::string(to_string(status.state)));
+  out.set_version(CANOPY_VERSION);
+  out.set_cluster(status.cluster);
+  out.set_cluster_uuid(status.cluster_uuid);
+  out.set_founded(status.founded);
+  out.set_digit_bits(status.digit_bits);
+  out.set_leaf_set_size(status.leaf_set_size);
+  out.set_uptime_ms(static_cast<std::uint64_t>(status.uptime.count()));
   // In a small ring a peer may stand on both sides.
-  for (const PeerInfo& leaf : status.leaves) {
-    control::Peer peer = to_answer(leaf);
-    if (std::find(out.leaves.begin(), out.leaves.end(), peer) == out.leaves.end())
-      out.leaves.push_back(std::move(peer));
-  }
-  out.table_entries = status.table_entries;
-  out.neighbors = status.neighbors;
-  out.links = status.links;
-  out.groups = status.groups;
-  out.subscriptions = status.subscriptions;
-  for (const Counter& counter : status.counters)
-    out.counters.push_back({counter.name, counter.value});
+  std::set<Id> listed;
+  for (const PeerInfo& leaf : status.leaves)
+    if (listed.insert(to_id(leaf.id)).second) *out.add_leaves() = to_answer(leaf);
+  out.set_table_entries(status.table_entries);
+  out.set_neighbors(status.neighbors);
+  out.set_links(status.links);
+  out.set_groups(status.groups);
+  out.set_subscriptions(status.subscriptions);
+  for (const auto& item : status.counters) *out.add_counters() = to_answer(item);
   return out;
 }
 
 control::Published to_answer(const PublishResult& result) {
   control::Published out;
-  out.id = to_answer(result.id);
-  if (result.root) out.root = to_answer(*result.root);
-  out.epoch = result.epoch;
-  out.position = result.position;
-  out.members = result.members_reached;
-  out.complete = result.complete;
+  *out.mutable_id() = to_answer(result.id);
+  if (result.root) *out.mutable_root() = to_answer(*result.root);
+  out.set_epoch(result.epoch);
+  out.set_position(result.position);
+  if (result.members_reached) out.set_members(*result.members_reached);
+  out.set_complete(result.complete);
   for (const UnreachableSubtree& subtree : result.unreachable)
-    out.unreachable.push_back(to_answer(subtree.peer));
-  out.unreachable_more = result.unreachable_more;
+    *out.add_unreachable() = to_answer(subtree.peer);
+  out.set_unreachable_more(result.unreachable_more);
   return out;
 }
 
 control::Route to_answer(const Route& route, const PeerInfo& self) {
-  return {to_id(route.key), to_answer(self), to_answer(route.hops)};
+  control::Route out;
+  out.set_key(to_answer(route.key));
+  *out.mutable_self() = to_answer(self);
+  for (const auto& item : route.hops) *out.add_hops() = to_answer(item);
+  return out;
 }
 
-control::Message to_answer(const Message& message) {
+control::AnswerEnvelope to_answer(const Message& message) {
   control::Message out;
-  out.id = to_answer(message.id);
-  out.epoch = message.epoch;
-  out.position = message.position;
-  out.anycast = message.anycast;
-  out.last = message.last;
-  out.content = {message.headers, to_buffer(message.payload)};
-  if (message.request) out.reply_within = message.request->within;
-  return out;
+  *out.mutable_id() = to_answer(message.id);
+  out.set_epoch(message.epoch);
+  out.set_position(message.position);
+  out.set_anycast(message.anycast);
+  out.set_last(message.last);
+  if (message.request) out.set_reply_within_ms(control::to_ms(message.request->within));
+  return with_content(std::move(out), message.headers, message.payload.view());
+}
+
+control::AnswerEnvelope to_answer(const Message& run, std::uint32_t count) {
+  control::MessageBatch out;
+  *out.mutable_id() = to_answer(run.id);
+  out.set_epoch(run.epoch);
+  out.set_position(run.position);
+  out.set_count(count);
+  const std::string_view bytes = run.payload.view();
+  Buffer batch(std::shared_ptr<const char[]>(run.payload.owner(), bytes.data()), 0, bytes.size());
+  return control::make_answer(std::move(out), std::move(batch));
 }
 
 control::Access to_answer(const GroupDefinition& group) {
   control::Access out;
-  out.group = to_answer(group.name);
-  out.group_id = to_id(group.id);
-  out.mode = static_cast<wire::GroupMode>(group.mode);
-  out.created = group.created;
-  if (group.access) {
-    out.access = {to_wire(group.access->publish), to_wire(group.access->join),
-                  to_wire(group.access->manage)};
-  }
-  out.version = group.access_version;
+  *out.mutable_group() = to_answer(group.name);
+  out.set_group_id(to_answer(group.id));
+  out.set_mode(static_cast<std::uint32_t>(group.mode));
+  out.set_created(group.created);
+  if (group.access) *out.mutable_access() = to_rights(*group.access);
+  out.set_version(group.access_version);
   return out;
 }
 
 control::Presence to_answer(const Presence& presence) {
-  const auto names = [](const std::vector<MemberName>& from) {
-    std::vector<control::MemberName> to;
-    for (const MemberName& one : from) to.push_back({to_id(one.id), one.name});
-    return to;
-  };
-  return {presence.members,     presence.complete,    names(presence.joined),
-          names(presence.left), presence.more_joined, presence.more_left};
+  control::Presence out;
+  out.set_members(presence.members);
+  out.set_complete(presence.complete);
+  for (const auto& item : presence.joined) *out.add_joined() = to_answer(item);
+  for (const auto& item : presence.left) *out.add_left() = to_answer(item);
+  out.set_more_joined(presence.more_joined);
+  out.set_more_left(presence.more_left);
+  return out;
 }
 
 control::Taken to_answer(const AnycastResult& result) {
-  return {to_answer(result.id), to_answer(result.member)};
+  control::Taken out;
+  *out.mutable_id() = to_answer(result.id);
+  *out.mutable_member() = to_answer(result.member);
+  return out;
 }
 
 control::RequestEnded to_answer(const RequestEnded& ended) {
-  const control::Failure failure = to_answer(ended.reason);
-  return {to_answer(ended.id), failure.error, failure.text};
+  control::RequestEnded out;
+  *out.mutable_id() = to_answer(ended.id);
+  out.set_error(static_cast<std::uint32_t>(ended.reason.value()));
+  out.set_text(ended.reason.message());
+  return out;
 }
 
-std::vector<control::Answer> to_answers(const RequestResult& result,
-                                        const boost::system::error_code& error) {
-  std::vector<control::Answer> answers;
-  for (const Reply& reply : result.replies) {
-    control::Replied part;
-    part.id = to_answer(result.id);
-    part.peer = to_answer(reply.peer);
-    part.status = reply.status;
-    part.content = {reply.headers, to_buffer(reply.payload)};
-    answers.emplace_back(std::move(part));
-  }
-  control::Replied end;
-  end.id = to_answer(result.id);
-  end.members = result.members;
-  end.complete = result.complete;
-  end.declined = result.declined;
-  end.dropped = result.dropped;
-  if (error) {
-    end.error = static_cast<std::uint16_t>(error.value());
-    end.text = error.message();
-  }
-  answers.emplace_back(std::move(end));
-  return answers;
+control::Gap to_answer(const Gap& gap) {
+  control::Gap out;
+  out.set_epoch(gap.epoch);
+  out.set_first(gap.first);
+  out.set_last(gap.last);
+  out.set_cause(static_cast<std::uint32_t>(gap.cause));
+  return out;
+}
+
+control::Lost to_answer(const Lost& lost) {
+  control::Lost out;
+  out.set_count(lost.count);
+  out.set_on_the_way(lost.on_the_way);
+  out.set_cause(static_cast<std::uint32_t>(lost.cause));
+  return out;
 }
 
 control::Failure to_answer(const boost::system::error_code& error) {
-  return {static_cast<std::uint16_t>(error.value()), error.message()};
+  return failure_answer(static_cast<errc>(error.value()), error.message());
 }
 
-std::vector<control::Answer> to_answers(const Ring& ring) {
-  return paged(
-      ring.peers, control::Ring{{}, ring.complete},
-      [](control::Ring & part) -> auto& { return part.peers; });
+control::Failure failure_answer(errc error, std::string text) {
+  control::Failure out;
+  out.set_error(static_cast<std::uint16_t>(error));
+  out.set_text(std::move(text));
+  return out;
 }
 
-std::vector<control::Answer> to_answers(const Tree& tree) {
-  return paged(
-      tree.nodes,
-      control::Tree{to_answer(tree.group),
-                    to_id(tree.group_id),
-                    {},
-                    tree.complete,
-                    static_cast<wire::GroupMode>(tree.mode)},
-      [](control::Tree & part) -> auto& { return part.nodes; });
+control::Done done_answer(bool existed, GroupMode mode) {
+  control::Done out;
+  out.set_existed(existed);
+  out.set_mode(static_cast<std::uint32_t>(mode));
+  return out;
 }
 
-std::vector<control::Answer> to_answers(const std::vector<GroupInfo>& groups) {
-  return paged(
-      groups, control::Groups{}, [](control::Groups & part) -> auto& { return part.groups; });
+std::vector<control::AnswerEnvelope> to_answers(const RequestResult& result,
+                                                const boost::system::error_code& error) {
+  std::vector<control::AnswerEnvelope> answers;
+  for (const Reply& reply : result.replies) {
+    control::Replied part;
+    *part.mutable_id() = to_answer(result.id);
+    *part.mutable_peer() = to_answer(reply.peer);
+    part.set_status(reply.status);
+    answers.push_back(with_content(std::move(part), reply.headers, reply.payload.view()));
+  }
+  control::Replied end;
+  *end.mutable_id() = to_answer(result.id);
+  if (result.members) end.set_members(*result.members);
+  end.set_complete(result.complete);
+  end.set_declined(result.declined);
+  end.set_dropped(result.dropped);
+  if (error) {
+    end.set_error(static_cast<std::uint16_t>(error.value()));
+    end.set_text(error.message());
+  }
+  answers.push_back(with_content(std::move(end), {}, {}));
+  return answers;
 }
 
-std::vector<control::Answer> to_answers(const std::vector<BridgeInfo>& bridges) {
-  return paged(
-      bridges, control::Bridges{}, [](control::Bridges & part) -> auto& { return part.bridges; },
-      control::bridge_page_size);
+std::vector<control::AnswerEnvelope> to_answers(const Ring& ring) {
+  control::Ring out;
+  out.set_complete(ring.complete);
+  return paged(ring.peers, out, &control::Ring::add_peers);
+}
+
+std::vector<control::AnswerEnvelope> to_answers(const Tree& tree) {
+  control::Tree out;
+  *out.mutable_group() = to_answer(tree.group);
+  out.set_group_id(to_answer(tree.group_id));
+  out.set_complete(tree.complete);
+  out.set_mode(static_cast<std::uint32_t>(tree.mode));
+  return paged(tree.nodes, out, &control::Tree::add_nodes);
+}
+
+std::vector<control::AnswerEnvelope> to_answers(const std::vector<GroupInfo>& groups) {
+  return paged(groups, control::Groups(), &control::Groups::add_groups);
+}
+
+std::vector<control::AnswerEnvelope> to_answers(const std::vector<BridgeInfo>& bridges) {
+  return paged(bridges, control::Bridges(), &control::Bridges::add_bridges,
+               control::bridge_page_size);
 }
 
 }  // namespace canopy::node

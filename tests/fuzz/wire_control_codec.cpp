@@ -7,14 +7,14 @@
 
 namespace {
 
-namespace control = canopy::wire::control;
+namespace control = canopy::control;
 
 // What was understood can be said again, unless it lists more than a daemon
 // would.
 template <class Envelope>
 void say_again(const canopy::wire::Decoded<Envelope>& decoded) {
   if (!decoded) return;
-  const auto again = control::encode(*decoded);
+  const auto again = control::encode(decoded->header.id(), *decoded);
   CANOPY_ASSERT(again || again.error() == canopy::errc::too_large);
 }
 

@@ -20,13 +20,13 @@
 #include <canopy/gateway.hpp>
 #include <canopy/node.hpp>
 
+#include "support/control_requests.hpp"
 #include "wire/control_codec.hpp"
 
 namespace canopy::node {
 namespace {
 
 namespace asio = boost::asio;
-namespace control = wire::control;
 using namespace std::chrono_literals;
 
 constexpr auto patience = 60s;
@@ -56,8 +56,8 @@ class TestClient {
   }
   ~TestClient() { hang_up(); }
 
-  void send(std::uint64_t id, control::Request request) {
-    send(control::encode(control::RequestEnvelope{id, std::move(request)}).value());
+  void send(std::uint64_t id, control::RequestEnvelope request) {
+    send(control::encode(id, std::move(request)).value());
   }
   void send(wire::EncodedFrame frame) { ASSERT_TRUE(channel_->send(std::move(frame))); }
   void hang_up() {
@@ -69,16 +69,16 @@ class TestClient {
   template <class T>
   const T* find(std::uint64_t id) const {
     for (const auto& envelope : answers)
-      if (envelope.id == id)
-        if (const T* answer = std::get_if<T>(&envelope.answer)) return answer;
+      if (envelope.header.id() == id)
+        if (const T* answer = control::get_if<T>(envelope)) return answer;
     return nullptr;
   }
   template <class T>
   std::vector<const T*> all(std::uint64_t id) const {
     std::vector<const T*> found;
     for (const auto& envelope : answers)
-      if (envelope.id == id)
-        if (const T* answer = std::get_if<T>(&envelope.answer)) found.push_back(answer);
+      if (envelope.header.id() == id)
+        if (const T* answer = control::get_if<T>(envelope)) found.push_back(answer);
     return found;
   }
 
@@ -137,23 +137,25 @@ class ControlServerTest : public testing::Test {
     client.send(id, queue_call(action, members));
     run_until([&] { return is_answered(client, id); });
     std::string whole;
-    for (const control::QueueAnswer* part : client.all<control::QueueAnswer>(id))
-      whole += part->body.view();
+    for (const auto& envelope : client.answers)
+      if (envelope.header.id() == id) whole += envelope.body.view();
     return whole;
   }
 
-  static control::QueueCall queue_call(const std::string& action, const std::string& members) {
-    return {action, "", "", Buffer::copy_of("{" + members + "}")};
+  static control::RequestEnvelope queue_call(const std::string& action,
+                                             const std::string& members) {
+    return control::queue_request(action, "{" + members + "}");
   }
 
   static bool is_answered(const TestClient& client, std::uint64_t id) {
-    return std::any_of(client.answers.begin(), client.answers.end(),
-                       [&](const auto& answer) { return answer.id == id && !answer.more; });
+    return std::any_of(client.answers.begin(), client.answers.end(), [&](const auto& answer) {
+      return answer.header.id() == id && !answer.header.more();
+    });
   }
 
-  static std::uint16_t failure_of(const TestClient& client, std::uint64_t id) {
+  static std::uint32_t failure_of(const TestClient& client, std::uint64_t id) {
     const auto* failure = client.find<control::Failure>(id);
-    return failure ? failure->error : 0;
+    return failure ? failure->error() : 0;
   }
 
   std::unique_ptr<TestClient> connect() {
@@ -172,7 +174,7 @@ class ControlServerTest : public testing::Test {
   }
 
   template <class T>
-  const T* ask(TestClient& client, std::uint64_t id, control::Request request) {
+  const T* ask(TestClient& client, std::uint64_t id, control::RequestEnvelope request) {
     client.send(id, std::move(request));
     run_until([&] { return client.find<T>(id) || client.closed; });
     return client.find<T>(id);
@@ -214,52 +216,62 @@ class ControlServerTest : public testing::Test {
 TEST_F(ControlServerTest, answers_every_question_about_the_node) {
   serve();
   auto client = connect();
-  const auto* version = ask<control::Version>(*client, 1, control::GetVersion{});
+  const auto* version =
+      ask<control::Version>(*client, 1, control::request(&control::Request::mutable_version));
   ASSERT_TRUE(version);
-  EXPECT_EQ(version->version, CANOPY_VERSION);
-  const auto* status = ask<control::Status>(*client, 2, control::GetStatus{});
+  EXPECT_EQ(version->version(), CANOPY_VERSION);
+  const auto* status =
+      ask<control::Status>(*client, 2, control::request(&control::Request::mutable_status));
   ASSERT_TRUE(status);
-  EXPECT_EQ(status->self.name, "alpha");
-  EXPECT_EQ(status->self.id, Id::hash_of("alpha"));
-  EXPECT_EQ(status->state, "active");
-  const auto* ring = ask<control::Ring>(*client, 3, control::GetRing{});
+  EXPECT_EQ(status->self().name(), "alpha");
+  EXPECT_EQ(control::id_of(status->self().id()), Id::hash_of("alpha"));
+  EXPECT_EQ(status->state(), "active");
+  const auto* ring =
+      ask<control::Ring>(*client, 3, control::request(&control::Request::mutable_ring));
   ASSERT_TRUE(ring);
-  EXPECT_EQ(ring->peers.size(), 1U);
-  EXPECT_TRUE(ring->complete);
-  const auto* route = ask<control::Route>(*client, 4, control::GetRoute{Id::hash_of("x")});
+  EXPECT_EQ(ring->peers().size(), 1);
+  EXPECT_TRUE(ring->complete());
+  const auto* route = ask<control::Route>(
+      *client, 4,
+      control::request(&control::Request::mutable_route, control::to_proto(Id::hash_of("x"))));
   ASSERT_TRUE(route);
-  EXPECT_TRUE(route->hops.empty());
-  ASSERT_TRUE(ask<control::Done>(*client, 5, control::Create{{"prices", ""}}));
-  ASSERT_TRUE(ask<control::Tree>(*client, 6, control::GetTree{{"prices", ""}}));
-  ASSERT_TRUE(ask<control::Groups>(*client, 7, control::GetGroups{}));
+  EXPECT_TRUE(route->hops().empty());
+  ASSERT_TRUE(ask<control::Done>(*client, 5, control::create_request({"prices", ""})));
+  ASSERT_TRUE(ask<control::Tree>(
+      *client, 6, control::group_request(&control::Request::mutable_tree, {"prices", ""})));
+  ASSERT_TRUE(
+      ask<control::Groups>(*client, 7, control::request(&control::Request::mutable_groups)));
 }
 
 TEST_F(ControlServerTest, a_member_gets_what_is_published) {
   serve();
   auto member = connect();
   auto publisher = connect();
-  const auto* joined = ask<control::Joined>(*member, 1, control::Join{{"prices", ""}});
+  const auto* joined = ask<control::Joined>(
+      *member, 1, control::group_request(&control::Request::mutable_join, {"prices", ""}));
   ASSERT_TRUE(joined);
-  EXPECT_EQ(joined->group, (wire::GroupName{"prices", "canopy"}));
-  EXPECT_EQ(joined->group_id, Id::hash_of("pricescanopy"));
+  EXPECT_EQ(from_proto(joined->group()), (wire::GroupName{"prices", "canopy"}));
+  EXPECT_EQ(control::id_of(joined->group_id()), Id::hash_of("pricescanopy"));
   const wire::Content content{{{"k", "v"}}, Buffer::copy_of("ACME 12.50")};
-  const auto* published = ask<control::Published>(
-      *publisher, 9, control::Publish{{"prices", ""}, wire::AckMode::root, content});
+  auto request = control::publish_request({"prices", ""}, "");
+  request.body = wire::encode_content(content.headers, content.payload.view()).value();
+  const auto* published = ask<control::Published>(*publisher, 9, request);
   ASSERT_TRUE(published);
   run_until([&] { return member->find<control::Message>(1); });
   const auto* message = member->find<control::Message>(1);
-  EXPECT_EQ(message->content, content);
-  EXPECT_EQ(message->id, published->id);
+  EXPECT_EQ(member->answers.back().content(), content);
+  EXPECT_EQ(from_proto(message->id()), from_proto(published->id()));
 }
 
 TEST_F(ControlServerTest, what_the_node_refuses_is_told) {
   serve();
   auto client = connect();
-  const auto* failure = ask<control::Failure>(*client, 1, control::Join{{"", ""}});
+  const auto* failure = ask<control::Failure>(
+      *client, 1, control::group_request(&control::Request::mutable_join, {"", ""}));
   ASSERT_TRUE(failure);
-  EXPECT_EQ(failure->error, static_cast<std::uint16_t>(errc::bad_name));
-  EXPECT_FALSE(failure->text.empty());
-  ASSERT_TRUE(ask<control::Failure>(*client, 2, control::Request{}));  // of a later version
+  EXPECT_EQ(failure->error(), static_cast<std::uint16_t>(errc::bad_name));
+  EXPECT_FALSE(failure->text().empty());
+  ASSERT_TRUE(ask<control::Failure>(*client, 2, control::RequestEnvelope{}));  // of a later version
   EXPECT_FALSE(client->closed);
 }
 
@@ -267,20 +279,16 @@ TEST_F(ControlServerTest, a_reply_that_has_no_room_can_be_tried_again) {
   serve();
   auto member = connect();
   auto asker = connect();
-  control::Join join{{"prices", ""}};
-  join.requests = 1;
+  auto join = control::group_request(&control::Request::mutable_join, {"prices", ""});
+  join.header.mutable_join()->set_requests(1);
   ASSERT_TRUE(ask<control::Joined>(*member, 1, join));
-  control::Ask question;
-  question.group = {"prices", ""};
-  asker->send(1, question);
+  asker->send(1, control::ask_request({"prices", ""}, ""));
   run_until([&] { return member->find<control::Message>(1); });
-  control::Reply reply;
-  reply.join = 1;
-  reply.request = member->find<control::Message>(1)->id;
-  reply.content.payload = Buffer::copy_of(std::string(mailbox_bytes_max + 1, 'x'));
+  auto reply = control::reply_request(1, member->find<control::Message>(1)->id(),
+                                      std::string(mailbox_bytes_max + 1, 'x'));
   ASSERT_TRUE(ask<control::Failure>(*member, 2, reply));
   EXPECT_EQ(failure_of(*member, 2), static_cast<std::uint16_t>(errc::queue_full));
-  reply.content.payload = Buffer::copy_of("answer");
+  reply.body = control::text_body("answer");
   EXPECT_TRUE(ask<control::Done>(*member, 3, reply));
   run_until([&] { return is_answered(*asker, 1); });
   EXPECT_EQ(failure_of(*asker, 1), 0);
@@ -289,8 +297,10 @@ TEST_F(ControlServerTest, a_reply_that_has_no_room_can_be_tried_again) {
 TEST_F(ControlServerTest, hanging_up_leaves_the_groups) {
   serve();
   auto client = connect();
-  ASSERT_TRUE(ask<control::Joined>(*client, 1, control::Join{{"prices", ""}}));
-  client->send(2, control::Join{{"others", ""}});  // under way when the client goes
+  ASSERT_TRUE(ask<control::Joined>(
+      *client, 1, control::group_request(&control::Request::mutable_join, {"prices", ""})));
+  client->send(2, control::group_request(&control::Request::mutable_join,
+                                         {"others", ""}));  // under way when the client goes
   EXPECT_EQ(subscriptions(), 1U);
   client->hang_up();
   run_until([&] { return server->clients() == 0; });
@@ -301,11 +311,13 @@ TEST_F(ControlServerTest, hanging_up_leaves_the_groups) {
 TEST_F(ControlServerTest, a_cancelled_join_leaves_and_says_so) {
   serve();
   auto client = connect();
-  ASSERT_TRUE(ask<control::Joined>(*client, 1, control::Join{{"prices", ""}}));
-  ASSERT_TRUE(ask<control::Done>(*client, 1, control::Cancel{}));
+  ASSERT_TRUE(ask<control::Joined>(
+      *client, 1, control::group_request(&control::Request::mutable_join, {"prices", ""})));
+  ASSERT_TRUE(ask<control::Done>(*client, 1, control::request(&control::Request::mutable_cancel)));
   run_until([&] { return subscriptions() == 0; });
-  client->send(77, control::Cancel{});  // of nothing: harmless
-  ASSERT_TRUE(ask<control::Joined>(*client, 1, control::Join{{"prices", ""}}));
+  client->send(77, control::request(&control::Request::mutable_cancel));  // of nothing: harmless
+  ASSERT_TRUE(ask<control::Joined>(
+      *client, 1, control::group_request(&control::Request::mutable_join, {"prices", ""})));
 }
 
 TEST_F(ControlServerTest, requests_beyond_the_limit_wait_in_the_socket) {
@@ -314,7 +326,8 @@ TEST_F(ControlServerTest, requests_beyond_the_limit_wait_in_the_socket) {
   serve(limits);
   auto client = connect();
   constexpr std::uint64_t count = 1000;
-  for (std::uint64_t id = 1; id <= count; ++id) client->send(id, control::GetStatus{});
+  for (std::uint64_t id = 1; id <= count; ++id)
+    client->send(id, control::request(&control::Request::mutable_status));
   run_until([&] { return client->answers.size() == count; });
   EXPECT_EQ(server->counters().requests, count);
 }
@@ -324,12 +337,15 @@ TEST_F(ControlServerTest, groups_beyond_the_limit_are_refused) {
   limits.joins_max = 1;
   serve(limits);
   auto client = connect();
-  ASSERT_TRUE(ask<control::Joined>(*client, 1, control::Join{{"a", ""}}));
-  const auto* failure = ask<control::Failure>(*client, 2, control::Join{{"b", ""}});
+  ASSERT_TRUE(ask<control::Joined>(
+      *client, 1, control::group_request(&control::Request::mutable_join, {"a", ""})));
+  const auto* failure = ask<control::Failure>(
+      *client, 2, control::group_request(&control::Request::mutable_join, {"b", ""}));
   ASSERT_TRUE(failure);
-  EXPECT_EQ(failure->error, static_cast<std::uint16_t>(errc::limit));
-  client->send(1, control::Cancel{});
-  ASSERT_TRUE(ask<control::Joined>(*client, 3, control::Join{{"b", ""}}));
+  EXPECT_EQ(failure->error(), static_cast<std::uint16_t>(errc::limit));
+  client->send(1, control::request(&control::Request::mutable_cancel));
+  ASSERT_TRUE(ask<control::Joined>(
+      *client, 3, control::group_request(&control::Request::mutable_join, {"b", ""})));
 }
 
 TEST_F(ControlServerTest, clients_beyond_the_limit_are_turned_away) {
@@ -343,9 +359,9 @@ TEST_F(ControlServerTest, clients_beyond_the_limit_are_turned_away) {
   EXPECT_EQ(server->counters().refused, 1U);
   const auto* failure = c->find<control::Failure>(0);
   ASSERT_TRUE(failure);
-  EXPECT_EQ(failure->error, static_cast<std::uint16_t>(errc::limit));
+  EXPECT_EQ(failure->error(), static_cast<std::uint16_t>(errc::limit));
   EXPECT_NE(log.str().find("limit of 2 clients"), std::string::npos) << log.str();
-  EXPECT_TRUE(ask<control::Status>(*b, 1, control::GetStatus{}));
+  EXPECT_TRUE(ask<control::Status>(*b, 1, control::request(&control::Request::mutable_status)));
 }
 
 // Every message is either delivered or counted as lost, and what waits between
@@ -357,17 +373,18 @@ TEST_F(ControlServerTest, a_client_that_does_not_read_loses_messages_and_is_told
   serve(limits);
   auto slow = connect();
   auto other = connect();
-  ASSERT_TRUE(ask<control::Joined>(*slow, 1, control::Join{{"prices", ""}}));
+  ASSERT_TRUE(ask<control::Joined>(
+      *slow, 1, control::group_request(&control::Request::mutable_join, {"prices", ""})));
   slow->channel().pause_reading();
   constexpr std::uint64_t count = 400;
   const std::string payload(32 << 10, 'x');
   for (std::uint64_t i = 0; i < count; ++i) publish(payload);
-  EXPECT_TRUE(ask<control::Status>(*other, 1, control::GetStatus{}));
+  EXPECT_TRUE(ask<control::Status>(*other, 1, control::request(&control::Request::mutable_status)));
   slow->channel().resume_reading();
   const auto delivered = [&] { return slow->all<control::Message>(1).size(); };
   const auto lost = [&] {
     std::uint64_t sum = 0;
-    for (const control::Lost* event : slow->all<control::Lost>(1)) sum += event->count;
+    for (const control::Lost* event : slow->all<control::Lost>(1)) sum += event->count();
     return sum;
   };
   run_until([&] { return delivered() + lost() == count; });
@@ -383,8 +400,8 @@ TEST_F(ControlServerTest, garbage_closes_the_connection_with_a_warning) {
   EXPECT_NE(log.str().find("control client 1 closed: "), std::string::npos) << log.str();
 
   auto twice = connect();
-  twice->send(5, control::Join{{"a", ""}});
-  twice->send(5, control::Join{{"b", ""}});
+  twice->send(5, control::group_request(&control::Request::mutable_join, {"a", ""}));
+  twice->send(5, control::group_request(&control::Request::mutable_join, {"b", ""}));
   run_until([&] { return twice->closed; });
   EXPECT_EQ(server->counters().malformed, 2U);
   run_until([&] { return subscriptions() == 0; });
@@ -393,7 +410,8 @@ TEST_F(ControlServerTest, garbage_closes_the_connection_with_a_warning) {
 TEST_F(ControlServerTest, a_shutdown_request_is_passed_on) {
   serve();
   auto client = connect();
-  ASSERT_TRUE(ask<control::Done>(*client, 1, control::Shutdown{}));
+  ASSERT_TRUE(
+      ask<control::Done>(*client, 1, control::request(&control::Request::mutable_shutdown)));
   run_until([&] { return shutdowns == 1; });
   EXPECT_FALSE(client->closed);
   server.reset();
@@ -403,12 +421,13 @@ TEST_F(ControlServerTest, a_shutdown_request_is_passed_on) {
 TEST_F(ControlServerTest, answers_that_wait_are_written_before_the_end) {
   serve();
   auto client = connect();
-  ASSERT_TRUE(ask<control::Joined>(*client, 1, control::Join{{"prices", ""}}));
+  ASSERT_TRUE(ask<control::Joined>(
+      *client, 1, control::group_request(&control::Request::mutable_join, {"prices", ""})));
   bool stopped = false;
   node->async_stop([&](boost::system::error_code) { stopped = true; });
   run_until([&] { return stopped; });
   run_until([&] { return client->find<control::Failure>(1) != nullptr; });
-  EXPECT_EQ(client->find<control::Failure>(1)->error,
+  EXPECT_EQ(client->find<control::Failure>(1)->error(),
             static_cast<std::uint16_t>(errc::shutting_down));
 }
 
@@ -420,12 +439,12 @@ TEST_F(ControlServerTest, queues_can_be_called_without_a_signature) {
   call(*client, 1, "SendMessage", std::string(jobs) + R"(,"MessageBody":"hello")");
   const std::string received = call(*client, 2, "ReceiveMessage", jobs);
   EXPECT_NE(received.find(R"("Body":"hello")"), std::string::npos) << received;
-  EXPECT_EQ(client->find<control::QueueAnswer>(2)->status, 200U);
+  EXPECT_EQ(client->find<control::QueueAnswer>(2)->status(), 200U);
   EXPECT_EQ(call(*client, 3, "ListQueues", ""),
             R"({"QueueUrls":[")" + gateway->url() + R"(/000000000000/jobs"]})");
   const std::string refused = call(*client, 4, "PurgeQueue", R"("QueueUrl":"/queue/none")");
   EXPECT_NE(refused.find("QueueDoesNotExist"), std::string::npos) << refused;
-  EXPECT_EQ(client->find<control::QueueAnswer>(4)->status, 400U);
+  EXPECT_EQ(client->find<control::QueueAnswer>(4)->status(), 400U);
   EXPECT_NE(call(*client, 5, "Dance", "").find("UnknownOperationException"), std::string::npos);
 }
 
@@ -433,11 +452,9 @@ TEST_F(ControlServerTest, queues_of_other_accounts_and_regions_are_others) {
   serve_queues();
   auto client = connect();
   const auto list = [&](std::uint64_t id, std::string account, std::string region) {
-    auto request = queue_call("ListQueues", "");
-    request.account = std::move(account);
-    request.region = std::move(region);
+    const auto request = control::queue_request("ListQueues", "{}", account, region);
     const auto* answer = ask<control::QueueAnswer>(*client, id, request);
-    return answer ? std::string(answer->body.view()) : "";
+    return answer ? std::string(client->answers.back().body.view()) : "";
   };
   EXPECT_NE(list(1, "000000000000", "us-east-1").find("jobs"), std::string::npos);
   EXPECT_EQ(list(2, "111122223333", "").find("jobs"), std::string::npos);
@@ -462,7 +479,7 @@ TEST_F(ControlServerTest, a_receive_that_is_given_up_swallows_no_message) {
   auto other = connect();
   const std::string waits = std::string(jobs) + R"(,"WaitTimeSeconds":20)";
   client->send(1, queue_call("ReceiveMessage", waits));
-  client->send(1, control::Cancel{});
+  client->send(1, control::request(&control::Request::mutable_cancel));
   run_until([&] { return is_answered(*client, 1); });
   EXPECT_EQ(failure_of(*client, 1), static_cast<std::uint16_t>(errc::cancelled));
   client->send(2, queue_call("ReceiveMessage", waits));
@@ -491,8 +508,8 @@ TEST_F(ControlServerTest, without_a_gateway_it_says_how_to_get_one) {
   auto client = connect();
   const auto* failure = ask<control::Failure>(*client, 1, queue_call("ListQueues", ""));
   ASSERT_TRUE(failure);
-  EXPECT_EQ(failure->error, static_cast<std::uint16_t>(errc::unsupported));
-  EXPECT_NE(failure->text.find("--gateway 127.0.0.1:9324"), std::string::npos);
+  EXPECT_EQ(failure->error(), static_cast<std::uint16_t>(errc::unsupported));
+  EXPECT_NE(failure->text().find("--gateway 127.0.0.1:9324"), std::string::npos);
 }
 
 TEST_F(ControlServerTest, only_the_owner_can_open_the_socket) {

@@ -53,29 +53,34 @@ class AccessTest : public testing::Test {
   }
 
   // Closed to all but who has the token, and the last daemon.
-  control::Create creation() const {
+  control::RequestEnvelope creation() const {
     control::AccessRights rights;
-    rights.join = {false, {Id::hash_of(name_of_daemon(access_daemons - 1))}, {token_id(secret_)}};
-    rights.publish = rights.join;
-    rights.manage = {false, {Id::hash_of(name_of_daemon(0))}, {}};
-    return {closed_group, wire::GroupMode::ordered, rights, ""};
+    *rights.mutable_join() = control::to_proto(
+        wire::Grant{false, {Id::hash_of(name_of_daemon(access_daemons - 1))}, {token_id(secret_)}});
+    *rights.mutable_publish() = rights.join();
+    *rights.mutable_manage() =
+        control::to_proto(wire::Grant{false, {Id::hash_of(name_of_daemon(0))}, {}});
+    auto request = control::create_request(closed_group, wire::GroupMode::ordered);
+    *request.header.mutable_create()->mutable_access() = rights;
+    return request;
   }
 
   // What comes of it: 0, or the error.
   unsigned join(std::size_t index, const std::string& token = "") {
-    return outcome(index, control::Join{closed_group, token});
+    return outcome(index,
+                   control::group_request(&control::Request::mutable_join, closed_group, token));
   }
   unsigned publish(std::size_t index, const std::string& token = "") {
-    return outcome(index, control::Publish{closed_group, wire::AckMode::root, {}, {}, token});
+    return outcome(index, control::publish_request(closed_group, "", wire::AckMode::root, token));
   }
-  unsigned outcome(std::size_t index, control::Request request) {
+  unsigned outcome(std::size_t index, control::RequestEnvelope request) {
     std::optional<unsigned> error;
-    const bool joins = std::holds_alternative<control::Join>(request);
+    const bool joins = request.header.has_join();
     Client& client = (*cluster_)[index].client();
     const auto id =
         client.send(std::move(request), [&error](const control::AnswerEnvelope& envelope) {
-          const auto* failure = std::get_if<control::Failure>(&envelope.answer);
-          error = failure ? failure->error : 0;
+          const auto* failure = control::get_if<control::Failure>(envelope);
+          error = failure ? failure->error() : 0;
         });
     EXPECT_TRUE(cluster_->until(seconds(40) * slowness, [&] { return error.has_value(); }));
     client.forget(id);
@@ -120,29 +125,37 @@ class AccessTest : public testing::Test {
   // Looks, and changes what it has seen, several times.
   void change_list(Manager& manager) {
     if (manager.changes++ == changes_each) return;
-    ask_as(manager, "look", control::GetAccess{closed_group}, [&](const control::Answer& answer) {
-      const auto* access = std::get_if<control::Access>(&answer);
-      if (!access) return change_list(manager);
-      control::AccessRights rights = access->access.value_or(control::AccessRights{});
-      rights.join.peers = {Id::hash_of(name_of_daemon(manager.daemon)),
-                           Id::hash_of("change " + std::to_string(manager.changes))};
-      ask_as(manager, "set", control::SetAccess{closed_group, access->version, rights, ""},
-             [&](const control::Answer&) { change_list(manager); });
-    });
+    ask_as(manager, "look",
+           control::request(&control::Request::mutable_access, control::to_proto(closed_group)),
+           [&](const control::AnswerEnvelope& answer) {
+             const auto* access = control::get_if<control::Access>(answer);
+             if (!access) return change_list(manager);
+             auto request =
+                 control::group_request(&control::Request::mutable_set_access, closed_group);
+             control::SetAccess& change = *request.header.mutable_set_access();
+             change.set_version(access->version());
+             *change.mutable_access() = access->access();
+             wire::Grant joiners = from_proto(access->access().join());
+             joiners.peers = {Id::hash_of(name_of_daemon(manager.daemon)),
+                              Id::hash_of("change " + std::to_string(manager.changes))};
+             *change.mutable_access()->mutable_join() = control::to_proto(joiners);
+             ask_as(manager, "set", request,
+                    [&](const control::AnswerEnvelope&) { change_list(manager); });
+           });
   }
 
-  void ask_as(Manager& manager, const std::string& what, control::Request request,
-              std::function<void(const control::Answer&)> then) {
+  void ask_as(Manager& manager, const std::string& what, control::RequestEnvelope request,
+              std::function<void(const control::AnswerEnvelope&)> then) {
     manager.waits = true;
     manager.asked = std::chrono::steady_clock::now();
     (*cluster_)[manager.daemon].client().send(
         std::move(request), [&manager, what, then](const control::AnswerEnvelope& envelope) {
-          const auto* failure = std::get_if<control::Failure>(&envelope.answer);
+          const auto* failure = control::get_if<control::Failure>(envelope);
           manager.waits = false;
-          manager.took.emplace_back(what + (failure ? ": " + failure->text : ""),
+          manager.took.emplace_back(what + (failure ? ": " + failure->text() : ""),
                                     std::chrono::duration_cast<milliseconds>(
                                         std::chrono::steady_clock::now() - manager.asked));
-          then(envelope.answer);
+          then(envelope);
         });
   }
 
@@ -152,7 +165,7 @@ class AccessTest : public testing::Test {
 };
 
 TEST_F(AccessTest, ListsHoldWhileRootsAreKilled) {
-  EXPECT_FALSE((*cluster_)[0].client().ask<control::Done>(creation()).front().existed);
+  EXPECT_FALSE((*cluster_)[0].client().ask<control::Done>(creation()).front().existed());
   std::vector<std::size_t> running{0, 1, 2, 3, 4, 5};
   expect_enforced(running);
   for (int round = 0; round < 2; ++round) {
@@ -169,27 +182,32 @@ TEST_F(AccessTest, ListsHoldWhileRootsAreKilled) {
 TEST_F(AccessTest, ListsModesAndDeletionsAreThereAgainAfterEverythingWasKilled) {
   (*cluster_)[0].client().ask<control::Done>(creation());
   const wire::GroupName deleted{"deleted", ""};
-  (*cluster_)[1].client().ask<control::Done>(control::Create{deleted});
-  (*cluster_)[1].client().ask<control::Done>(control::DeleteGroup{deleted, ""});
+  (*cluster_)[1].client().ask<control::Done>(control::create_request(deleted));
+  (*cluster_)[1].client().ask<control::Done>(
+      control::group_request(&control::Request::mutable_delete_group, deleted, ""));
   for (std::size_t i = 0; i < access_daemons; ++i) {
     (*cluster_)[i].process().signal(SIGKILL);
     (*cluster_)[i].process().wait(seconds(5));
   }
   cluster_.emplace();
   ASSERT_NO_FATAL_FAILURE(start());
-  const auto known =
-      (*cluster_)[2].client().ask<control::Access>(control::GetAccess{closed_group}).front();
-  EXPECT_EQ(known.mode, wire::GroupMode::ordered);
-  EXPECT_TRUE(known.created);
+  const auto known = (*cluster_)[2]
+                         .client()
+                         .ask<control::Access>(control::request(&control::Request::mutable_access,
+                                                                control::to_proto(closed_group)))
+                         .front();
+  EXPECT_EQ(control::mode_of(known.mode()), wire::GroupMode::ordered);
+  EXPECT_TRUE(known.created());
   expect_enforced({0, 1, 2, 3, 4, 5});
-  EXPECT_EQ(outcome(3, control::Join{deleted, ""}), unsigned(errc::no_such_group));
+  EXPECT_EQ(outcome(3, control::group_request(&control::Request::mutable_join, deleted, "")),
+            unsigned(errc::no_such_group));
 }
 
 // Two who manage a group change its list at the same time, again and again, while its
 // root is stopped now and then: each call is answered, in its time.
 TEST_F(AccessTest, EveryChangeIsAnsweredWhileTheRootIsStopped) {
-  control::Create open = creation();
-  open.access->manage = {true, {}, {}};
+  auto open = creation();
+  open.header.mutable_create()->mutable_access()->mutable_manage()->Clear();
   (*cluster_)[0].client().ask<control::Done>(open);
   constexpr int rounds = 4;
   for (int round = 0; round < rounds; ++round) {

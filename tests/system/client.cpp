@@ -10,9 +10,9 @@ constexpr auto answer_time_max = std::chrono::seconds(30);
 
 }  // namespace
 
-void wrong_answer(const control::Answer& answer) {
-  if (const auto* failure = std::get_if<control::Failure>(&answer))
-    throw std::runtime_error("failure: " + failure->text);
+void wrong_answer(const control::AnswerEnvelope& answer) {
+  if (const auto* failure = control::get_if<control::Failure>(answer))
+    throw std::runtime_error("failure: " + failure->text());
   throw std::runtime_error("an answer of another kind");
 }
 
@@ -42,7 +42,7 @@ bool Client::connect() {
   handlers.frame = [this](const wire::Frame& frame) {
     auto answer = control::decode_answer(frame);
     if (!answer) return;
-    const auto waiting = waiting_.find(answer->id);
+    const auto waiting = waiting_.find(answer->header.id());
     if (waiting != waiting_.end()) OnAnswer(waiting->second)(*answer);
   };
   handlers.closed = [this](std::string_view) { channel_.reset(); };
@@ -50,10 +50,10 @@ bool Client::connect() {
   return true;
 }
 
-std::uint64_t Client::send(control::Request request, OnAnswer on_answer) {
+std::uint64_t Client::send(control::RequestEnvelope request, OnAnswer on_answer) {
   const std::uint64_t id = ++last_id_;
   if (!connect()) throw std::runtime_error("nobody answers at " + path_);
-  auto frame = control::encode(control::RequestEnvelope{id, std::move(request)});
+  auto frame = control::encode(id, std::move(request));
   if (!frame) throw std::runtime_error("a request that cannot be encoded");
   waiting_[id] = std::move(on_answer);
   channel_->send(std::move(*frame));
@@ -63,16 +63,16 @@ std::uint64_t Client::send(control::Request request, OnAnswer on_answer) {
 void Client::cancel(std::uint64_t id) {
   forget(id);
   if (!channel_) return;
-  if (auto frame = control::encode(control::RequestEnvelope{id, control::Cancel{}}))
+  if (auto frame = control::encode(id, control::request(&control::Request::mutable_cancel)))
     channel_->send(std::move(*frame));
 }
 
-std::vector<control::Answer> Client::ask_any(control::Request request) {
-  std::vector<control::Answer> parts;
+std::vector<control::AnswerEnvelope> Client::ask_any(control::RequestEnvelope request) {
+  std::vector<control::AnswerEnvelope> parts;
   bool whole = false;
   const std::uint64_t id = send(std::move(request), [&](const control::AnswerEnvelope& envelope) {
-    parts.push_back(envelope.answer);
-    whole = !envelope.more;
+    parts.push_back(envelope);
+    whole = !envelope.header.more();
   });
   const auto deadline = std::chrono::steady_clock::now() + answer_time_max;
   while (!whole && channel_ && std::chrono::steady_clock::now() < deadline) {

@@ -13,11 +13,10 @@
 #include <boost/asio/io_context.hpp>
 
 #include "net/local_socket.hpp"
+#include "support/control_requests.hpp"
 #include "wire/control_codec.hpp"
 
 namespace canopy::system_test {
-
-namespace control = wire::control;
 
 class Client {
  public:
@@ -34,7 +33,7 @@ class Client {
   bool connected() const noexcept { return channel_ != nullptr; }
 
   // Every part of the answer, and for a Join every event, is passed on.
-  std::uint64_t send(control::Request request, OnAnswer on_answer);
+  std::uint64_t send(control::RequestEnvelope request, OnAnswer on_answer);
   void forget(std::uint64_t id) { waiting_.erase(id); }
 
   // Gives a request up: ends a membership.
@@ -43,10 +42,10 @@ class Client {
   // Sends and runs the io_context until the answer is whole. Throws if it is
   // another one than an A, or none comes in time.
   template <class A>
-  std::vector<A> ask(control::Request request);
+  std::vector<A> ask(control::RequestEnvelope request);
 
  private:
-  std::vector<control::Answer> ask_any(control::Request request);
+  std::vector<control::AnswerEnvelope> ask_any(control::RequestEnvelope request);
 
   boost::asio::io_context& io_;
   std::string path_;
@@ -55,15 +54,15 @@ class Client {
   std::uint64_t last_id_ = 0;
 };
 
-[[noreturn]] void wrong_answer(const control::Answer& answer);
+[[noreturn]] void wrong_answer(const control::AnswerEnvelope& answer);
 
 template <class A>
-std::vector<A> Client::ask(control::Request request) {
+std::vector<A> Client::ask(control::RequestEnvelope request) {
   std::vector<A> parts;
-  for (control::Answer& answer : ask_any(std::move(request))) {
-    auto* part = std::get_if<A>(&answer);
+  for (control::AnswerEnvelope& answer : ask_any(std::move(request))) {
+    auto* part = control::get_if<A>(answer);
     if (!part) wrong_answer(answer);
-    parts.push_back(std::move(*part));
+    parts.push_back(*part);
   }
   return parts;
 }

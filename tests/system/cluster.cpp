@@ -58,16 +58,16 @@ std::uint16_t Daemon::port() const {
 }
 
 control::Status Daemon::status() {
-  return client_.ask<control::Status>(control::GetStatus{}).at(0);
+  return client_.ask<control::Status>(control::request(&control::Request::mutable_status)).at(0);
 }
 
 std::uint64_t Daemon::counter(const std::string& name) {
-  for (const control::Counter& counter : status().counters)
-    if (counter.name == name) return counter.value;
+  for (const control::Counter& counter : status().counters())
+    if (counter.name() == name) return counter.value();
   throw std::runtime_error("no counter " + name);
 }
 
-bool Daemon::active() { return client_.connect() && status().state == "active"; }
+bool Daemon::active() { return client_.connect() && status().state() == "active"; }
 
 bool Daemon::becomes_active() {
   return eventually(seconds(5) * slowness, [this] { return active(); });
@@ -75,16 +75,17 @@ bool Daemon::becomes_active() {
 
 std::vector<control::Peer> Daemon::ring() {
   std::vector<control::Peer> peers;
-  for (control::Ring& part : client_.ask<control::Ring>(control::GetRing{}))
-    std::move(part.peers.begin(), part.peers.end(), std::back_inserter(peers));
+  for (control::Ring& part :
+       client_.ask<control::Ring>(control::request(&control::Request::mutable_ring)))
+    std::copy(part.peers().begin(), part.peers().end(), std::back_inserter(peers));
   return peers;
 }
 
 std::vector<control::TreeNode> Daemon::tree(const std::string& group) {
   std::vector<control::TreeNode> nodes;
-  for (control::Tree& part :
-       client_.ask<control::Tree>(control::GetTree{wire::GroupName{group, ""}}))
-    std::move(part.nodes.begin(), part.nodes.end(), std::back_inserter(nodes));
+  for (control::Tree& part : client_.ask<control::Tree>(
+           control::group_request(&control::Request::mutable_tree, wire::GroupName{group, ""})))
+    std::copy(part.nodes().begin(), part.nodes().end(), std::back_inserter(nodes));
   return nodes;
 }
 
@@ -129,7 +130,7 @@ bool Cluster::is_one_ring() {
     if (!daemon->active()) return false;
     std::set<std::string> seen;
     try {
-      for (const control::Peer& peer : daemon->ring()) seen.insert(peer.name);
+      for (const control::Peer& peer : daemon->ring()) seen.insert(peer.name());
     } catch (const std::runtime_error&) {
       return false;  // the walk did not come round
     }

@@ -64,7 +64,7 @@ TEST(Daemon, SaysWhereItListensWhoItIsAndWhatItDoes) {
   EXPECT_NE(out.find("control socket " + daemon.control_path()), std::string::npos) << out;
   EXPECT_NE(out.find("founds the cluster canopy"), std::string::npos) << out;
   EXPECT_TRUE(daemon.becomes_active());
-  EXPECT_TRUE(daemon.status().founded);
+  EXPECT_TRUE(daemon.status().founded());
 }
 
 TEST(Daemon, IsUpWithinATenthOfASecond) {
@@ -76,7 +76,7 @@ TEST(Daemon, IsUpWithinATenthOfASecond) {
     Daemon& daemon = cluster.add("quick", {"--data", cluster.directory() + "/data"});
     ASSERT_TRUE(cluster.until(seconds(5), [&] { return !daemon.address().empty(); }));
     ASSERT_TRUE(daemon.client().connect());
-    daemon.client().ask<control::Version>(control::GetVersion{});
+    daemon.client().ask<control::Version>(control::request(&control::Request::mutable_version));
     times.push_back(std::chrono::duration<double, std::milli>(Clock::now() - begin).count());
   }
   std::sort(times.begin(), times.end());
@@ -184,7 +184,7 @@ TEST(Daemon, StopsOnShutdownByTheControlSocket) {
   Cluster cluster;
   Daemon& daemon = cluster.add("a");
   ASSERT_TRUE(daemon.up());
-  daemon.client().ask<control::Done>(control::Shutdown{});
+  daemon.client().ask<control::Done>(control::request(&control::Request::mutable_shutdown));
   // The connection stays open until everything is said.
   EXPECT_TRUE(cluster.until(seconds(6), [&] { return !daemon.process().running(); }));
   EXPECT_EQ(daemon.process().wait(seconds(1)), 0);
@@ -280,7 +280,7 @@ TEST(Daemon, LivesOnWhenNobodyReadsItsOutput) {
   ::close(ends[1]);
   Client client(cluster.io(), cluster.directory() + "/a.sock");
   EXPECT_TRUE(cluster.until(seconds(10), [&] { return client.connect(); }));
-  client.ask<control::Version>(control::GetVersion{});
+  client.ask<control::Version>(control::request(&control::Request::mutable_version));
   EXPECT_TRUE(process.running());
 }
 

@@ -72,7 +72,7 @@ class FaultTest : public testing::Test {
     std::vector<std::size_t> found;
     if (!members_) return found;
     for (const control::TreeNode& node : cluster_[0].tree(group_))
-      if (node.parent && !node.member) found.push_back(index_of(node.peer.name));
+      if (node.has_parent() && !node.member()) found.push_back(index_of(node.peer().name()));
     return found;
   }
 
@@ -144,7 +144,7 @@ TEST_F(FaultTest, MembersGetMessagesAgainAfterTheRootIsKilled) {
   expect_repair_after(root, SIGKILL, "killed root");
   const auto nodes = cluster_[0].tree(group_);
   ASSERT_FALSE(nodes.empty());
-  EXPECT_NE(nodes[0].peer.name, cluster_[root].name());
+  EXPECT_NE(nodes[0].peer().name(), cluster_[root].name());
 }
 
 TEST_F(FaultTest, MembersGetMessagesAgainAfterTheRootHangs) {

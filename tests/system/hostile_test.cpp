@@ -84,8 +84,8 @@ class HostileTest : public testing::Test {
   wire::Hello hello() {
     const control::Status status = cluster_[0].status();
     wire::Hello hello;
-    hello.cluster = *Uuid::parse(status.cluster_uuid);
-    hello.cluster_name = status.cluster;
+    hello.cluster = *Uuid::parse(status.cluster_uuid());
+    hello.cluster_name = status.cluster();
     hello.peer.name = "stranger";
     hello.peer.id = Id::hash_of("stranger");
     hello.peer.incarnation = 1;

@@ -128,7 +128,7 @@ TEST_F(IdentityTest, AMemberPassesOverASeedOfAnotherCluster) {
   Daemon& restarted = cluster_.add_stranger(
       "c", {"--data", data("c"), "--join", wrong.address(), "--join", good.address()});
   ASSERT_TRUE(becomes_active(restarted)) << restarted.process().err();
-  EXPECT_EQ(restarted.status().cluster_uuid, good.status().cluster_uuid);
+  EXPECT_EQ(restarted.status().cluster_uuid(), good.status().cluster_uuid());
   end(restarted);
   cluster_.remove(2);
   Daemon& waiting = cluster_.add_stranger(
@@ -170,7 +170,7 @@ TEST_F(IdentityTest, ASeedThatRefusesConnectionsIsTriedAgain) {
   ASSERT_TRUE(joiner.up());
   expect_log(joiner, "seed " + address + " does not answer");
   expect_log(joiner, "trying again in");
-  EXPECT_EQ(joiner.status().state, "joining");
+  EXPECT_EQ(joiner.status().state(), "joining");
   Daemon& seed = cluster_.add_stranger("a", {"--listen", address});
   ASSERT_TRUE(seed.up()) << seed.process().err();
   EXPECT_TRUE(cluster_.becomes_one_ring(seconds(20) * slowness)) << cluster_.logs();
@@ -197,11 +197,11 @@ TEST_F(IdentityTest, NeverFoundsWhileASeedIsGiven) {
 TEST_F(IdentityTest, FoundsOnlyIfAllowedAndNoSeedAnswers) {
   Daemon& founder = cluster_.add_stranger("a", {"--join", nobody, "--found"});
   ASSERT_TRUE(becomes_active(founder));
-  EXPECT_TRUE(founder.status().founded);
+  EXPECT_TRUE(founder.status().founded());
   Daemon& joiner = cluster_.add("b", {"--found"});
   ASSERT_TRUE(becomes_active(joiner));
-  EXPECT_FALSE(joiner.status().founded);
-  EXPECT_EQ(joiner.status().cluster_uuid, founder.status().cluster_uuid);
+  EXPECT_FALSE(joiner.status().founded());
+  EXPECT_EQ(joiner.status().cluster_uuid(), founder.status().cluster_uuid());
 }
 
 TEST_F(IdentityTest, ASeedThatIsTheNodeItselfIsNoSeed) {
@@ -214,13 +214,13 @@ TEST_F(IdentityTest, ASeedThatIsTheNodeItselfIsNoSeed) {
 TEST_F(IdentityTest, FoundOnAFoundedDirectoryDoesNothing) {
   Daemon& first = cluster_.add("a", {"--data", data("a"), "--found"});
   ASSERT_TRUE(becomes_active(first));
-  const std::string cluster = first.status().cluster_uuid;
+  const std::string cluster = first.status().cluster_uuid();
   EXPECT_FALSE(cluster.empty());
   end(first);
   first.process().start();
   ASSERT_TRUE(becomes_active(first));
-  EXPECT_EQ(first.status().cluster_uuid, cluster);
-  EXPECT_FALSE(first.status().founded);
+  EXPECT_EQ(first.status().cluster_uuid(), cluster);
+  EXPECT_FALSE(first.status().founded());
 }
 
 TEST_F(IdentityTest, AMemberWithoutItsSeedsFormsARingOfOneAndMeetsThemLater) {
@@ -235,7 +235,7 @@ TEST_F(IdentityTest, AMemberWithoutItsSeedsFormsARingOfOneAndMeetsThemLater) {
   ASSERT_TRUE(becomes_active(member)) << member.process().err();
   seed.process().start();
   EXPECT_TRUE(cluster_.becomes_one_ring(seconds(30) * slowness)) << cluster_.logs();
-  EXPECT_EQ(seed.status().cluster_uuid, member.status().cluster_uuid);
+  EXPECT_EQ(seed.status().cluster_uuid(), member.status().cluster_uuid());
 }
 
 // Its own seed is gone for good, but the peers of its ring call it.
@@ -308,14 +308,14 @@ TEST_F(IdentityTest, AMemberThatKnowsOnlyPeersThatHaveGoneIsARingOfOne) {
   Daemon& member = cluster_.add("b", {"--data", data("b")});
   ASSERT_TRUE(becomes_active(founder) && becomes_active(member)) << cluster_.logs();
   const std::string address = member.address();
-  const std::string cluster = founder.status().cluster_uuid;
+  const std::string cluster = founder.status().cluster_uuid();
   end(member);
   end(founder);
   Daemon& other = cluster_.add_stranger("x", {"--listen", address});
   ASSERT_TRUE(becomes_active(other));
   founder.process().start();
   ASSERT_TRUE(becomes_active(founder)) << founder.process().err();
-  EXPECT_EQ(founder.status().cluster_uuid, cluster);
+  EXPECT_EQ(founder.status().cluster_uuid(), cluster);
   EXPECT_EQ(founder.ring().size(), 1U);
 }
 
@@ -333,7 +333,7 @@ TEST_F(IdentityTest, AJoinerWhoseDiskIsFullKeepsItsClusterOnceThereIsRoom) {
   expect_log(joiner, "saved the cluster's UUID");
   std::ifstream file(data("b") + "/node.json");
   const std::string kept{std::istreambuf_iterator<char>(file), {}};
-  EXPECT_NE(kept.find(seed.status().cluster_uuid), std::string::npos) << kept;
+  EXPECT_NE(kept.find(seed.status().cluster_uuid()), std::string::npos) << kept;
 }
 
 TEST_F(IdentityTest, AWholeClusterCanBeSwitchedOffAndOn) {
@@ -349,11 +349,11 @@ TEST_F(IdentityTest, AWholeClusterCanBeSwitchedOffAndOn) {
     ASSERT_TRUE(cluster_.add_stranger(names[i], arguments).up());
   }
   ASSERT_TRUE(cluster_.becomes_one_ring(seconds(30) * slowness)) << cluster_.logs();
-  const std::string cluster = cluster_[0].status().cluster_uuid;
+  const std::string cluster = cluster_[0].status().cluster_uuid();
   for (std::size_t i = 0; i < 3; ++i) end(cluster_[i], SIGKILL);
   for (std::size_t i = 0; i < 3; ++i) cluster_[i].process().start();
   EXPECT_TRUE(cluster_.becomes_one_ring(seconds(30) * slowness)) << cluster_.logs();
-  EXPECT_EQ(cluster_[2].status().cluster_uuid, cluster);
+  EXPECT_EQ(cluster_[2].status().cluster_uuid(), cluster);
 }
 
 }  // namespace

@@ -38,10 +38,10 @@ class ManyGroupsTest : public testing::Test {
     const std::size_t wanted = groups * ring_size;
     for (std::size_t i = 0; i < ring_size; ++i)
       for (std::size_t n = joined_groups_; n < groups; ++n)
-        cluster_[i].client().send(control::Join{{"group-" + std::to_string(n), ""}},
+        cluster_[i].client().send(control::group_request(&control::Request::mutable_join,
+                                                         {"group-" + std::to_string(n), ""}),
                                   [this](const control::AnswerEnvelope& envelope) {
-                                    joined_ +=
-                                        std::holds_alternative<control::Joined>(envelope.answer);
+                                    joined_ += envelope.header.has_joined();
                                   });
     joined_groups_ = groups;
     ASSERT_TRUE(cluster_.until(seconds(60) * slowness, [&] { return joined_ == wanted; }))
@@ -69,9 +69,10 @@ class ManyGroupsTest : public testing::Test {
     for (std::size_t i = 0; i < cluster_.size(); ++i) {
       if (!cluster_[i].process().running()) continue;
       std::size_t attached = 0;
-      for (const control::Groups& part :
-           cluster_[i].client().ask<control::Groups>(control::GetGroups{}))
-        for (const control::Group& group : part.groups) attached += group.member && group.attached;
+      for (const control::Groups& part : cluster_[i].client().ask<control::Groups>(
+               control::request(&control::Request::mutable_groups)))
+        for (const control::Group& group : part.groups())
+          attached += group.member() && group.attached();
       if (attached != joined_groups_) return false;
     }
     return true;

@@ -6,11 +6,12 @@ namespace canopy::system_test {
 
 void Members::join(std::size_t daemon) {
   joins_[daemon] = cluster_[daemon].client().send(
-      control::Join{{group_, ""}}, [this, daemon](const control::AnswerEnvelope& envelope) {
-        if (std::holds_alternative<control::Joined>(envelope.answer)) ++joined_;
-        const auto* message = std::get_if<control::Message>(&envelope.answer);
+      control::group_request(&control::Request::mutable_join, {group_, ""}),
+      [this, daemon](const control::AnswerEnvelope& envelope) {
+        if (envelope.header.has_joined()) ++joined_;
+        const auto* message = control::get_if<control::Message>(envelope);
         if (!message) return;
-        if (!received_[daemon].emplace(message->content.payload.view()).second) ++duplicates_;
+        if (!received_[daemon].emplace(envelope.content().payload.view()).second) ++duplicates_;
         last_[daemon] = Clock::now();
       });
 }
@@ -22,11 +23,7 @@ void Members::leave() {
 
 void publish(Daemon& daemon, const std::string& group, const std::string& text,
              Client::OnAnswer done, wire::AckMode ack) {
-  control::Publish request;
-  request.group = {group, ""};
-  request.ack = ack;
-  request.content.payload = Buffer::copy_of(text);
-  daemon.client().send(std::move(request), std::move(done));
+  daemon.client().send(control::publish_request({group, ""}, text, ack), std::move(done));
 }
 
 }  // namespace canopy::system_test

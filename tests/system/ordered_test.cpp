@@ -48,12 +48,13 @@ class OrderedTest : public testing::Test {
     ASSERT_TRUE(cluster_.becomes_one_ring(seconds(60) * slowness)) << cluster_.logs();
     told_.assign(ordered_members, {});
     std::size_t joined = 0;
-    cluster_[0].client().ask<control::Done>(control::Create{{group_, ""}, mode});
+    cluster_[0].client().ask<control::Done>(control::create_request({group_, ""}, mode));
     for (std::size_t i = 0; i < ordered_members; ++i) {
       cluster_[i].client().send(
-          control::Join{{group_, ""}}, [this, i, &joined](const control::AnswerEnvelope& envelope) {
-            joined += std::holds_alternative<control::Joined>(envelope.answer);
-            told_[i].note(envelope.answer);
+          control::group_request(&control::Request::mutable_join, {group_, ""}),
+          [this, i, &joined](const control::AnswerEnvelope& envelope) {
+            joined += envelope.header.has_joined();
+            told_[i].note(envelope);
           });
     }
     ASSERT_TRUE(cluster_.until(seconds(20) * slowness, [&] { return joined == ordered_members; }));
@@ -80,14 +81,15 @@ class OrderedTest : public testing::Test {
     forwarders_.clear();
     for (std::size_t i = ordered_members; i < ordered_daemons; ++i) {
       if (!cluster_[i].process().running() || !cluster_[i].client().connect()) continue;
-      cluster_[i].client().send(control::GetGroups{},
-                                [this, i](const control::AnswerEnvelope& envelope) {
-                                  const auto* part = std::get_if<control::Groups>(&envelope.answer);
-                                  if (!part) return;
-                                  for (const control::Group& group : part->groups)
-                                    if (group.id == group_id() && group.children > 0 && !group.root)
-                                      forwarders_.insert(i);
-                                });
+      cluster_[i].client().send(
+          control::request(&control::Request::mutable_groups),
+          [this, i](const control::AnswerEnvelope& envelope) {
+            const auto* part = control::get_if<control::Groups>(envelope);
+            if (!part) return;
+            for (const control::Group& group : part->groups())
+              if (control::id_of(group.id()) == group_id() && group.children() > 0 && !group.root())
+                forwarders_.insert(i);
+          });
     }
   }
 
@@ -158,7 +160,7 @@ class OrderedTest : public testing::Test {
     for (; published_ < count; ++published_) {
       publish(cluster_[0], group_, std::to_string(published_),
               [this](const control::AnswerEnvelope& envelope) {
-                failed_ += std::holds_alternative<control::Failure>(envelope.answer);
+                failed_ += envelope.header.has_failure();
                 ++answered_;
               });
     }

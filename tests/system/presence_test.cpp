@@ -31,17 +31,23 @@ class PresenceTest : public testing::Test {
     ASSERT_TRUE(cluster_.becomes_one_ring(seconds(20) * slowness)) << cluster_.logs();
     for (std::size_t i = 0; i + 3 < peers; ++i) {
       cluster_[i].client().send(
-          control::Join{news, "", true, false},
-          [this, i](const control::AnswerEnvelope& envelope) { take(i, envelope.answer); });
+          join_with(&control::Join::set_presence),
+          [this, i](const control::AnswerEnvelope& envelope) { take(i, envelope); });
     }
     ASSERT_TRUE(becomes_right(peers - 3));
   }
 
-  void take(std::size_t daemon, const control::Answer& answer) {
-    const auto* presence = std::get_if<control::Presence>(&answer);
+  static control::RequestEnvelope join_with(void (control::Join::*option)(bool)) {
+    auto request = control::group_request(&control::Request::mutable_join, news);
+    (request.header.mutable_join()->*option)(true);
+    return request;
+  }
+
+  void take(std::size_t daemon, const control::AnswerEnvelope& answer) {
+    const auto* presence = control::get_if<control::Presence>(answer);
     if (!presence) return;
-    shown_[daemon] = presence->members;
-    for (const control::MemberName& name : presence->left) left_[daemon].push_back(name.name);
+    shown_[daemon] = presence->members();
+    for (const control::MemberName& name : presence->left()) left_[daemon].push_back(name.name());
   }
 
   void kill(std::size_t daemon) {
@@ -66,23 +72,26 @@ class PresenceTest : public testing::Test {
   }
 
   // The root, and who has children below it.
-  std::size_t root() { return index_of(alive().tree("news").at(0).peer.name); }
+  std::size_t root() { return index_of(alive().tree("news").at(0).peer().name()); }
   std::size_t forwarder() {
     const auto nodes = alive().tree("news");
     for (std::size_t n = 1; n < nodes.size(); ++n) {
-      const bool parent =
-          std::ranges::any_of(nodes, [n](const auto& node) { return node.parent == n; });
-      if (parent) return index_of(nodes[n].peer.name);
+      const bool parent = std::ranges::any_of(
+          nodes, [n](const auto& node) { return node.has_parent() && node.parent() == n; });
+      if (parent) return index_of(nodes[n].peer().name());
     }
-    return index_of(nodes.back().peer.name);  // a flat tree: a member then
+    return index_of(nodes.back().peer().name());  // a flat tree: a member then
   }
 
   // What the root counts, and what each watcher was told last.
   bool becomes_right(std::uint64_t members) {
     return cluster_.until(seconds(40) * slowness, [&] {
-      const auto counted =
-          alive().client().ask<control::MemberCount>(control::GetMembers{news}).at(0);
-      return counted.members == members && counted.complete && shown_.size() == members &&
+      const auto counted = alive()
+                               .client()
+                               .ask<control::MemberCount>(
+                                   control::group_request(&control::Request::mutable_members, news))
+                               .at(0);
+      return counted.members() == members && counted.complete() && shown_.size() == members &&
              std::ranges::all_of(shown_,
                                  [&](const auto& watcher) { return watcher.second == members; });
     });
@@ -95,15 +104,14 @@ class PresenceTest : public testing::Test {
   }
 
   // The first that a member gets who joins through this daemon.
-  control::Answer first_of(Daemon& daemon) {
-    control::Answer first;
+  control::AnswerEnvelope first_of(Daemon& daemon) {
+    control::AnswerEnvelope first;
     const std::uint64_t id = daemon.client().send(
-        control::Join{news, "", false, true}, [&](const control::AnswerEnvelope& envelope) {
-          const bool joined = std::holds_alternative<control::Joined>(envelope.answer);
-          if (!joined && std::holds_alternative<std::monostate>(first)) first = envelope.answer;
+        join_with(&control::Join::set_last), [&](const control::AnswerEnvelope& envelope) {
+          const bool joined = envelope.header.has_joined();
+          if (!joined && first.header.id() == 0) first = envelope;
         });
-    cluster_.until(seconds(30) * slowness,
-                   [&] { return !std::holds_alternative<std::monostate>(first); });
+    cluster_.until(seconds(30) * slowness, [&] { return first.header.id() != 0; });
     daemon.client().cancel(id);
     daemon.client().forget(id);
     return first;
@@ -143,18 +151,17 @@ TEST_F(PresenceTest, NumbersBecomeTrueAgainWhoeverIsKilled) {
 
 TEST_F(PresenceTest, TheLastMessageOutlivesTheRoot) {
   start();
-  EXPECT_TRUE(std::holds_alternative<control::NoLast>(first_of(alive(root()))));
+  EXPECT_TRUE(first_of(alive(root())).header.has_no_last());
   for (const char* text : {"old", "new"}) {
-    control::Publish publish{news, wire::AckMode::root, {}, {}};
-    publish.content.payload = Buffer::copy_of(text);
+    const auto publish = control::publish_request(news, text);
     alive(root()).client().ask<control::Published>(publish);
   }
   const auto expect_new = [this](Daemon& daemon) {
-    const control::Answer first = first_of(daemon);
-    const auto* message = std::get_if<control::Message>(&first);
+    const control::AnswerEnvelope first = first_of(daemon);
+    const auto* message = control::get_if<control::Message>(first);
     ASSERT_TRUE(message) << daemon.name() << " has none";
-    EXPECT_EQ(message->content.payload.view(), "new");
-    EXPECT_TRUE(message->last);
+    EXPECT_EQ(first.content().payload.view(), "new");
+    EXPECT_TRUE(message->last());
   };
   expect_new(alive(root()));
   kill(root());

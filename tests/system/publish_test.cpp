@@ -37,16 +37,16 @@ class Rounds {
     const std::size_t member = random_.below(cluster_.size());
     const std::size_t publisher = random_.below(cluster_.size());
     cluster_[member].client().send(
-        control::Join{{group, ""}},
+        control::group_request(&control::Request::mutable_join, {group, ""}),
         [this, group, member, publisher](const control::AnswerEnvelope& envelope) {
-          if (std::holds_alternative<control::Joined>(envelope.answer)) {
+          if (envelope.header.has_joined()) {
             publish(cluster_[publisher], group, group);
-          } else if (const auto* message = std::get_if<control::Message>(&envelope.answer)) {
-            if (message->content.payload.view() == group) ++delivered_;
-            over(member, envelope.id);
+          } else if (envelope.header.has_message()) {
+            if (envelope.content().payload.view() == group) ++delivered_;
+            over(member, envelope.header.id());
           } else {
             ++failed_;
-            over(member, envelope.id);
+            over(member, envelope.header.id());
           }
         });
   }
@@ -116,7 +116,7 @@ TEST(Publish, LosesNothingWhileAForwarderAndTheRootDepartInOrder) {
   const auto send_one = [&] {
     publish(cluster[sent % 4], "news", std::to_string(sent),
             [&](const control::AnswerEnvelope& envelope) {
-              if (std::holds_alternative<control::Published>(envelope.answer)) ++acked;
+              if (envelope.header.has_published()) ++acked;
             });
     ++sent;
   };
@@ -125,7 +125,7 @@ TEST(Publish, LosesNothingWhileAForwarderAndTheRootDepartInOrder) {
     std::size_t leaver = 0;
     for (const control::TreeNode& node : cluster[0].tree("news"))
       for (std::size_t i = 4; i < cluster.size() && leaver == 0; ++i)
-        if (cluster[i].name() == node.peer.name) leaver = i;
+        if (cluster[i].name() == node.peer().name()) leaver = i;
     if (leaver == 0) break;
     for (int n = 0; n < 20; ++n) send_one();
     cluster[leaver].process().signal(SIGTERM);

@@ -32,45 +32,44 @@ class RequestsTest : public testing::Test {
   struct Member {
     std::uint64_t join = 0;
     bool joined = false;
-    std::vector<control::Message> messages;
+    std::vector<control::AnswerEnvelope> messages;
     std::vector<control::RequestEnded> ended;
   };
   Member& join(std::size_t daemon, std::uint32_t requests) {
+    auto request = control::group_request(&control::Request::mutable_join, {"jobs", ""});
+    request.header.mutable_join()->set_no_anycast(requests != 0);
+    request.header.mutable_join()->set_requests(requests);
     Member& member = members_[daemon];
-    member.join = cluster_[daemon].client().send(
-        control::Join{{"jobs", ""}, "", false, false, requests == 0, requests},
-        [&member](const control::AnswerEnvelope& envelope) {
-          if (std::holds_alternative<control::Joined>(envelope.answer)) member.joined = true;
-          if (const auto* message = std::get_if<control::Message>(&envelope.answer))
-            member.messages.push_back(*message);
-          if (const auto* ended = std::get_if<control::RequestEnded>(&envelope.answer))
+    member.join =
+        cluster_[daemon].client().send(request, [&member](const control::AnswerEnvelope& envelope) {
+          if (envelope.header.has_joined()) member.joined = true;
+          if (envelope.header.has_message()) member.messages.push_back(envelope);
+          if (const auto* ended = control::get_if<control::RequestEnded>(envelope))
             member.ended.push_back(*ended);
         });
     EXPECT_TRUE(cluster_.until(seconds(10) * slowness, [&] { return member.joined; }));
     return member;
   }
 
-  void reply(std::size_t daemon, const control::Message& message, const std::string& text) {
-    control::Reply reply{members_[daemon].join, message.id, false, 0, {}};
-    reply.content.payload = Buffer::copy_of(text);
+  void reply(std::size_t daemon, const control::AnswerEnvelope& message, const std::string& text) {
+    auto reply = control::reply_request(members_[daemon].join, message.header.message().id(), text);
     cluster_[daemon].client().send(std::move(reply), [](const control::AnswerEnvelope&) {});
   }
 
   // Replies to one request, and its end.
   struct Outcome {
-    std::vector<control::Replied> replies;
+    std::vector<control::AnswerEnvelope> replies;
     std::optional<control::Replied> end;
   };
   std::shared_ptr<Outcome> ask(std::size_t daemon, const std::string& text,
                                milliseconds within = seconds(20), bool to_all = false) {
     auto outcome = std::make_shared<Outcome>();
-    control::Ask request{{"jobs", ""}, {}, to_all, 0, within};
-    request.content.payload = Buffer::copy_of(text);
+    auto request = control::ask_request({"jobs", ""}, text, to_all, within);
     last_ask_ = cluster_[daemon].client().send(
         std::move(request), [outcome](const control::AnswerEnvelope& envelope) {
-          const auto* replied = std::get_if<control::Replied>(&envelope.answer);
-          if (replied && replied->peer) outcome->replies.push_back(*replied);
-          if (replied && !replied->peer) outcome->end = *replied;
+          const auto* replied = control::get_if<control::Replied>(envelope);
+          if (replied && replied->has_peer()) outcome->replies.push_back(envelope);
+          if (replied && !replied->has_peer()) outcome->end = *replied;
         });
     return outcome;
   }
@@ -120,13 +119,13 @@ TEST_F(RequestsTest, AThousandAnycastsArriveOnceEach) {
   const auto send_more = [&] {
     for (; sent < messages && sent < taken.size() + failed + window; ++sent) {
       const std::string text = std::to_string(sent);
-      control::Anycast anycast{{"jobs", ""}, {}, {}, false};
-      anycast.content.payload = Buffer::copy_of(text);
+      auto anycast = control::group_request(&control::Request::mutable_anycast, {"jobs", ""}, "",
+                                            control::text_body(text));
       cluster_[sent % ring_size].client().send(
           std::move(anycast), [&, text](const control::AnswerEnvelope& envelope) {
-            const auto* answer = std::get_if<control::Taken>(&envelope.answer);
+            const auto* answer = control::get_if<control::Taken>(envelope);
             if (answer)
-              taken[text] = answer->member.name;
+              taken[text] = answer->member().name();
             else
               ++failed;
           });
@@ -141,8 +140,8 @@ TEST_F(RequestsTest, AThousandAnycastsArriveOnceEach) {
     received.clear();
     copies = 0;
     for (const auto& [daemon, member] : members_) {
-      for (const control::Message& message : member.messages) {
-        received[std::string(message.content.payload.view())] = cluster_[daemon].name();
+      for (const control::AnswerEnvelope& message : member.messages) {
+        received[std::string(message.content().payload.view())] = cluster_[daemon].name();
         ++copies;
       }
     }
@@ -167,8 +166,8 @@ TEST_F(RequestsTest, CommandsShareTheRequests) {
   };
   ASSERT_TRUE(cluster_.until(seconds(60) * slowness, ask_more)) << cluster_.logs();
   for (std::size_t i = 0; i < requests; ++i) {
-    ASSERT_EQ(outcomes[i]->replies.size(), 1U) << outcomes[i]->end->text;
-    EXPECT_EQ(outcomes[i]->replies[0].content.payload.view(), std::to_string(i));
+    ASSERT_EQ(outcomes[i]->replies.size(), 1U) << outcomes[i]->end->text();
+    EXPECT_EQ(outcomes[i]->replies[0].content().payload.view(), std::to_string(i));
   }
   std::size_t had = 0;
   for (const auto& process : processes_) {
@@ -190,13 +189,13 @@ TEST_F(RequestsTest, AllReplyAndEachIsToldApart) {
   for (auto& [daemon, member] : members_)
     reply(daemon, member.messages.front(), cluster_[daemon].name());
   ASSERT_TRUE(ends(*outcome, seconds(10)));
-  EXPECT_EQ(outcome->end->error, 0);
-  EXPECT_TRUE(outcome->end->complete);
-  EXPECT_EQ(outcome->end->members, ring_size);
+  EXPECT_EQ(outcome->end->error(), 0);
+  EXPECT_TRUE(outcome->end->complete());
+  EXPECT_EQ(outcome->end->members(), ring_size);
   std::set<std::string> names;
-  for (const control::Replied& replied : outcome->replies) {
-    EXPECT_EQ(replied.peer->name, replied.content.payload.view());
-    names.insert(replied.peer->name);
+  for (const control::AnswerEnvelope& replied : outcome->replies) {
+    EXPECT_EQ(replied.header.replied().peer().name(), replied.content().payload.view());
+    names.insert(replied.header.replied().peer().name());
   }
   EXPECT_EQ(names.size(), ring_size);
 }
@@ -212,8 +211,8 @@ TEST_F(RequestsTest, AnotherRepliesForADaemonThatIsKilled) {
       << cluster_.logs();
   reply(4, members_[4].messages.front(), "answer");
   ASSERT_TRUE(ends(*outcome, seconds(5)));
-  ASSERT_EQ(outcome->replies.size(), 1U) << outcome->end->text;
-  EXPECT_EQ(outcome->replies[0].peer->name, cluster_[4].name());
+  ASSERT_EQ(outcome->replies.size(), 1U) << outcome->end->text();
+  EXPECT_EQ(outcome->replies[0].header.replied().peer().name(), cluster_[4].name());
 }
 
 TEST_F(RequestsTest, TheLossOfTheOnlyDaemonIsToldInTime) {
@@ -224,8 +223,8 @@ TEST_F(RequestsTest, TheLossOfTheOnlyDaemonIsToldInTime) {
   cluster_[2].process().signal(SIGKILL);
   ASSERT_TRUE(ends(*outcome, seconds(14)));
   // It may have died before it had said that it has the request.
-  const auto error = static_cast<errc>(outcome->end->error);
-  EXPECT_TRUE(error == errc::lost_member || error == errc::timed_out) << outcome->end->text;
+  const auto error = static_cast<errc>(outcome->end->error());
+  EXPECT_TRUE(error == errc::lost_member || error == errc::timed_out) << outcome->end->text();
 }
 
 TEST_F(RequestsTest, AnotherRepliesForACommandThatIsKilled) {
@@ -235,8 +234,8 @@ TEST_F(RequestsTest, AnotherRepliesForACommandThatIsKilled) {
   start_reply(3, {"answer"});
   first.signal(SIGKILL);
   ASSERT_TRUE(ends(*outcome, seconds(10)));
-  ASSERT_EQ(outcome->replies.size(), 1U) << outcome->end->text;
-  EXPECT_EQ(outcome->replies[0].peer->name, cluster_[3].name());
+  ASSERT_EQ(outcome->replies.size(), 1U) << outcome->end->text();
+  EXPECT_EQ(outcome->replies[0].header.replied().peer().name(), cluster_[3].name());
 }
 
 TEST_F(RequestsTest, ACancelledRequestEndsItsCommand) {
@@ -259,7 +258,7 @@ TEST_F(RequestsTest, AtTheDeadlineBothSidesAreTold) {
   Member& member = join(5, 1);
   const auto outcome = ask(0, "question", milliseconds(500));
   ASSERT_TRUE(ends(*outcome, seconds(5)));
-  EXPECT_EQ(outcome->end->error, static_cast<std::uint16_t>(errc::timed_out));
+  EXPECT_EQ(outcome->end->error(), static_cast<std::uint16_t>(errc::timed_out));
   EXPECT_TRUE(cluster_.until(seconds(5) * slowness, [&] { return !member.ended.empty(); }));
 }
 

@@ -36,10 +36,11 @@ struct Session {
 
   void join(const std::string& name) {
     group = name;
-    client.send(control::Join{{name, ""}}, [this](const control::AnswerEnvelope& envelope) {
-      joined |= std::holds_alternative<control::Joined>(envelope.answer);
-      told.note(envelope.answer);
-    });
+    client.send(control::group_request(&control::Request::mutable_join, {name, ""}),
+                [this](const control::AnswerEnvelope& envelope) {
+                  joined |= envelope.header.has_joined();
+                  told.note(envelope);
+                });
   }
 
   bool has(std::uint64_t number) const {
@@ -61,18 +62,15 @@ class Publisher {
 
   void publish(std::uint64_t number) {
     if (!client_.connect()) return;
-    control::Publish request;
-    request.group = {group_, ""};
-    request.ack = ack_;
-    request.content.payload = Buffer::copy_of(std::to_string(number));
+    auto request = control::publish_request({group_, ""}, std::to_string(number), ack_);
     ++asked_;
     client_.send(std::move(request), [this, number](const control::AnswerEnvelope& envelope) {
       ++answered_;
-      if (const auto* published = std::get_if<control::Published>(&envelope.answer)) {
+      if (const auto* published = control::get_if<control::Published>(envelope)) {
         acknowledged_.push_back(number);
-        if (published->complete) reached_all_.push_back(number);
-      } else if (const auto* failure = std::get_if<control::Failure>(&envelope.answer)) {
-        failure_ = failure->text;
+        if (published->complete()) reached_all_.push_back(number);
+      } else if (const auto* failure = control::get_if<control::Failure>(envelope)) {
+        failure_ = failure->text();
         ++failed_;
       }
     });
@@ -108,8 +106,9 @@ class RestartTest : public testing::Test {
     }
     ASSERT_TRUE(cluster_.becomes_one_ring(seconds(20) * slowness)) << cluster_.logs();
     Client& client = cluster_[0].client();
-    client.ask<control::Done>(control::Create{{in_order, ""}, wire::GroupMode::ordered});
-    client.ask<control::Done>(control::Create{{as_it_comes, ""}, wire::GroupMode::best_effort});
+    client.ask<control::Done>(control::create_request({in_order, ""}, wire::GroupMode::ordered));
+    client.ask<control::Done>(
+        control::create_request({as_it_comes, ""}, wire::GroupMode::best_effort));
   }
 
   Daemon& add(const std::string& name) {
@@ -167,7 +166,7 @@ class RestartTest : public testing::Test {
     for (std::size_t i = 0; i < cluster_.size(); ++i) {
       const std::vector<control::Peer> ring = cluster_[i].ring();
       std::map<std::string, std::string> seen;
-      for (const control::Peer& peer : ring) seen[peer.name] = peer.addresses.at(0);
+      for (const control::Peer& peer : ring) seen[peer.name()] = peer.addresses().at(0);
       if (ring.size() != expected.size() || seen != expected) return false;
     }
     return true;
@@ -175,11 +174,10 @@ class RestartTest : public testing::Test {
 
   // The index of the group's root.
   std::size_t root_of(const std::string& group) {
-    control::Publish request{{group, ""}, wire::AckMode::root, {}, {}};
-    request.content.payload = Buffer::copy_of("0");
+    auto request = control::publish_request({group, ""}, "0");
     const auto result = cluster_[0].client().ask<control::Published>(std::move(request)).at(0);
     std::size_t index = 0;
-    while (cluster_[index].name() != result.root.value().name) ++index;
+    while (cluster_[index].name() != result.root().name()) ++index;
     return index;
   }
 

@@ -79,11 +79,12 @@ class Stream {
 
   void join(std::size_t daemon) {
     cluster_[daemon].client().send(
-        control::Join{{name_, ""}}, [this, daemon](const control::AnswerEnvelope& envelope) {
-          joined_ += std::holds_alternative<control::Joined>(envelope.answer);
+        control::group_request(&control::Request::mutable_join, {name_, ""}),
+        [this, daemon](const control::AnswerEnvelope& envelope) {
+          joined_ += envelope.header.has_joined();
           Told& told = told_[daemon];
           const std::size_t before = told.numbers.size();
-          told.note(envelope.answer);
+          told.note(envelope);
           if (told.numbers.size() == before) return;
           const std::uint64_t number = told.numbers.back();
           const Microseconds latency = Clock::now() - published_at_.at(number);
@@ -97,7 +98,7 @@ class Stream {
       text.resize(payload_size, 'x');
       published_at_.push_back(Clock::now());
       publish(cluster_[publisher], name_, text, [this](const control::AnswerEnvelope& envelope) {
-        failed_ += std::holds_alternative<control::Failure>(envelope.answer);
+        failed_ += envelope.header.has_failure();
         ++answered_;
       });
     }
@@ -152,7 +153,7 @@ class SlowMemberTest : public testing::Test {
     for (std::size_t i = 0; i < cluster_.size(); ++i) ASSERT_TRUE(cluster_[i].up());
     ASSERT_TRUE(cluster_.becomes_one_ring(seconds(60) * slowness)) << cluster_.logs();
     cluster_[publisher].client().ask<control::Done>(
-        control::Create{{streams_[ordered].name(), ""}, wire::GroupMode::ordered});
+        control::create_request({streams_[ordered].name(), ""}, wire::GroupMode::ordered));
     for (std::size_t i = 0; i < member_daemons; ++i) ASSERT_NO_FATAL_FAILURE(join(i));
   }
 
@@ -184,8 +185,8 @@ class SlowMemberTest : public testing::Test {
       const auto nodes = cluster_[publisher].tree(streams_[ordered].name());
       const auto others = cluster_[publisher].tree(streams_[best_effort].name());
       for (std::size_t n = 1; n < nodes.size() && !found; ++n) {
-        const std::size_t daemon = daemon_named(nodes[n].peer.name);
-        if (daemon < member_daemons || daemon_named(others.at(0).peer.name) == daemon) continue;
+        const std::size_t daemon = daemon_named(nodes[n].peer().name());
+        if (daemon < member_daemons || daemon_named(others.at(0).peer().name()) == daemon) continue;
         if (!below(daemon, nodes).empty()) found = daemon;
       }
       return found.has_value();
@@ -203,9 +204,9 @@ class SlowMemberTest : public testing::Test {
     std::set<std::size_t> found;
     std::set<std::uint32_t> inner;
     for (std::uint32_t n = 0; n < nodes.size(); ++n) {
-      const std::size_t self = daemon_named(nodes[n].peer.name);
-      const bool under = nodes[n].parent && inner.contains(*nodes[n].parent);
-      if (under && nodes[n].member) found.insert(self);
+      const std::size_t self = daemon_named(nodes[n].peer().name());
+      const bool under = nodes[n].has_parent() && inner.contains(nodes[n].parent());
+      if (under && nodes[n].member()) found.insert(self);
       if (under || self == daemon) inner.insert(n);
     }
     return found;
@@ -275,7 +276,7 @@ class SlowMemberTest : public testing::Test {
       EXPECT_EQ(told.lost + told.dropped, 0U);
     }
     EXPECT_EQ(std::set(told.numbers.begin(), told.numbers.end()).size(), told.numbers.size());
-    for (const control::Gap& gap : told.gaps) EXPECT_NE(gap.last, 0U);
+    for (const control::Gap& gap : told.gaps) EXPECT_NE(gap.last(), 0U);
     if (kind == ordered) {
       EXPECT_TRUE(std::ranges::is_sorted(told.numbers));
     }
@@ -388,7 +389,10 @@ std::map<std::string, Told> printed(const std::string& out) {
       one.numbers.push_back(std::stoull(std::string(object.at("payload").as_string())));
     } else if (event == "gap") {
       const bool open = object.at("last").is_null();
-      one.gaps.push_back({number("epoch"), number("first"), open ? 0 : number("last")});
+      control::Gap& gap = one.gaps.emplace_back();
+      gap.set_epoch(number("epoch"));
+      gap.set_first(number("first"));
+      gap.set_last(open ? 0 : number("last"));
     } else if (event == "lost") {
       (object.at("on_the_way").as_bool() ? one.lost : one.dropped) += number("count");
     }

@@ -2,21 +2,21 @@
 
 namespace canopy::system_test {
 
-void Told::note(const wire::control::Answer& answer) {
-  if (const auto* message = std::get_if<wire::control::Message>(&answer)) {
-    numbers.push_back(std::stoull(std::string(message->content.payload.view())));
-    positions.emplace_back(message->epoch, message->position);
-  } else if (const auto* gap = std::get_if<wire::control::Gap>(&answer)) {
+void Told::note(const control::AnswerEnvelope& answer) {
+  if (const auto* message = control::get_if<control::Message>(answer)) {
+    numbers.push_back(std::stoull(std::string(answer.content().payload.view())));
+    positions.emplace_back(message->epoch(), message->position());
+  } else if (const auto* gap = control::get_if<control::Gap>(answer)) {
     gaps.push_back(*gap);
-  } else if (const auto* told = std::get_if<wire::control::Lost>(&answer)) {
-    (told->on_the_way ? lost : dropped) += told->count;
+  } else if (const auto* told = control::get_if<control::Lost>(answer)) {
+    (told->on_the_way() ? lost : dropped) += told->count();
   }
 }
 
 std::uint64_t Told::in_gaps() const {
   std::uint64_t count = 0;
-  for (const wire::control::Gap& gap : gaps)
-    if (gap.last != 0) count += gap.last - gap.first + 1;
+  for (const control::Gap& gap : gaps)
+    if (gap.last() != 0) count += gap.last() - gap.first() + 1;
   return count;
 }
 

@@ -16,11 +16,11 @@ namespace canopy::system_test {
 struct Told {
   std::vector<std::uint64_t> numbers;  // that messages begin with, as they came
   std::vector<std::pair<std::uint64_t, std::uint64_t>> positions;
-  std::vector<wire::control::Gap> gaps;
+  std::vector<control::Gap> gaps;
   std::uint64_t lost = 0;     // on the way
   std::uint64_t dropped = 0;  // for want of a quicker reader
 
-  void note(const wire::control::Answer& answer);
+  void note(const control::AnswerEnvelope& answer);
   std::uint64_t in_gaps() const;  // of known ends
   std::uint64_t accounted() const { return numbers.size() + in_gaps() + lost + dropped; }
 };

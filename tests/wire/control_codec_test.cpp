@@ -8,9 +8,13 @@
 
 #include "base/random.hpp"
 #include "base/text.hpp"
+#include "support/control_requests.hpp"
 
-namespace canopy::wire::control {
+namespace canopy::control {
 namespace {
+
+using wire::EncodedFrame;
+using wire::Frame;
 
 // What a parser on the other end of a socket makes of an encoded frame.
 class Pipe {
@@ -31,165 +35,200 @@ class Pipe {
       bytes.remove_prefix(size);
     }
   }
-  FrameParser parser_;
+  wire::FrameParser parser_;
 };
 
-RequestEnvelope round_trip(const Request& request) {
-  Pipe pipe;
-  auto encoded = encode(RequestEnvelope{77, request});
-  auto frame = pipe.through(encoded.value());
-  auto decoded = decode_request(frame.value());
-  EXPECT_TRUE(decoded);
-  return decoded ? *decoded : RequestEnvelope{};
+wire::Decoded<RequestEnvelope> round_trip(const RequestEnvelope& message) {
+  return decode_request(Pipe().through(encode(77, message).value()).value());
 }
 
-AnswerEnvelope round_trip(const Answer& answer, bool more = false) {
-  Pipe pipe;
-  auto encoded = encode(AnswerEnvelope{99, more, answer});
-  auto frame = pipe.through(encoded.value());
-  auto decoded = decode_answer(frame.value());
-  EXPECT_TRUE(decoded);
-  return decoded ? *decoded : AnswerEnvelope{};
+wire::Decoded<AnswerEnvelope> round_trip(const AnswerEnvelope& message) {
+  return decode_answer(Pipe().through(encode(77, message).value()).value());
 }
 
-template <class T>
-void comes_back(const T& value) {
-  if constexpr (std::is_constructible_v<Request, T>) {
-    const auto envelope = round_trip(Request(value));
-    EXPECT_EQ(envelope.id, 77U);
-    ASSERT_TRUE(std::holds_alternative<T>(envelope.request));
-    if constexpr (!std::is_empty_v<T>) {
-      EXPECT_EQ(std::get<T>(envelope.request), value);
+// Supplies the validated fields of a message, and makes the one at index `broken` invalid.
+struct CheckedFields {
+  int broken = -1;
+  int count = 0;
+
+  bool valid() { return count++ != broken; }
+  std::string id() { return std::string(valid() ? 20 : 19, 'i'); }
+  std::uint32_t mode() { return valid() ? 3 : 4; }
+  std::uint32_t ack() { return valid() ? 2 : 3; }
+  std::uint32_t batch_count() { return valid() ? 1 : 2; }
+  Buffer body() { return valid() ? text_body("x") : Buffer::copy_of("x"); }
+  void fill(Peer* peer) { peer->set_id(id()); }
+  void fill(MessageId* message) { message->set_publisher(id()); }
+  void fill(Published* published) {
+    fill(published->mutable_id());
+    fill(published->mutable_root());
+    fill(published->add_unreachable());
+  }
+  void fill(Group* group) {
+    group->set_id(id());
+    group->set_mode(mode());
+    fill(group->mutable_parent());
+  }
+  void fill(AccessRights* rights) {
+    for (Grant* grant :
+         {rights->mutable_publish(), rights->mutable_join(), rights->mutable_manage()}) {
+      grant->add_keys(std::string(valid() ? 32 : 33, 'k'));
+      for (int peers = valid() ? 63 : 64; peers > 0; --peers) grant->add_peers(id());
     }
-  } else {
-    const auto envelope = round_trip(Answer(value), true);
-    EXPECT_EQ(envelope.id, 99U);
-    EXPECT_TRUE(envelope.more);
-    ASSERT_TRUE(std::holds_alternative<T>(envelope.answer));
-    if constexpr (!std::is_empty_v<T>) {
-      EXPECT_EQ(std::get<T>(envelope.answer), value);
-    }
+  }
+  template <class T>
+  T* with_group(T* answer) {
+    answer->set_group_id(id());
+    answer->set_mode(mode());
+    return answer;
+  }
+};
+
+// The message survives a round trip, and is refused if any one of its checked fields is invalid.
+template <class Header>
+void expect_validated(void (*build)(Header&, CheckedFields&), bool has_content = false) {
+  for (int broken = -1, count = 0; broken < count; ++broken) {
+    CheckedFields fields{broken};
+    Envelope<Header> message;
+    message.header.set_id(77);
+    build(message.header, fields);
+    if (has_content) message.body = fields.body();
+    count = fields.count;
+    const auto decoded = round_trip(message);
+    ASSERT_EQ(decoded.has_value(), broken < 0)
+        << message.header.what_case() << ", field " << broken;
+    if (!decoded) continue;
+    EXPECT_EQ(decoded->header.SerializeAsString(), message.header.SerializeAsString());
+    EXPECT_EQ(decoded->body, message.body);
   }
 }
 
-const Peer alpha{Id::hash_of("alpha"), "alpha", {"127.0.0.1:7400", "[::1]:7400"}, 5, "rack-1"};
-const Peer beta{Id::hash_of("beta"), "beta", {}, 1ULL << 60, ""};
-const GroupName prices{"prices", "node-17"};
-const MessageId message_id{Id::hash_of("alpha"), 7, 8};
-
-AccessRights some_rights() {
-  AccessRights rights;
-  rights.publish = {false, {alpha.id, beta.id}, {}};
-  rights.manage = {false, {alpha.id}, {PublicKey{9, 8, 7}}};
-  return rights;
+TEST(ControlCodec, validates_every_checked_field_of_requests) {
+  expect_validated<Request>(
+      [](Request& out, CheckedFields& fields) { out.set_route(fields.id()); });
+  expect_validated<Request>([](Request& out, CheckedFields& fields) {
+    out.mutable_create()->set_mode(fields.mode());
+    fields.fill(out.mutable_create()->mutable_access());
+  });
+  expect_validated<Request>([](Request& out, CheckedFields& fields) {
+    fields.fill(out.mutable_set_access()->mutable_access());
+  });
+  expect_validated<Request>(
+      [](Request& out, CheckedFields& fields) { out.mutable_publish()->set_ack(fields.ack()); },
+      true);
+  expect_validated<Request>(
+      [](Request& out, CheckedFields& fields) {
+        out.mutable_publish_batch()->set_ack(fields.ack());
+        out.mutable_publish_batch()->set_count(fields.batch_count());
+      },
+      true);
+  expect_validated<Request>([](Request& out, CheckedFields&) { out.mutable_anycast(); }, true);
+  expect_validated<Request>([](Request& out, CheckedFields&) { out.mutable_ask(); }, true);
+  expect_validated<Request>(
+      [](Request& out, CheckedFields& fields) {
+        fields.fill(out.mutable_reply()->mutable_request());
+      },
+      true);
 }
 
-Content some_content() {
-  return {{{"trace", "1"}, {"trace", std::string("\0\xff", 2)}},
-          Buffer::copy_of(std::string_view("pay\0load", 8))};
+TEST(ControlCodec, validates_every_checked_field_of_answers) {
+  expect_validated<Answer>(
+      [](Answer& out, CheckedFields& fields) { out.mutable_done()->set_mode(fields.mode()); });
+  expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
+    fields.fill(fields.with_group(out.mutable_access())->mutable_access());
+  });
+  expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
+    fields.fill(out.mutable_status()->mutable_self());
+    fields.fill(out.mutable_status()->add_leaves());
+  });
+  expect_validated<Answer>(
+      [](Answer& out, CheckedFields& fields) { fields.fill(out.mutable_ring()->add_peers()); });
+  expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
+    out.mutable_route()->set_key(fields.id());
+    fields.fill(out.mutable_route()->mutable_self());
+    fields.fill(out.mutable_route()->add_hops());
+  });
+  expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
+    fields.fill(fields.with_group(out.mutable_tree())->add_nodes()->mutable_peer());
+  });
+  expect_validated<Answer>(
+      [](Answer& out, CheckedFields& fields) { fields.fill(out.mutable_groups()->add_groups()); });
+  expect_validated<Answer>(
+      [](Answer& out, CheckedFields& fields) { fields.fill(out.mutable_published()); });
+  expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
+    fields.fill(out.mutable_batch_outcome()->mutable_published());
+  });
+  expect_validated<Answer>(
+      [](Answer& out, CheckedFields& fields) { fields.with_group(out.mutable_joined()); });
+  expect_validated<Answer>(
+      [](Answer& out, CheckedFields& fields) { fields.fill(out.mutable_message()->mutable_id()); },
+      true);
+  expect_validated<Answer>(
+      [](Answer& out, CheckedFields& fields) {
+        fields.fill(out.mutable_message_batch()->mutable_id());
+        out.mutable_message_batch()->set_count(fields.batch_count());
+      },
+      true);
+  expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
+    fields.fill(out.mutable_taken()->mutable_id());
+    fields.fill(out.mutable_taken()->mutable_member());
+  });
+  expect_validated<Answer>(
+      [](Answer& out, CheckedFields& fields) {
+        fields.fill(out.mutable_replied()->mutable_id());
+        fields.fill(out.mutable_replied()->mutable_peer());
+      },
+      true);
+  expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
+    fields.fill(out.mutable_request_ended()->mutable_id());
+  });
+  expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
+    out.mutable_presence()->add_joined()->set_id(fields.id());
+    out.mutable_presence()->add_left()->set_id(fields.id());
+  });
 }
 
-TEST(ControlCodec, requests_come_back_as_they_were) {
-  comes_back(GetVersion{});
-  comes_back(GetStatus{});
-  comes_back(GetRing{});
-  comes_back(GetGroups{});
-  comes_back(GetRoute{Id::hash_of("key")});
-  comes_back(GetTree{prices, {}});
-  comes_back(GetTree{prices, "secret"});
-  comes_back(Create{prices});
-  comes_back(Create{prices, GroupMode::ordered});
-  comes_back(Create{prices, GroupMode::ordered, some_rights(), "a token"});
-  comes_back(Join{{"prices", ""}});
-  comes_back(Join{{"prices", ""}, "a token"});
-  comes_back(GetAccess{prices});
-  comes_back(SetAccess{prices, 1ULL << 63, some_rights(), "a token"});
-  comes_back(DeleteGroup{prices, "a token"});
-  comes_back(Join{prices, "", true, false});
-  comes_back(Join{prices, "", false, true});
-  comes_back(GetMembers{prices});
-  comes_back(GetMembers{prices, "a token"});
-  comes_back(Join{{"prices", ""}, "", false, false, false, 7});
-  comes_back(Anycast{prices, some_content(), std::chrono::milliseconds(2500), true});
-  comes_back(Ask{prices, some_content(), true, 3, std::chrono::milliseconds(1)});
-  comes_back(Reply{4, message_id, false, 3, some_content()});
-  comes_back(Reply{4, message_id, true, 0, {}});
-  comes_back(Cancel{});
-  comes_back(Publish{prices, AckMode::none, some_content()});
-  comes_back(Publish{prices, AckMode::root, {}});
-  comes_back(Publish{prices, AckMode::members, {}, std::chrono::milliseconds(2500)});
-  comes_back(Publish{prices, AckMode::root, {}, {}, "a token"});
-  comes_back(Shutdown{});
-  comes_back(QueueCall{"SendMessage", "111122223333", "eu-west-1", Buffer::copy_of("{}")});
-  comes_back(QueueCall{"ListQueues", "", "", {}});
-  comes_back(AddBridge{prices, "jobs"});
-  comes_back(RemoveBridge{prices, "jobs"});
-  comes_back(GetBridges{});
+AnswerEnvelope queue_answer(std::uint32_t status, std::string_view json) {
+  QueueAnswer answer;
+  answer.set_status(status);
+  return make_answer(answer, Buffer::copy_of(json));
 }
 
-TEST(ControlCodec, answers_come_back_as_they_were) {
-  comes_back(Done{});
-  comes_back(Done{true, GroupMode::ordered});
-  comes_back(Access{prices, Id::hash_of("prices"), GroupMode::ordered, true, some_rights(), 5});
-  comes_back(Access{prices, Id::hash_of("prices")});
-  comes_back(Failure{7, "too large: send less"});
-  comes_back(Version{"0.1.0", 4711});
-  Status status;
-  status.self = alpha;
-  status.state = "active";
-  status.version = "0.1.0";
-  status.cluster = "canopy";
-  status.cluster_uuid = "6ba7b810-9dad-11d1-80b4-00c04fd430c8";
-  status.founded = true;
-  status.digit_bits = 4;
-  status.leaf_set_size = 16;
-  status.uptime = std::chrono::milliseconds(123456);
-  status.leaves = {alpha, beta};
-  status.table_entries = 1;
-  status.neighbors = 2;
-  status.links = 3;
-  status.groups = 4;
-  status.subscriptions = 5;
-  status.counters = {{"bytes_in", 1}, {"bytes_out", 1ULL << 63}};
-  comes_back(status);
-  comes_back(Ring{{alpha, beta}, true});
-  comes_back(Route{Id::hash_of("key"), alpha, {beta}});
-  comes_back(Tree{prices,
-                  Id::hash_of("pricesnode-17"),
-                  {{alpha, std::nullopt, false, true, std::nullopt},
-                   {beta, 0, true, false, 1234},
-                   {beta, 1, false, false, {}, true}},
-                  true});
-  comes_back(Groups{{{prices, Id::hash_of("x"), true, false, true, alpha, 2, 3, 4}}});
-  comes_back(Groups{{{prices, Id::hash_of("x"), false, true, true, std::nullopt, 0, 0, 0}}});
-  comes_back(Published{message_id, alpha, 1, 2, std::nullopt, false, {}, 0});
-  comes_back(Published{message_id, std::nullopt, 0, 0, 7, true, {}, 0});
-  comes_back(Published{message_id, alpha, 0, 0, 0, false, {alpha, alpha}, 5});
-  comes_back(Joined{prices, Id::hash_of("x")});
-  comes_back(Message{message_id, 3, 4, true, some_content(), true, {}});
-  comes_back(Message{message_id, 3, 4, true, some_content(), false, std::chrono::milliseconds(0)});
-  comes_back(Taken{message_id, alpha});
-  comes_back(Replied{message_id, beta, 3, some_content(), {}, false, 0, 0, 0, ""});
-  comes_back(Replied{message_id, {}, 0, {}, 7, true, 1, 2, 3, "no: ask again"});
-  comes_back(RequestEnded{message_id, 2, "too late"});
-  comes_back(Gap{1, 2, 3});
-  comes_back(Lost{12, false});
-  comes_back(Lost{12, true});
-  comes_back(Message{message_id, 0, 0, false, some_content(), true});
-  comes_back(MemberCount{prices, 1ULL << 40, true});
-  comes_back(Presence{3, true, {{Id::hash_of("a"), "a"}}, {{Id::hash_of("b"), "b"}}, 1, 2});
-  comes_back(Presence{});
-  comes_back(NoLast{});
-  comes_back(QueueAnswer{200, Buffer::copy_of(R"({"Messages":[]})")});
-  comes_back(QueueAnswer{400, {}});
-  comes_back(Bridges{{{prices,
-                       "jobs",
-                       "http://127.0.0.1:9324/000000000000/jobs",
-                       true,
-                       "full",
-                       {1, 2, 3, 4, 5, 6, 7, 1ULL << 63}},
-                      {}}});
-  comes_back(Bridges{});
+// The counts are consecutive from `count`.
+Bridge bridge_of(const wire::GroupName& group, const std::string& queue, const std::string& url,
+                 const std::string& problem, std::uint64_t count) {
+  Bridge bridge;
+  *bridge.mutable_group() = to_proto(group);
+  bridge.set_queue(queue);
+  bridge.set_queue_url(url);
+  bridge.set_joined(true);
+  bridge.set_problem(problem);
+  bridge.mutable_counts()->set_sent(count++);
+  bridge.mutable_counts()->set_duplicates(count++);
+  bridge.mutable_counts()->set_late(count++);
+  bridge.mutable_counts()->set_unseen(count++);
+  bridge.mutable_counts()->set_lost(count++);
+  bridge.mutable_counts()->set_refused(count++);
+  bridge.mutable_counts()->set_encoded(count++);
+  bridge.mutable_counts()->set_headers_left_out(count++);
+  return bridge;
+}
+
+template <class List, class Entry>
+AnswerEnvelope copies(Entry* (List::*add)(), std::size_t count, const Entry& entry) {
+  List list;
+  for (; count > 0; --count) *(list.*add)() = entry;
+  return make_answer(list);
+}
+
+Peer longest_peer() {
+  Peer peer;
+  peer.set_id(to_proto(Id::hash_of("x")));
+  peer.set_name(std::string(255, 'n'));
+  peer.set_zone(std::string(255, 'z'));
+  peer.set_incarnation(~0ULL);
+  for (int i = 0; i < 8; ++i) peer.add_addresses(std::string(255, 'h') + ":65535");
+  return peer;
 }
 
 std::string hex_of(const EncodedFrame& frame) {
@@ -198,8 +237,8 @@ std::string hex_of(const EncodedFrame& frame) {
 
 // A later version must still say the same in the same way.
 TEST(ControlCodec, calls_to_queues_are_written_as_ever) {
-  const QueueCall call{"SendMessage", "111122223333", "eu-west-1", Buffer::copy_of("{}")};
-  EXPECT_EQ(hex_of(encode(RequestEnvelope{77, call}).value()),
+  const auto call = queue_request("SendMessage", "{}", "111122223333", "eu-west-1");
+  EXPECT_EQ(hex_of(encode(77, call).value()),
             "00000030"                      // length
             "8000002a"                      // kind, flags, header length
             "084d6a26"                      // the request's id, a call
@@ -207,7 +246,7 @@ TEST(ControlCodec, calls_to_queues_are_written_as_ever) {
             "120c313131313232323233333333"  // account
             "1a0965752d776573742d31"        // region
             "7b7d");                        // body
-  EXPECT_EQ(hex_of(encode(AnswerEnvelope{77, true, QueueAnswer{400, call.body}}).value()),
+  EXPECT_EQ(hex_of(encode(77, queue_answer(400, "{}"), true).value()),
             "00000010"
             "8100000a"
             "084d1001"      // the request's id, more to come
@@ -217,24 +256,26 @@ TEST(ControlCodec, calls_to_queues_are_written_as_ever) {
 
 TEST(ControlCodec, a_join_is_read_as_ever) {
   // As a client of an earlier version writes it.
-  EXPECT_EQ(hex_of(encode(RequestEnvelope{77, Join{{"g", "c"}}}).value()),
+  EXPECT_EQ(hex_of(encode(77, group_request(&Request::mutable_join, {"g", "c"})).value()),
             "0000000e8000000a084d4a060a0167120163");
 }
 
 TEST(ControlCodec, requests_and_replies_are_written_as_ever) {
-  const MessageId id{Id::hash_of("alpha"), 7, 8};
+  const wire::MessageId id{Id::hash_of("alpha"), 7, 8};
   const std::string publisher = id.publisher.to_hex();
-  const Content text{{}, Buffer::copy_of("x")};
-  EXPECT_EQ(hex_of(encode(RequestEnvelope{
-                              1, Ask{{"g", "c"}, text, true, 2, std::chrono::milliseconds(3)}})
-                       .value()),
+  auto ask = ask_request({"g", "c"}, "x", true, std::chrono::milliseconds(3));
+  ask.header.mutable_ask()->set_replies(2);
+  auto reply = reply_request(2, to_proto(id), "x");
+  reply.header.mutable_reply()->set_decline(true);
+  reply.header.mutable_reply()->set_status(3);
+  EXPECT_EQ(hex_of(encode(1, ask).value()),
             "0000001a80000013"
             "0801"
             "92010e"
             "0a060a0167120163"
             "100118022003"
             "010078");
-  EXPECT_EQ(hex_of(encode(RequestEnvelope{1, Reply{2, id, true, 3, text}}).value()),
+  EXPECT_EQ(hex_of(encode(1, reply).value()),
             "0000002e80000027"
             "0801"
             "9a0122"
@@ -246,14 +287,17 @@ TEST(ControlCodec, requests_and_replies_are_written_as_ever) {
 }
 
 TEST(ControlCodec, bridges_are_written_as_ever) {
-  EXPECT_EQ(hex_of(encode(RequestEnvelope{77, AddBridge{{"g", "c"}, "q"}}).value()),
+  BridgeName name;
+  *name.mutable_group() = to_proto(wire::GroupName{"g", "c"});
+  name.set_queue("q");
+  EXPECT_EQ(hex_of(encode(77, request(&Request::mutable_add_bridge, name)).value()),
             "000000138000000f084d720b0a060a0167120163120171");
-  EXPECT_EQ(hex_of(encode(RequestEnvelope{77, RemoveBridge{{"g", "c"}, "q"}}).value()),
+  EXPECT_EQ(hex_of(encode(77, request(&Request::mutable_remove_bridge, name)).value()),
             "000000138000000f084d7a0b0a060a0167120163120171");
-  EXPECT_EQ(hex_of(encode(RequestEnvelope{77, GetBridges{}}).value()),
+  EXPECT_EQ(hex_of(encode(77, request(&Request::mutable_bridges)).value()),
             "0000000980000005084d820100");
-  const Bridge bridge{{"g", "c"}, "q", "u", true, "p", {1, 2, 3, 4, 5, 6, 7, 8}};
-  EXPECT_EQ(hex_of(encode(AnswerEnvelope{77, true, Bridges{{bridge}}}).value()),
+  const Bridge bridge = bridge_of({"g", "c"}, "q", "u", "p", 1);
+  EXPECT_EQ(hex_of(encode(77, copies(&Bridges::add_bridges, 1, bridge), true).value()),
             "000000328100002e084d10018a01270a250a060a01671201631201711a017520012a01703210"
             "08011002180320042805300638074008");
 }
@@ -261,61 +305,50 @@ TEST(ControlCodec, bridges_are_written_as_ever) {
 TEST(ControlCodec, a_page_of_bridges_fits_with_the_longest_names) {
   const std::string name(255, 'n');
   const std::uint64_t most = ~std::uint64_t{0};
-  const Bridge bridge{{name, name},          name,
-                      std::string(600, 'u'), true,
-                      std::string(400, 'p'), {most, most, most, most, most, most, most, most}};
-  EXPECT_TRUE(
-      encode(AnswerEnvelope{most, true, Bridges{std::vector<Bridge>(bridge_page_size, bridge)}}));
+  const Bridge bridge =
+      bridge_of({name, name}, name, std::string(600, 'u'), std::string(400, 'p'), most - 8);
+  EXPECT_TRUE(encode(most, copies(&Bridges::add_bridges, bridge_page_size, bridge), true));
 }
 
 TEST(ControlCodec, calls_to_queues_are_bounded) {
-  const auto text = [](std::size_t size) { return Buffer::copy_of(std::string(size, ' ')); };
+  const auto text = [](std::size_t size) { return std::string(size, ' '); };
   const std::string name(255, 'n');
-  const auto largest =
-      encode(RequestEnvelope{1, QueueCall{name, name, name, text(queue_call_bytes_max)}});
+  const auto largest = encode(1, queue_request(name, text(queue_call_bytes_max), name, name));
   ASSERT_TRUE(largest);
-  EXPECT_LE(largest->size(), default_max_frame);
-  EXPECT_EQ(
-      encode(RequestEnvelope{1, QueueCall{"", "", "", text(queue_call_bytes_max + 1)}}).error(),
-      make_error_code(errc::too_large));
-  EXPECT_EQ(
-      encode(AnswerEnvelope{1, false, QueueAnswer{200, text(queue_part_bytes_max + 1)}}).error(),
-      make_error_code(errc::too_large));
+  EXPECT_LE(largest->size(), wire::default_max_frame);
+  EXPECT_EQ(encode(1, queue_request(name, text(queue_call_bytes_max + 1), name, name)).error(),
+            make_error_code(errc::too_large));
+  EXPECT_EQ(encode(1, queue_answer(200, text(queue_part_bytes_max + 1))).error(),
+            make_error_code(errc::too_large));
 }
 
 TEST(ControlCodec, the_payload_is_shared_with_the_frame_it_came_in) {
   Pipe pipe;
-  auto frame =
-      pipe.through(encode(RequestEnvelope{1, Publish{prices, {}, some_content()}}).value());
+  auto frame = pipe.through(encode(1, publish_request({"g", "c"}, "payload")).value());
   const auto envelope = decode_request(frame.value()).value();
-  const std::string_view payload = std::get<Publish>(envelope.request).content.payload.view();
+  const std::string_view payload = envelope.content().payload.view();
   EXPECT_GE(payload.data(), frame->body.data());
   EXPECT_LE(payload.data() + payload.size(), frame->body.data() + frame->body.size());
 }
 
 TEST(ControlCodec, a_page_of_the_longest_entries_fits_a_frame) {
-  Peer peer{Id::hash_of("x"), std::string(255, 'n'), {}, ~0ULL, std::string(255, 'z')};
-  peer.addresses.assign(8, std::string(255, 'h') + ":65535");
-  Ring ring;
-  ring.peers.assign(page_size, peer);
-  const auto envelope = round_trip(Answer(ring));
-  EXPECT_EQ(std::get<Ring>(envelope.answer).peers.size(), page_size);
+  const auto page = round_trip(copies(&Ring::add_peers, page_size, longest_peer()));
+  EXPECT_EQ(page.value().header.ring().peers_size(), static_cast<int>(page_size));
 }
 
 TEST(ControlCodec, lists_longer_than_a_frame_are_refused) {
-  Ring ring;
-  ring.peers.assign(20'000, alpha);
-  EXPECT_EQ(encode(AnswerEnvelope{1, false, ring}).error(), make_error_code(errc::too_large));
+  EXPECT_EQ(encode(1, copies(&Ring::add_peers, 1'000, longest_peer())).error(),
+            make_error_code(errc::too_large));
 }
 
 TEST(ControlCodec, what_a_later_version_says_is_left_empty) {
-  EXPECT_TRUE(std::holds_alternative<std::monostate>(round_trip(Request{}).request));
-  EXPECT_TRUE(std::holds_alternative<std::monostate>(round_trip(Answer{}).answer));
+  EXPECT_EQ(round_trip(RequestEnvelope{}).value().header.what_case(), Request::WHAT_NOT_SET);
+  EXPECT_EQ(round_trip(AnswerEnvelope{}).value().header.what_case(), Answer::WHAT_NOT_SET);
 }
 
 TEST(ControlCodec, refuses_frames_of_another_kind) {
   Pipe pipe;
-  auto frame = pipe.through(encode(RequestEnvelope{1, GetStatus{}}).value());
+  auto frame = pipe.through(encode(1, request(&Request::mutable_status)).value());
   EXPECT_FALSE(decode_answer(*frame));
   frame->kind = 1;
   EXPECT_FALSE(decode_request(*frame));
@@ -348,4 +381,4 @@ TEST(ControlCodec, random_bytes_neither_crash_nor_hang_it) {
 }
 
 }  // namespace
-}  // namespace canopy::wire::control
+}  // namespace canopy::control

@@ -10,29 +10,21 @@
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
 #include "node/access_text.hpp"
+#include "node/control_values.hpp"
 #include "node/values.hpp"
 
 namespace canopy::tools {
 
-namespace control = wire::control;
 namespace json = boost::json;
 
 namespace {
 
 constexpr int tries_max = 5;  // when others change the list at the same time
 
-control::AccessRights to_rights(const AccessList& list) {
-  return {node::to_wire(list.publish), node::to_wire(list.join), node::to_wire(list.manage)};
-}
-
-AccessList to_list(const control::AccessRights& rights) {
-  return {node::to_grant(rights.publish), node::to_grant(rights.join),
-          node::to_grant(rights.manage)};
-}
-
 // Without a list, a change begins with what holds: everybody may everything.
 AccessList list_of(const control::Access& access) {
-  return access.access ? to_list(*access.access) : AccessList{{}, {}, {.everybody = true}};
+  return access.has_access() ? node::to_access_list(access.access())
+                             : AccessList{{}, {}, {.everybody = true}};
 }
 
 json::value grant_json(const Grant& grant) {
@@ -54,10 +46,8 @@ std::map<Id, std::string> peer_names(Context& context) {
   std::map<Id, std::string> names;
   try {
     const auto ring = context.client.ask<control::Ring>(
-        control::GetRing{}, context.deadline(), [](control::Ring& whole, control::Ring part) {
-          whole.peers.insert(whole.peers.end(), part.peers.begin(), part.peers.end());
-        });
-    for (const control::Peer& peer : ring.peers) names[peer.id] = peer.name;
+        control::request(&control::Request::mutable_ring), context.deadline());
+    for (const control::Peer& peer : ring.peers()) names[control::id_of(peer.id())] = peer.name();
   } catch (const Failure&) {  // ids do, too
   }
   return names;
@@ -80,17 +70,18 @@ void show(Context& context, const control::Access& access, const std::string& cl
   const AccessList list = list_of(access);
   if (context.json) {
     json::object object;
-    put_group(object, access.group);
-    object["group_id"] = access.group_id.to_hex();
-    object["mode"] = text_of(access.mode);
-    object["created"] = access.created;
+    put_group(object, from_proto(access.group()));
+    object["group_id"] = to_hex(access.group_id());
+    object["mode"] = text_of(control::mode_of(access.mode()));
+    object["created"] = access.created();
     object["publish"] = grant_json(list.publish);
     object["join"] = grant_json(list.join);
     object["manage"] = grant_json(list.manage);
     return print_json(object);
   }
-  print_line(fmt::format("{}  {}, {}", display_name(access.group, cluster), text_of(access.mode),
-                         access.created ? "created" : "not created: open to anyone"));
+  print_line(fmt::format("{}  {}, {}", display_name(from_proto(access.group()), cluster),
+                         text_of(control::mode_of(access.mode())),
+                         access.created() ? "created" : "not created: open to anyone"));
   const std::map<Id, std::string> names = peer_names(context);
   print(table({{"RIGHT", "WHO"},
                {"publish", readable(list.publish, names)},
@@ -102,14 +93,17 @@ void show(Context& context, const control::Access& access, const std::string& cl
 control::Access change(Context& context, const AccessCommand& command,
                        const wire::GroupName& group) {
   for (int tries = 1;; ++tries) {
-    const auto now =
-        context.client.ask<control::Access>(control::GetAccess{group}, context.deadline());
+    const auto now = context.client.ask<control::Access>(
+        control::request(&control::Request::mutable_access, control::to_proto(group)),
+        context.deadline());
     AccessList list = list_of(now);
     command.changes.apply(list);
+    auto request =
+        control::group_request(&control::Request::mutable_set_access, group, command.token);
+    request.header.mutable_set_access()->set_version(now.version());
+    *request.header.mutable_set_access()->mutable_access() = node::to_rights(list);
     try {
-      return context.client.ask<control::Access>(
-          control::SetAccess{group, now.version, to_rights(list), command.token},
-          context.deadline());
+      return context.client.ask<control::Access>(std::move(request), context.deadline());
     } catch (const Failure& failure) {
       const bool conflict = failure.code() == static_cast<unsigned>(errc::conflict);
       if (!conflict || tries == tries_max) throw;
@@ -122,18 +116,20 @@ control::Access change(Context& context, const AccessCommand& command,
 int run(Context& context, const CreateCommand& command) {
   const std::string cluster = cluster_name(context);
   wire::GroupName group = parse_group(command.group);
-  control::Create request{group, command.mode, std::nullopt, command.token,
-                          command.flow == FlowPolicy::drop};
+  auto request = control::group_request(&control::Request::mutable_create, group, command.token);
+  control::Create& create = *request.header.mutable_create();
+  create.set_mode(static_cast<std::uint32_t>(command.mode));
+  create.set_ignore_subscribers(command.flow == FlowPolicy::drop);
   if (!command.access.empty()) {
     AccessList list;
     command.access.apply(list);
-    request.access = to_rights(list);
+    *create.mutable_access() = node::to_rights(list);
   }
   const auto done = about(command.group, [&] {
     return context.client.ask<control::Done>(request, context.deadline());
   });
   if (group.creator.empty()) group.creator = cluster;
-  if (done.existed && command.flow)
+  if (done.existed() && command.flow)
     complain("the group already exists, so it keeps its --flow setting");
   const Id id = id_of(group);
   if (context.json) {
@@ -141,9 +137,9 @@ int run(Context& context, const CreateCommand& command) {
     put_group(object, group);
     object["group_id"] = id.to_hex();
     object["mode"] = text_of(command.mode);
-    object["existed"] = done.existed;
+    object["existed"] = done.existed();
     print_json(object);
-  } else if (done.existed) {
+  } else if (done.existed()) {
     print_line(fmt::format(
         "{} was there already ({}), {}{}", display_name(group, cluster), id.to_hex(),
         text_of(command.mode),
@@ -160,7 +156,9 @@ int run(Context& context, const AccessCommand& command) {
   const wire::GroupName group = group_of(context, command.group);
   const auto access = about(command.group, [&] {
     return command.changes.empty()
-               ? context.client.ask<control::Access>(control::GetAccess{group}, context.deadline())
+               ? context.client.ask<control::Access>(
+                     control::request(&control::Request::mutable_access, control::to_proto(group)),
+                     context.deadline())
                : change(context, command, group);
   });
   show(context, access, cluster);
@@ -171,8 +169,9 @@ int run(Context& context, const DeleteCommand& command) {
   const std::string cluster = cluster_name(context);
   const wire::GroupName group = group_of(context, command.group);
   about(command.group, [&] {
-    return context.client.ask<control::Done>(control::DeleteGroup{group, command.token},
-                                             context.deadline());
+    return context.client.ask<control::Done>(
+        control::group_request(&control::Request::mutable_delete_group, group, command.token),
+        context.deadline());
   });
   if (context.json) {
     json::object object;

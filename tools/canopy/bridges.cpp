@@ -11,7 +11,6 @@
 
 namespace canopy::tools {
 
-namespace control = wire::control;
 namespace json = boost::json;
 
 namespace {
@@ -37,48 +36,51 @@ namespace {
 }
 
 template <class Answer>
-Answer ask_of_bridge(Context& context, control::Request request, const std::string& group,
-                     const std::string& queue) {
+Answer ask_of_bridge(Context& context, control::BridgeName* (control::Request::*verb)(),
+                     const std::string& group, const std::string& queue) {
+  control::BridgeName name;
+  *name.mutable_group() = control::to_proto(parse_group(group));
+  name.set_queue(queue);
   try {
-    return context.client.ask<Answer>(std::move(request), context.deadline());
+    return context.client.ask<Answer>(control::request(verb, std::move(name)), context.deadline());
   } catch (const Failure& failure) {
     throw_of_bridge(failure, group, queue);
   }
 }
 
 std::string state_of(const control::Bridge& bridge) {
-  if (!bridge.problem.empty()) return bridge.problem;
-  return bridge.joined ? "joined" : "joining";
+  if (!bridge.problem().empty()) return bridge.problem();
+  return bridge.joined() ? "joined" : "joining";
 }
 
-void print_bridges(const std::vector<control::Bridge>& bridges, const std::string& cluster) {
+void print_bridges(const control::Bridges& all, const std::string& cluster) {
   std::vector<std::vector<std::string>> rows{
       {"GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE", "UNSEEN", "LOST", "REFUSED", "STATE"}};
-  for (const control::Bridge& bridge : bridges) {
-    const BridgeCounts& counts = bridge.counts;
-    rows.push_back({display_name(bridge.group, cluster), bridge.queue, std::to_string(counts.sent),
-                    std::to_string(counts.duplicates), std::to_string(counts.late),
-                    std::to_string(counts.unseen), std::to_string(counts.lost),
-                    std::to_string(counts.refused), state_of(bridge)});
+  for (const control::Bridge& bridge : all.bridges()) {
+    const control::BridgeCounts& counts = bridge.counts();
+    rows.push_back({display_name(from_proto(bridge.group()), cluster), bridge.queue(),
+                    std::to_string(counts.sent()), std::to_string(counts.duplicates()),
+                    std::to_string(counts.late()), std::to_string(counts.unseen()),
+                    std::to_string(counts.lost()), std::to_string(counts.refused()),
+                    state_of(bridge)});
   }
   print(table(rows));
 }
 
 int run(Context& context, const BridgeAdd& command) {
   require_utf8("the queue", command.queue);
-  const auto added = ask_of_bridge<control::Bridges>(
-      context, control::AddBridge{parse_group(command.group), command.queue}, command.group,
-      command.queue);
-  if (added.bridges.empty())
+  const auto added = ask_of_bridge<control::Bridges>(context, &control::Request::mutable_add_bridge,
+                                                     command.group, command.queue);
+  if (added.bridges().empty())
     throw Failure(
         "unexpected response from the daemon: check that canopy and canopyd have the same version");
-  const control::Bridge& bridge = added.bridges.front();
+  const control::Bridge& bridge = added.bridges(0);
   if (context.json)
     print_json(to_json(bridge));
   else
-    print_line(fmt::format("bridged {} to {}", command.group, bridge.queue_url));
-  tell_of_another_host(command.queue, bridge.queue_url);
-  if (!bridge.joined)
+    print_line(fmt::format("bridged {} to {}", command.group, bridge.queue_url()));
+  tell_of_another_host(command.queue, bridge.queue_url());
+  if (!bridge.joined())
     complain(fmt::format("the daemon has not joined {} yet and will keep trying: {}", command.group,
                          state_of(bridge)));
   return 0;
@@ -86,9 +88,8 @@ int run(Context& context, const BridgeAdd& command) {
 
 int run(Context& context, const BridgeRemove& command) {
   require_utf8("the queue", command.queue);
-  ask_of_bridge<control::Done>(context,
-                               control::RemoveBridge{parse_group(command.group), command.queue},
-                               command.group, command.queue);
+  ask_of_bridge<control::Done>(context, &control::Request::mutable_remove_bridge, command.group,
+                               command.queue);
   if (context.json) {
     json::object removed;
     removed["group"] = command.group;
@@ -105,18 +106,14 @@ int run(Context& context, const BridgeRemove& command) {
 
 int run(Context& context, const BridgeList&) {
   const std::string cluster = cluster_name(context);
-  const auto all =
-      context.client.ask<control::Bridges>(control::GetBridges{}, context.deadline(),
-                                           [](control::Bridges& whole, control::Bridges part) {
-                                             for (control::Bridge& bridge : part.bridges)
-                                               whole.bridges.push_back(std::move(bridge));
-                                           });
+  const auto all = context.client.ask<control::Bridges>(
+      control::request(&control::Request::mutable_bridges), context.deadline());
   if (!context.json) {
-    print_bridges(all.bridges, cluster);
+    print_bridges(all, cluster);
     return 0;
   }
   json::array list;
-  for (const control::Bridge& bridge : all.bridges) list.push_back(to_json(bridge));
+  for (const control::Bridge& bridge : all.bridges()) list.push_back(to_json(bridge));
   json::object object;
   object["bridges"] = std::move(list);
   print_json(object);

@@ -9,8 +9,6 @@
 
 namespace canopy::tools {
 
-namespace control = wire::control;
-
 namespace {
 
 constexpr Duration connect_time_max = std::chrono::seconds(5);
@@ -28,23 +26,25 @@ std::string connect_problem(const std::string& path, const boost::system::error_
 }
 
 // What a membership goes on after.
-bool is_event(const control::Answer& answer) {
-  return std::holds_alternative<control::Joined>(answer) ||
-         std::holds_alternative<control::Message>(answer) ||
-         std::holds_alternative<control::MessageBatch>(answer) ||
-         std::holds_alternative<control::Gap>(answer) ||
-         std::holds_alternative<control::Lost>(answer) ||
-         std::holds_alternative<control::Presence>(answer) ||
-         std::holds_alternative<control::NoLast>(answer) ||
-         std::holds_alternative<control::RequestEnded>(answer) ||
-         std::holds_alternative<std::monostate>(answer);
+bool is_event(const control::AnswerEnvelope& answer) {
+  return answer.header.has_joined() || answer.header.has_message() ||
+         answer.header.has_message_batch() || answer.header.has_gap() || answer.header.has_lost() ||
+         answer.header.has_presence() || answer.header.has_no_last() ||
+         answer.header.has_request_ended() ||
+         answer.header.what_case() == control::Answer::WHAT_NOT_SET;
 }
 
 }  // namespace
 
-void throw_if_failure(const control::Answer& answer) {
-  if (const auto* failure = std::get_if<control::Failure>(&answer))
-    throw Failure(failure->text, failure->error);
+Buffer content_body(const wire::Headers& headers, std::string_view payload) {
+  auto body = wire::encode_content(headers, payload, payload.size());
+  if (!body) throw Failure(body.error().message());
+  return std::move(*body);
+}
+
+void throw_if_failure(const control::AnswerEnvelope& answer) {
+  if (const auto* failure = control::get_if<control::Failure>(answer))
+    throw Failure(failure->text(), failure->error());
 }
 
 Client::Client(const std::string& path) : path_(path) {
@@ -73,9 +73,9 @@ Client::~Client() {
   if (channel_) channel_->close();
 }
 
-std::uint64_t Client::start(control::Request request, Handler handler) {
+std::uint64_t Client::start(control::RequestEnvelope request, Handler handler) {
   const std::uint64_t id = next_id_++;
-  auto frame = control::encode(control::RequestEnvelope{id, std::move(request)});
+  auto frame = control::encode(id, std::move(request));
   if (!frame) throw Failure(frame.error().message());
   handlers_.emplace(id, std::move(handler));
   outbox_.push_back(std::move(*frame));
@@ -83,9 +83,8 @@ std::uint64_t Client::start(control::Request request, Handler handler) {
   return id;
 }
 
-bool Client::notify(control::Request request) {
-  return channel_->send(
-      control::encode(control::RequestEnvelope{next_id_++, std::move(request)}).value());
+bool Client::notify(control::RequestEnvelope request) {
+  return channel_->send(control::encode(next_id_++, std::move(request)).value());
 }
 
 void Client::flush() {
@@ -117,14 +116,14 @@ void Client::on_frame(const wire::Frame& frame) {
   if (!decoded)
     throw Failure(fmt::format("{} is not the socket of a canopyd of this version: {}", path_,
                               decoded.error().reason));
-  if (decoded->id == 0) throw_if_failure(decoded->answer);  // the connection's
-  const auto found = handlers_.find(decoded->id);
+  if (decoded->header.id() == 0) throw_if_failure(*decoded);  // the connection's
+  const auto found = handlers_.find(decoded->header.id());
   if (found == handlers_.end()) return;
-  if (decoded->more || is_event(decoded->answer))
-    return found->second(std::move(decoded->answer), decoded->more);
+  if (decoded->header.more() || is_event(*decoded))
+    return found->second(*decoded, decoded->header.more());
   const Handler handler = std::move(found->second);
   handlers_.erase(found);
-  handler(std::move(decoded->answer), false);
+  handler(*decoded, false);
 }
 
 }  // namespace canopy::tools

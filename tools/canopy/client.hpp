@@ -20,13 +20,14 @@
 #include "canopy/failure.hpp"
 #include "net/frame_channel.hpp"
 #include "wire/control_codec.hpp"
+#include "wire/control_requests.hpp"
 
 namespace canopy::tools {
 
 class Client {
  public:
   using Deadline = std::optional<std::chrono::steady_clock::time_point>;
-  using Handler = std::function<void(wire::control::Answer answer, bool more)>;
+  using Handler = std::function<void(const control::AnswerEnvelope& answer, bool more)>;
 
   // Connects. Throws Failure that says how to get a daemon.
   explicit Client(const std::string& path);
@@ -38,10 +39,10 @@ class Client {
 
   // Starts a request; the handler gets each of its answers. It may throw, which
   // comes out of run(). The request's id.
-  std::uint64_t start(wire::control::Request request, Handler handler);
+  std::uint64_t start(control::RequestEnvelope request, Handler handler);
 
   // Sends a request that has no answer. Returns false, and sends nothing, if the daemon is behind.
-  bool notify(wire::control::Request request);
+  bool notify(control::RequestEnvelope request);
 
   // While it does not read, the daemon holds back its answers.
   void set_reading(bool reading) {
@@ -52,15 +53,9 @@ class Client {
   // Throws Failure when the daemon hangs up.
   bool run(const std::function<bool()>& done, Deadline deadline);
 
-  // The last answer's alternative T, with all its parts put together by
-  // append(whole, part). Throws Failure for what the daemon refuses.
+  // Waits for an answer of type T and merges its parts. Throws Failure if the daemon refuses.
   template <class T>
-  T ask(wire::control::Request request, Deadline deadline,
-        const std::function<void(T& whole, T part)>& append);
-  template <class T>
-  T ask(wire::control::Request request, Deadline deadline) {
-    return ask<T>(std::move(request), deadline, [](T& whole, T part) { whole = std::move(part); });
-  }
+  T ask(control::RequestEnvelope request, Deadline deadline);
 
   // Whether the daemon has hung up; run() does not throw for it any more.
   void expect_hangup() noexcept { hangup_expected_ = true; }
@@ -81,26 +76,29 @@ class Client {
   std::string hangup_reason_;
 };
 
+// Encodes a content as the body of a request. Throws Failure for invalid headers.
+Buffer content_body(const wire::Headers& headers, std::string_view payload);
+
 // Throws Failure if the answer is one.
-void throw_if_failure(const wire::control::Answer& answer);
+void throw_if_failure(const control::AnswerEnvelope& answer);
 
 template <class T>
-T Client::ask(wire::control::Request request, Deadline deadline,
-              const std::function<void(T& whole, T part)>& append) {
+T Client::ask(control::RequestEnvelope request, Deadline deadline) {
   std::optional<T> whole;
   std::optional<Failure> failure;  // not thrown from within: the channel would read no more
   bool done = false;
-  const std::uint64_t id = start(std::move(request), [&](wire::control::Answer answer, bool more) {
-    done = !more;
-    if (T* part = std::get_if<T>(&answer)) {
-      if (whole)
-        append(*whole, std::move(*part));
-      else
-        whole = std::move(*part);
-    } else if (const auto* refusal = std::get_if<wire::control::Failure>(&answer)) {
-      failure.emplace(refusal->text, refusal->error);
-    }
-  });
+  const std::uint64_t id =
+      start(std::move(request), [&](const control::AnswerEnvelope& answer, bool more) {
+        done = !more;
+        if (const T* part = control::get_if<T>(answer)) {
+          if (whole)
+            whole->MergeFrom(*part);
+          else
+            whole = *part;
+        } else if (const auto* refusal = control::get_if<control::Failure>(answer)) {
+          failure.emplace(refusal->text(), refusal->error());
+        }
+      });
   const bool in_time = run([&] { return done; }, deadline);
   handlers_.erase(id);
   if (!in_time)

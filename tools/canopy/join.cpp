@@ -17,7 +17,6 @@
 namespace canopy::tools {
 
 namespace asio = boost::asio;
-namespace control = wire::control;
 namespace json = boost::json;
 
 namespace {
@@ -96,20 +95,22 @@ class Joining {
     membership->group = group;
     membership->label = display_name(group, "");
     ++active_;
-    control::Join join{group, command_.token, command_.presence, command_.last,
-                       !command_.no_anycast};
-    join.flow = command_.flow;
-    join.batches = true;
-    join.subscriber =
-        command_.name.empty() ? fmt::format("canopy join, pid {}", ::getpid()) : command_.name;
-    join.messages_max = command_.count;
-    join.prefetch =
-        static_cast<std::uint32_t>(std::min<std::uint64_t>(command_.prefetch, UINT32_MAX));
-    context_.client.start(std::move(join),
-                          [this, &member = *membership](control::Answer answer, bool) {
-                            if (over()) return;
-                            std::visit([&](auto& value) { on(member, value); }, answer);
-                          });
+    auto request = control::group_request(&control::Request::mutable_join, group, command_.token);
+    control::Join& join = *request.header.mutable_join();
+    join.set_presence(command_.presence);
+    join.set_last(command_.last);
+    join.set_no_anycast(command_.no_anycast);
+    if (command_.flow) join.set_flow(static_cast<std::uint32_t>(*command_.flow));
+    join.set_batches(true);
+    join.set_subscriber(command_.name.empty() ? fmt::format("canopy join, pid {}", ::getpid())
+                                              : command_.name);
+    join.set_messages_max(command_.count);
+    join.set_prefetch(
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(command_.prefetch, UINT32_MAX)));
+    context_.client.start(std::move(request), [this, &member = *membership](
+                                                  const control::AnswerEnvelope& answer, bool) {
+      if (!over()) dispatch(member, answer);
+    });
   }
 
   json::object event(const char* name, const Membership& member) const {
@@ -125,51 +126,68 @@ class Joining {
     lines_.commit({});
   }
 
-  template <class Other>
-  void on(Membership&, const Other&) {}  // of a later version
+  void dispatch(Membership& member, const control::AnswerEnvelope& answer) {
+    const control::Answer& header = answer.header;
+    switch (header.what_case()) {
+      case control::Answer::kMessage: return on(member, header.message(), answer.content());
+      case control::Answer::kMessageBatch: return on(member, header.message_batch(), answer.body);
+      case control::Answer::kNoLast: return on_no_last(member);
+      case control::Answer::kJoined: return on(member, header.joined());
+      case control::Answer::kPresence: return on(member, header.presence());
+      case control::Answer::kLost: return on(member, header.lost());
+      case control::Answer::kGap: return on(member, header.gap());
+      case control::Answer::kFailure: return on(member, header.failure());
+      default: return;  // of a later version
+    }
+  }
 
   void on(Membership& member, const control::Joined& joined) {
     member.joined = true;
-    member.group = joined.group;  // with its creator
+    member.group = from_proto(joined.group());  // with its creator
     if (context_.json) {
       json::object object = event("joined", member);
-      object["group_id"] = joined.group_id.to_hex();
-      object["mode"] = text_of(joined.mode);
+      object["group_id"] = to_hex(joined.group_id());
+      object["mode"] = text_of(control::mode_of(joined.mode()));
       print_json(object);
     } else {
-      complain(fmt::format("joined {}, {}", member.label, text_of(joined.mode)));
+      complain(
+          fmt::format("joined {}, {}", member.label, text_of(control::mode_of(joined.mode()))));
     }
   }
 
-  void on(Membership& member, const control::Message& message) {
-    append(member, message, message.content.payload.view());
-    lines_.commit({wire::flow_bytes(message.content.payload.size(), 1), message.anycast ? 1U : 0U});
+  void on(Membership& member, const control::Message& message, const wire::Content& content) {
+    append(member, message, content.headers, content.payload.view());
+    lines_.commit({wire::flow_bytes(content.payload.size(), 1), message.anycast() ? 1U : 0U});
   }
 
-  void on(Membership& member, const control::MessageBatch& run) {
-    control::Message message{run.id, run.epoch, run.position, false, {}};
-    for (wire::BatchReader reader(run.batch.body.view(), run.batch.count);
-         !reader.done() && !enough();) {
-      append(member, message, reader.next_payload(message.content.headers));
-      ++message.id.sequence;
-      ++message.position;
+  void on(Membership& member, const control::MessageBatch& run, const Buffer& batch) {
+    control::Message message;
+    *message.mutable_id() = run.id();
+    message.set_epoch(run.epoch());
+    message.set_position(run.position());
+    wire::Headers headers;
+    for (wire::BatchReader reader(batch.view(), run.count()); !reader.done() && !enough();) {
+      append(member, message, headers, reader.next_payload(headers));
+      message.mutable_id()->set_sequence(message.id().sequence() + 1);
+      message.set_position(message.position() + 1);
     }
-    lines_.commit({wire::flow_bytes(run.batch.body.size(), run.batch.count)});
+    lines_.commit({wire::flow_bytes(batch.size(), run.count())});
   }
 
-  void append(const Membership& member, const control::Message& message, std::string_view payload) {
+  void append(const Membership& member, const control::Message& message,
+              const wire::Headers& headers, std::string_view payload) {
     ++received_;
     std::string& text = lines_.text();
     if (context_.json) {
       json::object object = event("message", member);
-      object["id"] = to_json(message.id);
-      if (message.epoch != 0) {
-        object["epoch"] = message.epoch;
-        object["position"] = message.position;
+      object["id"] = to_json(message.id());
+      if (message.epoch() != 0) {
+        object["epoch"] = message.epoch();
+        object["position"] = message.position();
       }
-      object["anycast"] = message.anycast;
-      if (message.last) object["last"] = true;
-      put_headers(object, message.content.headers);
+      object["anycast"] = message.anycast();
+      if (message.last()) object["last"] = true;
+      put_headers(object, headers);
       put_bytes(object, "payload", payload);
       text += json::serialize(object);
     } else {
@@ -179,7 +197,7 @@ class Joining {
     text += '\n';
   }
 
-  void on(Membership& member, const control::NoLast&) {
+  void on_no_last(Membership& member) {
     if (context_.json) {
       print_json(event("no_last", member));
     } else {
@@ -201,9 +219,9 @@ class Joining {
   void on(Membership& member, const control::Lost& lost) {
     if (context_.json) {
       json::object object = event("lost", member);
-      object["count"] = lost.count;
-      object["on_the_way"] = lost.on_the_way;
-      object["cause"] = cause_name(lost.cause);
+      object["count"] = lost.count();
+      object["on_the_way"] = lost.on_the_way();
+      object["cause"] = cause_name(control::cause_of(lost.cause()));
       print_json(object);
     } else {
       complain(fmt::format("{}: {}", member.label, loss_text(lost)));
@@ -214,10 +232,10 @@ class Joining {
   void on(Membership& member, const control::Gap& gap) {
     if (context_.json) {
       json::object object = event("gap", member);
-      object["epoch"] = gap.epoch;
-      object["first"] = gap.first;
-      object["last"] = gap.last == 0 ? json::value(nullptr) : json::value(gap.last);
-      object["cause"] = cause_name(gap.cause);
+      object["epoch"] = gap.epoch();
+      object["first"] = gap.first();
+      object["last"] = gap.last() == 0 ? json::value(nullptr) : json::value(gap.last());
+      object["cause"] = cause_name(control::cause_of(gap.cause()));
       print_json(object);
     } else {
       complain(fmt::format("{}: {}", member.label, loss_text(gap)));
@@ -230,11 +248,11 @@ class Joining {
     --active_;
     if (context_.json) {
       json::object object = event(member.joined ? "detached" : "failed", member);
-      object["error"] = failure.error;
-      object["text"] = failure.text;
+      object["error"] = failure.error();
+      object["text"] = failure.text();
       print_json(object);
     }
-    complain(fmt::format("{}: {}", member.label, failure.text));
+    complain(fmt::format("{}: {}", member.label, failure.text()));
   }
 
   Context& context_;

@@ -12,7 +12,6 @@
 
 namespace canopy::tools {
 
-namespace control = wire::control;
 namespace json = boost::json;
 
 namespace {
@@ -21,12 +20,6 @@ constexpr Duration answer_time_max = std::chrono::seconds(30);
 
 // Before the ring is walked again.
 constexpr auto walk_pause = std::chrono::milliseconds(250);
-
-template <class T>
-void join_lists(std::vector<T>& whole, std::vector<T>& part) {
-  whole.insert(whole.end(), std::make_move_iterator(part.begin()),
-               std::make_move_iterator(part.end()));
-}
 
 std::string or_dash(const std::string& text) { return text.empty() ? "-" : text; }
 
@@ -40,27 +33,28 @@ std::string uptime_text(std::chrono::milliseconds uptime) {
 
 void print_status(const control::Status& status, bool counters) {
   std::string addresses;
-  for (const std::string& address : status.self.addresses)
+  for (const std::string& address : status.self().addresses())
     addresses += (addresses.empty() ? "" : ", ") + address;
   std::vector<std::vector<std::string>> rows{
-      {"name", status.self.name},
-      {"id", status.self.id.to_hex()},
-      {"state", status.state},
-      {"cluster", fmt::format("{} ({}{})", status.cluster, or_dash(status.cluster_uuid),
-                              status.founded ? ", founded by this daemon" : "")},
+      {"name", status.self().name()},
+      {"id", to_hex(status.self().id())},
+      {"state", status.state()},
+      {"cluster", fmt::format("{} ({}{})", status.cluster(), or_dash(status.cluster_uuid()),
+                              status.founded() ? ", founded by this daemon" : "")},
       {"address", or_dash(addresses)},
-      {"zone", or_dash(status.self.zone)},
-      {"uptime", uptime_text(status.uptime)},
-      {"version", status.version},
+      {"zone", or_dash(status.self().zone())},
+      {"uptime", uptime_text(std::chrono::milliseconds(status.uptime_ms()))},
+      {"version", status.version()},
       {"ring",
        fmt::format("{} leaves, {} table entries, {} neighbours, {} links (b = {}, |L| = {})",
-                   status.leaves.size(), status.table_entries, status.neighbors, status.links,
-                   status.digit_bits, status.leaf_set_size)},
-      {"groups", fmt::format("in {} trees, {} subscriptions", status.groups, status.subscriptions)},
+                   status.leaves().size(), status.table_entries(), status.neighbors(),
+                   status.links(), status.digit_bits(), status.leaf_set_size())},
+      {"groups",
+       fmt::format("in {} trees, {} subscriptions", status.groups(), status.subscriptions())},
   };
   if (counters) {
-    for (const control::Counter& counter : status.counters)
-      rows.push_back({counter.name, std::to_string(counter.value)});
+    for (const control::Counter& counter : status.counters())
+      rows.push_back({counter.name(), std::to_string(counter.value())});
   }
   print(table(rows));
 }
@@ -70,10 +64,10 @@ std::string role_of(const control::Group& group) {
   const auto add = [&role](const char* word) {
     role += (role.empty() ? "" : ", ") + std::string(word);
   };
-  if (group.root) add("root");
-  if (group.member) add("member");
-  if (!group.root && !group.member) add("forwarder");
-  if (!group.attached) add("looking for a parent");
+  if (group.root()) add("root");
+  if (group.member()) add("member");
+  if (!group.root() && !group.member()) add("forwarder");
+  if (!group.attached()) add("looking for a parent");
   return role;
 }
 
@@ -89,9 +83,8 @@ void wait(Context& context, std::chrono::milliseconds time) {
 control::Ring walk(Context& context, const Client::Deadline& deadline) {
   for (;;) {
     try {
-      return context.client.ask<control::Ring>(
-          control::GetRing{}, deadline,
-          [](control::Ring& whole, control::Ring part) { join_lists(whole.peers, part.peers); });
+      return context.client.ask<control::Ring>(control::request(&control::Request::mutable_ring),
+                                               deadline);
     } catch (const Failure& failure) {
       if (failure.code() != static_cast<unsigned>(errc::timed_out)) throw;
       if (std::chrono::steady_clock::now() + walk_pause >= *deadline) {
@@ -112,15 +105,15 @@ Id key_of(Context& context, const RouteCommand& command) {
 }
 
 void print_route(const control::Route& route) {
-  print_line(fmt::format("key {}", route.key.to_hex()));
-  print_line(fmt::format("{}  {}  {}{}", short_id(route.self.id), route.self.name,
-                         first_address(route.self),
-                         route.hops.empty() ? "  root (this daemon itself)" : ""));
+  print_line(fmt::format("key {}", to_hex(route.key())));
+  print_line(fmt::format("{}  {}  {}{}", short_id(route.self().id()), route.self().name(),
+                         first_address(route.self()),
+                         route.hops().empty() ? "  root (this daemon itself)" : ""));
   std::string indent;
-  for (std::size_t i = 0; i < route.hops.size(); ++i, indent += "   ") {
-    const control::Peer& hop = route.hops[i];
-    print_line(fmt::format("{}└─ {}  {}  {}{}", indent, short_id(hop.id), hop.name,
-                           first_address(hop), i + 1 == route.hops.size() ? "  root" : ""));
+  for (int i = 0; i < route.hops().size(); ++i, indent += "   ") {
+    const control::Peer& hop = route.hops()[i];
+    print_line(fmt::format("{}└─ {}  {}  {}{}", indent, short_id(hop.id()), hop.name(),
+                           first_address(hop), i + 1 == route.hops().size() ? "  root" : ""));
   }
 }
 
@@ -131,7 +124,9 @@ Client::Deadline Context::deadline() const {
 }
 
 std::string cluster_name(Context& context) {
-  return context.client.ask<control::Status>(control::GetStatus{}, context.deadline()).cluster;
+  return context.client
+      .ask<control::Status>(control::request(&control::Request::mutable_status), context.deadline())
+      .cluster();
 }
 
 wire::GroupName group_of(Context& context, const std::string& text) {
@@ -143,7 +138,8 @@ wire::GroupName group_of(Context& context, const std::string& text) {
 Id id_of(const wire::GroupName& group) { return scribe::group_id(group, Id::bits); }
 
 int run(Context& context, const StatusCommand& command) {
-  const auto status = context.client.ask<control::Status>(control::GetStatus{}, context.deadline());
+  const auto status = context.client.ask<control::Status>(
+      control::request(&control::Request::mutable_status), context.deadline());
   if (context.json)
     print_json(to_json(status));
   else
@@ -153,46 +149,52 @@ int run(Context& context, const StatusCommand& command) {
 
 int run(Context& context, const RingCommand&) {
   const Client::Deadline deadline = context.deadline();
-  const Id self = context.client.ask<control::Status>(control::GetStatus{}, deadline).self.id;
+  const std::string self =
+      context.client
+          .ask<control::Status>(control::request(&control::Request::mutable_status), deadline)
+          .self()
+          .id();
   const control::Ring ring = walk(context, deadline);
   if (context.json) {
     json::array peers;
-    for (const control::Peer& peer : ring.peers) {
+    for (const control::Peer& peer : ring.peers()) {
       json::object object = to_json(peer);
-      object["self"] = peer.id == self;
+      object["self"] = peer.id() == self;
       peers.push_back(std::move(object));
     }
     json::object object;
-    object["complete"] = ring.complete;
+    object["complete"] = ring.complete();
     object["peers"] = std::move(peers);
     print_json(object);
   } else {
     std::vector<std::vector<std::string>> rows{{"", "ID", "NAME", "ADDRESS", "ZONE"}};
-    for (const control::Peer& peer : ring.peers) {
-      rows.push_back({peer.id == self ? "*" : "", short_id(peer.id), peer.name, first_address(peer),
-                      or_dash(peer.zone)});
+    for (const control::Peer& peer : ring.peers()) {
+      rows.push_back({peer.id() == self ? "*" : "", short_id(peer.id()), peer.name(),
+                      first_address(peer), or_dash(peer.zone())});
     }
     print(table(rows));
   }
-  if (!ring.complete)
+  if (!ring.complete())
     complain("not every peer answered, so some may be missing: try again in a moment");
   return 0;
 }
 
 int run(Context& context, const RouteCommand& command) {
   const Id key = key_of(context, command);
-  const auto route = context.client.ask<control::Route>(control::GetRoute{key}, context.deadline());
+  const auto route = context.client.ask<control::Route>(
+      control::request(&control::Request::mutable_route, control::to_proto(key)),
+      context.deadline());
   if (!context.json) {
     print_route(route);
     return 0;
   }
   json::array hops;
-  for (const control::Peer& hop : route.hops) hops.push_back(to_json(hop));
+  for (const control::Peer& hop : route.hops()) hops.push_back(to_json(hop));
   json::object object;
   object["key"] = key.to_hex();
-  object["self"] = to_json(route.self);
+  object["self"] = to_json(route.self());
   object["hops"] = std::move(hops);
-  object["root"] = to_json(route.hops.empty() ? route.self : route.hops.back());
+  object["root"] = to_json(route.hops().empty() ? route.self() : *route.hops().rbegin());
   print_json(object);
   return 0;
 }
@@ -200,21 +202,21 @@ int run(Context& context, const RouteCommand& command) {
 int run(Context& context, const GroupsCommand&) {
   const std::string cluster = cluster_name(context);
   const auto groups = context.client.ask<control::Groups>(
-      control::GetGroups{}, context.deadline(),
-      [](control::Groups& whole, control::Groups part) { join_lists(whole.groups, part.groups); });
+      control::request(&control::Request::mutable_groups), context.deadline());
   if (context.json) {
     json::array list;
-    for (const control::Group& group : groups.groups) list.push_back(to_json(group));
+    for (const control::Group& group : groups.groups()) list.push_back(to_json(group));
     json::object object;
     object["groups"] = std::move(list);
     print_json(object);
     return 0;
   }
   std::vector<std::vector<std::string>> rows{{"GROUP", "ID", "MODE", "ROLE", "PARENT", "CHILDREN"}};
-  for (const control::Group& group : groups.groups) {
-    rows.push_back({display_name(group.name, cluster), short_id(group.id), text_of(group.mode),
-                    role_of(group), group.parent ? group.parent->name : "-",
-                    std::to_string(group.children)});
+  for (const control::Group& group : groups.groups()) {
+    rows.push_back({display_name(from_proto(group.name()), cluster), short_id(group.id()),
+                    text_of(control::mode_of(group.mode())), role_of(group),
+                    group.has_parent() ? group.parent().name() : "-",
+                    std::to_string(group.children())});
   }
   print(table(rows));
   return 0;
@@ -223,19 +225,20 @@ int run(Context& context, const GroupsCommand&) {
 int run(Context& context, const ShutdownCommand&) {
   Client& client = context.client;
   const Client::Deadline deadline = context.deadline();
-  const auto status = client.ask<control::Status>(control::GetStatus{}, deadline);
+  const auto status =
+      client.ask<control::Status>(control::request(&control::Request::mutable_status), deadline);
   client.expect_hangup();
-  client.ask<control::Done>(control::Shutdown{}, deadline);
+  client.ask<control::Done>(control::request(&control::Request::mutable_shutdown), deadline);
   client.run([&client] { return client.hung_up(); }, deadline);
   if (!client.hung_up())
-    throw Failure(
-        fmt::format("{} is shutting down, but did not exit before the timeout", status.self.name));
+    throw Failure(fmt::format("{} is shutting down, but did not exit before the timeout",
+                              status.self().name()));
   if (context.json) {
     json::object object;
-    object["stopped"] = status.self.name;
+    object["stopped"] = status.self().name();
     print_json(object);
   } else {
-    print_line(fmt::format("{} has stopped", status.self.name));
+    print_line(fmt::format("{} has stopped", status.self().name()));
   }
   return 0;
 }

@@ -36,19 +36,20 @@ const char* cause_name(LossCause cause) noexcept {
   return "unknown";
 }
 
-std::string loss_text(const wire::control::Lost& lost) {
-  return fmt::format("{}, because {}",
-                     lost.count == 0 ? "messages may be missing" : count_text(lost.count),
-                     cause_text(lost.on_the_way ? lost.cause : LossCause::slow_subscriber));
+std::string loss_text(const control::Lost& lost) {
+  return fmt::format(
+      "{}, because {}", lost.count() == 0 ? "messages may be missing" : count_text(lost.count()),
+      cause_text(lost.on_the_way() ? control::cause_of(lost.cause()) : LossCause::slow_subscriber));
 }
 
-std::string loss_text(const wire::control::Gap& gap) {
-  if (gap.last == 0)
-    return fmt::format("messages from #{} on may be missing, because {}", gap.first,
-                       cause_text(gap.cause));
-  return fmt::format("{} (#{}{}), because {}", count_text(gap.last - gap.first + 1), gap.first,
-                     gap.last == gap.first ? "" : fmt::format(" to #{}", gap.last),
-                     cause_text(gap.cause));
+std::string loss_text(const control::Gap& gap) {
+  if (gap.last() == 0)
+    return fmt::format("messages from #{} on may be missing, because {}", gap.first(),
+                       cause_text(control::cause_of(gap.cause())));
+  return fmt::format("{} (#{}{}), because {}", count_text(gap.last() - gap.first() + 1),
+                     gap.first(),
+                     gap.last() == gap.first() ? "" : fmt::format(" to #{}", gap.last()),
+                     cause_text(control::cause_of(gap.cause())));
 }
 
 }  // namespace canopy::tools

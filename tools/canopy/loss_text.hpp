@@ -10,7 +10,7 @@ namespace canopy::tools {
 // The value of "cause" in JSON events.
 const char* cause_name(LossCause cause) noexcept;
 
-std::string loss_text(const wire::control::Lost& lost);
-std::string loss_text(const wire::control::Gap& gap);
+std::string loss_text(const control::Lost& lost);
+std::string loss_text(const control::Gap& gap);
 
 }  // namespace canopy::tools

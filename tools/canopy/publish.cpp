@@ -23,7 +23,6 @@
 
 namespace canopy::tools {
 
-namespace control = wire::control;
 namespace json = boost::json;
 using namespace std::chrono_literals;
 
@@ -60,30 +59,35 @@ std::string members_text(std::uint64_t members) {
 // Who did not answer; empty if nobody is missing, or nobody knows who.
 std::string unreachable_text(const control::Published& published) {
   std::string text;
-  for (const control::Peer& peer : published.unreachable)
-    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", peer.name, short_id(peer.id));
-  if (published.unreachable_more == 0) return text;
-  const char* const what = published.unreachable_more == 1 ? "part" : "parts";
-  return text.empty() ? fmt::format("{} {} of the tree", published.unreachable_more, what)
-                      : text + fmt::format(" and {} more", published.unreachable_more);
+  for (const control::Peer& peer : published.unreachable())
+    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", peer.name(), short_id(peer.id()));
+  if (published.unreachable_more() == 0) return text;
+  const char* const what = published.unreachable_more() == 1 ? "part" : "parts";
+  return text.empty() ? fmt::format("{} {} of the tree", published.unreachable_more(), what)
+                      : text + fmt::format(" and {} more", published.unreachable_more());
 }
 
 std::string reach_text(const control::Published& published) {
-  const std::uint64_t members = published.members.value_or(0);
+  const std::uint64_t members = published.members();
   const std::string have =
       fmt::format("; {} {} it", members_text(members), members == 1 ? "has" : "have");
-  if (published.complete) return have + ", which is all";
+  if (published.complete()) return have + ", which is all";
   const std::string missing = unreachable_text(published);
   return have + ", maybe not all" + (missing.empty() ? "" : ": no answer from " + missing);
 }
 
 void put_reach(json::object& object, const control::Published& published) {
-  object["members"] = published.members.value_or(0);
-  object["complete"] = published.complete;
+  object["members"] = published.members();
+  object["complete"] = published.complete();
   json::array unreachable;
-  for (const control::Peer& peer : published.unreachable) unreachable.push_back(to_json(peer));
+  for (const control::Peer& peer : published.unreachable()) unreachable.push_back(to_json(peer));
   object["unreachable"] = std::move(unreachable);
-  object["unreachable_more"] = published.unreachable_more;
+  object["unreachable_more"] = published.unreachable_more();
+}
+
+control::AnswerEnvelope outcome_of(const control::BatchOutcome& part) {
+  return part.has_failure() ? control::make_answer(part.failure())
+                            : control::make_answer(part.published());
 }
 
 class Publishing {
@@ -95,9 +99,11 @@ class Publishing {
         pause_(context.client.io()) {
     if (group_.creator.empty()) default_creator_ = cluster_name(context);
     if (group_.creator.empty()) group_.creator = default_creator_;
-    batches_ =
-        !command.to_one &&
-        context.client.ask<control::Version>(control::GetVersion{}, context.deadline()).batches;
+    batches_ = !command.to_one &&
+               context.client
+                   .ask<control::Version>(control::request(&control::Request::mutable_version),
+                                          context.deadline())
+                   .batches();
   }
 
   int run() {
@@ -218,16 +224,17 @@ class Publishing {
     under_way_[number] = batch;
     lines_under_way_ += batch.count;
     bytes_under_way_ += batch.body.size();
-    context_.client.start(request(batch), [this, number](const control::Answer& answer, bool more) {
-      answered(number, answer, more);
-    });
+    context_.client.start(request(batch),
+                          [this, number](const control::AnswerEnvelope& answer, bool more) {
+                            answered(number, answer, more);
+                          });
   }
 
-  void answered(std::uint64_t number, const control::Answer& answer, bool more) {
+  void answered(std::uint64_t number, const control::AnswerEnvelope& answer, bool more) {
     send_open_batch();  // as part of the present chain
     const wire::Batch batch = under_way_.at(number);
-    const auto* part = std::get_if<control::BatchOutcome>(&answer);
-    if (part && part->count == 0) {
+    const auto* part = control::get_if<control::BatchOutcome>(answer);
+    if (part && part->count() == 0) {
       // The group is waiting for a subscriber. Only a single message's --timeout still applies.
       if (command_.lines || !context_.timeout) ++answers_;
       return;
@@ -237,12 +244,10 @@ class Publishing {
       under_way_.erase(number);
       bytes_under_way_ -= batch.body.size();
     }
-    const std::uint32_t offset = part ? part->offset : 0;
-    const std::uint32_t count = part ? part->count : batch.count;
+    const std::uint32_t offset = part ? part->offset() : 0;
+    const std::uint32_t count = part ? part->count() : batch.count;
     lines_under_way_ -= count;
-    control::Answer outcome = answer;
-    if (part)
-      outcome = part->failure ? control::Answer(*part->failure) : control::Answer(part->first);
+    const control::AnswerEnvelope outcome = part ? outcome_of(*part) : answer;
     if (is_too_fast(outcome) && !failure_ && lines_)
       slow_down(number + offset, {wire::slice_batch(batch.body, batch.count, offset, count), count},
                 outcome);
@@ -252,17 +257,18 @@ class Publishing {
   }
 
   // --- Lines that are too much for the root, or the daemon ---
-  bool is_too_fast(const control::Answer& answer) const {
-    const auto* failure = std::get_if<control::Failure>(&answer);
+  bool is_too_fast(const control::AnswerEnvelope& answer) const {
+    const auto* failure = control::get_if<control::Failure>(answer);
     if (!failure) return false;
-    const auto error = static_cast<errc>(failure->error);
+    const auto error = static_cast<errc>(failure->error());
     return error == errc::limit || error == errc::queue_full ||
            (error == errc::chain_broken && slowing_down_);
   }
 
   // Lines are a chain, so those after it are refused, too, and can be sent again in their
   // order: when all have been answered, as a new chain, and fewer at a time.
-  void slow_down(std::uint64_t number, const wire::Batch& batch, const control::Answer& answer) {
+  void slow_down(std::uint64_t number, const wire::Batch& batch,
+                 const control::AnswerEnvelope& answer) {
     tally_.refused(number, batch.count);
     for (std::uint32_t i = 0; i < batch.count; ++i)
       again_[number + i] = {wire::slice_batch(batch.body, batch.count, i, 1), 1};
@@ -310,37 +316,40 @@ class Publishing {
 
   // Whether the error says that nobody has got the message, nor will.
   static bool is_refusal(const control::Failure& failure) {
-    const auto error = static_cast<errc>(failure.error);
+    const auto error = static_cast<errc>(failure.error());
     return error != errc::timed_out && error != errc::lost_root && error != errc::shutting_down &&
            error != errc::cancelled;
   }
 
-  void fail(std::uint64_t number, std::uint32_t count, const control::Answer& answer) {
-    const auto& failure = std::get<control::Failure>(answer);
+  void fail(std::uint64_t number, std::uint32_t count, const control::AnswerEnvelope& answer) {
+    const auto& failure = answer.header.failure();
     if (is_refusal(failure)) tally_.refused(number, count);
     if (!failure_)
-      failure_.emplace(fmt::format("{}: {}", what(number), failure.text), failure.error);
+      failure_.emplace(fmt::format("{}: {}", what(number), failure.text()), failure.error());
   }
 
   std::string what(std::uint64_t number) const {
     return command_.lines ? fmt::format("line {}", number) : name();
   }
 
-  control::Request request(const wire::Batch& batch) const {
-    wire::Content content;
-    if (!batches_) content = wire::decode_content(batch.body, batch.body.size()).value();
-    if (command_.to_one)
-      return control::Anycast{group_, std::move(content), daemons_time(), command_.wait,
-                              command_.token};
-    const bool tracked = command_.ack == wire::AckMode::members;
-    control::Publish publish{group_,
-                             command_.ack,
-                             std::move(content),
-                             tracked ? daemons_time() : std::chrono::milliseconds(),
-                             command_.token,
-                             command_.lines ? chain_ : 0};
-    if (batches_) return control::PublishBatch{std::move(publish), batch};
-    return publish;
+  control::RequestEnvelope request(const wire::Batch& batch) const {
+    if (command_.to_one) {
+      auto out = control::group_request(&control::Request::mutable_anycast, group_, command_.token,
+                                        batch.body);
+      out.header.mutable_anycast()->set_within_ms(control::to_ms(daemons_time()));
+      out.header.mutable_anycast()->set_wait_for_member(command_.wait);
+      return out;
+    }
+    const auto verb =
+        batches_ ? &control::Request::mutable_publish_batch : &control::Request::mutable_publish;
+    auto out = control::group_request(verb, group_, command_.token, batch.body);
+    control::Publish& publish = *(out.header.*verb)();
+    publish.set_ack(static_cast<std::uint32_t>(command_.ack));
+    if (command_.ack == wire::AckMode::members)
+      publish.set_members_time_ms(control::to_ms(daemons_time()));
+    if (command_.lines) publish.set_chain(chain_);
+    if (batches_) publish.set_count(batch.count);
+    return out;
   }
 
   // So much of --timeout that the daemon's answer comes within it.
@@ -350,13 +359,13 @@ class Publishing {
     return std::clamp<std::chrono::milliseconds>(time * 7 / 8, 1ms, 1h);
   }
 
-  void on_answer(std::uint64_t number, std::uint32_t lines, const control::Answer& answer) {
-    if (std::holds_alternative<control::Failure>(answer)) {
+  void on_answer(std::uint64_t number, std::uint32_t lines, const control::AnswerEnvelope& answer) {
+    if (answer.header.has_failure()) {
       fail(number, lines, answer);
-    } else if (const auto* taken = std::get_if<control::Taken>(&answer)) {
+    } else if (const auto* taken = control::get_if<control::Taken>(answer)) {
       done_with(number, lines);
       tell(*taken);
-    } else if (const auto* published = std::get_if<control::Published>(&answer)) {
+    } else if (const auto* published = control::get_if<control::Published>(answer)) {
       done_with(number, lines);
       if (context_.json)
         print_each(*published, lines);
@@ -367,30 +376,34 @@ class Publishing {
   }
 
   void print_each(control::Published published, std::uint32_t lines) const {
-    for (; lines > 0; --lines, ++published.id.sequence, ++published.position)
+    for (; lines > 0; --lines) {
       print_json(to_json(published));
+      published.mutable_id()->set_sequence(published.id().sequence() + 1);
+      published.set_position(published.position() + 1);
+    }
   }
 
   void tell(const control::Taken& taken) const {
     if (context_.json) {
       json::object object;
       put_group(object, group_);
-      object["id"] = tools::to_json(taken.id);
-      object["member"] = tools::to_json(taken.member);
+      object["id"] = tools::to_json(taken.id());
+      object["member"] = tools::to_json(taken.member());
       print_json(object);
     } else if (command_.lines) {
-      print_line(taken.member.name);
+      print_line(taken.member().name());
     } else {
       print_line(fmt::format("sent to {} as {}-{}, taken by {}", name(),
-                             short_id(taken.id.publisher), taken.id.sequence, taken.member.name));
+                             short_id(taken.id().publisher()), taken.id().sequence(),
+                             taken.member().name()));
     }
   }
 
   // A daemon of an earlier version counts nobody.
   void count(const std::string& what, std::uint32_t lines, const control::Published& published) {
-    const std::uint64_t members = published.members.value_or(0);
+    const std::uint64_t members = published.members();
     fewest_ = tally_.published() == lines ? members : std::min(fewest_, members);
-    if (!published.complete) incomplete_ += lines;
+    if (!published.complete()) incomplete_ += lines;
     if (members >= command_.require || failure_) return;
     std::string text =
         fmt::format("{}: {} {} it, fewer than the {} required", what, members_text(members),
@@ -403,15 +416,15 @@ class Publishing {
   json::object to_json(const control::Published& published) const {
     json::object object;
     put_group(object, group_);
-    object["id"] = tools::to_json(published.id);
-    if (published.epoch != 0) {
-      object["epoch"] = published.epoch;
-      object["position"] = published.position;
+    object["id"] = tools::to_json(published.id());
+    if (published.epoch() != 0) {
+      object["epoch"] = published.epoch();
+      object["position"] = published.position();
     }
     object["ack"] = ack_name(command_.ack);
     if (command_.ack == wire::AckMode::members) put_reach(object, published);
-    if (published.root)
-      object["root"] = tools::to_json(*published.root);
+    if (published.has_root())
+      object["root"] = tools::to_json(published.root());
     else
       object["root"] = nullptr;
     return object;
@@ -419,11 +432,11 @@ class Publishing {
 
   std::string text_of(const control::Published& published) const {
     std::string text = fmt::format("published to {} as {}-{}", name(),
-                                   short_id(published.id.publisher), published.id.sequence);
-    if (!published.root) return text;
+                                   short_id(published.id().publisher()), published.id().sequence());
+    if (!published.has_root()) return text;
     const bool acknowledged = command_.ack != wire::AckMode::none;
     text += fmt::format(", {} its root {}", acknowledged ? "acknowledged by" : "sent to",
-                        published.root->name);
+                        published.root().name());
     return command_.ack == wire::AckMode::members ? text + reach_text(published) : text;
   }
 

@@ -12,7 +12,6 @@
 
 namespace canopy::tools {
 
-namespace control = wire::control;
 namespace json = boost::json;
 
 namespace {
@@ -101,21 +100,25 @@ void QueueClient::start(std::string_view action, std::string json,
     throw Failure(fmt::format(
         "the message has {} bytes as JSON, more than the request limit of {}: shorten it",
         json.size(), control::queue_call_bytes_max));
-  control::QueueCall call{std::string(action), command_.account, command_.region,
-                          Buffer::copy_of(json)};
+  control::QueueCall call;
+  call.set_action(std::string(action));
+  call.set_account(command_.account);
+  call.set_region(command_.region);
+  auto request = control::request(&control::Request::mutable_queue_call, std::move(call),
+                                  Buffer::copy_of(json));
   auto whole = std::make_shared<std::string>();
-  context_.client.start(std::move(call), [queue = queue_, whole, done = std::move(done)](
-                                             control::Answer answer, bool more) {
-    if (const auto* failure = std::get_if<control::Failure>(&answer))
-      return done({{}, Failure(failure->text, failure->error)});
-    const auto* part = std::get_if<control::QueueAnswer>(&answer);
-    if (part) whole->append(part->body.view());
+  context_.client.start(std::move(request), [queue = queue_, whole, done = std::move(done)](
+                                                const control::AnswerEnvelope& answer, bool more) {
+    if (const auto* failure = control::get_if<control::Failure>(answer))
+      return done({{}, Failure(failure->text(), failure->error())});
+    const auto* part = control::get_if<control::QueueAnswer>(answer);
+    if (part) whole->append(answer.body.view());
     if (more) return;
     if (!part)
       throw Failure(
           "unexpected response from the daemon: check that canopy and canopyd have the same "
           "version");
-    if (part->status >= first_failing_status) return done({{}, failure_of(queue, *whole)});
+    if (part->status() >= first_failing_status) return done({{}, failure_of(queue, *whole)});
     done({std::move(*whole), std::nullopt});
   });
 }

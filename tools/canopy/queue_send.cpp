@@ -27,7 +27,7 @@ constexpr std::size_t batch_bytes_max = std::size_t{1} << 20;
 constexpr std::size_t batches_max = 16;
 
 // What a queue may be told to take at most; it says itself if it takes less.
-constexpr std::size_t body_bytes_max = wire::control::queue_call_bytes_max;
+constexpr std::size_t body_bytes_max = control::queue_call_bytes_max;
 
 json::object attributes_of(const QueueSend& command) {
   json::object attributes;

@@ -15,7 +15,6 @@
 namespace canopy::tools {
 
 namespace asio = boost::asio;
-namespace control = wire::control;
 namespace json = boost::json;
 
 namespace {
@@ -24,9 +23,9 @@ constexpr std::size_t reply_bytes_max = std::size_t{1} << 20;
 constexpr std::uint32_t cut_status = 125;  // the command wrote too much
 
 // For the command's environment: whose it is, however it has been started.
-std::string mark_of(const wire::MessageId& id) {
-  return fmt::format("CANOPY_REQUEST={}-{:x}-{}", id.publisher.to_hex(), id.incarnation,
-                     id.sequence);
+std::string mark_of(const control::MessageId& id) {
+  return fmt::format("CANOPY_REQUEST={}-{:x}-{}", to_hex(id.publisher()), id.incarnation(),
+                     id.sequence());
 }
 
 class Replying {
@@ -46,13 +45,11 @@ class Replying {
   int run() {
     Client::Deadline deadline;
     if (context_.timeout) deadline = std::chrono::steady_clock::now() + *context_.timeout;
-    control::Join join{group_};
-    join.token = command_.token;
-    join.accept_anycast = false;
-    join.requests = static_cast<std::uint32_t>(command_.parallel);
-    join_ = context_.client.start(std::move(join), [this](const control::Answer& answer, bool) {
-      std::visit([this](const auto& value) { on(value); }, answer);
-    });
+    auto request = control::group_request(&control::Request::mutable_join, group_, command_.token);
+    request.header.mutable_join()->set_no_anycast(true);
+    request.header.mutable_join()->set_requests(static_cast<std::uint32_t>(command_.parallel));
+    join_ = context_.client.start(std::move(request), [this](const control::AnswerEnvelope& answer,
+                                                             bool) { dispatch(answer); });
     const bool in_time = context_.client.run([this] { return interrupted_ || enough(); }, deadline);
     running_.clear();
     if (enough() || (command_.count == 0 && joined_)) return 0;
@@ -89,57 +86,57 @@ class Replying {
     return object;
   }
 
-  template <class Other>
-  void on(const Other&) {}  // what is published, and what was lost of it
+  void dispatch(const control::AnswerEnvelope& answer) {
+    about(command_.group, [&] { throw_if_failure(answer); });
+    if (answer.header.has_joined()) on(answer.header.joined());
+    if (answer.header.has_message()) on(answer.header.message(), answer.content());
+    if (answer.header.has_request_ended()) on(answer.header.request_ended());
+  }
 
   void on(const control::Joined& joined) {
     joined_ = true;
     if (!context_.json) return complain(fmt::format("joined {}, replies", command_.group));
     json::object object = event("joined");
-    object["group_id"] = joined.group_id.to_hex();
+    object["group_id"] = to_hex(joined.group_id());
     print_json(object);
   }
 
-  void on(const control::Failure& failure) {
-    about(command_.group, [&] { throw_if_failure(failure); });
-  }
-
-  void on(const control::Message& message) {
-    if (!message.reply_within || enough()) return;
-    print_request(message);
-    if (command_.text) return reply(message.id, 0, *command_.text);
+  void on(const control::Message& message, const wire::Content& content) {
+    if (!message.has_reply_within_ms() || enough()) return;
+    print_request(message, content);
+    if (command_.text) return reply(message.id(), 0, *command_.text);
     try {
-      start(message);
+      start(message, content);
     } catch (const Failure& failure) {
       complain(failure.what());
-      decline(message.id);
+      decline(message.id());
     }
   }
 
-  void print_request(const control::Message& message) const {
-    const std::string_view payload = message.content.payload.view();
+  void print_request(const control::Message& message, const wire::Content& content) const {
+    const std::string_view payload = content.payload.view();
     if (!context_.json) return print_line(escaped(payload));
     json::object object = event("request");
-    object["id"] = to_json(message.id);
-    object["to_one"] = message.anycast;
-    object["reply_within_ms"] = message.reply_within->count();
-    put_headers(object, message.content.headers);
+    object["id"] = to_json(message.id());
+    object["to_one"] = message.anycast();
+    object["reply_within_ms"] = message.reply_within_ms();
+    put_headers(object, content.headers);
     put_bytes(object, "payload", payload);
     print_json(object);
   }
 
-  void start(const control::Message& message) {
-    running_[message.id] = std::make_unique<ShellCommand>(
-        context_.client.io(), *command_.exec, mark_of(message.id),
-        std::string(message.content.payload.view()), reply_bytes_max,
-        [this, id = message.id](const ShellCommand::Result& result) {
-          const auto child = running_.extract(id);  // lives until this is over
-          if (ended_.erase(id) != 0) return;
+  void start(const control::Message& message, const wire::Content& content) {
+    running_[from_proto(message.id())] = std::make_unique<ShellCommand>(
+        context_.client.io(), *command_.exec, mark_of(message.id()),
+        std::string(content.payload.view()), reply_bytes_max,
+        [this, id = message.id()](const ShellCommand::Result& result) {
+          const auto child = running_.extract(from_proto(id));  // lives until this is over
+          if (ended_.erase(from_proto(id)) != 0) return;
           finish(id, result);
         });
   }
 
-  void finish(const wire::MessageId& id, const ShellCommand::Result& result) {
+  void finish(const control::MessageId& id, const ShellCommand::Result& result) {
     if (result.cut) {
       complain(fmt::format("{}: the command wrote more than {} bytes, and was killed",
                            command_.group, reply_bytes_max));
@@ -149,16 +146,16 @@ class Replying {
   }
 
   void on(const control::RequestEnded& ended) {
-    const auto child = running_.find(ended.id);
+    const auto child = running_.find(from_proto(ended.id()));
     if (child != running_.end()) {
-      ended_.insert(ended.id);
+      ended_.insert(from_proto(ended.id()));
       child->second->kill();
     }
-    tell_end(ended.id, ended.text);
+    tell_end(ended.id(), ended.text());
   }
 
-  void tell_end(const wire::MessageId& id, const std::string& text) const {
-    const std::string name = fmt::format("{}-{}", short_id(id.publisher), id.sequence);
+  void tell_end(const control::MessageId& id, const std::string& text) const {
+    const std::string name = fmt::format("{}-{}", short_id(id.publisher()), id.sequence());
     if (!context_.json)
       return complain(fmt::format("{}: request {}: {}", command_.group, name, text));
     json::object object = event("ended");
@@ -167,27 +164,29 @@ class Replying {
     print_json(object);
   }
 
-  control::Reply reply_to(const wire::MessageId& id) const {
+  control::Reply reply_to(const control::MessageId& id) const {
     control::Reply reply;
-    reply.join = join_;
-    reply.request = id;
+    reply.set_join(join_);
+    *reply.mutable_request() = id;
     return reply;
   }
 
-  void decline(const wire::MessageId& id) {
+  void decline(const control::MessageId& id) {
     control::Reply reply = reply_to(id);
-    reply.decline = true;
-    context_.client.start(std::move(reply), [](const control::Answer&, bool) {});
+    reply.set_decline(true);
+    context_.client.start(
+        control::request(&control::Request::mutable_reply, std::move(reply), content_body({}, {})),
+        [](const control::AnswerEnvelope&, bool) {});
   }
 
-  void reply(const wire::MessageId& id, std::uint32_t status, std::string_view text) {
+  void reply(const control::MessageId& id, std::uint32_t status, std::string_view text) {
     control::Reply reply = reply_to(id);
-    reply.status = status;
-    reply.content = {command_.headers, Buffer::copy_of(text)};
-    context_.client.start(std::move(reply),
-                          [this, id, status](const control::Answer& answer, bool) {
-                            if (const auto* failure = std::get_if<control::Failure>(&answer))
-                              return tell_end(id, failure->text);
+    reply.set_status(status);
+    context_.client.start(control::request(&control::Request::mutable_reply, std::move(reply),
+                                           content_body(command_.headers, text)),
+                          [this, id, status](const control::AnswerEnvelope& answer, bool) {
+                            if (const auto* failure = control::get_if<control::Failure>(answer))
+                              return tell_end(id, failure->text());
                             ++given_;
                             if (!context_.json) return;
                             json::object object = event("replied");

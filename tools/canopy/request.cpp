@@ -18,7 +18,6 @@
 namespace canopy::tools {
 
 namespace asio = boost::asio;
-namespace control = wire::control;
 namespace json = boost::json;
 using namespace std::chrono_literals;
 
@@ -42,19 +41,20 @@ class Requesting {
   }
 
   int run() {
-    control::Ask ask;
-    ask.group = group_;
-    ask.token = command_.token;
-    ask.content.headers = command_.headers;
-    ask.content.payload =
-        Buffer::copy_of(command_.text == "-" ? read_input(request_size_max) : command_.text);
-    ask.to_all = command_.all;
-    ask.replies = static_cast<std::uint32_t>(command_.replies);
+    const Buffer body = content_body(
+        command_.headers, command_.text == "-" ? read_input(request_size_max) : command_.text);
+    auto request =
+        control::group_request(&control::Request::mutable_ask, group_, command_.token, body);
+    control::Ask& ask = *request.header.mutable_ask();
+    ask.set_to_all(command_.all);
+    ask.set_replies(static_cast<std::uint32_t>(command_.replies));
     if (context_.timeout)
-      ask.within = std::chrono::ceil<std::chrono::milliseconds>(*context_.timeout);
-    context_.client.start(std::move(ask), [this](const control::Answer& answer, bool) {
+      ask.set_within_ms(
+          control::to_ms(std::chrono::ceil<std::chrono::milliseconds>(*context_.timeout)));
+    context_.client.start(std::move(request), [this](const control::AnswerEnvelope& answer, bool) {
       about(command_.group, [&] { throw_if_failure(answer); });
-      if (const auto* replied = std::get_if<control::Replied>(&answer)) on(*replied);
+      if (const auto* replied = control::get_if<control::Replied>(answer))
+        on(*replied, answer.content());
     });
     const bool in_time = context_.client.run([this] { return ended_ || interrupted_; }, deadline());
     if (interrupted_) return 1;
@@ -68,36 +68,36 @@ class Requesting {
     return std::chrono::steady_clock::now() + *context_.timeout + grace;
   }
 
-  void on(const control::Replied& replied) {
-    if (!replied.peer) {
+  void on(const control::Replied& replied, const wire::Content& content) {
+    if (!replied.has_peer()) {
       ended_ = replied;
       if (context_.json) print_end(replied);
       return;
     }
-    ++(replied.status == 0 ? good_ : failed_);
-    if (context_.json) return print_reply(replied);
-    std::string_view payload = replied.content.payload.view();
+    ++(replied.status() == 0 ? good_ : failed_);
+    if (context_.json) return print_reply(replied, content);
+    std::string_view payload = content.payload.view();
     // Lines are for people, and where there are several; else it is a command's output.
     const bool as_it_is = !command_.all && ::isatty(STDOUT_FILENO) == 0;
-    if (as_it_is && replied.status == 0) return print(payload);
+    if (as_it_is && replied.status() == 0) return print(payload);
     // Commands end what they print with the end of a line.
     if (payload.ends_with('\n')) payload.remove_suffix(1);
     const std::string text = escaped(payload);
-    const std::string line = command_.all ? replied.peer->name + "\t" + text : text;
-    if (replied.status == 0) return print_line(line);
-    complain(fmt::format("{}: {} has failed with status {}{}{}", command_.group, replied.peer->name,
-                         replied.status, text.empty() ? "" : ": ", text));
+    const std::string line = command_.all ? replied.peer().name() + "\t" + text : text;
+    if (replied.status() == 0) return print_line(line);
+    complain(fmt::format("{}: {} has failed with status {}{}{}", command_.group,
+                         replied.peer().name(), replied.status(), text.empty() ? "" : ": ", text));
   }
 
-  void print_reply(const control::Replied& replied) const {
+  void print_reply(const control::Replied& replied, const wire::Content& content) const {
     json::object object;
     object["event"] = "reply";
     put_group(object, group_);
-    object["id"] = to_json(replied.id);
-    object["peer"] = to_json(*replied.peer);
-    object["status"] = replied.status;
-    put_headers(object, replied.content.headers);
-    put_bytes(object, "payload", replied.content.payload.view());
+    object["id"] = to_json(replied.id());
+    object["peer"] = to_json(replied.peer());
+    object["status"] = replied.status();
+    put_headers(object, content.headers);
+    put_bytes(object, "payload", content.payload.view());
     print_json(object);
   }
 
@@ -105,20 +105,20 @@ class Requesting {
     json::object object;
     object["event"] = "end";
     put_group(object, group_);
-    object["id"] = to_json(end.id);
-    if (end.members) object["members"] = *end.members;
-    if (command_.all) object["complete"] = end.complete;
-    object["declined"] = end.declined;
-    object["dropped"] = end.dropped;
+    object["id"] = to_json(end.id());
+    if (end.has_members()) object["members"] = end.members();
+    if (command_.all) object["complete"] = end.complete();
+    object["declined"] = end.declined();
+    object["dropped"] = end.dropped();
     print_json(object);
   }
 
   int status() const {
-    if (ended_->error != 0)
-      throw Failure(fmt::format("{}: {}", command_.group, problem()), ended_->error);
-    if (ended_->dropped != 0)
-      complain(fmt::format("{}: {} more replies were dropped", command_.group, ended_->dropped));
-    if (command_.all && command_.replies == 0 && !ended_->complete)
+    if (ended_->error() != 0)
+      throw Failure(fmt::format("{}: {}", command_.group, problem()), ended_->error());
+    if (ended_->dropped() != 0)
+      complain(fmt::format("{}: {} more replies were dropped", command_.group, ended_->dropped()));
+    if (command_.all && command_.replies == 0 && !ended_->complete())
       complain(fmt::format("{}: not every member has replied in time", command_.group));
     if (good_ < command_.replies)
       throw Failure(fmt::format("{}: {} of {} replies arrived, and all responders have finished",
@@ -128,19 +128,19 @@ class Requesting {
   }
 
   std::string problem() const {
-    const auto error = static_cast<errc>(ended_->error);
+    const auto error = static_cast<errc>(ended_->error());
     if (error == errc::timed_out && good_ != 0)
       return fmt::format("{} of {} replies arrived before the deadline", good_,
                          std::max<std::uint64_t>(command_.replies, 1));
     if (error == errc::timed_out)
       return "no reply before the deadline: start a responder with `canopy reply`, or raise "
              "--timeout";
-    if (error == errc::no_member && ended_->declined != 0)
+    if (error == errc::no_member && ended_->declined() != 0)
       return "no member replied: all responders declined, or none is running (see `canopy reply`)";
     if (error == errc::no_member)
       return "no member took the request: all responders are busy, or none is running (see `canopy "
              "reply`)";
-    return ended_->text;
+    return ended_->text();
   }
 
   Context& context_;

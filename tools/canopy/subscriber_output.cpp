@@ -32,7 +32,7 @@ SubscriberOutput::SubscriberOutput(Client& client)
   if (reopened >= 0) pipe_.assign(reopened);
 }
 
-void SubscriberOutput::commit(const wire::control::Progress& progress) {
+void SubscriberOutput::commit(const Progress& progress) {
   if (unread_.empty()) read_at_ = Clock::now();
   unread_.push_back({written_ + buffer_.size(), progress});
   anycasts_unread_ += progress.anycasts;
@@ -109,8 +109,12 @@ void SubscriberOutput::count_read() {
 // A pipe does not signal that part of it was read, so it is polled while it holds something.
 void SubscriberOutput::report() {
   count_read();
-  const bool progressed = unreported_ != wire::control::Progress{};
-  if (progressed && client_.notify(unreported_)) unreported_ = {};
+  const bool progressed = unreported_.bytes != 0 || unreported_.anycasts != 0;
+  control::Progress progress;
+  progress.set_bytes(unreported_.bytes);
+  progress.set_anycasts(unreported_.anycasts);
+  if (progressed && client_.notify(control::request(&control::Request::mutable_progress, progress)))
+    unreported_ = {};
   timer_set_ = progressed || !unread_.empty();
   if (!timer_set_) return;
   const auto soon = std::clamp<Clock::duration>((Clock::now() - read_at_) / 4,

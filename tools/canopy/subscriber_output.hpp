@@ -18,11 +18,16 @@ namespace canopy::tools {
 
 class SubscriberOutput {
  public:
+  struct Progress {
+    std::uint64_t bytes = 0;  // by flow_bytes()
+    std::uint32_t anycasts = 0;
+  };
+
   explicit SubscriberOutput(Client& client);
 
   // Append whole lines to text(), then commit them with the progress that they stand for.
   std::string& text() noexcept { return buffer_; }
-  void commit(const wire::control::Progress& progress);
+  void commit(const Progress& progress);
 
   // Writes the rest, blocking. Throws like print(), as the event loop may.
   void drain();
@@ -32,7 +37,7 @@ class SubscriberOutput {
 
   struct Stretch {
     std::uint64_t end = 0;  // in bytes of output
-    wire::control::Progress progress;
+    Progress progress;
   };
 
   void write();
@@ -48,7 +53,7 @@ class SubscriberOutput {
   std::deque<Stretch> unread_;
   std::uint64_t written_ = 0;
   std::uint64_t read_ = 0;
-  wire::control::Progress unreported_;
+  Progress unreported_;
   std::uint32_t anycasts_unread_ = 0;
   Clock::time_point read_at_;
   bool writing_ = false;

@@ -11,8 +11,8 @@
 namespace canopy::tools {
 namespace {
 
-using wire::control::AccessRights;
-using RequiredGrant = wire::Grant AccessRights::*;
+using control::AccessRights;
+using RequiredGrant = const control::Grant& (AccessRights::*)() const;
 
 template <class T>
 constexpr RequiredGrant required_grant() {
@@ -26,10 +26,12 @@ constexpr RequiredGrant required_grant() {
 bool needs_verbatim_token(Context& context, const std::string& group, RequiredGrant grant,
                           const std::string& verbatim) {
   try {
-    const auto answer = context.client.ask<wire::control::Access>(
-        wire::control::GetAccess{group_of(context, group)}, context.deadline());
-    if (!answer.access) return false;
-    const auto& keys = ((*answer.access).*grant).keys;
+    const auto answer = context.client.ask<control::Access>(
+        control::request(&control::Request::mutable_access,
+                         control::to_proto(group_of(context, group))),
+        context.deadline());
+    if (!answer.has_access()) return false;
+    const auto keys = from_proto((answer.access().*grant)()).keys;
     return std::ranges::count(keys, token_id(verbatim)) > 0 &&
            std::ranges::count(keys, token_id(trim_blanks(verbatim))) == 0;
   } catch (const Failure&) {

@@ -15,7 +15,6 @@
 
 namespace canopy::tools {
 
-namespace control = wire::control;
 namespace json = boost::json;
 
 namespace {
@@ -23,29 +22,27 @@ namespace {
 class TreeView {
  public:
   explicit TreeView(const control::Tree& tree)
-      : tree_(tree),
-        children_(tree.nodes.size()),
-        depth_(tree.nodes.size()),
-        from_root_us_(tree.nodes.size()) {
-    if (!tree.nodes.empty()) from_root_us_[0] = 0;
-    for (std::size_t i = 0; i < tree.nodes.size(); ++i) {
-      const auto parent = tree.nodes[i].parent;
-      if (!parent || *parent >= i) continue;  // parents come first
-      children_[*parent].push_back(i);
-      depth_[i] = depth_[*parent] + 1;
-      const auto& last = tree.nodes[i].round_trip_us;
-      if (last && from_root_us_[*parent]) from_root_us_[i] = *from_root_us_[*parent] + *last;
+      : tree_(tree), children_(size()), depth_(size()), from_root_us_(size()) {
+    if (!tree.nodes().empty()) from_root_us_[0] = 0;
+    for (std::size_t i = 0; i < size(); ++i) {
+      const control::TreeNode& node = node_at(i);
+      const std::size_t parent = node.parent();
+      if (!node.has_parent() || parent >= i) continue;  // parents come first
+      children_[parent].push_back(i);
+      depth_[i] = depth_[parent] + 1;
+      if (node.has_round_trip_us() && from_root_us_[parent])
+        from_root_us_[i] = *from_root_us_[parent] + node.round_trip_us();
     }
   }
 
   std::string summary() const {
-    const auto members = std::count_if(tree_.nodes.begin(), tree_.nodes.end(),
-                                       [](const auto& node) { return node.member; });
+    const auto members = std::count_if(tree_.nodes().begin(), tree_.nodes().end(),
+                                       [](const auto& node) { return node.member(); });
     std::size_t forwarders = 0;
-    for (std::size_t i = 0; i < tree_.nodes.size(); ++i) forwarders += is_forwarder(i) ? 1 : 0;
+    for (std::size_t i = 0; i < size(); ++i) forwarders += is_forwarder(i) ? 1 : 0;
     const auto deepest = std::max_element(depth_.begin(), depth_.end());
     return fmt::format(
-        "{}, {} (*),{} depth {}", counted(tree_.nodes.size(), "peer"),
+        "{}, {} (*),{} depth {}", counted(size(), "peer"),
         counted(static_cast<std::size_t>(members), "member"),
         forwarders == 0 ? std::string() : " " + counted(forwarders, "forwarder") + ",",
         deepest == depth_.end() ? 0 : *deepest);
@@ -60,7 +57,7 @@ class TreeView {
     };
     std::string out;
     std::vector<Line> stack;
-    if (!tree_.nodes.empty()) stack.push_back({0, "", ""});
+    if (!tree_.nodes().empty()) stack.push_back({0, "", ""});
     while (!stack.empty()) {
       const Line line = std::move(stack.back());
       stack.pop_back();
@@ -77,57 +74,67 @@ class TreeView {
 
   std::string dot() const {
     std::string out = "digraph tree {\n  rankdir=TB;\n  node [shape=box];\n";
-    for (std::size_t i = 0; i < tree_.nodes.size(); ++i) {
-      const control::TreeNode& node = tree_.nodes[i];
-      out += fmt::format("  n{} [label=\"{}\\n{}\"{}];\n", i, dot_escaped(node.peer.name),
-                         short_id(node.peer.id), node.member ? " style=bold" : "");
+    for (std::size_t i = 0; i < size(); ++i) {
+      const control::TreeNode& node = node_at(i);
+      out += fmt::format("  n{} [label=\"{}\\n{}\"{}];\n", i, dot_escaped(node.peer().name()),
+                         short_id(node.peer().id()), node.member() ? " style=bold" : "");
     }
-    for (std::size_t i = 0; i < tree_.nodes.size(); ++i)
+    for (std::size_t i = 0; i < size(); ++i)
       for (const std::size_t child : children_[i]) out += fmt::format("  n{} -> n{};\n", i, child);
     return out + "}\n";
   }
 
   json::object to_json() const {
     json::array nodes;
-    for (std::size_t i = 0; i < tree_.nodes.size(); ++i) {
-      const control::TreeNode& node = tree_.nodes[i];
-      json::object object = tools::to_json(node.peer);
+    for (std::size_t i = 0; i < size(); ++i) {
+      const control::TreeNode& node = node_at(i);
+      json::object object = tools::to_json(node.peer());
       object["root"] = i == 0;
-      object["member"] = node.member;
+      object["member"] = node.member();
       object["forwarder"] = is_forwarder(i);
-      object["answered"] = node.answered;
-      object["denied"] = node.denied;
+      object["answered"] = node.answered();
+      object["denied"] = node.denied();
       json::array& slow = object["slow_consumers"].emplace_array();
-      for (const SlowConsumer& consumer : node.slow_consumers)
-        slow.push_back(json::object{{"name", consumer.name},
-                                    {"state", consumer.lagging ? "lagging" : "limiting"}});
+      for (const control::SlowConsumer& consumer : node.slow_consumers())
+        slow.push_back(json::object{{"name", consumer.name()},
+                                    {"state", consumer.lagging() ? "lagging" : "limiting"}});
       if (i == 0)
         object["parent"] = nullptr;
       else
-        object["parent"] = tree_.nodes[node.parent.value_or(0)].peer.id.to_hex();
+        object["parent"] = to_hex(node_at(node.parent()).peer().id());
       json::array children;
       for (const std::size_t child : children_[i])
-        children.push_back(json::value(tree_.nodes[child].peer.id.to_hex()));
+        children.push_back(json::value(to_hex(node_at(child).peer().id())));
       object["children"] = std::move(children);
       object["depth"] = depth_[i];
-      object["round_trip_us"] = number_or_null(i == 0 ? std::nullopt : node.round_trip_us);
+      object["round_trip_us"] = number_or_null(i == 0 ? std::nullopt : round_trip_us(i));
       object["root_round_trip_us"] = number_or_null(from_root_us_[i]);
       nodes.push_back(std::move(object));
     }
     json::object object;
-    put_group(object, tree_.group);
-    object["group_id"] = tree_.group_id.to_hex();
-    object["mode"] = text_of(tree_.mode);
-    object["complete"] = tree_.complete;
+    put_group(object, from_proto(tree_.group()));
+    object["group_id"] = to_hex(tree_.group_id());
+    object["mode"] = text_of(control::mode_of(tree_.mode()));
+    object["complete"] = tree_.complete();
     object["nodes"] = std::move(nodes);
     return object;
   }
 
  private:
+  std::size_t size() const { return static_cast<std::size_t>(tree_.nodes_size()); }
+  const control::TreeNode& node_at(std::size_t index) const {
+    return tree_.nodes(static_cast<int>(index));
+  }
+
+  std::optional<std::uint32_t> round_trip_us(std::size_t index) const {
+    const control::TreeNode& node = node_at(index);
+    return node.has_round_trip_us() ? std::optional(node.round_trip_us()) : std::nullopt;
+  }
+
   // In the tree for others alone; the root is in any case.
   bool is_forwarder(std::size_t index) const {
-    const control::TreeNode& node = tree_.nodes[index];
-    return index > 0 && node.answered && !node.member;
+    const control::TreeNode& node = node_at(index);
+    return index > 0 && node.answered() && !node.member();
   }
 
   static std::string counted(std::size_t count, std::string_view what) {
@@ -146,23 +153,24 @@ class TreeView {
   // How deep, and how far by the round trips of the edges.
   std::string place(std::size_t index) const {
     std::string text = fmt::format("depth {}", depth_[index]);
-    if (const auto& last = tree_.nodes[index].round_trip_us) text += ", " + milliseconds(*last);
+    if (const auto last = round_trip_us(index)) text += ", " + milliseconds(*last);
     if (depth_[index] > 1 && from_root_us_[index])
       text += fmt::format(" ({} from the root)", milliseconds(*from_root_us_[index]));
     return text;
   }
 
   std::string label(std::size_t index) const {
-    const control::TreeNode& node = tree_.nodes[index];
-    std::string text = node.peer.name + (node.member ? " *" : "");
-    text += fmt::format("  {}  {}", short_id(node.peer.id), first_address(node.peer));
+    const control::TreeNode& node = node_at(index);
+    std::string text = node.peer().name() + (node.member() ? " *" : "");
+    text += fmt::format("  {}  {}", short_id(node.peer().id()), first_address(node.peer()));
     text += "  " + (index == 0 ? std::string("root") : place(index));
     if (is_forwarder(index)) text += "  forwarder";
-    for (const SlowConsumer& consumer : node.slow_consumers)
-      text += fmt::format("  [{}: {}]", consumer.lagging ? "lagging" : "limiting", consumer.name);
-    if (node.denied)
+    for (const control::SlowConsumer& consumer : node.slow_consumers())
+      text +=
+          fmt::format("  [{}: {}]", consumer.lagging() ? "lagging" : "limiting", consumer.name());
+    if (node.denied())
       text += "  (denied)";
-    else if (!node.answered)
+    else if (!node.answered())
       text += "  (no answer)";
     return text;
   }
@@ -183,14 +191,10 @@ class TreeView {
 };
 
 control::Tree ask_for_tree(Context& context, const TreeCommand& command) {
-  const control::GetTree question{parse_group(command.group), command.token};
-  return about(command.group, [&] {
-    return context.client.ask<control::Tree>(
-        question, context.deadline(), [](control::Tree& whole, control::Tree part) {
-          whole.nodes.insert(whole.nodes.end(), std::make_move_iterator(part.nodes.begin()),
-                             std::make_move_iterator(part.nodes.end()));
-        });
-  });
+  const auto question = control::group_request(&control::Request::mutable_tree,
+                                               parse_group(command.group), command.token);
+  return about(command.group,
+               [&] { return context.client.ask<control::Tree>(question, context.deadline()); });
 }
 
 // Peers of which no more than their place is known, for one reason.
@@ -216,11 +220,11 @@ struct Unknown {
 std::vector<std::string> what_is_missing(const control::Tree& tree) {
   Unknown silent;
   Unknown denied;
-  for (const control::TreeNode& node : tree.nodes) {
-    if (node.denied) {
-      denied.add(node.peer.name);
-    } else if (!node.answered) {
-      silent.add(node.peer.name);
+  for (const control::TreeNode& node : tree.nodes()) {
+    if (node.denied()) {
+      denied.add(node.peer().name());
+    } else if (!node.answered()) {
+      silent.add(node.peer().name());
     }
   }
   std::vector<std::string> lines;
@@ -246,11 +250,12 @@ int run(Context& context, const TreeCommand& command) {
   } else if (command.dot) {
     print(view.dot());
   } else {
-    print_line(fmt::format("{}  {}  {}, {}", display_name(tree.group, cluster),
-                           short_id(tree.group_id), text_of(tree.mode), view.summary()));
+    print_line(fmt::format("{}  {}  {}, {}", display_name(from_proto(tree.group()), cluster),
+                           short_id(tree.group_id()), text_of(control::mode_of(tree.mode())),
+                           view.summary()));
     print(view.drawing());
   }
-  if (tree.complete) return 0;
+  if (tree.complete()) return 0;
   for (const std::string& line : what_is_missing(tree)) complain(line);
   return 0;
 }

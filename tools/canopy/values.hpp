@@ -6,6 +6,7 @@
 
 #include <boost/json/object.hpp>
 
+#include "base/text.hpp"
 #include "wire/control_messages.hpp"
 
 namespace canopy::tools {
@@ -13,19 +14,19 @@ namespace canopy::tools {
 // Hexadecimal digits of an id that people get to see; JSON has all of them.
 inline constexpr std::size_t short_id_digits = 8;
 
-std::string short_id(const Id& id);
-std::string first_address(const wire::control::Peer& peer);  // "-" without any
+std::string short_id(const std::string& id);
+std::string first_address(const control::Peer& peer);  // "-" without any
 
 // "NAME@CREATOR", or "NAME" when the creator is the default one.
 std::string display_name(const wire::GroupName& group, const std::string& default_creator);
 
 const char* text_of(wire::GroupMode mode) noexcept;
 
-boost::json::object to_json(const wire::control::Peer& peer);
-boost::json::object to_json(const wire::control::Status& status);
-boost::json::object to_json(const wire::control::Group& group);
-boost::json::object to_json(const wire::control::Bridge& bridge);
-boost::json::object to_json(const wire::MessageId& id);
+boost::json::object to_json(const control::Peer& peer);
+boost::json::object to_json(const control::Status& status);
+boost::json::object to_json(const control::Group& group);
+boost::json::object to_json(const control::Bridge& bridge);
+boost::json::object to_json(const control::MessageId& id);
 
 // Adds "headers".
 void put_headers(boost::json::object& object, const wire::Headers& headers);
