@@ -22,14 +22,6 @@ const unsigned char* unsigned_bytes(std::string_view text) {
 
 }  // namespace
 
-std::array<std::uint8_t, 32> sha256(std::string_view bytes) {
-  std::array<std::uint8_t, 32> digest{};
-  unsigned size = 0;
-  const int ok =
-      EVP_Digest(bytes.data(), bytes.size(), digest.data(), &size, EVP_sha256(), nullptr);
-  CANOPY_ASSERT(ok == 1 && size == digest.size());
-  return digest;
-}
 
 SigningKey::SigningKey(const std::array<std::uint8_t, 32>& seed)
     : key_(EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nullptr, seed.data(), seed.size()),

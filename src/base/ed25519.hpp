@@ -1,4 +1,4 @@
-// Ed25519 signatures (RFC 8032) and SHA-256, by OpenSSL: who has a secret can show
+// Ed25519 signatures (RFC 8032), by OpenSSL: who has a secret can show
 // it without telling it. Safe from any thread.
 #pragma once
 
@@ -7,6 +7,8 @@
 #include <memory>
 #include <string_view>
 
+#include "base/crypto.hpp"
+
 struct evp_pkey_st;
 
 namespace canopy {
@@ -14,12 +16,11 @@ namespace canopy {
 using PublicKey = std::array<std::uint8_t, 32>;
 using Signature = std::array<std::uint8_t, 64>;
 
-std::array<std::uint8_t, 32> sha256(std::string_view bytes);
 
 // The private half. Copies share it.
 class SigningKey {
  public:
-  explicit SigningKey(const std::array<std::uint8_t, 32>& seed);
+  explicit SigningKey(const Sha256& seed);
 
   const PublicKey& public_key() const noexcept { return public_key_; }
   Signature sign(std::string_view message) const;

@@ -1,18 +1,12 @@
 #include "base/uuid.hpp"
 
-#include "base/text.hpp"
+#include <algorithm>
+#include <stdexcept>
+
+#include <boost/uuid/string_generator.hpp>
+#include <boost/uuid/uuid_io.hpp>
 
 namespace canopy {
-
-namespace {
-
-constexpr std::size_t text_size = 36;
-
-constexpr bool is_dash_position(std::size_t position) noexcept {
-  return position == 8 || position == 13 || position == 18 || position == 23;
-}
-
-}  // namespace
 
 Uuid Uuid::from_random_bits(std::uint64_t high, std::uint64_t low) noexcept {
   Uuid uuid;
@@ -26,33 +20,13 @@ Uuid Uuid::from_random_bits(std::uint64_t high, std::uint64_t low) noexcept {
 }
 
 std::optional<Uuid> Uuid::parse(std::string_view text) noexcept {
-  if (text.size() != text_size) return std::nullopt;
-  Uuid uuid;
-  std::size_t digits = 0;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (is_dash_position(i)) {
-      if (text[i] != '-') return std::nullopt;
-      continue;
-    }
-    const auto value = hex_value(text[i]);
-    if (!value) return std::nullopt;
-    auto& byte = uuid.bytes[digits++ / 2];
-    byte = static_cast<std::uint8_t>(byte << 4 | *value);
-  }
-  return uuid;
+  // Boost also accepts forms with braces or without dashes, which have other lengths.
+if (text.size() != 36) return std::nullopt;
+try { Uuid uuid; std::ranges::copy(boost::uuids::string_generator()(text.begin(), text.end()), uuid.bytes.begin()); return uuid; } catch (const std::runtime_error&) { return std::nullopt; }
 }
 
 std::string Uuid::to_string() const {
-  const std::string hex = to_hex({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
-  std::string text(text_size, '-');
-  char* out = text.data();
-  std::size_t begin = 0;
-  for (const std::size_t size : {8, 4, 4, 4, 12}) {
-    hex.copy(out, size, begin);
-    out += size + 1;
-    begin += size;
-  }
-  return text;
+  boost::uuids::uuid uuid{}; std::ranges::copy(bytes, uuid.begin()); return boost::uuids::to_string(uuid);
 }
 
 }  // namespace canopy

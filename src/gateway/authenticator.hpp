@@ -14,7 +14,7 @@
 #include "gateway/credentials.hpp"
 #include "gateway/failure.hpp"
 #include "gateway/http_request.hpp"
-#include "gateway/sha256.hpp"
+#include "base/crypto.hpp"
 #include "gateway/signature.hpp"
 #include "queue/actions.hpp"
 

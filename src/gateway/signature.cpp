@@ -13,7 +13,7 @@
 #include "gateway/http_answer.hpp"
 #include "gateway/http_text.hpp"
 #include "gateway/percent.hpp"
-#include "gateway/sha256.hpp"
+#include "base/crypto.hpp"
 
 namespace canopy::gateway {
 

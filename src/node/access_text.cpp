@@ -23,10 +23,6 @@ namespace {
 
 constexpr std::size_t token_bytes_max = 1024;
 
-std::string_view view_of(const TokenId& id) {
-  return {reinterpret_cast<const char*>(id.data()), id.size()};
-}
-
 std::optional<TokenId> token_id_from(std::string_view hex) {
   TokenId id{};
   if (hex.size() != 2 * id.size()) return std::nullopt;

@@ -6,7 +6,7 @@
 
 #include "base/text.hpp"
 #include "queue/arn.hpp"
-#include "queue/base64.hpp"
+#include "base/base64.hpp"
 #include "queue/bytes.hpp"
 #include "queue/keys.hpp"
 #include "queue/message_checks.hpp"

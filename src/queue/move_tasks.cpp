@@ -5,6 +5,7 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
+#include "base/crypto.hpp"
 #include "base/base64.hpp"
 #include "base/uuid.hpp"
 #include "queue/arn.hpp"

@@ -1,9 +1,9 @@
 #include "queue/receipt_handle.hpp"
 
-#include <bit>
 #include <cstddef>
 
-#include "queue/base64.hpp"
+#include "base/base64.hpp"
+#include "base/crypto.hpp"
 #include "queue/bytes.hpp"
 
 namespace canopy::queue {
@@ -13,51 +13,7 @@ namespace {
 constexpr std::uint8_t receipt_handle_version = 1;
 constexpr std::size_t mac_size = 8;
 
-std::uint64_t little_endian(const char* from, std::size_t size) noexcept {
-  std::uint64_t value = 0;
-  for (std::size_t i = size; i-- > 0;) value = value << 8 | static_cast<std::uint8_t>(from[i]);
-  return value;
-}
-
-struct SipState {
-  std::uint64_t v0, v1, v2, v3;
-
-  void round() noexcept {
-    v0 += v1;
-    v1 = std::rotl(v1, 13) ^ v0;
-    v0 = std::rotl(v0, 32);
-    v2 += v3;
-    v3 = std::rotl(v3, 16) ^ v2;
-    v0 += v3;
-    v3 = std::rotl(v3, 21) ^ v0;
-    v2 += v1;
-    v1 = std::rotl(v1, 17) ^ v2;
-    v2 = std::rotl(v2, 32);
-  }
-
-  void absorb(std::uint64_t word) noexcept {
-    v3 ^= word;
-    round();
-    round();
-    v0 ^= word;
-  }
-};
-
 }  // namespace
-
-std::uint64_t sip_hash(const SecretKey& key, std::string_view bytes) noexcept {
-  const std::uint64_t k0 = little_endian(key.data(), 8);
-  const std::uint64_t k1 = little_endian(key.data() + 8, 8);
-  SipState state{k0 ^ 0x736f6d6570736575, k1 ^ 0x646f72616e646f6d, k0 ^ 0x6c7967656e657261,
-                 k1 ^ 0x7465646279746573};
-  std::size_t at = 0;
-  for (; at + 8 <= bytes.size(); at += 8) state.absorb(little_endian(bytes.data() + at, 8));
-  state.absorb(little_endian(bytes.data() + at, bytes.size() - at) | std::uint64_t{bytes.size()}
-                                                                         << 56);
-  state.v2 ^= 0xff;
-  for (int i = 0; i < 4; ++i) state.round();
-  return state.v0 ^ state.v1 ^ state.v2 ^ state.v3;
-}
 
 std::string seal(const ReceiptHandle& handle, std::uint64_t key_id, const SecretKey& key) {
   ByteWriter out;

@@ -34,7 +34,5 @@ std::optional<std::uint64_t> key_of_handle(std::string_view text);
 // Nothing if it was not sealed with this key.
 std::optional<ReceiptHandle> open_handle(std::string_view text, const SecretKey& key);
 
-// SipHash-2-4 (Aumasson and Bernstein, 2012): a MAC for short inputs.
-std::uint64_t sip_hash(const SecretKey& key, std::string_view bytes) noexcept;
 
 }  // namespace canopy::queue

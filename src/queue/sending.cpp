@@ -4,9 +4,9 @@
 #include <array>
 
 #include <fmt/format.h>
-#include <openssl/evp.h>
 
 #include "base/assert.hpp"
+#include "base/crypto.hpp"
 #include "base/text.hpp"
 #include "queue/answers.hpp"
 #include "queue/batches.hpp"
@@ -19,15 +19,6 @@ namespace canopy::queue {
 
 namespace {
 
-std::string sha256_hex(std::string_view bytes) {
-  std::array<char, EVP_MAX_MD_SIZE> digest;
-  unsigned size = 0;
-  const bool done =
-      EVP_Digest(bytes.data(), bytes.size(), reinterpret_cast<unsigned char*>(digest.data()), &size,
-                 EVP_sha256(), nullptr) == 1;
-  CANOPY_ASSERT(done);
-  return to_hex({digest.data(), size});
-}
 
 Error not_for_this_kind(std::string_view parameter, std::string_view value) {
   return invalid_parameter(fmt::format(
@@ -137,7 +128,7 @@ command::NewMessage Sending::make(const Queue& queue, SendEntry entry, const Cal
   message.id = record.id;
   message.due = time + record.delay;
   if (queue.fifo()) {
-    if (!entry.deduplication_id) entry.deduplication_id = sha256_hex(entry.body.view());
+    if (!entry.deduplication_id) entry.deduplication_id = to_hex(view_of(sha256(entry.body.view())));
     message.group = *entry.group_id;
     message.deduplication = *entry.deduplication_id;
     const bool scope_is_new = time < queue.settings.scope_from;

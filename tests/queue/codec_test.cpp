@@ -5,7 +5,8 @@
 
 #include "base/text.hpp"
 #include "queue/arn.hpp"
-#include "queue/base64.hpp"
+#include "base/base64.hpp"
+#include "base/crypto.hpp"
 #include "queue/bytes.hpp"
 #include "queue/command.hpp"
 #include "queue/md5.hpp"

@@ -9,8 +9,6 @@
 
 namespace canopy::tools {
 
-using gateway::hmac_sha256;
-using gateway::view_of;
 
 Signer::Signer(SigningKey key) : key_(std::move(key)) {}
 
@@ -30,7 +28,7 @@ void Signer::set_time(std::int64_t seconds) {
 }
 
 std::string Signer::sign(std::string_view canonical_request) const {
-  const std::string text = prefix_ + to_hex(view_of(gateway::sha256(canonical_request)));
+  const std::string text = prefix_ + to_hex(view_of(sha256(canonical_request)));
   return to_hex(view_of(hmac_sha256(view_of(day_key_), text)));
 }
 

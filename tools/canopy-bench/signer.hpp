@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "gateway/sha256.hpp"
+#include "base/crypto.hpp"
 
 namespace canopy::tools {
 
@@ -36,7 +36,7 @@ class Signer {
   std::int64_t seconds_ = -1;
   std::string timestamp_;
   std::string day_of_key_;
-  gateway::Sha256 day_key_{};
+  Sha256 day_key_{};
   std::string prefix_;  // of what is signed
 };
 

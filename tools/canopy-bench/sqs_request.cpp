@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/text.hpp"
-#include "gateway/sha256.hpp"
+#include "base/crypto.hpp"
 
 namespace canopy::tools {
 
@@ -67,7 +67,7 @@ void SqsRequest::put(std::size_t at, std::string_view text) {
 
 void SqsRequest::sign() {
   const std::string_view body_bytes = std::string_view(bytes_).substr(body_at_);
-  const std::string hash = to_hex(gateway::view_of(gateway::sha256(body_bytes)));
+  const std::string hash = to_hex(view_of(sha256(body_bytes)));
   signer_->timestamp().copy(canonical_.data() + canonical_date_at_, timestamp_size);
   hash.copy(canonical_.data() + canonical_hash_at_, hash_size);
   put(date_at_, signer_->timestamp());
