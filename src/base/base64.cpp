@@ -47,20 +47,20 @@ std::optional<std::string> from_base64(std::string_view text) {
 }
 
 std::string to_base64url(std::string_view bytes) {
-std::string text = to_base64(bytes);
-text.resize((bytes.size() * 4 + 2) / 3);
-std::ranges::replace(text, '+', '-');
-std::ranges::replace(text, '/', '_');
-return text;
+  std::string text = to_base64(bytes);
+  text.resize((bytes.size() * 4 + 2) / 3);
+  std::ranges::replace(text, '+', '-');
+  std::ranges::replace(text, '/', '_');
+  return text;
 }
 
 std::optional<std::string> from_base64url(std::string_view text) {
-std::string padded((text.size() + 3) / 4 * 4, '=');
-std::ranges::replace_copy(text, padded.begin(), '-', '+');
-std::ranges::replace(padded, '_', '/');
-auto bytes = from_base64(padded);
-if (bytes && to_base64url(*bytes) != text) bytes.reset();
-return bytes;
+  std::string padded((text.size() + 3) / 4 * 4, '=');
+  std::ranges::replace_copy(text, padded.begin(), '-', '+');
+  std::ranges::replace(padded, '_', '/');
+  auto bytes = from_base64(padded);
+  if (bytes && to_base64url(*bytes) != text) bytes.reset();
+  return bytes;
 }
 
 }  // namespace canopy

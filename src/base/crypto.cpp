@@ -48,14 +48,16 @@ class Hasher {
 };
 
 auto new_sip_context() {
-EVP_MAC* algorithm = EVP_MAC_fetch(nullptr, "SIPHASH", nullptr);
-CANOPY_ASSERT(algorithm);
-std::unique_ptr<EVP_MAC_CTX, decltype(&EVP_MAC_CTX_free)> context(EVP_MAC_CTX_new(algorithm), &EVP_MAC_CTX_free);
-EVP_MAC_free(algorithm);
-std::size_t size = sizeof(std::uint64_t);
-const std::array parameters{OSSL_PARAM_construct_size_t("size", &size), OSSL_PARAM_construct_end()};
-CANOPY_ASSERT(context && EVP_MAC_CTX_set_params(context.get(), parameters.data()) == 1);
-return context;
+  EVP_MAC* algorithm = EVP_MAC_fetch(nullptr, "SIPHASH", nullptr);
+  CANOPY_ASSERT(algorithm);
+  std::unique_ptr<EVP_MAC_CTX, decltype(&EVP_MAC_CTX_free)> context(EVP_MAC_CTX_new(algorithm),
+                                                                    &EVP_MAC_CTX_free);
+  EVP_MAC_free(algorithm);
+  std::size_t size = sizeof(std::uint64_t);
+  const std::array parameters{OSSL_PARAM_construct_size_t("size", &size),
+                              OSSL_PARAM_construct_end()};
+  CANOPY_ASSERT(context && EVP_MAC_CTX_set_params(context.get(), parameters.data()) == 1);
+  return context;
 }
 
 Sha256 padded_hash(const Block& key, std::uint8_t pad, std::string_view bytes) {
@@ -90,13 +92,15 @@ Sha256 hmac_sha256(std::string_view key, std::string_view bytes) {
 }
 
 std::uint64_t sip_hash(const std::array<char, 16>& key, std::string_view bytes) noexcept {
-thread_local const auto context = new_sip_context();
-const auto raw = [](const char* data) { return reinterpret_cast<const unsigned char*>(data); };
-std::array<unsigned char, sizeof(std::uint64_t)> mac{};
-std::size_t size = 0;
-const bool done = EVP_MAC_init(context.get(), raw(key.data()), key.size(), nullptr) == 1 && EVP_MAC_update(context.get(), raw(bytes.data()), bytes.size()) == 1 && EVP_MAC_final(context.get(), mac.data(), &size, mac.size()) == 1;
-CANOPY_ASSERT(done);
-return boost::endian::load_little_u64(mac.data());
+  thread_local const auto context = new_sip_context();
+  const auto raw = [](const char* data) { return reinterpret_cast<const unsigned char*>(data); };
+  std::array<unsigned char, sizeof(std::uint64_t)> mac{};
+  std::size_t size = 0;
+  const bool done = EVP_MAC_init(context.get(), raw(key.data()), key.size(), nullptr) == 1 &&
+                    EVP_MAC_update(context.get(), raw(bytes.data()), bytes.size()) == 1 &&
+                    EVP_MAC_final(context.get(), mac.data(), &size, mac.size()) == 1;
+  CANOPY_ASSERT(done);
+  return boost::endian::load_little_u64(mac.data());
 }
 
 }  // namespace canopy

@@ -22,7 +22,6 @@ const unsigned char* unsigned_bytes(std::string_view text) {
 
 }  // namespace
 
-
 SigningKey::SigningKey(const std::array<std::uint8_t, 32>& seed)
     : key_(EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nullptr, seed.data(), seed.size()),
            &EVP_PKEY_free) {

@@ -16,7 +16,6 @@ namespace canopy {
 using PublicKey = std::array<std::uint8_t, 32>;
 using Signature = std::array<std::uint8_t, 64>;
 
-
 // The private half. Copies share it.
 class SigningKey {
  public:

@@ -21,12 +21,21 @@ Uuid Uuid::from_random_bits(std::uint64_t high, std::uint64_t low) noexcept {
 
 std::optional<Uuid> Uuid::parse(std::string_view text) noexcept {
   // Boost also accepts forms with braces or without dashes, which have other lengths.
-if (text.size() != 36) return std::nullopt;
-try { Uuid uuid; std::ranges::copy(boost::uuids::string_generator()(text.begin(), text.end()), uuid.bytes.begin()); return uuid; } catch (const std::runtime_error&) { return std::nullopt; }
+  if (text.size() != 36) return std::nullopt;
+  try {
+    Uuid uuid;
+    std::ranges::copy(boost::uuids::string_generator()(text.begin(), text.end()),
+                      uuid.bytes.begin());
+    return uuid;
+  } catch (const std::runtime_error&) {
+    return std::nullopt;
+  }
 }
 
 std::string Uuid::to_string() const {
-  boost::uuids::uuid uuid{}; std::ranges::copy(bytes, uuid.begin()); return boost::uuids::to_string(uuid);
+  boost::uuids::uuid uuid{};
+  std::ranges::copy(bytes, uuid.begin());
+  return boost::uuids::to_string(uuid);
 }
 
 }  // namespace canopy

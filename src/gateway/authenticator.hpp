@@ -11,10 +11,10 @@
 
 #include <boost/system/result.hpp>
 
+#include "base/crypto.hpp"
 #include "gateway/credentials.hpp"
 #include "gateway/failure.hpp"
 #include "gateway/http_request.hpp"
-#include "base/crypto.hpp"
 #include "gateway/signature.hpp"
 #include "queue/actions.hpp"
 

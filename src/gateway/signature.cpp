@@ -9,11 +9,11 @@
 
 #include <fmt/format.h>
 
+#include "base/crypto.hpp"
 #include "base/text.hpp"
 #include "gateway/http_answer.hpp"
 #include "gateway/http_text.hpp"
 #include "gateway/percent.hpp"
-#include "base/crypto.hpp"
 
 namespace canopy::gateway {
 

@@ -14,34 +14,7 @@
 namespace canopy::node {
 
 queue::Limits to_limits(const GatewayOptions& options) {
-  const QueueLimits& given = options.limits;
-  const auto number = [](std::size_t value) { return static_cast<std::int64_t>(value); };
-  const auto millis = [](std::chrono::seconds span) {
-    return std::chrono::milliseconds(span).count();
-  };
-  queue::Limits limits;
-  const auto set_max = [](queue::Range& range, std::int64_t max) {
-    range.max = max;
-    range.min = std::min(range.min, max);
-    range.usual = std::min(range.usual, max);
-  };
-  set_max(limits.maximum_message_size, number(given.message_bytes_max));
-  limits.batch_bytes_max = given.batch_bytes_max;
-  limits.batch_entries_max = number(given.batch_entries_max);
-  set_max(limits.visibility_timeout_s, given.visibility_timeout_max.count());
-  set_max(limits.delay_s, given.delay_max.count());
-  set_max(limits.retention_s, given.retention_max.count());
-  limits.retention_s.min = given.retention_min.count();
-  limits.retention_s.usual = std::max(limits.retention_s.usual, limits.retention_s.min);
-  set_max(limits.wait_s, given.wait_max.count());
-  limits.in_flight_max = given.in_flight_max;
-  limits.in_flight_fifo_max = given.in_flight_fifo_max;
-  limits.message_attributes_max = given.attributes_max;
-  limits.tags_max = given.tags_max;
-  limits.deduplication_ms = millis(given.deduplication);
-  limits.purge_interval_ms = millis(given.purge_interval);
-  limits.deleted_recently_ms = millis(given.deleted_recently);
-  limits.policy_bytes_max = given.policy_bytes_max;
+  queue::Limits limits{options.limits};
   limits.relaxed_policies = options.allow_anonymous;
   limits.waiters_max = options.receives_waiting_max;
   return limits;

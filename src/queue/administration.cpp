@@ -4,9 +4,9 @@
 
 #include <fmt/format.h>
 
+#include "base/base64.hpp"
 #include "base/text.hpp"
 #include "queue/arn.hpp"
-#include "base/base64.hpp"
 #include "queue/bytes.hpp"
 #include "queue/keys.hpp"
 #include "queue/message_checks.hpp"
@@ -189,15 +189,15 @@ Prepared Administration::prepare(CreateQueue action, const Caller& caller) {
   if (auto error = check_redrive(action.attributes, action.queue)) {
     return Outcome(std::move(*error));
   }
-  if (limits.deleted_recently_ms > 0) {
+  if (limits.deleted_recently_ms() > 0) {
     const auto bytes = state_.tx.get(keys::of(keys::deleted, action.queue));
     const Millis then = bytes ? ByteReader(*bytes).zigzag() : 0;
-    if (bytes && then + limits.deleted_recently_ms > state_.now) {
+    if (bytes && then + limits.deleted_recently_ms() > state_.now) {
       return Outcome(
           Error{ErrorCode::queue_deleted_recently,
                 fmt::format("You must wait {} seconds after deleting a queue before you can create "
                             "another with the same name.",
-                            limits.deleted_recently_ms / second_ms)});
+                            limits.deleted_recently_ms() / second_ms)});
     }
   }
   return state_.command(
@@ -230,7 +230,7 @@ Outcome Administration::apply(const Command& command, const command::DeleteQueue
   if (queue == nullptr) return Done{};
   list_as_source(*queue, false);
   state_.schedule(*queue, 0);
-  if (state_.config.limits.deleted_recently_ms > 0) {
+  if (state_.config.limits.deleted_recently_ms() > 0) {
     ByteWriter out;
     out.zigzag(command.time);
     state_.tx.put(keys::of(keys::deleted, queue->definition.name), out.take());
@@ -529,17 +529,17 @@ Outcome Administration::apply(const Command& command, const command::RemovePermi
 // --- Purging. ---
 
 Outcome Administration::purged_recently(const Queue& queue) const {
-  return Error{
-      ErrorCode::purge_queue_in_progress,
-      fmt::format("Only one PurgeQueue operation on {} is allowed every {} seconds.",
-                  queue.definition.name.name, state_.config.limits.purge_interval_ms / second_ms)};
+  return Error{ErrorCode::purge_queue_in_progress,
+               fmt::format("Only one PurgeQueue operation on {} is allowed every {} seconds.",
+                           queue.definition.name.name,
+                           state_.config.limits.purge_interval_ms() / second_ms)};
 }
 
 Prepared Administration::prepare(const PurgeQueue& action, const Caller& caller) {
   const auto queue = state_.open(action.queue, caller, "PurgeQueue");
   if (!queue) return Outcome(queue.error());
   const Millis purged_at = (*queue)->counters.purged_at;
-  if (purged_at != 0 && purged_at + state_.config.limits.purge_interval_ms > state_.now) {
+  if (purged_at != 0 && purged_at + state_.config.limits.purge_interval_ms() > state_.now) {
     return purged_recently(**queue);
   }
   return state_.command(command::Purge{(*queue)->number()});
@@ -550,7 +550,7 @@ Outcome Administration::apply(const Command& command, const command::Purge& purg
   if (queue == nullptr) return queue_does_not_exist();
   Counters& counters = queue->counters;
   if (counters.purged_at != 0 &&
-      counters.purged_at + state_.config.limits.purge_interval_ms > command.time) {
+      counters.purged_at + state_.config.limits.purge_interval_ms() > command.time) {
     return purged_recently(*queue);
   }
   for (const auto table : {keys::message, keys::fifo_message, keys::receive, keys::group,

@@ -19,7 +19,7 @@ enum class Kind : std::uint8_t { number, boolean, text, policy, redrive, redrive
 struct Row {
   std::string_view name;
   Kind kind;
-  Range Limits::*range = nullptr;
+  Range (Limits::*range)() const = nullptr;
   bool fifo_only = false;
   std::string_view usual = {};  // empty: not shown unless set
   std::array<std::string_view, 2> choices = {};
@@ -69,7 +69,7 @@ const Row* row_of(std::string_view name) {
 }
 
 Range range_of(const Row& row, const Limits& limits) {
-  if (row.range != nullptr) return limits.*row.range;
+  if (row.range != nullptr) return (limits.*row.range)();
   return row.name == "NumberOfShards" ? shards : partitions;
 }
 
@@ -79,7 +79,8 @@ bool shown_unless_set(const Row& row, bool fifo) {
 }
 
 std::string usual_value(const Row& row, const Limits& limits) {
-  return row.range != nullptr ? std::to_string((limits.*row.range).usual) : std::string(row.usual);
+  return row.range != nullptr ? std::to_string((limits.*row.range)().usual)
+                              : std::string(row.usual);
 }
 
 std::optional<std::int64_t> parse_number(std::string_view text) {
@@ -298,7 +299,7 @@ Attributes shown_attributes(const Attributes& set, bool fifo, const Limits& limi
     shown.try_emplace(std::string(row.name), usual_value(row, limits));
   }
   if (shown.contains("KmsMasterKeyId")) {
-    shown.try_emplace("KmsDataKeyReusePeriodSeconds", std::to_string(limits.kms_reuse_s.usual));
+    shown.try_emplace("KmsDataKeyReusePeriodSeconds", std::to_string(limits.kms_reuse_s().usual));
   } else {
     shown.erase("KmsDataKeyReusePeriodSeconds");
   }

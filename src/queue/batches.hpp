@@ -28,7 +28,7 @@ std::optional<Error> check_batch(const std::vector<Entry>& entries, const Limits
     return Error{ErrorCode::empty_batch_request,
                  "There should be at least one entry in the request."};
   }
-  if (entries.size() > static_cast<std::size_t>(limits.batch_entries_max)) {
+  if (entries.size() > limits.batch_entries_max) {
     return Error{ErrorCode::too_many_entries_in_batch_request,
                  fmt::format("Maximum number of entries per request are {}. You have sent {}.",
                              limits.batch_entries_max, entries.size())};

@@ -110,7 +110,7 @@ void Housekeeping::sweep(Queue& queue) {
   queue.being_swept = true;
   Found found = queue.fifo() ? look_fifo(queue) : look_standard(queue);
   const Millis now = state_.now;
-  const Millis window = state_.config.limits.deduplication_ms;
+  const Millis window = state_.config.limits.deduplication_ms();
   const Millis ids = queue.counters.deduplicated_at;
   command::Housekeeping done{queue.number(), 0, 0};
   if (ids != 0) done.forget_before = now - window;
@@ -146,7 +146,7 @@ void Housekeeping::apply(const Command& command, const command::Housekeeping& do
   if (queue == nullptr) return;
   queue->being_swept = false;
   if (done.forget_before > 0) {
-    const Deduplication ids(done.queue, state_.config.limits.deduplication_ms);
+    const Deduplication ids(done.queue, state_.config.limits.deduplication_ms());
     ids.forget_before(state_.tx, done.forget_before);
     if (queue->counters.deduplicated_at <= done.forget_before) queue->counters.deduplicated_at = 0;
   }

@@ -2,8 +2,11 @@
 // own bounds on memory. Plain values.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+
+#include <canopy/queue_limits.hpp>
 
 namespace canopy::queue {
 
@@ -20,23 +23,31 @@ struct Range {
   bool contains(std::int64_t value) const noexcept { return value >= min && value <= max; }
 };
 
-struct Limits {
-  Range maximum_message_size{1'024, 1'048'576, 1'048'576};  // bytes
-  std::size_t batch_bytes_max = 1'048'576;
-  std::int64_t batch_entries_max = 10;  // also of a receive
-  Range visibility_timeout_s{0, 43'200, 30};
-  Range delay_s{0, 900, 0};
-  Range retention_s{60, 1'209'600, 345'600};
-  Range wait_s{0, 20, 0};
-  Range kms_reuse_s{60, 86'400, 300};
+// The configurable limits, the ranges that follow from them, and the fixed limits.
+struct Limits : QueueLimits {
+  Range maximum_message_size() const {
+    return capped(1'024, static_cast<std::int64_t>(message_bytes_max), 1'048'576);
+  }
+  Range visibility_timeout_s() const { return capped(0, visibility_timeout_max.count(), 30); }
+  Range delay_s() const { return capped(0, delay_max.count(), 0); }
+  Range retention_s() const {
+    return capped(retention_min.count(), retention_max.count(), 345'600);
+  }
+  Range wait_s() const { return capped(0, wait_max.count(), 0); }
+  Range kms_reuse_s() const { return {60, 86'400, 300}; }
+  Millis deduplication_ms() const { return deduplication.count() * second_ms; }
+  Millis purge_interval_ms() const { return purge_interval.count() * second_ms; }
+  Millis deleted_recently_ms() const { return deleted_recently.count() * second_ms; }
+
+  // A configured maximum also lowers the minimum and the default.
+  static Range capped(std::int64_t min, std::int64_t max, std::int64_t usual) {
+    return {std::min(min, max), max, std::min(std::max(usual, min), max)};
+  }
+
   Range receives_before_dead{1, 1'000, 10};
   std::size_t queue_name_max = 80;
-  std::size_t in_flight_max = 120'000;
-  std::size_t in_flight_fifo_max = 120'000;
-  std::size_t message_attributes_max = 10;
   std::size_t group_id_max = 128;  // also of deduplication and attempt ids
   std::size_t attribute_name_max = 256;
-  std::size_t tags_max = 50;
   std::size_t tag_key_max = 128;
   std::size_t tag_value_max = 256;
   std::size_t permission_statements_max = 20;
@@ -45,13 +56,9 @@ struct Limits {
   std::int64_t moves_per_second_max = 500;
   std::int64_t moves_per_second_usual = 2'000;  // of a task that names no rate
   std::uint32_t list_max = 1'000;
-  Millis deduplication_ms = 300 * second_ms;
-  // A change of its scope takes effect this much later.
+  // A change of the deduplication scope takes effect this much later.
   Millis scope_change_ms = 60 * second_ms;
   Millis attempt_ms = 300 * second_ms;
-  Millis purge_interval_ms = 60 * second_ms;
-  // 0: a name can be used again at once.
-  Millis deleted_recently_ms = 0;
 
   std::size_t bridges_max = 64;
   // Publishers whose multicasts a bridge remembers: the last of them, and up to as
@@ -71,7 +78,6 @@ struct Limits {
   std::size_t ready_max = 128;             // messages of a queue read ahead
   std::size_t ready_bytes_max = 128 * 1'024;
 
-  std::size_t policy_bytes_max = 8'192;
   std::size_t queue_attribute_bytes_max = 4'096;  // of attributes without a limit of their own
   std::size_t arn_bytes_max = 2'048;              // also of a KMS key id
   std::size_t trace_header_bytes_max = 4'096;

@@ -183,10 +183,10 @@ std::optional<Error> check_body(std::string_view body) {
 
 std::optional<Error> check_message_attributes(const MessageAttributes& attributes,
                                               const Limits& limits) {
-  if (attributes.size() > limits.message_attributes_max) {
+  if (attributes.size() > limits.attributes_max) {
     return invalid(
         fmt::format("Number of message attributes [{}] exceeds the allowed maximum [{}].",
-                    attributes.size(), limits.message_attributes_max));
+                    attributes.size(), limits.attributes_max));
   }
   for (const auto& [name, attribute] : attributes) {
     if (auto error = check_attribute(name, attribute, limits)) return error;

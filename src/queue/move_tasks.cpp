@@ -5,8 +5,8 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
-#include "base/crypto.hpp"
 #include "base/base64.hpp"
+#include "base/crypto.hpp"
 #include "base/uuid.hpp"
 #include "queue/arn.hpp"
 #include "queue/bytes.hpp"

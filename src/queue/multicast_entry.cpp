@@ -15,8 +15,7 @@ constexpr std::string_view own_prefix = "canopy.";
 
 bool add_header(MessageAttributes& attributes, const std::string& key, const std::string& value,
                 const Limits& limits) {
-  if (attributes.size() >= limits.message_attributes_max || key.starts_with(own_prefix))
-    return false;
+  if (attributes.size() >= limits.attributes_max || key.starts_with(own_prefix)) return false;
   const bool text = is_message_text(value);
   MessageAttribute attribute{text ? "String" : "Binary", !text, value};
   if (check_message_attributes({{key, attribute}}, limits)) return false;

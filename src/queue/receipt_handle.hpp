@@ -34,5 +34,4 @@ std::optional<std::uint64_t> key_of_handle(std::string_view text);
 // Nothing if it was not sealed with this key.
 std::optional<ReceiptHandle> open_handle(std::string_view text, const SecretKey& key);
 
-
 }  // namespace canopy::queue

@@ -38,20 +38,20 @@ Error out_of_range(const char* parameter, std::int64_t value, const std::string&
 std::optional<Error> Receiving::check(const ReceiveMessage& action) const {
   const Limits& limits = state_.config.limits;
   const std::int64_t max = action.messages_max.value_or(1);
-  if (max < 1 || max > limits.batch_entries_max) {
+  if (max < 1 || static_cast<std::size_t>(max) > limits.batch_entries_max) {
     return out_of_range(
         "MaxNumberOfMessages", max,
         fmt::format("Must be between 1 and {}, if provided.", limits.batch_entries_max));
   }
-  if (action.wait_time_seconds && !limits.wait_s.contains(*action.wait_time_seconds)) {
+  if (action.wait_time_seconds && !limits.wait_s().contains(*action.wait_time_seconds)) {
     return out_of_range("WaitTimeSeconds", *action.wait_time_seconds,
-                        fmt::format("Must be >= 0 and <= {}, if provided.", limits.wait_s.max));
+                        fmt::format("Must be >= 0 and <= {}, if provided.", limits.wait_s().max));
   }
   const auto& visibility = action.visibility_timeout;
-  if (visibility && !limits.visibility_timeout_s.contains(*visibility)) {
+  if (visibility && !limits.visibility_timeout_s().contains(*visibility)) {
     return out_of_range(
         "VisibilityTimeout", *visibility,
-        fmt::format("Must be >= 0 and <= {}, if provided.", limits.visibility_timeout_s.max));
+        fmt::format("Must be >= 0 and <= {}, if provided.", limits.visibility_timeout_s().max));
   }
   if (action.attempt_id) {
     return check_message_token("ReceiveRequestAttemptId", *action.attempt_id, limits);

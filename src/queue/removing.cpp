@@ -147,7 +147,7 @@ void Removing::abandon(const command::Remove& remove) {
 
 Removing::Change Removing::begin_change(Queue& queue, const std::string& text,
                                         std::int64_t timeout_s) {
-  const Range& range = state_.config.limits.visibility_timeout_s;
+  const Range range = state_.config.limits.visibility_timeout_s();
   if (!range.contains(timeout_s)) {
     return invalid_parameter(
         fmt::format("Value {} for parameter VisibilityTimeout is invalid. Reason: "

@@ -19,7 +19,6 @@ namespace canopy::queue {
 
 namespace {
 
-
 Error not_for_this_kind(std::string_view parameter, std::string_view value) {
   return invalid_parameter(fmt::format(
       "Value {} for parameter {} is invalid. Reason: The request include parameter that is not "
@@ -58,11 +57,11 @@ std::optional<Error> Sending::check(const Queue& queue, const SendEntry& entry) 
   if (size_of(entry) > queue.settings.message_bytes_max) {
     return too_long("are invalid", queue.settings.message_bytes_max);
   }
-  if (entry.delay_seconds && !limits.delay_s.contains(*entry.delay_seconds)) {
+  if (entry.delay_seconds && !limits.delay_s().contains(*entry.delay_seconds)) {
     return invalid_parameter(
         fmt::format("Value {} for parameter DelaySeconds is invalid. Reason: DelaySeconds must be "
                     ">= {} and <= {}.",
-                    *entry.delay_seconds, limits.delay_s.min, limits.delay_s.max));
+                    *entry.delay_seconds, limits.delay_s().min, limits.delay_s().max));
   }
   if (entry.group_id) {
     if (auto error = check_message_token("MessageGroupId", *entry.group_id, limits)) return error;
@@ -128,7 +127,8 @@ command::NewMessage Sending::make(const Queue& queue, SendEntry entry, const Cal
   message.id = record.id;
   message.due = time + record.delay;
   if (queue.fifo()) {
-    if (!entry.deduplication_id) entry.deduplication_id = to_hex(view_of(sha256(entry.body.view())));
+    if (!entry.deduplication_id)
+      entry.deduplication_id = to_hex(view_of(sha256(entry.body.view())));
     message.group = *entry.group_id;
     message.deduplication = *entry.deduplication_id;
     const bool scope_is_new = time < queue.settings.scope_from;
@@ -205,7 +205,7 @@ std::uint64_t Sending::put(Queue& queue, const command::NewMessage& message, Mil
   }
   if (counters.housekeeping == 0) {
     const Millis oldest = queue.settings.retention_ms;
-    const Millis ids = state_.config.limits.deduplication_ms * 2;
+    const Millis ids = state_.config.limits.deduplication_ms() * 2;
     state_.schedule(queue, time + (queue.fifo() ? std::min(oldest, ids) : oldest));
   }
   state_.catalogue.touch(queue);
@@ -218,7 +218,7 @@ void Sending::accept(Queue& queue, const command::NewMessage& message, Millis ti
     put(queue, message, time);
     return;
   }
-  const Deduplication ids(queue.number(), state_.config.limits.deduplication_ms);
+  const Deduplication ids(queue.number(), state_.config.limits.deduplication_ms());
   auto original = ids.find(state_.tx, message.deduplication, time);
   if (!original) {
     original = Original{message.id, put(queue, message, time)};

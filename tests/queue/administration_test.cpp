@@ -167,7 +167,7 @@ TEST(DeleteQueue, TakesEverythingWithIt) {
 
 TEST(DeleteQueue, KeepsTheNameForAWhileIfToldTo) {
   Limits limits;
-  limits.deleted_recently_ms = 60'000;
+  limits.deleted_recently = std::chrono::seconds(60);
   Loop loop(limits);
   loop.create("q");
   loop.ask<Done>(DeleteQueue{named("q")});

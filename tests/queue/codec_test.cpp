@@ -3,10 +3,10 @@
 
 #include <gtest/gtest.h>
 
-#include "base/text.hpp"
-#include "queue/arn.hpp"
 #include "base/base64.hpp"
 #include "base/crypto.hpp"
+#include "base/text.hpp"
+#include "queue/arn.hpp"
 #include "queue/bytes.hpp"
 #include "queue/command.hpp"
 #include "queue/md5.hpp"

@@ -9,7 +9,6 @@
 
 namespace canopy::tools {
 
-
 Signer::Signer(SigningKey key) : key_(std::move(key)) {}
 
 void Signer::set_time(std::int64_t seconds) {

@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
-#include "base/text.hpp"
 #include "base/crypto.hpp"
+#include "base/text.hpp"
 
 namespace canopy::tools {
 
