@@ -38,6 +38,16 @@ if(TEST compat.mixed_ring_test)
   # This test may have to build the release first.
   set_tests_properties(compat.mixed_ring_test PROPERTIES TIMEOUT 2400)
 endif()
+if(TEST tools.manual_test)
+  # The test runs the program that the manual shows.
+  set(page ${PROJECT_SOURCE_DIR}/docs/embedding.md)
+  add_custom_command(OUTPUT embedding_example.cpp
+    COMMAND sed -e "1,/^...cpp$/d" -e "/^}$/q" ${page} > embedding_example.cpp
+    DEPENDS ${page} VERBATIM)
+  add_executable(embedding_example ${CMAKE_CURRENT_BINARY_DIR}/embedding_example.cpp)
+  target_compile_options(embedding_example PRIVATE ${CANOPY_TEST_OPTIONS})
+  target_link_libraries(embedding_example PRIVATE canopy::canopy)
+endif()
 if(TEST sim.fuzz_test)
   set_tests_properties(sim.fuzz_test PROPERTIES TIMEOUT 1800 COST 500)
 endif()

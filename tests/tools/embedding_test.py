@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""README's program in a CMake project of its own, which has this one below it."""
+"""The manual's program in a CMake project of its own, which has this one below it."""
 import pathlib
 import re
 import subprocess
@@ -28,9 +28,9 @@ class Embedding(unittest.TestCase):
                                 timeout=DEADLINE_S, check=False)
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
 
-    def test_readmes_program_compiles(self):
-        readme = (SOURCE / "README.md").read_text(encoding="utf-8")
-        program, = re.findall(r"```cpp\n(.*?)```", readme, re.DOTALL)
+    def test_manuals_program_compiles(self):
+        manual = (SOURCE / "docs/embedding.md").read_text(encoding="utf-8")
+        program, = re.findall(r"```cpp\n(.*?)```", manual, re.DOTALL)
         with tempfile.TemporaryDirectory(prefix="canopy-embedding-") as folder:
             app = pathlib.Path(folder)
             (app / "CMakeLists.txt").write_text(PROJECT, encoding="utf-8")

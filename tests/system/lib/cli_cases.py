@@ -9,8 +9,8 @@ import tempfile
 
 from gateway_daemon import ACCOUNT, DEADLINE_S, Daemon
 
-README = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"]) / "README.md"
-README_PORT = "9324"
+MANUAL = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"]) / "docs/queues.md"
+MANUAL_PORT = "9324"
 
 
 def environment_of(program):
@@ -24,9 +24,9 @@ def environment_of(program):
         "AWS_PAGER": "", "AWS_MAX_ATTEMPTS": "1", "AWS_EC2_METADATA_DISABLED": "true"}
 
 
-def readme_example():
-    """The commands of README's block that calls the AWS CLI."""
-    block = next(block for block in README.read_text(encoding="utf-8").split("```")
+def manual_example():
+    """The commands of the manual's block that calls the AWS CLI."""
+    block = next(block for block in MANUAL.read_text(encoding="utf-8").split("```")
                  if block.startswith("console") and "alias sqs='aws" in block)
     return re.findall(r"^\$ (.*)$", block, re.MULTILINE)
 
@@ -62,12 +62,12 @@ class CliCases:
     def url(self, name):
         return f"{self.daemon.url}/{ACCOUNT}/{name}"
 
-    def test_the_example_of_the_readme(self):
-        commands = readme_example()
+    def test_the_example_of_the_manual(self):
+        commands = manual_example()
         self.assertEqual(len(commands), 5, commands)
         script = "shopt -s expand_aliases\nset -e\n" + "\n".join(commands)
         result = subprocess.run(
-            ["bash", "-c", script.replace(README_PORT, str(self.daemon.port))],
+            ["bash", "-c", script.replace(MANUAL_PORT, str(self.daemon.port))],
             capture_output=True, text=True, timeout=DEADLINE_S, check=False,
             env=environment_of(self.program))
         self.assertEqual(result.returncode, 0, result.stderr)
