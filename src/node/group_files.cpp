@@ -111,7 +111,8 @@ GroupFiles::GroupFiles(const std::string& data_directory)
     : directory_(directory_of(data_directory)) {
   if (const error_code made = store::make_private_directory(directory_))
     throw StartError(fmt::format("cannot create the directory {}: {}", directory_, made.message()));
-  if (const error_code error = store::sync_directory(data_directory))
+  // A killed process may have left renamed files whose names are not durable yet.
+  if (const error_code error = store::sync_directory(directory_))
     throw StartError(fmt::format("cannot write to {}: {}", data_directory, error.message()));
 }
 

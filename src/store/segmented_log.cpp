@@ -145,9 +145,10 @@ void SegmentedLog::write_pending(Lock& lock) {
 void SegmentedLog::try_again(Lock& lock) {
   work_.wait_for(lock, options_.retry_every, [this] { return stopping_; });
   if (stopping_ || !results_.empty()) return;
+  const std::uint64_t index = cut_before_;
   lock.unlock();
   // The room that a cut gives back may be what is missing.
-  segments_.cut_before(cut_before_);
+  segments_.cut_before(index);
   error_code error = segments_.prepare();
   lock.lock();
   first_ = segments_.first();

@@ -16,6 +16,7 @@ using boost::system::error_code;
 using boost::system::result;
 
 constexpr std::uint64_t open_end = std::numeric_limits<std::uint64_t>::max();
+constexpr int sync_retries_max = 8;
 const std::string spare_name = "spare";
 
 }  // namespace
@@ -97,9 +98,25 @@ void Segments::read_last() {
         disk_.path(segment_name(last.number)),
         fmt::format("ends within record {}, at byte {}: it is truncated", scan.next, scan.end));
   last_ = scan.next - 1;
-  // What is behind does not count; its room is wanted back.
-  if (bytes.size() > scan.end)
-    if (auto file = disk_.open(segment_name(last.number), false); file) (*file)->truncate(scan.end);
+  // A killed process leaves records that are readable but not durable. The store and the next
+  // segment's header are about to depend on them.
+  const std::string_view contents = std::string_view(bytes).substr(0, scan.end);
+  error_code error = sync_last(contents, /*rewrite=*/false);
+  // A failed sync may mark pages clean without writing them, so they are written again.
+  for (int retry = 0; error && retry < sync_retries_max; ++retry)
+    error = sync_last(contents, /*rewrite=*/true);
+  if (error)
+    throw Damage(disk_.path(segment_name(last.number)), "cannot be synced: " + error.message());
+}
+
+error_code Segments::sync_last(std::string_view contents, bool rewrite) {
+  result<std::unique_ptr<File>> file = disk_.open(segment_name(segments_.back().number), false);
+  if (!file) return file.error();
+  (*file)->truncate(contents.size());  // only frees space, so a failure is harmless
+  if (rewrite)
+    if (error_code error = (*file)->write(0, std::span(&contents, 1))) return error;
+  if (error_code error = (*file)->sync()) return error;
+  return disk_.sync();
 }
 
 void Segments::replay(std::uint64_t from, const UseRecord& use) {

@@ -48,8 +48,8 @@ std::optional<std::uint64_t> segment_number(const std::string& name);
 
 class Segments {
  public:
-  // Reads what is there, up to the first torn record of the last segment. Throws
-  // Damage if a file is corrupt, missing or another owner's.
+  // Reads what is there, up to the first torn record of the last segment, and syncs it.
+  // Throws Damage if a file is corrupt, missing or another owner's.
   Segments(Disk& disk, const LogOptions& options);
 
   std::uint64_t first() const { return segments_.empty() ? last_ + 1 : segments_.front().first; }
@@ -77,6 +77,7 @@ class Segments {
 
   void read_directory();
   void read_last();
+  boost::system::error_code sync_last(std::string_view contents, bool rewrite);
   SegmentHeader read_header(std::uint64_t number);
   std::string read_all(std::uint64_t number);
   boost::system::error_code name_spare(File& file, const Segment& segment);

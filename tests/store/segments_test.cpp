@@ -72,6 +72,22 @@ class SegmentsTest : public testing::Test {
   std::optional<Segments> segments_;
 };
 
+TEST_F(SegmentsTest, RecordsRecoveredAfterAKillSurviveALaterPowerLoss) {
+  open();
+  for (std::size_t round = 1; round <= 20; ++round) {
+    append_many(1);
+    disk_.faults.ignores_syncs = true;  // the process is killed between write and sync
+    append_many(1);
+    disk_.faults.ignores_syncs = false;
+    open();
+    append_many(1);
+    segments_.reset();
+    disk_.crash();
+    ASSERT_EQ(complaint(), "");
+    ASSERT_EQ(replayed().size(), 3 * round);
+  }
+}
+
 TEST_F(SegmentsTest, StartsEmpty) {
   open();
   EXPECT_EQ(segments_->first(), 1u);
