@@ -14,7 +14,7 @@ find_package(Protobuf REQUIRED)
 find_package(tomlplusplus REQUIRED)
 find_package(CLI11 REQUIRED)
 find_package(RocksDB REQUIRED)
-find_package(ZLIB REQUIRED)
+find_library(CANOPY_LIBDEFLATE deflate REQUIRED)  # for its hardware-accelerated CRC-32
 
 # Boost is used through its headers only. Asio and JSON are compiled once, in src/net/asio.cpp and
 # src/base/boost_json.cpp.

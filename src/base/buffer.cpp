@@ -8,9 +8,9 @@ namespace canopy {
 
 Buffer Buffer::copy_of(std::string_view bytes) {
   if (bytes.empty()) return {};
-  const std::shared_ptr<char[]> slab(new char[bytes.size()]);
+  auto slab = std::make_shared_for_overwrite<char[]>(bytes.size());
   std::memcpy(slab.get(), bytes.data(), bytes.size());
-  return {slab, 0, bytes.size()};
+  return {std::move(slab), 0, bytes.size()};
 }
 
 Buffer Buffer::slice(std::size_t offset, std::size_t size) const {

@@ -334,6 +334,7 @@ class ActionReader {
   template <class Entry, class ReadEntry>
   std::vector<Entry> batch(const char* element, ReadEntry read_entry) {
     std::vector<Entry> entries;
+    entries.reserve(std::min<std::size_t>(context_.batch_entries_max, 10));
     const std::size_t count =
         fields_.structures({"Entries", element}, [&](Fields fields, std::size_t number) {
           if (number <= context_.batch_entries_max)

@@ -184,7 +184,11 @@ bool decode_body(std::size_t kind, Decoder& decoder, CommandBody& body,
 
 Buffer encode(const Command& command) {
   Encoder encoder;
-  encoder.out.reserve(256);
+  std::size_t expected_bytes = 256;
+  if (const auto* send = std::get_if<command::Send>(&command.body))
+    for (const command::NewMessage& message : send->messages)
+      expected_bytes += sizeof message + message.record.size();
+  encoder.out.reserve(expected_bytes);
   encoder.out.u8(command_version);
   encoder.out.u8(static_cast<std::uint8_t>(command.body.index()));
   encoder.out.zigzag(command.time);

@@ -47,8 +47,20 @@ bool starts_plain(std::string_view text) {
   return ((bytes | (bytes - 0x2020'2020'2020'2020U)) & 0x8080'8080'8080'8080U) == 0;
 }
 
+// Skips whole blocks of such characters. The fixed length lets the compiler use vector code.
+std::string_view skip_plain_blocks(std::string_view text) {
+  constexpr std::size_t block = 128;
+  for (; text.size() >= block; text.remove_prefix(block)) {
+    std::uint8_t others = 0;
+    for (std::size_t i = 0; i < block; ++i) others |= static_cast<std::int8_t>(text[i]) < ' ';
+    if (others != 0) break;
+  }
+  return text;
+}
+
 // The first character that XML cannot carry, or that is none.
 std::optional<std::uint32_t> first_forbidden(std::string_view text) {
+  text = skip_plain_blocks(text);
   while (!text.empty()) {
     if (starts_plain(text)) {
       text.remove_prefix(sizeof(std::uint64_t));

@@ -95,10 +95,10 @@ Buffer encode(const MessageRecord& message) {
   if ((fields & has_receives) != 0) out.varint(message.receives);
 
   const std::size_t size = out.size() + message.body.size();
-  const auto slab = std::make_shared_for_overwrite<char[]>(size);
+  auto slab = std::make_shared_for_overwrite<char[]>(size);
   std::memcpy(slab.get(), out.view().data(), out.size());
   message.body.view().copy(slab.get() + out.size(), message.body.size());
-  return {slab, 0, size};
+  return {std::move(slab), 0, size};
 }
 
 std::optional<MessageRecord> decode_message(const Buffer& record) {

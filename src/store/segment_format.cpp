@@ -4,7 +4,7 @@
 #include <array>
 #include <cstring>
 
-#include <zlib.h>
+#include <libdeflate.h>
 
 #include "base/assert.hpp"
 
@@ -31,8 +31,7 @@ Number get(std::string_view from, std::size_t offset) {
 }
 
 std::uint32_t checksum(std::uint32_t start, std::string_view bytes) {
-  return static_cast<std::uint32_t>(
-      ::crc32_z(start, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size()));
+  return ::libdeflate_crc32(start, bytes.data(), bytes.size());
 }
 
 std::uint32_t checksum_start(std::uint64_t number) {

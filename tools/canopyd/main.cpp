@@ -58,5 +58,10 @@ int main(int argc, char** argv) {
   // The overlay makes few allocations at a time: arenas would only cost memory. A gateway's
   // threads hand over what others free.
   ::mallopt(M_ARENA_MAX, settings.gateway.listen ? 4 : 1);
+  if (settings.gateway.listen) {
+    // Keeps the memory of one batch for the next, which would otherwise fault it in again.
+    ::mallopt(M_MMAP_THRESHOLD, 4 << 20);
+    ::mallopt(M_TRIM_THRESHOLD, 64 << 20);
+  }
   return canopy::node::run_daemon(settings);
 }
