@@ -22,6 +22,7 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds retry_pause{100};
 constexpr milliseconds recovery_pause{1000};
+constexpr milliseconds batch_wait_max{5000};
 // Of one batch: the store takes it whole, and the answers wait for it.
 constexpr std::size_t batch_commands_max = 4'096;
 
@@ -85,7 +86,8 @@ void QueueHost::make_machine() {
   machine_ = std::make_unique<queue::Machine>(config, *disk_.store);
 }
 
-void QueueHost::start(store::Opened opened) {
+void QueueHost::start(store::Opened opened, std::function<store::Opened()> reopen) {
+  reopen_ = std::move(reopen);
   disk_ = std::move(opened);
   make_machine();
   replay();
@@ -277,8 +279,13 @@ void QueueHost::look_at_log() {
 
 void QueueHost::apply(WallTime now) {
   now_ = now;
+  const bool stopped = !disk_.store || disk_.store->needs_reopening();
+  if (stopped && reopen_ && now_ >= next_reopening_) reopen_disk();
+  if (!disk_.store) return;
+  if (log_fault_ || !room_problem_.empty()) tidy_disk();  // there may be no batch to trigger it
   if (log_fault_) look_at_log();
   if (batch_waits_ && now_ >= retry_) write_batch();
+  if (batch_waits_ && now_ >= batch_deadline_) refuse_outstanding();
   if (batch_waits_) return;
   if (!machine_) recover();
   if (!machine_) return;
@@ -322,8 +329,10 @@ void QueueHost::write_batch() {
   const auto end = pending_.begin() + static_cast<std::ptrdiff_t>(outcomes_.size());
   if (const auto error = disk_.store->apply(batch_, std::prev(end)->index)) {
     problem_ = "the store cannot be written: " + error.message();
-    if (!std::exchange(batch_waits_, true))
+    if (!std::exchange(batch_waits_, true)) {
       log::error("queues: {}: all requests are refused until it recovers", problem_);
+      batch_deadline_ = now_ + batch_wait_max;
+    }
     retry_ = now_ + retry_pause;
     return;
   }
@@ -394,6 +403,7 @@ void QueueHost::set_room_problem(std::string problem) {
   if (!problem.empty() && room_problem_.empty()) log::error("queues: {}", problem);
   if (problem.empty() && !room_problem_.empty()) log::info("queues: space is available again");
   room_problem_ = std::move(problem);
+  if (disk_.store) disk_.store->set_space_low(!room_problem_.empty() || log_fault_.failed());
 }
 
 void QueueHost::close() {
@@ -428,11 +438,19 @@ std::string QueueHost::explain(const std::string& failure) const {
 void QueueHost::lose_machine(const std::string& reason) {
   problem_ = "the store cannot be read: " + explain(reason);
   log::error("queues: {}: all requests are refused until it recovers", problem_);
+  discard_machine();
+}
+
+// Commands that are already in the log are still applied later.
+void QueueHost::refuse_outstanding() {
   close();
-  for (Pending& pending : pending_) {
-    refuse(std::exchange(pending.call, nullptr));
-    pending.foreign = true;
-  }
+  for (Pending& pending : pending_) refuse(std::exchange(pending.call, nullptr));
+  for (const gateway::Ask& request : std::exchange(again_, {})) refuse(request.call);
+}
+
+void QueueHost::discard_machine() {
+  refuse_outstanding();
+  for (Pending& pending : pending_) pending.foreign = true;
   refused_.clear();
   outcomes_.clear();
   batch_.clear();
@@ -445,6 +463,33 @@ void QueueHost::lose_machine(const std::string& reason) {
 void QueueHost::recover() {
   if (now_ < retry_) return;
   guarded([&] { make_machine(); });
+}
+
+// --- A store with a fatal error ---
+
+void QueueHost::close_disk() {
+  discard_machine();
+  pending_.clear();  // the replay applies those that reached the log
+  batch_waits_ = false;
+  log_fault_ = {};
+  cut_ = 0;
+  disk_.log.reset();
+  disk_.store.reset();
+}
+
+void QueueHost::reopen_disk() {
+  problem_ = "the store is being reopened after an error";
+  log::warn("queues: {}", problem_);
+  next_reopening_ = now_ + reopen_backoff_.after_failure(now_);
+  if (disk_.store) close_disk();
+  try {
+    start(reopen_(), reopen_);
+    retry_ = now_;
+  } catch (const std::runtime_error& error) {
+    problem_ = fmt::format("the store cannot be reopened: {}", error.what());
+    log::error("queues: {}", problem_);
+    if (disk_.store) close_disk();
+  }
 }
 
 }  // namespace canopy::node

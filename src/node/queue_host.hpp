@@ -11,7 +11,9 @@
 //   deletes go on, which make room;
 //   the log refuses, or the store's background work fails: commands are refused
 //   likewise, reads are served;
-//   the store refuses a batch: everything is refused until it has taken it;
+//   the store refuses a batch: everything is refused until it has taken it, and
+//   calls that wait for it are refused after five seconds;
+//   the store has a fatal error: it is reopened and the log is replayed;
 //   the store cannot be read: the machine is made anew from what the store has,
 //   as after a restart, and messages in flight on standard queues are visible
 //   again.
@@ -20,6 +22,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,6 +33,7 @@
 #include "base/time.hpp"
 #include "gateway/service.hpp"
 #include "queue/machine.hpp"
+#include "store/backoff.hpp"
 #include "store/recovery.hpp"
 
 namespace canopy::node {
@@ -61,8 +65,9 @@ class QueueHost final : public store::LogEvents, private queue::Host {
   QueueHost& operator=(const QueueHost&) = delete;
 
   // Applies what the log has beyond the store, and begins. The log's events are
-  // this host's. Throws store::Damage.
-  void start(store::Opened opened);
+  // this host's. Throws store::Damage. After a fatal error of the store, the host closes
+  // both and calls `reopen`, which may throw.
+  void start(store::Opened opened, std::function<store::Opened()> reopen = {});
   // The latest command's; the time of turns must not be before it.
   WallTime time() const;
   void begin(WallTime now);
@@ -85,6 +90,8 @@ class QueueHost final : public store::LogEvents, private queue::Host {
   // Why reading failed: as the store has it, or else as told.
   std::string explain(const std::string& failure) const;
   void set_room_problem(std::string problem);
+  // See KeyValueStore::working_bytes().
+  std::uint64_t working_bytes() const { return disk_.store ? disk_.store->working_bytes() : 0; }
   // Why not everything is served; empty: all is well.
   std::string problem() const;
 
@@ -140,9 +147,16 @@ class QueueHost final : public store::LogEvents, private queue::Host {
   void replay();
   void lose_machine(const std::string& reason);
   void recover();
+  void refuse_outstanding();
+  void discard_machine();
+  void close_disk();
+  void reopen_disk();
 
   const QueueHostOptions options_;
-  store::Opened disk_;
+  store::Opened disk_;  // empty between attempts to reopen it
+  std::function<store::Opened()> reopen_;
+  store::Backoff reopen_backoff_{std::chrono::seconds(1), std::chrono::seconds(30)};
+  WallTime next_reopening_;  // not before
   std::unique_ptr<queue::Machine> machine_;
   bool begun_ = false;
   WallTime now_;
@@ -155,6 +169,7 @@ class QueueHost final : public store::LogEvents, private queue::Host {
   store::Batch batch_;                    // of the first commands that are pending
   std::vector<queue::Outcome> outcomes_;  // theirs
   bool batch_waits_ = false;              // the store refused it, and gets it again
+  WallTime batch_deadline_;               // for the calls that wait meanwhile
   std::uint64_t unflushed_bytes_ = 0;
   std::uint64_t cut_ = 0;
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <sys/statvfs.h>
 #include <utility>
 #include <variant>
@@ -28,6 +29,10 @@ constexpr Duration farewell_pause = std::chrono::milliseconds(10);
 constexpr std::uint64_t room_kept_max = std::uint64_t{256} << 20;
 constexpr std::uint64_t room_kept_share = 10;  // of a small disk: a tenth
 constexpr Duration look_interval = std::chrono::seconds(1);
+// Fast senders could use up the reserve within that interval.
+constexpr std::uint64_t look_interval_bytes = std::uint64_t{2} << 20;
+// Above this much free space, the store is not asked how much it needs.
+constexpr std::uint64_t room_ample = std::uint64_t{16} << 30;
 
 std::size_t bytes_of(const queue::SendEntry& entry) {
   std::size_t bytes = entry.body.size();
@@ -63,7 +68,12 @@ QueueService::QueueService(const QueueServiceOptions& options)
       host_(options.host) {
   const SignalGuard guard;
   try {
-    host_.start(open(options));
+    host_.start(open(options), [this, options] {
+      // If the volume has disappeared, open() would create an empty store in its place.
+      const std::string path = store::store_directory(directory_);
+      if (!std::filesystem::exists(path)) throw store::Damage(path, "is missing");
+      return open(options);
+    });
   } catch (const store::Damage& damage) {
     throw StartError(damage.what());
   } catch (const boost::system::system_error& error) {
@@ -99,6 +109,7 @@ store::Opened QueueService::open(const QueueServiceOptions& options) {
       incoming.posted.emplace_back([this, problem] { host_.set_store_problem(problem); });
     });
   };
+  store.store.on_problem({});  // supersedes the reports of a store that was just closed
   return store::open(options.directory, std::move(store), host_, post());
 }
 
@@ -239,7 +250,11 @@ void QueueService::turn() {
 
 // Messages are refused while there is still room for the deletes that make more.
 void QueueService::look_at_room() {
-  if (!in_memory_ && net::mono_now() - room_seen_ < look_interval) return;
+  if (has_room_) bytes_since_room_seen_ += batch_.request_bytes;
+  const bool due = bytes_since_room_seen_ >= look_interval_bytes ||
+                   net::mono_now() - room_seen_ >= look_interval;
+  if (!in_memory_ && !due) return;
+  bytes_since_room_seen_ = 0;
   room_seen_ = net::mono_now();
   std::string problem = room_problem();
   has_room_ = problem.empty();
@@ -255,8 +270,13 @@ std::string QueueService::room_problem() const {
   struct statvfs disk {};
   if (::statvfs(directory_.c_str(), &disk) != 0) return {};
   const std::uint64_t whole = disk.f_blocks * disk.f_frsize;
-  if (disk.f_bavail * disk.f_frsize >= std::min(room_kept_max, whole / room_kept_share)) return {};
-  return "the disk is almost full: new messages are refused until space is freed";
+  const std::uint64_t available = disk.f_bavail * disk.f_frsize;
+  if (whole == 0 || available >= room_ample) return {};
+  const std::uint64_t reserve = std::min(room_kept_max, whole / room_kept_share);
+  const std::uint64_t hysteresis = has_room_ ? 0 : reserve / 4;
+  if (available >= reserve + hysteresis + host_.working_bytes()) return {};
+  return "the disk is almost full: new messages are refused until space is freed (No space left "
+         "outside the reserve for deletes)";
 }
 
 void QueueService::publish_state() {

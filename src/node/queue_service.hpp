@@ -118,6 +118,7 @@ class QueueService final : public gateway::Service {
   std::optional<CommandClock> clock_;
   Incoming batch_;
   MonoTime room_seen_{};
+  std::uint64_t bytes_since_room_seen_ = 0;  // of requests
   bool has_room_ = true;
 
   std::thread thread_;

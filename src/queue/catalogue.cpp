@@ -70,7 +70,7 @@ void Catalogue::erase(Queue& queue) {
                            keys::available_group, keys::deduplication, keys::delivered, keys::task,
                            keys::running_task, keys::bridge, keys::multicasts}) {
     const std::string first = keys::of(table, number);
-    tx_.erase_range(first, keys::after(first));
+    tx_.retire_range(first, keys::after(first));
   }
   unload(number);
 }

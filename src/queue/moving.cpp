@@ -259,8 +259,8 @@ void Moving::send_back(const command::Deliver& deliver, Millis time) {
 void Moving::apply(const command::Delivered& delivered) {
   std::uint64_t& done = state_.service.outbox_delivered;
   if (delivered.through <= done) return;
-  state_.tx.erase_range(keys::of(keys::outbox, done + 1),
-                        keys::of(keys::outbox, delivered.through + 1));
+  state_.tx.retire_range(keys::of(keys::outbox, done + 1),
+                         keys::of(keys::outbox, delivered.through + 1));
   done = delivered.through;
 }
 

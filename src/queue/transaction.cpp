@@ -47,10 +47,19 @@ void Transaction::erase_put_once_unread(std::string key) {
   batch_->erase_put_once(std::move(key));
 }
 
-void Transaction::erase_range(std::string first, std::string last) {
+void Transaction::hide_range(const std::string& first, const std::string& last) {
   CANOPY_ASSERT(batch_ != nullptr);
   changed_.erase(changed_.lower_bound(first), changed_.lower_bound(last));
   erased_.emplace_back(first, last);
+}
+
+void Transaction::retire_range(std::string first, std::string last) {
+  hide_range(first, last);
+  batch_->retire_range(std::move(first), std::move(last));
+}
+
+void Transaction::erase_range(std::string first, std::string last) {
+  hide_range(first, last);
   batch_->erase_range(std::move(first), std::move(last));
 }
 

@@ -29,6 +29,7 @@ class Transaction {
   void put(std::string key, std::string value);
   void erase(std::string key);
   void erase_range(std::string first, std::string last);
+  void retire_range(std::string first, std::string last);  // see store::Batch
   std::optional<std::string> get(const std::string& key) const;
 
   // For what is read only after the batch is in the store: messages.
@@ -38,6 +39,8 @@ class Transaction {
   void erase_put_once_unread(std::string key);
 
  private:
+  void hide_range(const std::string& first, const std::string& last);
+
   const store::Reader* reader_;
   store::Batch* batch_ = nullptr;
   std::map<std::string, std::optional<std::string>> changed_;

@@ -27,8 +27,9 @@ class Batch {
   enum class Kind : std::uint8_t { put, erase, erase_put_once, erase_range };
   struct Write {
     Kind kind = Kind::put;
-    std::string key;    // of erase_range: the first key that goes
-    std::string value;  // of erase_range: the first key that stays
+    std::string key;       // of erase_range: the first key that goes
+    std::string value;     // of erase_range: the first key that stays
+    bool retired = false;  // of erase_range: see retire_range()
   };
 
   void put(std::string key, std::string value) {
@@ -42,6 +43,11 @@ class Batch {
   }
   void erase_range(std::string first, std::string last) {
     writes_.push_back({Kind::erase_range, std::move(first), std::move(last)});
+  }
+  // Erases a range whose keys are never written or erased again. The store may then erase
+  // the keys one by one, which is cheaper for a short range.
+  void retire_range(std::string first, std::string last) {
+    writes_.push_back({Kind::erase_range, std::move(first), std::move(last), true});
   }
 
   const std::vector<Write>& writes() const noexcept { return writes_; }
@@ -91,6 +97,15 @@ class KeyValueStore : public Reader {
   // Makes what was applied survive, in the background; persisted() grows by and
   // by, and the log can be cut before it.
   virtual void flush() = 0;
+
+  // Whether an error has stopped the store until it is opened again and the log is replayed.
+  virtual bool needs_reopening() const { return false; }
+
+  // The free disk space that the store needs to flush and compact what it has accepted.
+  virtual std::uint64_t working_bytes() const { return 0; }
+
+  // While disk space is low, the store reclaims the space of erased entries without delay.
+  virtual void set_space_low(bool /*low*/) {}
 };
 
 }  // namespace canopy::store

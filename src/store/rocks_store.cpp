@@ -2,11 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <chrono>
-#include <condition_variable>
 #include <filesystem>
-#include <mutex>
-#include <thread>
 #include <utility>
 
 #include <rocksdb/cache.h>
@@ -24,9 +20,13 @@
 #include "store/damage.hpp"
 #include "store/posix_disk.hpp"
 #include "store/private_directory.hpp"
+#include "store/rocks_batch.hpp"
 #include "store/rocks_deletions.hpp"
 #include "store/rocks_files.hpp"
 #include "store/rocks_format.hpp"
+#include "store/rocks_layout.hpp"
+#include "store/rocks_reclaimer.hpp"
+#include "store/rocks_resumer.hpp"
 
 namespace canopy::store {
 
@@ -36,6 +36,9 @@ using boost::system::result;
 namespace {
 
 namespace fs = std::filesystem;
+
+// Reads slow down with each range tombstone in the write buffer, until it is flushed.
+constexpr std::size_t buffered_range_tombstones_max = 128;
 
 rocksdb::Slice slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 std::string_view view(const rocksdb::Slice& bytes) { return {bytes.data(), bytes.size()}; }
@@ -73,10 +76,6 @@ void bound_memory(rocksdb::Options& options, const RocksOptions& wanted) {
 // messages blocked: 40 us of compaction a message, now 4).
 void expect_deletes(rocksdb::Options& options) {
   options.table_properties_collector_factories.push_back(compaction_of_deletions());
-  options.level_compaction_dynamic_level_bytes = true;
-  options.compression = rocksdb::kLZ4Compression;
-  options.compression_per_level = {rocksdb::kNoCompression, rocksdb::kNoCompression,
-                                   rocksdb::kLZ4Compression};
 }
 
 rocksdb::Env* retrying_env() {
@@ -93,10 +92,11 @@ rocksdb::Options options_for(const RocksOptions& wanted) {
   options.bytes_per_sync = 1 << 20;
   options.avoid_flush_during_shutdown = true;  // it would wait for a full disk
   options.avoid_unnecessary_blocking_io = true;
+  options.delete_obsolete_files_period_micros = 60'000'000;  // retries failed removals
   options.info_log = no_log();
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
-  options.max_bgerror_resume_count = 0;  // Resumer does it
+  options.max_bgerror_resume_count = 0;  // RocksResumer does it
   return options;
 }
 
@@ -189,76 +189,9 @@ void check_owner(rocksdb::DB& db, const std::string& directory, const Owner& wan
 
 }  // namespace
 
-// Has RocksDB try again after an error, until it works. Its own retries would do the
-// same, but closing it in a pause between two of them never ends (7.8).
-class RocksStore::Resumer {
- public:
-  explicit Resumer(std::function<void(const std::string&)> on_problem)
-      : on_problem_(std::move(on_problem)) {}
-  ~Resumer() { stop(); }
-  Resumer(const Resumer&) = delete;
-  Resumer& operator=(const Resumer&) = delete;
-
-  void start(rocksdb::DB& db) {
-    thread_ = std::thread([this, &db] { run(db); });
-  }
-
-  void stop() {
-    {
-      std::lock_guard lock(mutex_);
-      stopping_ = true;
-    }
-    wake_.notify_one();
-    if (thread_.joinable()) thread_.join();
-  }
-
-  // Any thread.
-  void failed(const std::string& problem) {
-    on_problem_(problem);
-    {
-      std::lock_guard lock(mutex_);
-      ++errors_;
-      failing_ = true;
-    }
-    wake_.notify_one();
-  }
-  bool is_failing() const {
-    std::lock_guard lock(mutex_);
-    return failing_;
-  }
-
- private:
-  static constexpr std::chrono::milliseconds pause{500};
-
-  void run(rocksdb::DB& db) {
-    std::unique_lock lock(mutex_);
-    for (;;) {
-      wake_.wait(lock, [this] { return failing_ || stopping_; });
-      if (wake_.wait_for(lock, pause, [this] { return stopping_; })) return;
-      std::uint64_t errors = errors_;
-      lock.unlock();
-      bool resumed = db.Resume().ok();
-      lock.lock();
-      if (!resumed || errors != errors_) continue;
-      failing_ = false;
-      lock.unlock();
-      on_problem_({});
-      lock.lock();
-    }
-  }
-
-  const std::function<void(const std::string&)> on_problem_;
-  mutable std::mutex mutex_;
-  std::condition_variable wake_;
-  bool failing_ = false;
-  bool stopping_ = false;
-  std::uint64_t errors_ = 0;
-  std::thread thread_;
-};
-
 class RocksStore::Listener final : public rocksdb::EventListener {
  public:
-  explicit Listener(Resumer& resumer) : resumer_(resumer) {}
+  explicit Listener(RocksResumer& resumer) : resumer_(resumer) {}
 
   std::uint64_t persisted() const { return persisted_.load(std::memory_order_acquire); }
   void reached(std::uint64_t index) {
@@ -275,22 +208,25 @@ class RocksStore::Listener final : public rocksdb::EventListener {
     if (get_index(*db, options, index).ok()) reached(index);
   }
 
-  void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* status) override {
-    resumer_.failed("the store cannot write: " + status->ToString());
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override {
+    resumer_.report_error("the store cannot write: " + status->ToString(),
+                          reason == rocksdb::BackgroundErrorReason::kCompaction);
   }
 
  private:
-  Resumer& resumer_;
+  RocksResumer& resumer_;
   std::atomic<std::uint64_t> persisted_ = 0;
 };
 
 RocksStore::RocksStore(const std::string& directory, const RocksOptions& wanted)
-    : resumer_(std::make_unique<Resumer>(wanted.on_problem)),
+    : resumer_(std::make_unique<RocksResumer>(wanted.on_problem)),
       listener_(std::make_shared<Listener>(*resumer_)) {
   rocksdb::Options options = options_for(wanted);
   options.listeners.push_back(listener_);
   std::error_code failed;
-  if (!fs::exists(directory, failed)) make_store(directory, options, wanted.owner);
+  const fs::space_info disk = fs::space(fs::path(directory).parent_path(), failed);
+  configure_layout(options, failed ? 0 : disk.capacity);
+  if (!fs::exists(directory, failed) && !failed) make_store(directory, options, wanted.owner);
   if (!fs::exists(directory + "/CURRENT", failed))
     throw Damage(directory + "/CURRENT", "is missing");
   open(directory, options);
@@ -298,6 +234,7 @@ RocksStore::RocksStore(const std::string& directory, const RocksOptions& wanted)
   rocksdb::Status status = get_index(*db_, {}, applied_);
   if (!status.ok()) throw Damage(directory, status.ToString());
   listener_->reached(applied_);
+  reclaimer_ = std::make_unique<RocksReclaimer>(*db_);
   resumer_->start(*db_);
 }
 
@@ -309,8 +246,11 @@ void RocksStore::open(const std::string& directory, const rocksdb::Options& opti
 }
 
 RocksStore::~RocksStore() {
+  reclaimer_.reset();
   resumer_->stop();
-  if (!resumer_->is_failing()) db_->Flush({});
+  rocksdb::FlushOptions options;
+  options.allow_write_stall = true;  // does not wait for compactions, which may be failing
+  if (!resumer_->is_failing()) db_->Flush(options);
 }
 
 result<std::optional<std::string>> RocksStore::get(std::string_view key) const {
@@ -332,29 +272,30 @@ std::unique_ptr<Cursor> RocksStore::range(std::string_view first, std::string_vi
 
 error_code RocksStore::apply(const Batch& batch, std::uint64_t index) {
   CANOPY_ASSERT(index > applied_);
-  rocksdb::WriteBatch writes;
-  for (const Batch::Write& write : batch.writes()) {
-    std::string_view key = write.key;
-    CANOPY_ASSERT(key >= first_user_key || write.kind == Batch::Kind::erase_range);
-    switch (write.kind) {
-      case Batch::Kind::put: writes.Put(slice(key), write.value); break;
-      case Batch::Kind::erase: writes.Delete(slice(key)); break;
-      case Batch::Kind::erase_put_once: writes.SingleDelete(slice(key)); break;
-      case Batch::Kind::erase_range:
-        key = std::max(key, first_user_key);
-        if (key < write.value) writes.DeleteRange(slice(key), write.value);
-        break;
-    }
+  RocksBatch translated = translate_batch(batch, *db_);
+  translated.writes.Put(slice(applied_key), encode_index(index));
+  const rocksdb::Status status = db_->Write(write_options(), &translated.writes);
+  if (!status.ok()) {
+    // The listener does not hear of every error that stops writes.
+    if (!resumer_->is_failing())
+      resumer_->report_error("the store cannot write: " + status.ToString(), false);
+    return error_of(status);
   }
-  writes.Put(slice(applied_key), encode_index(index));
-  rocksdb::Status status = db_->Write(write_options(), &writes);
-  if (status.ok()) applied_ = index;
-  return error_of(status);
+  applied_ = index;
+  reclaimer_->note_erasures(batch, translated.range_tombstones > 0);
+  range_tombstones_ += translated.range_tombstones;
+  if (range_tombstones_ >= buffered_range_tombstones_max) flush();
+  return {};
 }
+
+bool RocksStore::needs_reopening() const { return resumer_->has_given_up(); }
+std::uint64_t RocksStore::working_bytes() const { return bytes_for_next_merge(*db_); }
+void RocksStore::set_space_low(bool low) { reclaimer_->set_space_low(low); }
 
 std::uint64_t RocksStore::persisted() const { return listener_->persisted(); }
 
 void RocksStore::flush() {
+  range_tombstones_ = 0;
   rocksdb::FlushOptions options;
   options.wait = false;
   options.allow_write_stall = true;  // or it would wait

@@ -7,7 +7,7 @@
 //
 // apply() blocks when RocksDB cannot keep up. It fails when the disk does, once the
 // write buffers are full, until the disk works again; reads are served meanwhile.
-// One thread; in the background there are RocksDB's, and one that makes it try again.
+// One thread; in the background there are RocksDB's, the resumer's and the reclaimer's.
 #pragma once
 
 #include <atomic>
@@ -25,6 +25,9 @@ struct Options;
 }  // namespace rocksdb
 
 namespace canopy::store {
+
+class RocksReclaimer;
+class RocksResumer;
 
 struct RocksOptions {
   Owner owner;
@@ -52,16 +55,20 @@ class RocksStore final : public KeyValueStore {
   std::uint64_t persisted() const override;
   std::string problem() const override { return problem_; }
   void flush() override;
+  bool needs_reopening() const override;
+  std::uint64_t working_bytes() const override;
+  void set_space_low(bool low) override;
 
  private:
-  class Resumer;
   class Listener;
 
   void open(const std::string& directory, const rocksdb::Options& options);
 
-  std::unique_ptr<Resumer> resumer_;
+  std::unique_ptr<RocksResumer> resumer_;
   std::shared_ptr<Listener> listener_;
   std::unique_ptr<rocksdb::DB> db_;
+  std::unique_ptr<RocksReclaimer> reclaimer_;
+  std::size_t range_tombstones_ = 0;  // written since the last call of flush()
   std::uint64_t applied_ = 0;
   mutable std::string problem_;
 };

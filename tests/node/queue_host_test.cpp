@@ -203,6 +203,22 @@ TEST(QueueHost, WaitsWithTheBatchThatTheStoreRefuses) {
   EXPECT_EQ(received->bodies(), Texts{"m"});
 }
 
+TEST(QueueHost, AnswersCallsWhenTheStoreKeepsRefusingTheirBatch) {
+  HostLoop loop;
+  loop.create_queue("q");
+  loop.store.faults.apply_error = 1;
+  const auto sent = loop.send("q", "m");
+  loop.settle();
+  loop.advance(milliseconds(5000));
+  loop.settle();
+  EXPECT_TRUE(sent->refused());
+  loop.store.faults.apply_error = 0;
+  loop.advance(milliseconds(200));
+  loop.settle();
+  EXPECT_TRUE(sent->refused());
+  EXPECT_EQ(loop.host->problem(), "");
+}
+
 TEST(QueueHost, GoesOnWithANewMachineWhenTheStoreCouldNotBeRead) {
   HostLoop loop;
   loop.create_queue("q");

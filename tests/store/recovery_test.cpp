@@ -12,6 +12,7 @@
 #include "store/check.hpp"
 #include "store/damage.hpp"
 #include "store/loop.hpp"
+#include "store/noise.hpp"
 #include "store/scratch_directory.hpp"
 
 namespace canopy::store {
@@ -57,7 +58,7 @@ class RecoveryTest : public testing::Test {
   }
 
   static std::string key(std::uint64_t index) {
-    return "key " + std::to_string(index) + std::string(1000, 'x');
+    return "key " + std::to_string(index) + noise(1000, index);
   }
 
   // The files as they are now: what a killed process leaves.

@@ -13,6 +13,7 @@
 #include <gtest/gtest.h>
 
 #include "store/damage.hpp"
+#include "store/noise.hpp"
 #include "store/scratch_directory.hpp"
 
 namespace canopy::store {
@@ -172,6 +173,28 @@ TEST_F(RocksStoreTest, WhatIsErasedLaterIsCompactedAway) {
   EXPECT_LE(bytes_of_tables(), full / 4);
 }
 
+TEST_F(RocksStoreTest, ReturnsTheSpaceOfAnErasedRangeWithoutFurtherWrites) {
+  open();
+  for (unsigned i = 0; i < 300; ++i) put("key" + std::to_string(i), noise(10'000, i));
+  open();
+  Batch batch;
+  batch.erase_range("key", "kez");
+  ASSERT_FALSE(store_->apply(batch, store_->applied() + 1));
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+  while (bytes_of_tables() > 300'000 && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::yield();
+  EXPECT_LE(bytes_of_tables(), 300'000U);
+}
+
+TEST_F(RocksStoreTest, FlushesWhenRangeTombstonesAccumulate) {
+  open();
+  Batch batch;
+  batch.put("key", "x");
+  batch.erase_range("key", "kez");
+  for (std::uint64_t index = 1; index <= 128; ++index) ASSERT_FALSE(store_->apply(batch, index));
+  EXPECT_TRUE(wait_until_persisted(128));
+}
+
 TEST_F(RocksStoreTest, HidesItsOwnKeys) {
   open();
   put("a", "1");
@@ -242,7 +265,7 @@ TEST_F(RocksStoreTest, FailsAndServesReadsWhileItCannotWriteAndRecoversByItself)
   auto apply_next = [&] {
     std::uint64_t index = store_->applied() + 1;
     Batch batch;
-    batch.put("b" + std::to_string(index), std::string(10'000, 'x'));
+    batch.put("b" + std::to_string(index), noise(10'000, index));
     return store_->apply(batch, index);
   };
   {
@@ -268,7 +291,7 @@ TEST_F(RocksStoreTest, ClosesWhileItCannotWrite) {
     open();
     {
       FileLimit limit(20'000);
-      put("a" + std::to_string(pause_ms), std::string(100'000, 'x'));
+      put("a" + std::to_string(pause_ms), noise(100'000, 1));
       store_->flush();
       auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
       while (!was_told("cannot write") && std::chrono::steady_clock::now() < deadline)

@@ -1,0 +1,33 @@
+// Exponential backoff between attempts. Reads no clock. Not thread-safe.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+
+namespace canopy::store {
+
+class Backoff {
+ public:
+  using Pause = std::chrono::milliseconds;
+
+  Backoff(Pause first, Pause longest) : first_(first), longest_(longest) {}
+
+  // Returns the pause after a failure at `now`. It doubles with each failure, and starts over
+  // when there was none for twice the longest pause.
+  template <class TimePoint>
+  Pause after_failure(TimePoint now) {
+    const auto time = std::chrono::duration_cast<Pause>(now.time_since_epoch());
+    const bool recent = time - last_failure_ <= 2 * longest_;
+    pause_ = recent ? std::clamp(2 * pause_, first_, longest_) : first_;
+    last_failure_ = time;
+    return pause_;
+  }
+
+ private:
+  Pause first_;
+  Pause longest_;
+  Pause pause_{};
+  Pause last_failure_{};
+};
+
+}  // namespace canopy::store
