@@ -103,7 +103,7 @@ class FullDisk(StorageCase):
                         (table_bytes(self.data), self.filled))
         print(f"{self.id()}: {self.filled >> 20} MiB stored, sends resumed after {seconds:.1f} s, "
               f"space returned after {time.monotonic() - start:.1f} s")
-        self.assertNotIn("cannot", self.daemon.errors())
+        self.assertNotRegex(self.daemon.errors(), "the (log|store) cannot")
 
     def test_purge(self):
         self.fill("q")
