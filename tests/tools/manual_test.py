@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The examples in the README and the manual work, and the option list is current."""
+"""The examples in the README and the manual work, and their links and option list are current."""
 import contextlib
 import os
 import pathlib
@@ -24,6 +24,11 @@ def console_steps(text):
         for step in re.split(r"^\$ ", block.replace("\\\n", ""), flags=re.MULTILINE)[1:]:
             command, *output = step.splitlines()
             yield command, output
+
+
+def anchors(page):
+    headings = re.findall(r"^#+ (.*)", page.read_text(encoding="utf-8"), re.MULTILINE)
+    return [re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings]
 
 
 class Manual(unittest.TestCase):
@@ -61,6 +66,16 @@ class Manual(unittest.TestCase):
 
     def test_option_list_is_current(self):
         subprocess.run([SOURCE / "scripts/update-option-docs", "--bin", BIN, "--check"], check=True)
+
+    def test_links_resolve(self):
+        for page in [*SOURCE.glob("*.md"), *SOURCE.glob("docs/*.md")]:
+            text = page.read_text(encoding="utf-8")
+            for path, anchor in re.findall(r"\]\(([\w./-]*)(?:#([\w-]+))?\)", text):
+                with self.subTest(page=page.name, path=path, anchor=anchor):
+                    target = page.parent / path if path else page
+                    self.assertTrue(target.exists())
+                    if anchor:
+                        self.assertIn(anchor, anchors(target))
 
 
 if __name__ == "__main__":
