@@ -17,8 +17,8 @@
 #include "gateway/failure.hpp"
 #include "gateway/member_name.hpp"
 #include "gateway/queue_url.hpp"
-#include "queue/actions.hpp"
-#include "queue/message_checks.hpp"
+#include "queue/api/actions.hpp"
+#include "queue/validation/message_checks.hpp"
 
 namespace canopy::gateway {
 

@@ -7,7 +7,7 @@
 #include "gateway/failure.hpp"
 #include "gateway/http_request.hpp"
 #include "gateway/queue_url.hpp"
-#include "queue/actions.hpp"
+#include "queue/api/actions.hpp"
 
 namespace canopy::gateway {
 

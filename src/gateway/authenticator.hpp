@@ -16,7 +16,7 @@
 #include "gateway/failure.hpp"
 #include "gateway/http_request.hpp"
 #include "gateway/signature.hpp"
-#include "queue/actions.hpp"
+#include "queue/api/actions.hpp"
 
 namespace canopy::gateway {
 

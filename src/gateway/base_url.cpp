@@ -2,7 +2,7 @@
 
 #include "gateway/http_text.hpp"
 #include "gateway/percent.hpp"
-#include "queue/arn.hpp"
+#include "queue/api/arn.hpp"
 
 namespace canopy::gateway {
 

@@ -8,7 +8,7 @@
 #include "base/text.hpp"
 #include "gateway/base_url.hpp"
 #include "gateway/http_text.hpp"
-#include "queue/wildcard.hpp"
+#include "queue/text/wildcard.hpp"
 
 namespace canopy::gateway {
 

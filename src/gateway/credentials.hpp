@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "queue/actions.hpp"
+#include "queue/api/actions.hpp"
 
 namespace canopy::gateway {
 

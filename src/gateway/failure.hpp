@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "queue/error.hpp"
+#include "queue/api/error.hpp"
 
 namespace canopy::gateway {
 

@@ -11,7 +11,7 @@
 
 #include "gateway/base_url.hpp"
 #include "gateway/http_request.hpp"
-#include "queue/ip_range.hpp"
+#include "queue/text/ip_range.hpp"
 
 namespace canopy::gateway {
 

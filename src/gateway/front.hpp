@@ -23,7 +23,7 @@
 #include "gateway/refusal_log.hpp"
 #include "gateway/service.hpp"
 #include "gateway/statistics.hpp"
-#include "queue/actions.hpp"
+#include "queue/api/actions.hpp"
 
 namespace canopy::gateway {
 

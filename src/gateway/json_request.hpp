@@ -7,7 +7,7 @@
 
 #include "gateway/action_reader.hpp"
 #include "gateway/failure.hpp"
-#include "queue/actions.hpp"
+#include "queue/api/actions.hpp"
 
 namespace canopy::gateway {
 

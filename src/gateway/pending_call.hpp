@@ -13,7 +13,7 @@
 #include <boost/asio/io_context.hpp>
 
 #include "gateway/service.hpp"
-#include "queue/actions.hpp"
+#include "queue/api/actions.hpp"
 
 namespace canopy::gateway {
 

@@ -8,7 +8,7 @@
 #include "base/text.hpp"
 #include "gateway/base_url.hpp"
 #include "gateway/percent.hpp"
-#include "queue/arn.hpp"
+#include "queue/api/arn.hpp"
 
 namespace canopy::gateway {
 

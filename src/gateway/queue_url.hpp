@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "queue/actions.hpp"
+#include "queue/api/actions.hpp"
 
 namespace canopy::gateway {
 

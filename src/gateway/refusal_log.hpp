@@ -9,7 +9,7 @@
 #include <mutex>
 #include <string_view>
 
-#include "queue/rate_limit.hpp"
+#include "queue/api/rate_limit.hpp"
 
 namespace canopy::gateway {
 

@@ -8,7 +8,7 @@
 #include "gateway/failure.hpp"
 #include "gateway/member_name.hpp"
 #include "gateway/queue_url.hpp"
-#include "queue/actions.hpp"
+#include "queue/api/actions.hpp"
 
 namespace canopy::gateway {
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "queue/actions.hpp"
+#include "queue/api/actions.hpp"
 
 namespace canopy::gateway {
 

@@ -9,8 +9,8 @@
 
 #include <canopy/inspect.hpp>
 
-#include "node/operation.hpp"
 #include "node/tree_walk.hpp"
+#include "runtime/operation.hpp"
 #include "scribe/overlay_peer.hpp"
 
 namespace canopy::node {

@@ -3,7 +3,7 @@
 #include <canopy/node.hpp>
 
 #include "node/node_core.hpp"
-#include "node/open_request.hpp"
+#include "node/subscriptions/open_request.hpp"
 
 namespace canopy {
 namespace detail {

@@ -6,8 +6,8 @@
 
 #include "net/clock.hpp"
 #include "net/listen_error.hpp"
+#include "node/convert/values.hpp"
 #include "node/overlay_config.hpp"
-#include "node/values.hpp"
 
 namespace canopy::detail {
 namespace {

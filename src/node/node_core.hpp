@@ -13,13 +13,13 @@
 #include <canopy/node.hpp>
 #include <canopy/options.hpp>
 
-#include "node/data_directory.hpp"
-#include "node/event_loop.hpp"
-#include "node/group_files.hpp"
-#include "node/known_peers.hpp"
-#include "node/mailbox.hpp"
+#include "node/disk/data_directory.hpp"
+#include "node/disk/group_files.hpp"
+#include "node/disk/known_peers.hpp"
 #include "node/overlay.hpp"
 #include "node/publish_intake.hpp"
+#include "runtime/event_loop.hpp"
+#include "runtime/mailbox.hpp"
 
 namespace canopy::detail {
 

@@ -11,12 +11,12 @@
 #include "base/assert.hpp"
 #include "base/option_value.hpp"
 #include "net/log.hpp"
-#include "node/advertise.hpp"
-#include "node/entropy.hpp"
+#include "node/bootstrap/advertise.hpp"
+#include "node/convert/values.hpp"
 #include "node/overlay_config.hpp"
-#include "node/values.hpp"
 #include "pastry/body_peers.hpp"
 #include "pastry/self_tuning.hpp"
+#include "runtime/entropy.hpp"
 
 namespace canopy::node {
 namespace {

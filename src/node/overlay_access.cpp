@@ -4,10 +4,10 @@
 
 #include <canopy/error.hpp>
 
-#include "node/access_text.hpp"
+#include "node/convert/access_text.hpp"
+#include "node/convert/values.hpp"
 #include "node/overlay.hpp"
 #include "node/overlay_refusal.hpp"
-#include "node/values.hpp"
 
 namespace canopy::node {
 

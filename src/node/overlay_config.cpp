@@ -4,7 +4,7 @@
 
 #include "base/option_value.hpp"
 #include "base/text.hpp"
-#include "node/access_text.hpp"
+#include "node/convert/access_text.hpp"
 
 namespace canopy::node {
 namespace {

@@ -6,11 +6,11 @@
 #include <canopy/error.hpp>
 
 #include "base/text.hpp"
-#include "node/access_text.hpp"
-#include "node/open_request.hpp"
+#include "node/convert/access_text.hpp"
+#include "node/convert/values.hpp"
 #include "node/overlay.hpp"
 #include "node/overlay_refusal.hpp"
-#include "node/values.hpp"
+#include "node/subscriptions/open_request.hpp"
 #include "wire/content.hpp"
 
 namespace canopy::node {

@@ -11,7 +11,7 @@
 
 #include <canopy/publish.hpp>
 
-#include "node/operation.hpp"
+#include "runtime/operation.hpp"
 
 namespace canopy::node {
 

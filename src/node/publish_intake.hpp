@@ -14,8 +14,8 @@
 
 #include <canopy/node.hpp>
 
-#include "node/mailbox.hpp"
 #include "node/publish_handlers.hpp"
+#include "runtime/mailbox.hpp"
 #include "wire/batch.hpp"
 
 namespace canopy::node {

@@ -4,7 +4,7 @@
 
 #include <canopy/error.hpp>
 
-#include "node/values.hpp"
+#include "node/convert/values.hpp"
 
 namespace canopy::node {
 

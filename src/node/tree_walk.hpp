@@ -12,7 +12,7 @@
 
 #include <canopy/inspect.hpp>
 
-#include "node/operation.hpp"
+#include "runtime/operation.hpp"
 #include "scribe/scribe.hpp"
 #include "wire/env.hpp"
 

@@ -4,15 +4,15 @@
 #include <limits>
 #include <type_traits>
 
-#include "queue/administration.hpp"
-#include "queue/bridging.hpp"
-#include "queue/housekeeping.hpp"
-#include "queue/keys.hpp"
-#include "queue/move_tasks.hpp"
-#include "queue/moving.hpp"
-#include "queue/receiving.hpp"
-#include "queue/removing.hpp"
-#include "queue/sending.hpp"
+#include "queue/format/keys.hpp"
+#include "queue/handlers/administration.hpp"
+#include "queue/handlers/bridging.hpp"
+#include "queue/handlers/housekeeping.hpp"
+#include "queue/handlers/move_tasks.hpp"
+#include "queue/handlers/moving.hpp"
+#include "queue/handlers/receiving.hpp"
+#include "queue/handlers/removing.hpp"
+#include "queue/handlers/sending.hpp"
 
 namespace canopy::queue {
 

@@ -26,7 +26,7 @@
 #include <vector>
 
 #include "base/time.hpp"
-#include "queue/host.hpp"
+#include "queue/state/host.hpp"
 #include "store/key_value_store.hpp"
 
 namespace canopy::queue {

@@ -18,13 +18,13 @@
 
 #include "pastry/application.hpp"
 #include "pastry/pastry.hpp"
-#include "scribe/access_control.hpp"
-#include "scribe/config.hpp"
-#include "scribe/counters.hpp"
-#include "scribe/events.hpp"
-#include "scribe/group_name.hpp"
-#include "scribe/operations.hpp"
-#include "scribe/order_history.hpp"
+#include "scribe/common/access_control.hpp"
+#include "scribe/common/config.hpp"
+#include "scribe/common/counters.hpp"
+#include "scribe/common/events.hpp"
+#include "scribe/common/group_name.hpp"
+#include "scribe/common/operations.hpp"
+#include "scribe/state/order_history.hpp"
 #include "wire/env.hpp"
 
 namespace canopy::scribe {

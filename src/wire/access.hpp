@@ -30,7 +30,7 @@ inline constexpr std::size_t ancestors_max = 32;  // versions
 
 // Each version has a mark of its own, and tells the latest of those that it was
 // made from (the newest last): so one can tell whether of two lists one has come
-// from the other, or whether they were changed apart (scribe/access.hpp).
+// from the other, or whether they were changed apart (scribe/common/access.hpp).
 struct AccessList {
   Grant publish = {};
   Grant join = {};

@@ -164,7 +164,7 @@ struct Publish {
   bool waits_for_credit = false;  // the publisher understands PublishHeld
 };
 
-// How an anycast is shared among equally near members (scribe/anycast_balancer.hpp).
+// How an anycast is shared among equally near members (scribe/request/anycast_balancer.hpp).
 enum class AnycastPhase : std::uint8_t {
   search = 0,   // the first member with room takes it
   ascend = 1,   // it travels up the tree while the parent is near
@@ -214,7 +214,7 @@ struct GroupChangeReply {
   std::vector<GroupState> states = {};  // the group as it is now; none if there is none
 };
 
-// How far a best-effort group's multicasts have got, in loss numbers (scribe/loss_meter.hpp).
+// How far a best-effort group's multicasts have got, in loss numbers (scribe/state/loss_meter.hpp).
 struct StreamState {
   std::uint64_t latest = 0;    // 0 if unknown
   std::uint64_t previous = 0;  // the previous root's last number, if it handed over
@@ -321,7 +321,7 @@ struct Asking {
 };
 
 // Along the tree's edges. In a best-effort group the epoch is 0, and the sequence
-// a number by which members count what they miss (scribe/loss_meter.hpp).
+// a number by which members count what they miss (scribe/state/loss_meter.hpp).
 struct Multicast {
   Id group = {};
   MessageId id = {};
@@ -618,7 +618,7 @@ struct StreamUpdate {
   StreamState stream = {};
 };
 
-// --- Flow control (scribe/flow_control.hpp) ---
+// --- Flow control (scribe/flow/flow_control.hpp) ---
 
 // Follows a stretch of multicasts down a tree edge. Marks grow.
 struct CreditRequest {

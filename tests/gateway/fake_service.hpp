@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "gateway/service.hpp"
-#include "queue/actions.hpp"
+#include "queue/api/actions.hpp"
 
 namespace canopy::gateway {
 

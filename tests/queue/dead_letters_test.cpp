@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "base/base64.hpp"
-#include "queue/arn.hpp"
+#include "queue/api/arn.hpp"
 #include "queue/loop.hpp"
 
 namespace canopy::queue {

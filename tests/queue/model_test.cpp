@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.hpp"
-#include "queue/arn.hpp"
+#include "queue/api/arn.hpp"
 #include "queue/loop.hpp"
 #include "support/seeds.hpp"
 

@@ -10,7 +10,7 @@
 
 #include <canopy/error.hpp>
 
-#include "scribe/access.hpp"
+#include "scribe/common/access.hpp"
 #include "scribe/mini_net.hpp"
 
 namespace canopy::scribe::test {

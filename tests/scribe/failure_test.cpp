@@ -6,7 +6,7 @@
 
 #include <canopy/error.hpp>
 
-#include "scribe/tree_test.hpp"
+#include "scribe/tree/tree_test.hpp"
 
 namespace canopy::scribe::test {
 namespace {

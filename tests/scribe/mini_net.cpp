@@ -8,7 +8,7 @@
 #include <canopy/error.hpp>
 
 #include "base/assert.hpp"
-#include "scribe/access.hpp"
+#include "scribe/common/access.hpp"
 #include "wire/split.hpp"
 
 namespace canopy::scribe::test {

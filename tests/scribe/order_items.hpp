@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "scribe/order_stream.hpp"
+#include "scribe/state/order_stream.hpp"
 
 namespace canopy::scribe::test {
 

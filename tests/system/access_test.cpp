@@ -15,7 +15,7 @@
 #include <canopy/access.hpp>
 #include <canopy/error.hpp>
 
-#include "node/access_text.hpp"
+#include "node/convert/access_text.hpp"
 #include "system/cluster.hpp"
 #include "system/figures.hpp"
 #include "system/told.hpp"

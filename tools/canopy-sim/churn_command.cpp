@@ -10,7 +10,7 @@
 #include "canopy-sim/commands.hpp"
 #include "canopy-sim/trace_file.hpp"
 #include "common/progress_bar.hpp"
-#include "sim/churn_experiment.hpp"
+#include "sim/experiments/churn_experiment.hpp"
 
 namespace canopy::tools {
 

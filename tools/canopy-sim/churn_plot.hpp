@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "sim/churn_experiment.hpp"
+#include "sim/experiments/churn_experiment.hpp"
 
 namespace canopy::tools {
 

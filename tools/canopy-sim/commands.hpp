@@ -4,10 +4,10 @@
 
 #include <string>
 
-#include "sim/churn_experiment.hpp"
-#include "sim/disaster_experiment.hpp"
-#include "sim/ring_experiment.hpp"
-#include "sim/scribe_experiment.hpp"
+#include "sim/experiments/churn_experiment.hpp"
+#include "sim/experiments/disaster_experiment.hpp"
+#include "sim/experiments/ring_experiment.hpp"
+#include "sim/experiments/scribe_experiment.hpp"
 
 namespace canopy::tools {
 

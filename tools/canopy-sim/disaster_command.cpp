@@ -10,7 +10,7 @@
 #include "canopy-sim/resident_memory.hpp"
 #include "canopy-sim/trace_file.hpp"
 #include "common/progress_bar.hpp"
-#include "sim/disaster_experiment.hpp"
+#include "sim/experiments/disaster_experiment.hpp"
 
 namespace canopy::tools {
 

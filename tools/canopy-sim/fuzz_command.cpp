@@ -13,7 +13,7 @@
 #include "canopy-sim/commands.hpp"
 #include "canopy-sim/trace_file.hpp"
 #include "common/progress_bar.hpp"
-#include "sim/fuzz_run.hpp"
+#include "sim/fuzz/fuzz_run.hpp"
 
 namespace canopy::tools {
 

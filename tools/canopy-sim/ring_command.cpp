@@ -9,7 +9,7 @@
 #include "canopy-sim/resident_memory.hpp"
 #include "canopy-sim/trace_file.hpp"
 #include "common/progress_bar.hpp"
-#include "sim/ring_experiment.hpp"
+#include "sim/experiments/ring_experiment.hpp"
 
 namespace canopy::tools {
 

@@ -6,7 +6,7 @@
 #include "base/user_file.hpp"
 #include "canopy-sim/commands.hpp"
 #include "canopy-sim/trace_file.hpp"
-#include "sim/scenario_runner.hpp"
+#include "sim/scenario/scenario_runner.hpp"
 
 namespace canopy::tools {
 

@@ -13,7 +13,7 @@
 #include "canopy-sim/resident_memory.hpp"
 #include "canopy-sim/scribe_plots.hpp"
 #include "common/progress_bar.hpp"
-#include "sim/scribe_experiment.hpp"
+#include "sim/experiments/scribe_experiment.hpp"
 
 namespace canopy::tools {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/scribe_figures.hpp"
+#include "sim/experiments/scribe_figures.hpp"
 
 namespace canopy::tools {
 

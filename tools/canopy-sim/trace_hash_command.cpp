@@ -7,7 +7,7 @@
 #include <system_error>
 
 #include "canopy-sim/commands.hpp"
-#include "sim/trace.hpp"
+#include "sim/engine/trace.hpp"
 
 namespace canopy::tools {
 

@@ -14,7 +14,7 @@
 #include "canopy/header_arguments.hpp"
 #include "common/cli.hpp"
 #include "common/whole_number.hpp"
-#include "node/control_path.hpp"
+#include "control/control_path.hpp"
 
 namespace canopy::tools {
 

@@ -7,9 +7,9 @@
 #include "common/escaped.hpp"
 #include "common/short_slices.hpp"
 #include "common/standard_files.hpp"
-#include "node/config_check.hpp"
-#include "node/daemon.hpp"
-#include "node/store_check.hpp"
+#include "daemon/config_check.hpp"
+#include "daemon/daemon.hpp"
+#include "daemon/store_check.hpp"
 
 namespace {
 

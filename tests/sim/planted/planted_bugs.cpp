@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "pastry/planted_bug.hpp"
-#include "scribe/planted_bug.hpp"
+#include "scribe/common/planted_bug.hpp"
 
 namespace canopy {
 

@@ -1,0 +1,110 @@
+#include "daemon/config_check.hpp"
+
+#include <filesystem>
+
+#include <boost/asio/io_context.hpp>
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "control/control_path.hpp"
+#include "daemon/daemon_log.hpp"
+#include "net/tcp_listener.hpp"
+#include "node/disk/data_directory.hpp"
+#include "node/disk/durable_file.hpp"
+#include "node/overlay_config.hpp"
+#include "queue/api/md5.hpp"
+#include "service/declared_queues.hpp"
+#include "service/gateway_options.hpp"
+#include "store/recovery.hpp"
+
+namespace canopy::node {
+namespace {
+
+namespace fs = std::filesystem;
+
+void require_writable_directory(const fs::path& directory, const std::string& purpose) {
+  if (::faccessat(AT_FDCWD, (directory / ".").c_str(), W_OK | X_OK, AT_EACCESS) == 0) return;
+  const std::string cause = last_error().message();
+  throw StartError(fmt::format("cannot use {}: {}: {}", purpose, directory.string(), cause));
+}
+
+void check_data_option(const NodeOptions& options) {
+  if (options.data_directory.empty()) return;
+  fs::path existing = fs::absolute(options.data_directory);
+  std::error_code ignored;
+  while (fs::symlink_status(existing, ignored).type() == fs::file_type::not_found)
+    existing = existing.parent_path();
+  require_writable_directory(existing, "the data directory " + options.data_directory);
+  DataDirectory::check(options.data_directory, wanted_identity(options));
+}
+
+void check_control_option(const DaemonSettings& settings) {
+  const std::string path = control_path(settings);
+  const fs::path directory = fs::absolute(path).lexically_normal().parent_path();
+  std::error_code ignored;
+  if (!fs::exists(directory, ignored)) {
+    // A start creates the default directory, and the data directory with its parents.
+    if (path == default_control_path()) return;
+    if (!settings.data.empty() && (fs::absolute(settings.data).lexically_normal() / "")
+                                      .string()
+                                      .starts_with((directory / "").string()))
+      return;
+  }
+  require_writable_directory(directory, "the control socket " + path);
+  prepare_control_directory(path);  // the directory exists, so this only checks it
+  const fs::file_status status = fs::symlink_status(path, ignored);
+  if (fs::exists(status) && !fs::is_socket(status))
+    throw StartError(fmt::format("control socket {}: the file exists and is not a socket", path));
+}
+
+// Binds to a free port, because the running daemon may hold the configured one.
+void check_listen_host(const Endpoint& endpoint, std::string_view option) {
+  boost::asio::io_context io;
+  const net::TcpListener listener(
+      io, {endpoint.host, 0}, [](auto) {}, option);
+}
+
+void check_listen_options(const DaemonSettings& settings) {
+  const Endpoint& peers = settings.listen;
+  check_listen_host(peers, "--listen");
+  if (!settings.gateway.listen) return;
+  const Endpoint& queues = *settings.gateway.listen;
+  check_listen_host(queues, "--gateway");
+  const auto is_wildcard = [](const Endpoint& at) {
+    return at.host == "0.0.0.0" || at.host == "::";
+  };
+  const bool overlap = peers.host == queues.host || is_wildcard(peers) || is_wildcard(queues);
+  if (overlap && peers.port != 0 && peers.port == queues.port)
+    throw StartError(fmt::format("--listen and --gateway both use port {}", peers.port));
+}
+
+std::string find_gateway_problem(const DaemonSettings& settings) {
+  const GatewayOptions options = to_gateway_options(settings.gateway);
+  if (std::string problem = problem_with_files(options, settings.cluster); !problem.empty())
+    return problem;
+  std::error_code ignored;
+  const bool has_store =
+      !settings.data.empty() && fs::exists(store::store_directory(settings.data), ignored);
+  return problem_with_declared_queues(options, has_store);
+}
+
+}  // namespace
+
+std::string find_start_problem(const DaemonSettings& settings) {
+  const DaemonLog log(settings.log_level);  // sends warnings to standard error
+  const NodeOptions options = to_node_options(settings);
+  if (std::string problem = problem_with(options); !problem.empty()) return problem;
+  try {
+    if (settings.gateway.listen) queue::Md5::require();  // before anything else uses OpenSSL
+    check_data_option(options);
+    check_control_option(settings);
+    check_listen_options(settings);
+  } catch (const std::runtime_error& error) {
+    return error.what();
+  }
+  if (!settings.gateway.listen) return {};
+  return find_gateway_problem(settings);
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,95 @@
+// The groups whose trees contain this node, its tree neighbours, and the recent changes to both.
+// Not thread-safe.
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "scribe/common/environment.hpp"
+#include "scribe/state/group.hpp"
+#include "scribe/state/last_store.hpp"
+#include "scribe/state/neighbors.hpp"
+
+namespace canopy::scribe {
+
+class GroupTable {
+ public:
+  explicit GroupTable(Environment& env)
+      : order_room{HistoryRoom(env.config.history_node_bytes_max),
+                   Quota(env.config.held_items_max, env.config.held_items_bytes_max)},
+        neighbors(env.config),
+        env_(env) {}
+
+  OrderStream::Room order_room;
+  std::map<Id, Group> groups;
+  Neighbors neighbors;
+  LastStore last;
+  bool overload_stays = false;  // this node has tried to get rid of children, in vain
+  // Groups in which this node has got a child, a parent or a role, or lost it,
+  // since PathCollapse looked last.
+  std::vector<Id> changed_places;
+
+  struct MemberNews {
+    Id group;
+    PeerRef left;
+  };
+  std::vector<MemberNews> member_news;  // since MemberCounts looked last
+
+  Group* find(const Id& id) {
+    const auto found = groups.find(id);
+    return found == groups.end() ? nullptr : &found->second;
+  }
+  const Group* find(const Id& id) const {
+    const auto found = groups.find(id);
+    return found == groups.end() ? nullptr : &found->second;
+  }
+
+  // Returns a copy of the ids, so the caller may erase groups while it iterates.
+  template <class Predicate>
+  std::vector<Id> groups_where(Predicate matches) const {
+    std::vector<Id> ids;
+    for (const auto& [id, group] : groups) {
+      if (matches(group)) ids.push_back(id);
+    }
+    return ids;
+  }
+  std::vector<Id> group_ids() const {
+    return groups_where([](const Group&) { return true; });
+  }
+
+  // The members in this node's subtree may be others now. `left`: a child that has.
+  void members_changed(const Id& id, PeerRef left = {}) {
+    if (!env_.config.maintenance) return;
+    member_news.push_back({id, left});
+  }
+
+  // What has changed in a tree is known all the way up after so long: word of it takes
+  // a moment for each level, and a lost one is told again after two heartbeats.
+  Duration settling_time() const { return 4 * env_.config.heartbeat_interval; }
+  // For so long members of the subtree may be counted elsewhere, too, or nowhere.
+  void unsettle(Group& group, const Id& id, Duration span) {
+    group.unsettled_until = std::max(group.unsettled_until, env_.now() + span);
+    members_changed(id);
+  }
+  void unsettle(Group& group, const Id& id) { unsettle(group, id, settling_time()); }
+
+  // A message of the group has come through the tree, or begins here.
+  void passed(const wire::Multicast& message) {
+    last.passed(message, env_.config, env_.now(), env_.counters);
+    env_.start_timer(last.settle_at());
+  }
+
+  void place_changed(const Id& id) {
+    if (env_.config.path_collapse && env_.config.maintenance) changed_places.push_back(id);
+  }
+
+  void add_edge(PeerRef peer, Side side, const Edge& edge) {
+    neighbors.add(peer, side, edge, env_.now());
+    env_.start_timer(neighbors.next_deadline());
+  }
+
+ private:
+  Environment& env_;
+};
+
+}  // namespace canopy::scribe
