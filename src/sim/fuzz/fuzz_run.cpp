@@ -567,13 +567,22 @@ void FuzzRunner::end_faults() {
   for (NodeIndex node = 0; node < plan_.nodes; ++node) simulation_->set_clock_drift(node, 0);
   // Whoever still joins, or is alone, may know none that lives: as if a seed came back.
   const std::vector<NodeIndex> members = active_but(no_node);
+  // A daemon keeps trying its seeds, so two isolated nodes do not end up knowing only each other.
+  const auto is_isolated = [this](NodeIndex node) {
+    return simulation_->peer(node).pastry().leaf_set().all().size() <= 1;
+  };
+  const auto connected = std::ranges::find_if_not(members, is_isolated);
+  const auto pick_seed = [&] {
+    const NodeIndex drawn = members[random_.below(members.size())];
+    return is_isolated(drawn) && connected != members.end() ? *connected : drawn;
+  };
   for (NodeIndex node = 0; node < plan_.nodes && !members.empty(); ++node) {
     if (simulation_->state(node) != NodeState::running) continue;
     pastry::Pastry& pastry = simulation_->peer(node).pastry();
     if (!simulation_->active(node)) {
-      simulation_->add_contact(node, members[random_.below(members.size())]);
-    } else if (pastry.leaf_set().empty()) {
-      pastry.meet(simulation_->ref(members[random_.below(members.size())]));
+      simulation_->add_contact(node, pick_seed());
+    } else if (is_isolated(node)) {
+      pastry.meet(simulation_->ref(pick_seed()));
     }
   }
 }
