@@ -62,7 +62,8 @@ control::Status Daemon::status() {
 }
 
 std::uint64_t Daemon::counter(const std::string& name) {
-  for (const control::Counter& counter : status().counters())
+  const control::Status current = status();
+  for (const control::Counter& counter : current.counters())
     if (counter.name() == name) return counter.value();
   throw std::runtime_error("no counter " + name);
 }
