@@ -217,6 +217,7 @@ void Publisher::launch(Lane& lane, PendingPublish publish) {
   ++lane.batches_in_flight;
 
   const bool in_line = lines_.any(message.group);
+  if (in_line) publish.sent_to = {};  // or the root's failure would send it out of turn
   const MonoTime look_at = in_line ? publish.line_until : now + core_.config.request_retry_interval;
   const wire::Publish copy = message;  // the ack may come within send()
   pending_.add(sequence, std::move(publish), core_.start_timer(look_at));

@@ -193,12 +193,6 @@ TEST_P(TooFastTest, ARootThatDiesShortlyBeforeARefusalCostsNothingThatWasSent) {
   net.run_for(20s);
   const std::size_t count = published();
   EXPECT_GE(count, 40u);
-  // In a best-effort group, one that was in flight beside the refused one may still arrive.
-  const std::vector<std::string> arrived = delivered();
-  if (GetParam() == wire::GroupMode::best_effort && !results[count + 1]->error) {
-    EXPECT_EQ(arrived.back(), std::to_string(count + 1));
-    results[count + 1] = results[count];
-  }
   for (std::size_t i = count; i < 100; ++i) EXPECT_EQ(results[i]->error, errc::limit) << i;
 }
 
