@@ -45,10 +45,10 @@ void fields(auto& f, command::AddBridge& c) { f(c.queue, c.group); }
 void fields(auto& f, command::RemoveBridge& c) { f(c.queue, c.group); }
 void fields(auto& f, command::SendMulticasts& c) {
   f(c.queue, c.group, c.counted, c.messages);
-  f.added(c.position.epoch);
-  f.added(c.position.sequence);
+  f.added(c.position);
 }
 
+void fields(auto& f, StreamPosition& p) { f(p.epoch, p.sequence); }
 void fields(auto& f, QueueName& n) { f(n.region, n.account, n.name); }
 void fields(auto& f, Position& p) { f(p.lane, p.time, p.sequence); }
 void fields(auto& f, command::NewMessage& m) {
@@ -75,6 +75,9 @@ class Encoder {
  public:
   void operator()(auto&... values) { (write(values), ...); }
   void added(auto& value) { write(value); }
+  void added(StreamPosition& value) {
+    if (value != StreamPosition{}) write(value);
+  }
 
   ByteWriter out;
 

@@ -36,8 +36,10 @@ std::string Bridging::encode(const Record& record) {
   out.varint(record.generation);
   out.varint(record.publishers);
   for_each_count([&](const char*, auto count) { out.varint(record.counts.*count); });
-  out.varint(record.position.epoch);
-  out.varint(record.position.sequence);
+  if (record.position != StreamPosition{}) {
+    out.varint(record.position.epoch);
+    out.varint(record.position.sequence);
+  }
   return out.take();
 }
 
