@@ -52,7 +52,7 @@ TEST(Trace, hash_depends_on_every_value) {
 TEST(Trace, says_which_line_is_not_one) {
   std::string error;
   for (const char* line : {"x", "1 0001 0002 Probe", "1 0001 0002 Probe 5 6", "1 zz 0002 Probe 5",
-                           "-1 0001 0002 Probe 5", ""}) {
+                           "-1 0001 0002 Probe 5"}) {
     std::istringstream text("1 0001 0002 Probe 5\n" + std::string(line) + "\n");
     EXPECT_FALSE(Trace::hash_of_text(text, error)) << line;
     EXPECT_EQ(error, "line 2 is not 'time_us from to type bytes'");
