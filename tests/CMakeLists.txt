@@ -28,9 +28,9 @@ add_subdirectory(sim)
 add_subdirectory(gateway)
 canopy_existing(tools_common canopy_tools_common)
 canopy_tests(tools SERIAL SERIAL_SCRIPTS canopy_bench_test canopy_flow_test
-  DEPENDS node sim LIBS ${tools_common})
-canopy_tests(system SERIAL_SCRIPTS chaos_test DEPENDS node PROGRAMS canopyd canopy)
-canopy_tests(compat SERIAL_SCRIPTS mixed_ring_test DEPENDS node)
+  DEPENDS daemon sim LIBS ${tools_common})
+canopy_tests(system SERIAL_SCRIPTS chaos_test DEPENDS daemon PROGRAMS canopyd canopy)
+canopy_tests(compat SERIAL_SCRIPTS mixed_ring_test DEPENDS daemon)
 set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
   ${CMAKE_CURRENT_LIST_DIR}/system/schedule.cmake)
 
@@ -73,7 +73,7 @@ canopy_test_headers(canopy_test_std_headers
   TESTS base_test wire_test pastry_test scribe_test store_test queue_test gateway_test sim_test)
 canopy_test_headers(canopy_test_asio_headers
   HEADERS ${CANOPY_ASIO_HEADERS}
-  TESTS net_test node_test tools_test system_test compat_test)
+  TESTS net_test node_test service_test daemon_test tools_test system_test compat_test)
 
 if(CANOPY_STYLE_CHECKS)
   add_subdirectory(style)

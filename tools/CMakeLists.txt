@@ -12,8 +12,8 @@ if(common)
 endif()
 canopy_existing(shared canopy_tools_common)
 
-canopy_program(canopyd DEPENDS node LIBS ${shared})
-canopy_program(canopy DEPENDS node LIBS ${shared})
+canopy_program(canopyd DEPENDS daemon LIBS ${shared})
+canopy_program(canopy DEPENDS daemon LIBS ${shared})
 canopy_program(canopy-sim DEPENDS sim LIBS ${shared})
 canopy_program(canopy-bench DEPENDS store gateway LIBS ${shared})
 

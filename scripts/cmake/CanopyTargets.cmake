@@ -70,6 +70,7 @@ function(canopy_protobuf target)
     list(APPEND generated ${out}/${stem}.pb.cc ${out}/${stem}.pb.h)
   endforeach()
   add_library(${target} STATIC ${generated})
+  set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
   target_include_directories(${target} SYSTEM PUBLIC ${out})
   target_link_libraries(${target} PUBLIC canopy_options protobuf::libprotobuf-lite)
 endfunction()
@@ -94,7 +95,7 @@ endfunction()
 set(CANOPY_TEST_OPTIONS "$<$<CONFIG:Release>:-O1;-g0>" CACHE STRING "Compiler options for tests")
 
 # Tests in these folders depend on real clocks. scripts/test gives them priority over the others.
-set(CANOPY_REALTIME_FOLDERS store net gateway node tools system compat)
+set(CANOPY_REALTIME_FOLDERS store net gateway node service daemon tools system compat)
 
 # canopy_tests(<folder> [SERIAL] [SERIAL_SCRIPTS <name>...] [DEPENDS <layer>...]
 #              [LIBS <target>...] [PROGRAMS <target>...])

@@ -5,7 +5,7 @@ import pathlib
 import re
 import sys
 
-# The layers that are built into the library canopy_node.
+# The layers that implement the public interface and the daemon.
 NODE_LAYERS = ["runtime", "node", "service", "control", "daemon"]
 
 # The layers of src/, in order: each may include only those before it. raft, cells, topic and

@@ -82,6 +82,7 @@ class ResultWriter {
   // Of the process's own: no protocol asks for them.
   void operator()(const queue::Bridge&) {}
   void operator()(const queue::ListBridgesResult&) {}
+  void operator()(const queue::ExtensionResult&) {}
 
  private:
   static void optional(Writer& writer, std::string_view name, std::string_view value) {

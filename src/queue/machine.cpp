@@ -101,6 +101,10 @@ Prepared Machine::prepare(Action action, const Caller& caller, WallTime now, Tok
           return parts_->move_tasks.answer(request, caller);
         } else if constexpr (is_one_of<T, AddBridge, RemoveBridge, SendMulticasts>) {
           return parts_->bridging.prepare(std::move(request), caller);
+        } else if constexpr (std::is_same_v<T, ExtensionCall>) {
+          return Outcome(
+              Error{ErrorCode::unsupported_operation,
+                    "This gateway does not provide the service '" + request.extension + "'."});
         } else if constexpr (std::is_same_v<T, ListBridges>) {
           return parts_->bridging.answer(request);
         } else if constexpr (is_one_of<T, GetQueueUrl, ListQueues, GetQueueAttributes,

@@ -68,7 +68,7 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
     queue::Md5::require();
     gateway::Credentials credentials = node::read_credentials(options_);
     warn_if_no_keys(credentials, options_);
-    queues_ = std::make_unique<node::QueueService>(service_options(*node_, options_));
+    queues_ = std::make_unique<node::Partition>(service_options(*node_, options_));
     node::declare_queues(*queues_, options_);
     gateway::HttpOptions http = node::to_http_options(options_);
     http.connections_max = node::fit_connection_limit(http.connections_max, http.threads);
@@ -87,7 +87,7 @@ GatewayCore::~GatewayCore() {
   bridges_->stop();
   const std::uint64_t refused_by_gateway = shared().refusals.count();
   server_.reset();
-  const auto counted = queues_->counters();
+  const auto counted = queues_->queues().counters();
   log::info("queues: {} commands were applied in {} batches; {} requests were refused",
             counted.host.commands, counted.host.batches,
             counted.host.refused + counted.refused + refused_by_gateway);

@@ -11,7 +11,7 @@
 #include <canopy/gateway.hpp>
 
 #include "service/bridges.hpp"
-#include "service/queue_service.hpp"
+#include "service/partition.hpp"
 
 namespace canopy::gateway {
 class HttpServer;
@@ -46,7 +46,7 @@ class GatewayCore {
 
   const std::shared_ptr<NodeCore> node_;  // holds the data directory's lock
   const GatewayOptions options_;
-  std::unique_ptr<node::QueueService> queues_;
+  std::unique_ptr<node::Partition> queues_;
   std::unique_ptr<gateway::HttpServer> server_;
   std::shared_ptr<Bridges> bridges_;  // stops first
 };

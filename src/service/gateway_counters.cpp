@@ -49,7 +49,7 @@ std::vector<Counter> GatewayCore::counters() const {
   add_http(all, server_->counters());
   add_actions(all, server_->statistics());
   all.push_back({"gateway.refused", server_->shared().refusals.count()});
-  add_queues(all, queues_->counters());
+  add_queues(all, queues_->queues().counters());
   add_bridges(all, bridges_->counted());
   return all;
 }

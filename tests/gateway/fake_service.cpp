@@ -237,6 +237,7 @@ struct FakeService::Handler {
   queue::Outcome operator()(const queue::RemoveBridge&) { return queue::Done{}; }
   queue::Outcome operator()(const queue::ListBridges&) { return queue::Done{}; }
   queue::Outcome operator()(const queue::SendMulticasts&) { return queue::Done{}; }
+  queue::Outcome operator()(const queue::ExtensionCall&) { return queue::Done{}; }
 };
 
 FakeService::FakeService() : thread_([this] { run(); }) {}

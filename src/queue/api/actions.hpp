@@ -336,6 +336,17 @@ struct SendMulticasts {
   StreamPosition position = {};  // after these; zero leaves the stored one
 };
 
+// --- Extensions: services that run beside the queues of a partition (service/partition.hpp). ---
+
+struct ExtensionCall {
+  std::string extension;
+  QueueName queue;  // selects the partition; with an empty name, every partition is called
+  Buffer body;
+};
+struct ExtensionResult {
+  std::vector<Buffer> bodies;  // one from each partition that was called
+};
+
 struct Done {};
 
 using Action =
@@ -345,13 +356,13 @@ using Action =
                  DeleteMessage, DeleteMessageBatch, ChangeMessageVisibility,
                  ChangeMessageVisibilityBatch, ListDeadLetterSourceQueues, StartMessageMoveTask,
                  CancelMessageMoveTask, ListMessageMoveTasks, AddBridge, RemoveBridge, ListBridges,
-                 SendMulticasts>;
+                 SendMulticasts, ExtensionCall>;
 
 using Result = std::variant<Done, CreateQueueResult, GetQueueUrlResult, ListQueuesResult,
                             GetQueueAttributesResult, ListQueueTagsResult, Sent,
                             SendMessageBatchResult, ReceiveMessageResult, BatchResult,
                             StartMessageMoveTaskResult, CancelMessageMoveTaskResult,
-                            ListMessageMoveTasksResult, Bridge, ListBridgesResult>;
+                            ListMessageMoveTasksResult, Bridge, ListBridgesResult, ExtensionResult>;
 
 // An action that failed as a whole has no result.
 using Outcome = boost::system::result<Result, Error>;
