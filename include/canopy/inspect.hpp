@@ -77,6 +77,8 @@ struct TreeNode {
   // To its parent, as it was measured last; none if it was not yet.
   std::optional<std::chrono::microseconds> round_trip;
   std::vector<SlowConsumer> slow_consumers = {};  // at most four
+  // The number of the latest message that the peer knows of. It restarts when the root changes.
+  std::uint64_t messages = 0;
 };
 
 struct Tree {

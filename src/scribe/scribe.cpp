@@ -354,6 +354,12 @@ wire::StreamState Scribe::stream(const Id& id) const {
   return group ? LossReports::state(*group) : wire::StreamState{};
 }
 
+std::uint64_t Scribe::access_version(const Id& id) const {
+  const Group* group = parts_->core.find(id);
+  const wire::AccessRef list = group ? group->list() : nullptr;
+  return list ? list->mark : 0;
+}
+
 void Scribe::replay(const Id& group, const wire::Position& after) {
   parts_->ordering.replay(group, after);
   parts_->tell_later();

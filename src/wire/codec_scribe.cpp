@@ -486,6 +486,7 @@ overlay::TreeReply to_proto(Writer& writer, const TreeReply& from) {
   writer.put_list(to.mutable_children(), from.children, limit::peers);
   to.set_more_children(from.more_children);
   writer.put_list(to.mutable_slow_consumers(), from.slow_consumers, limit::slow_consumers);
+  to.set_messages(from.messages);
   to.set_round_trip_us(from.round_trip_us);
   writer.put_position(from.position, [&] { return to.mutable_position(); });
   put_membership(to, from.below, &overlay::TreeReply::mutable_below);
@@ -504,6 +505,7 @@ TreeReply from_proto(Reader& reader, const overlay::TreeReply& from) {
   to.more_children = from.more_children();
   to.slow_consumers =
       reader.list<SlowConsumer>(from.slow_consumers(), limit::slow_consumers, "slow_consumers");
+  to.messages = from.messages();
   to.round_trip_us = from.round_trip_us();
   to.position = reader.position(from.position());
   to.below = membership(from.below());

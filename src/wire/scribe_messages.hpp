@@ -600,6 +600,7 @@ struct TreeReply {
   Membership below = {};
   std::uint16_t error = 0;  // errc: nothing but that is told
   std::vector<SlowConsumer> slow_consumers = {};
+  std::uint64_t messages = 0;  // the number of the latest message that the peer knows of
 };
 
 // The sender is to be relieved of the receiver, its child, which looks for the

@@ -113,6 +113,7 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) 
   if (!is_valid_name(options.name))
     options.name = fmt::format("subscription {}", subscriptions_made_);
   auto subscription = std::make_shared<State>(executor_, to_group_name(group.name), options);
+  subscription->set_access_version(scribe_.access_version(id));
   const wire::Position position = scribe_.position(id);
   subscription->set_position({position.epoch, position.sequence});
   if (scribe_.history(id)) subscription->set_mode(GroupMode::ordered);
@@ -185,6 +186,13 @@ void Memberships::review_flow(const Id& id) {
   under_pressure_.insert(id);
 }
 
+void Memberships::update_access_version(const Id& id, const Group& group) const {
+  const std::uint64_t version = scribe_.access_version(id);
+  if (version == 0) return;
+  for (const Follower& follower : group.subscriptions)
+    follower.subscription().set_access_version(version);
+}
+
 void Memberships::report_lag(const Group& group, const Follower& follower) {
   if (follower.lag.lagging()) ++times_lagging_;
   if (!lag_log_.allow()) return;
@@ -248,6 +256,7 @@ void Memberships::last(const Id& id, const std::shared_ptr<State>& subscription,
 void Memberships::presence(const Id& id, const Presence& presence) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;
+  update_access_version(id, position->second);
   for (const Follower& follower : position->second.subscriptions)
     if (follower.subscription().wants_presence()) follower.subscription().push(presence);
 }
@@ -308,6 +317,7 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   }
   const auto* history = multicast.epoch == 0 ? nullptr : scribe_.history(multicast.group);
   const auto translate = translation(group);
+  update_access_version(multicast.group, group);
   const wire::Asking& asking = multicast.asking;
   const bool asks = asking.asker && asking.within_ms != 0 && multicast.count == 1;
   std::size_t repliers = 0;
@@ -361,6 +371,7 @@ bool Memberships::anycast(const wire::Anycast& anycast) {
   Message message;
   if (all.empty() || !to_message(group, anycast.id, anycast.body, message)) return false;
   message.anycast = true;
+  update_access_version(anycast.group, group);
   // The first pass leaves out subscriptions that have much more to do than another.
   const std::uint32_t backlog_max = 2 * anycast_backlog(anycast.group).value_or(0) + 3;
   for (std::size_t n = anycast.wants_reply ? all.size() : 0; n < 2 * all.size(); ++n) {

@@ -97,6 +97,7 @@ class Memberships {
   void subscribe(const Id& id, Group& group, const Waiting& waiting);
   void resume(const Id& id, Group& group, Follower& follower, const StreamPosition& after);
   void review_flow(const Id& id);
+  void update_access_version(const Id& id, const Group& group) const;
   void report_lag(const Group& group, const Follower& follower);
   void begin_presence(const Id& id, State& subscription);
   void begin_last(const Id& id, Follower& follower);

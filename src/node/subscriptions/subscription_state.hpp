@@ -66,6 +66,13 @@ class SubscriptionState {
   void set_mode(GroupMode mode) noexcept { mode_ = mode; }
   GroupMode mode() const noexcept { return mode_; }
 
+  // The version of the group's access list when the latest event was queued. A subscriber that
+  // acts for a remote client checks that client's rights again when it changes.
+  void set_access_version(std::uint64_t version) noexcept {
+    access_version_.store(version, std::memory_order_relaxed);
+  }
+  std::uint64_t access_version() const noexcept { return access_version_; }
+
   // --- The subscriber ---
   void receive(std::size_t max_events, std::shared_ptr<Receive> operation);
   void leave();
@@ -150,6 +157,7 @@ class SubscriptionState {
   GroupMode mode_ = GroupMode::best_effort;
   std::atomic<std::uint64_t> lost_ = 0;
   std::atomic<std::size_t> requests_ = 0;
+  std::atomic<std::uint64_t> access_version_ = 0;
 
   std::mutex mutex_;
   std::function<void()> ended_;

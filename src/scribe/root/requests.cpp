@@ -8,6 +8,8 @@
 #include "pastry/proximity.hpp"
 #include "scribe/common/group_name.hpp"
 #include "scribe/common/time_left.hpp"
+#include "scribe/flow/loss_reports.hpp"
+#include "scribe/state/loss_meter.hpp"
 #include "scribe/state/membership.hpp"
 
 namespace canopy::scribe {
@@ -215,6 +217,8 @@ wire::TreeReply Requests::place_in(const wire::TreeRequest& request) {
     reply.below = to_wire(tally_of(*group, core_.now()));
     if (request.brief) return reply;
     reply.slow_consumers = flow_.slow_consumers(request.group);
+    reply.messages =
+        reply.position ? reply.position.sequence : count_of(LossReports::state(*group).latest);
     reply.root_path = group->root_path();
     reply.children = group->children.peers();
     reply.more_children = reply.children.size() > reply_children_max;
