@@ -202,6 +202,7 @@ Front::Taken Front::take_peek(Incoming& in, std::string_view rest) {
 }
 
 Answer Front::finish(const Reply& reply, const queue::Outcome& outcome) {
+  shared_.statistics.record_latency(reply.action, reply.started);
   if (outcome.has_error()) {
     log_refusal(reply, outcome.error());
     return fail(reply.protocol, reply.action, failure_of(outcome.error()));

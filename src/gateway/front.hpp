@@ -68,6 +68,7 @@ struct Reply {
   std::size_t action = 0;  // index in action_names
   Place place;
   std::string client_address = {};  // for the log
+  LatencyHistogram::Clock::time_point started = LatencyHistogram::Clock::now();
 };
 
 struct Work {

@@ -16,16 +16,21 @@ std::string_view phrase_of(unsigned status) {
   switch (status) {
     case 200: return "OK";
     case 400: return "Bad Request";
+    case 401: return "Unauthorized";
     case 403: return "Forbidden";
     case 404: return "Not Found";
     case 405: return "Method Not Allowed";
     case 408: return "Request Timeout";
+    case 409: return "Conflict";
     case 413: return "Content Too Large";
     case 417: return "Expectation Failed";
+    case 426: return "Upgrade Required";
+    case 429: return "Too Many Requests";
     case 431: return "Request Header Fields Too Large";
     case 500: return "Internal Server Error";
     case 501: return "Not Implemented";
     case 503: return "Service Unavailable";
+    case 504: return "Gateway Timeout";
     case 505: return "HTTP Version Not Supported";
     default: return "Status";
   }
@@ -37,6 +42,8 @@ void append_field(std::string_view name, std::string_view value, std::string& ou
 }
 
 }  // namespace
+
+std::string_view reason_phrase(unsigned status) { return phrase_of(status); }
 
 void append_head(const Answer& answer, const AnswerFrame& frame, std::string& out) {
   out.append("HTTP/1.1 ").append(fmt::format_int(answer.status).c_str());

@@ -17,6 +17,9 @@ struct AnswerFrame {
   std::string_view extra_fields = {};  // complete header lines
 };
 
+// The text that follows a status code, such as "Not Found".
+std::string_view reason_phrase(unsigned status);
+
 // Appends everything before the body.
 void append_head(const Answer& answer, const AnswerFrame& frame, std::string& out);
 

@@ -143,8 +143,8 @@ HttpParser::Status HttpParser::refuse_long_head() {
 }
 
 HttpParser::Status HttpParser::refuse_long_body() {
-  return refuse(413, fmt::format("the body is too long: the limit is {} bytes (--limit-request)",
-                                 limits_.body_bytes_max));
+  return refuse(413, fmt::format("the body is too long: the limit is {} bytes ({})",
+                                 limits_.body_bytes_max, limits_.body_option));
 }
 
 HttpParser::Status HttpParser::parse(std::string_view arrived) {

@@ -23,6 +23,7 @@ struct HttpLimits {
   // A message of 1 MiB can be six times as long in JSON, with every character
   // escaped.
   std::size_t body_bytes_max = 8 * 1'024 * 1'024;
+  std::string_view body_option = "--limit-request";  // named in the refusal
 };
 
 class HttpParser {

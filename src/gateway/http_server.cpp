@@ -144,6 +144,10 @@ void HttpServer::set_credentials(Credentials credentials) {
   impl_->shared_.keys.set(std::move(credentials));
 }
 
+std::uint64_t HttpServer::certificate_expiry() const {
+  return impl_->tls_ ? impl_->tls_->expiry() : 0;
+}
+
 void HttpServer::reload_certificate() {
   if (impl_->tls_) impl_->tls_->reload();
 }

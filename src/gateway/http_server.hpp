@@ -68,6 +68,8 @@ class HttpServer {
   void set_credentials(Credentials credentials);
   // Any thread; applies to new connections. Throws like check_tls(), and then changes nothing.
   void reload_certificate();
+  // In seconds since 1970; 0 without TLS.
+  std::uint64_t certificate_expiry() const;
   const Statistics& statistics() const noexcept;
   // For a Front on another thread.
   Shared& shared() noexcept;

@@ -6,18 +6,23 @@
 #include <cstdint>
 
 #include "gateway/action_table.hpp"
+#include "gateway/latency_histogram.hpp"
 
 namespace canopy::gateway {
 
 struct ActionCounts {
   std::atomic<std::uint64_t> calls = 0;
   std::atomic<std::uint64_t> failures = 0;
+  LatencyHistogram latency;
 };
 
 class Statistics {
  public:
   void count_call(std::size_t action) noexcept { add(counts_[action].calls); }
   void count_failure(std::size_t action) noexcept { add(counts_[action].failures); }
+  void record_latency(std::size_t action, LatencyHistogram::Clock::time_point started) noexcept {
+    counts_[action].latency.record(LatencyHistogram::Clock::now() - started);
+  }
   const ActionCounts& of(std::size_t action) const noexcept { return counts_[action]; }
 
  private:

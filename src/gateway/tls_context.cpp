@@ -1,5 +1,7 @@
 #include "gateway/tls_context.hpp"
 
+#include <algorithm>
+#include <ctime>
 #include <stdexcept>
 #include <utility>
 
@@ -40,6 +42,13 @@ void TlsContext::reload() {
 std::shared_ptr<boost::asio::ssl::context> TlsContext::current() const {
   const std::lock_guard lock(mutex_);
   return current_;
+}
+
+std::uint64_t TlsContext::expiry() const {
+  const auto context = current();
+  std::tm time{};
+  ASN1_TIME_to_tm(X509_get0_notAfter(SSL_CTX_get0_certificate(context->native_handle())), &time);
+  return static_cast<std::uint64_t>(std::max<std::time_t>(::timegm(&time), 1));
 }
 
 }  // namespace canopy::gateway

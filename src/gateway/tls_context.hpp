@@ -1,6 +1,7 @@
 // The gateway's certificate and key, which can be reloaded while it serves. Thread-safe.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -19,6 +20,9 @@ class TlsContext {
 
   // For a new connection. OpenSSL keeps the context alive for the sessions made from it.
   std::shared_ptr<boost::asio::ssl::context> current() const;
+
+  // When the current certificate expires, in seconds since 1970.
+  std::uint64_t expiry() const;
 
  private:
   const std::string certificate_file_;

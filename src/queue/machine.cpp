@@ -13,6 +13,7 @@
 #include "queue/handlers/receiving.hpp"
 #include "queue/handlers/removing.hpp"
 #include "queue/handlers/sending.hpp"
+#include "queue/handlers/survey.hpp"
 
 namespace canopy::queue {
 
@@ -102,6 +103,7 @@ Prepared Machine::prepare(Action action, const Caller& caller, WallTime now, Tok
         } else if constexpr (is_one_of<T, AddBridge, RemoveBridge, SendMulticasts>) {
           return parts_->bridging.prepare(std::move(request), caller);
         } else if constexpr (std::is_same_v<T, ExtensionCall>) {
+          if (request.extension == survey_extension) return survey_queues(parts_->state);
           return Outcome(
               Error{ErrorCode::unsupported_operation,
                     "This gateway does not provide the service '" + request.extension + "'."});

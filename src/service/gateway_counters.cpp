@@ -47,6 +47,8 @@ void add_bridges(Counters& all, const BridgeCounts& bridges) {
 std::vector<Counter> GatewayCore::counters() const {
   Counters all;
   add_http(all, server_->counters());
+  if (const auto expiry = server_->certificate_expiry())
+    all.push_back({"gateway.certificate_expiry", expiry});
   add_actions(all, server_->statistics());
   all.push_back({"gateway.refused", server_->shared().refusals.count()});
   add_queues(all, queues_->queues().counters());
