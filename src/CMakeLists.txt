@@ -13,7 +13,8 @@ canopy_layer(net DEPENDS base wire LIBS spdlog::spdlog OpenSSL::SSL)
 canopy_layer(gateway DEPENDS base queue net LIBS OpenSSL::SSL)
 canopy_layer(node WITH runtime DEPENDS base wire pastry scribe store net)
 canopy_layer(service DEPENDS node queue gateway)
-canopy_layer(daemon WITH control DEPENDS service)
+canopy_layer(web DEPENDS service LIBS ${CANOPY_LIBPROMETHEUS})
+canopy_layer(daemon WITH control DEPENDS service web)
 canopy_layer(sim DEPENDS base wire pastry scribe)
 
 # For programs that embed a node or a gateway: add_subdirectory(), then this target.
@@ -24,3 +25,18 @@ canopy_reuse_precompiled(canopy_base canopy_wire canopy_pastry canopy_scribe can
   canopy_queue canopy_sim)
 target_precompile_headers(canopy_net PRIVATE ${CANOPY_ASIO_HEADERS})
 canopy_reuse_precompiled(canopy_net canopy_gateway canopy_node canopy_service canopy_daemon)
+
+# The console's files are compiled into the daemon. Beast and Asio's TLS stream compile slowly, so
+# they stay out of the unity build.
+file(GLOB assets CONFIGURE_DEPENDS web/assets/*)
+set(embed ${PROJECT_SOURCE_DIR}/scripts/cmake/EmbedAssets.cmake)
+set(embedded ${CMAKE_CURRENT_BINARY_DIR}/web_assets.cpp)
+add_custom_command(OUTPUT ${embedded}
+  COMMAND ${CMAKE_COMMAND} -DDIRECTORY=${CMAKE_CURRENT_SOURCE_DIR}/web/assets -DOUTPUT=${embedded}
+          -P ${embed}
+  DEPENDS ${assets} ${embed} VERBATIM)
+target_sources(canopy_web PRIVATE ${embedded})
+set_source_files_properties(${embedded} web/transport/connection.cpp web/transport/websocket.cpp
+  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(${embedded} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+canopy_reuse_precompiled(canopy_net canopy_web)

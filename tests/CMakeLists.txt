@@ -73,7 +73,7 @@ canopy_test_headers(canopy_test_std_headers
   TESTS base_test wire_test pastry_test scribe_test store_test queue_test gateway_test sim_test)
 canopy_test_headers(canopy_test_asio_headers
   HEADERS ${CANOPY_ASIO_HEADERS}
-  TESTS net_test node_test service_test daemon_test tools_test system_test compat_test)
+  TESTS net_test node_test service_test daemon_test tools_test system_test compat_test web_test)
 
 if(CANOPY_STYLE_CHECKS)
   add_subdirectory(style)

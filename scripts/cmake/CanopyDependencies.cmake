@@ -13,6 +13,8 @@ find_package(spdlog REQUIRED)
 find_package(Protobuf REQUIRED)
 find_package(tomlplusplus REQUIRED)
 find_package(CLI11 REQUIRED)
+# The CMake package of prometheus-cpp would also require its HTTP server and client.
+find_library(CANOPY_LIBPROMETHEUS prometheus-cpp-core REQUIRED)
 find_package(RocksDB REQUIRED)
 find_library(CANOPY_LIBDEFLATE deflate REQUIRED)  # for its hardware-accelerated CRC-32
 

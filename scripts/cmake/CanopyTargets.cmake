@@ -95,7 +95,7 @@ endfunction()
 set(CANOPY_TEST_OPTIONS "$<$<CONFIG:Release>:-O1;-g0>" CACHE STRING "Compiler options for tests")
 
 # Tests in these folders depend on real clocks. scripts/test gives them priority over the others.
-set(CANOPY_REALTIME_FOLDERS store net gateway node service daemon tools system compat)
+set(CANOPY_REALTIME_FOLDERS store net gateway node service web daemon tools system compat)
 
 # canopy_tests(<folder> [SERIAL] [SERIAL_SCRIPTS <name>...] [DEPENDS <layer>...]
 #              [LIBS <target>...] [PROGRAMS <target>...])

@@ -30,10 +30,12 @@ LOG_TAIL_LINES = 15
 SOCKET_PATH_MAX = 108
 
 GATEWAY_PORT = 9324
+CONSOLE_PORT = 7480
 ACCOUNT = "000000000000"
 
 QUEUES_LINE = re.compile(r"^queues at (\S+)", re.MULTILINE)
-UP_LINE = re.compile(r"^canopyd \S+ listening on (\S+)", re.MULTILINE)
+CONSOLE_LINE = re.compile(r"^console and metrics at (\S+)", re.MULTILINE)
+UP_LINE = re.compile(r"^canopyd .+ listening on (\S+)", re.MULTILINE)
 
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
@@ -88,6 +90,10 @@ class Daemon:
             self.address = match.group(1)
         return match is not None
 
+    def console_url(self) -> str:
+        """Where its --http listener is."""
+        return CONSOLE_LINE.findall(self.log.read_text(encoding="utf-8", errors="replace"))[-1]
+
     def queues_url(self):
         """Where its gateway listens."""
         match = QUEUES_LINE.search(self.log.read_text(encoding="utf-8", errors="replace"))
@@ -103,6 +109,7 @@ class Ring:
         self.programs = programs
         self.folder = folder
         self.daemons = []
+        self.console = None  # the address for the first daemon's web console
 
     def start(self, peers, gateway=None):
         """With queues at the address `gateway` of the first daemon, if one is given."""
@@ -115,6 +122,8 @@ class Ring:
         self.wait_for(self.is_complete, RING_TIMEOUT_S + peers, f"a ring of {peers} peers")
 
     def add(self, number, arguments):
+        if number == 1 and self.console:
+            arguments = [*arguments, "--http", self.console, "--http-allow-anonymous"]
         daemon = Daemon(f"peer-{number}", self.folder, self.programs / "canopyd", arguments)
         self.daemons.append(daemon)
         return daemon
@@ -226,15 +235,15 @@ def show_queue_once(ring):
     print(f"and received from it: {bodies[0]}")
 
 
-def gateway_address():
+def gateway_address(port=GATEWAY_PORT):
     """The usual port if nobody has it."""
     with socket.socket() as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
-            probe.bind(("127.0.0.1", GATEWAY_PORT))
+            probe.bind(("127.0.0.1", port))
         except OSError:
             return "127.0.0.1:0"
-    return f"127.0.0.1:{GATEWAY_PORT}"
+    return f"127.0.0.1:{port}"
 
 
 def is_member(ring, daemon, group):
@@ -249,6 +258,8 @@ def explain(ring, program):
     queue = f"{url}/{ACCOUNT}/demo"
     print(f"""
 A ring of {len(ring.daemons)} peers is up; logs are in {ring.folder}.
+
+The web console is at {first.console_url()}
 
 Join a group in another terminal, and leave it with Ctrl-C:
   {program} --control {last.control} join demo
@@ -290,6 +301,7 @@ def run(args):
         longest = folder / f"peer-{args.peers}.sock"
         if len(os.fsencode(longest)) >= SOCKET_PATH_MAX:
             raise Failure(f"{longest} is too long for a socket: set TMPDIR to a shorter folder")
+        ring.console = None if args.once else gateway_address(CONSOLE_PORT)
         print(f"starting {args.peers} daemon{'s' if args.peers > 1 else ''}", flush=True)
         ring.start(args.peers, "127.0.0.1:0" if args.once else gateway_address())
         if args.once:

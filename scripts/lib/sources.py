@@ -6,7 +6,7 @@ import re
 import sys
 
 # The layers that implement the public interface and the daemon.
-NODE_LAYERS = ["runtime", "node", "service", "control", "daemon"]
+NODE_LAYERS = ["runtime", "node", "service", "web", "control", "daemon"]
 
 # The layers of src/, in order: each may include only those before it. raft, cells, topic and
 # placement are still to come.
@@ -19,6 +19,7 @@ SUBFOLDERS = {
     "scribe": ["common", "state", "flow", "members", "tree", "order", "root", "publish", "request"],
     "queue": ["text", "api", "policy", "validation", "format", "state", "handlers"],
     "node": ["disk", "bootstrap", "convert", "subscriptions"],
+    "web": ["transport", "access", "pubsub", "queues", "metrics", "routes"],
     "sim": ["topology", "engine", "model", "check", "scenario", "fuzz", "experiments"],
 }
 

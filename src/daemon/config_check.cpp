@@ -17,6 +17,7 @@
 #include "service/declared_queues.hpp"
 #include "service/gateway_options.hpp"
 #include "store/recovery.hpp"
+#include "web/web_server.hpp"
 
 namespace canopy::node {
 namespace {
@@ -66,17 +67,23 @@ void check_listen_host(const Endpoint& endpoint, std::string_view option) {
 }
 
 void check_listen_options(const DaemonSettings& settings) {
-  const Endpoint& peers = settings.listen;
-  check_listen_host(peers, "--listen");
-  if (!settings.gateway.listen) return;
-  const Endpoint& queues = *settings.gateway.listen;
-  check_listen_host(queues, "--gateway");
+  std::vector<std::pair<std::string_view, Endpoint>> listeners{{"--listen", settings.listen}};
+  if (settings.gateway.listen) listeners.emplace_back("--gateway", *settings.gateway.listen);
+  if (settings.http.listen) listeners.emplace_back("--http", *settings.http.listen);
   const auto is_wildcard = [](const Endpoint& at) {
     return at.host == "0.0.0.0" || at.host == "::";
   };
-  const bool overlap = peers.host == queues.host || is_wildcard(peers) || is_wildcard(queues);
-  if (overlap && peers.port != 0 && peers.port == queues.port)
-    throw StartError(fmt::format("--listen and --gateway both use port {}", peers.port));
+  for (const auto& [option, endpoint] : listeners) {
+    check_listen_host(endpoint, option);
+    for (const auto& [earlier_option, earlier] : listeners) {
+      if (earlier_option == option) break;
+      const bool overlap =
+          earlier.host == endpoint.host || is_wildcard(earlier) || is_wildcard(endpoint);
+      if (overlap && earlier.port != 0 && earlier.port == endpoint.port)
+        throw StartError(
+            fmt::format("{} and {} both use port {}", earlier_option, option, endpoint.port));
+    }
+  }
 }
 
 std::string find_gateway_problem(const DaemonSettings& settings) {
@@ -100,6 +107,7 @@ std::string find_start_problem(const DaemonSettings& settings) {
     check_data_option(options);
     check_control_option(settings);
     check_listen_options(settings);
+    web::check_files(settings.http);
   } catch (const std::runtime_error& error) {
     return error.what();
   }

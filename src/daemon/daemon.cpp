@@ -28,6 +28,7 @@
 #include "net/log.hpp"
 #include "queue/api/md5.hpp"
 #include "runtime/file_limit.hpp"
+#include "web/web_server.hpp"
 
 namespace canopy::node {
 namespace {
@@ -68,7 +69,7 @@ class Daemon {
  public:
   // Throws StartError or net::ListenError.
   explicit Daemon(const DaemonSettings& settings)
-      : settings_(settings), node_(io_.get_executor(), to_node_options(settings)) {
+      : settings_(settings), node_(io_.get_executor(), options_) {
     const std::string socket = control_path(settings);
     prepare_control_directory(socket);
     if (settings.gateway.listen) gateway_.emplace(node_, to_gateway_options(settings.gateway));
@@ -76,6 +77,8 @@ class Daemon {
         io_, node_, socket, [this] { stop(); },
         ControlLimits{.flow = settings.overlay.scribe.flow.policy});
     if (gateway_) control_->serve_queues(*gateway_);
+    if (settings.http.listen)
+      web_.emplace(io_, settings.http, node_, options_, gateway_ ? &*gateway_ : nullptr);
   }
 
   ~Daemon() {
@@ -91,6 +94,7 @@ class Daemon {
     io_.run();
     if (at_once_) return status_;
     control_.reset();  // its clients get what is queued for them
+    if (web_) web_->stop();
     io_.restart();
     io_.run_for(farewell_time_max);
     return status_;
@@ -103,6 +107,7 @@ class Daemon {
               fmt::format("canopyd {} listening on {}\nid {}\ncontrol socket {}\n{}\n", self.name,
                           self.addresses.front(), self.id.to_hex(), control_->path(),
                           describe(node_.beginning(), settings_)));
+    if (web_) write_out(STDOUT_FILENO, fmt::format("console and metrics at {}\n", web_->url()));
     if (gateway_) announce_gateway();
   }
 
@@ -146,6 +151,7 @@ class Daemon {
 
   // By the settings: the gateway itself goes on another thread.
   bool reloads() const {
+    if (settings_.http.has_files()) return true;
     const GatewaySettings& gateway = settings_.gateway;
     return gateway.listen &&
            !(gateway.values.credentials_file.empty() && gateway.bridge_token_files.empty() &&
@@ -154,6 +160,8 @@ class Daemon {
 
   void reload() {
     if (stopping_) return;
+    if (web_) web_->reload();
+    if (!gateway_) return;
     try {
       gateway_->reload_certificate();
     } catch (const std::exception& problem) {
@@ -177,6 +185,7 @@ class Daemon {
 
   void stop() {
     if (std::exchange(stopping_, true)) return;
+    if (web_) web_->report_not_ready();
     if (!gateway_) return depart();
     // It blocks, and signals have to be heard meanwhile.
     draining_ = std::thread([this] {
@@ -191,6 +200,7 @@ class Daemon {
   // Likewise: it waits for the disk.
   void close_gateway() {
     control_->close_queues();
+    if (web_) web_->release_gateway();
     draining_.join();
     draining_ = std::thread([this] {
       gateway_.reset();
@@ -217,12 +227,14 @@ class Daemon {
   static constexpr auto drain_step = std::chrono::milliseconds(100);
 
   const DaemonSettings& settings_;
+  const NodeOptions options_ = to_node_options(settings_);
   boost::asio::io_context io_{1};
   boost::asio::signal_set signals_{io_, SIGTERM, SIGINT};
   Node node_;
   std::optional<Gateway> gateway_;
   std::thread draining_;
   std::optional<ControlServer> control_;
+  std::optional<web::Server> web_;
   bool stopping_ = false;
   std::atomic<bool> at_once_ = false;
   int status_ = 0;

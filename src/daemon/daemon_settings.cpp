@@ -300,8 +300,10 @@ void declare_options(OptionTable& table, DaemonSettings& settings) {
   declare_tuning(table, settings);
   declare_limits(table, settings);
   declare_queue_limits(table, settings.gateway);
-  table.refuse_empty_variables(
-      {"data", "credentials", "gateway-certificate", "gateway-key", "group-creators"});
+  web::declare_options(table, settings.http);
+  table.refuse_empty_variables({"data", "credentials", "gateway-certificate", "gateway-key",
+                                "group-creators", "http-token-file", "http-certificate",
+                                "http-key"});
 }
 
 std::string node_name(const DaemonSettings& settings) {

@@ -13,6 +13,7 @@
 #include "base/peer.hpp"
 #include "scribe/overlay_peer.hpp"
 #include "service/gateway_settings.hpp"
+#include "web/web_settings.hpp"
 
 namespace canopy::node {
 
@@ -32,6 +33,7 @@ struct DaemonSettings {
   std::string check_store;  // empty: run
   bool json = false;
   GatewaySettings gateway;
+  web::Settings http;
   Profile profile = Profile::lan;
   std::string zone;
   LogLevel log_level = LogLevel::info;

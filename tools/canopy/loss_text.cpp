@@ -24,18 +24,6 @@ std::string count_text(std::uint64_t count) {
 
 }  // namespace
 
-const char* cause_name(LossCause cause) noexcept {
-  switch (cause) {
-    case LossCause::slow_subscriber: return "slow_subscriber";
-    case LossCause::congestion: return "congestion";
-    case LossCause::peer_failure: return "peer_failure";
-    case LossCause::root_change: return "root_change";
-    case LossCause::not_subscribed: return "not_subscribed";
-    case LossCause::unknown: break;
-  }
-  return "unknown";
-}
-
 std::string loss_text(const control::Lost& lost) {
   return fmt::format(
       "{}, because {}", lost.count() == 0 ? "messages may be missing" : count_text(lost.count()),

@@ -1,0 +1,70 @@
+// Applies groups' access lists to HTTP clients.
+//
+// The overlay checks only the daemon, which may be listed as a peer or may have joined with another
+// client's token. So this class fetches the list from the group's root, and allows a client only
+// what is open to anyone or granted to its own group token. Concurrent checks of a group share a
+// lookup. Used on the node's executor only.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <canopy/node.hpp>
+
+#include "base/fifo.hpp"
+#include "base/time.hpp"
+
+namespace canopy::web {
+
+enum class GroupRight : std::uint8_t { join, publish, inspect };
+
+enum class Freshness : std::uint8_t {
+  current,  // the list is fetched after the call
+  recent,   // a list fetched within the last second may allow; such checks complete in order
+};
+
+class GroupAccess {
+ public:
+  using Handler = std::function<void(boost::system::error_code)>;
+
+  explicit GroupAccess(Node& node) : node_(node) {}
+
+  // Completes with success, errc::denied or the error of the lookup, possibly within the call.
+  void check(const GroupName& group, GroupRight right, const std::string& token,
+             Freshness freshness, Handler done);
+
+  // The decision according to a recent list, if there is one.
+  std::optional<bool> recent_decision(const GroupName& group, GroupRight right,
+                                      const std::string& token);
+
+  void expire(MonoTime now);
+
+ private:
+  struct Check {
+    GroupRight right;
+    std::string token;
+    Handler done;
+  };
+  struct Entry {
+    AccessList list;
+    MonoTime expires{};
+    bool fetching = false;
+    std::vector<Check> this_lookup;
+    std::vector<Check> next_lookup;
+  };
+
+  bool allows(const AccessList& list, GroupRight right, const std::string& token);
+  void start_lookups();
+  void fetched(const GroupName& group, boost::system::error_code error, AccessList list);
+
+  Node& node_;
+  std::map<GroupName, Entry> entries_;
+  std::map<std::string, TokenId> keys_;  // deriving a public key is slow
+  Fifo<GroupName> queued_;
+  std::size_t lookups_ = 0;
+};
+
+}  // namespace canopy::web

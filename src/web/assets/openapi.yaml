@@ -1,0 +1,366 @@
+openapi: 3.0.3
+info:
+  title: Canopy HTTP API
+  version: "1"
+  description: >-
+    The routes of `canopyd --http`. `x-right` names the right that the bearer token needs.
+    Unknown query parameters and JSON fields are refused. Responses may gain fields.
+security: [{bearer: []}]
+paths:
+  /v1/groups/{name}/messages:
+    post:
+      operationId: publish
+      summary: Publish the body as one message
+      description: Each request header `Canopy-Header-KEY` becomes the message header `key`.
+      x-right: publish
+      parameters: &publishParameters
+        - &group {$ref: "#/components/parameters/Group"}
+        - &groupToken {$ref: "#/components/parameters/GroupToken"}
+        - {name: ack, in: query, schema: {type: string, enum: [none, root, members], default: root}}
+        - {name: to, in: query, schema: {type: string, enum: [all, one], default: all}}
+        - name: allow_empty
+          in: query
+          description: Discard the message without an error if the group does not exist.
+          schema: {type: boolean}
+        - name: timeout_ms
+          in: query
+          description: How long to wait for members, with `ack=members` or `to=one`.
+          schema: {type: integer, minimum: 1, maximum: 60000}
+      requestBody: &bytes
+        content: {application/octet-stream: {schema: {type: string, format: binary}}}
+      responses:
+        "200":
+          description: The message was acknowledged.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Receipt"}}}
+        default: &error {$ref: "#/components/responses/Error"}
+  /v1/groups/{name}/batch:
+    post:
+      operationId: publishBatch
+      summary: Publish several messages
+      description: >-
+        Nothing is sent if any message is invalid. If sending fails for some, the response has the
+        status of the first failure, and `results` has a receipt or an error for each message.
+      x-right: publish
+      parameters: *publishParameters
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [messages]
+              properties:
+                messages:
+                  type: array
+                  minItems: 1
+                  maxItems: 1000
+                  items: &content {$ref: "#/components/schemas/Content"}
+      responses:
+        "200":
+          description: All messages were acknowledged.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  results: {type: array, items: {$ref: "#/components/schemas/Receipt"}}
+        default: *error
+  /v1/groups/{name}/requests:
+    post:
+      operationId: request
+      summary: Send the body as a request and wait for replies
+      x-right: publish
+      parameters:
+        - *group
+        - *groupToken
+        - {name: to, in: query, schema: {type: string, enum: [one, all], default: one}}
+        - {name: replies, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: timeout_ms, in: query, schema: {type: integer, minimum: 1, maximum: 600000}}
+      requestBody: *bytes
+      responses:
+        "200":
+          description: The replies.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Replies"}}}
+        default: *error
+  /v1/groups/{name}/events:
+    get:
+      operationId: subscribe
+      summary: Subscribe with server-sent events
+      x-right: read
+      security: &streamSecurity [{bearer: []}, {query: []}]
+      parameters:
+        - *group
+        - *groupToken
+        - {name: group_token, in: query, description: Same as the header., schema: {type: string}}
+        - {name: Last-Event-ID, in: header, description: Resume here., schema: {type: string}}
+        - {name: after, in: query, description: Same as Last-Event-ID., schema: {type: string}}
+        - {name: flow, in: query, schema: {type: string, enum: [drop, auto, wait], default: drop}}
+        - {name: last, in: query, description: Get the last message first., schema: {type: boolean}}
+        - {name: presence, in: query, description: Get presence events., schema: {type: boolean}}
+        - {name: anycast, in: query, description: Take `to=one` messages., schema: {type: boolean}}
+        - {name: name, in: query, description: Identifies a slow client., schema: {type: string}}
+      responses:
+        "200":
+          description: The subscription is active. The data of each event is an Event in JSON.
+          content: {text/event-stream: {schema: {type: string}}}
+        default: *error
+  /v1/ws:
+    get:
+      operationId: openWebSocket
+      summary: Open a WebSocket
+      description: Any valid token may connect. Each command needs its own right.
+      security: *streamSecurity
+      responses:
+        "101": {description: The connection follows the protocol in docs/websocket.md.}
+        default: *error
+  /v1/status:
+    get:
+      operationId: getStatus
+      summary: Describe this daemon and the caller's rights
+      x-right: read
+      responses:
+        "200":
+          description: The status.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}
+        default: *error
+  /v1/ring:
+    get:
+      operationId: getRing
+      summary: List all peers
+      x-right: read
+      parameters:
+        - {name: probe, in: query, description: Check each peer's health., schema: {type: boolean}}
+      responses:
+        "200":
+          description: The peers in id order.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Ring"}}}
+        default: *error
+  /v1/groups:
+    get:
+      operationId: listGroups
+      summary: List the groups whose tree includes this daemon
+      x-right: read
+      parameters: [{name: prefix, in: query, schema: {type: string}}]
+      responses:
+        "200":
+          description: The first 1,000 groups by name.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}
+        default: *error
+  /v1/groups/{name}/tree:
+    get:
+      operationId: getTree
+      summary: Read a group's tree
+      x-right: read
+      parameters: [*group, *groupToken]
+      responses:
+        "200":
+          description: The root, then the other nodes level by level.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Tree"}}}
+        default: *error
+  /v1/queues:
+    get:
+      operationId: listQueues
+      summary: List the queues of all accounts and regions
+      x-right: read
+      responses:
+        "200":
+          description: Up to 1,000 queues.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Queues"}}}
+        default: *error
+  /v1/gateway/{name}:
+    post:
+      operationId: callGateway
+      summary: Perform a queue or topic action as the owner, as the console does
+      description: The action's parameters, result and errors have AWS's JSON form.
+      x-right: admin
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+            enum: [PeekMessage, SendMessage, PurgeQueue, StartMessageMoveTask, ListMessageMoveTasks,
+                   SNS.ListTopics, SNS.ListSubscriptionsByTopic, SNS.GetTopicStats]
+        - {name: account, in: query, schema: {type: string}}
+        - {name: region, in: query, schema: {type: string}}
+      requestBody: {content: {application/json: {schema: {type: object}}}}
+      responses:
+        "200": {description: The result., content: {application/json: {schema: {type: object}}}}
+        default: *error
+  /healthz:
+    get:
+      operationId: getHealth
+      security: []
+      responses: {"200": {description: The daemon is running.}}
+  /readyz:
+    get:
+      operationId: getReadiness
+      security: []
+      responses:
+        "200": {description: The daemon is in the ring and its queue store works.}
+        "503": {description: It is not ready. The JSON field `reason` says why.}
+  /metrics:
+    get:
+      operationId: getMetrics
+      security: []
+      responses: {"200": {description: Metrics in the Prometheus text format.}}
+components:
+  securitySchemes:
+    bearer: {type: http, scheme: bearer}
+    query: {type: apiKey, in: query, name: access_token}
+  parameters:
+    Group: {name: name, in: path, required: true, description: NAME or NAME@CREATOR.,
+            schema: {type: string}}
+    GroupToken: {name: Canopy-Group-Token, in: header, schema: {type: string},
+                 description: A token from the group's access list.}
+  responses:
+    Error:
+      description: The request failed.
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              error: {type: string, description: A stable code such as `no_such_group`.}
+              message: {type: string}
+  schemas:
+    Content:
+      type: object
+      description: Bytes that are not UTF-8 use the field with the suffix `_base64`.
+      properties:
+        payload: {type: string}
+        payload_base64: {type: string, format: byte}
+        headers:
+          oneOf:
+            - {type: object, additionalProperties: {type: string}, description: Requests only.}
+            - type: array
+              maxItems: 64
+              items:
+                type: object
+                properties:
+                  key: {type: string}
+                  key_base64: {type: string, format: byte}
+                  value: {type: string}
+                  value_base64: {type: string, format: byte}
+    Receipt:
+      type: object
+      properties:
+        id: {type: string}
+        epoch: &long {type: integer, format: int64}
+        position: *long
+        members_reached: {type: integer}
+        complete: {type: boolean, description: All members confirmed the message.}
+        member: {type: string, description: The peer that took a `to=one` message.}
+        discarded: {type: boolean}
+    Replies:
+      type: object
+      properties:
+        replies:
+          type: array
+          items: {allOf: [*content, {properties: {peer: {type: string}, status: *long}}]}
+        dropped: {type: integer}
+        members: {type: integer}
+        complete: {type: boolean}
+    Event:
+      allOf:
+        - *content
+        - required: [event]
+          properties:
+            event: {type: string, enum: [message, lost, gap, presence, no_last, ended]}
+            group: {type: string}
+            id: {type: string}
+            epoch: *long
+            position: *long
+            count: {type: integer, description: Messages lost; 0 if the number is unknown.}
+            cause: {type: string}
+    Peer:
+      type: object
+      properties:
+        name: {type: string}
+        id: {type: string}
+        zone: {type: string}
+        addresses: {type: array, items: {type: string}}
+    Status:
+      allOf:
+        - &peer {$ref: "#/components/schemas/Peer"}
+        - properties:
+            version: {type: string}
+            cluster: {type: string}
+            state: {type: string}
+            problem: {type: string, description: Empty if the daemon is ready.}
+            uptime_ms: *long
+            links: {type: integer}
+            groups: {type: integer}
+            subscriptions: {type: integer}
+            rights: {type: array, items: {type: string, enum: [read, publish, admin]}}
+            gateway:
+              type: object
+              properties: {url: {type: string}, account: {type: string}, region: {type: string}}
+    Ring:
+      type: object
+      properties:
+        complete: {type: boolean}
+        peers:
+          type: array
+          items:
+            allOf:
+              - *peer
+              - properties:
+                  health: {type: string, enum: [ok, unreachable, unknown]}
+                  round_trip_us: {type: integer}
+                  hops: {type: integer}
+    Groups:
+      type: object
+      properties:
+        complete: {type: boolean}
+        groups:
+          type: array
+          items:
+            type: object
+            properties:
+              group: {type: string}
+              id: {type: string}
+              mode: &mode {type: string, enum: [best-effort, ordered]}
+              root: {type: boolean}
+              member: {type: boolean}
+              attached: {type: boolean}
+              children: {type: integer}
+              subscriptions: {type: integer}
+    Tree:
+      type: object
+      properties:
+        group: {type: string}
+        mode: *mode
+        complete: {type: boolean}
+        nodes:
+          type: array
+          items:
+            allOf:
+              - *peer
+              - properties:
+                  parent: {type: integer, nullable: true, description: An index into `nodes`.}
+                  member: {type: boolean}
+                  answered: {type: boolean}
+                  messages: {type: integer, format: int64, description: The latest message number.}
+                  round_trip_us: {type: integer}
+                  slow_consumers:
+                    type: array
+                    items: {properties: {name: {type: string}, lagging: {type: boolean}}}
+    Queues:
+      type: object
+      properties:
+        complete: {type: boolean}
+        queues:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              account: {type: string}
+              region: {type: string}
+              arn: {type: string}
+              visible: *long
+              in_flight: *long
+              delayed: *long
+              oldest_age_ms: *long
+              dead_letter_arn: {type: string, description: Empty without a redrive policy.}

@@ -1,0 +1,72 @@
+#include "web/pubsub/socket_feed.hpp"
+
+#include <utility>
+
+#include <boost/json/serialize.hpp>
+
+#include "gateway/json_writer.hpp"
+#include "web/pubsub/event_json.hpp"
+#include "web/transport/websocket.hpp"
+
+namespace canopy::web {
+
+void write_json_frame(Connection& connection, const json::object& object) {
+  const std::string text = json::serialize(object);
+  write_frame_header(connection, Opcode::text, text.size());
+  connection.write(text);
+}
+
+SocketFeed::SocketFeed(Hub& hub, std::shared_ptr<Connection> connection, GroupName group,
+                       JoinOptions options, Setup setup)
+    : Feed(hub, std::move(connection), std::move(group), std::move(options)),
+      setup_(std::move(setup)),
+      opening_(R"({"subscription":)") {
+  gateway::append_json_string(opening_, setup_.id);
+  opening_ += ',';
+}
+
+void SocketFeed::on_started(error_code error) {
+  Result result = error ? failure(error) : Result{};
+  result.body["subscription"] = setup_.id;
+  if (!error) {
+    result.body["mode"] = to_string(subscription().mode());
+    result.body["after"] = format_position(subscription().position());
+  }
+  std::exchange(setup_.started, nullptr)(std::move(result));
+  if (error) setup_.ended();
+}
+
+void SocketFeed::cancel() {
+  if (setup_.started) return on_started(errc::cancelled);
+  setup_.ended();
+}
+
+void SocketFeed::on_messages(const Message& run, std::uint32_t count) {
+  if (run.request) requests_[format_id(run.id)] = *run.request;
+  const auto encoded = hub().encoder.encode(run, count, setup_.binary);
+  const Opcode opcode = setup_.binary ? Opcode::binary : Opcode::text;
+  for (const Payload& fields : *encoded) {
+    write_frame_header(connection(), opcode, opening_.size() + fields.size());
+    connection().write(opening_);
+    connection().write(fields);
+  }
+}
+
+void SocketFeed::on_notice(const Event& event) {
+  if (const auto* request = std::get_if<RequestEnded>(&event)) decline(format_id(request->id));
+  json::object notice = notice_json(event);
+  notice["subscription"] = setup_.id;
+  write_json_frame(connection(), notice);
+  if (std::holds_alternative<Detached>(event)) setup_.ended();
+}
+
+void SocketFeed::reply(const std::string& request_id, Content content, std::uint32_t status,
+                       ResultHandler done) {
+  Message request;  // without a handle, the reply fails with not_awaited
+  if (const auto found = requests_.extract(request_id)) request.request = found.mapped();
+  hub().node.async_reply(
+      request, std::move(content.payload), {std::move(content.headers), status},
+      [done = std::move(done)](error_code error) { done(error ? failure(error) : Result{}); });
+}
+
+}  // namespace canopy::web

@@ -1,0 +1,31 @@
+// The options of the --http listener.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/option_table.hpp"
+#include "base/peer.hpp"
+
+namespace canopy::web {
+
+struct Settings {
+  std::optional<Endpoint> listen;
+  std::string token_file;
+  bool allow_anonymous = false;
+  std::string certificate_file;
+  std::string key_file;
+  std::vector<std::string> hosts;
+  std::vector<std::string> origins;
+  std::size_t streams_max = 16'384;
+  std::size_t request_bytes_max = std::size_t{8} << 20;
+
+  bool has_files() const noexcept { return !token_file.empty() || !certificate_file.empty(); }
+};
+
+// The settings must outlive the table.
+void declare_options(OptionTable& table, Settings& settings);
+
+}  // namespace canopy::web

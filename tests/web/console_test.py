@@ -1,0 +1,158 @@
+#!/usr/bin/env python3
+"""The web console in headless Chromium, against a real ring."""
+
+import functools
+import http.server
+import shutil
+import threading
+import unittest
+import urllib.parse
+
+from web_case import GATEWAY, MARKUP, SOURCE, TOKENS, WebCase, require, until
+
+webdriver = require("selenium.webdriver")
+Keys = webdriver.Keys
+
+
+@unittest.skipUnless(shutil.which("chromedriver"), "chromium-driver is not installed")
+class BrowserCase(WebCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        options = webdriver.ChromeOptions()
+        for flag in ("headless", "no-sandbox", "disable-gpu", "disable-dev-shm-usage",
+                     "no-proxy-server", "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+                     "window-size=1360,1000"):
+            options.add_argument(f"--{flag}")
+        service = webdriver.chrome.service.Service(shutil.which("chromedriver"))
+        cls.browser = cls.enterClassContext(webdriver.Chrome(service=service, options=options))
+
+    def tearDown(self):
+        problems = [entry for entry in self.browser.get_log("browser")
+                    if entry["level"] == "SEVERE" and entry["source"] != "network"]
+        self.assertEqual(problems, [])
+
+    def select(self, selector, expression="e.textContent"):
+        return self.browser.execute_script(
+            f"return [...document.querySelectorAll(arguments[0])].map(e => {expression})", selector)
+
+    def see(self, text, selector="main"):
+        until(lambda: text in "".join(self.select(selector)), lambda: self.select("body"))
+
+    def type(self, name, *keys):
+        until(lambda: self.select(f"[name={name}]", "e"))[0].send_keys(*keys)
+
+    def press(self, text):
+        path = f"//*[self::a or self::button][.='{text}'][not(@hidden)]"
+        until(lambda: self.browser.find_elements("xpath", path),
+              lambda: self.select("body"))[-1].send_keys(Keys.ENTER)
+
+    def visit(self, peer, page, name=""):
+        self.browser.get(f"{peer.url}/#/{page}/{urllib.parse.quote(name, safe='')}")
+        until(lambda: self.select("main > * > *"))
+        if self.select("[name=token]"):
+            self.type("token", TOKENS["admin"], Keys.ENTER)
+        self.see(peer.name, "#daemon")
+
+
+class Console(BrowserCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.a = cls.start("a", *GATEWAY)
+        cls.b = cls.start(MARKUP, "--join", cls.a.address)
+
+    def test_sign_in_empty_pages_and_a_lost_daemon(self):
+        peer = self.start("alone")
+        self.browser.get(f"{peer.url}/#/groups")
+        self.type("token", "wrong", Keys.ENTER)
+        self.see("not listed")
+        self.type("token", Keys.BACKSPACE * 5, TOKENS["read"], Keys.ENTER)
+        self.see("No groups here")
+        self.type("group", "..", Keys.ENTER)
+        self.see("has no tree")
+        self.see("the publish right")
+        self.press("Queues")
+        self.see("serves no queues")
+        peer.kill()
+        self.see("cannot be reached")
+
+    def test_a_published_message_is_seen_and_markup_stays_text(self):
+        events = self.events(self.b, MARKUP)
+        self.visit(self.a, "groups", MARKUP)
+        self.press("Start tail")
+        self.see("live", "#tail-state")
+        self.type("payload", f"{MARKUP}\n\ndata: 2")
+        self.type("headers", "<i>: <b>")
+        self.press("Publish")
+        self.assertEqual(events.next()["payload"], f"{MARKUP}\n\ndata: 2")
+        self.see(f"<i>: <b>{MARKUP}\n\ndata: 2", "#tail")
+        self.see(MARKUP, "#tree")
+        self.assertEqual(self.select("main img, main i, main b"), [])
+        self.press("Ring")
+        self.see(f"{MARKUP}healthy", "#ring table")
+
+    def test_the_tree_is_redrawn_when_a_forwarder_is_killed(self):
+        options = ("--scribe-children", "2")
+        peers = {"p0": self.start("p0", *options)}
+        for name in ("p1", "p2", "p3", "p4"):
+            peers[name] = self.start(name, "--join", peers["p0"].address, *options)
+        for peer in peers.values():
+            self.events(peer, "deep")
+
+        def inner_nodes():
+            nodes = peers["p0"].ok("/v1/groups/deep/tree")["nodes"]
+            return [nodes[node["parent"]]["name"] for node in nodes if node["parent"]]
+
+        def drawn():
+            return set(self.select("[data-peer]", "e.dataset.peer"))
+
+        forwarder = peers.pop(until(inner_nodes)[0])
+        self.visit(next(iter(peers.values())), "groups", "deep")
+        until(lambda: drawn() == {forwarder.name, *peers}, drawn)
+        forwarder.kill()
+        until(lambda: drawn() == set(peers), drawn)
+
+    def test_redrive_send_and_purge(self):
+        url = self.a.make_dead_letter("jobs", MARKUP)
+
+        def bodies():
+            peeked = self.a.sqs("PeekMessage", QueueUrl=url, MaxNumberOfMessages=9)
+            return [message["Body"] for message in peeked.get("Messages", [])]
+
+        self.visit(self.a, "queues")
+        self.press("jobs-dead")
+        self.press("Peek")
+        self.see(MARKUP, "#peeked")
+        self.press("Redrive…")
+        self.press("Redrive")
+        self.see("completed, 1 message moved")
+        self.press("jobs")
+        self.see("dead letters go to")
+        self.press("Purge…")
+        self.browser.switch_to.active_element.send_keys(Keys.ENTER)  # the focus is on Cancel
+        self.type("MessageBody", "second", Keys.TAB, Keys.ENTER)
+        self.see("Sent as")
+        self.assertCountEqual(bodies(), [MARKUP, "second"])
+        self.press("Purge…")
+        self.press("Purge")
+        self.see("was purged")
+        self.assertEqual(bodies(), [])
+
+    def test_the_browser_example_works_only_from_a_listed_origin(self):
+        files = functools.partial(http.server.SimpleHTTPRequestHandler,
+                                  directory=SOURCE / "docs/examples/http")
+        site = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), files))
+        threading.Thread(target=site.serve_forever, args=[0.05]).start()
+        self.addCleanup(site.shutdown)
+        origin = f"http://127.0.0.1:{site.server_port}"
+        listing = self.start("listing", "--http-origin", origin)
+        for peer, text in ((listing, "hello from a browser"), (self.a, "not connected")):
+            self.browser.get(
+                f"{origin}/pubsub.html?{peer.name}#url={peer.url}&token={TOKENS['admin']}")
+            self.see(text, "#log")
+        self.browser.get_log("browser")  # discards the expected CORS error
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,144 @@
+#!/usr/bin/env python3
+"""Tokens, group access lists, the Origin and Host checks, and TLS on --http."""
+
+import re
+import signal
+import ssl
+import subprocess
+import time
+import unittest
+
+from web_case import BIN, DEADLINE_S, GATEWAY, SOURCE, TOKENS, WebCase, require, until
+
+yaml = require("yaml")
+
+
+class Access(WebCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.a = cls.start("a")
+        cls.b = cls.start("b", "--join", cls.a.address)
+
+    def test_every_route_is_described_and_checks_the_token(self):
+        described = yaml.safe_load(self.a.ok("/openapi.yaml"))["paths"]
+        router = (SOURCE / "src/web/routes/router.cpp").read_text()
+        routes = re.findall(r'"(GET|POST)", "(/v1/.*?)"', router)
+        self.assertCountEqual([path for _, path in routes], [p for p in described if "/v1/" in p])
+        for method, path in routes:
+            right = described[path][method.lower()].get("x-right")
+            for token in (None, "wrong-0123456789abcdef", *TOKENS):
+                with self.subTest(path=path, token=token), self.a.open(
+                        path.format(name="g") + "?unknown", method=method, token=token) as response:
+                    if token not in TOKENS:
+                        self.assertEqual(response.status, 401)
+                    elif right and token not in (right, "admin"):
+                        self.assertEqual(response.status, 403)
+                    else:
+                        self.assertIn(response.status, (400, 404))
+        self.assertEqual([self.a.call("/", token=token)[0] for token in (None, "read")], [401, 200])
+
+    def test_only_streams_take_the_token_in_the_query(self):
+        query = f"?access_token={TOKENS['read']}"
+        self.events(self.a, "g", query, token=None)
+        self.assertEqual(self.a.call(f"/v1/ring{query}", token=None)[0], 401)
+        self.assertNotIn(TOKENS["read"], self.a.log.read_text())
+
+    def test_the_api_is_closed_by_default(self):
+        peer = self.start("closed", tokens=False)
+        self.assert_refused(peer.call("/v1/ring"), 401, "--http-allow-anonymous")
+
+    def test_other_sites_cannot_use_an_anonymous_daemon(self):
+        peer = self.start("open", "--http-allow-anonymous", "--http-host", "Canopy.test",
+                          "--http-origin", "https://app.test", tokens=False)
+        for headers in ({"Origin": "http://other.test"}, {"Origin": "null"},
+                        {"Origin": "http://127.0.0.1:1"}, {"Sec-Fetch-Site": "cross-site"},
+                        {"Host": "other.test", "Origin": "http://other.test"},
+                        {"Host": "127.0.0.1.other.test"}, {"Host": "localhost.other.test"}):
+            for path, body in (("/v1/ws", None), ("/v1/groups/g/messages", "x")):
+                self.assertEqual(peer.call(path, body, headers=headers)[0], 403, headers)
+        for headers in ({"Origin": peer.url}, {"Host": "canopy.test:80"}, {"Host": "[::1]:80"}):
+            peer.ok("/v1/ring", token=None, headers=headers)
+        preflight = {"Origin": "https://app.test", "Access-Control-Request-Headers": "x-a"}
+        with peer.open("/v1/ring", method="OPTIONS", headers=preflight) as response:
+            self.assertEqual(response.headers["Access-Control-Allow-Origin"], "https://app.test")
+            self.assertEqual(response.headers["Access-Control-Allow-Headers"], "x-a")
+
+    def test_a_client_has_neither_the_daemons_rights_nor_another_clients(self):
+        token, entry = self.group_token("payroll")
+        self.a.call("/v1/groups/payroll/messages", "before the list exists")
+        self.a.canopy("create", "payroll", "--allow-join", "peer:a", "--allow-join", entry,
+                      "--allow-publish", "peer:a", "--allow-publish", entry)
+        holder = {"Canopy-Group-Token": token}
+        for peer in (self.a, self.b):
+            events = self.events(peer, "payroll", headers=holder)
+            for route, body in (("events", None), ("tree", None), ("messages", "x"),
+                                ("messages?to=one", "x"), ("requests", "x"),
+                                ("events?group_token=wrong", None),
+                                ("batch", {"messages": [{"payload": "x"}]})):
+                for name in ("payroll", "payroll@canopy"):
+                    self.assert_refused(peer.call(f"/v1/groups/{name}/{route}", body), 403, "list")
+            peer.publish("payroll", peer.name, "?ack=members", headers=holder)
+            self.assertEqual(events.next()["payload"], peer.name)
+
+    def test_a_changed_list_ends_exactly_the_affected_streams(self):
+        tokens = [self.group_token(name) for name in ("first", "second")]
+        for peer, revoked in ((self.a, 0), (self.a, 1), (self.b, 0), (self.b, 1)):
+            group = f"changed-{peer.name}-{revoked}"
+            self.a.canopy("create", group, "--mode", "ordered",
+                          "--allow-join", tokens[0][1], "--allow-join", tokens[1][1])
+            streams = [self.events(peer, group, f"?group_token={token}") for token, _ in tokens]
+            self.a.publish(group, "before")
+            self.assertEqual([stream.next()["payload"] for stream in streams], ["before"] * 2)
+            self.a.canopy("access", group, "--deny-join", tokens[revoked][1])
+            self.a.publish(group, "after")
+            self.assertEqual(streams[revoked].next().get("error"), "denied")
+            self.assertEqual(streams[1 - revoked].next().get("payload"), "after")
+
+    def test_reloading_tokens(self):
+        path = self.folder / "reloaded"
+        path.write_text(f"{TOKENS['admin']} admin\n")
+        peer = self.start("reload", "--http-token-file", path, tokens=False)
+        events = self.events(peer, "g")
+        path.write_text("broken\n")
+        peer.process.send_signal(signal.SIGHUP)
+        until(lambda: "line 1" in peer.log.read_text())
+        peer.ok("/v1/ring")
+        path.write_text(f"{TOKENS['read']} read\n")
+        peer.process.send_signal(signal.SIGHUP)
+        self.assertEqual(events.next()["error"], "unauthorized")
+        self.assertEqual([peer.call("/v1/ring", token=t)[0] for t in ("admin", "read")], [401, 200])
+
+    def test_tls_and_certificate_expiry(self):
+        certificate, key = self.certificate(days=2)
+        peer = self.start("tls", "--http-certificate", certificate, "--http-key", key, *GATEWAY,
+                          "--gateway-certificate", certificate, "--gateway-key", key, ready=False)
+        peer.tls = ssl.create_default_context(cafile=certificate)
+        until(lambda: peer.call("/readyz")[0] == 200)
+        events = self.events(peer, "g")
+        self.certificate(days=9)
+        peer.process.send_signal(signal.SIGHUP)
+        until(lambda: "for --http" in peer.log.read_text())
+        peer.tls = ssl.create_default_context(cafile=certificate)
+        peer.publish("g", "x" * 500000)
+        self.assertEqual(events.next()["payload"], "x" * 500000)
+        for listener in ("http", "gateway"):
+            expiry = peer.metrics()[f"canopy_{listener}_certificate_expiry_timestamp_seconds"]
+            self.assertAlmostEqual(expiry, time.time() + 9 * 86400, delta=600)
+
+    def test_check_config_finds_mistakes(self):
+        for arguments, text in [
+            (["--http-token-file", self.folder / "missing"], "--http-token-file"),
+            (["--http-token-file", self.token_file, "--http-allow-anonymous"], "not both"),
+            (["--http-key", self.token_file], "together"),
+            (["--listen", "127.0.0.1:7480"], "--listen and --http both use port 7480"),
+        ]:
+            result = subprocess.run(
+                [BIN / "canopyd", "--check-config", "--http", "127.0.0.1:7480", *arguments],
+                capture_output=True, text=True, timeout=DEADLINE_S, check=False)
+            self.assertNotEqual(result.returncode, 0)
+            self.assertIn(text, result.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,168 @@
+#!/usr/bin/env python3
+"""The WebSocket protocol, with the websockets library against real daemons."""
+
+import asyncio
+import json
+import unittest
+
+from web_case import DEADLINE_S, TOKENS, WebCase, require, until
+
+websockets = require("websockets")
+
+
+class Client:
+    def __init__(self, socket):
+        self.socket = socket
+
+    async def send(self, op, **fields):
+        await self.socket.send(json.dumps({"op": op, **fields}))
+
+    async def next(self):
+        frame = await asyncio.wait_for(self.socket.recv(), DEADLINE_S)
+        if isinstance(frame, str):
+            return json.loads(frame)
+        line, _, payload = frame.partition(b"\n")
+        return json.loads(line) | {"payload": payload}
+
+    async def call(self, op, **fields):
+        await self.send(op, ref="call", **fields)
+        answer = await self.next()
+        assert answer["ref"] == "call", answer
+        return answer
+
+    async def ok(self, op, **fields):
+        answer = await self.call(op, **fields)
+        assert answer["event"] == "ok", answer
+        return answer
+
+    async def closed(self):
+        await asyncio.wait_for(self.socket.wait_closed(), DEADLINE_S)
+        return self.socket.close_code
+
+
+class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.a = cls.start("a")
+        cls.b = cls.start("b", "--join", cls.a.address)
+
+    async def connect(self, peer, token="admin"):
+        asyncio.get_running_loop().set_debug(False)
+        return Client(await self.enterAsyncContext(websockets.connect(
+            f"ws://127.0.0.1:{peer.port}/v1/ws?access_token={TOKENS[token]}",
+            max_size=None, max_queue=1, ping_interval=None)))
+
+    async def test_many_subscriptions_and_unsubscribe(self):
+        reader, writer = await self.connect(self.b), await self.connect(self.a)
+        for i in range(20):
+            await reader.ok("subscribe", group=f"g{i}", subscription=f's"{i}')
+        await reader.ok("unsubscribe", subscription='s"0')
+        await writer.ok("publish", group="g0", payload="unwanted", allow_empty=True)
+        for i in range(1, 20):
+            sent = await writer.ok("publish", group=f"g{i}", payload="é", headers={"K": "v"})
+            self.assertEqual(await reader.next(), {
+                "event": "message", "subscription": f's"{i}', "group": f"g{i}", "id": sent["id"],
+                "headers": [{"key": "K", "value": "v"}], "payload": "é"})
+        await reader.socket.close()
+        self.assertEqual(await reader.closed(), 1000)
+        until(lambda: self.b.ok("/v1/status")["subscriptions"] == 0)
+
+    async def test_binary_payloads_in_fragments(self):
+        client = await self.connect(self.a)
+        await client.ok("subscribe", group="b", binary=True)
+        for size in [*range(20), *range(65400, 65430), 2**20]:  # around the frame length formats
+            payload = (b"\n\xff\0\x88" * size)[:size]
+            await client.socket.send([b'{"op": "publish", ', b'"group": "b"}\n' + payload])
+            self.assertEqual((await client.next())["payload"], payload)
+        await asyncio.wait_for(await client.socket.ping(), DEADLINE_S)
+
+    async def test_pipelined_publishes_keep_their_order(self):
+        reader, writer = await self.connect(self.b), await self.connect(self.a)
+        await reader.ok("subscribe", group="order")
+        for i in range(0, 6000, 3):
+            await writer.send("publish", group="order", payload=str(i))
+            await writer.send("publish", group="order",
+                              messages=[{"payload": str(i + 1)}, {"payload": str(i + 2)}])
+        await writer.socket.close()
+        self.assertEqual([int((await reader.next())["payload"]) for _ in range(6000)],
+                         list(range(6000)))
+
+    async def test_a_waiting_subscriber_slows_the_publisher_and_loses_nothing(self):
+        reader, writer = await self.connect(self.a), await self.connect(self.a)
+        await reader.ok("subscribe", group="paced", flow="wait", binary=True, name="sluggish")
+
+        async def publish():
+            for i in range(120):
+                await writer.socket.send(b'{"op":"publish","group":"paced"}\n' + bytes([i]) * 2**20)
+
+        publishing = asyncio.create_task(publish())
+        await asyncio.to_thread(
+            until, lambda: "sluggish" in str(self.a.ok("/v1/groups/paced/tree")))
+        self.assertFalse(publishing.done())
+        self.assertEqual([(await reader.next())["payload"][0] for _ in range(120)],
+                         list(range(120)))
+        await publishing
+
+    async def test_request_reply_and_decline(self):
+        client = await self.connect(self.b)
+        await client.ok("subscribe", group="rpc", requests=2)
+        await client.send("request", ref=7, group="rpc", payload="ping")
+        request = await client.next()
+        await client.send("reply", subscription="rpc", id=request["id"], payload_base64="/w==")
+        answer = await client.next()
+        self.assertEqual((answer["ref"], answer["replies"]),
+                         (7, [{"peer": "b", "status": 0, "payload_base64": "/w=="}]))
+        again = await client.call("reply", subscription="rpc", id=request["id"], payload="")
+        self.assertEqual(again["error"], "not_awaited")
+
+        posted = asyncio.create_task(asyncio.to_thread(self.a.ok, "/v1/groups/rpc/requests", "x"))
+        await client.ok("reply", subscription="rpc", id=(await client.next())["id"], payload="y")
+        self.assertEqual((await posted)["replies"][0]["payload"], "y")
+
+        await client.send("request", group="rpc", payload="", to="all")
+        await client.send("decline", subscription="rpc", id=(await client.next())["id"])
+        self.assertEqual((await client.next())["error"], "no_member")
+
+    async def test_each_command_needs_its_rights(self):
+        self.a.canopy("create", "own", "--allow-join", "peer:a", "--allow-publish", "peer:a")
+        for token, op, fields, error in [
+            ("read", "publish", {"payload": ""}, "forbidden"),
+            ("read", "request", {"payload": ""}, "forbidden"),
+            ("read", "subscribe", {"requests": 1}, "forbidden"),
+            ("read", "subscribe", {"anycast": True}, "forbidden"),
+            ("publish", "subscribe", {}, "forbidden"),
+            ("admin", "subscribe", {}, "denied"),
+            ("admin", "publish", {"payload": ""}, "denied"),
+            ("admin", "request", {"payload": ""}, "denied"),
+        ]:
+            client = await self.connect(self.a, token)
+            self.assertEqual((await client.call(op, group="own", **fields))["error"], error)
+
+    async def test_a_bad_command_leaves_the_connection_usable(self):
+        client = await self.connect(self.a)
+        await client.ok("subscribe", group="g")
+        for frame, text in [("", "not JSON"), (b"\xff", "not JSON"), ("1", "object"),
+                            ("{}", "'op'"), ('{"op":"x"}', "'op'"), ('{"ref":[]}', "'ref'"),
+                            ('{"op":"publish","group":"g"}', "'payload'"),
+                            ('{"op":"subscribe","group":"g"}', "already"),
+                            ('{"op":"unsubscribe","subscription":"x"}', "does not exist")]:
+            await client.socket.send(frame)
+            self.assertIn(text, (await client.next())["message"])
+        await client.ok("unsubscribe", subscription="g")
+
+    async def test_close_codes(self):
+        peer = self.start("small", "--limit-http-request", "1KiB")
+        large, invalid, idle = [await self.connect(peer) for _ in range(3)]
+        await large.socket.send("x" * 1025)
+        self.assertEqual(await large.closed(), 1009)
+        self.assertIn("1024 bytes (--limit-http-request)", large.socket.close_reason)
+        invalid.socket.transport.write(b"\x81\x01x")  # not masked
+        self.assertEqual(await invalid.closed(), 1002)
+        peer.process.terminate()
+        self.assertEqual(await idle.closed(), 1001)
+        self.assertEqual(peer.process.wait(DEADLINE_S), 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
