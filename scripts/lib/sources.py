@@ -10,7 +10,7 @@ NODE_LAYERS = ["runtime", "node", "service", "web", "control", "daemon"]
 
 # The layers of src/, in order: each may include only those before it. raft, cells, topic and
 # placement are still to come.
-LAYERS = ["base", "wire", "pastry", "scribe", "raft", "store", "cells", "queue", "topic",
+LAYERS = ["base", "wire", "pastry", "scribe", "raft", "files", "store", "cells", "queue", "topic",
           "placement", "net", "gateway", *NODE_LAYERS, "sim"]
 
 # The subfolders of a layer, in order: each may include only those before it. The files directly in
@@ -24,7 +24,8 @@ SUBFOLDERS = {
 }
 
 # Layers that never touch a clock, a socket, a thread or a global random source.
-SANS_IO = [layer for layer in LAYERS if layer not in ("store", "net", "gateway", *NODE_LAYERS)]
+SANS_IO = [layer for layer in LAYERS
+           if layer not in ("files", "store", "net", "gateway", *NODE_LAYERS)]
 
 CPP_FOLDERS = ["include", "src", "tests", "tools"]
 TEXT_FOLDERS = CPP_FOLDERS + ["proto", "scripts", ".ci"]

@@ -13,8 +13,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "files/directories.hpp"
 #include "store/damage.hpp"
-#include "store/private_directory.hpp"
 
 namespace canopy::store {
 namespace {
@@ -121,7 +121,7 @@ class PosixFile final : public File {
 }  // namespace
 
 PosixDisk::PosixDisk(std::string directory) : directory_path_(std::move(directory)) {
-  if (const error_code failed = make_private_directory(directory_path_))
+  if (const error_code failed = files::make_private_directory(directory_path_))
     throw Damage(directory_path_, "cannot be created: " + failed.message());
   directory_ = ::open(directory_path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (directory_ < 0) throw Damage(directory_path_, "cannot be opened: " + last_error().message());
@@ -200,13 +200,5 @@ error_code PosixDisk::remove(const std::string& name) {
 error_code PosixDisk::sync() { return error_unless(::fsync(directory_) == 0); }
 
 std::string PosixDisk::path(const std::string& name) const { return directory_path_ + "/" + name; }
-
-error_code sync_directory(const std::string& path) {
-  int directory = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (directory < 0) return last_error();
-  error_code error = error_unless(::fsync(directory) == 0);
-  ::close(directory);
-  return error;
-}
 
 }  // namespace canopy::store

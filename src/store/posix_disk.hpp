@@ -33,7 +33,4 @@ class PosixDisk final : public Disk {
   int lock_ = -1;
 };
 
-// A directory that was just made or renamed in: makes its name last.
-boost::system::error_code sync_directory(const std::string& path);
-
 }  // namespace canopy::store

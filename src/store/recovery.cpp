@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "files/directories.hpp"
 #include "store/damage.hpp"
 #include "store/posix_disk.hpp"
 #include "store/segmented_log.hpp"
@@ -28,7 +29,7 @@ Opened open(const std::string& directory, Options options, LogEvents& events, Po
   options.log.owner = options.store.owner = options.owner;
   // The log first: its lock keeps a second process from both.
   auto disk = std::make_unique<PosixDisk>(log_directory(directory));
-  if (boost::system::error_code error = sync_directory(directory))
+  if (boost::system::error_code error = files::sync_directory(directory))
     throw Damage(directory, "cannot be synced: " + error.message());
   auto log = std::make_unique<SegmentedLog>(std::move(disk), options.log, events, std::move(post));
   auto store = std::make_unique<RocksStore>(store_directory(directory), options.store);

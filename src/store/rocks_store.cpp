@@ -17,9 +17,8 @@
 #include <rocksdb/write_buffer_manager.h>
 
 #include "base/assert.hpp"
+#include "files/directories.hpp"
 #include "store/damage.hpp"
-#include "store/posix_disk.hpp"
-#include "store/private_directory.hpp"
 #include "store/rocks_batch.hpp"
 #include "store/rocks_deletions.hpp"
 #include "store/rocks_files.hpp"
@@ -145,7 +144,7 @@ void make_store(const std::string& directory, rocksdb::Options options, const Ow
   std::string unfinished = directory + ".new";
   std::error_code failed;
   fs::remove_all(unfinished, failed);
-  if (error_code error = make_private_directory(unfinished))
+  if (error_code error = files::make_private_directory(unfinished))
     throw Damage(directory, "cannot be created: " + error.message());
   options.create_if_missing = true;
   options.listeners.clear();
@@ -159,7 +158,7 @@ void make_store(const std::string& directory, rocksdb::Options options, const Ow
   db.reset();
   fs::rename(unfinished, directory, failed);
   if (failed) throw Damage(directory, "cannot be created: " + failed.message());
-  if (error_code error = sync_directory(fs::path(directory).parent_path().string()))
+  if (error_code error = files::sync_directory(fs::path(directory).parent_path().string()))
     throw Damage(directory, "cannot be created: " + error.message());
 }
 

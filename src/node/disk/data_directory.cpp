@@ -18,10 +18,10 @@
 
 #include "base/json_text.hpp"
 #include "base/user_file.hpp"
+#include "files/directories.hpp"
 #include "net/log.hpp"
 #include "node/disk/durable_file.hpp"
 #include "runtime/entropy.hpp"
-#include "store/private_directory.hpp"
 
 namespace canopy::node {
 namespace {
@@ -114,7 +114,7 @@ std::string holder_of(int lock) {
 }
 
 int lock_directory(const std::string& path) {
-  if (const error_code made = store::make_private_directory(path))
+  if (const error_code made = files::make_private_directory(path))
     throw StartError(fmt::format("cannot create the data directory {}: {}", path, made.message()));
   std::string name = path + "/lock";
   int lock = ::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -134,7 +134,7 @@ int lock_directory(const std::string& path) {
 // A volume may belong to another user, as in Kubernetes, so a failure does not stop the start.
 void restrict_data_directory(const std::string& path) {
   for (const char* part : {"", "/groups", "/log", "/store"}) {
-    const error_code error = store::restrict_to_owner(path + part);
+    const error_code error = files::restrict_to_owner(path + part);
     if (error && error != boost::system::errc::no_such_file_or_directory)
       log::warn("cannot make {}{} private to its owner: {}", path, part, error.message());
   }

@@ -7,7 +7,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "store/posix_disk.hpp"
+#include "files/directories.hpp"
 
 namespace canopy::node {
 
@@ -35,7 +35,7 @@ error_code replace_file(const std::string& directory, const std::string& name,
   const std::string fresh = path + ".new";
   if (error_code error = write_file(fresh, bytes)) return error;
   if (::rename(fresh.c_str(), path.c_str()) != 0) return last_error();
-  return store::sync_directory(directory);
+  return files::sync_directory(directory);
 }
 
 }  // namespace canopy::node

@@ -14,9 +14,8 @@
 #include <canopy/options.hpp>
 
 #include "base/ed25519.hpp"
+#include "files/directories.hpp"
 #include "node/disk/durable_file.hpp"
-#include "store/posix_disk.hpp"
-#include "store/private_directory.hpp"
 #include "wire/state_codec.hpp"
 
 namespace canopy::node {
@@ -109,10 +108,10 @@ std::vector<fs::path> files_in(const std::string& directory, std::error_code& un
 
 GroupFiles::GroupFiles(const std::string& data_directory)
     : directory_(directory_of(data_directory)) {
-  if (const error_code made = store::make_private_directory(directory_))
+  if (const error_code made = files::make_private_directory(directory_))
     throw StartError(fmt::format("cannot create the directory {}: {}", directory_, made.message()));
   // A killed process may have left renamed files whose names are not durable yet.
-  if (const error_code error = store::sync_directory(directory_))
+  if (const error_code error = files::sync_directory(directory_))
     throw StartError(fmt::format("cannot write to {}: {}", data_directory, error.message()));
 }
 
@@ -176,7 +175,7 @@ error_code GroupFiles::write(const std::vector<Change>& changes, WallTime now) c
                                     : ::unlink(path.c_str());
     if (failed != 0 && (change.state || errno != ENOENT)) return last_error();
   }
-  return store::sync_directory(directory_);
+  return files::sync_directory(directory_);
 }
 
 std::string GroupFiles::path_of(const Id& id) const {

@@ -1,15 +1,24 @@
-#include "store/private_directory.hpp"
+#include "files/directories.hpp"
 
 #include <cerrno>
 #include <filesystem>
 #include <sys/stat.h>
 
-#include "store/posix_disk.hpp"
+#include <fcntl.h>
+#include <unistd.h>
 
-namespace canopy::store {
+namespace canopy::files {
 
 using boost::system::error_code;
 using boost::system::system_category;
+
+error_code sync_directory(const std::string& path) {
+  const int directory = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (directory < 0) return {errno, system_category()};
+  const int error = ::fsync(directory) == 0 ? 0 : errno;
+  ::close(directory);
+  return {error, system_category()};
+}
 
 error_code make_private_directory(const std::string& path) {
   std::filesystem::path whole(path);
@@ -39,4 +48,4 @@ error_code restrict_to_owner(const std::string& path) {
   return {};
 }
 
-}  // namespace canopy::store
+}  // namespace canopy::files
