@@ -14,6 +14,7 @@
 
 #include "base/mix.hpp"
 #include "control/control_values.hpp"
+#include "node/convert/shared_content.hpp"
 #include "node/convert/values.hpp"
 #include "node/publish_intake.hpp"
 #include "node/subscriptions/message_run.hpp"
@@ -33,6 +34,15 @@ constexpr std::size_t pull_bytes = std::size_t{256} << 10;
 template <class Named>
 GroupName group_named_by(const Named& named) {
   return {named.name(), named.creator()};
+}
+
+// Holds only the request's headers and payload.
+Message to_message(const control::RequestEnvelope& request) {
+  wire::Content content = request.content();
+  Message message;
+  message.payload = payload_of(content, request.body);
+  message.headers = std::move(content.headers);
+  return message;
 }
 
 Ack to_public(wire::AckMode ack) {
@@ -145,13 +155,13 @@ void ControlSession::dispatch(RequestId id, const control::RequestEnvelope& requ
     case control::Request::kCreate: return on_create(id, header.create());
     case control::Request::kJoin: return on_join(id, header.join());
     case control::Request::kCancel: return on_cancel(id);
-    case control::Request::kPublish: return on_publish(id, header.publish(), request.content());
+    case control::Request::kPublish: return on_publish(id, header.publish(), to_message(request));
     case control::Request::kPublishBatch:
       return on_publish_batch(id, header.publish_batch(), request.body);
     case control::Request::kProgress: return on_progress(header.progress());
-    case control::Request::kAnycast: return on_anycast(id, header.anycast(), request.content());
-    case control::Request::kAsk: return on_ask(id, header.ask(), request.content());
-    case control::Request::kReply: return on_reply(id, header.reply(), request.content());
+    case control::Request::kAnycast: return on_anycast(id, header.anycast(), to_message(request));
+    case control::Request::kAsk: return on_ask(id, header.ask(), to_message(request));
+    case control::Request::kReply: return on_reply(id, header.reply(), to_message(request));
     case control::Request::kShutdown: return on_shutdown(id);
     case control::Request::kQueueCall: return on_queue_call(id, header.queue_call(), request.body);
     case control::Request::kAddBridge: return on_add_bridge(id, header.add_bridge());
@@ -349,12 +359,12 @@ void ControlSession::on_progress(const control::Progress& report) {
 }
 
 void ControlSession::on_publish(RequestId id, const control::Publish& request,
-                                const wire::Content& content) {
+                                const Message& content) {
   PublishOptions options = options_of(request);
   options.headers = content.headers;
   add(id);
   host_->node.async_publish(
-      group_named_by(request.group()), to_payload(content.payload), std::move(options),
+      group_named_by(request.group()), content.payload, std::move(options),
       bound(id, [id](ControlSession& self, error_code error, const PublishResult& result) {
         self.end(id);
         if (error) {
@@ -367,22 +377,20 @@ void ControlSession::on_publish(RequestId id, const control::Publish& request,
 }
 
 void ControlSession::on_anycast(RequestId id, const control::Anycast& request,
-                                const wire::Content& content) {
+                                const Message& content) {
   AnycastOptions options;
   options.headers = content.headers;
   options.within = std::chrono::milliseconds(request.within_ms());
   options.wait_for_member = request.wait_for_member();
   options.token = request.token();
-  host_->node.async_anycast(group_named_by(request.group()), to_payload(content.payload),
-                            std::move(options),
+  host_->node.async_anycast(group_named_by(request.group()), content.payload, std::move(options),
                             ends(id, [id](ControlSession& self, const AnycastResult& result) {
                               self.send(id, to_answer(result));
                             }));
 }
 
 // Replies are worth telling also where they are too few.
-void ControlSession::on_ask(RequestId id, const control::Ask& request,
-                            const wire::Content& content) {
+void ControlSession::on_ask(RequestId id, const control::Ask& request, const Message& content) {
   RequestOptions options;
   options.to = request.to_all() ? Audience::all : Audience::one;
   options.headers = content.headers;
@@ -391,7 +399,7 @@ void ControlSession::on_ask(RequestId id, const control::Ask& request,
   options.token = request.token();
   add(id);
   host_->node.async_request(
-      group_named_by(request.group()), to_payload(content.payload), std::move(options),
+      group_named_by(request.group()), content.payload, std::move(options),
       bound(id, [id](ControlSession& self, error_code error, const RequestResult& result) {
         self.end(id);
         self.send_all(id, to_answers(result, error));
@@ -399,8 +407,7 @@ void ControlSession::on_ask(RequestId id, const control::Ask& request,
       }));
 }
 
-void ControlSession::on_reply(RequestId id, const control::Reply& request,
-                              const wire::Content& content) {
+void ControlSession::on_reply(RequestId id, const control::Reply& request, const Message& content) {
   const auto join = operations_.find(request.join());
   auto asked = join == operations_.end()
                    ? std::map<MessageId, Message>::node_type()
@@ -413,7 +420,7 @@ void ControlSession::on_reply(RequestId id, const control::Reply& request,
   ReplyOptions options{content.headers, request.status()};
   add(id);
   host_->node.async_reply(
-      asked.mapped(), to_payload(content.payload), std::move(options),
+      asked.mapped(), content.payload, std::move(options),
       bound(id, [id, join = request.join(), membership = std::weak_ptr(join->second.cancel),
                  message = asked.mapped()](ControlSession& self, error_code error) {
         self.end(id);

@@ -79,12 +79,12 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void on_create(RequestId id, const control::Create& request);
   void on_join(RequestId id, const control::Join& request);
   void on_cancel(RequestId id);
-  void on_publish(RequestId id, const control::Publish& request, const wire::Content& content);
+  void on_publish(RequestId id, const control::Publish& request, const Message& content);
   void on_publish_batch(RequestId id, const control::Publish& request, const Buffer& body);
   void on_progress(const control::Progress& report);
-  void on_anycast(RequestId id, const control::Anycast& request, const wire::Content& content);
-  void on_ask(RequestId id, const control::Ask& request, const wire::Content& content);
-  void on_reply(RequestId id, const control::Reply& request, const wire::Content& content);
+  void on_anycast(RequestId id, const control::Anycast& request, const Message& content);
+  void on_ask(RequestId id, const control::Ask& request, const Message& content);
+  void on_reply(RequestId id, const control::Reply& request, const Message& content);
   void on_shutdown(RequestId id);
   void on_queue_call(RequestId id, const control::QueueCall& request, const Buffer& body);
   void on_add_bridge(RequestId id, const control::BridgeName& request);

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "node/convert/access_text.hpp"
+#include "node/convert/shared_content.hpp"
 #include "node/convert/values.hpp"
 #include "wire/control_requests.hpp"
 
@@ -106,8 +107,8 @@ control::Bridge to_answer(const BridgeInfo& bridge) {
 
 template <class T>
 control::AnswerEnvelope with_content(T answer, const wire::Headers& headers,
-                                     std::string_view payload) {
-  auto body = wire::encode_content(headers, payload, payload.size());
+                                     const Payload& payload) {
+  auto body = content_of(headers, payload, payload.size());
   if (!body) return control::make_answer(node::to_answer(body.error()));
   return control::make_answer(std::move(answer), std::move(*body));
 }
@@ -197,7 +198,7 @@ control::AnswerEnvelope to_answer(const Message& message) {
   out.set_anycast(message.anycast);
   out.set_last(message.last);
   if (message.request) out.set_reply_within_ms(control::to_ms(message.request->within));
-  return with_content(std::move(out), message.headers, message.payload.view());
+  return with_content(std::move(out), message.headers, message.payload);
 }
 
 control::AnswerEnvelope to_answer(const Message& run, std::uint32_t count) {
@@ -291,7 +292,7 @@ std::vector<control::AnswerEnvelope> to_answers(const RequestResult& result,
     *part.mutable_id() = to_answer(result.id);
     *part.mutable_peer() = to_answer(reply.peer);
     part.set_status(reply.status);
-    answers.push_back(with_content(std::move(part), reply.headers, reply.payload.view()));
+    answers.push_back(with_content(std::move(part), reply.headers, reply.payload));
   }
   control::Replied end;
   *end.mutable_id() = to_answer(result.id);

@@ -7,6 +7,7 @@
 
 #include "base/text.hpp"
 #include "node/convert/access_text.hpp"
+#include "node/convert/shared_content.hpp"
 #include "node/convert/values.hpp"
 #include "node/overlay.hpp"
 #include "node/overlay_refusal.hpp"
@@ -138,7 +139,7 @@ void Overlay::anycast(const GroupName& group, const Payload& payload, const Anyc
                       const std::shared_ptr<Operation<AnycastResult>>& done) {
   const wire::GroupName name = full_name(group);
   if (refuse(done, &name) || !done->commit()) return;
-  auto body = wire::encode_content(options.headers, payload.view(), options_.payload_bytes_max);
+  auto body = content_of(options.headers, payload, options_.payload_bytes_max);
   if (!body) return done->fail(body.error());
   const auto finish = [this, done](const scribe::AnycastOutcome& outcome) {
     AnycastResult result;
@@ -159,7 +160,7 @@ wire::MessageId Overlay::request(const GroupName& group, const Payload& payload,
                                  const std::shared_ptr<Operation<RequestResult>>& done) {
   const wire::GroupName name = full_name(group);
   if (refuse(done, &name)) return {};
-  auto body = wire::encode_content(options.headers, payload.view(), options_.payload_bytes_max);
+  auto body = content_of(options.headers, payload, options_.payload_bytes_max);
   if (!body) {
     done->fail(body.error());
     return {};
@@ -194,7 +195,7 @@ RequestResult Overlay::result_of(const scribe::RequestOutcome& outcome) const {
       continue;
     }
     result.replies.push_back({to_peer_info(peers_[given.from]), given.status,
-                              std::move(content->headers), to_payload(content->payload)});
+                              std::move(content->headers), payload_of(*content, given.body)});
   }
   return result;
 }
@@ -208,7 +209,7 @@ void Overlay::cancel_request(const wire::MessageId& id) {
 void Overlay::reply(const std::shared_ptr<detail::OpenRequest>& request, const Payload& payload,
                     const ReplyOptions& options, const std::shared_ptr<Operation<>>& done) {
   if (refuse(done, nullptr) || !done->commit()) return;
-  auto body = wire::encode_content(options.headers, payload.view(), options_.payload_bytes_max);
+  auto body = content_of(options.headers, payload, options_.payload_bytes_max);
   if (!body) return done->fail(body.error());
   if (!request || !request->claim()) return done->fail(errc::not_awaited);
   peer_.scribe().reply(request->id(), options.status, std::move(*body),

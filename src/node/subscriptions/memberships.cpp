@@ -6,6 +6,7 @@
 #include "base/text.hpp"
 #include "net/log.hpp"
 #include "node/convert/access_text.hpp"
+#include "node/convert/shared_content.hpp"
 #include "node/convert/values.hpp"
 #include "scribe/state/loss_meter.hpp"
 #include "wire/batch.hpp"
@@ -427,7 +428,7 @@ bool Memberships::to_message(const Group& group, const wire::MessageId& id, cons
   message.group = to_group_name(group.name);
   message.id = to_message_id(id);
   message.headers = std::move(content->headers);
-  message.payload = to_payload(content->payload);
+  message.payload = payload_of(*content, body);
   return true;
 }
 
