@@ -39,7 +39,8 @@ class Session:
         self.delivered = {group: {} for group in groups}  # id -> when first
         self.complaints = []
         self.process = subprocess.Popen(
-            ring.client(daemon, "--json", "join", *groups), stdin=subprocess.DEVNULL,
+            ring.client(daemon, "--json", "join", "--reconnect", "0", *groups),
+            stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, preexec_fn=stop_with_parent)
         self.reader = follow(self.process.stdout, self.take)
 
@@ -140,6 +141,7 @@ class Publisher:
         self.close()
         self.process = subprocess.Popen(
             self.ring.client(self.daemon, "--json", "--timeout", "20", "publish", self.group, "-",
+                             "--reconnect", "0",
                              "--lines", "--ack", "root"),
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
             preexec_fn=stop_with_parent)

@@ -30,6 +30,13 @@ std::string default_directory() {
 
 std::string default_control_path() { return default_directory() + "/control.sock"; }
 
+std::string find_control_path() {
+  const std::string service = "/run/canopy";
+  const bool use_service =
+      ::access(default_control_path().c_str(), F_OK) != 0 && ::access(service.c_str(), F_OK) == 0;
+  return use_service ? service + "/control.sock" : default_control_path();
+}
+
 void prepare_control_directory(const std::string& path) {
   if (path != default_control_path()) return;
   const std::string directory = default_directory();

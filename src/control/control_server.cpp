@@ -7,6 +7,7 @@
 
 #include <canopy/error.hpp>
 
+#include "control/control_backups.hpp"
 #include "control/control_queues.hpp"
 #include "control/control_session.hpp"
 #include "control/control_values.hpp"
@@ -20,23 +21,36 @@ namespace {
 // Clients beyond the limit that hear why at the same time; others are just closed.
 constexpr std::size_t farewells_max = 8;
 
-net::LocalListenerOptions listener_options(const ControlLimits& limits) {
-  net::LocalListenerOptions options;
-  options.channels_max = limits.clients_max + farewells_max;
-  options.channel.queue_bytes_max = limits.queue_bytes_max;
-  return options;
-}
+constexpr Duration drain_poll_interval = std::chrono::milliseconds(10);
 
 }  // namespace
+
+net::LocalListenerOptions ControlServer::listener_options() {
+  net::LocalListenerOptions options;
+  options.channels_max = host_->limits.clients_max + farewells_max;
+  options.channel.queue_bytes_max = host_->limits.queue_bytes_max;
+  options.group = host_->limits.group;
+  options.denied = [this](net::FrameChannel& channel, uid_t user) {
+    turn_away(channel, errc::denied,
+              fmt::format("access denied: user {} is neither the daemon's user nor a member of the "
+                          "group given with canopyd --control-group",
+                          user));
+  };
+  return options;
+}
 
 ControlServer::ControlServer(boost::asio::io_context& io, Node& node, std::string path,
                              std::function<void()> shutdown, ControlLimits limits)
     : host_(std::make_shared<ControlHost>(
           ControlHost{node, io, std::move(shutdown), limits, [this] { return counters(); }})),
+      backups_(std::make_unique<ControlBackups>(io)),
+      drain_timer_(io),
       listener_(
           io, std::move(path),
           [this](std::shared_ptr<net::FrameChannel> channel) { accept(std::move(channel)); },
-          listener_options(limits)) {}
+          listener_options()) {
+  host_->backups = backups_.get();
+}
 
 ControlServer::~ControlServer() {
   for (const auto& weak : sessions_)
@@ -53,6 +67,24 @@ void ControlServer::close_queues() {
   for (const auto& weak : sessions_)
     if (const auto session = weak.lock()) session->close_queues();
   host_->queues->close();
+}
+
+void ControlServer::serve_backups(const std::string& data_directory) {
+  backups_->set_directory(data_directory);
+}
+
+void ControlServer::drain(Duration time_max, std::function<void()> done) {
+  host_->draining = true;
+  const bool sending = std::ranges::any_of(sessions_, [](const auto& weak) {
+    const auto session = weak.lock();
+    return session && session->is_sending();
+  });
+  if (!sending || time_max <= Duration()) return done();
+  drain_timer_.expires_after(drain_poll_interval);
+  drain_timer_.async_wait([this, until = net::mono_now() + time_max,
+                           done = std::move(done)](boost::system::error_code error) {
+    if (!error) drain(until - net::mono_now(), done);
+  });
 }
 
 ControlCounters ControlServer::counters() const noexcept {
@@ -73,7 +105,13 @@ std::size_t ControlServer::clients() const noexcept {
 
 void ControlServer::accept(std::shared_ptr<net::FrameChannel> channel) {
   std::erase_if(sessions_, [](const auto& weak) { return weak.expired(); });
-  if (clients() >= host_->limits.clients_max) return turn_away(*channel);
+  if (clients() >= host_->limits.clients_max) {
+    return turn_away(
+        *channel, errc::limit,
+        fmt::format(
+            "this daemon has reached its limit of {} clients: close one, or try again later",
+            host_->limits.clients_max));
+  }
   auto session =
       std::make_shared<ControlSession>(host_, std::move(channel), ++host_->counters.clients);
   sessions_.push_back(session);
@@ -86,14 +124,11 @@ void ControlServer::accept(std::shared_ptr<net::FrameChannel> channel) {
 }
 
 // In a request that has no id yet: of the connection itself.
-void ControlServer::turn_away(net::FrameChannel& channel) {
+void ControlServer::turn_away(net::FrameChannel& channel, errc error, const std::string& text) {
   ++host_->counters.refused;
-  const std::string text =
-      fmt::format("this daemon has reached its limit of {} clients: close one, or try again later",
-                  host_->limits.clients_max);
   if (log_.allow()) log::warn("control client rejected: {}", text);
   channel.start({});
-  const auto failure = control::make_answer(failure_answer(errc::limit, text));
+  const auto failure = control::make_answer(failure_answer(error, text));
   channel.send(control::encode(0, failure).value());
   channel.finish();
 }

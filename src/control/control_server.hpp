@@ -14,16 +14,19 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include <canopy/gateway.hpp>
 #include <canopy/node.hpp>
 
 #include "net/local_socket.hpp"
 #include "net/log_limit.hpp"
+#include "wire/content.hpp"
 
 namespace canopy::node {
 
@@ -37,7 +40,9 @@ struct ControlLimits {
   std::size_t subscription_bytes_max = std::size_t{4} << 20;
   std::size_t client_bytes_max = std::size_t{64} << 20;
   std::size_t queue_bytes_max = std::size_t{1} << 20;
-  FlowPolicy flow = FlowPolicy::automatic;  // of joins that name no policy
+  FlowPolicy flow = FlowPolicy::automatic;                    // of joins that name no policy
+  std::size_t payload_bytes_max = wire::default_max_payload;  // the node's, to tell clients
+  std::optional<gid_t> group = {};                            // whose members may connect, too
 };
 
 struct ControlCounters {
@@ -48,6 +53,7 @@ struct ControlCounters {
   std::uint64_t malformed = 0;  // connections closed for bytes that made no sense
 };
 
+class ControlBackups;
 class ControlQueues;
 class ControlSession;
 
@@ -60,6 +66,8 @@ struct ControlHost {
   std::function<ControlCounters()> all_counters;  // the server's
   ControlCounters counters = {};                  // what sessions count
   std::shared_ptr<ControlQueues> queues = {};     // none: no gateway
+  ControlBackups* backups = nullptr;              // the server's
+  bool draining = false;
 };
 
 class ControlServer {
@@ -81,18 +89,28 @@ class ControlServer {
   void serve_queues(Gateway& gateway);
   void close_queues();
 
+  // Lets clients back up the node's data directory.
+  void serve_backups(const std::string& data_directory);
+
+  // Refuses further messages, and calls `done` when those in flight are acknowledged, or after
+  // `time_max`. Clients then know exactly which messages to send again after a restart.
+  void drain(Duration time_max, std::function<void()> done);
+
   const std::string& path() const noexcept { return listener_.path(); }
   ControlCounters counters() const noexcept;
   std::size_t clients() const noexcept;  // connected now
 
  private:
   void accept(std::shared_ptr<net::FrameChannel> channel);
-  void turn_away(net::FrameChannel& channel);
+  net::LocalListenerOptions listener_options();
+  void turn_away(net::FrameChannel& channel, errc error, const std::string& text);
 
   std::shared_ptr<ControlHost> host_;
   std::vector<std::weak_ptr<ControlSession>> sessions_;
   std::uint64_t malformed_seen_ = 0;
   net::LogLimit log_;
+  std::unique_ptr<ControlBackups> backups_;
+  boost::asio::steady_timer drain_timer_;
   net::LocalListener listener_;
 };
 

@@ -13,13 +13,11 @@
 #include <canopy/error.hpp>
 
 #include "base/mix.hpp"
+#include "control/control_backups.hpp"
 #include "control/control_values.hpp"
 #include "node/convert/shared_content.hpp"
 #include "node/convert/values.hpp"
 #include "node/publish_intake.hpp"
-#include "node/subscriptions/message_run.hpp"
-#include "node/subscriptions/subscription_state.hpp"
-#include "scribe/common/group_name.hpp"
 
 namespace canopy::node {
 
@@ -28,8 +26,20 @@ using boost::system::error_code;
 
 namespace {
 
-// Taken from a subscription at a time, so that what is taken but not yet written stays small.
-constexpr std::size_t pull_bytes = std::size_t{256} << 10;
+bool sends_messages(const control::Request& request) {
+  return request.has_publish() || request.has_publish_batch() || request.has_anycast() ||
+         request.queue_call().action().starts_with("SendMessage");
+}
+
+// Headers are validated when a request is decoded, so only its payload can be too large.
+control::Failure request_failure(const error_code& error, const ControlLimits& limits) {
+  if (error != errc::too_large) return to_answer(error);
+  return failure_answer(
+      errc::too_large,
+      fmt::format(
+          "the message is too large: this daemon accepts at most {} bytes (--limit-payload)",
+          limits.payload_bytes_max));
+}
 
 template <class Named>
 GroupName group_named_by(const Named& named) {
@@ -54,8 +64,9 @@ Ack to_public(wire::AckMode ack) {
   return Ack::root;
 }
 
-control::Failure publish_failure(const error_code& error, const PublishResult& result) {
-  control::Failure failure = to_answer(error);
+control::Failure publish_failure(const error_code& error, const PublishResult& result,
+                                 const ControlLimits& limits) {
+  control::Failure failure = request_failure(error, limits);
   if (result.retry_after > std::chrono::milliseconds(0)) {
     failure.set_text(fmt::format(
         "this peer exceeds the publish rate limit of the group's root: try again in {} ms",
@@ -88,7 +99,12 @@ ControlSession::ControlSession(std::shared_ptr<ControlHost> host,
     : host_(std::move(host)),
       channel_(std::move(channel)),
       number_(number),
-      room_(std::make_shared<QueueRoom>(host_->limits.client_bytes_max)) {}
+      outbox_(*channel_),
+      subscriptions_(*host_, outbox_, number) {}
+
+bool ControlSession::is_sending() const noexcept {
+  return std::ranges::any_of(operations_, [](const auto& entry) { return entry.second.sends; });
+}
 
 void ControlSession::start(std::function<void(std::string_view)> ended) {
   ended_ = std::move(ended);
@@ -118,8 +134,8 @@ void ControlSession::on_closed(std::string_view reason) {
 // Handlers of cancelled operations find their request gone and do nothing.
 void ControlSession::give_up() {
   open_ = false;
-  outbox_.clear();
-  joins_ = 0;
+  subscriptions_.cancel_all();
+  host_->backups->release(number_);
   for (auto& [id, operation] : std::exchange(operations_, {}))
     operation.cancel->emit(asio::cancellation_type::terminal);
 }
@@ -132,11 +148,19 @@ void ControlSession::on_frame(const wire::Frame& frame) {
     return on_closed(decoded.error().reason);
   }
   const RequestId id = decoded->header.id();
-  if (!decoded->header.has_cancel() && operations_.contains(id)) {
+  if (!decoded->header.has_cancel() && (operations_.contains(id) || subscriptions_.contains(id))) {
     ++host_->counters.malformed;
     return on_closed(fmt::format("duplicate request id {}", id));
   }
-  dispatch(id, *decoded);
+  const bool sends = sends_messages(decoded->header);
+  if (sends && host_->draining) {
+    control::Failure refusal = to_answer(make_error_code(errc::shutting_down));
+    refusal.set_not_started(true);
+    send(id, std::move(refusal));
+  } else {
+    dispatch(id, *decoded);
+    if (sends && operations_.contains(id)) operations_.at(id).sends = true;
+  }
   update_reading();
 }
 
@@ -153,12 +177,12 @@ void ControlSession::dispatch(RequestId id, const control::RequestEnvelope& requ
     case control::Request::kTree: return on_tree(id, header.tree());
     case control::Request::kMembers: return on_members(id, header.members());
     case control::Request::kCreate: return on_create(id, header.create());
-    case control::Request::kJoin: return on_join(id, header.join());
+    case control::Request::kJoin: return subscriptions_.join(id, header.join());
     case control::Request::kCancel: return on_cancel(id);
     case control::Request::kPublish: return on_publish(id, header.publish(), to_message(request));
     case control::Request::kPublishBatch:
       return on_publish_batch(id, header.publish_batch(), request.body);
-    case control::Request::kProgress: return on_progress(header.progress());
+    case control::Request::kProgress: return subscriptions_.on_progress(header.progress());
     case control::Request::kAnycast: return on_anycast(id, header.anycast(), to_message(request));
     case control::Request::kAsk: return on_ask(id, header.ask(), to_message(request));
     case control::Request::kReply: return on_reply(id, header.reply(), to_message(request));
@@ -167,6 +191,7 @@ void ControlSession::dispatch(RequestId id, const control::RequestEnvelope& requ
     case control::Request::kAddBridge: return on_add_bridge(id, header.add_bridge());
     case control::Request::kRemoveBridge: return on_remove_bridge(id, header.remove_bridge());
     case control::Request::kBridges: return on_bridges(id);
+    case control::Request::kBackup: return on_backup(id, header.backup());
     case control::Request::kAccess: return on_access(id, header.access());
     case control::Request::kSetAccess: return on_set_access(id, header.set_access());
     case control::Request::kDeleteGroup: return on_delete_group(id, header.delete_group());
@@ -216,11 +241,14 @@ void ControlSession::on_version(RequestId id) {
   version.set_version(CANOPY_VERSION);
   version.set_pid(static_cast<std::uint32_t>(::getpid()));
   version.set_batches(true);
+  version.set_payload_bytes_max(static_cast<std::uint32_t>(host_->limits.payload_bytes_max));
   send(id, std::move(version));
 }
 
 void ControlSession::on_status(RequestId id) {
   host_->node.async_status(ends(id, [id](ControlSession& self, NodeStatus status) {
+    if (self.host_->draining && status.state == NodeState::active)
+      status.state = NodeState::departing;
     const ControlCounters counters = self.host_->all_counters();
     status.counters.push_back({"control.clients", counters.clients});
     status.counters.push_back({"control.refused", counters.refused});
@@ -345,17 +373,12 @@ void ControlSession::published(RequestId id, const BatchOutcome& outcome) {
   answer.set_offset(outcome.offset);
   answer.set_count(outcome.count);
   *answer.mutable_published() = to_answer(outcome.first);
-  if (outcome.error) *answer.mutable_failure() = publish_failure(outcome.error, outcome.first);
+  if (outcome.error)
+    *answer.mutable_failure() = publish_failure(outcome.error, outcome.first, host_->limits);
   const bool more = (operations_.at(id).unanswered -= outcome.count) != 0;
   if (!more) end(id);
   send(id, std::move(answer), more);
   update_reading();
-}
-
-void ControlSession::on_progress(const control::Progress& report) {
-  if (!progress_) return;
-  progress_->consumed += report.bytes();
-  progress_->anycasts -= std::min(progress_->anycasts.load(), report.anycasts());
 }
 
 void ControlSession::on_publish(RequestId id, const control::Publish& request,
@@ -368,7 +391,7 @@ void ControlSession::on_publish(RequestId id, const control::Publish& request,
       bound(id, [id](ControlSession& self, error_code error, const PublishResult& result) {
         self.end(id);
         if (error) {
-          self.send(id, publish_failure(error, result));
+          self.send(id, publish_failure(error, result, self.host_->limits));
         } else {
           self.send(id, to_answer(result));
         }
@@ -408,10 +431,9 @@ void ControlSession::on_ask(RequestId id, const control::Ask& request, const Mes
 }
 
 void ControlSession::on_reply(RequestId id, const control::Reply& request, const Message& content) {
-  const auto join = operations_.find(request.join());
-  auto asked = join == operations_.end()
-                   ? std::map<MessageId, Message>::node_type()
-                   : join->second.requests.extract(to_message_id(from_proto(request.request())));
+  const auto requests = subscriptions_.open_requests(request.join()).lock();
+  if (!requests) return fail(id, errc::not_awaited);
+  auto asked = requests->extract(to_message_id(from_proto(request.request())));
   if (asked.empty()) return fail(id, errc::not_awaited);
   if (request.decline()) {
     Node::decline(asked.mapped());
@@ -419,22 +441,19 @@ void ControlSession::on_reply(RequestId id, const control::Reply& request, const
   }
   ReplyOptions options{content.headers, request.status()};
   add(id);
-  host_->node.async_reply(
-      asked.mapped(), content.payload, std::move(options),
-      bound(id, [id, join = request.join(), membership = std::weak_ptr(join->second.cancel),
-                 message = asked.mapped()](ControlSession& self, error_code error) {
-        self.end(id);
-        // Still owed: the client can try again, if it is the same membership.
-        const auto found = self.operations_.find(join);
-        if (error == errc::queue_full && found != self.operations_.end() &&
-            found->second.cancel == membership.lock())
-          self.keep_request(join, message);
-        if (error)
-          self.fail(id, error);
-        else
-          self.send(id, done_answer());
-        self.update_reading();
-      }));
+  host_->node.async_reply(asked.mapped(), content.payload, std::move(options),
+                          bound(id, [id, weak = std::weak_ptr(requests), message = asked.mapped()](
+                                        ControlSession& self, error_code error) {
+                            self.end(id);
+                            // Still owed: the client can try again, if it is the same membership.
+                            if (const auto open = weak.lock(); open && error == errc::queue_full)
+                              open->insert_or_assign(message.id, message);
+                            if (error)
+                              self.fail(id, error);
+                            else
+                              self.send(id, done_answer());
+                            self.update_reading();
+                          }));
 }
 
 void ControlSession::on_shutdown(RequestId id) {
@@ -476,6 +495,18 @@ void ControlSession::on_bridges(RequestId id) {
       }));
 }
 
+void ControlSession::on_backup(RequestId id, const control::Backup& request) {
+  if (request.start()) {
+    if (host_->draining) return fail(id, errc::shutting_down);
+    Gateway* const gateway = host_->queues ? &host_->queues->gateway() : nullptr;
+    if (auto refusal = host_->backups->start(number_, gateway))
+      return send(id, std::move(*refusal));
+  }
+  host_->backups->read(number_, ends(id, [id](ControlSession& self, control::AnswerEnvelope chunk) {
+                         self.send(id, std::move(chunk));
+                       }));
+}
+
 // A call has no signal: it ends with its operation.
 void ControlSession::on_queue_call(RequestId id, const control::QueueCall& request,
                                    const Buffer& body) {
@@ -503,168 +534,28 @@ void ControlSession::close_queues() {
 }
 
 void ControlSession::on_cancel(RequestId id) {
+  if (subscriptions_.contains(id)) return subscriptions_.cancel(id);
   const auto found = operations_.find(id);
   if (found == operations_.end()) return;  // it has just ended by itself
   if (found->second.queue_request || found->second.unanswered != 0) {
     end(id);
     return fail(id, errc::cancelled);
   }
-  if (!found->second.subscription) {
-    found->second.cancel->emit(asio::cancellation_type::terminal);
-    return;
-  }
-  end(id);
-  send(id, done_answer());
-}
-
-// --- Memberships ---
-
-void ControlSession::on_join(RequestId id, const control::Join& request) {
-  if (joins_ >= host_->limits.joins_max) {
-    send(id, failure_answer(
-                 errc::limit,
-                 fmt::format("one connection may join at most {} groups: open another connection",
-                             host_->limits.joins_max)));
-    return;
-  }
-  JoinOptions options;
-  options.queue_messages_max = host_->limits.subscription_messages_max;
-  options.queue_bytes_max = host_->limits.subscription_bytes_max;
-  options.shared_room = room_;
-  options.token = request.token();
-  options.presence = request.presence();
-  options.last = request.last();
-  options.accept_anycast = !request.no_anycast();
-  options.requests = request.requests();
-  // A policy of a later version counts as unset.
-  const bool has_flow =
-      request.flow() != 0 && request.flow() <= static_cast<std::uint32_t>(FlowPolicy::drop);
-  options.flow = has_flow ? static_cast<FlowPolicy>(request.flow()) : host_->limits.flow;
-  options.name =
-      request.subscriber().empty() ? fmt::format("client {}", number_) : request.subscriber();
-  if (request.batches() && !progress_) {
-    progress_ = std::make_shared<detail::ClientProgress>();
-    progress_->messages_max = request.messages_max();
-    progress_->prefetch = request.prefetch();
-    // The overlay's thread may be reading the present room.
-    options.shared_room = room_ = std::make_shared<QueueRoom>(host_->limits.client_bytes_max);
-    detail::SubscriptionState::attach(*room_, progress_);
-  }
-  add(id).join = true;
-  operations_.at(id).batches = request.batches();
-  ++joins_;
-  host_->node.async_join(
-      group_named_by(request), options,
-      bound(id, [id](ControlSession& self, error_code error, Subscription subscription) {
-        if (!error) return self.joined(id, std::move(subscription));
-        self.end(id);
-        self.fail(id, error);
-        self.update_reading();
-      }));
-}
-
-void ControlSession::joined(RequestId id, Subscription subscription) {
-  const GroupName group = subscription.group();
-  const auto mode = static_cast<std::uint32_t>(subscription.mode());
-  operations_.at(id).subscription = std::move(subscription);
-  const wire::GroupName name{group.name, group.creator};
-  control::Joined answer;
-  *answer.mutable_group() = control::to_proto(name);
-  answer.set_group_id(control::to_proto(scribe::group_id(name, Id::bits)));
-  answer.set_mode(mode);
-  send(id, std::move(answer));
-  receive(id);
-}
-
-void ControlSession::receive(RequestId id) {
-  Operation& operation = operations_.at(id);
-  if (operation.receiving || !outbox_.empty()) return;
-  operation.receiving = true;
-  pull_later(id)();
-}
-
-std::function<void()> ControlSession::pull_later(RequestId id) {
-  auto handler = bound(id, [id](ControlSession& self, error_code) { self.pull(id); });
-  return [&io = host_->io, handler = std::move(handler)] {
-    asio::post(io, [handler = handler]() mutable { handler(error_code()); });
-  };
-}
-
-void ControlSession::pull(RequestId id) {
-  Operation& operation = operations_.at(id);
-  operation.receiving = false;
-  if (!outbox_.empty()) return;
-  auto taken =
-      detail::SubscriptionState::of(operation.subscription).take_runs(pull_bytes, pull_later(id));
-  operation.receiving = taken.empty();
-  for (auto& [event, count] : taken) {
-    pulled_last_ = id;
-    if (count > 1) {
-      deliver_run(id, std::get<Message>(std::move(event)), count);
-    } else {
-      deliver(id, event);
-    }
-  }
-  answers_wait_ = false;
-  if (operations_.contains(id)) receive(id);  // unless detached
-}
-
-void ControlSession::deliver_run(RequestId id, Message run, std::uint32_t count) {
-  if (operations_.at(id).batches) return send(id, to_answer(run, count));
-  std::vector<Event> messages;
-  take_from_run(run, count, count, &messages);
-  for (const Event& message : messages) deliver(id, message);
-}
-
-void ControlSession::deliver(RequestId id, const Event& event) {
-  if (const auto* message = std::get_if<Message>(&event)) {
-    if (message->request) keep_request(id, *message);
-    send(id, to_answer(*message));
-  } else if (const auto* ended = std::get_if<RequestEnded>(&event)) {
-    operations_.at(id).requests.erase(ended->id);
-    send(id, to_answer(*ended));
-  } else if (const auto* gap = std::get_if<Gap>(&event)) {
-    send(id, to_answer(*gap));
-  } else if (const auto* lost = std::get_if<Lost>(&event)) {
-    send(id, to_answer(*lost));
-  } else if (const auto* presence = std::get_if<Presence>(&event)) {
-    send(id, to_answer(*presence));
-  } else if (std::holds_alternative<NoLast>(event)) {
-    control::AnswerEnvelope answer;
-    answer.header.mutable_no_last();
-    send(id, std::move(answer));
-  } else if (const auto* detached = std::get_if<Detached>(&event)) {
-    end(id);
-    fail(id, detached->reason);
-  }
-}
-
-// What is kept goes, and declines, with the membership.
-void ControlSession::keep_request(RequestId id, const Message& message) {
-  Message kept;
-  kept.id = message.id;
-  kept.request = message.request;
-  operations_.at(id).requests.insert_or_assign(message.id, std::move(kept));
+  found->second.cancel->emit(asio::cancellation_type::terminal);
 }
 
 // --- Bookkeeping ---
 
 ControlSession::Operation& ControlSession::add(RequestId id) { return operations_[id]; }
 
-void ControlSession::end(RequestId id) {
-  const auto found = operations_.find(id);
-  if (found->second.join) --joins_;
-  operations_.erase(found);
+void ControlSession::end(RequestId id) { operations_.erase(id); }
+
+void ControlSession::fail(RequestId id, const error_code& error) {
+  send(id, request_failure(error, host_->limits));
 }
 
-void ControlSession::fail(RequestId id, const error_code& error) { send(id, to_answer(error)); }
-
 void ControlSession::send(RequestId id, control::AnswerEnvelope answer, bool more) {
-  if (!open_) return;
-  auto frame = control::encode(id, std::move(answer), more);
-  if (!frame) frame = control::encode(id, control::make_answer(to_answer(frame.error())));
-  if (!outbox_.empty() || !channel_->send(*frame)) outbox_.push_back(std::move(*frame));
-  answers_wait_ = !outbox_.empty();
+  if (open_) outbox_.send(id, std::move(answer), more);
 }
 
 void ControlSession::send_all(RequestId id, std::vector<control::AnswerEnvelope> answers) {
@@ -687,21 +578,14 @@ void ControlSession::send(RequestId id, const gateway::Answer& answer) {
 }
 
 void ControlSession::on_writable() {
-  while (!outbox_.empty()) {
-    if (!channel_->send(outbox_.front())) return;
-    outbox_.pop_front();
-  }
-  answers_wait_ = false;
-  // Subscriptions take turns, starting after the one that filled the channel.
-  for (const bool later : {true, false})
-    for (auto& [id, operation] : operations_)
-      if (operation.subscription && (id > pulled_last_) == later) receive(id);
+  if (!outbox_.flush()) return;
+  subscriptions_.on_outbox_empty();
   update_reading();
 }
 
 void ControlSession::update_reading() {
   if (!open_) return;
-  if (!answers_wait_ && requests() < host_->limits.requests_max)
+  if (!outbox_.holds_answers() && operations_.size() < host_->limits.requests_max)
     channel_->resume_reading();
   else
     channel_->pause_reading();

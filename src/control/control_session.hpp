@@ -1,14 +1,9 @@
 // One client of the control socket: see control_server.hpp.
 //
-// What cannot be written at once waits in an outbox, and while anything waits
-// there, nothing more is read from the client and no more is taken from its
-// subscriptions: so the outbox holds at most the answers to requests that were
-// under way, and one batch of events. Events alone do not stop the reading, because a slow
-// subscriber must be able to report its progress.
+// The session handles the client's requests. ControlSubscriptions delivers its subscriptions.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -17,12 +12,13 @@
 
 #include <boost/asio/cancellation_signal.hpp>
 
+#include "control/control_outbox.hpp"
 #include "control/control_queues.hpp"
 #include "control/control_server.hpp"
+#include "control/control_subscriptions.hpp"
 #include "gateway/http_request.hpp"
 #include "net/frame_channel.hpp"
 #include "node/publish_handlers.hpp"
-#include "node/subscriptions/client_progress.hpp"
 #include "wire/control_codec.hpp"
 
 namespace canopy::node {
@@ -43,21 +39,19 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
 
   std::uint64_t number() const noexcept { return number_; }
   bool is_open() const noexcept { return open_; }
+  // Whether a message for a group or queue awaits its acknowledgement.
+  bool is_sending() const noexcept;
 
  private:
   using Signal = boost::asio::cancellation_signal;
 
-  // A request under way, or a membership. Its handlers share the signal that
+  // A request under way. Its handlers share the signal that
   // cancels them, which they must not outlive.
   struct Operation {
     std::shared_ptr<Signal> cancel = std::make_shared<Signal>();
-    Subscription subscription;                    // of a Join that has completed
     std::unique_ptr<QueueRequest> queue_request;  // of a QueueCall
-    std::map<MessageId, Message> requests;        // that came by a Join, without their payloads
-    bool join = false;
-    bool batches = false;          // a Join whose client accepts MessageBatch
-    bool receiving = false;        // pull() will be called
-    std::uint32_t unanswered = 0;  // messages of a PublishBatch
+    bool sends = false;                           // see is_sending()
+    std::uint32_t unanswered = 0;                 // messages of a PublishBatch
   };
   using RequestId = std::uint64_t;
 
@@ -77,11 +71,9 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void on_tree(RequestId id, const control::GetTree& request);
   void on_members(RequestId id, const control::GetMembers& request);
   void on_create(RequestId id, const control::Create& request);
-  void on_join(RequestId id, const control::Join& request);
   void on_cancel(RequestId id);
   void on_publish(RequestId id, const control::Publish& request, const Message& content);
   void on_publish_batch(RequestId id, const control::Publish& request, const Buffer& body);
-  void on_progress(const control::Progress& report);
   void on_anycast(RequestId id, const control::Anycast& request, const Message& content);
   void on_ask(RequestId id, const control::Ask& request, const Message& content);
   void on_reply(RequestId id, const control::Reply& request, const Message& content);
@@ -90,6 +82,7 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void on_add_bridge(RequestId id, const control::BridgeName& request);
   void on_remove_bridge(RequestId id, const control::BridgeName& request);
   void on_bridges(RequestId id);
+  void on_backup(RequestId id, const control::Backup& request);
   void on_access(RequestId id, const control::GroupName& name);
   void on_set_access(RequestId id, const control::SetAccess& request);
   void on_delete_group(RequestId id, const control::DeleteGroup& request);
@@ -97,15 +90,8 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   // Whether there are queues; else it has said so.
   bool has_queues(RequestId id);
 
-  void joined(RequestId id, Subscription subscription);
-  void receive(RequestId id);
-  void pull(RequestId id);
-  std::function<void()> pull_later(RequestId id);
-  void deliver(RequestId id, const Event& event);
-  void deliver_run(RequestId id, Message run, std::uint32_t count);
   PublishOptions options_of(const control::Publish& request) const;
   void published(RequestId id, const BatchOutcome& outcome);
-  void keep_request(RequestId id, const Message& message);
 
   // A handler of this request's operation: it is called with the session in
   // front, and only while the request is under way.
@@ -118,7 +104,6 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
 
   Operation& add(RequestId id);
   void end(RequestId id);
-  std::size_t requests() const noexcept { return operations_.size() - joins_; }
 
   void send(RequestId id, control::AnswerEnvelope answer, bool more = false);
   template <class T>
@@ -135,12 +120,8 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   std::uint64_t number_;
   std::function<void(std::string_view)> ended_;
   std::map<RequestId, Operation> operations_;
-  std::size_t joins_ = 0;
-  std::shared_ptr<QueueRoom> room_;  // of all its groups
-  std::deque<wire::EncodedFrame> outbox_;
-  bool answers_wait_ = false;  // the outbox holds more than events
-  RequestId pulled_last_ = 0;
-  std::shared_ptr<detail::ClientProgress> progress_;
+  ControlOutbox outbox_;
+  ControlSubscriptions subscriptions_;
   bool open_ = true;
 };
 

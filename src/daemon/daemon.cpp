@@ -23,6 +23,7 @@
 #include "control/control_path.hpp"
 #include "control/control_server.hpp"
 #include "daemon/daemon_log.hpp"
+#include "daemon/service_notifier.hpp"
 #include "daemon/startup_code.hpp"
 #include "net/listen_error.hpp"
 #include "net/log.hpp"
@@ -65,6 +66,14 @@ std::string describe(Beginning beginning, const DaemonSettings& settings) {
   return fmt::format("joins the cluster {} by {}", settings.cluster, seeds);
 }
 
+ControlLimits control_limits(const DaemonSettings& settings) {
+  ControlLimits limits;
+  limits.flow = settings.overlay.scribe.flow.policy;
+  limits.payload_bytes_max = settings.payload_max;
+  if (!settings.control_group.empty()) limits.group = net::find_user_group(settings.control_group);
+  return limits;
+}
+
 class Daemon {
  public:
   // Throws StartError or net::ListenError.
@@ -74,8 +83,8 @@ class Daemon {
     prepare_control_directory(socket);
     if (settings.gateway.listen) gateway_.emplace(node_, to_gateway_options(settings.gateway));
     control_.emplace(
-        io_, node_, socket, [this] { stop(); },
-        ControlLimits{.flow = settings.overlay.scribe.flow.policy});
+        io_, node_, socket, [this] { stop(); }, control_limits(settings));
+    control_->serve_backups(settings.data);
     if (gateway_) control_->serve_queues(*gateway_);
     if (settings.http.listen)
       web_.emplace(io_, settings.http, node_, options_, gateway_ ? &*gateway_ : nullptr);
@@ -90,7 +99,11 @@ class Daemon {
     announce();
     wait_for_signal();
     node_.async_wait([this](error_code error) { ended(error); });
-    node_.async_start([](error_code) { drop_startup_code(); });  // a failure ends the node, too
+    notifier_.joining();
+    node_.async_start([this](error_code error) {  // a failure ends the node, too
+      if (!error && !stopping_) notifier_.active();
+      drop_startup_code();
+    });
     io_.run();
     if (at_once_) return status_;
     control_.reset();  // its clients get what is queued for them
@@ -136,6 +149,10 @@ class Daemon {
       if (error) return;
       if (signal == SIGHUP && reloads()) {
         reload();
+        return wait_for_signal();
+      }
+      if (signal == SIGHUP && notifier_.enabled()) {  // from the service manager, not a terminal
+        log::info("there are no credentials or certificates to reload");
         return wait_for_signal();
       }
       if (stopping_ && signal != SIGHUP) {
@@ -186,6 +203,12 @@ class Daemon {
   void stop() {
     if (std::exchange(stopping_, true)) return;
     if (web_) web_->report_not_ready();
+    notifier_.stopping();
+    control_->drain(std::min(settings_.departure_time_max, control_drain_max),
+                    [this] { drain_gateway(); });
+  }
+
+  void drain_gateway() {
     if (!gateway_) return depart();
     // It blocks, and signals have to be heard meanwhile.
     draining_ = std::thread([this] {
@@ -218,18 +241,21 @@ class Daemon {
 
   void finish(int status) {
     status_ = status;
+    if (!stopping_) notifier_.stopping();
     stopping_ = true;
     signals_.cancel();
     io_.stop();
   }
 
   static constexpr auto farewell_time_max = std::chrono::seconds(3);
+  static constexpr Duration control_drain_max = std::chrono::seconds(2);
   static constexpr auto drain_step = std::chrono::milliseconds(100);
 
   const DaemonSettings& settings_;
   const NodeOptions options_ = to_node_options(settings_);
   boost::asio::io_context io_{1};
   boost::asio::signal_set signals_{io_, SIGTERM, SIGINT};
+  ServiceNotifier notifier_{io_};
   Node node_;
   std::optional<Gateway> gateway_;
   std::thread draining_;

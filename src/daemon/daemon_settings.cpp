@@ -1,5 +1,6 @@
 #include "daemon/daemon_settings.hpp"
 
+#include <filesystem>
 #include <sys/un.h>
 
 #include <fmt/format.h>
@@ -8,6 +9,7 @@
 #include "base/option_value.hpp"
 #include "base/text.hpp"
 #include "control/control_path.hpp"
+#include "net/local_access.hpp"
 #include "node/convert/access_text.hpp"
 #include "node/overlay_config.hpp"
 
@@ -29,6 +31,22 @@ std::optional<std::string> check_directory(const std::string& path) {
 std::optional<std::string> check_peer(const Endpoint& endpoint) {
   if (endpoint.port != 0) return std::nullopt;
   return "give the port that the peer listens on";
+}
+
+std::optional<std::string> check_control_group(const DaemonSettings& settings) {
+  if (settings.control_group.empty()) return std::nullopt;
+  if (!net::find_user_group(settings.control_group))
+    return fmt::format("control-group: there is no user group '{}'", settings.control_group);
+  const std::string socket = control_path(settings);
+  const auto normal = [](const std::string& path) {
+    return std::filesystem::absolute(path).lexically_normal().string();
+  };
+  const bool in_data =
+      !settings.data.empty() && normal(socket).starts_with(normal(settings.data + "/"));
+  if (socket != default_control_path() && !in_data) return std::nullopt;
+  return fmt::format(
+      "control-group: {} is in a private directory: give --control a path that the group can reach",
+      socket);
 }
 
 std::optional<std::string> check_socket_path(const std::string& path) {
@@ -58,6 +76,11 @@ void declare_place(OptionTable& table, DaemonSettings& settings) {
            "socket for the canopy command; " + default_control_path() + " if not given")
       .value_name("SOCKET")
       .check(check_socket_path);
+  table
+      .add("control-group", settings.control_group,
+           "user group whose members get full access through the control socket")
+      .value_name("GROUP");
+  table.check([&settings] { return check_control_group(settings); });
   table.add("config", settings.config, "configuration file in TOML")
       .value_name("FILE")
       .not_in_file();

@@ -26,8 +26,9 @@ struct DaemonSettings {
   std::vector<Endpoint> join;
   bool found = false;
   std::string cluster = "canopy";
-  std::string data;     // empty: nothing is kept
-  std::string control;  // empty: see control_path.hpp
+  std::string data;           // empty: nothing is kept
+  std::string control;        // empty: see control_path.hpp
+  std::string control_group;  // empty: only the daemon's user
   std::string config;
   bool check_config = false;
   std::string check_store;  // empty: run

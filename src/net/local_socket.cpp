@@ -10,6 +10,7 @@
 #include <boost/asio/error.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -60,14 +61,17 @@ void remove_stale(asio::io_context& io, const std::string& path) {
          "--control");
 }
 
-// The file's mode keeps other users out already; this holds even where somebody
-// has changed the mode. root may do anything anyway.
-bool belongs_to_us(Local::socket& socket) {
-  ucred peer{};
-  socklen_t size = sizeof peer;
-  if (::getsockopt(socket.native_handle(), SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0)
-    return false;
-  return peer.uid == ::geteuid() || peer.uid == 0;
+void share_with_group(const std::string& path, gid_t group) {
+  if (::lchown(path.c_str(), static_cast<uid_t>(-1), group) == 0 &&
+      ::fchmodat(AT_FDCWD, path.c_str(), owner_only | S_IRGRP | S_IWGRP, AT_SYMLINK_NOFOLLOW) == 0)
+    return;
+  const std::string cause = std::strerror(errno);
+  ::unlink(path.c_str());
+  refuse(
+      path,
+      fmt::format(
+          "cannot give it to group {} ({}): the daemon's user must be a member of --control-group",
+          group, cause));
 }
 
 }  // namespace
@@ -99,6 +103,7 @@ Local::acceptor LocalListener::open(asio::io_context& io) {
   acceptor.bind(Local::endpoint(path_), error);
   if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
   if (error) refuse(path_, error.message());
+  if (options_.group) share_with_group(path_, *options_.group);
   struct stat file {};
   if (::lstat(path_.c_str(), &file) == 0) {
     file_device_ = file.st_dev;
@@ -112,12 +117,14 @@ void LocalListener::accept(Local::socket socket) {
     const auto channel = weak.lock();
     return !channel || !channel->is_open();
   });
-  if (channels_.size() >= options_.channels_max || !belongs_to_us(socket)) {
+  const LocalClient client = identify_client(socket.native_handle(), options_.group);
+  if (channels_.size() >= options_.channels_max || (!client.allowed && !options_.denied)) {
     ++refused_;
     return;
   }
   auto channel = std::make_shared<FrameChannel>(std::move(socket), pool_, options_.channel);
   channels_.push_back(channel);
+  if (!client.allowed) return options_.denied(*channel, client.user);
   accepted_(std::move(channel));
 }
 
@@ -173,7 +180,9 @@ class LocalConnect : public std::enable_shared_from_this<LocalConnect> {
     if (error == boost::system::errc::no_such_file_or_directory ||
         error == asio::error::connection_refused)
       return "no daemon is listening: start canopyd, or name its socket with --control";
-    if (error == asio::error::access_denied) return "that daemon belongs to another user";
+    if (error == asio::error::access_denied)
+      return "permission denied: that daemon belongs to another user. Join the group given with "
+             "canopyd --control-group, and check that you can enter the socket's directory";
     return error.message();
   }
 

@@ -23,12 +23,16 @@
 #include "net/accept_loop.hpp"
 #include "net/frame_channel.hpp"
 #include "net/listen_error.hpp"
+#include "net/local_access.hpp"
 
 namespace canopy::net {
 
 struct LocalListenerOptions {
   ChannelOptions channel{};
   std::size_t channels_max = 64;  // open at once; more are closed at once, and counted
+  std::optional<gid_t> group{};   // its members may connect too, and the file gets mode 0660
+  // Tells a client why it is refused, and ends the channel. If unset, it is closed and counted.
+  std::function<void(FrameChannel& channel, uid_t user)> denied{};
 };
 
 class LocalListener {

@@ -36,6 +36,7 @@ class GatewayCore {
   void reload_certificate();
   bool drain(std::chrono::milliseconds time_max);
   std::vector<Counter> counters() const;
+  void with_store(const node::QueueService::UseStore& use) { queues_->queues().with_store(use); }
 
   // For what asks the queues from within the process.
   gateway::Shared& shared() noexcept;

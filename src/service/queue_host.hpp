@@ -92,6 +92,7 @@ class QueueHost final : public store::LogEvents, private queue::Host {
   void set_room_problem(std::string problem);
   // See KeyValueStore::working_bytes().
   std::uint64_t working_bytes() const { return disk_.store ? disk_.store->working_bytes() : 0; }
+  store::KeyValueStore* open_store() const { return disk_.store.get(); }
   // Why not everything is served; empty: all is well.
   std::string problem() const;
 

@@ -177,6 +177,10 @@ void QueueService::give_back(queue::QueueName queue, std::vector<std::string> re
   });
 }
 
+void QueueService::with_store(UseStore use) {
+  post()([this, use = std::move(use)] { use(host_.open_store()); });
+}
+
 std::string QueueService::problem() const {
   const std::lock_guard lock(state_mutex_);
   return problem_;

@@ -56,6 +56,10 @@ class QueueService final : public gateway::Service {
   void give_back(queue::QueueName queue, std::vector<std::string> receipt_handles) override;
   std::string problem() const override;
 
+  // Calls `use` on the storage loop, between two batches, with null while the store is closed.
+  using UseStore = std::function<void(store::KeyValueStore*)>;
+  void with_store(UseStore use);
+
   struct Counters {
     QueueCounters host;
     queue::Machine::Statistics machine;

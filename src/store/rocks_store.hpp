@@ -61,6 +61,7 @@ class RocksStore final : public KeyValueStore {
 
  private:
   class Listener;
+  friend void write_checkpoint(KeyValueStore* store, const std::string& directory);
 
   void open(const std::string& directory, const rocksdb::Options& options);
 

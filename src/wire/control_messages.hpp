@@ -66,6 +66,7 @@ CANOPY_ANSWER_FIELD(Gap, gap);
 CANOPY_ANSWER_FIELD(Lost, lost);
 CANOPY_ANSWER_FIELD(QueueAnswer, queue_answer);
 CANOPY_ANSWER_FIELD(Bridges, bridges);
+CANOPY_ANSWER_FIELD(BackupChunk, backup_chunk);
 CANOPY_ANSWER_FIELD(Access, access);
 CANOPY_ANSWER_FIELD(MemberCount, members);
 CANOPY_ANSWER_FIELD(Presence, presence);

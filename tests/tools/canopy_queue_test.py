@@ -401,7 +401,7 @@ class QueueTest(DaemonCase):
             queue = [*ring.client(daemon, "queue")]
             subprocess.run([*queue, "send", "jobs", "kept"], check=True, timeout=DEADLINE_S,
                            capture_output=True)
-            with subprocess.Popen([*queue, "receive", "others", "--wait", "60"],
+            with subprocess.Popen([*queue, "receive", "others", "--wait", "60", "--reconnect", "0"],
                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE) as waiting:
                 stats = [*queue, "call", "GetAPIStats"]
                 eventually(lambda: b"ReceiveMessage" in subprocess.run(

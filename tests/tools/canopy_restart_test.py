@@ -6,34 +6,11 @@ import unittest
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from daemon_case import DEADLINE_S, add_daemon, eventually  # noqa: E402
-from flow_case import FlowCase  # noqa: E402
+from daemon_case import eventually  # noqa: E402
+from restart_case import RestartCase  # noqa: E402
 
 
-class RestartTest(FlowCase):
-    @classmethod
-    def start_daemons(cls):
-        first = add_daemon(cls.ring, [])
-        cls.ring.add(2, ["--join", first.address])
-        cls.ring.add(3, ["--join", first.address, "--gateway", "127.0.0.1:0"])
-        cls.ring.wait_for(cls.ring.is_complete, DEADLINE_S, "the ring")
-
-    def group_rooted_at(self, daemon, mode):
-        for number in range(200):
-            group = f"{self.group[:30]}-{mode}-{number}"
-            if self.ask(self.first, "route", "--group", group)["root"]["name"] == daemon.name:
-                self.canopy(self.first, "create", group, "--mode", mode)
-                return group
-        raise AssertionError(f"no group has {daemon.name} as its root")
-
-    def stop_last(self):
-        self.last.process.terminate()
-        self.last.process.wait(DEADLINE_S)
-
-    def start_last(self):
-        self.last.start()
-        self.ring.wait_for(self.ring.is_complete, DEADLINE_S, "the ring")
-
+class RestartTest(RestartCase):
     def bridge(self, group):
         found = next(bridge for bridge in self.ask(self.last, "bridge", "list")["bridges"]
                      if bridge["group"] == group)

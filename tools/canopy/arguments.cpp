@@ -9,6 +9,7 @@
 
 #include <canopy/message.hpp>
 
+#include "base/option_value.hpp"
 #include "base/text.hpp"
 #include "canopy/failure.hpp"
 #include "canopy/header_arguments.hpp"
@@ -34,7 +35,7 @@ constexpr const char* examples =
     "  canopy publish prices 'ACME 12.50'\n"
     "  canopy publish jobs 'resize 17.png' --to-one  deliver to one subscriber\n"
     "  canopy request upper 'hello'            ask a member, and print its reply\n"
-    "  tail -f app.log | canopy publish logs - --lines\n"
+    "  tail -f app.log | canopy publish logs - --lines --allow-empty\n"
     "  canopy tree prices --dot | dot -Tsvg > prices.svg\n"
     "  canopy create prices --allow-publish peer:a\n"
     "  canopy route --name order-4711          show the route to a key\n"
@@ -54,6 +55,16 @@ std::string seconds(const std::string& text) {
   const auto [stop, error] = std::from_chars(text.data(), end, value);
   if (error == std::errc() && stop == end && value >= 0.001 && value <= 1e7) return "";
   return "'" + text + "' is not a valid time: give seconds, from 0.001 to 10000000";
+}
+
+// A plain number means seconds, as for --timeout.
+std::string read_reconnect(const std::string& text, Duration& window) {
+  constexpr Duration forever = std::chrono::years(100);
+  std::optional<Duration> given = text == "forever" ? forever : parse_duration(text);
+  if (!given) given = parse_duration(text + "s");
+  if (!given) return "'" + text + "' is not allowed: give a duration such as 30s, forever, or 0";
+  window = std::min(*given, forever);
+  return "";
 }
 
 std::string ack_mode(const std::string& text) {
@@ -94,13 +105,19 @@ class Parser {
     line_.require_command();
     line_
         .option("--control", arguments_.control,
-                "Socket of the daemon (default " + node::default_control_path() + ")")
+                "Socket of the daemon (default " + node::find_control_path() + ")")
         .environment("CANOPY_CONTROL")
         .value_name("SOCKET");
     line_.flag("--json", arguments_.json, "Print JSON, one object per line");
     line_.option("--timeout", timeout_, "Timeout in seconds (default 30; none for join)")
         .check(seconds)
         .value_name("S");
+    line_
+        .option_read_by(
+            "--reconnect",
+            [this](const std::string& text) { return read_reconnect(text, arguments_.reconnect); },
+            "How long a running command waits for the daemon to restart (default 10s; 0 for never)")
+        .value_name("DURATION|forever");
     add_looking();
     add_messages();
     add_access();
@@ -115,7 +132,7 @@ class Parser {
     } catch (const cli::Mistake& mistake) {
       throw UsageError(mistake.what());
     }
-    if (arguments_.control.empty()) arguments_.control = node::default_control_path();
+    if (arguments_.control.empty()) arguments_.control = node::find_control_path();
     if (timeout_ > 0)
       arguments_.timeout = Duration(static_cast<std::int64_t>(timeout_ * 1'000'000));
     return arguments_;
@@ -170,6 +187,15 @@ class Parser {
         "If joining is restricted, you need the right to join, or to be listed as a publisher\n"
         "or manager. Use `canopy join --presence` to follow arrivals and departures.");
 
+    command = add("backup", "Copy the running daemon's queues, created groups and identity",
+                  [this] { arguments_.command = backup_; });
+    command.option("directory", backup_.directory, "A new or empty directory")
+        .required()
+        .value_name("DIR");
+    command.footer(
+        "The copy is consistent, and holds everything that was acknowledged before the command\n"
+        "began. To restore it, start canopyd with the same --name and with --data DIR.");
+
     add("shutdown", "Shut the daemon down gracefully",
         [this] { arguments_.command = ShutdownCommand{}; });
   }
@@ -197,12 +223,15 @@ class Parser {
 
     command = add("join", "Subscribe to groups and print their messages until Ctrl-C",
                   [this] { finish_join(); });
+    command.also_called("subscribe");
+    command.also_called("sub");
     command.option("groups", join_.groups, "One or more groups, as NAME or NAME@CREATOR")
         .required()
         .value_name("GROUP");
     command.option("--count", join_.count, "Exit after this many messages")
         .check(counting_number)
         .value_name("N");
+    add_raw_options(command, join_.raw);
     command.flag("--last", join_.last, "Print the group's most recent message first");
     command.flag("--presence", join_.presence, "Report arrivals and departures on standard error");
     add_token_option(command, token_file_);
@@ -219,6 +248,10 @@ class Parser {
         .check(subscriber_name)
         .value_name("TEXT");
     command.footer(
+        "Each message is printed as one line, with control characters and binary data escaped.\n"
+        "--raw and --json keep the exact bytes.\n\n"
+        "If the daemon restarts, the command resumes or reports what it missed. It waits for 10 s\n"
+        "unless --reconnect DURATION|forever is given.\n\n"
         "--flow auto  Publishers wait while this command takes at least 256 KiB per 2 s. Below\n"
         "             that it is lagging, and loses messages. This is the daemon's default.\n"
         "--flow wait  Publishers wait unless it takes nothing for 30 s.\n"
@@ -233,10 +266,13 @@ class Parser {
 
     command =
         add("publish", "Send a message to the members of a group", [this] { finish_publish(); });
+    command.also_called("pub");
     add_group(command, publish_.group);
     text_ = command.option("text", publish_.text, "The message, or - for standard input")
                 .value_name("TEXT");
     command.flag("--lines", publish_.lines, "Send each line of standard input as a message");
+    command.flag("--allow-empty", publish_.allow_empty,
+                 "If the group has no subscribers, discard messages instead of failing");
     command.option("--header", headers_, "A header for each message; repeatable")
         .value_name("KEY=VALUE")
         .repeatable();
@@ -260,7 +296,8 @@ class Parser {
         "That wait does not count towards --timeout. Lines over the root's rate limit (canopyd\n"
         "--limit-publish-messages) are retried in order, until none has been accepted for\n"
         "--timeout (30 s). On failure it lists the lines that were not published, unconfirmed\n"
-        "or unread, and exits with status 1.\n\n"
+        "or unread, and exits with status 1. If the daemon restarts within --reconnect (10 s),\n"
+        "unconfirmed lines are sent again.\n\n"
         "--to-one sends each message to one subscriber. Equally near subscribers take turns, and\n"
         "one with a backlog is passed over. The status is 1 if none has room; --wait retries "
         "until\n"
@@ -394,6 +431,8 @@ class Parser {
       throw UsageError("publish: no message: give its text, or - for standard input");
     if (publish_.to_one && (!ack_.empty() || publish_.require != 0))
       throw UsageError("publish: --to-one cannot be combined with --ack or --require");
+    if (publish_.allow_empty && (publish_.to_one || publish_.require != 0))
+      throw UsageError("publish: --allow-empty cannot be combined with --to-one or --require");
     if (publish_.wait && !publish_.to_one) throw UsageError("publish: --wait needs --to-one");
     publish_.headers = parse_headers("publish", headers_);
     publish_.token = presented_token(token_file_);
@@ -412,6 +451,7 @@ class Parser {
   std::optional<cli::Option> text_;
   StatusCommand status_;
   RouteCommand route_;
+  BackupCommand backup_;
   CreateCommand create_;
   JoinCommand join_;
   PublishCommand publish_;

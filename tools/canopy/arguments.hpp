@@ -46,6 +46,7 @@ struct JoinCommand {
   std::optional<FlowPolicy> flow;
   bool fail_on_loss = false;
   std::uint64_t prefetch = 0;  // 0: no limit
+  RawOptions raw;
   std::string name;
 };
 struct PublishCommand {
@@ -58,6 +59,7 @@ struct PublishCommand {
   std::string token;
   bool to_one = false;  // member, in place of all
   bool wait = false;    // to one: until a member has room
+  bool allow_empty = false;
 };
 struct GroupsCommand {};
 struct TreeCommand {
@@ -71,16 +73,21 @@ struct MembersCommand {
   std::string token = {};
 };
 struct ShutdownCommand {};
+struct BackupCommand {
+  std::string directory;
+};
 
-using Command = std::variant<StatusCommand, RingCommand, RouteCommand, CreateCommand, JoinCommand,
-                             PublishCommand, GroupsCommand, TreeCommand, ShutdownCommand,
-                             RequestCommand, ReplyCommand, QueueCommand, BridgeCommand,
-                             AccessCommand, DeleteCommand, TokenCommand, MembersCommand>;
+using Command =
+    std::variant<StatusCommand, RingCommand, RouteCommand, CreateCommand, JoinCommand,
+                 PublishCommand, GroupsCommand, TreeCommand, ShutdownCommand, RequestCommand,
+                 ReplyCommand, QueueCommand, BridgeCommand, AccessCommand, DeleteCommand,
+                 TokenCommand, MembersCommand, BackupCommand>;
 
 struct Arguments {
   std::string control;  // the socket's path
   bool json = false;
   std::optional<Duration> timeout;
+  Duration reconnect = std::chrono::seconds(10);
   Command command;
 };
 

@@ -48,17 +48,31 @@ void throw_if_failure(const control::AnswerEnvelope& answer) {
 }
 
 Client::Client(const std::string& path) : path_(path) {
+  if (const auto problem = connect()) throw Failure(*problem);
+}
+
+std::optional<std::string> Client::connect() {
+  if (channel_) channel_->close();
+  handlers_.clear();
+  outbox_.clear();
+  version_.reset();
+  refusal_.reset();
+  hung_up_ = true;
+  io_.restart();
   std::optional<std::string> problem;
   bool done = false;
-  net::connect_local(io_, path, connect_time_max,
+  net::connect_local(io_, path_, connect_time_max,
                      [&](boost::system::error_code error, std::string_view text,
                          std::shared_ptr<net::FrameChannel> channel) {
                        done = true;
-                       if (error) problem = connect_problem(path, error, text);
-                       channel_ = std::move(channel);
+                       if (error)
+                         problem = connect_problem(path_, error, text);
+                       else
+                         channel_ = std::move(channel);
                      });
   while (!done) io_.run_one();
-  if (problem) throw Failure(*problem);
+  if (problem) return problem;
+  hung_up_ = false;
   net::ChannelHandlers handlers;
   handlers.frame = [this](const wire::Frame& frame) { on_frame(frame); };
   handlers.writable = [this] { flush(); };
@@ -67,6 +81,14 @@ Client::Client(const std::string& path) : path_(path) {
     hangup_reason_ = reason;
   };
   channel_->start(std::move(handlers));
+  return std::nullopt;
+}
+
+const control::Version& Client::version(Deadline deadline) {
+  if (!version_)
+    version_ =
+        ask<control::Version>(control::request(&control::Request::mutable_version), deadline);
+  return *version_;
 }
 
 Client::~Client() {
@@ -97,9 +119,11 @@ void Client::flush() {
 bool Client::run(const std::function<bool()>& done, Deadline deadline) {
   while (!done()) {
     if (hung_up_) {
-      if (hangup_expected_) return false;
-      throw Failure(fmt::format("the daemon at {} closed the connection ({}): see its log", path_,
-                                hangup_reason_));
+      if (hangup_expected_ && !refusal_) return false;
+      Failure failure = refusal_.value_or(Failure(fmt::format(
+          "the daemon at {} closed the connection ({}): see its log", path_, hangup_reason_)));
+      failure.set_disconnected(answered_);
+      throw failure;
     }
     io_.restart();
     if (!deadline) {
@@ -116,7 +140,12 @@ void Client::on_frame(const wire::Frame& frame) {
   if (!decoded)
     throw Failure(fmt::format("{} is not the socket of a canopyd of this version: {}", path_,
                               decoded.error().reason));
-  if (decoded->header.id() == 0) throw_if_failure(*decoded);  // the connection's
+  if (decoded->header.id() == 0 && decoded->header.has_failure()) {
+    refusal_.emplace(decoded->header.failure().text(), decoded->header.failure().error());
+    hung_up_ = true;
+    return;
+  }
+  answered_ = true;
   const auto found = handlers_.find(decoded->header.id());
   if (found == handlers_.end()) return;
   if (decoded->header.more() || is_event(*decoded))

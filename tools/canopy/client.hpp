@@ -37,6 +37,13 @@ class Client {
 
   boost::asio::io_context& io() noexcept { return io_; }
 
+  // Closes the connection and forgets its requests, then tries to open a new one. Returns the
+  // problem if that fails. Not from within a handler.
+  std::optional<std::string> connect();
+
+  // Asks the daemon once per connection.
+  const control::Version& version(Deadline deadline);
+
   // Starts a request; the handler gets each of its answers. It may throw, which
   // comes out of run(). The request's id.
   std::uint64_t start(control::RequestEnvelope request, Handler handler);
@@ -74,6 +81,9 @@ class Client {
   bool hung_up_ = false;
   bool hangup_expected_ = false;
   std::string hangup_reason_;
+  bool answered_ = false;           // on any connection so far
+  std::optional<Failure> refusal_;  // of the connection
+  std::optional<control::Version> version_;
 };
 
 // Encodes a content as the body of a request. Throws Failure for invalid headers.

@@ -11,6 +11,8 @@
 #include "canopy/arguments.hpp"
 #include "canopy/client.hpp"
 #include "canopy/failure.hpp"
+#include "canopy/input.hpp"
+#include "canopy/reconnector.hpp"
 
 namespace canopy::tools {
 
@@ -18,6 +20,9 @@ struct Context {
   Client& client;
   bool json = false;
   std::optional<Duration> timeout;
+  Reconnector reconnector{client};
+
+  InputLimit payload_limit() const;  // of the daemon
 
   // Of a command that is answered at once; now + --timeout, or 30 s.
   Client::Deadline deadline() const;
@@ -29,6 +34,7 @@ int run(Context& context, const RouteCommand& command);
 int run(Context& context, const GroupsCommand& command);
 int run(Context& context, const TreeCommand& command);
 int run(Context& context, const ShutdownCommand& command);
+int run(Context& context, const BackupCommand& command);
 int run(Context& context, const CreateCommand& command);
 int run(Context& context, const AccessCommand& command);
 int run(Context& context, const DeleteCommand& command);

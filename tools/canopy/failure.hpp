@@ -18,7 +18,14 @@ class Failure : public std::runtime_error {
       : std::runtime_error(text), queue_code_(std::move(queue_code)) {}
   // Another one's, in other words.
   Failure(const std::string& text, const Failure& cause)
-      : std::runtime_error(text), code_(cause.code_), queue_code_(cause.queue_code_) {}
+      : std::runtime_error(text),
+        code_(cause.code_),
+        queue_code_(cause.queue_code_),
+        disconnected_(cause.disconnected_) {}
+
+  // A connection to the daemon that had worked is gone.
+  bool disconnected() const noexcept { return disconnected_; }
+  void set_disconnected(bool disconnected) noexcept { disconnected_ = disconnected; }
 
   unsigned code() const noexcept { return code_; }
   const std::string& queue_code() const noexcept { return queue_code_; }
@@ -26,6 +33,7 @@ class Failure : public std::runtime_error {
  private:
   unsigned code_ = 0;
   std::string queue_code_;
+  bool disconnected_ = false;
 };
 
 class UsageError : public Failure {

@@ -38,24 +38,24 @@ bool read_chunk(std::string& to) {
 
 }  // namespace
 
-std::string read_input(std::size_t bytes_max) {
+std::string InputLimit::text() const {
+  return fmt::format("more than {} bytes ({})", bytes, source);
+}
+
+std::string read_input(const InputLimit& limit) {
   std::string text;
   while (read_chunk(text)) {
-    if (text.size() > bytes_max) {
-      throw Failure(
-          fmt::format("standard input holds more than {} bytes: send less, or use --lines for one "
-                      "message per line",
-                      bytes_max));
-    }
+    if (text.size() > limit.read_max)
+      throw Failure(fmt::format("standard input holds {}: send less at a time", limit.text()));
   }
   return text;
 }
 
-LineReader::LineReader(asio::io_context& io, std::size_t line_bytes_max,
+LineReader::LineReader(asio::io_context& io, const InputLimit& limit,
                        std::function<bool(std::string_view)> line, std::function<void()> end)
     : io_(io),
       input_(io, STDIN_FILENO, EPOLLIN),
-      line_bytes_max_(line_bytes_max),
+      limit_(limit),
       line_(std::move(line)),
       end_(std::move(end)) {
   resume();
@@ -93,9 +93,8 @@ bool LineReader::hand_over_lines() {
   while (begin_ < buffer_.size()) {
     std::size_t end = buffer_.find('\n', begin_);
     if (end == std::string::npos) {
-      if (buffer_.size() - begin_ > line_bytes_max_ + line_framing_bytes)
-        throw Failure(fmt::format("line {} has more than {} bytes: split or shorten it", number_,
-                                  line_bytes_max_));
+      if (buffer_.size() - begin_ > limit_.read_max + line_framing_bytes)
+        throw Failure(fmt::format("line {} has {}: split or shorten it", number_, limit_.text()));
       if (!ended_) break;
       end = buffer_.size();
     }

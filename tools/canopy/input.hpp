@@ -13,8 +13,16 @@
 
 namespace canopy::tools {
 
-// Reads everything, blocking. Throws Failure beyond `bytes_max`.
-std::string read_input(std::size_t bytes_max);
+struct InputLimit {
+  std::size_t bytes;             // of one message
+  std::string_view source;       // what sets the limit, for errors
+  std::size_t read_max = bytes;  // more, if the receiver enforces the limit
+
+  std::string text() const;  // "more than N bytes (SOURCE)"
+};
+
+// Reads everything, blocking. Throws Failure beyond the limit.
+std::string read_input(const InputLimit& limit);
 
 class LineReader {
  public:
@@ -22,7 +30,7 @@ class LineReader {
   // returns true; after false, resume() goes on. `end` comes last, after a last
   // line that may lack its end. Both may throw. Lines end with LF or CRLF, and a
   // leading UTF-8 byte order mark is ignored.
-  LineReader(boost::asio::io_context& io, std::size_t line_bytes_max,
+  LineReader(boost::asio::io_context& io, const InputLimit& limit,
              std::function<bool(std::string_view line)> line, std::function<void()> end);
 
   void resume();
@@ -40,7 +48,7 @@ class LineReader {
   bool pending_ = false;  // a wait, or a turn of the loop, is under way
   bool ended_ = false;
   bool told_end_ = false;
-  std::size_t line_bytes_max_;
+  InputLimit limit_;
   std::size_t number_ = 1;  // of the next line
   std::string buffer_;
   std::size_t begin_ = 0;  // of what was not handed over

@@ -28,7 +28,8 @@ class Joining {
         command_(command),
         signals_(context.client.io(), SIGINT, SIGTERM),
         output_(context.client.io(), STDOUT_FILENO, 0),
-        lines_(context.client) {
+        format_(command.raw, command.count == 1, context.json),
+        lines_(context.client, format_.delimiter()) {
     // Where nobody reads standard output any more, the groups are left before
     // the next message comes.
     if (output_.works()) output_.wait([this] { output_closed_ = true; });
@@ -40,10 +41,10 @@ class Joining {
   int run() {
     Client::Deadline deadline;
     if (context_.timeout) deadline = std::chrono::steady_clock::now() + *context_.timeout;
-    for (const std::string& text : command_.groups) start(parse_group(text));
+    for (const std::string& text : command_.groups) add(parse_group(text));
     bool in_time = false;
     try {
-      in_time = context_.client.run([this] { return over(); }, deadline);
+      in_time = follow(deadline);
     } catch (const Failure&) {
       lines_.drain();
       throw;
@@ -69,12 +70,39 @@ class Joining {
     std::string label;  // as the user called it
     bool joined = false;
     bool ended = false;
+    bool has_last = false;                            // --last has been answered
+    std::optional<control::StreamPosition> position;  // to resume after
+    std::optional<control::Failure> suspended;        // by the daemon's shutdown
   };
 
-  bool enough() const { return command_.count > 0 && received_ >= command_.count; }
-  bool over() const {
-    return interrupted_ || failed_on_loss_ || output_closed_ || enough() || active_ == 0;
+  // Receives across restarts of the daemon. Returns false if the deadline comes first.
+  bool follow(Client::Deadline deadline) {
+    while (true) {
+      active_ = 0;
+      for (const auto& member : memberships_)
+        if (!member->ended) subscribe(*member);
+      try {
+        const bool in_time = context_.client.run([this] { return over(); }, deadline);
+        if (finished() || !in_time || !outage_) return in_time;
+      } catch (const Failure& failure) {
+        if (!is_outage(failure)) throw;
+        outage_ = failure;
+      }
+      if (!context_.reconnector.reconnect(
+              *outage_, DaemonService::groups, [this] { return finished(); }, deadline))
+        break;
+      outage_.reset();
+      lines_.reconnected();
+    }
+    for (const auto& member : memberships_)
+      if (member->suspended) end(*member, *member->suspended);
+    if (active_ != 0 && !output_closed_) throw Failure(*outage_);
+    return true;
   }
+
+  bool enough() const { return command_.count > 0 && received_ >= command_.count; }
+  bool finished() const { return interrupted_ || failed_on_loss_ || output_closed_ || enough(); }
+  bool over() const { return finished() || active_ == 0; }
 
   bool all_joined() const {
     for (const auto& membership : memberships_)
@@ -90,27 +118,51 @@ class Joining {
     return missing;
   }
 
-  void start(const wire::GroupName& group) {
+  void add(const wire::GroupName& group) {
     auto& membership = memberships_.emplace_back(std::make_unique<Membership>());
     membership->group = group;
     membership->label = display_name(group, "");
+  }
+
+  void subscribe(Membership& member) {
+    member.suspended.reset();
     ++active_;
-    auto request = control::group_request(&control::Request::mutable_join, group, command_.token);
+    auto request =
+        control::group_request(&control::Request::mutable_join, member.group, command_.token);
     control::Join& join = *request.header.mutable_join();
     join.set_presence(command_.presence);
-    join.set_last(command_.last);
+    join.set_last(command_.last && !member.has_last);
+    if (join.last()) member.position.reset();
+    if (member.position) *join.mutable_resume_after() = *member.position;
     join.set_no_anycast(command_.no_anycast);
     if (command_.flow) join.set_flow(static_cast<std::uint32_t>(*command_.flow));
     join.set_batches(true);
     join.set_subscriber(command_.name.empty() ? fmt::format("canopy join, pid {}", ::getpid())
                                               : command_.name);
-    join.set_messages_max(command_.count);
+    join.set_messages_max(command_.count == 0 ? 0 : command_.count - received_);
     join.set_prefetch(
         static_cast<std::uint32_t>(std::min<std::uint64_t>(command_.prefetch, UINT32_MAX)));
-    context_.client.start(std::move(request), [this, &member = *membership](
-                                                  const control::AnswerEnvelope& answer, bool) {
-      if (!over()) dispatch(member, answer);
-    });
+    context_.client.start(std::move(request),
+                          [this, &member](const control::AnswerEnvelope& answer, bool) {
+                            if (!over()) receive(member, answer);
+                          });
+  }
+
+  void receive(Membership& member, const control::AnswerEnvelope& answer) {
+    const control::Answer& header = answer.header;
+    const bool rejoined = header.has_joined() && member.joined;
+    dispatch(member, answer);
+    if (rejoined && !(member.position && header.has_position())) {
+      control::Lost unknown;
+      unknown.set_on_the_way(true);
+      unknown.set_cause(static_cast<std::uint32_t>(LossCause::not_subscribed));
+      on(member, unknown);
+    }
+    if (header.has_position())
+      member.position = header.position();
+    else if (header.has_joined())
+      member.position.reset();
+    member.has_last |= header.has_message() || header.has_message_batch() || header.has_no_last();
   }
 
   json::object event(const char* name, const Membership& member) const {
@@ -142,16 +194,17 @@ class Joining {
   }
 
   void on(Membership& member, const control::Joined& joined) {
-    member.joined = true;
+    const bool again = std::exchange(member.joined, true);
     member.group = from_proto(joined.group());  // with its creator
     if (context_.json) {
       json::object object = event("joined", member);
+      if (again) object["reconnected"] = true;
       object["group_id"] = to_hex(joined.group_id());
       object["mode"] = text_of(control::mode_of(joined.mode()));
       print_json(object);
     } else {
-      complain(
-          fmt::format("joined {}, {}", member.label, text_of(control::mode_of(joined.mode()))));
+      complain(fmt::format("{} {}, {}", again ? "rejoined" : "joined", member.label,
+                           text_of(control::mode_of(joined.mode()))));
     }
   }
 
@@ -189,12 +242,11 @@ class Joining {
       if (message.last()) object["last"] = true;
       put_headers(object, headers);
       put_bytes(object, "payload", payload);
-      text += json::serialize(object);
+      text.append(json::serialize(object)) += '\n';
     } else {
-      if (memberships_.size() > 1) text.append(member.label) += '\t';
-      append_escaped(text, payload);
+      if (memberships_.size() > 1 && !format_.raw()) text.append(member.label) += '\t';
+      format_.append(text, payload);
     }
-    text += '\n';
   }
 
   void on_no_last(Membership& member) {
@@ -244,8 +296,15 @@ class Joining {
   }
 
   void on(Membership& member, const control::Failure& failure) {
-    member.ended = true;
     --active_;
+    const Failure cause(failure.text(), failure.error());
+    if (!is_outage(cause) || !context_.reconnector.enabled()) return end(member, failure);
+    member.suspended = failure;
+    outage_ = cause;
+  }
+
+  void end(Membership& member, const control::Failure& failure) {
+    member.ended = true;
     if (context_.json) {
       json::object object = event(member.joined ? "detached" : "failed", member);
       object["error"] = failure.error();
@@ -259,7 +318,9 @@ class Joining {
   const JoinCommand& command_;
   asio::signal_set signals_;
   DescriptorWatch output_;
+  PayloadFormat format_;
   SubscriberOutput lines_;
+  std::optional<Failure> outage_;
   std::vector<std::unique_ptr<Membership>> memberships_;
   std::uint64_t received_ = 0;
   std::size_t active_ = 0;

@@ -6,15 +6,13 @@
 
 #include <fmt/format.h>
 
+#include "canopy/output.hpp"
+
 namespace canopy::tools {
 
 namespace {
 
 constexpr std::size_t ranges_max = 16;
-
-auto line_range(std::uint64_t line, std::uint64_t count) {
-  return LineSet::interval_type::right_open(line, line + count);
-}
 
 }  // namespace
 
@@ -29,6 +27,14 @@ std::string line_ranges(const LineSet& lines, std::size_t count_max) {
   return text;
 }
 
+void warn_of_duplicates(const LineSet& lines) {
+  if (lines.empty()) return;
+  complain(fmt::format("warning: sending the unconfirmed {} again, which may cause duplicates",
+                       line_ranges(lines, ranges_max)));
+}
+
+const LineSet& LineTally::lose_answers() { return answers_lost_ = open_; }
+
 void LineTally::sent(std::uint64_t line, std::uint64_t count) {
   sent_ = std::max(sent_, line + count - 1);
   refused_ -= line_range(line, count);
@@ -41,8 +47,9 @@ void LineTally::published(std::uint64_t line, std::uint64_t count) {
 }
 
 void LineTally::refused(std::uint64_t line, std::uint64_t count) {
-  open_ -= line_range(line, count);
-  refused_ += line_range(line, count);
+  const LineSet certain = LineSet(line_range(line, count)) - answers_lost_;
+  open_ -= certain;
+  refused_ += certain;
 }
 
 std::string LineTally::text(bool all) const {

@@ -10,6 +10,13 @@ namespace canopy::tools {
 
 using LineSet = boost::icl::interval_set<std::uint64_t>;
 
+inline LineSet::interval_type line_range(std::uint64_t line, std::uint64_t count) {
+  return LineSet::interval_type::right_open(line, line + count);
+}
+
+// Warns that these lines, if there are any, may be delivered twice.
+void warn_of_duplicates(const LineSet& lines);
+
 // Returns "line 3" or "lines 3-7, 9", with at most `count_max` ranges.
 std::string line_ranges(const LineSet& lines, std::size_t count_max);
 
@@ -19,6 +26,8 @@ class LineTally {
   void sent(std::uint64_t line, std::uint64_t count = 1);
   void published(std::uint64_t line, std::uint64_t count = 1);
   void refused(std::uint64_t line, std::uint64_t count = 1);  // for certain
+  // Returns the lines whose outcome is unknown. They stay unknown if another attempt is refused.
+  const LineSet& lose_answers();
 
   std::uint64_t sent() const noexcept { return sent_; }
   std::uint64_t published() const noexcept { return published_; }
@@ -32,6 +41,7 @@ class LineTally {
   std::uint64_t published_ = 0;
   LineSet open_;
   LineSet refused_;
+  LineSet answers_lost_;
 };
 
 }  // namespace canopy::tools

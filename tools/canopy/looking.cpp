@@ -123,6 +123,11 @@ Client::Deadline Context::deadline() const {
   return std::chrono::steady_clock::now() + timeout.value_or(answer_time_max);
 }
 
+InputLimit Context::payload_limit() const {
+  const std::size_t told = client.version(deadline()).payload_bytes_max();  // 0 from release 0.1.0
+  return {told != 0 ? told : wire::default_max_payload, "the daemon's --limit-payload"};
+}
+
 std::string cluster_name(Context& context) {
   return context.client
       .ask<control::Status>(control::request(&control::Request::mutable_status), context.deadline())

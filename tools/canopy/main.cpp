@@ -33,7 +33,8 @@ int run_command(int argc, const char* const* argv) {
   if (const auto* token = std::get_if<TokenCommand>(&arguments->command))
     return run(*token, arguments->json);
   Client client(control_socket(arguments->control));
-  Context context{client, arguments->json, arguments->timeout};
+  Context context{client, arguments->json, arguments->timeout,
+                  Reconnector(client, arguments->reconnect)};
   select_token_form(context, *arguments);
   return std::visit(
       [&](const auto& command) {

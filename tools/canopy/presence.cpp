@@ -4,7 +4,6 @@
 #include <csignal>
 
 #include <boost/asio/signal_set.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <boost/json/array.hpp>
 #include <fmt/format.h>
 
@@ -68,18 +67,15 @@ int watch(Context& context, const std::string& group, const control::RequestEnve
   });
   std::optional<control::MemberCount> shown;
   while (true) {
-    const auto count = ask_for_count(context, group, question);
+    const auto count = context.reconnector.retry(
+        DaemonService::groups, [&] { return ask_for_count(context, group, question); },
+        [&] { return interrupted; }, end);
     if (!shown || count.members() != shown->members() || count.complete() != shown->complete())
       print_count(context, count);
     shown = count;
-    bool waited = false;
-    asio::steady_timer timer(client.io(), watch_interval);
-    timer.async_wait([&](boost::system::error_code error) {
-      if (!error) waited = true;
-    });
-    const bool in_time = client.run([&] { return waited || interrupted; }, end);
-    timer.cancel();
-    if (interrupted || !in_time) return 0;
+    const auto next = std::chrono::steady_clock::now() + watch_interval;
+    client.run([&] { return interrupted || client.hung_up(); }, std::min(next, end.value_or(next)));
+    if (interrupted || (end && std::chrono::steady_clock::now() >= *end)) return 0;
   }
 }
 

@@ -1,14 +1,12 @@
 // publish: one message, or one for each line of standard input.
 #include <algorithm>
 #include <chrono>
-#include <map>
 #include <string>
 #include <sys/stat.h>
 #include <utility>
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <boost/json/array.hpp>
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -16,14 +14,14 @@
 
 #include "canopy/commands.hpp"
 #include "canopy/input.hpp"
+#include "canopy/line_backlog.hpp"
 #include "canopy/line_tally.hpp"
 #include "canopy/output.hpp"
-#include "canopy/values.hpp"
+#include "canopy/publish_report.hpp"
 #include "common/progress_bar.hpp"
 
 namespace canopy::tools {
 
-namespace json = boost::json;
 using namespace std::chrono_literals;
 
 namespace {
@@ -43,48 +41,6 @@ constexpr std::size_t window_max = requests_max * wire::batch_count_max;
 // for it in vain, and will do so again.
 constexpr auto pause = 250ms;
 
-const char* ack_name(wire::AckMode ack) {
-  switch (ack) {
-    case wire::AckMode::none: return "none";
-    case wire::AckMode::root: break;
-    case wire::AckMode::members: return "members";
-  }
-  return "root";
-}
-
-std::string members_text(std::uint64_t members) {
-  return fmt::format("{} {}", members, members == 1 ? "member" : "members");
-}
-
-// Who did not answer; empty if nobody is missing, or nobody knows who.
-std::string unreachable_text(const control::Published& published) {
-  std::string text;
-  for (const control::Peer& peer : published.unreachable())
-    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", peer.name(), short_id(peer.id()));
-  if (published.unreachable_more() == 0) return text;
-  const char* const what = published.unreachable_more() == 1 ? "part" : "parts";
-  return text.empty() ? fmt::format("{} {} of the tree", published.unreachable_more(), what)
-                      : text + fmt::format(" and {} more", published.unreachable_more());
-}
-
-std::string reach_text(const control::Published& published) {
-  const std::uint64_t members = published.members();
-  const std::string have =
-      fmt::format("; {} {} it", members_text(members), members == 1 ? "has" : "have");
-  if (published.complete()) return have + ", which is all";
-  const std::string missing = unreachable_text(published);
-  return have + ", maybe not all" + (missing.empty() ? "" : ": no answer from " + missing);
-}
-
-void put_reach(json::object& object, const control::Published& published) {
-  object["members"] = published.members();
-  object["complete"] = published.complete();
-  json::array unreachable;
-  for (const control::Peer& peer : published.unreachable()) unreachable.push_back(to_json(peer));
-  object["unreachable"] = std::move(unreachable);
-  object["unreachable_more"] = published.unreachable_more();
-}
-
 control::AnswerEnvelope outcome_of(const control::BatchOutcome& part) {
   return part.has_failure() ? control::make_answer(part.failure())
                             : control::make_answer(part.published());
@@ -95,15 +51,12 @@ class Publishing {
   Publishing(Context& context, const PublishCommand& command)
       : context_(context),
         command_(command),
-        group_(parse_group(command.group)),
+        group_(group_of(context, command.group)),
+        report_(command, group_, context.json),
+        limit_(context.payload_limit()),
+        batches_(can_batch()),
         pause_(context.client.io()) {
-    if (group_.creator.empty()) default_creator_ = cluster_name(context);
-    if (group_.creator.empty()) group_.creator = default_creator_;
-    batches_ = !command.to_one &&
-               context.client
-                   .ask<control::Version>(control::request(&control::Request::mutable_version),
-                                          context.deadline())
-                   .batches();
+    limit_.read_max = payload_bytes_max;  // the daemon refuses a line in its place among the others
   }
 
   int run() {
@@ -114,39 +67,50 @@ class Publishing {
       throw Failure(fmt::format("{}: {}", failure.what(), tally_.text(all_read())), failure.code());
     }
     progress_.clear();
-    if (command_.lines && !command_.to_one && !context_.json) print_line(summary());
+    report_.finish();
     return 0;
   }
 
  private:
+  bool can_batch() const {
+    return !command_.to_one && context_.client.version(context_.deadline()).batches();
+  }
+
   void publish_all() {
     if (command_.lines) {
       publish_lines();
     } else {
-      publish(command_.text == "-" ? read_input(payload_bytes_max) : command_.text);
+      publish(command_.text == "-" ? read_input(limit_) : command_.text);
       send_open_batch();
       ended_ = true;
     }
-    wait();
+    for (bool finished = false; !finished;) {
+      try {
+        if (outage_) resume();
+        wait();
+        finished = true;
+      } catch (const Failure& failure) {
+        if (!command_.lines || failure_ || !is_outage(failure)) throw;
+        outage_ = failure;
+        backlog_.retry_all();
+        if (!context_.reconnector.reconnect(failure, DaemonService::groups)) throw;
+      }
+    }
     if (failure_) throw Failure(*failure_);
   }
 
-  std::string summary() const {
-    // Of those that nobody has asked about, the root may have dropped some.
-    const char* const done = command_.ack == wire::AckMode::none ? "sent" : "published";
-    std::string text = fmt::format("{} {} {} to {}", done, tally_.sent(),
-                                   tally_.sent() == 1 ? "message" : "messages", name());
-    if (command_.ack != wire::AckMode::members || tally_.sent() == 0) return text;
-    text += fmt::format(", each to at least {}", members_text(fewest_));
-    return incomplete_ == 0
-               ? text + ", which is all"
-               : text +
-                     fmt::format("; delivery of {} to all members was not confirmed", incomplete_);
+  void resume() {
+    batches_ = can_batch();
+    warn_of_duplicates(tally_.lose_answers());
+    outage_.reset();
+    progress_until_ = context_.deadline();
+    subscribers_due_ = context_.reconnector.window_end();
+    go_on();
   }
 
   void publish_lines() {
     lines_.emplace(
-        context_.client.io(), payload_bytes_max,
+        context_.client.io(), limit_,
         [this](std::string_view line) {
           if (failure_) {
             left_out_ = true;
@@ -172,25 +136,28 @@ class Publishing {
     }
   }
 
-  bool window_open() const {
-    return !slowing_down_ && under_way_.size() < requests_max &&
-           bytes_under_way_ < request_bytes_max && lines_under_way_ + open_.count() < window_;
+  bool holding() const { return outage_ || retry_delay_; }
+  bool idle() const { return backlog_.batches_in_flight() == 0; }
+
+  // Waiting lines go first, so the open batch does not count against them.
+  bool window_open(std::size_t unsent = 0) const {
+    return !holding() && backlog_.batches_in_flight() < requests_max &&
+           backlog_.bytes_in_flight() < request_bytes_max &&
+           backlog_.lines_in_flight() + unsent < window_;
   }
 
-  bool has_room() const { return again_.empty() && window_open(); }
+  bool has_room() const { return !backlog_.has_waiting() && window_open(open_.count()); }
 
   // Answers are waited for as long as --timeout says since the last one, lines
   // for ever.
   void wait() {
     const auto done = [this] {
-      return under_way_.empty() && (failure_ || (ended_ && again_.empty()));
+      return idle() && (failure_ || outage_ || (ended_ && !backlog_.has_waiting()));
     };
     while (!done()) {
       const std::uint64_t before = answers_;
-      const bool waiting = !under_way_.empty();
-      const auto progress = [&] {
-        return done() || answers_ != before || waiting != !under_way_.empty();
-      };
+      const bool waiting = !idle();
+      const auto progress = [&] { return done() || answers_ != before || waiting != !idle(); };
       if (!context_.client.run(progress, waiting ? context_.deadline() : Client::Deadline())) {
         throw Failure(
             command_.lines
@@ -198,12 +165,11 @@ class Publishing {
                 : "timed out waiting for the acknowledgement: the message may have arrived");
       }
     }
+    if (outage_ && !failure_) throw Failure(*outage_);
   }
 
   void publish(std::string_view payload) {
-    if (payload.size() > payload_bytes_max)
-      throw Failure(fmt::format("the message has {} bytes, more than the limit of {}",
-                                payload.size(), payload_bytes_max));
+    if (payload.size() > payload_bytes_max) throw Failure("the message has " + limit_.text());
     const auto size = wire::encoded_size(command_.headers, payload, payload_bytes_max);
     if (!size) throw Failure(size.error().message());
     if (!open_.has_room_for(*size)) send_open_batch();
@@ -215,24 +181,29 @@ class Publishing {
 
   void send_open_batch() {
     if (open_.count() == 0) return;
-    if (under_way_.empty()) progress_until_ = context_.deadline();
-    send(tally_.sent() + 1, open_.finish());
+    const std::uint64_t number = tally_.sent() + 1;
+    const wire::Batch batch = open_.finish();
+    if (holding() || backlog_.has_waiting()) {
+      tally_.sent(number, batch.count);
+      tally_.refused(number, batch.count);
+      return backlog_.hold(number, batch);
+    }
+    if (idle()) progress_until_ = context_.deadline();
+    throttled_ = false;
+    send(number, batch);
   }
 
   void send(std::uint64_t number, const wire::Batch& batch) {
     tally_.sent(number, batch.count);
-    under_way_[number] = batch;
-    lines_under_way_ += batch.count;
-    bytes_under_way_ += batch.body.size();
-    context_.client.start(request(batch),
-                          [this, number](const control::AnswerEnvelope& answer, bool more) {
-                            answered(number, answer, more);
-                          });
+    backlog_.sent(number, batch);
+    context_.client.start(request(batch), [this, number, count = batch.count](
+                                              const control::AnswerEnvelope& answer, bool) {
+      answered(number, count, answer);
+    });
   }
 
-  void answered(std::uint64_t number, const control::AnswerEnvelope& answer, bool more) {
+  void answered(std::uint64_t number, std::uint32_t count, const control::AnswerEnvelope& answer) {
     send_open_batch();  // as part of the present chain
-    const wire::Batch batch = under_way_.at(number);
     const auto* part = control::get_if<control::BatchOutcome>(answer);
     if (part && part->count() == 0) {
       // The group is waiting for a subscriber. Only a single message's --timeout still applies.
@@ -240,63 +211,68 @@ class Publishing {
       return;
     }
     ++answers_;
-    if (!more) {
-      under_way_.erase(number);
-      bytes_under_way_ -= batch.body.size();
+    if (part) {
+      number += part->offset();
+      count = part->count();
     }
-    const std::uint32_t offset = part ? part->offset() : 0;
-    const std::uint32_t count = part ? part->count() : batch.count;
-    lines_under_way_ -= count;
     const control::AnswerEnvelope outcome = part ? outcome_of(*part) : answer;
-    if (is_too_fast(outcome) && !failure_ && lines_)
-      slow_down(number + offset, {wire::slice_batch(batch.body, batch.count, offset, count), count},
-                outcome);
-    else
-      on_answer(number + offset, count, outcome);
+    const auto* failure = control::get_if<control::Failure>(outcome);
+    if (failure && lines_ && !failure_ && plan_retry(number, *failure)) {
+      if (is_refusal(*failure)) tally_.refused(number, count);
+      backlog_.retry(number, count);
+    } else {
+      backlog_.settle(number, count);
+      on_answer(number, count, outcome);
+    }
     go_on();
   }
 
-  // --- Lines that are too much for the root, or the daemon ---
-  bool is_too_fast(const control::AnswerEnvelope& answer) const {
-    const auto* failure = control::get_if<control::Failure>(answer);
-    if (!failure) return false;
-    const auto error = static_cast<errc>(failure->error());
-    return error == errc::limit || error == errc::queue_full ||
-           (error == errc::chain_broken && slowing_down_);
-  }
-
-  // Lines are a chain, so those after it are refused, too, and can be sent again in their
-  // order: when all have been answered, as a new chain, and fewer at a time.
-  void slow_down(std::uint64_t number, const wire::Batch& batch,
-                 const control::AnswerEnvelope& answer) {
-    tally_.refused(number, batch.count);
-    for (std::uint32_t i = 0; i < batch.count; ++i)
-      again_[number + i] = {wire::slice_batch(batch.body, batch.count, i, 1), 1};
-    if (std::chrono::steady_clock::now() >= progress_until_)
-      return fail(number, batch.count, answer);
-    if (!std::exchange(slowing_down_, true))
-      window_ = std::max<std::size_t>(1, std::min(window_, window_min) / 2);
+  // Lines are a chain, so those after a refused one are refused too. When all have been answered,
+  // they are sent again in their order as a new chain. Returns false if the failure is final.
+  bool plan_retry(std::uint64_t number, const control::Failure& failure) {
+    const auto now = std::chrono::steady_clock::now();
+    switch (static_cast<errc>(failure.error())) {
+      case errc::chain_broken: return holding();
+      case errc::shutting_down:
+        if (!outage_) outage_ = describe(number, failure);
+        return true;
+      case errc::limit:
+      case errc::queue_full:
+        if (now >= progress_until_) return false;
+        if (!retry_delay_) window_ = std::max<std::size_t>(1, std::min(window_, window_min) / 2);
+        throttled_ = true;
+        break;
+      case errc::no_such_group:
+      case errc::no_member:  // the subscribers may still be reconnecting
+        if (command_.allow_empty || !subscribers_due_ || now >= *subscribers_due_) return false;
+        break;
+      default: return false;
+    }
+    retry_delay_ = pause;
+    return true;
   }
 
   void go_on() {
     if (failure_) return;
-    if (slowing_down_ && under_way_.empty()) {
-      pause_.expires_after(pause);
+    if (retry_delay_ && idle()) {
+      pause_.expires_after(*retry_delay_);
       pause_.async_wait([this](boost::system::error_code error) {
-        slowing_down_ = false;
+        if (error) return;
+        retry_delay_.reset();
         ++chain_;
-        if (!error) go_on();
+        go_on();
       });
     }
-    while (!again_.empty() && window_open()) {
-      auto first = again_.extract(again_.begin());
-      send(first.key(), first.mapped());
+    while (backlog_.has_waiting() && window_open()) {
+      const auto [number, batch] = backlog_.take_waiting(throttled_ || !batches_);
+      send(number, batch);
     }
     if (lines_ && has_room()) lines_->resume();
   }
 
   void done_with(std::uint64_t number, std::uint32_t count) {
     tally_.published(number, count);
+    subscribers_due_.reset();
     progress_until_ = context_.deadline();
     // A root that takes whole batches has no rate limit to probe for.
     if (count > 1) window_ = std::min(window_ + count, window_max);
@@ -316,6 +292,7 @@ class Publishing {
 
   // Whether the error says that nobody has got the message, nor will.
   static bool is_refusal(const control::Failure& failure) {
+    if (failure.not_started()) return true;
     const auto error = static_cast<errc>(failure.error());
     return error != errc::timed_out && error != errc::lost_root && error != errc::shutting_down &&
            error != errc::cancelled;
@@ -323,13 +300,26 @@ class Publishing {
 
   void fail(std::uint64_t number, std::uint32_t count, const control::AnswerEnvelope& answer) {
     const auto& failure = answer.header.failure();
+    if (command_.allow_empty && static_cast<errc>(failure.error()) == errc::no_such_group) {
+      if (!retry_delay_) retry_delay_ = 0ms;  // the refusal has broken the chain
+      done_with(number, count);
+      return report_.discarded(count);
+    }
     if (is_refusal(failure)) tally_.refused(number, count);
-    if (!failure_)
-      failure_.emplace(fmt::format("{}: {}", what(number), failure.text()), failure.error());
+    if (!failure_) failure_ = describe(number, failure);
+  }
+
+  Failure describe(std::uint64_t number, const control::Failure& failure) const {
+    const bool could_discard = static_cast<errc>(failure.error()) == errc::no_such_group &&
+                               command_.require == 0 && !command_.to_one;
+    return Failure(
+        fmt::format("{}: {}{}", what(number), failure.text(),
+                    could_discard ? " (use --allow-empty to publish without subscribers)" : ""),
+        failure.error());
   }
 
   std::string what(std::uint64_t number) const {
-    return command_.lines ? fmt::format("line {}", number) : name();
+    return command_.lines ? fmt::format("line {}", number) : report_.name();
   }
 
   control::RequestEnvelope request(const wire::Batch& batch) const {
@@ -364,106 +354,36 @@ class Publishing {
       fail(number, lines, answer);
     } else if (const auto* taken = control::get_if<control::Taken>(answer)) {
       done_with(number, lines);
-      tell(*taken);
+      report_.taken(*taken);
     } else if (const auto* published = control::get_if<control::Published>(answer)) {
       done_with(number, lines);
-      if (context_.json)
-        print_each(*published, lines);
-      else if (!command_.lines)
-        print_line(text_of(*published));
-      if (command_.ack == wire::AckMode::members) count(what(number), lines, *published);
+      report_.published(*published, lines);
+      if (const std::string problem = report_.shortfall(*published); !problem.empty() && !failure_)
+        failure_.emplace(what(number) + ": " + problem);
     }
   }
-
-  void print_each(control::Published published, std::uint32_t lines) const {
-    for (; lines > 0; --lines) {
-      print_json(to_json(published));
-      published.mutable_id()->set_sequence(published.id().sequence() + 1);
-      published.set_position(published.position() + 1);
-    }
-  }
-
-  void tell(const control::Taken& taken) const {
-    if (context_.json) {
-      json::object object;
-      put_group(object, group_);
-      object["id"] = tools::to_json(taken.id());
-      object["member"] = tools::to_json(taken.member());
-      print_json(object);
-    } else if (command_.lines) {
-      print_line(taken.member().name());
-    } else {
-      print_line(fmt::format("sent to {} as {}-{}, taken by {}", name(),
-                             short_id(taken.id().publisher()), taken.id().sequence(),
-                             taken.member().name()));
-    }
-  }
-
-  // A daemon of an earlier version counts nobody.
-  void count(const std::string& what, std::uint32_t lines, const control::Published& published) {
-    const std::uint64_t members = published.members();
-    fewest_ = tally_.published() == lines ? members : std::min(fewest_, members);
-    if (!published.complete()) incomplete_ += lines;
-    if (members >= command_.require || failure_) return;
-    std::string text =
-        fmt::format("{}: {} {} it, fewer than the {} required", what, members_text(members),
-                    members == 1 ? "has" : "have", command_.require);
-    const std::string missing = unreachable_text(published);
-    if (!missing.empty()) text += "; no answer from " + missing;
-    failure_.emplace(text);
-  }
-
-  json::object to_json(const control::Published& published) const {
-    json::object object;
-    put_group(object, group_);
-    object["id"] = tools::to_json(published.id());
-    if (published.epoch() != 0) {
-      object["epoch"] = published.epoch();
-      object["position"] = published.position();
-    }
-    object["ack"] = ack_name(command_.ack);
-    if (command_.ack == wire::AckMode::members) put_reach(object, published);
-    if (published.has_root())
-      object["root"] = tools::to_json(published.root());
-    else
-      object["root"] = nullptr;
-    return object;
-  }
-
-  std::string text_of(const control::Published& published) const {
-    std::string text = fmt::format("published to {} as {}-{}", name(),
-                                   short_id(published.id().publisher()), published.id().sequence());
-    if (!published.has_root()) return text;
-    const bool acknowledged = command_.ack != wire::AckMode::none;
-    text += fmt::format(", {} its root {}", acknowledged ? "acknowledged by" : "sent to",
-                        published.root().name());
-    return command_.ack == wire::AckMode::members ? text + reach_text(published) : text;
-  }
-
-  std::string name() const { return display_name(group_, default_creator_); }
 
   Context& context_;
   const PublishCommand& command_;
   wire::GroupName group_;
-  std::string default_creator_;
+  PublishReport report_;
+  InputLimit limit_;
   std::optional<LineReader> lines_;
   bool ended_ = false;     // of the input
   bool left_out_ = false;  // a line of it
   LineTally tally_;
   std::uint64_t answers_ = 0;
-  std::uint64_t fewest_ = 0;        // members that have one of them
-  std::uint64_t incomplete_ = 0;    // that may not have reached all
+  std::optional<Failure> outage_;   // nothing is sent until the daemon is back
   std::optional<Failure> failure_;  // the first of the daemon's
   bool batches_ = false;            // the daemon accepts them
   wire::BatchWriter open_;
-  std::size_t lines_under_way_ = 0;
-  std::size_t bytes_under_way_ = 0;
   ProgressBar progress_;
-  std::map<std::uint64_t, wire::Batch> under_way_;  // lines, kept to be sent again
-  std::map<std::uint64_t, wire::Batch> again_;      // those that the root had no room for
+  LineBacklog backlog_;
   boost::asio::steady_timer pause_;
-  bool slowing_down_ = false;  // nothing is sent until the pause is over
-  std::uint64_t chain_ = 1;    // of lines
+  std::optional<Duration> retry_delay_;  // nothing is sent until this pause is over
+  bool throttled_ = false;               // waiting lines are sent singly
+  Client::Deadline subscribers_due_;     // until then, lines that find no subscriber are retried
+  std::uint64_t chain_ = 1;              // of lines
   std::size_t window_ = window_min;
   Client::Deadline progress_until_;  // else it gives up
 };

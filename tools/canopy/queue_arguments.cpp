@@ -191,11 +191,13 @@ class QueueParser::Words {
         .check(whole_seconds)
         .value_name("S");
     command.flag("--delete", receive_.remove, "Delete each message after printing it");
+    add_raw_options(command, receive_.raw);
   }
 
   void add_peek() {
     cli::Command command = add("peek", "Print messages without receiving them", peek_);
     add_queue(command, peek_.queue);
+    add_raw_options(command, peek_.raw);
     command.option("--max", peek_.messages_max, "Maximum number of messages (default 10)")
         .check(counting_number)
         .value_name("N");

@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "canopy/payload_format.hpp"
 #include "common/cli.hpp"
 
 namespace canopy::tools {
@@ -44,10 +45,12 @@ struct QueueReceive {
   std::uint64_t wait_seconds = 0;
   std::optional<std::uint64_t> visibility_seconds;
   bool remove = false;
+  RawOptions raw;
 };
 struct QueuePeek {
   std::string queue;
   std::uint64_t messages_max = 10;
+  RawOptions raw;
 };
 struct QueueDelete {
   std::string queue;

@@ -110,7 +110,7 @@ void QueueClient::start(std::string_view action, std::string json,
   context_.client.start(std::move(request), [queue = queue_, whole, done = std::move(done)](
                                                 const control::AnswerEnvelope& answer, bool more) {
     if (const auto* failure = control::get_if<control::Failure>(answer))
-      return done({{}, Failure(failure->text(), failure->error())});
+      return done({{}, Failure(failure->text(), failure->error()), failure->not_started()});
     const auto* part = control::get_if<control::QueueAnswer>(answer);
     if (part) whole->append(answer.body.view());
     if (more) return;

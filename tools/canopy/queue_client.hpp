@@ -18,6 +18,7 @@ namespace canopy::tools {
 struct QueueReply {
   std::string json;                // the action's answer
   std::optional<Failure> failure;  // in its place
+  bool not_started = false;        // a daemon that is shutting down has refused it
 
   // Throws the failure.
   boost::json::object object() const;

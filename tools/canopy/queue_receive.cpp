@@ -6,7 +6,6 @@
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include "canopy/output.hpp"
 #include "canopy/queue_commands.hpp"
@@ -56,23 +55,25 @@ void print_as_json(const json::object& message) {
   print_json(object);
 }
 
-// Prints one line for each body, and warns once if that alters what a file or pipe receives.
 class MessagePrinter {
  public:
-  void print(const Context& context, const json::object& message, bool with_handle) {
-    if (context.json) return print_as_json(message);
-    const std::string body = text_of(message, "Body");
-    const std::string line = escaped(body);
-    if (line != body && std::exchange(should_warn_, false))
-      complain(
-          "warning: tabs, line breaks and control characters are written as backslash "
-          "escapes, which cannot be undone reliably: use --json for the exact bodies");
-    print_line(line);
-    if (with_handle) print_line("  receipt handle " + text_of(message, "ReceiptHandle"));
+  template <class Command>
+  MessagePrinter(const Context& context, const Command& command)
+      : json_(context.json), format_(command.raw, command.messages_max == 1, context.json) {}
+
+  void print(const json::object& message, bool with_handle) {
+    if (json_) return print_as_json(message);
+    std::string text;
+    format_.append(text, text_of(message, "Body"));
+    tools::print(text);
+    if (!with_handle) return;
+    const std::string handle = "receipt handle " + text_of(message, "ReceiptHandle");
+    format_.raw() ? complain(handle) : print_line("  " + handle);
   }
 
  private:
-  bool should_warn_ = ::isatty(STDOUT_FILENO) == 0;
+  bool json_;
+  PayloadFormat format_;
 };
 
 int tell_if_none(QueueClient& queues, std::uint64_t count) {
@@ -86,15 +87,20 @@ class Receiving {
   Receiving(QueueClient& queues, const QueueReceive& command)
       : queues_(queues),
         command_(command),
-        until_(steady_clock::now() + std::chrono::seconds(command.wait_seconds)) {}
+        until_(steady_clock::now() + std::chrono::seconds(command.wait_seconds)),
+        printer_(queues.context(), command) {}
 
   int run() {
+    // A connection counts as lost only after the daemon has answered on it.
+    if (command_.wait_seconds != 0) queues_.context().client.version(queues_.context().deadline());
     while (received_ < command_.messages_max) {
-      const std::chrono::seconds wait = next_wait();
-      const json::array messages = receive(wait);
+      Reconnector& reconnector = queues_.context().reconnector;
+      const json::array messages =
+          reconnector.retry(DaemonService::queues, [this] { return receive(next_wait()); });
       for (const json::value& message : messages)
-        printer_.print(queues_.context(), message.as_object(), !command_.remove);
-      if (command_.remove && !messages.empty()) remove(messages);
+        printer_.print(message.as_object(), !command_.remove);
+      if (command_.remove && !messages.empty())
+        reconnector.retry(DaemonService::queues, [&] { remove(messages); });
       received_ += messages.size();
       if (messages.empty() && steady_clock::now() >= until_) break;
     }
@@ -150,9 +156,8 @@ int run(QueueClient& queues, const QueuePeek& command) {
   json::object parameters = queues.parameters();
   parameters["MaxNumberOfMessages"] = command.messages_max;
   const json::array messages = messages_of(queues.ask("PeekMessage", parameters));
-  MessagePrinter printer;
-  for (const json::value& message : messages)
-    printer.print(queues.context(), message.as_object(), false);
+  MessagePrinter printer(queues.context(), command);
+  for (const json::value& message : messages) printer.print(message.as_object(), false);
   return tell_if_none(queues, messages.size());
 }
 

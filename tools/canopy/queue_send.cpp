@@ -1,5 +1,6 @@
 // queue send: one message, or one for each line of standard input, ten at a time.
-#include <vector>
+
+#include <map>
 
 #include <boost/asio/post.hpp>
 #include <boost/json/array.hpp>
@@ -28,6 +29,17 @@ constexpr std::size_t batches_max = 16;
 
 // What a queue may be told to take at most; it says itself if it takes less.
 constexpr std::size_t body_bytes_max = control::queue_call_bytes_max;
+
+// If the queue cannot be asked, sending to it will report why.
+InputLimit body_limit(QueueClient& queues) {
+  json::object parameters = queues.parameters();
+  parameters["AttributeNames"].emplace_array().emplace_back("MaximumMessageSize");
+  const QueueReply reply = queues.ask("GetQueueAttributes", json::serialize(parameters));
+  if (reply.failure) return {body_bytes_max, "the limit of a request"};
+  const std::string size =
+      text_of(reply.object().at("Attributes").as_object(), "MaximumMessageSize");
+  return {std::stoull(size), "the queue's MaximumMessageSize", body_bytes_max};
+}
 
 json::object attributes_of(const QueueSend& command) {
   json::object attributes;
@@ -78,7 +90,7 @@ void print_sent(const QueueClient& queues, bool as_json, const json::object& sen
 }
 
 int send_one(QueueClient& queues, const QueueSend& command) {
-  const std::string body = command.text == "-" ? read_input(body_bytes_max) : command.text;
+  const std::string body = command.text == "-" ? read_input(body_limit(queues)) : command.text;
   if (looks_like_utf16(body)) throw Failure(std::string(utf16_problem));
   if (body.empty())
     throw Failure("standard input is empty: a message needs at least one character");
@@ -97,6 +109,7 @@ class SendingLines {
  public:
   SendingLines(QueueClient& queues, const QueueSend& command)
       : queues_(queues),
+        limit_(body_limit(queues)),
         members_(common_members(command)),
         attribute_bytes_(attribute_bytes(command)),
         window_(name_of(command.queue).ends_with(".fifo") ? 1 : batches_max) {}
@@ -114,11 +127,36 @@ class SendingLines {
  private:
   void send_all() {
     LineReader lines(
-        queues_.context().client.io(), body_bytes_max,
-        [this](std::string_view line) { return take(line); }, [this] { end(); });
+        queues_.context().client.io(), limit_, [this](std::string_view line) { return take(line); },
+        [this] { end(); });
     lines_ = &lines;
-    wait();
+    queues_.context().reconnector.retry(DaemonService::queues, [this] { serve(); });
     if (failure_) throw Failure(*failure_);
+  }
+
+  // Runs for the length of one connection.
+  void serve() {
+    try {
+      if (std::exchange(outage_, std::nullopt)) resume();
+      wait();
+    } catch (const Failure& failure) {
+      if (!is_outage(failure)) throw;
+      outage_ = failure;
+    }
+    if (outage_ && !failure_) throw Failure(*outage_);
+  }
+
+  void resume() {
+    under_way_ = 0;
+    answers_lost_ = unconfirmed_;
+    warn_of_duplicates(answers_lost_);
+    for (const auto& [first, batch] : batches_) start(first);
+    go_on();
+  }
+
+  void go_on() {
+    if (has_room()) lines_->resume();
+    if (has_room()) send();
   }
 
   bool take(std::string_view line) {
@@ -144,7 +182,7 @@ class SendingLines {
   void add(std::string_view line, std::size_t bytes) {
     json::object entry = members_;
     entry["Id"] = std::to_string(lines_read_);
-    entry_lines_.push_back(lines_read_);
+    entry_lines_.insert(lines_read_);
     entry["MessageBody"] = line;
     entries_.push_back(std::move(entry));
     entry_bytes_ += bytes;
@@ -155,7 +193,7 @@ class SendingLines {
     });
   }
 
-  bool has_room() const { return !failure_ && under_way_ < window_; }
+  bool has_room() const { return !failure_ && !outage_ && under_way_ < window_; }
 
   void end() {
     ended_ = true;
@@ -165,27 +203,47 @@ class SendingLines {
   void send() {
     if (entries_.empty()) return;
     json::object parameters = queues_.parameters();
-    const std::vector<std::uint64_t> lines = std::exchange(entry_lines_, {});
     parameters["Entries"] = std::exchange(entries_, {});
     entry_bytes_ = 0;
+    const std::uint64_t first = boost::icl::first(entry_lines_);
+    batches_[first] = {std::exchange(entry_lines_, {}), json::serialize(parameters)};
+    if (!outage_) start(first);
+  }
+
+  void start(std::uint64_t first) {
+    const Batch& batch = batches_.at(first);
     ++under_way_;
-    queues_.start("SendMessageBatch", parameters, [this, lines](const QueueReply& reply) {
-      --under_way_;
-      ++answers_;
-      // After a server error the batch may have been stored all the same.
-      if (!reply.failure || reply.failure->queue_code() != "ServiceUnavailable")
-        for (const std::uint64_t line : lines) {
-          unconfirmed_.erase(line);
-          unsent_.insert(line);
-        }
-      on_answer(reply);
-      if (has_room()) lines_->resume();
-      if (has_room()) send();
-    });
-    for (const std::uint64_t line : lines) {
-      unsent_.erase(line);
-      unconfirmed_.insert(line);
+    queues_.start("SendMessageBatch", batch.request,
+                  [this, first](const QueueReply& reply) { answered(first, reply); });
+    unsent_ -= batch.lines;
+    unconfirmed_ += batch.lines;
+  }
+
+  void answered(std::uint64_t first, const QueueReply& reply) {
+    --under_way_;
+    ++answers_;
+    const bool outage = reply.failure && is_outage(*reply.failure);
+    // After a server error or a shutdown the batch may have been stored all the same.
+    const bool in_doubt =
+        outage ? !reply.not_started
+               : reply.failure && reply.failure->queue_code() == "ServiceUnavailable";
+    if (!in_doubt) {
+      LineSet settled = batches_.at(first).lines;
+      if (reply.failure) settled -= answers_lost_;
+      unconfirmed_ -= settled;
+      unsent_ += settled;
     }
+    if (outage) {
+      outage_ = reply.failure;
+      return;
+    }
+    batches_.erase(first);
+    // Only a line that is too long by itself makes its batch too long.
+    if (reply.failure && reply.failure->queue_code() == "BatchRequestTooLong" &&
+        limit_.bytes <= batch_bytes_max)
+      return fail(Failure(fmt::format("line {} has {}", first, limit_.text()), *reply.failure));
+    on_answer(reply);
+    go_on();
   }
 
   void on_answer(const QueueReply& reply) {
@@ -209,7 +267,7 @@ class SendingLines {
   // for ever.
   void wait() {
     const auto over = [this] {
-      return under_way_ == 0 && (failure_ || (ended_ && entries_.empty()));
+      return under_way_ == 0 && (failure_ || outage_ || (ended_ && entries_.empty()));
     };
     while (!over()) {
       const std::uint64_t before = answers_;
@@ -250,7 +308,13 @@ class SendingLines {
     return text;
   }
 
+  struct Batch {
+    LineSet lines;
+    std::string request;
+  };
+
   QueueClient& queues_;
+  const InputLimit limit_;
   const json::object members_;
   const std::size_t attribute_bytes_;
   const std::size_t window_;
@@ -262,9 +326,12 @@ class SendingLines {
   std::uint64_t answers_ = 0;
   std::uint64_t lines_read_ = 0;
   std::uint64_t empty_ = 0;
-  std::vector<std::uint64_t> entry_lines_;  // the line number of each entry
-  LineSet unsent_;                          // lines that are refused or still wait for a batch
-  LineSet unconfirmed_;                     // lines whose outcome is unknown
+  std::map<std::uint64_t, Batch> batches_;  // by first line; kept until they are answered
+  std::optional<Failure> outage_;           // nothing is sent until the daemon is back
+  LineSet answers_lost_;                    // lines that were in flight at the last outage
+  LineSet entry_lines_;
+  LineSet unsent_;       // lines that are refused or still wait for a batch
+  LineSet unconfirmed_;  // lines whose outcome is unknown
   std::uint64_t sent_ = 0;
   std::optional<Failure> failure_;  // the first one
 };

@@ -232,8 +232,9 @@ int run(QueueClient& queues, const QueueCallAction& command) {
   // The longest wait of a receive may be among the parameters.
   constexpr Duration wait_max = std::chrono::seconds(20);
   const bool piped = command.parameters == "-";
-  const std::string text(without_byte_order_mark(piped ? read_input(control::queue_call_bytes_max)
-                                                       : command.parameters));
+  const std::string text(without_byte_order_mark(
+      piped ? read_input({control::queue_call_bytes_max, "the limit of a request"})
+            : command.parameters));
   const QueueReply reply = queues.ask(command.action, text, wait_max);
   if (reply.failure) {
     try {

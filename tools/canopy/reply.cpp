@@ -19,7 +19,6 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr std::size_t reply_bytes_max = std::size_t{1} << 20;
 constexpr std::uint32_t cut_status = 125;  // the command wrote too much
 
 // For the command's environment: whose it is, however it has been started.
@@ -45,12 +44,9 @@ class Replying {
   int run() {
     Client::Deadline deadline;
     if (context_.timeout) deadline = std::chrono::steady_clock::now() + *context_.timeout;
-    auto request = control::group_request(&control::Request::mutable_join, group_, command_.token);
-    request.header.mutable_join()->set_no_anycast(true);
-    request.header.mutable_join()->set_requests(static_cast<std::uint32_t>(command_.parallel));
-    join_ = context_.client.start(std::move(request), [this](const control::AnswerEnvelope& answer,
-                                                             bool) { dispatch(answer); });
-    const bool in_time = context_.client.run([this] { return interrupted_ || enough(); }, deadline);
+    const bool in_time = context_.reconnector.retry(
+        DaemonService::groups, [&] { return serve(deadline); }, [this] { return interrupted_; },
+        deadline);
     running_.clear();
     if (enough() || (command_.count == 0 && joined_)) return 0;
     if (in_time) return 1;
@@ -61,6 +57,24 @@ class Replying {
   }
 
  private:
+  // Returns false if the deadline comes first.
+  bool serve(Client::Deadline deadline) {
+    reply_bytes_max_ = context_.payload_limit().bytes;
+    auto request = control::group_request(&control::Request::mutable_join, group_, command_.token);
+    request.header.mutable_join()->set_no_anycast(true);
+    request.header.mutable_join()->set_requests(static_cast<std::uint32_t>(command_.parallel));
+    join_ = context_.client.start(std::move(request), [this](const control::AnswerEnvelope& answer,
+                                                             bool) { dispatch(answer); });
+    try {
+      return context_.client.run([this] { return interrupted_ || enough(); }, deadline);
+    } catch (const Failure&) {
+      // Requests end with the subscription that they came by.
+      running_.clear();
+      ended_.clear();
+      throw;
+    }
+  }
+
   bool enough() const { return command_.count > 0 && given_ >= command_.count; }
 
   void watch_children() {
@@ -128,7 +142,7 @@ class Replying {
   void start(const control::Message& message, const wire::Content& content) {
     running_[from_proto(message.id())] = std::make_unique<ShellCommand>(
         context_.client.io(), *command_.exec, mark_of(message.id()),
-        std::string(content.payload.view()), reply_bytes_max,
+        std::string(content.payload.view()), reply_bytes_max_,
         [this, id = message.id()](const ShellCommand::Result& result) {
           const auto child = running_.extract(from_proto(id));  // lives until this is over
           if (ended_.erase(from_proto(id)) != 0) return;
@@ -139,7 +153,7 @@ class Replying {
   void finish(const control::MessageId& id, const ShellCommand::Result& result) {
     if (result.cut) {
       complain(fmt::format("{}: the command wrote more than {} bytes, and was killed",
-                           command_.group, reply_bytes_max));
+                           command_.group, reply_bytes_max_));
       return reply(id, cut_status, "the command's output exceeds the reply size limit");
     }
     reply(id, static_cast<std::uint32_t>(result.status), result.output);
@@ -205,6 +219,7 @@ class Replying {
   std::map<wire::MessageId, std::unique_ptr<ShellCommand>> running_;
   std::set<wire::MessageId> ended_;  // of these, those that nobody waits for
   std::uint64_t given_ = 0;
+  std::size_t reply_bytes_max_ = 0;
   bool joined_ = false;
   bool interrupted_ = false;
 };

@@ -23,7 +23,6 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr std::size_t request_size_max = std::size_t{1} << 20;
 // The daemon keeps the deadline; this is how long its answer may take then.
 constexpr Duration grace = 5s;
 
@@ -41,8 +40,9 @@ class Requesting {
   }
 
   int run() {
-    const Buffer body = content_body(
-        command_.headers, command_.text == "-" ? read_input(request_size_max) : command_.text);
+    const Buffer body =
+        content_body(command_.headers,
+                     command_.text == "-" ? read_input(context_.payload_limit()) : command_.text);
     auto request =
         control::group_request(&control::Request::mutable_ask, group_, command_.token, body);
     control::Ask& ask = *request.header.mutable_ask();
@@ -129,6 +129,8 @@ class Requesting {
 
   std::string problem() const {
     const auto error = static_cast<errc>(ended_->error());
+    if (error == errc::too_large && ended_->dropped() == 0)
+      return "the request is too large: it has " + context_.payload_limit().text();
     if (error == errc::timed_out && good_ != 0)
       return fmt::format("{} of {} replies arrived before the deadline", good_,
                          std::max<std::uint64_t>(command_.replies, 1));

@@ -20,8 +20,9 @@ constexpr std::chrono::milliseconds report_interval{50};
 
 }  // namespace
 
-SubscriberOutput::SubscriberOutput(Client& client)
+SubscriberOutput::SubscriberOutput(Client& client, std::string delimiter)
     : client_(client),
+      delimiter_(std::move(delimiter)),
       pipe_(client.io()),
       timer_(client.io()),
       seekable_(::lseek(STDOUT_FILENO, 0, SEEK_CUR) >= 0) {
@@ -32,9 +33,19 @@ SubscriberOutput::SubscriberOutput(Client& client)
   if (reopened >= 0) pipe_.assign(reopened);
 }
 
+void SubscriberOutput::reconnected() {
+  // The new daemon has not counted these anycasts.
+  for (Stretch& stretch : unread_) stretch.progress.anycasts = 0;
+  anycasts_unread_ = unreported_.anycasts = 0;
+  client_.set_reading(!paused_);
+}
+
 void SubscriberOutput::commit(const Progress& progress) {
   if (unread_.empty()) read_at_ = Clock::now();
-  unread_.push_back({written_ + buffer_.size(), progress});
+  const std::uint64_t end = written_ + buffer_.size();
+  if (unread_.empty() || unread_.back().end != end) unread_.push_back({end, {}});
+  unread_.back().progress.bytes += progress.bytes;
+  unread_.back().progress.anycasts += progress.anycasts;
   anycasts_unread_ += progress.anycasts;
   if (buffer_.size() >= output_buffer_max && !std::exchange(paused_, true))
     client_.set_reading(false);
@@ -73,10 +84,10 @@ void SubscriberOutput::write() {
 // that several subscribers can share a pipe.
 std::size_t SubscriberOutput::write_piece(std::string_view text) {
   if (!seekable_ && text.size() > PIPE_BUF) {
-    const std::size_t end = text.rfind('\n', PIPE_BUF - 1);
-    text = text.substr(0, end != std::string_view::npos
-                              ? end + 1
-                              : std::min(text.find('\n') + 1, wire::batch_bytes_max));
+    text = text.substr(0, wire::batch_bytes_max);
+    std::size_t end = text.substr(0, PIPE_BUF).rfind(delimiter_);
+    if (end == std::string_view::npos) end = text.find(delimiter_);
+    if (end != std::string_view::npos) text = text.substr(0, end + delimiter_.size());
   }
   if (pipe_.is_open()) {
     const ssize_t written = ::write(pipe_.native_handle(), text.data(), text.size());
@@ -92,10 +103,13 @@ void SubscriberOutput::count_read() {
   if (pipe_.is_open()) ::ioctl(pipe_.native_handle(), FIONREAD, &in_pipe);
   const std::uint64_t read = written_ - std::min(written_, static_cast<std::uint64_t>(in_pipe));
   if (read_ < read) read_at_ = Clock::now();
-  while (read_ < read) {
+  // Empty payloads without a delimiter make a stretch of no bytes.
+  while (!unread_.empty() && (read_ < read || unread_.front().end == read_)) {
     Stretch& oldest = unread_.front();
     const std::uint64_t end = std::min(read, oldest.end);
-    const std::uint64_t share = oldest.progress.bytes * (end - read_) / (oldest.end - read_);
+    const std::uint64_t share = end == oldest.end
+                                    ? oldest.progress.bytes
+                                    : oldest.progress.bytes * (end - read_) / (oldest.end - read_);
     oldest.progress.bytes -= share;
     unreported_.bytes += share;
     read_ = end;

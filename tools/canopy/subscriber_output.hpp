@@ -23,7 +23,11 @@ class SubscriberOutput {
     std::uint32_t anycasts = 0;
   };
 
-  explicit SubscriberOutput(Client& client);
+  // `delimiter` ends each line, and may be empty.
+  SubscriberOutput(Client& client, std::string delimiter);
+
+  // Call when the client has a new connection.
+  void reconnected();
 
   // Append whole lines to text(), then commit them with the progress that they stand for.
   std::string& text() noexcept { return buffer_; }
@@ -46,6 +50,7 @@ class SubscriberOutput {
   void report();
 
   Client& client_;
+  std::string delimiter_;
   boost::asio::posix::stream_descriptor pipe_;  // non-blocking; closed unless the output is a pipe
   boost::asio::steady_timer timer_;
   bool seekable_;

@@ -399,7 +399,7 @@ std::vector<SubscriptionState::Delivery> SubscriptionState::take_runs(std::size_
   std::lock_guard lock(mutex_);
   std::vector<Delivery> taken;
   for (const std::uint64_t before = consumed_; consumed_ - before < bytes_max && deliverable();) {
-    if (auto next = take_next(false)) taken.push_back(std::move(*next));
+    if (auto next = take_next(false)) taken.emplace_back(std::move(*next)).position = position_;
   }
   if (taken.empty()) ready_ = std::move(ready);
   notify_if_drained();

@@ -42,6 +42,7 @@ class SubscriptionState {
   struct Delivery {
     Event event;
     std::uint32_t count = 1;
+    StreamPosition position = {};  // after it; set by take_runs()
   };
 
   static SubscriptionState& of(const Subscription& subscription) { return *subscription.state_; }

@@ -1,0 +1,39 @@
+// What `canopy publish` prints about the messages that it has sent.
+#pragma once
+
+#include <boost/json/object.hpp>
+
+#include "canopy/commands.hpp"
+
+namespace canopy::tools {
+
+class PublishReport {
+ public:
+  // `group` has its creator filled in.
+  PublishReport(const PublishCommand& command, wire::GroupName group, bool as_json);
+
+  void published(const control::Published& first, std::uint32_t count);
+  void taken(const control::Taken& taken) const;
+  void discarded(std::uint32_t count);  // by --allow-empty
+  void finish() const;
+
+  // Explains why the message fails --require. Empty if it does not.
+  std::string shortfall(const control::Published& published) const;
+  std::string name() const;
+
+ private:
+  std::string summary() const;
+  void print_each(control::Published published, std::uint32_t lines) const;
+  boost::json::object to_json(const control::Published& published) const;
+  std::string text_of(const control::Published& published) const;
+
+  const PublishCommand& command_;
+  wire::GroupName group_;
+  bool json_;
+  std::uint64_t published_ = 0;
+  std::uint64_t discarded_ = 0;
+  std::uint64_t fewest_ = 0;      // members that any one message has reached
+  std::uint64_t incomplete_ = 0;  // messages that may not have reached all members
+};
+
+}  // namespace canopy::tools

@@ -1,0 +1,72 @@
+#include "canopy/reconnector.hpp"
+
+#include <algorithm>
+#include <memory>
+
+#include <boost/asio/executor_work_guard.hpp>
+#include <fmt/format.h>
+
+#include "base/option_value.hpp"
+#include "canopy/output.hpp"
+
+namespace canopy::tools {
+namespace {
+
+constexpr std::chrono::milliseconds reconnect_interval{100};
+constexpr std::chrono::seconds rejoin_time_max{30};
+// A daemon that drops a new connection this soon would do so again: only its successor is accepted.
+constexpr std::chrono::seconds connection_life_min{1};
+
+}  // namespace
+
+bool is_outage(const Failure& failure) {
+  return failure.disconnected() || failure.code() == static_cast<unsigned>(errc::shutting_down);
+}
+
+bool Reconnector::reconnect(const Failure& cause, DaemonService service, const Stop& stop,
+                            Client::Deadline limit) {
+  if (!enabled() || !is_outage(cause)) return false;
+  complain(cause.disconnected() ? "the connection to the daemon was closed; reconnecting"
+                                : "the daemon is shutting down; reconnecting");
+  const bool flapping = Clock::now() - reconnected_at_ < connection_life_min;
+  const Stop stopped = [&] { return (stop && stop()) || (limit && Clock::now() >= *limit); };
+  bool seen_joining = false;
+  for (auto until = window_end(); Clock::now() < until;) {
+    const control::Status status = probe(stopped, std::min(until, limit.value_or(until)));
+    if (stopped()) return false;
+    const bool joining = status.state() == "joining";
+    const bool ready = status.state() == "active" || (joining && service == DaemonService::queues);
+    if (ready && !(flapping && status.self().incarnation() == incarnation_)) {
+      reconnected_at_ = Clock::now();
+      incarnation_ = status.self().incarnation();
+      complain("reconnected");
+      return true;
+    }
+    if (joining && !std::exchange(seen_joining, true))
+      until = std::max(until, Clock::now() + rejoin_time_max);
+    wait_until(Clock::now() + reconnect_interval);
+  }
+  complain(seen_joining ? "the daemon came back, but has not entered the ring: see its log"
+                        : fmt::format("the daemon did not come back within {} (--reconnect)",
+                                      format_duration(window_)));
+  return false;
+}
+
+// Returns an empty status if no daemon answers.
+control::Status Reconnector::probe(const Stop& stop, Clock::time_point until) {
+  if (client_.connect().has_value()) return {};
+  const auto status = std::make_shared<std::optional<control::Status>>();
+  client_.start(
+      control::request(&control::Request::mutable_status),
+      [status](const control::AnswerEnvelope& answer, bool) { *status = answer.header.status(); });
+  client_.run([&] { return status->has_value() || client_.hung_up() || stop(); }, until);
+  return status->value_or(control::Status());
+}
+
+void Reconnector::wait_until(Clock::time_point until) {
+  const auto work = boost::asio::make_work_guard(client_.io());
+  client_.io().restart();
+  client_.io().run_until(until);
+}
+
+}  // namespace canopy::tools

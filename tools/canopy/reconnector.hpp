@@ -1,0 +1,59 @@
+// Lets a long-running command survive a restart of its daemon (--reconnect). One thread.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <optional>
+
+#include "canopy/client.hpp"
+
+namespace canopy::tools {
+
+// Queues work as soon as the daemon listens. Groups also need it to be in the ring.
+enum class DaemonService { groups, queues };
+
+// Whether the daemon has gone, or is shutting down.
+bool is_outage(const Failure& failure);
+
+class Reconnector {
+ public:
+  using Clock = std::chrono::steady_clock;
+  using Stop = std::function<bool()>;
+
+  // A window of 0 turns reconnecting off.
+  explicit Reconnector(Client& client, Duration window = {}) : client_(client), window_(window) {}
+
+  bool enabled() const noexcept { return window_ != Duration(); }
+  Clock::time_point window_end() const { return Clock::now() + window_; }
+
+  // Runs the client's event loop until a new connection is ready for `service`. The caller must
+  // then start its requests again. Returns false if `cause` is no outage, if the window or `limit`
+  // expires, or if `stop` returns true. A daemon that is back gets 30 s to join the ring.
+  bool reconnect(const Failure& cause, DaemonService service, const Stop& stop = {},
+                 Client::Deadline limit = {});
+
+  // Calls `attempt` again after each outage. Rethrows its Failure if reconnect() fails.
+  template <class Attempt>
+  auto retry(DaemonService service, const Attempt& attempt, const Stop& stop = {},
+             Client::Deadline limit = {}) {
+    while (true) {
+      try {
+        return attempt();
+      } catch (const Failure& failure) {
+        if (!reconnect(failure, service, stop, limit)) throw;
+      }
+    }
+  }
+
+ private:
+  control::Status probe(const Stop& stop, Clock::time_point until);
+  void wait_until(Clock::time_point until);
+
+  Client& client_;
+  Duration window_;
+  // Of the previous reconnection.
+  Clock::time_point reconnected_at_;
+  std::uint64_t incarnation_ = 0;
+};
+
+}  // namespace canopy::tools
