@@ -18,7 +18,8 @@ canopy_layer(web DEPENDS service LIBS ${CANOPY_LIBPROMETHEUS})
 canopy_layer(daemon WITH control DEPENDS service web)
 canopy_layer(sim DEPENDS base wire pastry scribe)
 
-# For programs that embed a node or a gateway: add_subdirectory(), then this target.
+# For programs that embed Canopy: pub-sub alone, or with queues.
+add_library(canopy::node ALIAS canopy_node)
 add_library(canopy::canopy ALIAS canopy_service)
 
 target_precompile_headers(canopy_base PRIVATE ${CANOPY_STD_HEADERS})

@@ -17,10 +17,6 @@ canopy_program(canopy DEPENDS daemon LIBS ${shared})
 canopy_program(canopy-sim DEPENDS sim LIBS ${shared})
 canopy_program(canopy-bench DEPENDS store gateway LIBS ${shared})
 
-include(GNUInstallDirs)
-canopy_existing(programs canopyd canopy canopy-sim canopy-bench)
-install(TARGETS ${programs} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-
 canopy_reuse_precompiled(canopy_base canopy_tools_common canopy-sim canopy-bench)
 canopy_reuse_precompiled(canopy_net canopyd canopy)
 

@@ -21,7 +21,8 @@ find_library(CANOPY_LIBDEFLATE deflate REQUIRED)  # for its hardware-accelerated
 # Boost is used through its headers only. Asio and JSON are compiled once, in src/net/asio.cpp and
 # src/base/boost_json.cpp.
 add_library(canopy_boost INTERFACE)
-target_link_libraries(canopy_boost INTERFACE Boost::headers)
+target_link_libraries(canopy_boost INTERFACE Boost::headers Threads::Threads)
+target_compile_features(canopy_boost INTERFACE cxx_std_20)
 target_compile_definitions(canopy_boost INTERFACE
   BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED BOOST_ERROR_CODE_HEADER_ONLY
   BOOST_ALL_NO_LIB)

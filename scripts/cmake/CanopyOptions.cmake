@@ -2,6 +2,8 @@
 
 # Off in a project that embeds this one.
 option(CANOPY_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
+option(CANOPY_TOOLS "Build the programs by default" ${PROJECT_IS_TOP_LEVEL})
+option(CANOPY_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
 option(CANOPY_STYLE_CHECKS "Run the style checks with the tests" ON)
 option(CANOPY_WERROR "Treat warnings as errors" ${PROJECT_IS_TOP_LEVEL})
 option(CANOPY_FUZZERS "Build the libFuzzer targets (clang only)" OFF)

@@ -42,10 +42,10 @@ function(canopy_layer name)
   canopy_existing(below ${arg_DEPENDS})
   add_library(canopy_${name} STATIC ${sources})
   target_include_directories(canopy_${name} PUBLIC
-    ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
+    $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/src> $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
   target_link_libraries(canopy_${name}
-    PUBLIC canopy_options canopy_boost ${below} ${arg_LIBS}
-    PRIVATE canopy_warnings)
+    PUBLIC $<BUILD_INTERFACE:canopy_options> canopy_boost ${below} ${arg_LIBS}
+    PRIVATE $<BUILD_INTERFACE:canopy_warnings>)
 endfunction()
 
 # canopy_protobuf(<target>)
@@ -71,8 +71,9 @@ function(canopy_protobuf target)
   endforeach()
   add_library(${target} STATIC ${generated})
   set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
-  target_include_directories(${target} SYSTEM PUBLIC ${out})
-  target_link_libraries(${target} PUBLIC canopy_options protobuf::libprotobuf-lite)
+  target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
+  target_link_libraries(${target}
+    PUBLIC $<BUILD_INTERFACE:canopy_options> protobuf::libprotobuf-lite)
 endfunction()
 
 # canopy_program(<name> [DEPENDS <layer>...] [LIBS <target>...])

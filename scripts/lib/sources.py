@@ -27,8 +27,8 @@ SUBFOLDERS = {
 SANS_IO = [layer for layer in LAYERS
            if layer not in ("files", "store", "net", "gateway", *NODE_LAYERS)]
 
-CPP_FOLDERS = ["include", "src", "tests", "tools"]
-TEXT_FOLDERS = CPP_FOLDERS + ["proto", "scripts", ".ci"]
+CPP_FOLDERS = ["examples", "include", "src", "tests", "tools"]
+TEXT_FOLDERS = CPP_FOLDERS + ["packaging", "proto", "scripts", ".ci"]
 
 
 class Tree:

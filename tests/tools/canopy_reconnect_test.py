@@ -1,6 +1,7 @@
 """Long-running commands across restarts of their daemon."""
 
 import fcntl
+import itertools
 import json
 import os
 import pathlib
@@ -103,7 +104,9 @@ class ReconnectTest(RestartCase):
         self.stop_last()
         feed(publisher, "two\n")
         self.start_last()
-        eventually(lambda: self.counter(self.last, "tree.anycasts_handled") > 1, "a retry")
+        shows(publisher.err, "reconnected")
+        polls = itertools.count(self.counter(self.last, "control.requests") + 1)
+        eventually(lambda: self.counter(self.last, "control.requests") > next(polls) + 1, "a retry")
         reader.send_signal(signal.SIGCONT)
         self.assertEqual(self.ends(reader), "one\ntwo\n")
 

@@ -1,0 +1,62 @@
+# Install rules, in the components development, runtime and tools, and packages of the first two.
+
+include(CMakePackageConfigHelpers)
+include(GNUInstallDirs)
+include(CanopyExport)
+
+canopy_export(node canopy_node node)
+canopy_export(queues canopy_service canopy)
+list(REMOVE_ITEM CANOPY_PACKAGES_node Boost)  # the configuration asks for its exact version
+configure_file(canopy-config.cmake.in canopy-config.cmake @ONLY)
+write_basic_package_version_file(canopy-config-version.cmake COMPATIBILITY SameMajorVersion)
+
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/canopy TYPE INCLUDE)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/canopy-config.cmake
+              ${CMAKE_CURRENT_BINARY_DIR}/canopy-config-version.cmake
+  DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/canopy)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/canopy)
+install(FILES ${PROJECT_SOURCE_DIR}/LICENSE RENAME copyright
+  DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libcanopy-dev)
+
+if(NOT CANOPY_TOOLS)
+  return()
+endif()
+
+install(TARGETS canopy-sim canopy-bench COMPONENT tools OPTIONAL)
+
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME runtime)
+install(TARGETS canopyd canopy)
+install(FILES canopyd.service DESTINATION lib/systemd/system)
+install(FILES canopy.sysusers DESTINATION lib/sysusers.d RENAME canopy.conf)
+install(FILES canopyd.toml DESTINATION ${CMAKE_INSTALL_DATADIR}/canopy)
+install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/CHANGELOG.md TYPE DOC)
+install(FILES ${PROJECT_SOURCE_DIR}/LICENSE TYPE DOC RENAME copyright)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs TYPE DOC)
+
+# Man pages and completion come from the programs' help, so the programs must be able to run.
+if(NOT CMAKE_CROSSCOMPILING)
+  set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
+  install(CODE "
+    file(REMOVE_RECURSE [[${generated}]])
+    execute_process(COMMAND [[${PROJECT_SOURCE_DIR}/scripts/generate-manuals]]
+      [[$<TARGET_FILE_DIR:canopy>]] [[${generated}]] COMMAND_ERROR_IS_FATAL ANY)")
+  install(DIRECTORY ${generated}/man/ TYPE MAN)
+  install(DIRECTORY ${generated}/bash-completion TYPE DATA)
+  install(CODE "file(REMOVE_RECURSE [[${generated}]])")  # after sudo it would belong to root
+endif()
+
+if(NOT PROJECT_IS_TOP_LEVEL)
+  return()
+endif()
+
+set(CPACK_VERBATIM_VARIABLES ON)
+set(CPACK_GENERATOR DEB TGZ)
+set(CPACK_COMPONENTS_ALL runtime development)
+set(CPACK_STRIP_FILES ON)
+set(CPACK_PACKAGE_CONTACT "Canopy maintainers" CACHE STRING "Maintainer of the Debian packages")
+set(CPACK_PACKAGE_FILE_NAME canopy-${PROJECT_VERSION}-linux-${CMAKE_SYSTEM_PROCESSOR})
+set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_SOURCE_DIR}/cpack-generators.cmake)
+set(CPACK_CANOPY_DEPENDENCY_FILES ${CANOPY_DEPENDENCY_FILES})
+set(CPACK_CANOPY_BOOST_PACKAGE libboost${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev)
+include(CPack)
