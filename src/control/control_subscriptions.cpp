@@ -152,11 +152,11 @@ void ControlSubscriptions::pull(Join& join) {
       detail::SubscriptionState::of(join.subscription).take_runs(pull_bytes, pull_poster(join));
   join.pull_pending = taken.empty();
   if (!taken.empty()) pulled_last_ = join.id;
-  for (auto& delivery : taken) deliver(join, std::move(delivery));
+  for (auto& delivery : taken) deliver(join, delivery);
   schedule_pull(join);
 }
 
-void ControlSubscriptions::deliver(Join& join, detail::SubscriptionState::Delivery delivery) {
+void ControlSubscriptions::deliver(Join& join, detail::SubscriptionState::Delivery& delivery) {
   auto& [event, count, position] = delivery;
   if (count == 1) return send_event(join, translate(join, event), position);
   auto& run = std::get<Message>(event);

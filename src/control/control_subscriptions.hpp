@@ -53,7 +53,7 @@ class ControlSubscriptions {
   void schedule_pull(Join& join);
   std::function<void()> pull_poster(Join& join);
   void pull(Join& join);
-  void deliver(Join& join, detail::SubscriptionState::Delivery delivery);
+  void deliver(Join& join, detail::SubscriptionState::Delivery& delivery);
   control::AnswerEnvelope translate(Join& join, const Event& event);
   void send_event(const Join& join, control::AnswerEnvelope event, const StreamPosition& position);
 

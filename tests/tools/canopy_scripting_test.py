@@ -56,8 +56,13 @@ class ScriptingTest(FlowCase):
     def test_raw_queue_bodies(self):
         self.canopy(self.first, "queue", "create", "raw")
         self.canopy(self.first, "queue", "send", "raw", "a\tb\n")
-        self.assertEqual(self.canopy(self.first, "queue", "peek", "raw", "--delimiter", "nul"),
-                         "a\tb\n\0")
+        rng = random.Random(2)
+        meanings = {r"\n": "\n", r"\0": "\0", r"\t": "\t", r"\\": "\\", "n": "n", "é ": "é "}
+        for _ in range(20):
+            parts = rng.choices(list(meanings), k=rng.randrange(6))
+            self.assertEqual(
+                self.canopy(self.first, "queue", "peek", "raw", "--delimiter", "".join(parts)),
+                "a\tb\n" + "".join(map(meanings.get, parts)))
         self.assertEqual(self.canopy(self.first, "queue", "receive", "raw", "--raw"), "a\tb\n")
         self.assertIn("receipt handle", self.complaint)
 

@@ -102,7 +102,7 @@ class InstallTest(unittest.TestCase):
         runtime, development, tarball = (self.folder / json.loads(line)["file"]
                                          for line in said.splitlines() if line.startswith("{"))
         self.assertLess(runtime.stat().st_size, 15_000_000)
-        self.assertIn("librocksdb", run("dpkg-deb", "--field", runtime, "Depends"))
+        self.assertIn("libssl3", run("dpkg-deb", "--field", runtime, "Depends"))
         for package in "librocksdb-dev", "libprotobuf-dev", "libssl-dev":
             self.assertIn(package, run("dpkg-deb", "--field", development, "Depends"))
         run("tar", "-xf", tarball, "-C", self.folder, "--strip-components=1")
