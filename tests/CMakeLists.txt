@@ -38,6 +38,10 @@ if(TEST compat.mixed_ring_test)
   # This test may have to build the release first.
   set_tests_properties(compat.mixed_ring_test PROPERTIES TIMEOUT 2400)
 endif()
+if(TEST system.gateway_postgres_test)
+  # A full run repeats most gateway tests.
+  set_tests_properties(system.gateway_postgres_test PROPERTIES TIMEOUT 1800)
+endif()
 if(TEST tools.manual_test)
   # The test runs the program that the manual shows.
   set(page ${PROJECT_SOURCE_DIR}/docs/embedding.md)

@@ -182,6 +182,11 @@ class Daemon:
         return Connection(self.port)
 
 
+if os.environ.get("CANOPY_TEST_POSTGRES"):
+    from postgres_owner import with_separate_owner
+    Daemon = with_separate_owner(Daemon)
+
+
 def check_store(directory, *more):
     """What canopyd --check-store says: status and output."""
     result = subprocess.run([BIN / "canopyd", "--check-store", directory, *more],
