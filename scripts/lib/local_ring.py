@@ -293,10 +293,10 @@ def stay(ring):
     raise Failure("no daemon is left")
 
 
-def run(args):
+def run(args, ring_type, show_queue):
     program = os.path.relpath(args.bin / "canopy", args.start_folder)
     folder = pathlib.Path(tempfile.mkdtemp(prefix="canopy-"))
-    ring = Ring(args.bin, folder)
+    ring = ring_type(args.bin, folder)
     try:
         longest = folder / f"peer-{args.peers}.sock"
         if len(os.fsencode(longest)) >= SOCKET_PATH_MAX:
@@ -306,7 +306,7 @@ def run(args):
         ring.start(args.peers, "127.0.0.1:0" if args.once else gateway_address())
         if args.once:
             show_once(ring)
-            show_queue_once(ring)
+            show_queue(ring)
         else:
             explain(ring, program)
             stay(ring)
@@ -325,19 +325,19 @@ def on_signal(_number, _frame):
     raise Stopped
 
 
-def main():
+def main(ring_type=Ring, show_queue=show_queue_once, peers=5):
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--bin", type=pathlib.Path, required=True, help="folder of the programs")
     parser.add_argument("--from", dest="start_folder", default=".",
                         help="folder that printed commands are relative to")
-    parser.add_argument("--peers", type=int, default=5)
+    parser.add_argument("--peers", type=int, default=peers)
     parser.add_argument("--once", action="store_true")
     args = parser.parse_args()
     args.bin = args.bin.resolve()
     for number in STOP_SIGNALS:
         signal.signal(number, on_signal)
     try:
-        run(args)
+        run(args, ring_type, show_queue)
     except Stopped:
         # That is how a ring in the foreground is meant to end, but a demonstration was cut short.
         return 1 if args.once else 0
