@@ -1,0 +1,161 @@
+"""The checker of `scripts/chaos queues` finds each violation and accepts every legal history."""
+import heapq
+import pathlib
+import random
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts/lib"))
+from queue_history import Delete, History, Message, Receive, Send, check  # noqa: E402
+from queue_load import decode, encode  # noqa: E402
+
+VISIBILITY_S = 8
+
+
+class Script:
+    """Builds a history in which call N lasts from second N to N + 0.5."""
+
+    def __init__(self, queue, messages=1):
+        self.history = History(VISIBILITY_S, {queue: "dead"})
+        self.queue, self.now = queue, 0
+        for number in range(messages):
+            self.send(number, str(number))
+
+    def wait(self, seconds):
+        self.now += seconds
+        return self
+
+    def send(self, number, identity):
+        self.history.sends.append(Send(Message(self.queue, "g", number), self.now, identity))
+        return self
+
+    def receive(self, *numbers, queue=None):
+        self.history.receives.append(Receive(
+            queue or self.queue, self.now, self.now + 0.5,
+            [Message(self.queue, "g", number) for number in numbers], list(map(str, numbers))))
+        return self.wait(1)
+
+    def delete(self, acknowledged=True):
+        receive = self.history.receives[-1]
+        self.history.deletes += [Delete(message, receive, self.now, self.now + 0.5, acknowledged)
+                                 for message in receive.messages]
+        return self.wait(1)
+
+    def take(self, *numbers, **more):
+        return self.receive(*numbers, **more).delete()
+
+    def takeover(self):
+        self.history.claims.append(self.now)
+        return self.wait(1)
+
+
+class Rules(unittest.TestCase):
+    def expect(self, script, *kinds):
+        self.assertEqual({violation.kind for violation in check(script.history)}, set(kinds))
+
+    def test_an_acknowledged_message_stays_until_it_is_deleted(self):
+        self.expect(Script("q"), "lost")
+        self.expect(Script("q").receive(0), "lost")
+        self.expect(Script("q").receive(0).take(0, queue="dead"))
+
+    def test_an_unacknowledged_call_may_or_may_not_take_effect(self):
+        self.expect(Script("q", 0).send(0, None).send(1, None).take(1))
+        self.expect(Script("q").receive(0).delete(False))
+        self.expect(Script("q").receive(0).delete(False).take(0))
+
+    def test_a_deleted_message_must_not_return(self):
+        self.expect(Script("q").take(0).takeover().take(0), "resurrected")
+        self.expect(Script("q").take(0).take(0, queue="dead"), "resurrected")
+        self.expect(Script("q.fifo").receive(0).takeover().delete().take(0), "resurrected")
+
+    def test_a_delete_with_a_possibly_stale_handle_proves_nothing(self):
+        self.expect(Script("q").receive(0).wait(VISIBILITY_S).delete().take(0))
+        self.expect(Script("q").receive(0).takeover().delete().take(0))
+
+    def test_messages_are_not_invented_misrouted_or_corrupted(self):
+        self.expect(Script("q").take(0, 1), "unexpected")
+        self.expect(Script("q").take(0, queue="other"), "unexpected")
+        message = Message("q", "g", 7)
+        self.assertEqual(decode(encode(message)), message)
+        self.assertEqual(decode(encode(message)[:-1]).queue, "corrupt")
+
+    def test_a_message_is_stored_once(self):
+        self.expect(Script("q.fifo").take(0).send(0, "0"))
+        self.expect(Script("q.fifo").take(0).send(0, "9"), "duplicated")
+        self.expect(Script("q").take(0, 0, queue="dead"), "duplicated")
+
+    def test_fifo_order(self):
+        self.expect(Script("q", 2).take(1, 0))
+        self.expect(Script("q.fifo", 2).receive(0, 1).take(0).take(1))
+        self.expect(Script("q.fifo", 2).take(1).take(0, queue="dead"))
+        self.expect(Script("q.fifo", 2).take(1, 0), "reordered")
+        self.expect(Script("q.fifo", 2).take(1).take(0), "reordered")
+        self.expect(Script("q.fifo", 2).receive(0).delete(False).take(1).take(0), "reordered")
+
+
+class Model:
+    """A correct queue. Its clients are generators that yield the time to their next step."""
+
+    def __init__(self, queue, seed):
+        self.queue, self.fifo = queue, queue.endswith(".fifo")
+        self.random = random.Random(seed)
+        self.history = History(VISIBILITY_S)
+        self.now = 0
+        self.hidden_until = {Message(queue, "g", number): 0 for number in range(20)}
+        self.handles = {}
+        self.history.sends = [Send(message, 0, "id") for message in self.hidden_until]
+
+    def delay(self):
+        return self.random.uniform(0, self.random.choice((0.5, 0.5, 0.5, 12)))
+
+    def consumer(self):
+        while self.hidden_until:
+            start, handle = self.now, object()
+            yield self.delay()
+            visible = [message for message, at in self.hidden_until.items() if at <= self.now]
+            taken = [] if self.fifo and len(visible) < len(self.hidden_until) else visible[:3]
+            for message in taken:
+                self.hidden_until[message], self.handles[message] = self.now + VISIBILITY_S, handle
+            yield self.delay()
+            if self.random.random() < 0.8:  # otherwise the response is lost
+                receive = Receive(self.queue, start, self.now, taken, ["id"] * len(taken))
+                self.history.receives.append(receive)
+                yield from self.delete(receive, handle)
+
+    def delete(self, receive, handle):
+        yield self.delay()
+        outcome = self.random.choice(("done", "done", "late", "dropped"))
+        for message in receive.messages:
+            if outcome != "dropped" and self.handles[message] is handle:
+                del self.hidden_until[message]
+            end = self.now if outcome == "done" else receive.end
+            self.history.deletes.append(
+                Delete(message, receive, receive.end, end, outcome == "done"))
+
+    def takeovers(self):
+        while self.hidden_until:
+            yield self.random.uniform(0, 20)
+            self.history.claims.append(self.now)
+            if not self.fifo:
+                self.hidden_until = dict.fromkeys(self.hidden_until, 0)
+
+    def run(self):
+        actors = [self.takeovers(), *(self.consumer() for _ in range(3))]
+        agenda = [(0, index) for index in range(len(actors))]
+        while agenda:
+            self.now, index = heapq.heappop(agenda)
+            if (delay := next(actors[index], None)) is not None:
+                heapq.heappush(agenda, (self.now + delay, index))
+        return self.history
+
+
+class Soundness(unittest.TestCase):
+    def test_a_correct_queue_with_late_and_lost_calls_passes(self):
+        for seed in range(200):
+            for queue in ("q", "q.fifo"):
+                self.assertEqual(check(Model(queue, seed).run()), [], (queue, seed))
+
+
+if __name__ == "__main__":
+    unittest.main()
