@@ -10,6 +10,7 @@
 #include "queue/handlers/housekeeping.hpp"
 #include "queue/handlers/move_tasks.hpp"
 #include "queue/handlers/moving.hpp"
+#include "queue/handlers/partitioning.hpp"
 #include "queue/handlers/receiving.hpp"
 #include "queue/handlers/removing.hpp"
 #include "queue/handlers/sending.hpp"
@@ -45,12 +46,14 @@ struct Machine::Parts {
   State state;
   Administration administration{state};
   Sending sending{state};
-  Moving moving{state, sending};
+  Exports exports{state};
+  Moving moving{state, sending, exports};
   Bridging bridging{state, sending};
   Receiving receiving{state, moving};
   Removing removing{state};
   MoveTasks move_tasks{state, moving};
   Housekeeping housekeeping{state};
+  Partitioning partitioning{state, administration, bridging, moving, exports};
   bool leads = false;
   bool in_batch = false;
   std::uint64_t commands = 0;
@@ -67,6 +70,7 @@ void Machine::begin(WallTime now, Host& host) {
   parts_->state.advance(millis(now));
   parts_->moving.start();
   parts_->move_tasks.start();
+  parts_->partitioning.start();
   parts_->state.emit(command::Begin{parts_->state.config.fresh_key});
   hand_out(host);
 }
@@ -104,9 +108,7 @@ Prepared Machine::prepare(Action action, const Caller& caller, WallTime now, Tok
           return parts_->bridging.prepare(std::move(request), caller);
         } else if constexpr (std::is_same_v<T, ExtensionCall>) {
           if (request.extension == survey_extension) return survey_queues(parts_->state);
-          return Outcome(
-              Error{ErrorCode::unsupported_operation,
-                    "This gateway does not provide the service '" + request.extension + "'."});
+          return parts_->partitioning.prepare(std::move(request), caller, token);
         } else if constexpr (std::is_same_v<T, ListBridges>) {
           return parts_->bridging.answer(request);
         } else if constexpr (is_one_of<T, GetQueueUrl, ListQueues, GetQueueAttributes,
@@ -185,6 +187,8 @@ Outcome Machine::apply_body(Command& command) {
         } else if constexpr (is_one_of<T, command::AddBridge, command::RemoveBridge,
                                        command::SendMulticasts>) {
           return parts_->bridging.apply(command, body);
+        } else if constexpr (std::is_same_v<T, command::PartitionOp>) {
+          return parts_->partitioning.apply(command, body);
         } else if constexpr (std::is_same_v<T, command::DeleteQueue>) {
           parts_->bridging.queue_goes(body.queue);
           return parts_->administration.apply(command, body);
@@ -201,6 +205,7 @@ void Machine::finish(store::Batch& batch) {
   state.catalogue.write_counters();
   state.tx.put_unread(keys::of(keys::service), encode(state.service));
   state.tx.end();
+  parts_->partitioning.capture(batch);
   parts_->in_batch = false;
 }
 
@@ -223,6 +228,8 @@ void Machine::abandon(const Command& command) {
           parts_->move_tasks.abandon(body);
         } else if constexpr (std::is_same_v<T, command::Housekeeping>) {
           parts_->housekeeping.abandon(body);
+        } else if constexpr (std::is_same_v<T, command::PartitionOp>) {
+          parts_->partitioning.abandon(body);
         } else if constexpr (std::is_same_v<T, command::Begin>) {
           // Without a term nothing is received.
           parts_->state.emit(body);
@@ -240,6 +247,7 @@ void Machine::tick(WallTime now, Host& host) {
     parts_->housekeeping.tick();
     parts_->move_tasks.tick();
     parts_->moving.tick();
+    parts_->partitioning.tick(host);
   }
   hand_out(host);
   parts_->receiving.serve(host);
@@ -258,6 +266,7 @@ std::optional<WallTime> Machine::next_deadline() const {
   };
   consider(state.waiters.next_deadline());
   consider(parts_->move_tasks.next_deadline());
+  consider(parts_->partitioning.next_deadline());
   if (parts_->leads) consider(parts_->housekeeping.next_deadline());
   if (first == std::numeric_limits<Millis>::max()) return std::nullopt;
   return WallTime(std::chrono::milliseconds(first));
@@ -266,8 +275,12 @@ std::optional<WallTime> Machine::next_deadline() const {
 WallTime Machine::now() const { return WallTime(std::chrono::milliseconds(parts_->state.now)); }
 
 Machine::Statistics Machine::statistics() const {
-  return {parts_->state.catalogue.loaded(), parts_->state.waiters.size(),
-          parts_->receiving.waiters_refused(), parts_->commands, parts_->retries};
+  return {parts_->state.catalogue.loaded(),
+          parts_->state.waiters.size(),
+          parts_->receiving.waiters_refused(),
+          parts_->commands,
+          parts_->retries,
+          parts_->state.catalogue.name_changes()};
 }
 
 }  // namespace canopy::queue

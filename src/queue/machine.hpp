@@ -71,6 +71,7 @@ class Machine {
     std::uint64_t waiters_refused = 0;  // answered at once, since too many wait
     std::uint64_t commands = 0;         // applied
     std::uint64_t retries = 0;          // commands that had been applied before
+    std::uint64_t name_changes = 0;     // queues created and deleted
   };
   Statistics statistics() const;
 

@@ -40,6 +40,8 @@ inline Buffer text(std::string_view bytes) { return Buffer::copy_of(bytes); }
 class Loop final : public Host {
  public:
   explicit Loop(Limits limits = {}) : limits_(limits) { start(); }
+  // One partition of a cluster.
+  explicit Loop(char key) : key_(key), clustered_(true) { start(); }
 
   // --- Asking. ---
 
@@ -209,13 +211,19 @@ class Loop final : public Host {
     MachineConfig config;
     config.limits = limits_;
     config.origin = {1, incarnation_};
-    config.fresh_key.fill('k');
+    config.fresh_key.fill(key_);
+    config.clustered = clustered_;
     config.seed = incarnation_;
     machine = std::make_unique<Machine>(config, *store);
     if (store->applied() < log.size()) {
       store::Batch batch;
       for (std::uint64_t index = store->applied(); index < log.size(); ++index) {
-        machine->apply(decode_command(log[index]).value(), index + 1, batch);
+        Command command = decode_command(log[index]).value();
+        if (std::holds_alternative<command::PartitionOp>(command.body)) {
+          machine->finish(batch);
+          store->apply(std::exchange(batch, {}), index);
+        }
+        machine->apply(std::move(command), index + 1, batch);
       }
       machine->finish(batch);
       store->apply(batch, log.size());
@@ -244,6 +252,8 @@ class Loop final : public Host {
 
  private:
   Limits limits_;
+  char key_ = 'k';
+  bool clustered_ = false;
   std::uint64_t incarnation_ = 1;
   Token last_token_ = 0;
   std::uint64_t last_id_ = 0;

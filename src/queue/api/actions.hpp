@@ -342,6 +342,7 @@ struct ExtensionCall {
   std::string extension;
   QueueName queue;  // selects the partition; with an empty name, every partition is called
   Buffer body;
+  bool creates = false;  // the call may create `queue`
 };
 struct ExtensionResult {
   std::vector<Buffer> bodies;  // one from each partition that was called

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "queue/api/shard_name.hpp"
+
 namespace canopy::queue {
 
 namespace {
@@ -23,7 +25,7 @@ std::string_view partition_of(std::string_view region) {
 std::string arn_of(const QueueName& queue) {
   std::string arn = "arn:";
   arn += partition_of(queue.region);
-  return arn + ":sqs:" + queue.region + ":" + queue.account + ":" + queue.name;
+  return arn + ":sqs:" + queue.region + ":" + queue.account + ":" + unsharded(queue).name;
 }
 
 ArnFields split_arn(std::string_view arn) {

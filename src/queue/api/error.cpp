@@ -45,6 +45,17 @@ const ErrorInfo& info(ErrorCode code) noexcept {
   return error_table[index];
 }
 
+Error unavailable_because(std::string_view reason) {
+  return {ErrorCode::service_unavailable,
+          "The service is temporarily unavailable: " + std::string(reason) + ". Try again."};
+}
+
+Error not_executed_because(std::string_view reason) {
+  Error error = unavailable_because(reason);
+  error.not_executed = true;
+  return error;
+}
+
 Error missing_parameter(std::string_view name) {
   return {ErrorCode::missing_parameter,
           "The request must contain the parameter " + std::string(name) + "."};

@@ -48,9 +48,15 @@ struct Error {
   ErrorCode code = ErrorCode::internal_failure;
   std::string message;        // for people
   std::string log_hint = {};  // for the operator; never sent to the caller
+  bool not_executed = false;  // the call had no effect, and may succeed in a moment
+  std::string redirect = {};  // the packed Home to which the queue has moved
 
   friend bool operator==(const Error&, const Error&) = default;
 };
+
+// service_unavailable, for a call with an unknown outcome and for one that had no effect.
+Error unavailable_because(std::string_view reason);
+Error not_executed_because(std::string_view reason);
 
 // A parameter that a request has to have.
 Error missing_parameter(std::string_view name);

@@ -70,6 +70,7 @@ struct Limits : QueueLimits {
   std::size_t move_bytes_max = 4'194'304;
   std::size_t waiters_max = 65'536;
   std::size_t queues_loaded_max = 16'384;
+  std::size_t load_bytes_max = std::size_t{1} << 30;  // read to count a queue's delayed messages
   std::size_t firsts_max = 10'000;         // FIFO groups whose first message is remembered
   std::size_t lanes_max = 256;             // message groups of a standard queue read at once
   std::int64_t peek_max = 1'000;           // messages of a look at a queue

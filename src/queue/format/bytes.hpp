@@ -19,6 +19,7 @@ class ByteWriter {
   void zigzag(std::int64_t value);
   void text(std::string_view value);
   void raw(std::string_view value) { out_.append(value); }
+  void overwrite(std::size_t at, std::uint8_t value) { out_[at] = static_cast<char>(value); }
 
   void reserve(std::size_t bytes) { out_.reserve(bytes); }
   std::size_t size() const noexcept { return out_.size(); }

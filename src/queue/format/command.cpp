@@ -6,6 +6,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "queue/format/archive.hpp"
 #include "queue/format/bytes.hpp"
 
 namespace canopy::queue {
@@ -17,7 +18,10 @@ constexpr std::uint8_t command_version = 1;
 // --- What each struct is made of: one description for both directions. ---
 
 void fields(auto& f, command::Begin& c) { f(c.secret); }
-void fields(auto& f, command::CreateQueue& c) { f(c.queue, c.attributes, c.tags); }
+void fields(auto& f, command::CreateQueue& c) {
+  f(c.queue, c.attributes, c.tags);
+  f.added(c.may_shard);
+}
 void fields(auto& f, command::DeleteQueue& c) { f(c.queue); }
 void fields(auto& f, command::SetAttributes& c) { f(c.queue, c.changes); }
 void fields(auto& f, command::SetTags& c) { f(c.queue, c.set, c.removed); }
@@ -33,9 +37,13 @@ void fields(auto& f, command::Remove& c) { f(c.queue, c.head, c.messages); }
 void fields(auto& f, command::SetVisibility& c) { f(c.queue, c.messages); }
 void fields(auto& f, command::NoteReceives& c) { f(c.queue, c.notes); }
 void fields(auto& f, command::PlaceGroup& c) { f(c.queue, c.group, c.available); }
-void fields(auto& f, command::MoveOut& c) { f(c.queue, c.head, c.task, c.messages); }
+void fields(auto& f, command::MoveOut& c) {
+  f(c.queue, c.head, c.task, c.messages);
+  f.added(c.exported);
+}
 void fields(auto& f, command::Deliver& c) { f(c.queue, c.source, c.messages); }
 void fields(auto& f, command::Delivered& c) { f(c.through); }
+void fields(auto& f, command::PartitionOp& c) { f(c.queue, c.operation); }
 void fields(auto& f, command::Housekeeping& c) { f(c.queue, c.next, c.forget_before); }
 void fields(auto& f, command::StartTask& c) {
   f(c.queue, c.destination_arn, c.messages_per_second_max, c.to_move);
@@ -75,6 +83,9 @@ class Encoder {
  public:
   void operator()(auto&... values) { (write(values), ...); }
   void added(auto& value) { write(value); }
+  void added(bool& value) {
+    if (value) write(value);
+  }
   void added(StreamPosition& value) {
     if (value != StreamPosition{}) write(value);
   }
@@ -201,8 +212,7 @@ Buffer encode(const Command& command) {
   // fields() serves both directions; writing changes nothing.
   std::visit([&encoder](auto& body) { fields(encoder, body); },
              const_cast<CommandBody&>(command.body));
-  const auto bytes = std::make_shared<const std::string>(encoder.out.take());
-  return {std::shared_ptr<const char[]>(bytes, bytes->data()), 0, bytes->size()};
+  return buffer_from(encoder.out.take());
 }
 
 std::optional<Command> decode_command(const Buffer& record) {

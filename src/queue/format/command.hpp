@@ -36,6 +36,7 @@ struct CreateQueue {
   QueueName queue;
   Attributes attributes;
   Tags tags;
+  bool may_shard = false;  // the storage supports shards
 };
 
 struct DeleteQueue {
@@ -156,6 +157,7 @@ struct MoveOut {
   Position head;
   std::uint64_t task = 0;  // of a move task; 0: dead letters
   std::vector<MovedMessage> messages;
+  bool exported = false;  // the targets may be in other partitions
 };
 
 struct Delivery {
@@ -221,6 +223,12 @@ struct SendMulticasts {
   StreamPosition position = {};
 };
 
+// A logged operation of partition_ops.hpp.
+struct PartitionOp {
+  QueueName queue;
+  Buffer operation;
+};
+
 }  // namespace command
 
 // Appended to only: a kind's number is its place.
@@ -231,7 +239,7 @@ using CommandBody =
                  command::SetVisibility, command::NoteReceives, command::PlaceGroup,
                  command::MoveOut, command::Deliver, command::Delivered, command::Housekeeping,
                  command::StartTask, command::EndTask, command::AddBridge, command::RemoveBridge,
-                 command::SendMulticasts>;
+                 command::SendMulticasts, command::PartitionOp>;
 
 struct Origin {
   std::uint64_t peer = 0;

@@ -1,5 +1,9 @@
 #include "queue/format/definition.hpp"
 
+#include <algorithm>
+#include <charconv>
+
+#include "queue/format/archive.hpp"
 #include "queue/format/bytes.hpp"
 
 namespace canopy::queue {
@@ -27,6 +31,19 @@ std::map<std::string, std::string> read_map(ByteReader& in) {
 
 }  // namespace
 
+std::uint64_t Definition::requested_shards() const {
+  std::uint64_t count = 1;
+  if (const auto found = attributes.find("NumberOfShards"); found != attributes.end())
+    std::from_chars(found->second.data(), found->second.data() + found->second.size(), count);
+  return std::max<std::uint64_t>(count, 1);
+}
+
+std::uint64_t Definition::write_shards() const {
+  return fifo() ? std::max<std::uint64_t>(cluster.shards, 1) : requested_shards();
+}
+
+std::uint64_t Definition::read_shards() const { return std::max(cluster.shards, write_shards()); }
+
 std::string encode(const Definition& definition) {
   ByteWriter out;
   out.u8(definition_version);
@@ -38,7 +55,9 @@ std::string encode(const Definition& definition) {
   out.zigzag(definition.modified);
   write_map(out, definition.attributes);
   write_map(out, definition.tags);
-  if (definition.scope_changed != 0) out.zigzag(definition.scope_changed);
+  const bool has_traits = definition.cluster != ClusterTraits{};
+  if (definition.scope_changed != 0 || has_traits) out.zigzag(definition.scope_changed);
+  if (has_traits) out.text(pack(definition.cluster));
   return out.take();
 }
 
@@ -55,6 +74,11 @@ std::optional<Definition> decode_definition(std::string_view bytes) {
   definition.attributes = read_map(in);
   definition.tags = read_map(in);
   if (in.ok() && !in.finished()) definition.scope_changed = in.zigzag();
+  if (in.ok() && !in.finished()) {
+    const auto traits = unpack<ClusterTraits>(Buffer::copy_of(in.text()));
+    if (!traits) return std::nullopt;
+    definition.cluster = *traits;
+  }
   return in.finished() ? std::optional(std::move(definition)) : std::nullopt;
 }
 

@@ -20,6 +20,10 @@
 //   z account 0 region 0 name            when a queue of this name was deleted
 //   b queue group                        bridge of a group of the overlay
 //   v queue group generation publisher   multicasts of a publisher's boot that came by it
+//   x account 0 region 0 name 0 sequence message exported to the queue of this name
+//   y account 0 region 0 name            redirect to a queue's new home
+//   Y account 0 region 0 name            queue that is migrating here
+//   K                                    the partition is sealed
 #pragma once
 
 #include <string>
@@ -49,9 +53,18 @@ enum Table : char {
   task = 't',
   running_task = 'a',
   deleted = 'z',
+  exported = 'x',
+  redirect = 'y',
+  arrival = 'Y',
+  sealed = 'K',
   bridge = 'b',
   multicasts = 'v',
 };
+
+// The tables in which a queue has a range of keys. They are deleted and migrated with it.
+inline constexpr Table queue_tables[] = {message,         fifo_message,  receive,   group,
+                                         available_group, deduplication, delivered, task,
+                                         running_task,    bridge,        multicasts};
 
 std::string of(Table table);
 std::string of(Table table, std::uint64_t number);

@@ -40,6 +40,15 @@ std::optional<std::uint64_t> key_of_handle(std::string_view text) {
   return in.ok() ? std::optional(id) : std::nullopt;
 }
 
+std::uint64_t shard_of_handle(std::string_view text) {
+  const std::string bytes = from_base64url(text.substr(0, 16)).value_or("");
+  ByteReader in(bytes);
+  in.u8();
+  in.varint();  // the key's id
+  in.varint();  // the queue
+  return in.varint();
+}
+
 std::optional<ReceiptHandle> open_handle(std::string_view text, const SecretKey& key) {
   const auto bytes = from_base64url(text);
   if (!bytes || bytes->size() < mac_size) return std::nullopt;

@@ -7,8 +7,10 @@
 #include "base/base64.hpp"
 #include "base/text.hpp"
 #include "queue/api/arn.hpp"
+#include "queue/api/shard_name.hpp"
 #include "queue/format/bytes.hpp"
 #include "queue/format/keys.hpp"
+#include "queue/state/relocation.hpp"
 #include "queue/validation/message_checks.hpp"
 
 namespace canopy::queue {
@@ -47,19 +49,6 @@ std::optional<Error> check_permitted(const std::string& action) {
 // What a list goes on with: a name in a form that tells others' tokens apart.
 constexpr std::string_view token_start = "after ";
 
-std::string token_after(const std::string& name) {
-  return to_base64url(std::string(token_start) + name);
-}
-
-boost::system::result<std::string, Error> name_before(const std::string& token) {
-  if (token.empty()) return std::string();
-  const auto text = from_base64url(token);
-  if (!text || !text->starts_with(token_start)) {
-    return invalid_parameter("Invalid or expired next token.");
-  }
-  return text->substr(token_start.size());
-}
-
 // High throughput needs deduplication by group.
 std::optional<Error> check_throughput(const Attributes& set) {
   const auto is = [&set](const char* name, const char* value) {
@@ -88,7 +77,33 @@ Caller for_policy_repair(Caller caller, const QueueName& queue, bool policy_only
   return caller;
 }
 
+// Messages are assigned to the shards of a FIFO queue by group, which must not change.
+std::optional<Error> check_fifo_shards(const Definition& definition, const Attributes& changes) {
+  if (!definition.fifo() || definition.read_shards() == 1) return std::nullopt;
+  for (const char* name : {"NumberOfShards", "DeduplicationScope"}) {
+    if (changes.contains(name) && changes.at(name) != definition.attributes.at(name))
+      return Error{ErrorCode::invalid_attribute_value,
+                   fmt::format("Invalid value for the parameter {}. Reason: It cannot be changed "
+                               "on a FIFO queue with several shards.",
+                               name)};
+  }
+  return std::nullopt;
+}
+
 }  // namespace
+
+std::string token_after(const std::string& name) {
+  return to_base64url(std::string(token_start) + name);
+}
+
+boost::system::result<std::string, Error> name_before(const std::string& token) {
+  if (token.empty()) return std::string();
+  const auto text = from_base64url(token);
+  if (!text || !text->starts_with(token_start)) {
+    return invalid_parameter("Invalid or expired next token.");
+  }
+  return text->substr(token_start.size());
+}
 
 std::optional<Error> Administration::check_name(const CreateQueue& action) const {
   const Limits& limits = state_.config.limits;
@@ -121,7 +136,9 @@ std::optional<Error> Administration::check_redrive(const Attributes& given,
   if (policy->target.name.ends_with(".fifo") != source.name.ends_with(".fifo")) {
     return refuse("Dead-letter queue must be same type of queue as the source.");
   }
-  const Queue* target = state_.catalogue.find(policy->target, state_.now);
+  const auto known = state_.find_anywhere(policy->target);
+  if (!known) return not_executed_because("the dead-letter queue cannot be reached");
+  const Queue* target = *known;
   if (target == nullptr) return refuse("Dead letter target does not exist.");
   if (policy->target.account != source.account || policy->target.region != source.region) {
     return refuse("Dead-letter queue must be in the account and region of the source.");
@@ -186,6 +203,7 @@ Prepared Administration::prepare(CreateQueue action, const Caller& caller) {
       return Outcome(std::move(*denied));
     return existing(*queue, action.attributes);
   }
+  if (auto error = creation_error(state_.tx, action.queue)) return Outcome(std::move(*error));
   if (auto error = check_redrive(action.attributes, action.queue)) {
     return Outcome(std::move(*error));
   }
@@ -200,23 +218,31 @@ Prepared Administration::prepare(CreateQueue action, const Caller& caller) {
                             limits.deleted_recently_ms() / second_ms)});
     }
   }
-  return state_.command(
-      command::CreateQueue{action.queue, std::move(action.attributes), std::move(action.tags)});
+  return state_.command(command::CreateQueue{action.queue, std::move(action.attributes),
+                                             std::move(action.tags), state_.config.sharding});
 }
 
 Outcome Administration::apply(const Command& command, command::CreateQueue& create) {
   if (const Queue* queue = state_.catalogue.find(create.queue, state_.now)) {
     return existing(*queue, create.attributes);
   }
+  if (auto error = creation_error(state_.tx, create.queue)) return std::move(*error);
   Definition definition;
   definition.number = ++state_.service.queues;
   definition.name = create.queue;
   definition.created = definition.modified = command.time;
   definition.attributes = merged({}, create.attributes);
   definition.tags = std::move(create.tags);
-  Queue& queue = state_.catalogue.create(std::move(definition));
+  if (create.may_shard && definition.requested_shards() > 1 &&
+      create.attributes["DeduplicationScope"] == "messageGroup")
+    definition.cluster.shards = definition.requested_shards();
+  return CreateQueueResult{install(std::move(definition), {}, 0).definition.name};
+}
+
+Queue& Administration::install(Definition definition, const Counters& counters, Millis time) {
+  Queue& queue = state_.catalogue.create(std::move(definition), counters, time);
   list_as_source(queue, true);
-  return CreateQueueResult{queue.definition.name};
+  return queue;
 }
 
 Prepared Administration::prepare(const DeleteQueue& action, const Caller& caller) {
@@ -274,6 +300,7 @@ Outcome Administration::answer(const ListQueues& action, const Caller& caller) {
       break;
     }
     QueueName name{action.region, action.account, std::string(keys::name_of(cursor->key()))};
+    if (is_shard(name)) continue;
     if (action.containing_messages_only) {
       const auto counted =
           read(state_.reader, keys::of(keys::counters, ByteReader(cursor->value()).u64()));
@@ -335,15 +362,9 @@ Outcome Administration::answer(const ListDeadLetterSourceQueues& action, const C
   }
   const auto last = name_before(action.next_token);
   if (!last) return last.error();
-  const std::string prefix = keys::of_source_prefix(arn_of((*queue)->definition.name));
   std::vector<QueueName> sources;
-  const auto cursor = state_.reader.range(prefix, keys::after(prefix));
-  for (; cursor->valid(); cursor->next()) {
-    const Queue* source = state_.find(keys::last_number_of(cursor->key()));
-    if (source == nullptr || source->definition.name.name <= *last) continue;
-    sources.push_back(source->definition.name);
-  }
-  queue::check(*cursor);
+  for (const Queue* source : state_.sources_of(action.queue))
+    if (source->definition.name.name > *last) sources.push_back(source->definition.name);
   std::ranges::sort(sources);
   ListQueuesResult result;
   if (sources.size() > max) {
@@ -374,6 +395,8 @@ void Administration::change(Queue& queue, Attributes attributes, Millis time) {
   if (changed.deduplicate_by_group != queue.settings.deduplicate_by_group) {
     queue.definition.scope_changed = time;
   }
+  if (queue.definition.read_shards() > 1)
+    queue.definition.cluster.shards = queue.definition.read_shards();
   queue.definition.attributes = std::move(attributes);
   queue.definition.modified = time;
   state_.catalogue.store(queue);
@@ -405,6 +428,8 @@ Prepared Administration::prepare(SetQueueAttributes action, const Caller& caller
   if (auto error = check_redrive(action.attributes, action.queue)) {
     return Outcome(std::move(*error));
   }
+  if (auto error = check_fifo_shards(queue.definition, action.attributes))
+    return Outcome(std::move(*error));
   if (action.attributes.empty()) return Outcome(Done{});
   return state_.command(command::SetAttributes{queue.number(), std::move(action.attributes)});
 }

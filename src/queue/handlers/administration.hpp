@@ -6,6 +6,10 @@
 
 namespace canopy::queue {
 
+// The NextToken of a listing that continues after this name.
+std::string token_after(const std::string& name);
+boost::system::result<std::string, Error> name_before(const std::string& token);
+
 class Administration {
  public:
   explicit Administration(State& state) : state_(state) {}
@@ -33,13 +37,16 @@ class Administration {
   Outcome apply(const Command& command, const command::RemovePermission& remove);
   Outcome apply(const Command& command, const command::Purge& purge);
 
+  // For commands that bring a queue from another partition, or its settings.
+  Queue& install(Definition definition, const Counters& counters, Millis time);
+  void change(Queue& queue, Attributes attributes, Millis time);
+
  private:
   std::optional<Error> check_name(const CreateQueue& action) const;
   std::optional<Error> check_redrive(const Attributes& given, const QueueName& source);
   std::optional<Error> check_tags(const Tags& tags, std::size_t total,
                                   const std::string& name) const;
   Outcome existing(const Queue& queue, const Attributes& given) const;
-  void change(Queue& queue, Attributes attributes, Millis time);
   void list_as_source(Queue& queue, bool present);
   Outcome purged_recently(const Queue& queue) const;
 

@@ -107,6 +107,11 @@ Outcome Bridging::apply(const Command&, const command::RemoveBridge& remove) {
   return Done{};
 }
 
+void Bridging::install(const std::string& key, const std::string& value) {
+  state_.tx.put_unread(key, value);
+  bridges_.emplace(keys::bridge_of(key), decode(value));
+}
+
 void Bridging::queue_goes(QueueNumber queue) {
   std::erase_if(bridges_, [queue](const auto& bridge) { return bridge.first.queue == queue; });
 }

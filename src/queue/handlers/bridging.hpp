@@ -34,6 +34,8 @@ class Bridging {
 
   // Before the queue is deleted, and its part of the store with it.
   void queue_goes(QueueNumber queue);
+  // Stores a bridge of a queue that has migrated here.
+  void install(const std::string& key, const std::string& value);
 
  private:
   using Key = keys::BridgeKey;

@@ -21,6 +21,7 @@ namespace {
 constexpr std::uint8_t move_tasks_version = 1;
 constexpr std::size_t step_max = 100;  // messages of one command
 constexpr std::size_t tasks_kept_max = 10;
+constexpr Millis facts_wait = 50;  // for news of a target in another partition
 
 // As AWS's, which people read: base64 of a JSON object.
 struct TaskHandle {
@@ -31,6 +32,19 @@ struct TaskHandle {
 std::string encode_handle(const TaskHandle& handle) {
   return to_base64(boost::json::serialize(
       boost::json::object{{"taskId", handle.task_id}, {"sourceArn", handle.source_arn}}));
+}
+
+Error malformed_arn(std::string_view parameter) {
+  return invalid_parameter(
+      fmt::format("You must use this format to specify the {}: "
+                  "arn:<partition>:<service>:<region>:<account-id>:<resource-id>",
+                  parameter));
+}
+
+Error missing_resource(std::string_view parameter) {
+  return {ErrorCode::resource_not_found,
+          fmt::format("The resource that you specified for the {} parameter doesn't exist.",
+                      parameter)};
 }
 
 std::optional<TaskHandle> decode_handle(std::string_view text) {
@@ -50,6 +64,11 @@ std::optional<TaskHandle> decode_handle(std::string_view text) {
 }
 
 }  // namespace
+
+std::optional<QueueName> source_of_task(std::string_view task_handle) {
+  const auto handle = decode_handle(task_handle);
+  return handle ? parse_arn(handle->source_arn) : std::nullopt;
+}
 
 std::string MoveTasks::encode(const Task& task) {
   ByteWriter out;
@@ -125,25 +144,25 @@ boost::system::result<Queue*, Error> MoveTasks::open(const std::string& arn, con
                                                      std::string_view action) {
   const auto name = parse_arn(arn);
   if (!name || arn.size() > state_.config.limits.arn_bytes_max) {
-    return invalid_parameter(
-        fmt::format("You must use this format to specify the {}: "
-                    "arn:<partition>:<service>:<region>:<account-id>:<resource-id>",
-                    parameter));
+    return malformed_arn(parameter);
   }
   auto queue = state_.open(*name, caller, action);
   if (!queue && queue.error().code == ErrorCode::queue_does_not_exist) {
-    return Error{ErrorCode::resource_not_found,
-                 fmt::format("The resource that you specified for the {} parameter doesn't exist.",
-                             parameter)};
+    return missing_resource(parameter);
   }
   return queue;
 }
 
-bool MoveTasks::has_sources(const Queue& queue) const {
-  const std::string prefix = keys::of_source_prefix(arn_of(queue.definition.name));
-  const auto cursor = state_.reader.range(prefix, keys::after(prefix));
-  queue::check(*cursor);
-  return cursor->valid();
+boost::system::result<const Queue*, Error> MoveTasks::open_destination(const std::string& arn,
+                                                                       const Caller& caller) {
+  const auto name = parse_arn(arn);
+  if (!name || arn.size() > state_.config.limits.arn_bytes_max)
+    return malformed_arn("DestinationArn");
+  const auto known = state_.find_anywhere(*name);
+  if (!known) return not_executed_because("the destination queue cannot be reached");
+  if (*known == nullptr) return missing_resource("DestinationArn");
+  if (auto denied = state_.authorize(**known, caller, "SendMessage")) return std::move(*denied);
+  return *known;
 }
 
 // A task receives, deletes and sends on the caller's behalf, so it must not get around a Deny.
@@ -154,14 +173,9 @@ std::optional<Error> MoveTasks::authorize_move(const Queue& queue,
     if (auto denied = state_.authorize(queue, caller, needed)) return denied;
   }
   if (!action.destination_arn.empty()) return std::nullopt;
-  const std::string prefix = keys::of_source_prefix(arn_of(queue.definition.name));
-  const auto cursor = state_.reader.range(prefix, keys::after(prefix));
-  for (; cursor->valid(); cursor->next()) {
-    const Queue* source = state_.find(keys::last_number_of(cursor->key()));
-    if (source == nullptr) continue;
+  for (const Queue* source : state_.sources_of(queue.definition.name)) {
     if (auto denied = state_.authorize(*source, caller, "SendMessage")) return denied;
   }
-  queue::check(*cursor);
   return std::nullopt;
 }
 
@@ -178,11 +192,11 @@ Prepared MoveTasks::prepare(StartMessageMoveTask action, const Caller& caller) {
                     "enter a number that's between 1 and {}.",
                     limits.moves_per_second_max)));
   }
-  if (!has_sources(queue)) {
+  if (state_.sources_of(queue.definition.name).empty()) {
     return Outcome(invalid_parameter("Source queue must be configured as a Dead Letter Queue."));
   }
   if (!action.destination_arn.empty()) {
-    const auto target = open(action.destination_arn, caller, "DestinationArn", "SendMessage");
+    const auto target = open_destination(action.destination_arn, caller);
     if (!target) return Outcome(target.error());
     if ((*target)->definition.name.account != caller.account) {
       return Outcome(Error{ErrorCode::access_denied,
@@ -339,7 +353,13 @@ void MoveTasks::step(QueueNumber number, Running& running) {
     const std::string& arn =
         task->destination_arn.empty() ? record->dead_letter_source : task->destination_arn;
     auto target = parse_arn(arn);
-    if (!target || state_.catalogue.find(*target, state_.now) == nullptr) {
+    const auto known =
+        target ? state_.find_anywhere(*target) : std::optional<const Queue*>(nullptr);
+    if (!known) {
+      running.next_step = state_.now + facts_wait;
+      return put_back(state_, *queue, messages);
+    }
+    if (*known == nullptr) {
       put_back(state_, *queue, messages);
       return end(
           number, running, "FAILED",

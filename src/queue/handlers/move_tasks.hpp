@@ -11,6 +11,9 @@
 
 namespace canopy::queue {
 
+// The source queue that a task's handle names.
+std::optional<QueueName> source_of_task(std::string_view task_handle);
+
 class MoveTasks {
  public:
   MoveTasks(State& state, Moving& moving) : state_(state), moving_(moving) {}
@@ -59,7 +62,8 @@ class MoveTasks {
                                             std::string_view parameter, std::string_view action);
   std::optional<Error> authorize_move(const Queue& queue, const StartMessageMoveTask& action,
                                       const Caller& caller);
-  bool has_sources(const Queue& queue) const;
+  boost::system::result<const Queue*, Error> open_destination(const std::string& arn,
+                                                              const Caller& caller);
   void step(QueueNumber number, Running& running);
   void end(QueueNumber queue, Running& running, std::string status, std::string reason);
 

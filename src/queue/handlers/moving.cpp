@@ -20,7 +20,10 @@ constexpr QueueNumber no_queue = 0;
 
 bool Moving::has_target(const Queue& queue) {
   if (!queue.settings.redrive) return false;
-  const Queue* target = state_.catalogue.find(queue.settings.redrive->target, state_.now);
+  auto known = state_.find_anywhere(queue.settings.redrive->target);
+  if (!known) known = state_.remote.last_known(queue.settings.redrive->target);
+  if (!known) return true;  // if the target turns out to be missing, the messages come back
+  const Queue* target = *known;
   return target != nullptr && target->fifo() == queue.fifo() &&
          target->settings.redrive_allow.allows(arn_of(queue.definition.name));
 }
@@ -55,7 +58,7 @@ void Moving::revive(MessageRecord& record) {
 
 void Moving::move(Queue& queue, std::vector<PickedMessage> messages, std::vector<QueueName> targets,
                   std::uint64_t task) {
-  command::MoveOut out{queue.number(), state_.safe_head(queue), task, {}};
+  command::MoveOut out{queue.number(), state_.safe_head(queue), task, {}, state_.config.clustered};
   for (std::size_t i = 0; i < messages.size(); ++i) {
     PickedMessage& message = messages[i];
     auto record = decode_message(message.record);
@@ -133,7 +136,10 @@ std::uint64_t Moving::apply(Command& command, command::MoveOut& out) {
       continue;
     }
     ++moved;
-    state_.tx.put(keys::of(keys::outbox, ++state_.service.outbox), encode(out.queue, message));
+    if (out.exported)
+      exports_.add(message.target, {queue->definition.name, message.record}, command.time);
+    else
+      state_.tx.put(keys::of(keys::outbox, ++state_.service.outbox), encode(out.queue, message));
   }
   if (queue->fifo()) release_groups(*queue, out.messages, false);
   state_.raise_head(*queue, out.head);
@@ -225,6 +231,14 @@ void Moving::apply(const Command& command, const command::Deliver& deliver) {
   else
     send_back(deliver, command.time);
   if (ours && deliveries_left_ > 0 && --deliveries_left_ == 0) finish_window();
+}
+
+void Moving::apply(Queue& queue, const op::Import& imported, Millis time) {
+  command::Deliver deliver{queue.number(), imported.sender, {}};
+  for (const op::ExportedMessage& message : imported.messages)
+    deliver.messages.push_back(
+        {message.sequence, message_of({0, 0, {}, message.record}, queue, time)});
+  take_in(queue, deliver, time);
 }
 
 void Moving::take_in(Queue& queue, const command::Deliver& deliver, Millis time) {

@@ -7,6 +7,7 @@
 #include <map>
 #include <vector>
 
+#include "queue/handlers/exports.hpp"
 #include "queue/handlers/sending.hpp"
 #include "queue/state/host.hpp"
 #include "queue/state/state.hpp"
@@ -15,7 +16,8 @@ namespace canopy::queue {
 
 class Moving {
  public:
-  Moving(State& state, Sending& sending) : state_(state), sending_(sending) {}
+  Moving(State& state, Sending& sending, Exports& exports)
+      : state_(state), sending_(sending), exports_(exports) {}
 
   // Whether dead letters of the queue have where to go now.
   bool has_target(const Queue& queue);
@@ -29,6 +31,8 @@ class Moving {
   std::uint64_t apply(Command& command, command::MoveOut& out);
   void apply(const Command& command, const command::Deliver& deliver);
   void apply(const command::Delivered& delivered);
+  // Messages from the exports of a partition, which may be this one.
+  void apply(Queue& queue, const op::Import& imported, Millis time);
   void abandon(const command::MoveOut& out);
   void abandon_delivery();
 
@@ -59,6 +63,7 @@ class Moving {
 
   State& state_;
   Sending& sending_;
+  Exports& exports_;
   std::uint64_t read_upto_ = 0;
   std::vector<Entry> window_;        // on the way into targets
   std::size_t deliveries_left_ = 0;  // commands of the window

@@ -4,11 +4,13 @@
 
 #include <fmt/format.h>
 
+#include "queue/api/shard_name.hpp"
 #include "queue/format/bytes.hpp"
 #include "queue/format/keys.hpp"
 #include "queue/handlers/answers.hpp"
 #include "queue/handlers/removal.hpp"
 #include "queue/state/name_search.hpp"
+#include "queue/state/relocation.hpp"
 #include "queue/validation/message_checks.hpp"
 
 namespace canopy::queue {
@@ -73,10 +75,11 @@ PickRules Receiving::rules_of(Queue& queue, const ReceiveMessage& action) {
 
 Message Receiving::answer(const Queue& queue, const PickedMessage& picked, std::uint64_t term,
                           const ReceiveMessage& action) {
-  const ReceiptHandle handle{queue.number(), 0, picked.at, term, picked.receive};
+  const ReceiptHandle handle{queue.handle_number(), shard_index(queue.definition.name), picked.at,
+                             term, picked.receive};
   return answer_of(picked, queue.fifo(), action.system_attribute_names,
                    action.message_attribute_names,
-                   seal(handle, state_.service.key_id, state_.service.key), state_.md5);
+                   seal(handle, state_.service.key_id, state_.handle_key(queue)), state_.md5);
 }
 
 Receiving::Taken Receiving::take(Queue& queue, const ReceiveMessage& action) {
@@ -92,7 +95,7 @@ Receiving::Taken Receiving::take_standard(Queue& queue, const ReceiveMessage& ac
   result.messages.reserve(pick.given.size());
   for (const PickedMessage& picked : pick.given) {
     queue.delayed.remove(picked.at.time);
-    result.messages.push_back(answer(queue, picked, state_.term, action));
+    result.messages.push_back(answer(queue, picked, state_.term_of(queue), action));
   }
   moving_.dispose(queue, pick);
   if (over_limit) {
@@ -107,7 +110,7 @@ Receiving::Taken Receiving::take_fifo(Queue& queue, const ReceiveMessage& action
                                       const PickRules& rules) {
   if (is_repeated(queue, action)) return std::monostate();
   if (auto again = repeat(queue, action)) return std::move(*again);
-  std::uint64_t number = state_.term << receive_bits | state_.receives;
+  std::uint64_t number = state_.term_of(queue) << receive_bits | state_.receives;
   Pick pick = queue.fifo_messages->pick(state_.reader, rules, number);
   state_.receives = number & ((std::uint64_t{1} << receive_bits) - 1);
   moving_.dispose(queue, pick);
@@ -119,7 +122,7 @@ Receiving::Taken Receiving::take_fifo(Queue& queue, const ReceiveMessage& action
                                                     action.attempt_id.value_or("")});
   auto& messages = std::get<command::Receive>(command.body).messages;
   for (PickedMessage& picked : pick.given) {
-    command.received.push_back(answer(queue, picked, state_.term, action));
+    command.received.push_back(answer(queue, picked, state_.term_of(queue), action));
     messages.push_back({std::move(picked.group), picked.at.sequence, picked.receive, picked.count,
                         picked.first_received});
   }
@@ -182,9 +185,9 @@ void Receiving::wake_all() {
 bool Receiving::serve_first(Queue* queue, Waiters::Order order, Host& host) {
   const Waiter& waiter = state_.waiters.at(order);
   const Token token = waiter.token;
-  if (queue == nullptr) {
+  if (queue == nullptr || state_.frozen.contains(queue->number())) {
     state_.waiters.take(order);
-    host.answer(token, queue_does_not_exist());
+    host.answer(token, queue == nullptr ? queue_does_not_exist() : being_migrated());
     return true;
   }
   if (!host.present(token)) return state_.waiters.take(order).has_value();
@@ -284,14 +287,14 @@ void Receiving::give_back(const QueueName& name, const std::vector<std::string>&
   if (queue == nullptr) return;
   command::SetVisibility undo{queue->number(), {}};
   for (const std::string& text : handles) {
-    const auto handle = open_handle(text, state_.service.key);
-    if (!handle || handle->queue != queue->number()) continue;
+    const auto handle = open_handle(text, state_.handle_key(*queue));
+    if (!handle || handle->queue != queue->handle_number()) continue;
     if (queue->fifo()) {
       const auto known = queue->fifo_messages->state_of(state_.reader, *handle, state_.now);
       if (known != HandleState::current) continue;
       undo.messages.push_back({queue->fifo_messages->group_of(handle->at.sequence),
                                handle->at.sequence, handle->receive, state_.now, true});
-    } else if (queue->standard_messages->state_of(state_.reader, *handle, state_.term,
+    } else if (queue->standard_messages->state_of(state_.reader, *handle, state_.term_of(*queue),
                                                   state_.now) == HandleState::current) {
       queue->standard_messages->undo(handle->at, state_.now);
     }

@@ -28,8 +28,8 @@ Error not_in_flight(const std::string& handle) {
 boost::system::result<ReceiptHandle, Error> Removing::open(const Queue& queue,
                                                            const std::string& text) const {
   if (text.empty()) return missing_parameter("ReceiptHandle");
-  const auto handle = open_handle(text, state_.service.key);
-  if (handle && handle->queue == queue.number()) return *handle;
+  const auto handle = open_handle(text, state_.handle_key(queue));
+  if (handle && handle->queue == queue.handle_number()) return *handle;
   return Error{ErrorCode::receipt_handle_is_invalid,
                fmt::format("The input receipt handle \"{}\" is not a valid receipt handle.", text)};
 }
@@ -40,10 +40,10 @@ boost::system::result<bool, Error> Removing::begin_removal(Queue& queue, const s
                                                            command::Remove& remove) {
   const auto handle = open(queue, text);
   if (!handle) return handle.error();
-  const HandleState known =
-      queue.fifo()
-          ? queue.fifo_messages->state_of(state_.reader, *handle, state_.now)
-          : queue.standard_messages->state_of(state_.reader, *handle, state_.term, state_.now);
+  const HandleState known = queue.fifo()
+                                ? queue.fifo_messages->state_of(state_.reader, *handle, state_.now)
+                                : queue.standard_messages->state_of(
+                                      state_.reader, *handle, state_.term_of(queue), state_.now);
   switch (known) {
     case HandleState::gone: return false;
     // Done only when the command that does it is: an empty one behind it says so.
@@ -158,10 +158,10 @@ Removing::Change Removing::begin_change(Queue& queue, const std::string& text,
   if (!handle) return handle.error();
   const std::optional<command::NewVisibility> nothing;
   const std::uint64_t sequence = handle->at.sequence;
-  const HandleState state =
-      queue.fifo()
-          ? queue.fifo_messages->state_of(state_.reader, *handle, state_.now)
-          : queue.standard_messages->state_of(state_.reader, *handle, state_.term, state_.now);
+  const HandleState state = queue.fifo()
+                                ? queue.fifo_messages->state_of(state_.reader, *handle, state_.now)
+                                : queue.standard_messages->state_of(
+                                      state_.reader, *handle, state_.term_of(queue), state_.now);
   if (state == HandleState::gone || state == HandleState::leaving) return not_in_flight(text);
   // Of a standard queue an older receive may still change it, as at AWS.
   const bool in_flight =

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "queue/api/shard_name.hpp"
 #include "queue/format/bytes.hpp"
 #include "queue/format/keys.hpp"
 #include "queue/format/message_record.hpp"
@@ -36,6 +37,22 @@ Millis oldest_sent_time(const State& state, Queue& queue, std::size_t groups_max
   return oldest;
 }
 
+std::vector<QueueSummary> with_shards_summed(const std::vector<QueueSummary>& sorted) {
+  std::vector<QueueSummary> queues;
+  for (const QueueSummary& shard : sorted) {
+    if (queues.empty() || queues.back().name != shard.name) {
+      queues.push_back(shard);
+      continue;
+    }
+    QueueSummary& sum = queues.back();
+    sum.visible += shard.visible;
+    sum.in_flight += shard.in_flight;
+    sum.delayed += shard.delayed;
+    sum.oldest_age_ms = std::max(sum.oldest_age_ms, shard.oldest_age_ms);
+  }
+  return queues;
+}
+
 }  // namespace
 
 Outcome survey_queues(State& state) {
@@ -49,7 +66,7 @@ Outcome survey_queues(State& state) {
 
   ByteWriter out;
   for (Queue* queue : queues) {
-    const QueueName& name = queue->definition.name;
+    const QueueName name = unsharded(queue->definition.name);
     ByteWriter record;  // has its own length, so that later versions can append fields
     record.text(name.region);
     record.text(name.account);
@@ -85,6 +102,8 @@ Survey decode_survey(const ExtensionResult& result) {
   }
   std::ranges::sort(survey.queues, {}, &QueueSummary::name);
   survey.complete &= survey.queues.size() <= survey_queues_max;
+  survey.queues = with_shards_summed(survey.queues);
+
   survey.queues.resize(std::min(survey.queues.size(), survey_queues_max));
   return survey;
 }

@@ -1,5 +1,6 @@
 #include "queue/state/catalogue.hpp"
 
+#include "queue/api/shard_name.hpp"
 #include "queue/format/bytes.hpp"
 #include "queue/format/keys.hpp"
 
@@ -47,17 +48,23 @@ void Catalogue::unload(QueueNumber number) {
   loaded_.erase(found);
 }
 
-Queue& Catalogue::create(Definition definition) {
+Queue& Catalogue::create(Definition definition, const Counters& counters, Millis now) {
+  ++name_changes_;
   ByteWriter number;
   number.u64(definition.number);
   tx_.put(keys::of(keys::name, definition.name), number.take());
-  Queue& queue = load(std::move(definition), {}, 0);
+  Queue& queue = load(std::move(definition), counters, now);
   store(queue);
   return queue;
 }
 
 void Catalogue::store(Queue& queue) {
   queue.read_settings(limits_);
+  if (Definition& definition = queue.definition;
+      definition.read_shards() > 1 && !is_shard(definition.name)) {
+    definition.cluster.shards = definition.read_shards();
+    ++definition.cluster.revision;
+  }
   tx_.put(keys::of(keys::definition, queue.number()), encode(queue.definition));
 }
 
@@ -66,13 +73,16 @@ void Catalogue::erase(Queue& queue) {
   tx_.erase(keys::of(keys::name, queue.definition.name));
   tx_.erase(keys::of(keys::definition, number));
   tx_.erase(keys::of(keys::counters, number));
-  for (const auto table : {keys::message, keys::fifo_message, keys::receive, keys::group,
-                           keys::available_group, keys::deduplication, keys::delivered, keys::task,
-                           keys::running_task, keys::bridge, keys::multicasts}) {
+  ++name_changes_;
+  erase_tables(number);
+  unload(number);
+}
+
+void Catalogue::erase_tables(QueueNumber number) {
+  for (const auto table : keys::queue_tables) {
     const std::string first = keys::of(table, number);
     tx_.retire_range(first, keys::after(first));
   }
-  unload(number);
 }
 
 void Catalogue::touch(Queue& queue) {

@@ -27,8 +27,9 @@ class Catalogue {
   Queue* find(QueueNumber number, Millis now);
 
   // Of commands. The name must be free.
-  Queue& create(Definition definition);
+  Queue& create(Definition definition, const Counters& counters = {}, Millis now = 0);
   void erase(Queue& queue);
+  void erase_tables(QueueNumber number);
   // Its definition was changed.
   void store(Queue& queue);
   // Its counters are written when the batch ends.
@@ -49,6 +50,7 @@ class Catalogue {
   }
 
   std::size_t loaded() const { return loaded_.size(); }
+  std::uint64_t name_changes() const { return name_changes_; }
 
  private:
   static constexpr std::size_t shrink_step = 256;
@@ -63,6 +65,7 @@ class Catalogue {
   std::unordered_map<std::string, QueueNumber> names_;  // of loaded queues, by key
   std::list<QueueNumber> use_;                          // least recently used first
   std::vector<QueueNumber> dirty_;
+  std::uint64_t name_changes_ = 0;
 };
 
 }  // namespace canopy::queue

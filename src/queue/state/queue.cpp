@@ -8,17 +8,27 @@ namespace canopy::queue {
 
 namespace {
 
-// After a start: messages that are still delayed, in a table whose order need not help.
+// Counts the messages that are still delayed when a queue is loaded. The count is only reported,
+// so it may stop short after reading `bytes_max`.
 void count_delayed(DelayCounter& delayed, const store::Reader& reader, keys::Table table,
-                   QueueNumber queue, Millis now) {
-  const std::string first = keys::of(table, queue);
-  const auto cursor = reader.range(first, keys::after(first));
-  for (; cursor->valid(); cursor->next()) {
+                   QueueNumber queue, Millis now, std::size_t bytes_max) {
+  constexpr std::size_t steps_per_seek = 16;
+  const std::string end = keys::after(keys::of(table, queue));
+  auto cursor = reader.range(keys::of(table, queue), end);
+  for (std::size_t bytes = 0, due = 0; cursor->valid() && bytes < bytes_max;) {
+    bytes += cursor->key().size() + cursor->value().size();
     if (table == keys::message) {
-      delayed.add(keys::position_of(cursor->key()).time, now);
+      const Position at = keys::position_of(cursor->key());
+      delayed.add(at.time, now);
+      // A lane is sorted by time, so its backlog can be skipped.
+      if (at.time <= now && ++due % steps_per_seek == 0) {
+        cursor = reader.range(keys::of(table, queue, Position{at.lane, now + 1, 0}), end);
+        continue;
+      }
     } else if (const auto times = times_of(cursor->value())) {
       delayed.add(times->sent + times->delay, now);
     }
+    cursor->next();
   }
   check(*cursor);
 }
@@ -38,7 +48,7 @@ Queue::Queue(Definition from, const Counters& counted, const Limits& limits,
   }
   if (counters.delayed_until > now) {
     count_delayed(delayed, reader, fifo() ? keys::fifo_message : keys::message, definition.number,
-                  now);
+                  now, limits.load_bytes_max);
   }
 }
 

@@ -25,6 +25,9 @@ struct Queue {
   void read_settings(const Limits& limits);
 
   QueueNumber number() const { return definition.number; }
+  QueueNumber handle_number() const {
+    return definition.cluster.handle_number != 0 ? definition.cluster.handle_number : number();
+  }
   bool fifo() const { return settings.fifo; }
 
   std::size_t in_flight(Millis now) {

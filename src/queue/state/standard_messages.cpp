@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/assert.hpp"
+#include "queue/format/archive.hpp"
 #include "queue/format/bytes.hpp"
 #include "queue/format/keys.hpp"
 #include "queue/format/message_record.hpp"
@@ -317,6 +318,21 @@ void StandardMessages::undo(const Position& at, Millis now) {
   if (--flight->second.count == 0) flight->second.first_received = 0;
   // Before all others that came back.
   become(flight, State::returned, std::min(now, flight->first.time));
+}
+
+std::optional<std::string> StandardMessages::save_flights() const {
+  constexpr std::size_t saved_max = 150'000;
+  if (flights_.size() > saved_max) return std::nullopt;
+  return pack(flights_);
+}
+
+void StandardMessages::restore_flights(const std::string& saved) {
+  flights_ = unpack<Flights>(Buffer::copy_of(saved)).value_or(Flights());
+  for (auto flight = flights_.begin(); flight != flights_.end(); ++flight) {
+    // A removal that was under way is not part of the copy.
+    const bool hidden = flight->second.state == State::in_flight;
+    become(flight, hidden ? State::in_flight : State::returned, flight->second.since);
+  }
 }
 
 std::vector<command::ReceiveNote> StandardMessages::take_notes(std::size_t max) {

@@ -108,6 +108,10 @@ class StandardMessages {
   std::vector<command::ReceiveNote> take_notes(std::size_t max);
   bool has_notes() const { return !unnoted_.empty(); }
 
+  // For a migration. Saving returns nothing if there are too many for one command.
+  std::optional<std::string> save_flights() const;
+  void restore_flights(const std::string& saved);
+
   std::size_t in_flight(Millis now);
   // When a message that is not visible now becomes so; see ReadyList::next_due().
   std::optional<Millis> next_available(Millis now);

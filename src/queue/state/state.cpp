@@ -2,10 +2,13 @@
 
 #include <algorithm>
 
+#include "queue/api/arn.hpp"
+#include "queue/api/shard_name.hpp"
 #include "queue/format/bytes.hpp"
 #include "queue/format/keys.hpp"
 #include "queue/state/authorization.hpp"
 #include "queue/state/name_search.hpp"
+#include "queue/state/relocation.hpp"
 
 namespace canopy::queue {
 
@@ -38,13 +41,38 @@ boost::system::result<Queue*, Error> State::open(const QueueName& name, const Ca
                                                  std::string_view action) {
   Queue* queue = catalogue.find(name, now);
   if (queue == nullptr) {
+    if (auto relocated = relocation_error(tx, name)) return std::move(*relocated);
     Error error = queue_does_not_exist();
     if (!caller.local && name_searches.admit(now))
       error.log_hint = describe_other_locations(reader, name);
     return error;
   }
+  if (frozen.contains(queue->number())) return being_migrated();
   if (auto denied = authorize(*queue, caller, action)) return std::move(*denied);
   return queue;
+}
+
+std::optional<const Queue*> State::find_anywhere(const QueueName& name) {
+  if (is_shard(name)) return nullptr;
+  const Queue* queue = catalogue.find(name, now);
+  if (queue != nullptr || !config.clustered) return queue;
+  return remote.find(name, now);
+}
+
+std::vector<const Queue*> State::local_sources_of(const QueueName& target) {
+  std::vector<const Queue*> sources;
+  const std::string prefix = keys::of_source_prefix(arn_of(target));
+  const auto cursor = reader.range(prefix, keys::after(prefix));
+  for (; cursor->valid(); cursor->next()) {
+    const Queue* source = find(keys::last_number_of(cursor->key()));
+    if (source != nullptr && !is_shard(source->definition.name)) sources.push_back(source);
+  }
+  check(*cursor);
+  return sources;
+}
+
+std::vector<const Queue*> State::sources_of(const QueueName& target) {
+  return config.clustered ? remote.sources_of(target) : local_sources_of(target);
 }
 
 std::optional<Error> State::authorize(const Queue& queue, const Caller& caller,

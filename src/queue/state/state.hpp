@@ -18,6 +18,7 @@
 #include "queue/format/service_record.hpp"
 #include "queue/format/transaction.hpp"
 #include "queue/state/catalogue.hpp"
+#include "queue/state/remote_queues.hpp"
 #include "queue/state/waiters.hpp"
 #include "store/key_value_store.hpp"
 
@@ -29,6 +30,8 @@ struct MachineConfig {
   std::uint64_t cell = 0;  // names this machine to others
   SecretKey fresh_key{};   // for receipt handles, if there is none yet; from the system's entropy
   std::uint64_t seed = 0;  // of message ids; likewise
+  bool clustered = false;  // there may be other partitions
+  bool sharding = false;   // NumberOfShards takes effect
 };
 
 // A request that is answered later, through Host.
@@ -44,6 +47,20 @@ struct State {
   std::optional<Error> authorize(const Queue& queue, const Caller& caller,
                                  std::string_view action) const;
   Queue* find(QueueNumber number) { return catalogue.find(number, now); }
+  // Also looks among the queues of other partitions; see RemoteQueues::find().
+  std::optional<const Queue*> find_anywhere(const QueueName& name);
+  // The queues that send their dead letters to `target`, here and in all partitions.
+  std::vector<const Queue*> local_sources_of(const QueueName& target);
+  std::vector<const Queue*> sources_of(const QueueName& target);
+
+  // What the queue's receipt handles are made with.
+  const SecretKey& handle_key(const Queue& queue) const {
+    const ClusterTraits& traits = queue.definition.cluster;
+    return traits.handle_number != 0 ? traits.handle_key : service.key;
+  }
+  std::uint64_t term_of(const Queue& queue) const {
+    return term + queue.definition.cluster.term_offset;
+  }
 
   // Time as the machine sees it: it never goes back.
   void advance(Millis to) { now = std::max(now, to); }
@@ -72,6 +89,8 @@ struct State {
   const store::Reader& reader;
   Transaction tx;
   Catalogue catalogue;
+  RemoteQueues remote{config.limits, reader};
+  std::set<QueueNumber> frozen;  // in the last step of a migration
   ServiceRecord service;
   Waiters waiters;
   Random random;
