@@ -222,14 +222,20 @@ RocksStore::RocksStore(const std::string& directory, const RocksOptions& wanted)
       listener_(std::make_shared<Listener>(*resumer_)) {
   rocksdb::Options options = options_for(wanted);
   options.listeners.push_back(listener_);
-  std::error_code failed;
-  const fs::space_info disk = fs::space(fs::path(directory).parent_path(), failed);
-  configure_layout(options, failed ? 0 : disk.capacity);
-  if (!fs::exists(directory, failed) && !failed) make_store(directory, options, wanted.owner);
-  if (!fs::exists(directory + "/CURRENT", failed))
-    throw Damage(directory + "/CURRENT", "is missing");
-  open(directory, options);
-  check_owner(*db_, directory, wanted.owner);
+  if (wanted.use_remote_files) {
+    configure_layout(options, 0);
+    wanted.use_remote_files(options);
+    open(directory, options);
+  } else {
+    std::error_code failed;
+    const fs::space_info disk = fs::space(fs::path(directory).parent_path(), failed);
+    configure_layout(options, failed ? 0 : disk.capacity);
+    if (!fs::exists(directory, failed) && !failed) make_store(directory, options, wanted.owner);
+    if (!fs::exists(directory + "/CURRENT", failed))
+      throw Damage(directory + "/CURRENT", "is missing");
+    open(directory, options);
+    check_owner(*db_, directory, wanted.owner);
+  }
   rocksdb::Status status = get_index(*db_, {}, applied_);
   if (!status.ok()) throw Damage(directory, status.ToString());
   listener_->reached(applied_);

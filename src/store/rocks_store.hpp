@@ -35,6 +35,9 @@ struct RocksOptions {
   int open_files_max = 256;
   // Told, on any thread, why the background work fails; an empty text: it works again.
   std::function<void(const std::string& problem)> on_problem = [](const std::string&) {};
+  // If set, the files are not on this machine: the function supplies their Env, and the caller
+  // ensures that they are this store's.
+  std::function<void(rocksdb::Options& options)> use_remote_files = {};
 };
 
 class RocksStore final : public KeyValueStore {

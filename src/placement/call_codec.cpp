@@ -1,0 +1,56 @@
+#include "placement/call_codec.hpp"
+
+namespace canopy::placement {
+
+namespace {
+enum class Kind : std::uint8_t { call = 1, result, error, cancel, give_back };
+}  // namespace
+
+std::string encode_call(std::uint64_t id, const queue::PartitionId& partition,
+                        const queue::Caller& caller, const queue::Action& action) {
+  return queue::pack(Kind::call, id, partition, caller, action);
+}
+
+std::string encode_answer(std::uint64_t id, const queue::Outcome& outcome) {
+  return outcome ? queue::pack(Kind::result, id, *outcome)
+                 : queue::pack(Kind::error, id, outcome.error());
+}
+
+std::string encode_cancel(std::uint64_t id) { return queue::pack(Kind::cancel, id); }
+
+std::string encode_give_back(const GiveBack& back) {
+  return queue::pack(Kind::give_back, 0U, back);
+}
+
+Forwarded decode_forwarded(const Buffer& message) {
+  queue::Unpacker read(message);
+  Kind kind{};
+  Forwarded decoded;
+  read(kind);
+  read(decoded.id);
+  switch (kind) {
+    case Kind::call: {
+      auto& call = decoded.content.emplace<ForwardedCall>();
+      read(call.partition);
+      read(call.caller);
+      read(call.action);
+      if (!read.ok()) decoded.content.emplace<UnknownCall>();
+      return decoded;
+    }
+    case Kind::result: read(*decoded.content.emplace<queue::Outcome>()); break;
+    case Kind::error: {
+      queue::Error error;
+      read(error);
+      if (error.code > queue::ErrorCode::unsupported_operation)
+        error.code = queue::ErrorCode::internal_failure;
+      decoded.content.emplace<queue::Outcome>(std::move(error));
+      break;
+    }
+    case Kind::cancel: decoded.content.emplace<Cancel>(); break;
+    case Kind::give_back: read(decoded.content.emplace<GiveBack>()); break;
+  }
+  if (!read.ok()) decoded.content.emplace<std::monostate>();
+  return decoded;
+}
+
+}  // namespace canopy::placement

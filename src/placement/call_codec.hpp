@@ -1,0 +1,37 @@
+// The messages by which gateways forward calls: a kind, the call's number, and packed content
+// (queue/format/archive.hpp). Pure functions.
+#pragma once
+
+#include "queue/format/partition_ops.hpp"
+
+namespace canopy::placement {
+
+struct ForwardedCall {
+  queue::PartitionId partition;
+  queue::Caller caller;
+  queue::Action action;
+};
+struct GiveBack {
+  queue::PartitionId partition;
+  queue::QueueName queue;
+  std::vector<std::string> handles;
+};
+struct Cancel {};
+struct UnknownCall {};  // of a later version
+
+struct Forwarded {
+  std::uint64_t id = 0;
+  std::variant<std::monostate, ForwardedCall, queue::Outcome, Cancel, GiveBack, UnknownCall>
+      content;
+};
+
+std::string encode_call(std::uint64_t id, const queue::PartitionId& partition,
+                        const queue::Caller& caller, const queue::Action& action);
+std::string encode_answer(std::uint64_t id, const queue::Outcome& outcome);
+std::string encode_cancel(std::uint64_t id);
+std::string encode_give_back(const GiveBack& back);
+
+// The content is empty if the message is malformed.
+Forwarded decode_forwarded(const Buffer& message);
+
+}  // namespace canopy::placement

@@ -1,0 +1,195 @@
+#include "postgres/pool.hpp"
+
+#include "net/clock.hpp"
+#include "net/log.hpp"
+#include "net/thread.hpp"
+#include "postgres/schema.hpp"
+#include "queue/format/archive.hpp"
+
+namespace canopy::postgres {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr Duration poll_interval = milliseconds(250);
+constexpr Duration handover_time_max = std::chrono::seconds(5);
+constexpr Duration outage_max = std::chrono::minutes(2);  // then partitions are closed
+constexpr milliseconds clock_error_max{2000};
+
+placement::GatewayAddress address_from(std::string_view bytes) {
+  return queue::unpack<placement::GatewayAddress>(Buffer::copy_of(bytes))
+      .value_or(placement::GatewayAddress());
+}
+
+}  // namespace
+
+Pool::Pool(PoolOptions options, PoolCounters& counters, Events events)
+    : options_(std::move(options)),
+      counters_(counters),
+      events_(std::move(events)),
+      database_(options_.url, client_name(options_.self.id)),
+      writer_(options_, database_, counters, [this] { wake(); }),
+      ownership_(options_.self.id),
+      thread_(std::async(std::launch::async, [this] { run(); })) {}
+
+Pool::~Pool() {
+  leave();
+  if (thread_.wait_for(handover_time_max) != std::future_status::ready) database_.close();
+  thread_.wait();
+}
+
+void Pool::leave() {
+  leaving_ = true;
+  wake();
+}
+
+void Pool::set_zone(const std::string& zone) {
+  const std::lock_guard lock(mutex_);
+  zone_ = zone;
+}
+
+void Pool::set_reachable(std::set<placement::GatewayId> gateways) {
+  const std::lock_guard lock(mutex_);
+  reachable_ = std::move(gateways);
+}
+
+std::map<std::uint32_t, std::uint64_t> Pool::stored_bytes() {
+  const Rows rows = database_.run("SELECT part, sum(size)::bigint FROM canopy.file GROUP BY part");
+  std::map<std::uint32_t, std::uint64_t> bytes;
+  for (int row = 0; row < rows.size(); ++row)
+    bytes[static_cast<std::uint32_t>(rows.number(row, 0))] = rows.number(row, 1);
+  return bytes;
+}
+
+void Pool::wake() {
+  {
+    const std::lock_guard lock(mutex_);
+    awake_ = true;
+  }
+  woken_.notify_one();
+}
+
+void Pool::wait_until(MonoTime time) {
+  std::unique_lock lock(mutex_);
+  woken_.wait_for(lock, time - net::mono_now(), [this] { return awake_; });
+  awake_ = false;
+}
+
+void Pool::run() {
+  net::begin_serving_thread("canopy-pool");
+  MonoTime next_poll;
+  bool has_left = false;
+  while (!leaving_ || (connection_ && !(has_left && writer_.tenures().empty()))) {
+    try {
+      if (!connection_) connect();
+      const bool wrote = writer_.write(*connection_);
+      if (net::mono_now() >= next_poll || (leaving_ && !has_left)) {
+        has_left = leaving_;
+        next_poll = net::mono_now() + std::min(poll_interval, options_.lease / 6);
+        poll();
+      } else if (!wrote) {
+        wait_until(next_poll);
+      }
+    } catch (const Error& error) {
+      fail(error);
+      next_poll = net::mono_now() + poll_interval;
+      while (!leaving_ && net::mono_now() < next_poll) wait_until(next_poll);
+    }
+  }
+  writer_.abandon(never);
+  database_.close();
+  servers_.clear();
+}
+
+void Pool::connect() {
+  connection_ = database_.connect();
+  if (check_schema(*connection_, options_.allow_unreplicated).uuid != options_.uuid)
+    throw Error("the database has been replaced by another one: check the hosts in its URL");
+  connection_->run("DELETE FROM canopy.gateway WHERE expires < now() - interval '1 minute'");
+  ownership_.restart_timers();
+}
+
+void Pool::fail(const Error& error) {
+  ++counters_.errors;
+  if (connection_) database_.suspect_host();
+  connection_.reset();
+  writer_.doubt_all("the connection failed");
+  writer_.abandon(net::mono_now() - outage_max);
+  if (std::exchange(view_.problem, error.what()) != error.what())
+    log::error("pool {} is unavailable: {}", options_.name, error.what());
+  events_.updated(view_);
+}
+
+// Returns the gateways that may own partitions.
+std::vector<placement::GatewayAddress> Pool::exchange_presence() {
+  const std::string address = queue::pack(options_.self);
+  const WallTime before = net::wall_now();
+  // The table is unlogged, so this commit waits neither for the disk nor for a standby.
+  const Rows rows = connection_->run(
+      R"(
+    WITH own AS (
+      INSERT INTO canopy.gateway VALUES ($1, $2, $3, $4, now() + $5::int * interval '1ms')
+      ON CONFLICT (id) DO UPDATE SET eligible = excluded.eligible, expires = excluded.expires
+      RETURNING *)
+    SELECT address, eligible, has_store, (extract(epoch FROM now()) * 1000)::bigint
+    FROM (TABLE own UNION ALL SELECT * FROM canopy.gateway WHERE id <> $1 AND expires > now()) live
+    ORDER BY expires)",
+      {options_.self.id, Bytes{address}, !options_.forward_only && !leaving_ && clock_is_right_,
+       options_.has_store, options_.lease / milliseconds(1)});
+  const WallTime server{milliseconds(rows.number(0, 3))};
+  clock_is_right_ = server > before - clock_error_max && server < net::wall_now() + clock_error_max;
+
+  std::vector<placement::GatewayAddress> candidates;
+  view_.gateways.clear();
+  view_.gateways_with_store.clear();
+  for (int row = 0; row < rows.size(); ++row) {
+    const auto& gateway = view_.gateways.emplace_back(address_from(rows.view(row, 0)));
+    if (rows.number(row, 1) != 0) candidates.push_back(gateway);
+    if (rows.number(row, 2) != 0) view_.gateways_with_store.push_back(gateway);
+  }
+  return candidates;
+}
+
+void Pool::read_partitions() {
+  const Rows rows = connection_->run(
+      "SELECT id, epoch, beat, lease_ms, address, halted FROM canopy.part ORDER BY id");
+  view_.partitions.clear();
+  for (int row = 0; row < rows.size(); ++row)
+    view_.partitions.push_back(
+        {static_cast<std::uint32_t>(rows.number(row, 0)), rows.number(row, 1), rows.number(row, 2),
+         milliseconds(rows.number(row, 3)), address_from(rows.view(row, 4)), rows.text(row, 5)});
+}
+
+void Pool::poll() {
+  const auto candidates = exchange_presence();
+  read_partitions();
+  std::unique_lock lock(mutex_);
+  auto plan = ownership_.plan(view_.partitions, candidates, zone_, net::mono_now());
+  std::erase_if(plan.hand_over,
+                [this](const auto& move) { return !reachable_.contains(move.second); });
+  lock.unlock();
+
+  for (const auto& [index, tenure] : writer_.tenures())
+    if (leaving_ || plan.hand_over.contains(index)) tenure->advance(Tenure::Stage::handing_over);
+  servers_.remove_if(
+      [](const auto& server) { return server.wait_for(Duration()) == std::future_status::ready; });
+  // A fast clock would expire messages early.
+  if (clock_is_right_ && !plan.claim.empty()) {
+    for (const auto& claimed : writer_.claim(*connection_, plan.claim))
+      servers_.push_back(std::async(std::launch::async, [this, tenure = claimed.second] {
+        events_.serve(tenure);
+        tenure->advance(Tenure::Stage::released);
+      }));
+    read_partitions();
+  }
+
+  const std::string problem = clock_is_right_ ? ""
+                                              : "this gateway's clock differs from the database's "
+                                                "by more than 2 s, so it claims no partitions";
+  if (std::exchange(view_.problem, problem) != problem)
+    log::warn("pool {}: {}", options_.name, problem.empty() ? "available again" : problem);
+  events_.updated(view_);
+}
+
+}  // namespace canopy::postgres

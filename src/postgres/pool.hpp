@@ -1,0 +1,75 @@
+// A gateway's membership in one pool. A thread writes the log, reads who owns which partition,
+// claims this gateway's share, and reconnects after errors. Thread-safe.
+#pragma once
+
+#include <future>
+#include <list>
+#include <set>
+
+#include "postgres/log_writer.hpp"
+
+namespace canopy::postgres {
+
+struct PoolView {
+  std::vector<placement::PartitionState> partitions;
+  std::vector<placement::GatewayAddress> gateways;
+  std::vector<placement::GatewayAddress> gateways_with_store;
+  std::string problem;  // if set, the rest may be outdated
+};
+
+class Pool {
+ public:
+  struct Events {
+    // Called on the pool's thread, four times a second.
+    std::function<void(const PoolView& view)> updated;
+    // Called on a thread of its own. It serves the partition while the tenure is serving, and
+    // the partition is released when it returns.
+    std::function<void(const std::shared_ptr<Tenure>& tenure)> serve;
+  };
+
+  Pool(PoolOptions options, PoolCounters& counters, Events events);
+  // Waits up to five seconds for the handover.
+  ~Pool();
+
+  // Starts to hand all partitions over.
+  void leave();
+  void set_zone(const std::string& zone);
+  // Partitions are rebalanced only to gateways that calls can be forwarded to.
+  void set_reachable(std::set<placement::GatewayId> gateways);
+  // The size of each partition's files. Throws Error.
+  std::map<std::uint32_t, std::uint64_t> stored_bytes();
+
+ private:
+  void run();
+  void connect();
+  void poll();
+  std::vector<placement::GatewayAddress> exchange_presence();
+  void read_partitions();
+  void fail(const Error& error);
+  void wake();
+  void wait_until(MonoTime time);
+
+  const PoolOptions options_;
+  PoolCounters& counters_;
+  const Events events_;
+  Database database_;
+  std::atomic<bool> leaving_ = false;
+
+  std::mutex mutex_;
+  std::condition_variable woken_;
+  bool awake_ = false;
+  std::string zone_;
+  std::set<placement::GatewayId> reachable_;
+
+  // Of the pool's thread.
+  std::unique_ptr<Connection> connection_;
+  LogWriter writer_;
+  placement::Ownership ownership_;
+  PoolView view_;
+  bool clock_is_right_ = true;
+  std::list<std::future<void>> servers_;
+
+  std::future<void> thread_;
+};
+
+}  // namespace canopy::postgres
