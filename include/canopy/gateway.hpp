@@ -4,8 +4,9 @@
 //   canopy::Gateway gateway(node, {.listen = "127.0.0.1:9324", .allow_anonymous = true});
 //
 // Queues live with the node: on its data directory, where a message is synced
-// before it is acknowledged, or in memory if it has none. The gateway has threads
-// of its own and serves from its construction on, whatever the overlay does.
+// before it is acknowledged, or in memory if it has none. GatewayOptions::storage puts them in
+// PostgreSQL instead. The gateway has threads of its own and serves from its construction on,
+// whatever the overlay does.
 //
 // Thread-safe, but for construction and destruction. One gateway a node. It may
 // outlive the Node; the data directory is free when both are gone.
@@ -26,11 +27,12 @@
 #include <canopy/inspect.hpp>
 #include <canopy/node.hpp>
 #include <canopy/queue_limits.hpp>
+#include <canopy/storage_options.hpp>
 
 namespace canopy {
 
 namespace detail {
-class Bridges;
+class BridgeSet;
 class GatewayCore;
 }  // namespace detail
 
@@ -93,6 +95,8 @@ struct GatewayOptions {
   std::vector<std::string> trusted_proxies = {};
   // Origins of the web pages that may call the gateway, or "*".
   std::vector<std::string> cors_origins = {};
+
+  StorageOptions storage = {};
 };
 
 class Gateway {
@@ -175,12 +179,12 @@ class Gateway {
   detail::GatewayCore& core() const noexcept { return *core_; }
 
  private:
-  std::shared_ptr<detail::Bridges> bridges() const;
-  static void start_add(const std::shared_ptr<detail::Bridges>& bridges, GroupName group,
+  std::shared_ptr<detail::BridgeSet> bridges() const;
+  static void start_add(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
                         const std::string& queue, detail::Completion<BridgeInfo> done);
-  static void start_remove(const std::shared_ptr<detail::Bridges>& bridges, GroupName group,
+  static void start_remove(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
                            const std::string& queue, detail::Completion<> done);
-  static void start_list(const std::shared_ptr<detail::Bridges>& bridges,
+  static void start_list(const std::shared_ptr<detail::BridgeSet>& bridges,
                          detail::Completion<std::vector<BridgeInfo>> done);
 
   std::unique_ptr<detail::GatewayCore> core_;

@@ -16,6 +16,7 @@ find_package(CLI11 REQUIRED)
 # The CMake package of prometheus-cpp would also require its HTTP server and client.
 find_library(CANOPY_LIBPROMETHEUS prometheus-cpp-core REQUIRED)
 find_package(RocksDB REQUIRED)
+find_package(PostgreSQL REQUIRED)
 find_library(CANOPY_LIBDEFLATE deflate REQUIRED)  # for its hardware-accelerated CRC-32
 
 # Boost is used through its headers only. Asio and JSON are compiled once, in src/net/asio.cpp and

@@ -6,12 +6,12 @@ import re
 import sys
 
 # The layers that implement the public interface and the daemon.
-NODE_LAYERS = ["runtime", "node", "service", "web", "control", "daemon"]
+NODE_LAYERS = ["runtime", "node", "routing", "service", "web", "control", "daemon"]
 
 # The layers of src/, in order: each may include only those before it. raft, cells, topic and
 # placement are still to come.
 LAYERS = ["base", "wire", "pastry", "scribe", "raft", "files", "store", "cells", "queue", "topic",
-          "placement", "net", "gateway", *NODE_LAYERS, "sim"]
+          "placement", "net", "postgres", "gateway", *NODE_LAYERS, "sim"]
 
 # The subfolders of a layer, in order: each may include only those before it. The files directly in
 # the layer's folder come last.
@@ -25,7 +25,7 @@ SUBFOLDERS = {
 
 # Layers that never touch a clock, a socket, a thread or a global random source.
 SANS_IO = [layer for layer in LAYERS
-           if layer not in ("files", "store", "net", "gateway", *NODE_LAYERS)]
+           if layer not in ("files", "store", "net", "postgres", "gateway", *NODE_LAYERS)]
 
 CPP_FOLDERS = ["examples", "include", "src", "tests", "tools"]
 TEXT_FOLDERS = CPP_FOLDERS + ["packaging", "proto", "scripts", ".ci"]

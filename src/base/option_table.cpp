@@ -350,7 +350,7 @@ std::string OptionTable::effective_toml() const {
       if (option->source() == OptionSource::built_in && values == std::vector<std::string>{""})
         values.clear();  // an empty text stands for "not set"
       if (!option->is_number())
-        for (std::string& value : values) value = toml_quoted(value);
+        for (std::string& value : values) value = toml_quoted(option->shown(value));
       if (option->repeatable()) {
         out += fmt::format("{} = [{}]", key, fmt::join(values, ", "));
       } else if (values.empty()) {

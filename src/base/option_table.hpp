@@ -82,6 +82,8 @@ class Option {
     return value_name_ == "FILE" || value_name_ == "DIR" || value_name_ == "SOCKET";
   }
   OptionSource source() const noexcept { return source_; }
+  // A value as it may be printed.
+  std::string shown(const std::string& value) const { return redact_ ? redact_(value) : value; }
   const std::string& default_text() const noexcept { return default_text_; }
   const OptionInputs::Pairs& profile_defaults() const noexcept { return profile_defaults_; }
   // Characters between the values of a list in the environment.
@@ -106,6 +108,7 @@ class Option {
   std::string separators_ = ", ";
   std::string default_text_;
   OptionInputs::Pairs profile_defaults_;  // profile -> text
+  std::string (*redact_)(const std::string&) = nullptr;
   bool in_file_ = true;
   bool in_environment_ = true;
   OptionSource source_ = OptionSource::built_in;
@@ -190,6 +193,12 @@ class TypedOption final : public Option {
     return *this;
   }
 
+  // For a value that may contain a secret.
+  TypedOption& redacted_by(std::string (*redact)(const std::string&)) {
+    redact_ = redact;
+    return *this;
+  }
+
   TypedOption& not_in_file() {
     in_file_ = false;
     return *this;
@@ -237,7 +246,8 @@ class TypedOption final : public Option {
       if (!value) return "'" + text + "' is not allowed: give " + allowed();
       if (out_of_range(*value)) return "'" + text + "' is out of range: give " + allowed();
       if (check_) {
-        if (auto problem = check_(*value)) return "'" + text + "' is not allowed: " + *problem;
+        if (auto problem = check_(*value))
+          return "'" + shown(text) + "' is not allowed: " + *problem;
       }
       values.push_back(std::move(*value));
     }

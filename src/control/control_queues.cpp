@@ -9,6 +9,7 @@
 #include "gateway/queue_url.hpp"
 #include "runtime/entropy.hpp"
 #include "service/gateway_core.hpp"
+#include "service/storage_calls.hpp"
 
 namespace canopy::node {
 
@@ -66,6 +67,28 @@ void ControlQueues::close() {
   mailbag_->close();
 }
 
+std::unique_ptr<QueueRequest> ControlQueues::call_storage(std::string_view command,
+                                                          std::string_view json,
+                                                          const gateway::Identity& who,
+                                                          Handler handler) {
+  auto done = [handler = std::move(handler)](const queue::Outcome& outcome) {
+    if (!outcome)
+      return handler(gateway::write_failure(gateway::Protocol::json,
+                                            gateway::failure_of(outcome.error()), {}));
+    const Buffer& body = std::get<queue::ExtensionResult>(*outcome).bodies.at(0);
+    handler({200, gateway::plain_json_type, {}, {}, std::string(body.view())});
+  };
+  auto action = storage_call(
+      command, json,
+      gateway_.core().shared().options.local_place(who.region, who.caller.account, origin_));
+  if (!action) {
+    done(action.error());
+    return nullptr;
+  }
+  return std::make_unique<QueueRequest>(
+      mailbag_, *service_, gateway::Work{who.caller, std::move(*action), {}}, std::move(done));
+}
+
 std::unique_ptr<QueueRequest> ControlQueues::call(const control::QueueCall& request,
                                                   std::string_view json, Handler handler) {
   if (const auto problem = problem_of(request)) {
@@ -77,6 +100,8 @@ std::unique_ptr<QueueRequest> ControlQueues::call(const control::QueueCall& requ
   const gateway::Identity owner{queue::Caller::local_root(account), request.region().empty()
                                                                         ? usual_.default_region
                                                                         : request.region()};
+  if (constexpr std::string_view storage = "Storage."; request.action().starts_with(storage))
+    return call_storage(request.action().substr(storage.size()), json, owner, std::move(handler));
   auto taken = front_.take_call(request.action(), json, owner, origin_);
   if (const auto* answer = std::get_if<gateway::Answer>(&taken)) {
     handler(*answer);

@@ -61,6 +61,9 @@ class ControlQueues {
   void close();
 
  private:
+  std::unique_ptr<QueueRequest> call_storage(std::string_view command, std::string_view json,
+                                             const gateway::Identity& who, Handler handler);
+
   Gateway& gateway_;
   gateway::Service* service_;
   const gateway::AccessRules& usual_;

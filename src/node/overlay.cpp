@@ -208,6 +208,10 @@ void Overlay::superseded(PeerRef by) {
 // --- net::LinkEvents ---
 
 void Overlay::received(PeerRef from, wire::Message message) {
+  if (auto* data = std::get_if<wire::GatewayData>(&message)) {
+    if (gateway_receiver_) gateway_receiver_(peers_[from], std::move(data->body));
+    return;
+  }
   if (hold_namesake(from, message)) return;
   peer_.receive(from, std::move(message));
   after_input();

@@ -81,6 +81,13 @@ class Overlay final : private wire::Env,
   FoundingStep first_step() const noexcept { return arrival_.first(); }
   TimerQueue& timers() noexcept { return timers_; }
 
+  // Best-effort messages between gateways. The receiver is called on the overlay's thread.
+  using GatewayReceiver = std::function<void(const PeerDescriptor& from, Buffer data)>;
+  void set_gateway_receiver(GatewayReceiver receiver) { gateway_receiver_ = std::move(receiver); }
+  void send_to_gateway(const PeerDescriptor& to, Buffer data) {
+    if (state_ == NodeState::active) send(peers_.intern(to), wire::GatewayData{std::move(data)});
+  }
+
   // --- The operations of the public interface ---
   void start(std::shared_ptr<Operation<>> done);
   void stop(std::shared_ptr<Operation<>> done);
@@ -202,6 +209,7 @@ class Overlay final : private wire::Env,
   const OverlayHooks hooks_;
   std::shared_ptr<Mailbox> mailbox_;
 
+  GatewayReceiver gateway_receiver_;
   PeerTable peers_;
   Random random_;
   TimerQueue timers_;

@@ -123,6 +123,11 @@ queue::Multicast to_multicast(const Message& message) {
 
 }  // namespace
 
+std::optional<queue::QueueName> bridged_queue(const std::string& queue,
+                                              const gateway::Place& place) {
+  return gateway::parse_queue_url(queue, place);
+}
+
 struct Bridges::Bridge {
   Bridge(queue::BridgeName named, const asio::any_io_executor& executor)
       : name(std::move(named)), group{name.group.name, name.group.creator}, timer(executor) {}
@@ -196,7 +201,7 @@ void Bridges::ask(queue::Action action, Then then) {
 
 std::optional<queue::BridgeName> Bridges::name_of(const GroupName& group,
                                                   const std::string& queue) const {
-  auto named = gateway::parse_queue_url(queue, place_);
+  auto named = bridged_queue(queue, place_);
   if (!named) return std::nullopt;
   return queue::BridgeName{std::move(*named),
                            {group.name, group.creator.empty() ? cluster_ : group.creator}};

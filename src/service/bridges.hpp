@@ -33,32 +33,37 @@
 #include "net/log_limit.hpp"
 #include "queue/api/actions.hpp"
 #include "runtime/operation.hpp"
+#include "service/bridge_set.hpp"
 #include "service/bridge_tokens.hpp"
 
 namespace canopy::detail {
 
-class Bridges : public std::enable_shared_from_this<Bridges> {
+// The queue that a bridge's name or URL means.
+std::optional<queue::QueueName> bridged_queue(const std::string& queue,
+                                              const gateway::Place& place);
+
+class Bridges final : public BridgeSet, public std::enable_shared_from_this<Bridges> {
  public:
   // `place` says whose queues are meant by a name, and what their URLs begin with;
   // `cluster` the creator of groups that name none.
   Bridges(NodeRef node, boost::asio::any_io_executor executor, gateway::Service& service,
           gateway::Place place, std::string cluster);
-  ~Bridges();
+  ~Bridges() override;
 
   // What they show from the next join on.
-  void set_tokens(node::BridgeTokens tokens);
+  void set_tokens(node::BridgeTokens tokens) override;
   // Those that there were before this process.
   void resume(const std::vector<queue::Bridge>& known);
 
-  void add(GroupName group, const std::string& queue, Completion<BridgeInfo> done);
-  void remove(GroupName group, const std::string& queue, Completion<> done);
-  void list(Completion<std::vector<BridgeInfo>> done);
+  void add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) override;
+  void remove(GroupName group, const std::string& queue, Completion<> done) override;
+  void list(Completion<std::vector<BridgeInfo>> done) override;
 
   // By all, since construction.
-  BridgeCounts counted() const;
+  BridgeCounts counted() const override;
 
   // The queues are not called from now on, and what waits for them is given up.
-  void stop();
+  void stop() override;
 
  private:
   struct Bridge;

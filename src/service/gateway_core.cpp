@@ -11,43 +11,17 @@
 #include "net/log.hpp"
 #include "node/node_core.hpp"
 #include "queue/api/md5.hpp"
-#include "runtime/entropy.hpp"
 #include "runtime/file_limit.hpp"
 #include "runtime/signal_guard.hpp"
 #include "service/blocking_call.hpp"
+#include "service/cluster_bridges.hpp"
 #include "service/declared_queues.hpp"
 #include "service/gateway_options.hpp"
+#include "service/storage_calls.hpp"
 
 namespace canopy::detail {
 
 namespace {
-
-// Bits of an incarnation that QueueHost needs for itself.
-constexpr unsigned incarnation_shift = 16;
-
-queue::SecretKey fresh_key() {
-  queue::SecretKey key{};
-  for (char& byte : key) byte = static_cast<char>(node::system_entropy());
-  return key;
-}
-
-node::QueueServiceOptions service_options(const NodeCore& node, const GatewayOptions& options) {
-  node::QueueServiceOptions service;
-  service.directory = node.data_directory();
-  // Queues are this peer's alone, whatever cluster it is in.
-  service.owner = {{}, node.identity().store};
-  service.memory_bytes = options.storage_memory_bytes;
-  service.stored_bytes_max = options.queues_in_memory_bytes_max;
-  service.request_bytes_max = options.waiting_bytes_max;
-  service.host.create_on_first_use = options.create_on_first_use;
-  queue::MachineConfig& machine = service.host.machine;
-  machine.limits = node::to_limits(options);
-  machine.origin = {node.identity().id.high64(), node.identity().incarnation << incarnation_shift};
-  machine.cell = machine.origin.peer;
-  machine.fresh_key = fresh_key();
-  machine.seed = node::system_entropy();
-  return service;
-}
 
 void warn_if_no_keys(const gateway::Credentials& credentials, const GatewayOptions& options) {
   if (credentials.empty() && !options.allow_anonymous)
@@ -68,14 +42,17 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
     queue::Md5::require();
     gateway::Credentials credentials = node::read_credentials(options_);
     warn_if_no_keys(credentials, options_);
-    queues_ = std::make_unique<node::Partition>(service_options(*node_, options_));
-    node::declare_queues(*queues_, options_);
+    queues_ = std::make_unique<node::QueueBackend>(node_, executor, options_);
+    if (!queues_->is_clustered()) start_local_queues();
     gateway::HttpOptions http = node::to_http_options(options_);
     http.connections_max = node::fit_connection_limit(http.connections_max, http.threads);
-    server_ = std::make_unique<gateway::HttpServer>(std::move(http),
-                                                    node::to_front_options(options_), *queues_);
+    server_ = std::make_unique<gateway::HttpServer>(
+        std::move(http), node::to_front_options(options_), queues_->service());
     server_->set_credentials(std::move(credentials));
-    build_bridges(std::move(executor));
+    if (queues_->is_clustered())
+      start_cluster(executor);
+    else
+      start_local_bridges(executor);
   } catch (const StartError&) {
     throw;
   } catch (const std::exception& error) {
@@ -87,23 +64,64 @@ GatewayCore::~GatewayCore() {
   bridges_->stop();
   const std::uint64_t refused_by_gateway = shared().refusals.count();
   server_.reset();
-  const auto counted = queues_->queues().counters();
+  queues_->stop();
+  const auto counted = queues_->queue_counters();
   log::info("queues: {} commands were applied in {} batches; {} requests were refused",
             counted.host.commands, counted.host.batches,
             counted.host.refused + counted.refused + refused_by_gateway);
 }
 
-void GatewayCore::build_bridges(boost::asio::any_io_executor executor) {
-  const std::string& account = options_.default_account;
-  bridges_ = std::make_shared<Bridges>(
-      NodeRef(node_, executor), executor, *queues_,
-      shared().options.local_place(options_.default_region, account, url()),
-      node_->identity().cluster);
-  bridges_->set_tokens(
-      node::read_bridge_tokens(options_.bridge_token_files, node_->identity().cluster));
-  const auto known = node::call_and_wait(*queues_, account, queue::ListBridges{});
+node::Extensions GatewayCore::make_extensions(gateway::Service& local) {
+  node::Extensions extensions;
+  if (queues_->is_clustered())
+    extensions[ClusterBridges::extension] =
+        static_cast<ClusterBridges&>(*bridges_).make_extension(local);
+  else
+    extensions[routing::storage_extension] = node::make_local_storage(local, node_->self().name);
+  return extensions;
+}
+
+void GatewayCore::declare(gateway::Service& service) const {
+  node::declare_queues(service, options_);
+}
+
+gateway::Place GatewayCore::default_place() {
+  return shared().options.local_place(options_.default_region, options_.default_account, url());
+}
+
+void GatewayCore::start_local_queues() {
+  routing::ClusterHooks hooks;
+  hooks.declare = std::bind_front(&GatewayCore::declare, this);
+  queues_->start(std::bind_front(&GatewayCore::make_extensions, this), std::move(hooks));
+}
+
+void GatewayCore::start_local_bridges(const boost::asio::any_io_executor& executor) {
+  const std::string& cluster = node_->identity().cluster;
+  const auto bridges = std::make_shared<Bridges>(NodeRef(node_, executor), executor,
+                                                 queues_->service(), default_place(), cluster);
+  bridges->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
+  const auto known =
+      node::call_and_wait(queues_->service(), options_.default_account, queue::ListBridges{});
   if (known.has_error()) throw StartError("the bridges cannot be read: " + known.error().message);
-  bridges_->resume(std::get<queue::ListBridgesResult>(*known).bridges);
+  bridges->resume(std::get<queue::ListBridgesResult>(*known).bridges);
+  bridges_ = bridges;
+}
+
+// Declaring may need other gateways, so it goes on in the background.
+void GatewayCore::start_cluster(const boost::asio::any_io_executor& executor) {
+  if (const std::string problem = node::problem_with_declared_queues(options_, true);
+      !problem.empty())
+    throw StartError(problem);
+  const std::string& cluster = node_->identity().cluster;
+  const auto bridges = std::make_shared<ClusterBridges>(
+      NodeRef(node_, executor), executor, queues_->service(), default_place(), cluster);
+  bridges->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
+  bridges_ = bridges;
+  routing::ClusterHooks hooks;
+  hooks.declare = std::bind_front(&GatewayCore::declare, this);
+  hooks.tick = [bridges] { bridges->reconcile(); };
+  hooks.migrated = [bridges](const queue::QueueName& name) { bridges->reconcile_at(name); };
+  queues_->start(std::bind_front(&GatewayCore::make_extensions, this), std::move(hooks));
 }
 
 std::string GatewayCore::url() const {
@@ -113,7 +131,9 @@ std::string GatewayCore::url() const {
 
 gateway::Shared& GatewayCore::shared() noexcept { return server_->shared(); }
 
-bool GatewayCore::durable() const { return !node_->data_directory().empty(); }
+bool GatewayCore::durable() const {
+  return options_.storage.is_postgres() || !node_->data_directory().empty();
+}
 
 void GatewayCore::reload_credentials() {
   try {
@@ -165,19 +185,19 @@ bool Gateway::drain(std::chrono::milliseconds time_max) { return core_->drain(ti
 
 BridgeCounts Gateway::bridge_counts() const { return core_->bridges()->counted(); }
 std::vector<Counter> Gateway::counters() const { return core_->counters(); }
-std::shared_ptr<detail::Bridges> Gateway::bridges() const { return core_->bridges(); }
+std::shared_ptr<detail::BridgeSet> Gateway::bridges() const { return core_->bridges(); }
 
-void Gateway::start_add(const std::shared_ptr<detail::Bridges>& bridges, GroupName group,
+void Gateway::start_add(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
                         const std::string& queue, detail::Completion<BridgeInfo> done) {
   bridges->add(std::move(group), queue, std::move(done));
 }
 
-void Gateway::start_remove(const std::shared_ptr<detail::Bridges>& bridges, GroupName group,
+void Gateway::start_remove(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
                            const std::string& queue, detail::Completion<> done) {
   bridges->remove(std::move(group), queue, std::move(done));
 }
 
-void Gateway::start_list(const std::shared_ptr<detail::Bridges>& bridges,
+void Gateway::start_list(const std::shared_ptr<detail::BridgeSet>& bridges,
                          detail::Completion<std::vector<BridgeInfo>> done) {
   bridges->list(std::move(done));
 }

@@ -11,7 +11,7 @@
 #include <canopy/gateway.hpp>
 
 #include "service/bridges.hpp"
-#include "service/partition.hpp"
+#include "service/queue_backend.hpp"
 
 namespace canopy::gateway {
 class HttpServer;
@@ -31,25 +31,33 @@ class GatewayCore {
 
   std::string url() const;
   bool durable() const;
-  std::string problem() const { return queues_->problem(); }
+  std::string problem() const { return queues_->service().problem(); }
   void reload_credentials();
   void reload_certificate();
   bool drain(std::chrono::milliseconds time_max);
   std::vector<Counter> counters() const;
-  void with_store(const node::QueueService::UseStore& use) { queues_->queues().with_store(use); }
+  void with_store(const node::QueueService::UseStore& use) {
+    if (queues_->embedded() == nullptr) return use(nullptr);
+    queues_->embedded()->queues().with_store(use);
+  }
 
   // For what asks the queues from within the process.
   gateway::Shared& shared() noexcept;
-  const std::shared_ptr<Bridges>& bridges() const noexcept { return bridges_; }
+  const std::shared_ptr<BridgeSet>& bridges() const noexcept { return bridges_; }
 
  private:
-  void build_bridges(boost::asio::any_io_executor executor);
+  node::Extensions make_extensions(gateway::Service& local);
+  void declare(gateway::Service& service) const;
+  void start_local_queues();
+  void start_local_bridges(const boost::asio::any_io_executor& executor);
+  void start_cluster(const boost::asio::any_io_executor& executor);
+  gateway::Place default_place();
 
   const std::shared_ptr<NodeCore> node_;  // holds the data directory's lock
   const GatewayOptions options_;
-  std::unique_ptr<node::Partition> queues_;
+  std::shared_ptr<BridgeSet> bridges_;  // stops first, but must outlive the partitions
+  std::unique_ptr<node::QueueBackend> queues_;
   std::unique_ptr<gateway::HttpServer> server_;
-  std::shared_ptr<Bridges> bridges_;  // stops first
 };
 
 }  // namespace canopy::detail

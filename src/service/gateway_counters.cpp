@@ -51,7 +51,8 @@ std::vector<Counter> GatewayCore::counters() const {
     all.push_back({"gateway.certificate_expiry", expiry});
   add_actions(all, server_->statistics());
   all.push_back({"gateway.refused", server_->shared().refusals.count()});
-  add_queues(all, queues_->queues().counters());
+  add_queues(all, queues_->queue_counters());
+  for (const Counter& counter : queues_->storage_counters()) all.push_back(counter);
   add_bridges(all, bridges_->counted());
   return all;
 }

@@ -10,6 +10,7 @@
 #include "base/option_value.hpp"
 #include "service/bridge_tokens.hpp"
 #include "service/gateway_settings.hpp"
+#include "service/storage_settings.hpp"
 
 namespace canopy::node {
 
@@ -71,6 +72,7 @@ std::string problem_with_files(const GatewayOptions& options, const std::string&
   try {
     read_credentials(options);
     read_bridge_tokens(options.bridge_token_files, cluster);
+    read_gateway_secret(options.storage);
     gateway::check_tls(to_http_options(options));
     return {};
   } catch (const std::exception& error) {

@@ -13,6 +13,7 @@
 #include "service/bridge_tokens.hpp"
 #include "service/declared_queues.hpp"
 #include "service/gateway_options.hpp"
+#include "service/storage_settings.hpp"
 
 namespace canopy::node {
 namespace {
@@ -90,7 +91,7 @@ std::optional<std::string> useless_flag(const OptionTable& table, const GatewayS
   for (const std::string_view name :
        {"credentials", "allow-anonymous", "account", "region", "queue", "create-on-first-use",
         "bridge-token-file", "gateway-certificate", "gateway-key", "gateway-threads", "public-url",
-        "trusted-proxy", "cors-origin"}) {
+        "trusted-proxy", "cors-origin", "storage", "queue-scope"}) {
     const Option* option = table.find(name);
     CANOPY_ASSERT(option != nullptr);
     if (option->source() == OptionSource::flag)
@@ -163,6 +164,7 @@ void declare_gateway(OptionTable& table, GatewaySettings& settings) {
            "number of HTTP threads; 0 chooses up to four from the number of cores")
       .range(0, 64);
   declare_proxy_and_cors(table, settings.values);
+  declare_storage(table, settings.values.storage);
   table.check([&settings]() -> std::optional<std::string> {
     const GatewayOptions& values = settings.values;
     if (values.certificate_file.empty() == values.key_file.empty()) return std::nullopt;

@@ -24,7 +24,7 @@ class Extension {
 
 using Extensions = std::map<std::string, std::unique_ptr<Extension>>;
 
-// Receives the partition's own queues. Must not wait for calls to other partitions.
+// Receives the partition itself. Must not wait for calls to other partitions.
 using MakeExtensions = std::function<Extensions(gateway::Service& local)>;
 
 class Partition final : public gateway::Service {
@@ -32,8 +32,13 @@ class Partition final : public gateway::Service {
   // Throws StartError.
   explicit Partition(const QueueServiceOptions& options) : queues_(options) {}
 
+  // Extensions go in the order of their names, so one may call those that sort after it.
+  ~Partition() override {
+    for (auto& [name, extension] : extensions_) extension.reset();
+  }
+
   // Call once, before the first ExtensionCall.
-  void start(const MakeExtensions& make) { extensions_ = make(queues_); }
+  void start(const MakeExtensions& make) { extensions_ = make(*this); }
 
   void call(queue::Caller caller, queue::Action action,
             std::shared_ptr<gateway::Call> call) override;

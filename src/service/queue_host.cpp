@@ -12,6 +12,7 @@
 
 #include "base/assert.hpp"
 #include "net/log.hpp"
+#include "queue/api/action_traits.hpp"
 #include "store/damage.hpp"
 
 namespace canopy::node {
@@ -40,21 +41,6 @@ bool takes_room(const queue::Command& command) {
                          queue::command::SendMulticasts>;
       },
       command.body);
-}
-
-// The queue that this action would have made.
-const queue::QueueName* made_by_use(const queue::Action& action) {
-  return std::visit(
-      [](const auto& used) -> const queue::QueueName* {
-        using T = std::decay_t<decltype(used)>;
-        if constexpr (is_one_of<T, queue::SendMessage, queue::SendMessageBatch,
-                                queue::ReceiveMessage, queue::PeekMessage, queue::GetQueueUrl,
-                                queue::GetQueueAttributes>)
-          return &used.queue;
-        else
-          return nullptr;
-      },
-      action);
 }
 
 }  // namespace
@@ -111,6 +97,9 @@ void QueueHost::replay() {
     if (!command)
       throw store::Damage(fmt::format("record {} of the log", index),
                           "is not a command that this version supports");
+    // A migrated queue is loaded from the store, which must have the copied keys by then.
+    if (std::holds_alternative<queue::command::PartitionOp>(command->body)) write();
+    unflushed_bytes_ += record.size();
     machine_->apply(*std::move(command), index, batch_);
     last = index;
     if (++count == batch_commands_max) write();
@@ -165,8 +154,7 @@ bool QueueHost::creates_first(gateway::Ask& request) {
               outcome->error().code == queue::ErrorCode::queue_does_not_exist;
   });
   if (!missing || !ready()) return false;
-  queue::CreateQueue create{*name, {}, {}};
-  if (name->name.ends_with(".fifo")) create.attributes["FifoQueue"] = "true";
+  queue::CreateQueue create = queue::default_creation(*name);
   const queue::Caller caller = request.caller;
   prepare(caller, std::move(create), std::make_shared<FirstUse>(*this, std::move(request)));
   return true;

@@ -13,6 +13,7 @@
 
 #include "net/clock.hpp"
 #include "net/thread.hpp"
+#include "queue/api/action_traits.hpp"
 #include "runtime/signal_guard.hpp"
 #include "store/damage.hpp"
 #include "store/memory_log.hpp"
@@ -34,30 +35,6 @@ constexpr std::uint64_t look_interval_bytes = std::uint64_t{2} << 20;
 // Above this much free space, the store is not asked how much it needs.
 constexpr std::uint64_t room_ample = std::uint64_t{16} << 30;
 
-std::size_t bytes_of(const queue::SendEntry& entry) {
-  std::size_t bytes = entry.body.size();
-  for (const auto& [name, attribute] : entry.attributes)
-    bytes += name.size() + attribute.type.size() + attribute.value.size();
-  return bytes;
-}
-
-std::size_t bytes_of(const queue::Multicast& multicast) {
-  std::size_t bytes = sizeof multicast + multicast.body.size();
-  for (const auto& [key, value] : multicast.headers) bytes += key.size() + value.size();
-  return bytes;
-}
-
-// What a request keeps in memory, roughly.
-std::size_t bytes_of(const queue::Action& action) {
-  std::size_t bytes = sizeof(gateway::Ask);
-  if (const auto* send = std::get_if<queue::SendMessage>(&action)) bytes += bytes_of(send->entry);
-  if (const auto* batch = std::get_if<queue::SendMessageBatch>(&action))
-    for (const queue::SendEntry& entry : batch->entries) bytes += bytes_of(entry);
-  if (const auto* send = std::get_if<queue::SendMulticasts>(&action))
-    for (const queue::Multicast& multicast : send->multicasts) bytes += bytes_of(multicast);
-  return bytes;
-}
-
 }  // namespace
 
 QueueService::QueueService(const QueueServiceOptions& options)
@@ -68,12 +45,13 @@ QueueService::QueueService(const QueueServiceOptions& options)
       host_(options.host) {
   const SignalGuard guard;
   try {
-    host_.start(open(options), [this, options] {
+    const std::function<store::Opened()> reopen = [this, options] {
       // If the volume has disappeared, open() would create an empty store in its place.
       const std::string path = store::store_directory(directory_);
       if (!std::filesystem::exists(path)) throw store::Damage(path, "is missing");
       return open(options);
-    });
+    };
+    host_.start(open(options), options.open_remote ? nullptr : reopen);
   } catch (const store::Damage& damage) {
     throw StartError(damage.what());
   } catch (const boost::system::system_error& error) {
@@ -95,7 +73,7 @@ QueueService::~QueueService() {
 }
 
 store::Opened QueueService::open(const QueueServiceOptions& options) {
-  if (options.directory.empty()) {
+  if (options.directory.empty() && !options.open_remote) {
     auto in_memory = std::make_unique<store::MemoryStore>();
     in_memory_ = in_memory.get();
     return {std::move(in_memory), std::make_unique<store::MemoryLog>(host_, post())};
@@ -110,6 +88,7 @@ store::Opened QueueService::open(const QueueServiceOptions& options) {
     });
   };
   store.store.on_problem({});  // supersedes the reports of a store that was just closed
+  if (options.open_remote) return options.open_remote(std::move(store.store), host_, post());
   return store::open(options.directory, std::move(store), host_, post());
 }
 
@@ -157,7 +136,7 @@ void QueueService::call_all(std::vector<gateway::Ask>& asks) {
 
 // Counts it in if so.
 bool QueueService::fits(Incoming& incoming, const gateway::Ask& ask) {
-  const std::size_t bytes = bytes_of(ask.action);
+  const std::size_t bytes = sizeof ask + queue::payload_bytes(ask.action);
   const bool room = !stopping_ && incoming.requests.size() < requests_max_ &&
                     incoming.request_bytes + bytes <= request_bytes_max_;
   if (room)

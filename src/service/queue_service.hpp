@@ -36,6 +36,9 @@ struct QueueServiceOptions {
   // What waits for the loop.
   std::size_t requests_max = 65'536;
   std::size_t request_bytes_max = std::size_t{64} << 20;
+  // Opens a log and a store that are not on this machine, in place of the directory's.
+  std::function<store::Opened(store::RocksOptions, store::LogEvents&, store::Post)> open_remote =
+      {};
 };
 
 class QueueService final : public gateway::Service {

@@ -30,6 +30,13 @@ Routed from_proto(Reader& reader, const overlay::Routed& from);
 overlay::Relay to_proto(Writer& writer, const Relay& from);
 Relay from_proto(Reader& reader, const overlay::Relay& from);
 
+overlay::GatewayData to_proto(Writer& writer, const GatewayData& from) {
+  writer.body = from.body;
+  return {};
+}
+
+GatewayData from_proto(Reader& reader, const overlay::GatewayData&) { return {reader.body}; }
+
 // --- Bodies of routed messages ---
 
 struct EncodedBody {

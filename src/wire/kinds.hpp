@@ -82,6 +82,7 @@ enum class Kind : std::uint8_t {
   credit = 0x6c,
   publish_held = 0x6d,
   stream_update = 0x6e,
+  gateway_data = 0x7f,  // handled by the gateway
 };
 
 inline constexpr Kind first_scribe_kind = Kind::group_join;
@@ -231,6 +232,9 @@ inline constexpr KindInfo kind_info<CreditRequest>{Kind::credit_request, "Credit
 template <>
 inline constexpr KindInfo kind_info<StreamUpdate>{Kind::stream_update, "StreamUpdate",
                                                   TrafficClass::bulk};
+template <>
+inline constexpr KindInfo kind_info<GatewayData>{Kind::gateway_data, "GatewayData",
+                                                 TrafficClass::bulk};
 // Carried under its own kind, whatever that is.
 template <>
 inline constexpr KindInfo kind_info<OpaqueBody>{Kind::none, "OpaqueBody"};

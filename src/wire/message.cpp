@@ -56,6 +56,7 @@ std::size_t size_of(const std::vector<GroupState>& states) noexcept {
 // intern them.
 std::size_t content_size(const Heartbeat&) noexcept { return 4 * number_bytes; }
 std::size_t content_size(const Probe&) noexcept { return number_bytes; }
+std::size_t content_size(const GatewayData& data) noexcept { return data.body.size(); }
 std::size_t content_size(const ProbeReply&) noexcept { return 2 * number_bytes; }
 std::size_t content_size(const DistanceReport&) noexcept { return number_bytes; }
 std::size_t content_size(const LeafProbe& m) noexcept {

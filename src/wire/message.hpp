@@ -55,6 +55,11 @@ struct Routed {
   std::shared_ptr<const ReceivedBody> received = {};
 };
 
+// Bytes that one gateway sends to another (placement/channel.hpp).
+struct GatewayData {
+  Buffer body = {};
+};
+
 struct Message;
 
 // A message between two peers that do not reach each other, by way of a third one, which
@@ -79,7 +84,7 @@ struct Message
                    LatestPosition, RefillRequest, MulticastAck, AckRequest, ReplicaDigest,
                    AccessUpdate, AccessClaim, GroupChangeReply, MemberWords, PresenceUpdate,
                    LastRequest, LastReply, Reply, ReplyAck, RequestCheck, RequestCancel,
-                   CreditRequest, Credit, PublishHeld, StreamUpdate> {
+                   CreditRequest, Credit, PublishHeld, StreamUpdate, GatewayData> {
   using variant::variant;
   Message();
   Message(const Message&);

@@ -39,7 +39,8 @@ struct LoadPlan {
   unsigned connections = 64;
   unsigned threads = 1;
   std::size_t size = 100;
-  bool fifo = false;      // a message group a connection
+  bool fifo = false;  // a message group a connection
+  unsigned shards = 1;
   bool prefetch = false;  // the next receive goes out together with a delete
 };
 

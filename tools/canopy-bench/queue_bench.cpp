@@ -43,6 +43,7 @@ class Queues {
   Queues(const LoadPlan& plan, unsigned count) : Queues(plan) {
     json::object attributes{{"VisibilityTimeout", visibility_seconds}};
     if (plan.fifo) attributes["FifoQueue"] = "true";
+    if (plan.shards > 1) attributes["NumberOfShards"] = std::to_string(plan.shards);
     for (unsigned i = 0; i < count; ++i) {
       const std::string name =
           fmt::format("canopy-bench-{}-{}{}", ::getpid(), i, plan.fifo ? ".fifo" : "");

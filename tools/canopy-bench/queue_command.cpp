@@ -94,6 +94,7 @@ void add_mode_options(cli::Command command, const Command& options) {
   command.option("--queues", options->settings.queues, "Queues to spread the connections over")
       .range(1, 1'000)
       .show_default();
+  command.option("--shards", options->plan.shards, "NumberOfShards of each queue");
   command.flag("--fifo", options->plan.fifo,
                "FIFO queues, with a message group for each connection; checks the order");
   command

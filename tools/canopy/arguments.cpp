@@ -13,6 +13,7 @@
 #include "base/text.hpp"
 #include "canopy/failure.hpp"
 #include "canopy/header_arguments.hpp"
+#include "canopy/storage_arguments.hpp"
 #include "common/cli.hpp"
 #include "common/whole_number.hpp"
 #include "control/control_path.hpp"
@@ -123,6 +124,11 @@ class Parser {
     add_access();
     queue_.emplace(add("queue", "Work with the queues of the daemon's gateway",
                        [this] { arguments_.command = queue_->command(); }));
+    declare_storage_commands(add("storage", "Show and change where queues are stored",
+                                 [this] {
+                                   arguments_.command = QueueCommand{{}, {}, storage_};
+                                 }),
+                             storage_);
     bridge_.emplace(add("bridge", "Subscribe queues to groups", [this] { finish_bridge(); }));
   }
 
@@ -462,6 +468,7 @@ class Parser {
   MembersCommand members_;
   std::optional<RequestParser> request_;
   std::optional<QueueParser> queue_;
+  StorageAction storage_;
   std::optional<BridgeParser> bridge_;
 };
 

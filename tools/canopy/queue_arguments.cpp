@@ -82,6 +82,7 @@ class QueueParser::Words {
     add_purge();
     add_stats();
     add_remove();
+    add_placement();
     add_call();
   }
 
@@ -116,6 +117,21 @@ class QueueParser::Words {
   }
   static void add_yes(cli::Command command, bool& sure) {
     command.flag("--yes,-y", sure, "Skip the confirmation prompt on a terminal");
+  }
+
+  void add_placement() {
+    const auto add_action = [this](const char* name, const char* help) {
+      cli::Command command = add(name, help, Finish([this, name](QueueCommand& result) {
+                                   result.what.emplace<StorageAction>(storage_).command = name;
+                                 }));
+      add_queue(command, storage_.queue);
+      return command;
+    };
+    add_action("where", "Show the pool, partition and gateway that hold a queue");
+    add_action("migrate", "Move a queue to another pool while it is in use")
+        .option("--to", storage_.pool, "A pool, or peer:NAME for a gateway's embedded store")
+        .required()
+        .value_name("POOL");
   }
 
   void add_list() {
@@ -244,6 +260,7 @@ class QueueParser::Words {
   std::string region_;
   std::vector<std::string> attributes_;
   std::optional<cli::Option> text_;
+  StorageAction storage_;
   QueueList list_;
   QueueCreate create_;
   QueueSend send_;

@@ -72,11 +72,23 @@ struct QueueCallAction {
   std::string parameters = "{}";  // "-": from standard input
 };
 
+// `canopy storage`, `queue where` and `queue migrate`.
+struct StorageAction {
+  std::string command;
+  std::string queue;
+  std::optional<std::string> pool;
+  std::optional<std::string> url;
+  std::optional<std::string> zone;
+  std::optional<std::string> account;
+  std::optional<std::uint64_t> weight;
+  std::optional<std::uint64_t> partitions;
+};
+
 struct QueueCommand {
   std::string account;  // empty: the daemon's
   std::string region;   // likewise
   std::variant<QueueList, QueueCreate, QueueSend, QueueReceive, QueuePeek, QueueDelete, QueuePurge,
-               QueueStats, QueueRemove, QueueCallAction>
+               QueueStats, QueueRemove, QueueCallAction, StorageAction>
       what;
 };
 

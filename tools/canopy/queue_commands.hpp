@@ -15,6 +15,7 @@ int run(QueueClient& queues, const QueuePurge& command);
 int run(QueueClient& queues, const QueueStats& command);
 int run(QueueClient& queues, const QueueRemove& command);
 int run(QueueClient& queues, const QueueCallAction& command);
+int run(QueueClient& queues, const StorageAction& action);
 
 // What the failed part of a batch's answer says first, if it has one.
 std::optional<Failure> failure_in_batch(const QueueClient& queues,

@@ -6,6 +6,7 @@ import { groupsPage } from './groups_page.js';
 import { queuePage } from './queue_page.js';
 import { queuesPage } from './queues_page.js';
 import { ringPage } from './ring_page.js';
+import { storagePage } from './storage_page.js';
 import { topicPage, topicsPage } from './topic_pages.js';
 import { badge, card, empty, field, form, muted, notice, submit } from './widgets.js';
 
@@ -14,6 +15,7 @@ const SECTIONS = new Map([
   ['groups', { list: groupsPage, item: groupPage }],
   ['queues', { list: queuesPage, item: queuePage, needsGateway: true }],
   ['topics', { list: topicsPage, item: topicPage, needsGateway: true }],
+  ['storage', { list: storagePage, needsGateway: true }],
 ]);
 
 const main = document.querySelector('main');

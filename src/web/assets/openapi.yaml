@@ -167,6 +167,56 @@ paths:
           description: Up to 1,000 queues.
           content: {application/json: {schema: {$ref: "#/components/schemas/Queues"}}}
         default: *error
+  /v1/placement:
+    get:
+      operationId: getPlacement
+      summary: Show the pool, partition and owner of each shard of a queue
+      x-right: read
+      parameters:
+        - {name: queue, in: query, required: true, description: Name or URL, schema: {type: string}}
+      responses:
+        "200": {description: The places., content: {application/json: {schema: {type: object}}}}
+        default: *error
+  /v1/storage:
+    get:
+      operationId: getStorage
+      summary: List the pools, partitions and pinned accounts
+      x-right: read
+      responses:
+        "200": {description: The lists., content: {application/json: {schema: {type: object}}}}
+        default: *error
+  /v1/storage/{name}:
+    post:
+      operationId: changeStorage
+      summary: Start a storage command, or ask for its progress
+      description: >
+        A command returns the number of its job. Pass that to the command `job` until `finished`
+        is true or the job's error is returned.
+      x-right: admin
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+            enum: [add, weight, zone, pin, unpin, drain, rm, rebuild, migrate, job]
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                pool: {type: string}
+                url: {type: string}
+                weight: {type: integer}
+                partitions: {type: integer}
+                zone: {type: string}
+                account: {type: string}
+                queue: {type: string}
+                job: {type: integer}
+      responses:
+        "200": {description: The job., content: {application/json: {schema: {type: object}}}}
+        default: *error
   /v1/gateway/{name}:
     post:
       operationId: callGateway

@@ -3,6 +3,7 @@ import { gateway } from './api.js';
 import { depthChart, sampleQueues } from './depth_chart.js';
 import { div, html, update } from './dom.js';
 import { count, duration, parseArn, plural } from './format.js';
+import { placementCard } from './storage_page.js';
 import {
   badge, card, confirmAction, empty, field, form, heading, legend, link, loading, messageView,
   muted, needsRight, notice, poll, report, stats, submit,
@@ -102,5 +103,6 @@ export function queuePage({ name: arn, status, signal }) {
     errors, outcome, progress, summary,
     card('Depth', chart, legend({ visible: 'good', 'in flight': 'info', delayed: 'warn' })),
     admin ? div('columns', peekCard(queue), sendCard(queue))
-      : card('Messages', needsRight('admin'))];
+      : card('Messages', needsRight('admin')),
+    placementCard(queue, signal)];
 }

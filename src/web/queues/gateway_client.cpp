@@ -7,6 +7,7 @@
 #include "net/clock.hpp"
 #include "runtime/entropy.hpp"
 #include "service/gateway_core.hpp"
+#include "service/storage_calls.hpp"
 
 namespace canopy::web {
 namespace {
@@ -55,6 +56,18 @@ void GatewayClient::call(std::string_view action, std::string_view parameters,
   submit(std::move(work.caller), std::move(work.action), action_timeout,
          [this, reply = std::move(work.reply), done = std::move(done)](
              const queue::Outcome& outcome) { done(from_answer(front_.finish(reply, outcome))); });
+}
+
+void GatewayClient::call_storage(std::string_view command, std::string_view parameters,
+                                 std::function<void(const queue::Outcome&)> done) {
+  const auto& defaults = shared_.options.access;
+  auto action =
+      node::storage_call(command, parameters,
+                         shared_.options.local_place(defaults.default_region,
+                                                     defaults.default_account, gateway_.url()));
+  if (!action) return done(action.error());
+  submit(queue::Caller::local_root(defaults.default_account), std::move(*action), action_timeout,
+         std::move(done));
 }
 
 void GatewayClient::survey(SurveyHandler done) {

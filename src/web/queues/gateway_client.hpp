@@ -31,6 +31,10 @@ class GatewayClient : public std::enable_shared_from_this<GatewayClient> {
   void call(std::string_view action, std::string_view parameters, const gateway::Identity& owner,
             std::function<void(Response)> done);
 
+  // Runs a command of routing/storage_commands.hpp. A result has one body, in JSON.
+  void call_storage(std::string_view command, std::string_view parameters,
+                    std::function<void(const queue::Outcome&)> done);
+
   // Concurrent callers share one survey, and a large one is reused for a second.
   void survey(SurveyHandler done);
 

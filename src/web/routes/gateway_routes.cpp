@@ -1,6 +1,7 @@
-// The routes through which the console reaches queues and topics.
+// The routes through which the console reaches queues, topics and their storage.
 #include <algorithm>
 
+#include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 
 #include "base/text.hpp"
@@ -42,7 +43,42 @@ Result queues_result(const queue::Survey& survey) {
   return {json::object{{"queues", std::move(queues)}, {"complete", survey.complete}}};
 }
 
+void run_storage_command(Exchange& exchange, std::string_view command,
+                         std::string_view parameters) {
+  exchange.query.refuse_unknown();
+  required_gateway(exchange.backend)
+      .call_storage(
+          command, parameters.empty() ? "{}" : parameters,
+          [session = exchange.session](const queue::Outcome& outcome) {
+            if (outcome)
+              return session->respond(Response{
+                  200, "application/json",
+                  std::string(std::get<queue::ExtensionResult>(*outcome).bodies.at(0).view())});
+            const queue::Error error = outcome.error();
+            switch (error.code) {
+              case queue::ErrorCode::service_unavailable:
+                return session->respond(failure(503, "unavailable", error.message));
+              case queue::ErrorCode::queue_does_not_exist:
+              case queue::ErrorCode::resource_not_found:
+                return session->respond(failure(404, "not_found", error.message));
+              default: return session->respond(InvalidRequest(error.message).result());
+            }
+          });
+}
+
 }  // namespace
+
+void get_storage(Exchange& exchange) { run_storage_command(exchange, "ls", {}); }
+
+void get_placement(Exchange& exchange) {
+  const auto queue = exchange.query.text("queue");
+  if (!queue) exchange.query.refuse("queue", "is required");
+  run_storage_command(exchange, "where", json::serialize(json::object{{"queue", *queue}}));
+}
+
+void post_storage_command(Exchange& exchange) {
+  run_storage_command(exchange, exchange.name, exchange.session->request().body);
+}
 
 void get_queues(Exchange& exchange) {
   exchange.query.refuse_unknown();

@@ -61,6 +61,9 @@ void get_tree(Exchange& exchange);
 
 // gateway_routes.cpp
 void get_queues(Exchange& exchange);
+void get_storage(Exchange& exchange);
+void get_placement(Exchange& exchange);
+void post_storage_command(Exchange& exchange);
 void post_gateway_action(Exchange& exchange);
 
 // console_routes.cpp

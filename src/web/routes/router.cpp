@@ -37,6 +37,9 @@ constexpr HttpRoute http_routes[] = {
     {"POST", "/v1/groups/{name}/requests", RouteKind::api, Rights::publish, post_request},
     {"GET", "/v1/ws", RouteKind::stream, Rights::none, get_websocket},  // checks each command
     {"GET", "/v1/queues", RouteKind::api, Rights::read, get_queues},
+    {"GET", "/v1/placement", RouteKind::api, Rights::read, get_placement},
+    {"GET", "/v1/storage", RouteKind::api, Rights::read, get_storage},
+    {"POST", "/v1/storage/{name}", RouteKind::api, Rights::admin, post_storage_command},
     {"POST", "/v1/gateway/{name}", RouteKind::api, Rights::admin, post_gateway_action},
 };
 

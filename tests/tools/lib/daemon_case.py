@@ -37,6 +37,8 @@ def start(folder, *arguments):
 def add_daemon(ring, arguments):
     daemon = ring.add(1, arguments)
     ring.wait_for(daemon.has_announced_its_address, UP_TIMEOUT_S, "the daemon to listen")
+    if "--join" not in arguments:
+        ring.wait_for(lambda: ring.peers_seen_by(daemon), UP_TIMEOUT_S, "the daemon to be active")
     return daemon
 
 

@@ -1,0 +1,62 @@
+// A gateway's part in serving the queues of a cluster: it assembles routing, connects it to the
+// node and to PostgreSQL, and opens and closes the partitions that the gateway comes to own.
+// Thread-safe, except for the constructor, start(), stop() and the destructor.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include <canopy/gateway.hpp>
+
+#include "gateway/service.hpp"
+#include "queue/api/limits.hpp"
+#include "store/recovery.hpp"
+
+namespace canopy::routing {
+
+// The ExtensionCall of storage_commands.hpp.
+inline constexpr const char* storage_extension = "storage";
+
+using OpenStore = std::function<store::Opened(store::RocksOptions, store::LogEvents&, store::Post)>;
+
+struct ClusterHooks {
+  // Opens a partition in PostgreSQL, on a thread that also releases the result. May throw.
+  std::function<std::shared_ptr<gateway::Service>(std::uint64_t epoch, OpenStore open)>
+      open_partition;
+  // The embedded store, if there is one, and a number that changes with its list of queues.
+  gateway::Service* embedded = nullptr;
+  std::function<std::uint64_t()> embedded_version;
+  // Creates what the configuration declares. It is repeated while it throws, and clients wait.
+  std::function<void(gateway::Service& service)> declare;
+  // A migration that this gateway drove has ended. Must not block.
+  std::function<void(const queue::QueueName& name)> migrated;
+  // Called once a second. Must not block.
+  std::function<void()> tick;
+};
+
+class Cluster final : public gateway::Service {
+ public:
+  // Creates or checks the database's schema. Throws StartError.
+  Cluster(const std::shared_ptr<detail::NodeCore>& node,
+          const boost::asio::any_io_executor& executor, const GatewayOptions& options,
+          const queue::Limits& limits, const std::string& secret);
+  ~Cluster() override;
+
+  void start(ClusterHooks hooks);
+  // Hands the partitions over. Later calls are accepted, but never answered.
+  void stop();
+
+  void call(queue::Caller caller, queue::Action action,
+            std::shared_ptr<gateway::Call> call) override;
+  void cancelled(const std::shared_ptr<gateway::Call>& call) override;
+  void give_back(queue::QueueName queue, std::vector<std::string> receipt_handles) override;
+  std::string problem() const override;
+
+  std::vector<Counter> counters() const;
+
+ private:
+  class Assembly;
+  std::unique_ptr<Assembly> assembly_;
+};
+
+}  // namespace canopy::routing

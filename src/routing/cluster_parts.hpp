@@ -1,0 +1,29 @@
+// The objects that make up routing in one gateway, for those that coordinate them.
+#pragma once
+
+#include "routing/catalogue.hpp"
+#include "routing/migrator.hpp"
+#include "routing/placement_group.hpp"
+#include "routing/pool_set.hpp"
+#include "routing/ring_directory.hpp"
+
+namespace canopy::routing {
+
+struct ClusterParts {
+  Directory& directory() { return catalogue ? static_cast<Directory&>(*catalogue) : *ring; }
+
+  GatewayAddress self;
+  Loop loop;
+  LocalPartitions local{loop};
+  std::optional<Forwarder> forwarder;
+  std::optional<Dispatcher> dispatcher;
+  std::optional<RingDirectory> ring;  // without PostgreSQL; with it, the next three
+  std::optional<postgres::CatalogueTables> tables;
+  std::optional<PoolSet> pools;
+  std::optional<Catalogue> catalogue;
+  std::optional<Locator> locator;
+  std::optional<PlacementGroup> group;
+  std::optional<Migrator> migrator;
+};
+
+}  // namespace canopy::routing

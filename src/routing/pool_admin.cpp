@@ -1,0 +1,278 @@
+#include "routing/pool_admin.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "net/log.hpp"
+#include "postgres/schema.hpp"
+#include "queue/api/shard_name.hpp"
+
+namespace canopy::routing {
+
+namespace {
+
+constexpr std::size_t pools_max = 64;
+
+void no_progress(std::uint64_t /*done*/, std::uint64_t /*total*/) {}
+
+void check_new_pool(const std::string& name, const std::string& url) {
+  const auto is_allowed = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
+  };
+  if (name.empty() || name.size() > 64 || !std::ranges::all_of(name, is_allowed))
+    throw CommandFailed(
+        "A pool's name has 1 to 64 letters, digits, dots, hyphens and underscores.");
+  if (const auto problem = postgres::problem_with_url(url))
+    throw CommandFailed("Invalid URL: " + *problem + '.');
+  if (const postgres::Settings settings = postgres::parse_url(url);
+      settings.contains("password") || settings.contains("sslpassword"))
+    throw CommandFailed(
+        "A pool's URL is stored in the catalogue, so it must not contain a password. Put it in "
+        "each gateway's ~/.pgpass or PGPASSFILE.");
+}
+
+}  // namespace
+
+postgres::CatalogueTables& PoolAdmin::tables() {
+  if (!parts_.tables)
+    throw CommandFailed("Pools need PostgreSQL: start the gateways with --storage URL.");
+  return *parts_.tables;
+}
+
+placement::Pools PoolAdmin::current_pools() {
+  placement::Pools pools = parts_.tables ? tables().pools() : placement::Pools();
+  parts_.loop.run([&] {
+    if (parts_.catalogue) parts_.catalogue->set_pools(pools);
+    pools = parts_.directory().pools();
+  });
+  std::erase_if(pools.by_name, [](const auto& entry) { return entry.second.removed; });
+  return pools;
+}
+
+placement::PoolInfo PoolAdmin::require(const std::string& pool) {
+  const placement::Pools pools = current_pools();
+  if (!pools.by_name.contains(pool))
+    throw CommandFailed(
+        {ErrorCode::resource_not_found,
+         fmt::format("There is no pool '{}'. `canopy storage ls` lists the pools.", pool)});
+  return pools.by_name.at(pool);
+}
+
+void PoolAdmin::require_database(const std::string& pool) {
+  const placement::PoolInfo info = require(pool);
+  if (placement::is_embedded(pool))
+    throw CommandFailed("An embedded store has no weight, zone or pinned accounts.");
+  if (pool == placement::first_pool) tables().add_pool(pool, info);  // its row is optional
+}
+
+void PoolAdmin::require_unpinned(const std::string& pool) {
+  for (const auto& [account, pinned] : current_pools().pins)
+    if (pinned == pool)
+      throw CommandFailed(fmt::format(
+          "The account {} is pinned to the pool {}. Pin it elsewhere or unpin it first.", account,
+          pool));
+}
+
+void PoolAdmin::require_empty(const std::string& pool) {
+  for (std::uint32_t index = require(pool).partitions; index-- > 0;) {
+    const op::NamePage page = parts_.migrator->list({pool, index});
+    if (!page.names.empty())
+      throw CommandFailed(fmt::format(
+          "The pool {0} still holds data, such as '{1}'. Move it with `canopy storage drain {0}`.",
+          pool, page.names.front().name.name));
+    if (page.has_arrivals || page.has_exports)
+      throw CommandFailed(fmt::format(
+          "The pool {} still holds data that is on its way to or from another pool. Try again.",
+          pool));
+  }
+}
+
+bool PoolAdmin::is_available(const PartitionId& partition) {
+  bool available = false;
+  parts_.loop.run([&] { available = parts_.dispatcher->is_available(partition); });
+  return available;
+}
+
+void PoolAdmin::seal(const std::string& pool, bool sealed) {
+  if (placement::is_embedded(pool)) return;  // new queues are never placed there
+  for (std::uint32_t index = require(pool).partitions; index-- > 0;)
+    parts_.migrator->perform({pool, index}, {}, op::Seal{sealed});
+}
+
+// Gateways read the list of pools twice a second, and their listings cover only those they know.
+void PoolAdmin::let_gateways_catch_up() {
+  current_pools();
+  parts_.loop.pause(std::chrono::seconds(1));
+}
+
+void PoolAdmin::add(const std::string& name, placement::PoolInfo pool) {
+  postgres::CatalogueTables& catalogue = tables();
+  check_new_pool(name, pool.url);
+  placement::Pools known = current_pools();
+  known.by_name[placement::first_pool].uuid = parts_.pools->first().uuid;
+  if (known.by_name.contains(name) && known.by_name[name].url != pool.url)
+    throw CommandFailed(fmt::format("The pool {} already exists, with another URL.", name));
+  if (known.by_name.size() >= pools_max)
+    throw CommandFailed(fmt::format("There can be at most {} pools.", pools_max));
+  postgres::Database database(pool.url, postgres::client_name(parts_.self.id) + " setup");
+  const auto identity = postgres::create_schema(*database.connect(),
+                                                known.by_name.contains(name) ? 0 : pool.partitions,
+                                                parts_.pools->first().allow_unreplicated);
+  for (const auto& [other, info] : known.by_name)
+    if (other != name && info.uuid == identity.uuid)
+      throw CommandFailed(fmt::format("That database is the pool {}, or a copy of it.", other));
+  pool.uuid = identity.uuid;
+  pool.partitions = identity.partitions;
+  const std::uint32_t weight = std::exchange(pool.weight, 0);
+  catalogue.add_pool(name, pool);
+  let_gateways_catch_up();
+  seal(name, false);
+  Registered existing;
+  for (std::uint32_t index = 0; index < pool.partitions; ++index) enter({name, index}, existing);
+  set_weight(name, weight);
+}
+
+void PoolAdmin::set_weight(const std::string& pool, std::uint32_t weight) {
+  require_database(pool);
+  tables().set_weight(pool, weight);
+  current_pools();
+}
+
+void PoolAdmin::set_zone(const std::string& pool, const std::string& zone) {
+  require_database(pool);
+  tables().set_zone(pool, zone);
+  current_pools();
+}
+
+void PoolAdmin::pin(const queue::AccountId& account, const std::string& pool) {
+  if (!pool.empty()) require_database(pool);
+  tables().pin(account, pool);
+  current_pools();
+}
+
+void PoolAdmin::remove(const std::string& pool) {
+  const placement::PoolInfo info = require(pool);
+  // A gateway that is gone for good cannot be asked. Its queues return if it does.
+  const bool is_lost = placement::is_embedded(pool) && !is_available({pool, 0});
+  if (!is_lost) require_empty(pool);
+  if (pool == placement::first_pool)
+    throw CommandFailed(
+        "The pool default holds the catalogue, so it can be drained but not removed.");
+  if (parts_.ring) {
+    if (!is_lost) throw CommandFailed("That gateway is running. Stop it first.");
+    return parts_.loop.run([&] { parts_.group->publish(RemovalNotice{pool}); });
+  }
+  require_unpinned(pool);
+  if (!is_lost) {
+    try {
+      tables().set_weight(pool, 0);
+      seal(pool, true);
+      require_empty(pool);
+      // The pool's redirects and decisions must no longer be needed.
+      if (rebuild(no_progress).has_arrivals)
+        throw CommandFailed("A migration is under way. Try again when it has ended.");
+    } catch (const CommandFailed&) {
+      seal(pool, false);
+      tables().set_weight(pool, info.weight);
+      throw;
+    }
+  }
+  tables().remove_pool(pool);
+  let_gateways_catch_up();
+}
+
+PoolAdmin::Moved PoolAdmin::migrate(const QueueName& name, const std::string& pool,
+                                    const Migrator::Progress& progress) {
+  const std::uint64_t shards = parts_.migrator->locate(name).definition.read_shards();
+  if (placement::is_embedded(pool)) {
+    if (!is_available({pool, 0}))
+      throw CommandFailed(fmt::format("{} is not a running gateway with --data.", pool));
+    if (parts_.tables && tables().add_pool(pool, {})) let_gateways_catch_up();
+  }
+  const std::uint32_t partitions = require(pool).partitions;
+  Moved moved;
+  placement::Penalties taken;
+  for (std::uint64_t shard = 0; shard < (parts_.tables ? shards : 1); ++shard) {
+    const QueueName part = queue::shard_name(name, shard);
+    const PartitionId source = parts_.migrator->locate(part).partition;
+    const PartitionId target =
+        source.pool == pool ? source : placement::partition_in(pool, partitions, part, taken);
+    ++taken[target];
+    if (source == target) continue;
+    moved = {moved.queues + 1, std::max(moved.longest_pause,
+                                        parts_.migrator->migrate(part, source, target, progress))};
+  }
+  return moved;
+}
+
+PoolAdmin::Moved PoolAdmin::drain(const std::string& pool, const Migrator::Progress& progress) {
+  const std::uint32_t partitions = require(pool).partitions;
+  require_unpinned(pool);
+  placement::Pools others = tables().pools();
+  others.by_name.erase(pool);
+  if (!others.choose({}))
+    throw CommandFailed("No other pool has a weight above 0. Add one with `canopy storage add`.");
+  if (!placement::is_embedded(pool)) set_weight(pool, 0);
+
+  std::vector<std::pair<QueueName, PartitionId>> queues;
+  for (std::uint32_t index = 0; index < partitions; ++index)
+    for (const op::NameInfo& info : parts_.migrator->list({pool, index}).names)
+      queues.emplace_back(info.name, PartitionId{pool, index});
+  Moved moved;
+  for (const auto& [name, source] : queues) {
+    progress(moved.queues, queues.size());
+    try {
+      const Duration paused =
+          parts_.migrator->migrate(name, source, others.choose(name).value(), no_progress);
+      moved = {moved.queues + 1, std::max(moved.longest_pause, paused)};
+    } catch (const CommandFailed& failure) {
+      if (failure.code == ErrorCode::queue_does_not_exist) continue;
+      throw CommandFailed(
+          {failure.code, fmt::format("Moved {} of {}, and stopped at '{}': {}", moved.queues,
+                                     queues.size(), name.name, failure.what())});
+    }
+  }
+  return moved;
+}
+
+void PoolAdmin::enter(const PartitionId& partition, Registered& result) {
+  const op::NamePage page = parts_.migrator->list(partition);
+  result.has_arrivals |= page.has_arrivals;
+  for (const op::NameInfo& info : page.names) {
+    ++result.entries;
+    const auto entry = tables().find(info.name);
+    if (entry && entry->partition == partition) continue;
+    if (tables().propose(info.name, {partition, info.generation}).partition != partition)
+      result.conflicts.insert(info.name);
+  }
+}
+
+PoolAdmin::Registered PoolAdmin::rebuild(const Migrator::Progress& progress) {
+  tables();
+  const placement::Pools pools = current_pools();
+  Registered result;
+  std::uint64_t done = 0;
+  for (const auto& [name, pool] : pools.by_name) {
+    progress(done++, pools.by_name.size());
+    for (std::uint32_t index = 0; index < pool.partitions; ++index) enter({name, index}, result);
+  }
+  return result;
+}
+
+void PoolAdmin::register_embedded_store() {
+  const PartitionId own = placement::embedded_partition(parts_.self.peer.name);
+  if (parts_.migrator->list(own).names.empty()) return;
+  tables().add_pool(own.pool, {});
+  current_pools();
+  Registered result;
+  enter(own, result);
+  for (const QueueName& twin : result.conflicts)
+    log::warn(
+        "the queue {} exists both in this gateway's embedded store and elsewhere: this gateway "
+        "serves its own until you empty and delete it",
+        twin.name);
+  parts_.loop.run([&] { parts_.catalogue->set_twins(result.conflicts); });
+}
+
+}  // namespace canopy::routing

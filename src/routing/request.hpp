@@ -1,0 +1,67 @@
+// A call on its way to a partition, and helpers for its outcome.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "gateway/service.hpp"
+#include "placement/ownership.hpp"
+#include "placement/pools.hpp"
+
+namespace canopy::routing {
+
+namespace op = queue::op;
+using placement::GatewayAddress;
+using placement::GatewayId;
+using queue::ErrorCode;
+using queue::Home;
+using queue::Outcome;
+using queue::PartitionId;
+using queue::QueueName;
+
+struct Request {
+  queue::Caller caller;
+  queue::Action action;
+  std::shared_ptr<gateway::Call> client = {};  // only asked whether it is cancelled
+  bool repeatable = false;                     // after an unknown outcome
+  std::vector<queue::Action> prelude = {};     // facts that the partition needs for it
+  MonoTime started = {};
+};
+using RequestPtr = std::shared_ptr<const Request>;
+
+// Called exactly once, possibly within the call that takes it.
+using Reply = std::function<void(Outcome)>;
+
+RequestPtr operation(const QueueName& queue, const op::Any& what);
+
+// The queue that an action is about. It is null for listings and move tasks.
+const QueueName* queue_of(const queue::Action& action);
+QueueName* queue_of(queue::Action& action);
+
+bool failed_with(const Outcome& outcome, ErrorCode code);
+std::vector<std::string> receipt_handles(const Outcome& outcome);
+std::string to_string(const PartitionId& partition);
+
+// Calls `start` for each index, and then `done` with all outcomes in that order.
+void gather(std::size_t count, const std::function<void(std::size_t, Reply)>& start,
+            std::function<void(std::vector<Outcome>)> done);
+// Null if all succeeded.
+const Outcome* first_failure(const std::vector<Outcome>& outcomes);
+
+// A gateway::Call that runs a function, on whichever thread completes it.
+std::shared_ptr<gateway::Call> make_call(Reply reply, std::shared_ptr<gateway::Call> client = {});
+
+// Stands for a client that routing itself can cancel.
+class Cancellation final : public gateway::Call {
+ public:
+  bool cancelled() const noexcept override { return cancelled_; }
+  void done(Outcome /*outcome*/) override {}
+  void cancel() { cancelled_ = true; }
+
+ private:
+  std::atomic<bool> cancelled_ = false;
+};
+
+}  // namespace canopy::routing

@@ -1,0 +1,169 @@
+#include "routing/storage_commands.hpp"
+
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+#include <fmt/format.h>
+
+#include "base/text.hpp"
+#include "queue/api/arn.hpp"
+#include "queue/api/shard_name.hpp"
+#include "routing/storage_report.hpp"
+
+namespace canopy::routing {
+
+namespace json = boost::json;
+
+namespace {
+
+constexpr unsigned commands_waiting_max = 64;
+constexpr std::size_t jobs_kept_max = 64;
+constexpr std::uint32_t weight_max = 1'000'000;
+constexpr std::uint32_t pool_partitions_max = 256;
+
+std::string text_member(const json::object& parameters, const char* name, bool required = true) {
+  constexpr std::size_t bytes_max = 4096;
+  const json::value* value = parameters.if_contains(name);
+  if (value == nullptr && !required) return {};
+  const json::string* text = value != nullptr ? value->if_string() : nullptr;
+  if (text == nullptr || text->size() > bytes_max ||
+      std::ranges::any_of(*text, [](unsigned char c) { return c < ' '; }))
+    throw CommandFailed(fmt::format(
+        "'{}' must be a string of at most {} bytes, without control characters.", name, bytes_max));
+  return std::string(*text);
+}
+
+std::uint32_t number_member(const json::object& parameters, const char* name, std::uint32_t max,
+                            std::optional<std::uint32_t> otherwise = {}) {
+  const json::value* value = parameters.if_contains(name);
+  if (value == nullptr && otherwise) return *otherwise;
+  if (value == nullptr || !value->is_int64() || value->get_int64() < 0 || value->get_int64() > max)
+    throw CommandFailed(fmt::format("'{}' must be an integer from 0 to {}.", name, max));
+  return static_cast<std::uint32_t>(value->get_int64());
+}
+
+Outcome json_reply(const json::object& result) { return op::packed_reply(json::serialize(result)); }
+
+Outcome or_failure(const std::function<Outcome()>& run) {
+  try {
+    return run();
+  } catch (const CommandFailed& failure) {
+    return queue::Error{failure.code, failure.what()};
+  } catch (const std::exception& error) {
+    return queue::Error{ErrorCode::service_unavailable, error.what()};
+  }
+}
+
+json::object describe_move(const std::string& pool, const PoolAdmin::Moved& moved) {
+  return {{"pool", pool},
+          {"moved", moved.queues},
+          {"pause_ms", moved.longest_pause / std::chrono::milliseconds(1)}};
+}
+
+}  // namespace
+
+void StorageCommands::call(const queue::ExtensionCall& request,
+                           const std::shared_ptr<gateway::Call>& call) {
+  if (waiting_ >= commands_waiting_max)
+    return call->done(queue::unavailable_because("64 storage commands are waiting"));
+  ++waiting_;
+  commands_thread_.post([this, request, call] {
+    --waiting_;
+    if (!call->cancelled()) call->done(or_failure([&] { return execute(request); }));
+  });
+}
+
+Outcome StorageCommands::execute(const queue::ExtensionCall& request) {
+  const json::object parameters = json::parse(request.body.view()).as_object();
+  const std::string command = text_member(parameters, "command");
+  if (command == "ls") return json_reply(report_storage(parts_));
+  if (command == "where") return json_reply(report_queue(parts_, request.queue));
+  if (command == "job") return report_job(number_member(parameters, "job", UINT32_MAX));
+  return start_job(plan(command, request.queue, parameters));
+}
+
+StorageCommands::Work StorageCommands::plan(const std::string& command, const QueueName& name,
+                                            const json::object& parameters) {
+  const auto simply = [&parameters](auto change) -> Work {
+    return [change, parameters](const Migrator::Progress&) {
+      change();
+      return parameters;
+    };
+  };
+  if (command == "rebuild") {
+    return [this](const Migrator::Progress& progress) {
+      const PoolAdmin::Registered result = admin_.rebuild(progress);
+      json::array conflicts;
+      for (const QueueName& conflict : result.conflicts)
+        conflicts.emplace_back(queue::arn_of(conflict));
+      return json::object{{"entries", result.entries}, {"conflicts", conflicts}};
+    };
+  }
+  if (command == "pin" || command == "unpin") {
+    const std::string account = text_member(parameters, "account");
+    if (!queue::is_account_id(account)) throw CommandFailed("An account id has twelve digits.");
+    return simply([this, account, pool = command == "pin" ? text_member(parameters, "pool") : ""] {
+      admin_.pin(account, pool);
+    });
+  }
+  const std::string pool = text_member(parameters, "pool");
+  if (command == "add") {
+    const placement::PoolInfo info{text_member(parameters, "url"),
+                                   {},
+                                   number_member(parameters, "partitions", pool_partitions_max, 0),
+                                   number_member(parameters, "weight", weight_max, 1),
+                                   text_member(parameters, "zone", false)};
+    return simply([this, pool, info] { admin_.add(pool, info); });
+  }
+  if (command == "weight")
+    return simply([this, pool, weight = number_member(parameters, "weight", weight_max)] {
+      admin_.set_weight(pool, weight);
+    });
+  if (command == "zone")
+    return simply(
+        [this, pool, zone = text_member(parameters, "zone")] { admin_.set_zone(pool, zone); });
+  if (command == "rm") return simply([this, pool] { admin_.remove(pool); });
+  if (command == "drain")
+    return [this, pool](const Migrator::Progress& progress) {
+      return describe_move(pool, admin_.drain(pool, progress));
+    };
+  if (command == "migrate")
+    return [this, name, pool](const Migrator::Progress& progress) {
+      return describe_move(pool, admin_.migrate(name, pool, progress));
+    };
+  throw CommandFailed(fmt::format("There is no storage command '{}'.", command));
+}
+
+Outcome StorageCommands::start_job(Work work) {
+  const std::lock_guard lock(mutex_);
+  if (jobs_.size() >= jobs_kept_max) {
+    if (!jobs_.begin()->second.outcome)
+      return queue::unavailable_because("64 storage jobs are waiting");
+    jobs_.erase(jobs_.begin());
+  }
+  const std::uint64_t id = jobs_.empty() ? 1 : jobs_.rbegin()->first + 1;
+  jobs_thread_.post([this, &job = jobs_[id], work = std::move(work)] {
+    const auto progress = [&](std::uint64_t done, std::uint64_t total) {
+      const std::lock_guard updating(mutex_);
+      job = {done, total, {}};
+    };
+    Outcome outcome = or_failure([&] {
+      return json_reply({{"finished", true}, {"result", work(progress)}});
+    });
+    const std::lock_guard finishing(mutex_);
+    job.outcome = std::move(outcome);
+  });
+  return json_reply({{"job", id}, {"finished", false}});
+}
+
+Outcome StorageCommands::report_job(std::uint64_t id) {
+  const std::lock_guard lock(mutex_);
+  const auto found = jobs_.find(id);
+  if (found == jobs_.end())
+    return queue::Error{ErrorCode::resource_not_found,
+                        "This gateway has no such job among its last 64."};
+  const Job& job = found->second;
+  return job.outcome.value_or(
+      json_reply({{"finished", false}, {"done", job.done}, {"total", job.total}}));
+}
+
+}  // namespace canopy::routing

@@ -1,0 +1,78 @@
+#!/usr/bin/env python3
+"""--queue-scope ring: embedded queues that every gateway serves."""
+import pathlib
+import sys
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
+from cluster_case import RingCase, arn_of, redrive_to  # noqa: E402
+
+
+class QueueScope(RingCase):
+    def test_queues_are_local_by_default(self):
+        a, b = self.start("a", arguments=[]), self.start("b", arguments=[])
+        a.create("q")
+        self.assertEqual(b.error_of("ReceiveMessage", "q"), "QueueDoesNotExist")
+        self.assertEqual(a.where("q")["pool"], "peer:a")
+        self.assertIn("peer:a", a.cli("storage", "ls"))
+        self.assertIn("--queue-scope", a.cli("queue", "migrate", "q", "--to", "peer:b", status=1))
+
+    def test_every_gateway_serves_every_queue(self):
+        a, b = self.start("a", "--queue", "dead"), self.start("b", "--queue", "dead")
+        b.create("jobs", RedrivePolicy=redrive_to("dead"))
+        self.assertEqual([b.where(name)["owner"] for name in a.names()], ["a", "b"])
+        a.send("jobs", "poison")
+        self.assertEqual([len(a.receive("jobs", VisibilityTimeout=0)) for _ in range(2)], [1, 0])
+        self.wait(lambda: b.depth("dead") == 1)
+        a.cli("queue", "migrate", "dead", "--to", "peer:b")
+        self.assertEqual((a.where("dead")["owner"], a.take_all("dead")), ("b", ["poison"]))
+        b.call("DeleteQueue", "jobs")
+        self.assertEqual(a.error_of("ReceiveMessage", "jobs"), "QueueDoesNotExist")
+
+        with ThreadPoolExecutor() as threads:
+            for name in map(str, range(10)):
+                list(threads.map(lambda gateway: gateway.create(name), (a, b)))
+                self.assertEqual(a.where(name)["owner"], b.where(name)["owner"])
+
+    def test_an_absent_home_gives_503_until_it_is_removed(self):
+        a, b = self.start("a", data=True), self.start("b")
+        b.create("remote")
+        b.kill()
+        homes = a.data / "queue-homes"
+        self.wait(lambda: homes.exists() and b"remote" in homes.read_bytes())
+        a.restart()
+        self.wait(a.is_ready)
+        self.assertEqual(a.names(), ["remote"])
+        with ThreadPoolExecutor() as threads:
+            codes = threads.map(lambda action: a.error_of(action, QueueName="remote"),
+                                ["GetQueueUrl", "CreateQueue"])
+            self.assertEqual(set(codes), {"ServiceUnavailable"})
+        a.cli("storage", "rm", "peer:b")
+        a.create("remote")
+        self.assertEqual(a.where("remote")["owner"], "a")
+
+    def test_twins_stay_with_their_gateways(self):
+        a = self.start("a", "--queue", "q")
+        b = self.start("b", "--queue", "q", data=True, arguments=[])
+        b.send("q", "of b")
+        b.stop()
+        b = self.start("b", data=True)
+        self.wait(lambda: b.query("storage", "ls")["twins"] == [arn_of("q")])
+        self.assertEqual((a.take_all("q"), b.take_all("q")), ([], ["of b"]))
+        b.call("DeleteQueue", "q")
+        self.assertEqual(b.where("q")["owner"], "a")
+
+    def test_only_gateways_with_the_same_secret_share_queues(self):
+        for name, secret in (("a", "k" * 20), ("b", f"\ufeff {'k' * 20}\r\n\r\n"), ("c", "x" * 20)):
+            (self.folder / name).write_text(secret)
+            self.start(name, "--gateway-secret-file", self.folder / name)
+        a, b, c = self.gateways.values()
+        a.create("q")
+        self.assertEqual((b.names(), c.names()), (["q"], []))
+        self.assertTrue(a.says("--gateway-secret-file"))
+
+
+if __name__ == "__main__":
+    unittest.main()
