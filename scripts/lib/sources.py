@@ -18,8 +18,9 @@ LAYERS = ["base", "wire", "pastry", "scribe", "raft", "files", "store", "cells",
 SUBFOLDERS = {
     "scribe": ["common", "state", "flow", "members", "tree", "order", "root", "publish", "request"],
     "queue": ["text", "api", "policy", "validation", "format", "state", "handlers"],
-    "node": ["disk", "bootstrap", "convert", "subscriptions"],
     "web": ["transport", "access", "pubsub", "queues", "metrics", "routes"],
+    "net": ["tls"],
+    "node": ["disk", "bootstrap", "diagnostics", "convert", "subscriptions"],
     "sim": ["topology", "engine", "model", "check", "scenario", "fuzz", "experiments"],
 }
 

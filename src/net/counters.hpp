@@ -55,11 +55,13 @@ struct LinkCounters {
   std::uint64_t lost = 0;        // links that broke
   std::uint64_t stalled = 0;     // links given up because the peer reads nothing
   std::uint64_t idle_closed = 0;
+  std::uint64_t foreign_clusters = 0;  // handshakes with peers of another cluster
 
   // At the moment.
   std::size_t links = 0;       // established
   std::size_t handshakes = 0;  // accepted, not agreed yet
   std::size_t peers = 0;       // dialled, linked or remembered as failing
+  std::size_t encrypted = 0;   // established links that use TLS
   std::size_t queued_messages = 0;
   std::size_t queued_bytes = 0;
 };

@@ -8,6 +8,7 @@
 
 #include "base/assert.hpp"
 #include "net/clock.hpp"
+#include "net/tls/session.hpp"
 
 namespace canopy::net {
 
@@ -38,12 +39,63 @@ FrameStream::FrameStream(Socket socket, std::shared_ptr<StreamPool> pool,
   socket_.non_blocking(true, ignored);
 }
 
+FrameStream::~FrameStream() = default;
+
 void FrameStream::close() {
   if (!open_) return;
   open_ = false;
   error_code ignored;
   socket_.close(ignored);
   batch_.reset();
+}
+
+// --- TLS ---
+
+void FrameStream::connect_tls(std::shared_ptr<const TlsCredentials> credentials) {
+  write_state_ = WriteState::writing;
+  tls_ = std::make_unique<TlsSession>(std::move(credentials), socket_.native_handle(),
+                                      TlsSession::Role::client);
+  asio::post(socket_.get_executor(), [this, self = shared_from_this()] { handshake_turn(); });
+}
+
+void FrameStream::accept_tls(std::shared_ptr<const TlsCredentials> credentials) {
+  write_state_ = WriteState::writing;
+  socket_.async_wait(Socket::wait_read, [this, self = shared_from_this(),
+                                         credentials = std::move(credentials)](error_code error) {
+    if (!open_) return;
+    char first = 0;
+    socket_.receive(asio::buffer(&first, 1), Socket::message_peek, error);
+    if (error == asio::error::would_block) return accept_tls(credentials);
+    if (first != TlsSession::first_byte) return start_frames();
+    tls_ = std::make_unique<TlsSession>(credentials, socket_.native_handle(),
+                                        TlsSession::Role::server);
+    handshake_turn();
+  });
+}
+
+void FrameStream::handshake_turn() {
+  if (!open_) return;
+  using Progress = TlsSession::Progress;
+  const Progress progress = tls_->handshake();
+  if (progress == Progress::done) return start_frames();
+  if (progress == Progress::failed)
+    return end({StreamEnd::Kind::failed, describe_failure("closed during the TLS handshake")});
+  socket_.async_wait(progress == Progress::wants_read ? Socket::wait_read : Socket::wait_write,
+                     [this, self = shared_from_this()](error_code) { handshake_turn(); });
+}
+
+void FrameStream::start_frames() {
+  started_ = true;
+  post_write_turn();
+  post_read_turn();
+}
+
+std::string FrameStream::describe_failure(std::string fallback) const {
+  if (tls_ && tls_->problem()) return "TLS: " + tls_->problem()->text;
+  if (tls_ && tls_->unanswered())
+    return "no answer to the TLS handshake: if that peer has no certificate yet, use --tls-mode "
+           "optional";
+  return fallback;
 }
 
 // --- reading ---
@@ -86,15 +138,16 @@ void FrameStream::read_turn() {
   if (!deliver_parsed()) return;
   const std::span<char> room = parser_.prepare();
   error_code error;
-  const std::size_t size = socket_.read_some(asio::buffer(room.data(), room.size()), error);
+  const std::size_t size = tls_ ? tls_->read_some(room, error)
+                                : socket_.read_some(asio::buffer(room.data(), room.size()), error);
   if (error == asio::error::would_block || error == asio::error::interrupted)
     return wait_readable();
   if (error == asio::error::eof) return end_of_input();
-  if (error) return end({StreamEnd::Kind::failed, error.message()});
+  if (error) return end({StreamEnd::Kind::failed, describe_failure(error.message())});
   stream_counters().bytes_in += size;
   parser_.commit(size);
   if (!deliver_parsed()) return;
-  if (size == room.size())
+  if (size == room.size() || (tls_ && tls_->input_ended()))
     post_read_turn();
   else
     wait_readable();
@@ -184,7 +237,8 @@ void FrameStream::write_turn() {
 bool FrameStream::write_some() {
   while (!batch_->written()) {
     error_code error;
-    const std::size_t size = socket_.write_some(batch_->pieces(), error);
+    const std::size_t size = tls_ ? tls_->write_some(batch_->pieces(), error)
+                                  : socket_.write_some(batch_->pieces(), error);
     if (error == asio::error::would_block || error == asio::error::interrupted) {
       wait_writable();
       return false;

@@ -29,6 +29,9 @@
 
 namespace canopy::net {
 
+class TlsCredentials;
+class TlsSession;
+
 // What streams of one loop share: counters and spare write batches.
 class StreamPool {
  public:
@@ -59,11 +62,14 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   using Socket = boost::asio::generic::stream_protocol::socket;
 
   FrameStream(Socket socket, std::shared_ptr<StreamPool> pool, std::size_t frame_bytes_max);
-  virtual ~FrameStream() = default;
+  virtual ~FrameStream();
   FrameStream(const FrameStream&) = delete;
   FrameStream& operator=(const FrameStream&) = delete;
 
   bool is_open() const noexcept { return open_; }
+
+  // Null on a plain connection.
+  const TlsSession* tls() const noexcept { return tls_.get(); }
 
   // Stops handing over frames, and resumes. A frame being handed over is the
   // last one. Not reading is what slows the other side down.
@@ -90,6 +96,11 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
 
   void start_reading();
 
+  // Alternatives to start_reading(), to be called before flush(). Frames wait for the handshake.
+  // accept_tls() continues without TLS if the other side does not start a TLS handshake.
+  void connect_tls(std::shared_ptr<const TlsCredentials> credentials);
+  void accept_tls(std::shared_ptr<const TlsCredentials> credentials);
+
   // Writes what gather() has once the current turn of the loop is over, so that
   // all that a turn produces leaves together.
   void flush();
@@ -115,6 +126,9 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   };
   static constexpr int frames_per_turn = 512;
 
+  void handshake_turn();
+  void start_frames();
+  std::string describe_failure(std::string fallback) const;
   void wait_readable();
   void read_turn();
   void post_read_turn();
@@ -131,6 +145,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // A concrete executor saves copying a polymorphic one for every read and write.
   Socket::rebind_executor<boost::asio::io_context::executor_type>::other socket_;
   std::shared_ptr<StreamPool> pool_;
+  std::unique_ptr<TlsSession> tls_;
   wire::FrameParser parser_;
   std::unique_ptr<WriteBatch> batch_;
   WriteState write_state_ = WriteState::idle;

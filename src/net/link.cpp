@@ -21,10 +21,15 @@ Link::Link(std::uint64_t number, Side side, boost::asio::ip::tcp::socket socket,
       host_(&host),
       remote_(std::move(remote)) {}
 
-void Link::start(const wire::Hello* hello) {
+void Link::start(const wire::Hello* hello, std::shared_ptr<const TlsCredentials> credentials) {
+  if (!credentials)
+    start_reading();
+  else if (side_ == Side::dialled)
+    connect_tls(std::move(credentials));
+  else
+    accept_tls(std::move(credentials));
   if (hello) send_own(wire::encode(*hello));
-  limit_time(options_.handshake_time_max);
-  start_reading();
+  limit_handshake_time(hello ? hello->check : wire::Check::none);
 }
 
 void Link::establish(const wire::Hello* hello) {
@@ -86,6 +91,7 @@ void Link::on_handshake_frame(const wire::Frame& frame) {
   if (!hello) return refuse_malformed(hello.error().reason);
   state_ = State::deciding;
   pause_reading();
+  if (hello->check == wire::Check::both_ways) limit_handshake_time(hello->check);
   host_->link_hello(*this, std::move(*hello));
 }
 
@@ -162,6 +168,12 @@ void Link::limit_time(Duration time_max) {
     // A link keeps the limit of its handshake while its host decides.
     if (state == state_ || state_ == State::deciding) out_of_time();
   });
+}
+
+// A check in both directions includes a second dial and handshake.
+void Link::limit_handshake_time(wire::Check check) {
+  const Duration time = options_.handshake_time_max;
+  limit_time(check == wire::Check::both_ways ? 2 * time + options_.dial.time_max : time);
 }
 
 void Link::out_of_time() {

@@ -76,7 +76,8 @@ class Link final : public FrameStream {
        std::shared_ptr<StreamPool> pool, const LinkOptions& options, LinkHost& host);
 
   // Of a dialled link: says Hello. Both: wait for the other side's.
-  void start(const wire::Hello* hello);
+  // With credentials, a dialled link uses TLS and an accepted one allows it.
+  void start(const wire::Hello* hello, std::shared_ptr<const TlsCredentials> credentials);
 
   // Agrees; an accepted link needs the Hello to answer with.
   void establish(const wire::Hello* hello);
@@ -122,6 +123,7 @@ class Link final : public FrameStream {
   void send_own(wire::EncodedFrame frame);
   void begin_leaving();
   void limit_time(Duration time_max);
+  void limit_handshake_time(wire::Check check);
   void out_of_time();
   void finish();
 

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -50,6 +52,16 @@ class LinkEvents {
   // Of a link that this side dialled; and with `duplicate_name` when another
   // process, up for longer, has this one's name.
   virtual void rejected(const Rejection& rejection) = 0;
+
+  // An authenticated Hello, before it is compared with Links::self(), which the callee may change.
+  // Returning a refusal ends the handshake.
+  virtual std::optional<wire::HelloReject> screen(const wire::Hello&) { return std::nullopt; }
+
+  // A compatible peer asks for a connectivity check. The callee replies once, now or later.
+  using CheckReply = std::function<void(const wire::HelloReject&)>;
+  virtual void check_requested(const wire::Hello&, const CheckReply& reply) {
+    reply({wire::RejectCode::version, "this peer does not answer checks"});
+  }
 
   // Whether to keep a link that has been idle for long.
   virtual bool wanted(PeerRef peer) = 0;

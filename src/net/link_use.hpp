@@ -11,6 +11,7 @@
 #include "base/peer.hpp"
 #include "base/time.hpp"
 #include "wire/group_dictionary.hpp"
+#include "wire/hello.hpp"
 #include "wire/message.hpp"
 
 namespace canopy::net {
@@ -22,10 +23,18 @@ struct PeerEntry;
 using SeedDone =
     std::function<void(boost::system::error_code error, PeerRef peer, std::string_view text)>;
 
+// A dial to whichever peer is at an address.
+struct AddressDial {
+  SeedDone done = {};
+  // Receives the other side's refusal, just before `done` reports it as an error.
+  std::function<void(const wire::HelloReject&)> refused = {};
+  wire::Check check = wire::Check::none;  // a check always ends in a refusal
+};
+
 struct LinkUse {
   PeerEntry* entry = nullptr;  // while dialling: the peer wanted; then the one at the other end
   PeerRef peer;                // the descriptor that the Hello gave
-  SeedDone seed_done;          // the link is dialled to whoever is there
+  AddressDial request;         // the link is dialled to whoever is there
   PeerEntry* challenged = nullptr;  // waits until this peer answers or does not
   bool handshake_counted = false;
   bool given_up = false;            // for want of progress

@@ -88,6 +88,11 @@ void Links::set_self(wire::Hello self) {
   self_ = std::move(self);
 }
 
+void Links::use_tls(std::shared_ptr<const TlsCredentials> credentials, bool required) {
+  tls_.configure(std::move(credentials), required);
+  asio::post(io_, guarded([this] { recheck_certificates(false); }));
+}
+
 // --- sending ---
 
 void Links::send(PeerRef to, wire::Message message) {
@@ -154,6 +159,13 @@ void Links::link_frame(Link& link, const wire::Frame& frame) {
 // --- the end of a link ---
 
 void Links::link_lost(Link& link, const StreamEnd& end) {
+  if (const TlsSession* session = link.tls()) {
+    if (session->problem()) tls_.count(session->problem()->kind);
+    if (session->unanswered() && link.side() == Link::Side::dialled && !shutting_down_) {
+      if (!tls_.required()) return redial_without_tls(link);
+      tls_.count(TlsProblem::Kind::plaintext);
+    }
+  }
   const bool stranger = link.state() != Link::State::established;
   if (stranger && link.side() == Link::Side::accepted) ++counters_.handshakes_failed;
   if (end.kind != StreamEnd::Kind::closed && log_.allow())
@@ -242,6 +254,30 @@ void Links::close_idle(PeerEntry& entry) {
   lose_link(entry, Disconnect::idle);
 }
 
+// The peer may have renewed its certificate since the handshake. Unless the old one is revoked,
+// the link therefore closes without losing messages, and the next handshake decides.
+void Links::recheck_certificates(bool expired_only) {
+  if (!tls_.credentials() || shutting_down_) return;
+  const WallTime now = wall_now();
+  const auto links = links_;
+  for (const auto& [number, link] : links) {
+    const bool established = link->state() == Link::State::established;
+    if (!link->tls() || (!established && link->state() != Link::State::deciding)) continue;
+    if (expired_only && now <= link->tls()->peer_expiry()) continue;
+    const auto problem = tls_.recheck(*link->tls(), now);
+    if (!problem) continue;
+    PeerEntry* entry = link->use.entry;
+    if (problem->kind != TlsProblem::Kind::revoked && entry && entry->link == link) {
+      log::info("closing the TLS link with {}: {}", peers_[link->use.peer].name, problem->text);
+      link->leave();
+      lose_link(*entry, Disconnect::idle);
+    } else {
+      tls_.count(problem->kind);
+      link->fail({StreamEnd::Kind::failed, "TLS: " + problem->text});
+    }
+  }
+}
+
 void Links::sweep_later() {
   if (std::exchange(sweep_armed_, true)) return;
   const Duration shortest = std::min(options_.idle_time_max, options_.stall_time_max);
@@ -253,6 +289,7 @@ void Links::sweep_later() {
 
 void Links::sweep() {
   sweep_armed_ = false;
+  recheck_certificates(true);
   if (const auto suppressed = log_.take_suppressed())
     log::warn("{} more link messages were not logged", suppressed);
   const MonoTime now = mono_now();
@@ -274,6 +311,11 @@ void Links::sweep() {
     link->fail({StreamEnd::Kind::failed, "the peer has stopped reading"});
   }
   if (counters_.links > 0) sweep_later();
+}
+
+PeerRef Links::linked_peer(const Id& id) const {
+  const PeerEntry* entry = book_.linked(id);
+  return entry ? entry->link->use.peer : PeerRef();
 }
 
 bool Links::has_link(PeerRef peer) {
@@ -309,6 +351,7 @@ LinkCounters Links::counters() const {
   if (listener_) counters.accept_errors = listener_->accept_errors();
   counters.peers = book_.size();
   book_.for_each([&](const PeerEntry& entry) {
+    if (entry.link && entry.link->tls()) ++counters.encrypted;
     counters.queued_messages += entry.outbox.messages();
     counters.queued_bytes += entry.outbox.bytes();
   });

@@ -36,6 +36,7 @@
 #include "net/options.hpp"
 #include "net/peer_book.hpp"
 #include "net/tcp_listener.hpp"
+#include "net/tls/policy.hpp"
 #include "wire/env.hpp"
 #include "wire/hello.hpp"
 #include "wire/message.hpp"
@@ -60,6 +61,11 @@ class Links final : private LinkHost {
   void set_self(wire::Hello self);
   const wire::Hello& self() const noexcept { return self_; }
 
+  // Turns TLS on or replaces the credentials, and closes links that they would refuse. Unless TLS
+  // is `required`, plain connections remain possible with peers that lack it.
+  void use_tls(std::shared_ptr<const TlsCredentials> credentials, bool required);
+  const TlsPolicy& tls() const noexcept { return tls_; }
+
   // Hands a message over for sending. Never calls back.
   void send(PeerRef to, wire::Message message);
 
@@ -67,6 +73,11 @@ class Links final : private LinkHost {
   // comes once, never inside this call, unless Links goes before.
   void dial_seed(const Endpoint& seed, SeedDone done);
 
+  // The general form of dial_seed(). It uses the first address that accepts a connection.
+  void dial_address(std::vector<Endpoint> addresses, AddressDial request);
+
+  // The process with this id to which there is a link, if any.
+  PeerRef linked_peer(const Id& id) const;
   bool has_link(PeerRef peer);
   // What waits for the peer; beyond the limits of OutboxLimits the oldest goes.
   std::size_t queued_bytes(PeerRef peer);
@@ -94,19 +105,25 @@ class Links final : private LinkHost {
 
   // Dialling (links_dial.cpp)
   void dial_if_due(PeerEntry& entry);
-  void dialled(PeerEntry& entry, DialResult result);
+  enum class Encryption { if_configured, off };
+  void start_dial(PeerEntry& entry, std::vector<Endpoint> addresses, Encryption encryption);
+  void start_dial(AddressDial request, std::vector<Endpoint> addresses, Encryption encryption);
+  void dialled(PeerEntry& entry, DialResult result, Encryption encryption);
+  void redial_without_tls(Link& link);
   std::vector<Endpoint> addresses_of(const PeerEntry& entry) const;
   void dial_failed(PeerEntry& entry, const std::string& text);
   void retry_later(PeerEntry& entry);
   void wait_to_retry(PeerEntry& entry, Duration pause);
   void retry(PeerEntry& entry);
-  void greet(DialResult result, PeerEntry* wanted, SeedDone seed_done);
+  void greet(DialResult result, PeerEntry* wanted, AddressDial request, Encryption encryption);
   void greeting_failed(Link& link, const boost::system::error_code& error, const std::string& text);
   void accepted(boost::asio::ip::tcp::socket socket);
   std::shared_ptr<Link> make_link(Link::Side side, boost::asio::ip::tcp::socket socket);
 
   // Handshakes (links_handshake.cpp)
   std::optional<wire::HelloReject> refusal_of(const Link& link, const wire::Hello& hello) const;
+  void answer_check(Link& link, wire::Hello hello);
+  bool note_refusal(const Link& link, const wire::HelloReject& reject);
   void refuse_namesake(Link& link, const PeerDescriptor& other);
   void refuse(Link& link, const wire::HelloReject& reject);
   void refuse_quietly(Link& link, const wire::HelloReject& reject);
@@ -129,6 +146,7 @@ class Links final : private LinkHost {
   void erase_if_unused(PeerEntry& entry);
   bool make_room_for_link();
   void close_idle(PeerEntry& entry);
+  void recheck_certificates(bool expired_only);
   void sweep_later();
   void sweep();
   void begin_shutdown();
@@ -149,6 +167,7 @@ class Links final : private LinkHost {
   const LinkOptions options_;
   Random random_;
   LinkCounters counters_;
+  TlsPolicy tls_;
   std::shared_ptr<StreamPool> pool_ = std::make_shared<StreamPool>();
   PeerBook book_;
   Dialer dialer_;

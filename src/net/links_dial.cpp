@@ -68,9 +68,26 @@ void Links::dial_if_due(PeerEntry& entry) {
   if (mono_now() < entry.retry_at) return;  // the timer will
   entry.timer.reset();
   ++counters_.dials;
-  entry.dial = dialer_.start(
-      addresses_of(entry), entry.failures > 0,
-      guarded([this, &entry](DialResult result) { dialled(entry, std::move(result)); }));
+  start_dial(entry, addresses_of(entry), Encryption::if_configured);
+}
+
+void Links::start_dial(PeerEntry& entry, std::vector<Endpoint> addresses, Encryption encryption) {
+  entry.dial = dialer_.start(std::move(addresses), entry.failures > 0,
+                             guarded([this, &entry, encryption](DialResult result) {
+                               dialled(entry, std::move(result), encryption);
+                             }));
+}
+
+void Links::redial_without_tls(Link& link) {
+  if (link.use.request.done)
+    return start_dial(std::exchange(link.use.request, {}), {link.remote()}, Encryption::off);
+  PeerEntry* entry = std::exchange(link.use.entry, nullptr);
+  if (!entry || entry->greeting.get() != &link) return;
+  entry->greeting.reset();
+  if (entry->link)
+    entry->link->wake();
+  else
+    start_dial(*entry, {link.remote()}, Encryption::off);
 }
 
 std::vector<Endpoint> Links::addresses_of(const PeerEntry& entry) const {
@@ -84,11 +101,11 @@ std::vector<Endpoint> Links::addresses_of(const PeerEntry& entry) const {
   return addresses;
 }
 
-void Links::dialled(PeerEntry& entry, DialResult result) {
+void Links::dialled(PeerEntry& entry, DialResult result, Encryption encryption) {
   entry.dial.reset();
   if (result.error) return dial_failed(entry, result.text);
   if (!make_room_for_link()) return dial_failed(entry, "too many links");
-  greet(std::move(result), &entry, nullptr);
+  greet(std::move(result), &entry, {}, encryption);
 }
 
 void Links::dial_failed(PeerEntry& entry, const std::string& text) {
@@ -129,19 +146,23 @@ void Links::retry(PeerEntry& entry) {
     wait_to_retry(entry, remembered);
 }
 
-void Links::greet(DialResult result, PeerEntry* wanted, SeedDone seed_done) {
+void Links::greet(DialResult result, PeerEntry* wanted, AddressDial request,
+                  Encryption encryption) {
   const auto link = make_link(Link::Side::dialled, std::move(result.socket));
   link->use.entry = wanted;
-  link->use.seed_done = std::move(seed_done);
+  wire::Hello hello = self_;
+  hello.check = request.check;
+  if (hello.check != wire::Check::none) hello.version_min = hello.version_max = 0;
+  link->use.request = std::move(request);
   if (wanted) wanted->greeting = link;
-  link->start(&self_);
+  link->start(&hello, encryption == Encryption::off ? nullptr : tls_.credentials());
 }
 
 void Links::greeting_failed(Link& link, const error_code& error, const std::string& text) {
   const std::string full = fmt::format("{}: {}", format_endpoint(link.remote()), text);
-  if (const SeedDone done = std::exchange(link.use.seed_done, nullptr)) {
+  if (const SeedDone done = std::exchange(link.use.request.done, nullptr)) {
     --seeds_dialling_;
-    ++counters_.dials_failed;
+    if (link.use.request.check == wire::Check::none) ++counters_.dials_failed;
     done(error, {}, full);
   }
   PeerEntry* entry = link.use.entry;
@@ -156,9 +177,13 @@ void Links::greeting_failed(Link& link, const error_code& error, const std::stri
 }
 
 void Links::dial_seed(const Endpoint& seed, SeedDone done) {
+  dial_address({seed}, {std::move(done)});
+}
+
+void Links::dial_address(std::vector<Endpoint> addresses, AddressDial request) {
   if (shutting_down_ || seeds_dialling_ >= options_.seeds_max) {
     const errc error = shutting_down_ ? errc::shutting_down : errc::limit;
-    asio::post(io_, guarded([error, done = std::move(done)] {
+    asio::post(io_, guarded([error, done = std::move(request.done)] {
                  const error_code code = error;
                  done(code, {}, code.message());
                }));
@@ -166,11 +191,17 @@ void Links::dial_seed(const Endpoint& seed, SeedDone done) {
   }
   ++seeds_dialling_;
   ++counters_.dials;
-  dialer_.start({seed}, false, guarded([this, done = std::move(done)](DialResult result) {
-                  if (!result.error) return greet(std::move(result), nullptr, done);
+  start_dial(std::move(request), std::move(addresses), Encryption::if_configured);
+}
+
+void Links::start_dial(AddressDial request, std::vector<Endpoint> addresses,
+                       Encryption encryption) {
+  dialer_.start(std::move(addresses), false,
+                guarded([this, encryption, request = std::move(request)](DialResult result) {
+                  if (!result.error) return greet(std::move(result), nullptr, request, encryption);
                   --seeds_dialling_;
                   ++counters_.dials_failed;
-                  done(result.error, {}, result.text);
+                  request.done(result.error, {}, result.text);
                 }));
 }
 
@@ -190,7 +221,7 @@ void Links::accepted(Tcp::socket socket) {
   ++counters_.handshakes;
   const auto link = make_link(Link::Side::accepted, std::move(socket));
   link->use.handshake_counted = true;
-  link->start(nullptr);
+  link->start(nullptr, tls_.credentials());
 }
 
 void Links::end_handshake(Link& link) {

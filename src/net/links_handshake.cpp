@@ -24,6 +24,7 @@ errc errc_of(RejectCode code) {
     case RejectCode::busy: return errc::limit;
     case RejectCode::shutting_down: return errc::shutting_down;
     case RejectCode::malformed: return errc::protocol;
+    case RejectCode::checked:
     case RejectCode::wrong_peer: return errc::unreachable;
     case RejectCode::duplicate_name: return errc::name_conflict;
     case RejectCode::self: return errc::denied;
@@ -43,6 +44,11 @@ HelloReject name_in_use(const PeerDescriptor& holder, const Endpoint& remote) {
 }  // namespace
 
 void Links::link_hello(Link& link, wire::Hello hello) {
+  if (const auto problem = tls_.authenticate(link.tls(), hello.peer.name))
+    return refuse(link, {RejectCode::wrong_peer, problem->text});
+  if (hello.check != wire::Check::none && link.side() == Link::Side::accepted)
+    return answer_check(link, std::move(hello));
+  if (const auto reject = events_.screen(hello)) return refuse(link, *reject);
   link.use.flow_control = (hello.features & self_.features & wire::feature::flow_control) != 0;
   if (const auto reject = refusal_of(link, hello)) return refuse(link, *reject);
   if (hello.peer.id == self_.peer.id) return refuse_namesake(link, hello.peer);
@@ -68,6 +74,23 @@ std::optional<HelloReject> Links::refusal_of(const Link& link, const wire::Hello
   return std::nullopt;
 }
 
+void Links::answer_check(Link& link, wire::Hello hello) {
+  hello.version_min = hello.version_max = self_.version_max;
+  const auto reject = refusal_of(link, hello);
+  if (reject && reject->code != RejectCode::not_member) return refuse(link, *reject);
+  events_.check_requested(hello, guarded([this, number = link.number()](const HelloReject& answer) {
+                            if (const auto found = links_.find(number); found != links_.end())
+                              found->second->refuse(answer);
+                          }));
+}
+
+// Returns whether the refusal deserves a warning. Some are a normal part of bootstrapping.
+bool Links::note_refusal(const Link& link, const HelloReject& reject) {
+  if (reject.code == RejectCode::wrong_cluster) ++counters_.foreign_clusters;
+  return link.use.request.check == wire::Check::none && reject.code != RejectCode::self &&
+         reject.code != RejectCode::not_member && log_.allow();
+}
+
 // Of two processes with one name the one that started later has to go.
 void Links::refuse_namesake(Link& link, const PeerDescriptor& other) {
   if (self_.peer.incarnation < other.incarnation)
@@ -89,15 +112,21 @@ void Links::refuse_quietly(Link& link, const HelloReject& reject) {
   ++counters_.rejects_sent;
   end_handshake(link);
   link.refuse(reject);
-  if (log_.allow())
+  if (note_refusal(link, reject))
     log::warn("link with {} refused: {}", format_endpoint(link.remote()), reject.text);
   if (link.side() == Link::Side::dialled) greeting_failed(link, errc_of(reject.code), reject.text);
 }
 
 void Links::link_rejected(Link& link, const HelloReject& reject) {
-  ++counters_.rejects_received;
+  if (reject.code != RejectCode::checked) ++counters_.rejects_received;
   end_handshake(link);
-  if (log_.allow())
+  if (const AddressDial& request = link.use.request; request.done && request.refused) {
+    const auto problem =
+        reject.name.empty() ? std::nullopt : tls_.authenticate(link.tls(), reject.name);
+    if (problem) return greeting_failed(link, errc::unreachable, problem->text);
+    request.refused(reject);
+  }
+  if (note_refusal(link, reject))
     log::warn("{} refuses the link: {}", format_endpoint(link.remote()), reject.text);
   if (PeerEntry* old = std::exchange(link.use.challenged, nullptr)) old->challenge.reset();
   PeerEntry* entry = link.use.entry;
@@ -178,7 +207,7 @@ PeerEntry* Links::establish(Link& link, PeerEntry& entry, PeerRef peer) {
 }
 
 void Links::report_seed(Link& link) {
-  const SeedDone done = std::exchange(link.use.seed_done, nullptr);
+  const SeedDone done = std::exchange(link.use.request.done, nullptr);
   if (!done) return;
   --seeds_dialling_;
   done({}, link.use.peer, {});

@@ -56,6 +56,7 @@ CANOPY_ANSWER_FIELD(Failure, failure);
 CANOPY_ANSWER_FIELD(Version, version);
 CANOPY_ANSWER_FIELD(Status, status);
 CANOPY_ANSWER_FIELD(Ring, ring);
+CANOPY_ANSWER_FIELD(Diagnosis, diagnosis);
 CANOPY_ANSWER_FIELD(Route, route);
 CANOPY_ANSWER_FIELD(Tree, tree);
 CANOPY_ANSWER_FIELD(Groups, groups);

@@ -30,6 +30,15 @@ constexpr std::size_t large_frame_size = std::size_t{16} << 10;
 constexpr std::size_t lookahead_size = 1024;
 constexpr std::size_t large_frames_bytes_max = std::size_t{272} << 10;
 
+// The first bytes of other protocols read as a very large frame length.
+std::string describe_oversized(std::string_view start, std::size_t size, std::size_t size_max) {
+  if (start == "HTTP")
+    return "this is an HTTP server, not a Canopy peer: use the peer's --listen address";
+  if (start.starts_with("\x16\x03"))
+    return "the other side tried TLS, but this peer has no --tls-certificate";
+  return fmt::format("frame of {} bytes, more than {}", size, size_max);
+}
+
 // Where the parts of a frame lie behind its prefix.
 struct Layout {
   std::size_t header_begin = 0;
@@ -188,10 +197,7 @@ std::optional<Frame> FrameParser::next() {
     return std::nullopt;
   }
   if (size > max_frame_) {
-    const bool http = std::string_view(front, length_size) == "HTTP";
-    fail(errc::too_large,
-         http ? "this is an HTTP server, not a Canopy peer: use the peer's --listen address"
-              : fmt::format("frame of {} bytes, more than {}", size, max_frame_));
+    fail(errc::too_large, describe_oversized({front, length_size}, size, max_frame_));
     return std::nullopt;
   }
   if (pending() < size) return std::nullopt;

@@ -29,6 +29,31 @@ Malformed malformed(std::string_view what, std::string_view problem) {
   return {errc::protocol, fmt::format("{}: {}", what, problem)};
 }
 
+template <class Proto>
+void put_candidates(Proto& to, const Candidates& candidates) {
+  for (const Candidate& candidate : candidates) {
+    overlay::Candidate& entry = *to.add_candidates();
+    entry.set_id(detail::bytes_of(candidate.id));
+    entry.set_age_ms(candidate.age_ms);
+    entry.set_ready(candidate.ready);
+  }
+}
+
+template <class Proto>
+Candidates read_candidates(detail::Reader& reader, const Proto& from) {
+  Candidates candidates;
+  for (const overlay::Candidate& entry : from.candidates()) {
+    if (candidates.size() == candidates_max) break;
+    candidates.push_back({reader.id(entry.id(), "candidate"), entry.age_ms(), entry.ready()});
+  }
+  return candidates;
+}
+
+WallTime read_wall_time(std::uint64_t ms) {
+  constexpr std::uint64_t end_of_year_9999 = 253'402'300'799'000;
+  return WallTime(std::chrono::milliseconds(std::min(ms, end_of_year_9999)));
+}
+
 // Texts call both peers by name, so that they read the same on either side.
 std::string name_of(const Hello& hello) {
   return hello.peer.name.empty() ? hello.peer.id.to_hex() : hello.peer.name;
@@ -56,14 +81,16 @@ std::optional<HelloReject> check_cluster(const Hello& mine, const Hello& theirs)
   if (mine.cluster.is_nil() && theirs.cluster.is_nil()) {
     return HelloReject{RejectCode::not_member,
                        fmt::format("neither {} nor {} belongs to a cluster yet: try again later",
-                                   name_of(mine), name_of(theirs))};
+                                   name_of(mine), name_of(theirs)),
+                       mine.peer.name, mine.candidates};
   }
   if (mine.cluster.is_nil() || theirs.cluster.is_nil() || mine.cluster == theirs.cluster) {
     return std::nullopt;
   }
   return HelloReject{
       RejectCode::wrong_cluster,
-      fmt::format("two separate clusters have the name '{}': {} has the UUID {}, but {} has {}",
+      fmt::format("two separate clusters have the name '{}': {} has the UUID {}, but {} has {}. To "
+                  "move a peer, restart it with --leave-cluster and its current UUID",
                   mine.cluster_name, name_of(mine), mine.cluster.to_string(), name_of(theirs),
                   theirs.cluster.to_string())};
 }
@@ -123,6 +150,8 @@ EncodedFrame encode(const Hello& hello) {
   to.set_features(hello.features);
   to.set_digit_bits(hello.digit_bits);
   to.set_leaf_set_size(hello.leaf_set_size);
+  put_candidates(to, hello.candidates);
+  to.set_check(static_cast<std::uint32_t>(hello.check));
   return frame_of(frame_kind::hello, to);
 }
 
@@ -130,6 +159,11 @@ EncodedFrame encode(const HelloReject& reject) {
   overlay::HelloReject to;
   to.set_code(static_cast<std::uint32_t>(reject.code));
   to.set_text(front_of(reject.text, max_reject_text));
+  to.set_name(reject.name);
+  put_candidates(to, reject.candidates);
+  to.set_software(reject.software);
+  to.set_time_ms(reject.time.time_since_epoch().count());
+  to.set_certificate_expiry_ms(reject.certificate_expiry.time_since_epoch().count());
   return frame_of(frame_kind::hello_reject, to);
 }
 
@@ -156,6 +190,8 @@ Decoded<Hello> decode_hello(const Frame& frame) {
   to.features = from.features();
   to.digit_bits = reader.number<std::uint8_t>(from.digit_bits(), "digit_bits");
   to.leaf_set_size = reader.number<std::uint16_t>(from.leaf_set_size(), "leaf_set_size");
+  to.candidates = read_candidates(reader, from);
+  to.check = static_cast<Check>(reader.number<std::uint8_t>(from.check(), "check"));
   if (!reader.problem().empty()) return malformed("Hello", reader.problem());
   return to;
 }
@@ -169,8 +205,17 @@ Decoded<HelloReject> decode_hello_reject(const Frame& frame) {
     return malformed("HelloReject", "its header is malformed");
   }
   const bool presentable = from.text().size() <= max_reject_text && is_printable(from.text());
-  return HelloReject{static_cast<RejectCode>(from.code()),
-                     presentable ? from.text() : "(a reason that cannot be printed)"};
+  PeerTable no_peers;
+  detail::Reader reader(no_peers, nullptr, {});
+  HelloReject to{static_cast<RejectCode>(from.code()),
+                 presentable ? from.text() : "(a reason that cannot be printed)"};
+  to.name = reader.text(from.name(), "name");
+  to.candidates = read_candidates(reader, from);
+  to.software = reader.text(from.software(), "software");
+  to.time = read_wall_time(from.time_ms());
+  to.certificate_expiry = read_wall_time(from.certificate_expiry_ms());
+  if (!reader.problem().empty()) return malformed("HelloReject", reader.problem());
+  return to;
 }
 
 }  // namespace canopy::wire

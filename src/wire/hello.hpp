@@ -11,8 +11,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/peer.hpp"
+#include "base/time.hpp"
 #include "base/uuid.hpp"
 #include "wire/frame.hpp"
 
@@ -25,7 +27,27 @@ inline constexpr std::uint16_t protocol_version_max = 1;
 // Bits of Hello::features.
 namespace feature {
 inline constexpr std::uint64_t flow_control = 1;  // batches and credit
+inline constexpr std::uint64_t checks = 1U << 8;  // answers a Check
 }  // namespace feature
+
+// A peer that has no cluster yet and takes part in the election of a founder.
+struct Candidate {
+  Id id = {};
+  std::uint32_t age_ms = 0;  // since the peer itself sent this entry
+  bool ready = false;        // it may create the cluster
+
+  friend bool operator==(const Candidate&, const Candidate&) = default;
+};
+using Candidates = std::vector<Candidate>;  // the sender is first
+inline constexpr std::size_t candidates_max = 128;
+
+// A Hello can ask for a connectivity check instead of a link. Such a Hello offers only protocol
+// version 0, so that peers without this feature refuse it instead of replacing a working link.
+enum class Check : std::uint8_t {
+  none = 0,
+  one_way = 1,
+  both_ways = 2,  // the receiver first connects to the sender's advertised addresses
+};
 
 struct Hello {
   Uuid cluster = {};  // nil: not a member yet, ready to join the other side's
@@ -36,6 +58,8 @@ struct Hello {
   std::uint64_t features = 0;  // optional abilities; both sides' "and" is used
   std::uint8_t digit_bits = 4;
   std::uint16_t leaf_set_size = 16;
+  Candidates candidates = {};  // only while `cluster` is nil
+  Check check = Check::none;
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };
@@ -51,12 +75,19 @@ enum class RejectCode : std::uint16_t {
   busy = 7,            // too many links: try again later
   shutting_down = 8,   // about to leave: try others
   malformed = 9,       // the first frame was no valid Hello, or its id is not that of its name
-  wrong_peer = 10,     // the caller wanted another peer than the one that answers here
+  wrong_peer = 10,     // not the peer that was wanted, or it cannot prove its name
+  checked = 11,        // the answer to a Check; the text, if any, says why connecting back failed
 };
 
 struct HelloReject {
   RejectCode code = RejectCode::malformed;
-  std::string text = {};  // for people; calls both peers by name
+  std::string text = {};       // for people; calls both peers by name
+  std::string name = {};       // the sender's, with not_member and checked
+  Candidates candidates = {};  // with not_member
+  // With checked: the sender's release, clock and certificate (zero without TLS).
+  std::string software = {};
+  WallTime time = {};
+  WallTime certificate_expiry = {};
 
   friend bool operator==(const HelloReject&, const HelloReject&) = default;
 };

@@ -95,6 +95,21 @@ TEST(HelloReject, SurvivesTheRoundTrip) {
   EXPECT_EQ(*decoded, reject);
 }
 
+TEST(HelloReject, CarriesABoundedElectionAndTheResultOfACheck) {
+  const WallTime time(std::chrono::hours(1));
+  HelloReject reject{RejectCode::checked,
+                     "",
+                     "a",
+                     Candidates(candidates_max + 1, {Id::hash_of("a"), 7, true}),
+                     "1.2.3",
+                     time,
+                     time + std::chrono::hours(1)};
+  const auto decoded = decode_hello_reject(view_of(encode(reject)));
+  ASSERT_TRUE(decoded);
+  reject.candidates.pop_back();
+  EXPECT_EQ(*decoded, reject);
+}
+
 TEST(HelloReject, IsCutBetweenCharacters) {
   std::string text;
   while (text.size() < 2000) text += "\xe2\x82\xac";
@@ -131,7 +146,8 @@ TEST(CheckCompatible, NamesExactlyWhatDiffers) {
       {"UUID", changed(base, [](Hello& h) { h.cluster = Uuid::from_random_bits(3, 4); }),
        RejectCode::wrong_cluster,
        "two separate clusters have the name 'canopy': node-1 has the UUID "
-       "00000000-0000-4001-8000-000000000002, but node-2 has 00000000-0000-4003-8000-000000000004"},
+       "00000000-0000-4001-8000-000000000002, but node-2 has 00000000-0000-4003-8000-000000000004"
+       ". To move a peer, restart it with --leave-cluster and its current UUID"},
       {"version", changed(base, [](Hello& h) { h.version_min = 2, h.version_max = 4; }),
        RejectCode::version,
        "no common protocol version: node-1 supports 1 to 1, but node-2 supports 2 to 4"},
