@@ -57,6 +57,17 @@ struct NodeStatus {
   std::vector<Counter> counters;
 };
 
+// One result of Node::async_diagnose.
+struct Finding {
+  enum class Severity : std::uint8_t { ok, warning, error };
+
+  std::string check;  // ring, outbound, inbound, version, clock, certificate or disk
+  Severity severity = Severity::ok;
+  std::string message;
+  std::string remedy = {};  // empty if the severity is ok
+};
+const char* to_string(Finding::Severity severity) noexcept;
+
 struct Ring {
   std::vector<PeerInfo> peers;  // in id order
   bool complete = false;        // the walk has come round

@@ -313,6 +313,24 @@ class Node {
                                                     &detail::NodeRef::groups, ref_);
   }
 
+  // Checks connectivity in both directions, versions, clocks and certificates with up to 32 seeds
+  // and neighbours, and the free disk space. Works while the node is still joining.
+  //
+  // Completion: void(error_code, std::vector<Finding>). busy if 16 calls are waiting.
+  template <class Token>
+  auto async_diagnose(Token&& token) {
+    return detail::initiate<std::vector<Finding>>(std::forward<Token>(token),
+                                                  &detail::NodeRef::diagnose, ref_);
+  }
+
+  // Reads the files of NodeOptions::tls again, on the caller's thread, and closes the links of
+  // peers that are no longer trusted. Throws StartError and keeps the previous certificates if a
+  // file is unusable or this node's certificate is invalid. Does nothing without TLS.
+  void reload_certificates();
+
+  // The HOST:PORT that this node is bound to. self() has the addresses that it advertises.
+  std::string listen_address() const;
+
   // This peer, with the port that it really listens on.
   PeerInfo self() const;
 

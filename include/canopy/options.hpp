@@ -41,6 +41,20 @@ struct Tuning {
   std::optional<bool> path_collapse = {};
 };
 
+enum class TlsMode : std::uint8_t {
+  required,  // every link uses TLS
+  optional,  // also links with peers that lack TLS; only for switching a running cluster
+};
+
+// Mutual TLS 1.3 between peers. The files are in PEM format. TLS is off if none is given.
+struct TlsOptions {
+  std::string ca_file = {};           // the trusted certificate authorities
+  std::string certificate_file = {};  // for this node's name, then any intermediates
+  std::string key_file = {};
+  std::string crl_file = {};  // optional revocation lists
+  TlsMode mode = TlsMode::required;
+};
+
 struct NodeOptions {
   // The peer's name, unique in its cluster: its SHA-1 is the place on the ring.
   std::string name = {};
@@ -51,11 +65,12 @@ struct NodeOptions {
   // HOST:PORT under which others reach this node, in the order in which to dial
   // them. Empty: the address listened on; where that is a wildcard, this
   // machine's address on the way to the first seed that is given as a number,
-  // or else to its default route.
+  // or else to its default route, or else of its first network interface.
   std::vector<std::string> advertise = {};
 
   // Seeds, HOST:PORT of peers of the cluster; any that answers will do. Names
-  // are resolved anew at every try.
+  // are resolved repeatedly, and all their addresses are used. Seeds that have no
+  // cluster yet elect one of themselves to create it.
   std::vector<std::string> join = {};
 
   // Found the cluster if no seed answers. Without seeds and with an empty data
@@ -100,6 +115,11 @@ struct NodeOptions {
 
   std::chrono::milliseconds departure_time_max{5000};  // for async_stop
   FlowOptions flow = {};
+  TlsOptions tls = {};
+
+  // The UUID of a cluster to leave. The node refuses its peers, and forgets it if the data
+  // directory belongs to it. Queues and created groups are kept.
+  std::string leave_cluster = {};
 };
 
 // A node or its gateway cannot start: what() says what is wrong and what to do.

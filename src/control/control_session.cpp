@@ -171,6 +171,7 @@ void ControlSession::dispatch(RequestId id, const control::RequestEnvelope& requ
   switch (header.what_case()) {
     case control::Request::kVersion: return on_version(id);
     case control::Request::kStatus: return on_status(id);
+    case control::Request::kDiagnose: return on_diagnose(id);
     case control::Request::kRing: return on_ring(id);
     case control::Request::kGroups: return on_groups(id);
     case control::Request::kRoute: return on_route(id, header.route());
@@ -260,6 +261,21 @@ void ControlSession::on_status(RequestId id) {
         status.counters.push_back(counter);
     self.send(id, to_answer(status));
   }));
+}
+
+void ControlSession::on_diagnose(RequestId id) {
+  host_->node.async_diagnose(
+      ends(id, [id](ControlSession& self, const std::vector<Finding>& findings) {
+        control::Diagnosis diagnosis;
+        for (const Finding& finding : findings) {
+          control::Finding& out = *diagnosis.add_findings();
+          out.set_check(finding.check);
+          out.set_severity(to_string(finding.severity));
+          out.set_message(finding.message);
+          out.set_remedy(finding.remedy);
+        }
+        self.send(id, std::move(diagnosis));
+      }));
 }
 
 void ControlSession::on_ring(RequestId id) {

@@ -65,6 +65,7 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void on_unknown(RequestId id);
   void on_version(RequestId id);
   void on_status(RequestId id);
+  void on_diagnose(RequestId id);
   void on_ring(RequestId id);
   void on_groups(RequestId id);
   void on_route(RequestId id, const std::string& key);

@@ -13,6 +13,7 @@
 #include "node/disk/data_directory.hpp"
 #include "node/disk/durable_file.hpp"
 #include "node/overlay_config.hpp"
+#include "node/peer_tls.hpp"
 #include "queue/api/md5.hpp"
 #include "service/declared_queues.hpp"
 #include "service/gateway_options.hpp"
@@ -105,6 +106,7 @@ std::string find_start_problem(const DaemonSettings& settings) {
   try {
     if (settings.gateway.listen) queue::Md5::require();  // before anything else uses OpenSSL
     check_data_option(options);
+    load_valid_credentials(options.tls, options.name);
     check_control_option(settings);
     check_listen_options(settings);
     web::check_files(settings.http);

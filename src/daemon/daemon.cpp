@@ -121,6 +121,10 @@ class Daemon {
                           self.addresses.front(), self.id.to_hex(), control_->path(),
                           describe(node_.beginning(), settings_)));
     if (web_) write_out(STDOUT_FILENO, fmt::format("console and metrics at {}\n", web_->url()));
+    if (self.addresses != std::vector{node_.listen_address()})
+      write_out(STDOUT_FILENO,
+                fmt::format("bound to {}, advertised as {}\n", node_.listen_address(),
+                            fmt::join(self.addresses, ", ")));
     if (gateway_) announce_gateway();
   }
 
@@ -169,6 +173,7 @@ class Daemon {
   // By the settings: the gateway itself goes on another thread.
   bool reloads() const {
     if (settings_.http.has_files()) return true;
+    if (!settings_.tls.certificate_file.empty()) return true;
     const GatewaySettings& gateway = settings_.gateway;
     return gateway.listen &&
            !(gateway.values.credentials_file.empty() && gateway.bridge_token_files.empty() &&
@@ -178,6 +183,11 @@ class Daemon {
   void reload() {
     if (stopping_) return;
     if (web_) web_->reload();
+    try {
+      node_.reload_certificates();
+    } catch (const std::exception& problem) {
+      log::error("{}: keeping the previous peer certificates", problem.what());
+    }
     if (!gateway_) return;
     try {
       gateway_->reload_certificate();

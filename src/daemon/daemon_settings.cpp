@@ -8,6 +8,7 @@
 
 #include "base/option_value.hpp"
 #include "base/text.hpp"
+#include "base/uuid.hpp"
 #include "control/control_path.hpp"
 #include "net/local_access.hpp"
 #include "node/convert/access_text.hpp"
@@ -62,9 +63,19 @@ void declare_place(OptionTable& table, DaemonSettings& settings) {
       .add("advertise", settings.advertise,
            "address that other peers connect to, if it differs from --listen")
       .check(check_peer);
-  table.add("join", settings.join, "address of an existing peer (a seed) to bootstrap from")
+  table
+      .add("join", settings.join,
+           "address of a peer (a seed) to bootstrap from; all peers can have the same list")
       .check(check_peer);
   table.add("found", settings.found, "start a new cluster if no --join peer answers");
+  table
+      .add("leave-cluster", settings.leave_cluster,
+           "leave the cluster with this UUID in order to join another; queues are kept")
+      .value_name("UUID")
+      .check([](const std::string& text) -> std::optional<std::string> {
+        if (Uuid::parse(text)) return std::nullopt;
+        return "give the UUID that `canopy status` shows";
+      });
   table.add("cluster", settings.cluster, "cluster name, the same on all peers").check(check_name);
   table
       .add("data", settings.data,
@@ -287,6 +298,33 @@ void declare_limits(OptionTable& table, DaemonSettings& settings) {
       .range(100ms, 10min);
 }
 
+void declare_peer_tls(OptionTable& table, TlsOptions& tls) {
+  const auto add_file = [&table](const char* name, std::string& path, const char* help) {
+    table.add(name, path, help)
+        .value_name("FILE")
+        .check([](const std::string& given) -> std::optional<std::string> {
+          if (!given.empty()) return std::nullopt;
+          return "give a file, or omit the option";
+        });
+  };
+  add_file("tls-ca", tls.ca_file, "CA certificates in PEM, for mutual TLS between peers");
+  add_file("tls-certificate", tls.certificate_file,
+           "certificate chain in PEM for this peer's name; SIGHUP reloads all TLS files");
+  add_file("tls-key", tls.key_file, "the peer certificate's key in PEM");
+  add_file("tls-crl", tls.crl_file, "certificate revocation lists in PEM");
+  table
+      .add("tls-mode", tls.mode,
+           "with certificates: optional also allows peers without TLS, while a cluster switches "
+           "over")
+      .choice("required", TlsMode::required)
+      .choice("optional", TlsMode::optional);
+  table.check([&table, &tls]() -> std::optional<std::string> {
+    if (tls.certificate_file.empty() && table.find("tls-mode")->source() == OptionSource::flag)
+      return "--tls-mode needs --tls-ca, --tls-certificate and --tls-key";
+    return tls_options_problem(tls);
+  });
+}
+
 void declare_flow(OptionTable& table, FlowOptions& flow) {
   table
       .add("flow", flow.policy,
@@ -316,6 +354,7 @@ void declare_flow(OptionTable& table, FlowOptions& flow) {
 
 void declare_options(OptionTable& table, DaemonSettings& settings) {
   declare_place(table, settings);
+  declare_peer_tls(table, settings.tls);
   declare_flow(table, settings.overlay.scribe.flow);
   declare_gateway(table, settings.gateway);
   declare_access(table, settings);
@@ -325,8 +364,8 @@ void declare_options(OptionTable& table, DaemonSettings& settings) {
   declare_queue_limits(table, settings.gateway);
   web::declare_options(table, settings.http);
   table.refuse_empty_variables({"data", "credentials", "gateway-certificate", "gateway-key",
-                                "group-creators", "http-token-file", "http-certificate",
-                                "http-key"});
+                                "group-creators", "http-token-file", "http-certificate", "http-key",
+                                "tls-ca", "tls-certificate", "tls-key", "tls-crl"});
 }
 
 std::string node_name(const DaemonSettings& settings) {
@@ -347,6 +386,8 @@ NodeOptions to_node_options(const DaemonSettings& settings) {
     options.advertise.push_back(format_endpoint(address));
   for (const Endpoint& address : settings.join) options.join.push_back(format_endpoint(address));
   options.found = settings.found;
+  options.leave_cluster = settings.leave_cluster;
+  options.tls = settings.tls;
   options.cluster = settings.cluster;
   options.data_directory = settings.data;
   options.profile = settings.profile;

@@ -25,6 +25,8 @@ struct DaemonSettings {
   std::vector<Endpoint> advertise;
   std::vector<Endpoint> join;
   bool found = false;
+  std::string leave_cluster;
+  TlsOptions tls;
   std::string cluster = "canopy";
   std::string data;           // empty: nothing is kept
   std::string control;        // empty: see control_path.hpp

@@ -159,6 +159,16 @@ void NodeRef::status(Completion<NodeStatus> done) const {
            [](node::Overlay& overlay, const auto& operation) { overlay.status(operation); });
 }
 
+void NodeRef::diagnose(Completion<std::vector<Finding>> done) const {
+  const std::shared_ptr<NodeCore> core = core_.lock();
+  // The overlay's thread must not wait for the disk.
+  const node::FileFacts files = core ? core->inspect_files() : node::FileFacts{};
+  start_on(core_, executor_, std::move(done), 0,
+           [files](node::Overlay& overlay, const auto& operation) {
+             overlay.diagnose(files, operation);
+           });
+}
+
 void NodeRef::ring(Completion<Ring> done) const {
   start_on(core_, executor_, std::move(done), 0,
            [](node::Overlay& overlay, const auto& operation) { overlay.ring(operation); });
@@ -203,6 +213,10 @@ Node::~Node() { core_->close(); }
 void Node::decline(const Message& request) noexcept {
   if (request.request && request.request->handle) request.request->handle->decline();
 }
+
+void Node::reload_certificates() { core_->reload_certificates(); }
+
+std::string Node::listen_address() const { return core_->listen_address(); }
 
 PeerInfo Node::self() const { return core_->self(); }
 

@@ -1,9 +1,11 @@
 #include "node/node_core.hpp"
 
+#include <filesystem>
 #include <utility>
 
 #include <boost/asio/post.hpp>
 
+#include "base/option_value.hpp"
 #include "net/clock.hpp"
 #include "net/listen_error.hpp"
 #include "node/convert/values.hpp"
@@ -17,6 +19,7 @@ wire::Hello hello_of(const node::Identity& identity, const NodeOptions& options)
   hello.cluster = identity.cluster_uuid;
   hello.cluster_name = identity.cluster;
   hello.features = wire::feature::flow_control;
+  hello.features |= wire::feature::checks;
   hello.peer.id = identity.id;
   hello.peer.incarnation = identity.incarnation;
   hello.peer.name = identity.name;
@@ -41,6 +44,8 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options) {
   std::string problem = node::problem_with(options);
   if (!problem.empty()) throw StartError(problem);
   node::Identity identity = node::wanted_identity(options);
+  tls_ = options.tls;
+  const auto credentials = node::load_credentials(tls_);
   std::vector<wire::GroupState> groups;
   node::KnownPeers known;
   if (options.data_directory.empty()) {
@@ -67,6 +72,8 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options) {
   }
   intake_ =
       std::make_shared<node::PublishIntake>(*overlay_, mailbox_, std::move(executor), options);
+  overlay_->tls().start(credentials);
+  listen_address_ = format_endpoint(overlay_->bound());
   overlay_->restore(groups);
   if (!identity_.cluster_uuid.is_nil()) overlay_->returned(known);
   self_ = node::to_peer_info(overlay_->self());
@@ -81,6 +88,28 @@ void NodeCore::close() {
   mailbox_->close();
   intake_->close();
   overlay_.reset();
+}
+
+void NodeCore::reload_certificates() {
+  try {
+    if (const auto credentials = node::load_valid_credentials(tls_, self_.name))
+      mailbox_->post_always([this, credentials] { overlay_->tls().reloaded(credentials); });
+  } catch (const StartError&) {
+    mailbox_->post_always([this] { overlay_->tls().reload_failed(); });
+    throw;
+  }
+}
+
+node::FileFacts NodeCore::inspect_files() const {
+  node::FileFacts facts{.data_directory = data_directory_};
+  if (!data_directory_.empty())
+    facts.space = std::filesystem::space(data_directory_, facts.space_error);
+  try {
+    node::load_valid_credentials(tls_, self_.name);
+  } catch (const StartError& error) {
+    facts.tls_problem = error.what();
+  }
+  return facts;
 }
 
 node::OverlayHooks NodeCore::hooks() {

@@ -43,6 +43,11 @@ class NodeCore {
   const node::Identity& identity() const noexcept { return identity_; }
   const std::string& data_directory() const noexcept { return data_directory_; }
   std::string failure() const;
+  const std::string& listen_address() const noexcept { return listen_address_; }
+
+  // Both block on the disk.
+  void reload_certificates();
+  node::FileFacts inspect_files() const;
 
  private:
   using Kept = std::function<void(boost::system::error_code)>;
@@ -64,6 +69,8 @@ class NodeCore {
   std::string data_directory_;  // empty: nothing is kept
   node::Identity identity_;
   PeerInfo self_;
+  std::string listen_address_;
+  TlsOptions tls_;
   Beginning beginning_ = Beginning::founds;
   mutable std::mutex mutex_;
   std::string failure_;

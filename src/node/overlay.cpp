@@ -14,8 +14,6 @@
 #include "node/bootstrap/advertise.hpp"
 #include "node/convert/values.hpp"
 #include "node/overlay_config.hpp"
-#include "pastry/body_peers.hpp"
-#include "pastry/self_tuning.hpp"
 #include "runtime/entropy.hpp"
 
 namespace canopy::node {
@@ -29,16 +27,6 @@ net::LinkOptions link_options(const NodeOptions& options) {
     links.alive_check_time_max = std::chrono::seconds(3);
   }
   return links;
-}
-
-Arrival::Config arrival_config(const NodeOptions& options) {
-  Arrival::Config config;
-  if (options.profile == Profile::wan) config.patience = std::chrono::seconds(15);
-  return config;
-}
-
-FoundingFacts founding_facts(const NodeOptions& options, const wire::Hello& hello) {
-  return {!options.join.empty(), options.found, !hello.cluster.is_nil()};
 }
 
 Memberships::Limits membership_limits(const NodeOptions& options) {
@@ -67,16 +55,20 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
       mailbox_(std::move(mailbox)),
       random_(system_entropy()),
       timers_(loop),
-      links_(loop, peers_, *this, hello, link_options(options), random_.next()),
-      self_(listen(hello)),
+      links_(loop, peers_, *this, std::move(hello), link_options(options), random_.next()),
+      bound_(links_.listen(*parse_endpoint(options.listen))),
+      self_(advertise()),
       peer_(config_, self_, *this, *this),
       memberships_(peer_.scribe(), timers_, mailbox_, std::move(executor),
                    membership_limits(options)),
       inspector_(peer_, *this, inspector_limits(options)),
-      arrival_(founding_facts(options, hello), options.name, options.join, arrival_config(options),
-               timers_, random_.fork(), *this),
-      record_(options.name, timers_, hooks_.keep_cluster),
-      peers_kept_(options.name, timers_, hooks_.keep_peers, [this] { return nearest_addresses(); }),
+      tls_(options_, links_, timers_),
+      doctor_(options_, links_),
+      bootstrap_({loop, options_, peers_, timers_, links_, peer_.pastry(), *this}, random_.fork(),
+                 hooks_.keep_cluster, hooks_.keep_peers),
+      name_guard_(peer_, peers_, links_, *this),
+      neighbors_(peer_.pastry(), peers_, links_, timers_,
+                 [this](PeerRef found) { peer_.pastry().meet(found); }),
       groups_kept_(options.name, timers_, hooks_.keep_groups,
                    [this](const wire::GroupState& state) {
                      peer_.scribe().written(state.group, state.epoch, state.version);
@@ -92,13 +84,12 @@ void Overlay::restore(const std::vector<wire::GroupState>& states) {
 
 void Overlay::returned(const KnownPeers& peers) {
   peer_.scribe().returned();
-  arrival_.remember(addresses_of(peers));
-  peers_kept_.restore(peers);
+  bootstrap_.remember(peers);
 }
 
-PeerRef Overlay::listen(wire::Hello hello) {
-  const Endpoint listening = links_.listen(*parse_endpoint(options_.listen));
-  hello.peer.addresses = advertised(options_.advertise, listening, options_.join);
+PeerRef Overlay::advertise() {
+  wire::Hello hello = links_.self();
+  hello.peer.addresses = advertised(options_.advertise, bound_, options_.join);
   links_.set_self(hello);
   return peers_.intern(hello.peer);
 }
@@ -128,11 +119,9 @@ void Overlay::sweep_peers() {
   peer_.collect_peers(in_use);
   links_.collect_refs(in_use);
   inspector_.collect_peers(in_use);
-  arrival_.collect_peers(in_use);
-  for (const auto& [joiner, held] : held_joins_) {
-    in_use.insert(in_use.end(), {joiner, held.from});
-    pastry::collect_body_peers(std::get<wire::Routed>(held.message), in_use);
-  }
+  bootstrap_.collect_peers(in_use);
+  name_guard_.collect_peers(in_use);
+  neighbors_.collect_peers(in_use);
   peers_.sweep(in_use);
   peers_after_sweep_ = std::max<std::size_t>(peers_.size(), 512);
 }
@@ -195,16 +184,6 @@ void Overlay::join_stalled(std::string_view reason) {
   log::info("{}: cannot join the ring yet: {}", options_.name, reason);
 }
 
-void Overlay::superseded(PeerRef by) {
-  const PeerDescriptor& other = peers_[by];
-  give_up(errc::name_conflict,
-          fmt::format("another process has taken over this node's id: it runs at {} and was "
-                      "started later with the name {}. Give each peer a unique --name",
-                      other.addresses.empty() ? "an unknown address"
-                                              : format_endpoint(other.addresses.front()),
-                      other.name));
-}
-
 // --- net::LinkEvents ---
 
 void Overlay::received(PeerRef from, wire::Message message) {
@@ -212,23 +191,20 @@ void Overlay::received(PeerRef from, wire::Message message) {
     if (gateway_receiver_) gateway_receiver_(peers_[from], std::move(data->body));
     return;
   }
-  if (hold_namesake(from, message)) return;
+  if (name_guard_.hold(from, message)) return;
   peer_.receive(from, std::move(message));
   after_input();
 }
 
 void Overlay::connected(PeerRef peer, const wire::Hello& hello) {
-  for (const Endpoint& address : hello.peer.addresses) std::erase(refusers_, address);
-  if (hello.cluster.is_nil()) return;
-  // The first peer of the cluster that is heard of tells which cluster it is.
-  if (links_.self().cluster.is_nil()) member_of(hello.cluster);
-  arrival_.member_met(peer);
-  peer_.pastry().met(peer);
+  name_guard_.connected(hello.peer);
+  bootstrap_.connected(peer, hello);
+  doctor_.verify_advertised(hello);
   after_input();
 }
 
 void Overlay::disconnected(PeerRef peer, net::Disconnect reason) {
-  arrival_.peer_lost(peer);
+  bootstrap_.disconnected(peer);
   if (reason != net::Disconnect::idle) peer_.unreachable(peer);
   after_input();
 }
@@ -239,40 +215,7 @@ void Overlay::unreachable(PeerRef peer, std::string_view) {
 }
 
 void Overlay::rejected(const net::Rejection& rejection) {
-  const bool duplicate = rejection.code == wire::RejectCode::duplicate_name;
-  // A member of a ring does not go because somebody else claims its name: that one will. Who is
-  // starting goes, and so does whom the ring has replaced.
-  if (duplicate && state_ == NodeState::joining)
-    return give_up(errc::name_conflict, rejection.text);
-  if (duplicate && is_replaced(rejection.remote))
-    return give_up(
-        errc::name_conflict,
-        fmt::format("another process has taken over this node's id: {}", rejection.text));
-  // Seeds are Arrival's business; what others say is for people to read.
-  if (!refusals_.allow()) return;
-  if (const auto left_out = refusals_.take_suppressed())
-    log::warn("{}: {} more refusals were not logged", options_.name, left_out);
-  if (duplicate)
-    log::error("{}: {}", options_.name, rejection.text);
-  else
-    log::debug("{}: {} refuses: {}", options_.name, format_endpoint(rejection.remote),
-               rejection.text);
-}
-
-// One peer may be mistaken, or under way from one process of this name to the other: not most of
-// the leaf set.
-bool Overlay::is_replaced(const Endpoint& refuser) {
-  if (std::find(refusers_.begin(), refusers_.end(), refuser) == refusers_.end())
-    refusers_.push_back(refuser);
-  const auto leaves = peer_.pastry().leaf_set().all();
-  const auto refuses = [&](const Endpoint& address) {
-    return std::find(refusers_.begin(), refusers_.end(), address) != refusers_.end();
-  };
-  const auto refusing = std::count_if(leaves.begin(), leaves.end(), [&](const pastry::Leaf& leaf) {
-    return std::ranges::any_of(peers_[leaf.peer].addresses, refuses);
-  });
-  if (refusers_.size() > 4 * leaves.size()) refusers_.clear();  // most are no leaves any more
-  return leaves.empty() || 2 * static_cast<std::size_t>(refusing) > leaves.size();
+  name_guard_.rejected(rejection, state_ == NodeState::joining);
 }
 
 bool Overlay::wanted(PeerRef peer) {
@@ -282,125 +225,19 @@ bool Overlay::wanted(PeerRef peer) {
          peer_.scribe().is_tree_neighbor(peer);
 }
 
-// A join under the name of a peer that is known at another address: that peer has moved, or two
-// processes have one name. A handshake with the joiner tells, because links look into such claims.
-bool Overlay::hold_namesake(PeerRef from, wire::Message& message) {
-  const auto* routed = std::get_if<wire::Routed>(&message);
-  if (!routed || !routed->body) return false;
-  const auto* request = std::get_if<wire::JoinRequest>(routed->body.get());
-  if (!request || !request->joiner || request->joiner == self_) return false;
-  const PeerRef joiner = request->joiner;
-  const PeerDescriptor& claimed = peers_[joiner];
-  const PeerRef known =
-      claimed.id == self().id ? self_ : peer_.pastry().leaf_set().find(claimed.id);
-  if (!known || known == joiner || peers_[known].addresses == claimed.addresses) return false;
-  if (links_.has_link(joiner) || claimed.addresses.empty()) return false;
-  if (held_joins_.size() >= held_joins_max || held_joins_.contains(joiner)) {
-    ++namesakes_dropped_;  // it asks again
-    return true;
-  }
-  held_joins_.emplace(joiner, HeldJoin{from, std::move(message)});
-  links_.dial_seed(claimed.addresses.front(),
-                   [this, joiner](boost::system::error_code error, PeerRef, std::string_view) {
-                     auto held = held_joins_.extract(joiner);
-                     if (error) {
-                       ++namesakes_dropped_;
-                       return;
-                     }
-                     peer_.receive(held.mapped().from, std::move(held.mapped().message));
-                     after_input();
-                   });
-  return true;
-}
-
-// --- ArrivalHost ---
-
-void Overlay::dial_seed(const std::string& seed) {
-  links_.dial_seed(*parse_endpoint(seed), [this, seed](boost::system::error_code error,
-                                                       PeerRef peer, std::string_view text) {
-    if (error) {
-      arrival_.seed_failed(seed, error, text);
-    } else {
-      arrival_.seed_answered(seed, peer);
-    }
-    after_input();
-  });
-}
-
-void Overlay::found_cluster() {
-  const Uuid cluster = Uuid::from_random_bits(system_entropy(), system_entropy());
-  founded_ = true;
-  log::info("{}: created the cluster {} ({})", options_.name, options_.cluster,
-            cluster.to_string());
-  hooks_.keep_cluster(cluster, [this, cluster](boost::system::error_code error) {
-    if (error)
-      return give_up(error, fmt::format("cannot save the new cluster's UUID: {}", error.message()));
-    if (state_ != NodeState::joining) return;  // stopped meanwhile
-    wire::Hello hello = links_.self();
-    hello.cluster = cluster;
-    links_.set_self(hello);
-    arrival_.became_member();
-    resume_alone();
-  });
-}
-
-void Overlay::resume_alone() {
-  peer_.pastry().found();
-  after_input();
-}
-
-void Overlay::member_of(const Uuid& cluster) {
-  wire::Hello hello = links_.self();
-  hello.cluster = cluster;
-  links_.set_self(hello);
-  arrival_.became_member();
-  log::info("{}: joining the cluster {} ({})", options_.name, options_.cluster,
-            cluster.to_string());
-  record_.store(cluster);
-}
-
-void Overlay::join_by(PeerRef contact) {
-  pastry::Pastry& pastry = peer_.pastry();
-  if (pastry.active()) {
-    pastry.meet(contact);
-  } else if (std::exchange(join_begun_, true)) {
-    pastry.add_contact(contact);
-  } else {
-    pastry.join({contact});
-  }
-}
-
-std::vector<std::string> Overlay::nearest_addresses() const {
-  const pastry::LeafSet& leaves = peer_.pastry().leaf_set();
-  std::vector<std::string> addresses;
-  for (std::size_t i = 0; i < leaves.side_size(); ++i)
-    for (const PeerRef peer : {leaves.larger(i).peer, leaves.smaller(i).peer})
-      if (const auto& of_peer = peers_[peer].addresses; !of_peer.empty())
-        addresses.push_back(format_endpoint(of_peer.front()));
-  return addresses;
-}
-
-bool Overlay::smaller_id_than(PeerRef peer) const { return self().id < peers_.id(peer); }
-
-bool Overlay::alone() const { return peer_.pastry().leaf_set().empty(); }
-
-double Overlay::ring_size() const {
-  return pastry::estimated_nodes(peer_.pastry().leaf_set(), self().id);
-}
-
 // --- Changes that show after an input ---
 
 void Overlay::after_input() {
   peer_.scribe().flush();
   if (state_ == NodeState::joining && peer_.pastry().active()) become_active();
+  if (state_ == NodeState::active) neighbors_.update();
   if (state_ == NodeState::departing && peer_.departed() && !std::exchange(flushing_, true))
     links_.shutdown([this] { departure_over({}); });
 }
 
 void Overlay::become_active() {
   state_ = NodeState::active;
-  arrival_.activated();
-  peers_kept_.start();
+  bootstrap_.activated();
   log::info(
       "{}: active in the ring after {} ms", options_.name,
       std::chrono::duration_cast<std::chrono::milliseconds>(net::mono_now() - started_at_).count());
@@ -415,8 +252,8 @@ void Overlay::give_up(boost::system::error_code error, const std::string& text) 
   hooks_.failed(text);
   if (start_done_) start_done_->fail(error);
   start_done_.reset();
-  arrival_.stop();
-  peers_kept_.stop();
+  bootstrap_.stop();
+  neighbors_.stop();
   links_.shutdown([] {});
   stopped(error);
 }

@@ -32,11 +32,15 @@
 #include "net/clock.hpp"
 #include "net/links.hpp"
 #include "net/log_limit.hpp"
-#include "node/bootstrap/arrival.hpp"
+#include "node/bootstrap/bootstrap.hpp"
+#include "node/bootstrap/name_guard.hpp"
+#include "node/bootstrap/neighbor_watch.hpp"
+#include "node/diagnostics/doctor.hpp"
 #include "node/disk/cluster_record.hpp"
 #include "node/disk/group_record.hpp"
 #include "node/disk/peer_record.hpp"
 #include "node/inspector.hpp"
+#include "node/peer_tls.hpp"
 #include "node/publish_handlers.hpp"
 #include "node/subscriptions/memberships.hpp"
 #include "runtime/mailbox.hpp"
@@ -61,7 +65,7 @@ struct OverlayHooks {
 class Overlay final : private wire::Env,
                       private scribe::Events,
                       private net::LinkEvents,
-                      private ArrivalHost {
+                      private PeerHost {
  public:
   // `hello` is what the peer says of itself; its descriptor lacks addresses.
   // Listens; throws StartError.
@@ -78,7 +82,9 @@ class Overlay final : private wire::Env,
   void returned(const KnownPeers& peers);
 
   const PeerDescriptor& self() const { return peers_[self_]; }
-  FoundingStep first_step() const noexcept { return arrival_.first(); }
+  FoundingStep first_step() const noexcept { return bootstrap_.first_step(); }
+  const Endpoint& bound() const noexcept { return bound_; }
+  PeerTls& tls() noexcept { return tls_; }
   TimerQueue& timers() noexcept { return timers_; }
 
   // Best-effort messages between gateways. The receiver is called on the overlay's thread.
@@ -118,6 +124,7 @@ class Overlay final : private wire::Env,
   void reply(const std::shared_ptr<detail::OpenRequest>& request, const Payload& payload,
              const ReplyOptions& options, const std::shared_ptr<Operation<>>& done);
   void status(const std::shared_ptr<Operation<NodeStatus>>& done);
+  void diagnose(const FileFacts& files, Doctor::Done done);
   void ring(std::shared_ptr<Operation<Ring>> done);
   void route(const Key& key, std::shared_ptr<Operation<Route>> done);
   void tree(const GroupName& group, const std::string& secret,
@@ -127,8 +134,6 @@ class Overlay final : private wire::Env,
   void groups(const std::shared_ptr<Operation<std::vector<GroupInfo>>>& done);
 
  private:
-  static constexpr std::size_t held_joins_max = 64;
-
   // wire::Env
   MonoTime now() const override { return net::mono_now(); }
   Random& random() override { return random_; }
@@ -158,7 +163,7 @@ class Overlay final : private wire::Env,
   void forget_state(const Id& group) override { groups_kept_.forget(group); }
   void root_state_lost(const wire::GroupName& group, const std::string& what) override;
   void join_stalled(std::string_view reason) override;
-  void superseded(PeerRef by) override;
+  void superseded(PeerRef by) override { name_guard_.superseded(by); }
 
   // net::LinkEvents
   void received(PeerRef from, wire::Message message) override;
@@ -166,26 +171,21 @@ class Overlay final : private wire::Env,
   void disconnected(PeerRef peer, net::Disconnect reason) override;
   void unreachable(PeerRef peer, std::string_view text) override;
   void rejected(const net::Rejection& rejection) override;
+  std::optional<wire::HelloReject> screen(const wire::Hello& hello) override {
+    return bootstrap_.screen(hello);
+  }
+  void check_requested(const wire::Hello& hello, const CheckReply& reply) override {
+    doctor_.answer(hello, reply);
+  }
   bool wanted(PeerRef peer) override;
 
-  // ArrivalHost
-  void dial_seed(const std::string& seed) override;
-  void found_cluster() override;
-  void resume_alone() override;
-  void join_by(PeerRef contact) override;
+  // PeerHost
+  void after_input() override;
   void give_up(boost::system::error_code error, const std::string& text) override;
-  bool smaller_id_than(PeerRef peer) const override;
-  bool alone() const override;
-  double ring_size() const override;
 
-  PeerRef listen(wire::Hello hello);
+  PeerRef advertise();
   void tick();
-  void after_input();
   void become_active();
-  void member_of(const Uuid& cluster);
-  std::vector<std::string> nearest_addresses() const;
-  bool hold_namesake(PeerRef from, wire::Message& message);
-  bool is_replaced(const Endpoint& refuser);
   void sweep_peers();
 
   void departure_over(boost::system::error_code error);
@@ -214,17 +214,19 @@ class Overlay final : private wire::Env,
   Random random_;
   TimerQueue timers_;
   net::Links links_;
+  const Endpoint bound_;
   const PeerRef self_;
   scribe::OverlayPeer peer_;
   Memberships memberships_;
   Inspector inspector_;
-  Arrival arrival_;
-  ClusterRecord record_;
-  PeerRecord peers_kept_;
+  PeerTls tls_;
+  Doctor doctor_;
+  Bootstrap bootstrap_;
+  NameGuard name_guard_;
+  NeighborWatch neighbors_;
   GroupRecord groups_kept_;
 
   NodeState state_ = NodeState::created;
-  bool founded_ = false;
   MonoTime started_at_{};
   TimerQueue::Entry wake_timer_ = TimerQueue::none;
   std::shared_ptr<Operation<>> start_done_;
@@ -232,16 +234,7 @@ class Overlay final : private wire::Env,
   std::vector<std::shared_ptr<Operation<>>> wait_done_;
   boost::system::error_code ended_by_;  // once stopped; none: by stop()
   TimerQueue::Entry stop_timer_ = TimerQueue::none;
-  struct HeldJoin {
-    PeerRef from;
-    wire::Message message;
-  };
-  std::map<PeerRef, HeldJoin> held_joins_;  // by joiner, while their names are looked into
-  std::uint64_t namesakes_dropped_ = 0;     // joins that came to nothing so
-  std::vector<Endpoint> refusers_;          // of this node's name, since they were linked last
-  net::LogLimit refusals_;                  // what others say may be said often
   net::LogLimit lagging_log_;
-  bool join_begun_ = false;
   bool flushing_ = false;  // said goodbye; the links write what is left
   std::size_t peers_after_sweep_ = 512;
 };

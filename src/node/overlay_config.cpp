@@ -4,6 +4,7 @@
 
 #include "base/option_value.hpp"
 #include "base/text.hpp"
+#include "base/uuid.hpp"
 #include "node/convert/access_text.hpp"
 
 namespace canopy::node {
@@ -60,7 +61,16 @@ std::optional<std::string> lease_problem(const pastry::Config& ring, const Lease
       names.heartbeat, names.probe_timeout);
 }
 
+std::optional<std::string> tls_options_problem(const TlsOptions& tls) {
+  const int given = !tls.ca_file.empty() + !tls.certificate_file.empty() + !tls.key_file.empty();
+  if (given == 3 || (given == 0 && tls.crl_file.empty())) return std::nullopt;
+  return "peer TLS needs all of --tls-ca, --tls-certificate and --tls-key";
+}
+
 std::string problem_with(const NodeOptions& options) {
+  if (const auto problem = tls_options_problem(options.tls)) return *problem;
+  if (!options.leave_cluster.empty() && !Uuid::parse(options.leave_cluster))
+    return fmt::format("cannot leave the cluster '{}': give its UUID", options.leave_cluster);
   if (!is_valid_name(options.name))
     return fmt::format("the node's name '{}' cannot be used: give 1 to 255 bytes of printable text",
                        options.name);

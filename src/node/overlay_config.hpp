@@ -23,6 +23,9 @@ struct LeaseNames {
 // What is wrong with them together, if anything.
 std::optional<std::string> lease_problem(const pastry::Config& ring, const LeaseNames& names);
 
+// What is missing among the TLS options, if anything.
+std::optional<std::string> tls_options_problem(const TlsOptions& tls);
+
 // Nothing if the options can be used together; else what is wrong and what to
 // do. For options that did not come through the option table.
 std::string problem_with(const NodeOptions& options);

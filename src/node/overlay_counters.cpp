@@ -32,6 +32,8 @@ void add_links(Names& names, const net::LinkCounters& links) {
   names.add("link.accepts_refused", links.accepts_refused);
   names.add("link.accept_errors", links.accept_errors);
   names.add("link.handshakes_failed", links.handshakes_failed);
+  names.add("link.handshakes", links.handshakes);
+  names.add("link.foreign_clusters", links.foreign_clusters);
   names.add("link.rejects_sent", links.rejects_sent);
   names.add("link.rejects_received", links.rejects_received);
   names.add("link.malformed", links.stream.malformed);
@@ -189,12 +191,11 @@ std::vector<Counter> Overlay::counters(const net::LinkCounters& links) const {
   add_trees(names, peer_.scribe().counters());
   names.add("node.calls_refused", mailbox_->refused());
   names.add("flow.subscribers_lagging", memberships_.times_lagging());
-  names.add("node.disk_failures",
-            record_.failures() + groups_kept_.failures() + peers_kept_.failures());
+  names.add("node.disk_failures", bootstrap_.disk_failures() + groups_kept_.failures());
   names.add("node.joins_over_limit", memberships_.refused());
   names.add("node.malformed_contents", memberships_.malformed());
   names.add("node.messages_lost", memberships_.lost());
-  names.add("node.namesakes_dropped", namesakes_dropped_);
+  names.add("node.namesakes_dropped", name_guard_.joins_dropped());
   names.add("node.peers_known", peers_.size());
   return names.take();
 }

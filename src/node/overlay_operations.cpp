@@ -48,7 +48,7 @@ void Overlay::start(std::shared_ptr<Operation<>> done) {
                           : errc::shutting_down);
   state_ = NodeState::joining;
   start_done_ = std::move(done);
-  arrival_.start();
+  bootstrap_.start();
   after_input();
 }
 
@@ -61,12 +61,11 @@ void Overlay::stop(std::shared_ptr<Operation<>> done) {
   state_ = NodeState::departing;
   if (start_done_) start_done_->fail(errc::shutting_down);
   start_done_.reset();
-  arrival_.stop();
+  bootstrap_.stop();
+  neighbors_.stop();
   stop_timer_ =
       timers_.after(options_.departure_time_max, [this] { departure_over(errc::timed_out); });
-  peers_kept_.stop();
   if (member) {
-    peers_kept_.look_now();
     peer_.depart();
     after_input();
   } else {
@@ -225,6 +224,14 @@ void Overlay::reply(const std::shared_ptr<detail::OpenRequest>& request, const P
   after_input();
 }
 
+void Overlay::diagnose(const FileFacts& files, Doctor::Done done) {
+  if (state_ != NodeState::joining && refuse(done, nullptr)) return;
+  Doctor::Subjects subjects{state_ == NodeState::active, {}, neighbors_.dead(), files};
+  for (const pastry::Leaf& leaf : peer_.pastry().leaf_set().all())
+    subjects.neighbors.push_back(peers_[leaf.peer]);
+  doctor_.diagnose(subjects, std::move(done));
+}
+
 void Overlay::ring(std::shared_ptr<Operation<Ring>> done) {
   if (refuse(done, nullptr)) return;
   inspector_.ring(std::move(done));
@@ -297,7 +304,7 @@ void Overlay::status(const std::shared_ptr<Operation<NodeStatus>>& done) {
   status.cluster = options_.cluster;
   const Uuid& cluster = links_.self().cluster;
   if (!cluster.is_nil()) status.cluster_uuid = cluster.to_string();
-  status.founded = founded_;
+  status.founded = bootstrap_.founded();
   status.digit_bits = options_.digit_bits;
   status.leaf_set_size = options_.leaf_set_size;
   status.uptime =
@@ -311,6 +318,7 @@ void Overlay::status(const std::shared_ptr<Operation<NodeStatus>>& done) {
   const net::LinkCounters links = links_.counters();
   status.links = links.links;
   status.counters = counters(links);
+  tls_.add_counters(status.counters);
   done->complete({}, std::move(status));
 }
 

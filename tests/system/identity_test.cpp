@@ -107,7 +107,7 @@ TEST_F(IdentityTest, OtherConstantsAreRefused) {
 }
 
 TEST_F(IdentityTest, ADirectoryOfAnotherClusterOfTheSameNameIsRefused) {
-  Daemon& founder = cluster_.add("a");
+  Daemon& founder = cluster_.add("a", {"--data", data("a")});
   ASSERT_TRUE(founder.up());
   Daemon& wanderer = cluster_.add_stranger("b", {"--data", data("b")});
   ASSERT_TRUE(becomes_active(wanderer));
@@ -119,7 +119,7 @@ TEST_F(IdentityTest, ADirectoryOfAnotherClusterOfTheSameNameIsRefused) {
 
 TEST_F(IdentityTest, AMemberPassesOverASeedOfAnotherCluster) {
   Daemon& good = cluster_.add("a");
-  Daemon& wrong = cluster_.add_stranger("b");
+  Daemon& wrong = cluster_.add_stranger("b", {"--data", data("b")});
   ASSERT_TRUE(becomes_active(good) && becomes_active(wrong));
   Daemon& member = cluster_.add("c", {"--data", data("c")});
   ASSERT_TRUE(becomes_active(member));
@@ -139,8 +139,8 @@ TEST_F(IdentityTest, AMemberPassesOverASeedOfAnotherCluster) {
 }
 
 TEST_F(IdentityTest, SeedsOfTwoClustersAreRefusedByWhoKnowsNeither) {
-  Daemon& one = cluster_.add("a");
-  Daemon& other = cluster_.add_stranger("b");
+  Daemon& one = cluster_.add("a", {"--data", data("a")});
+  Daemon& other = cluster_.add_stranger("b", {"--data", data("b")});
   ASSERT_TRUE(becomes_active(one) && becomes_active(other));
   Daemon& joiner = cluster_.add_stranger("c", {"--join", one.address(), "--join", other.address()});
   // Whose second seed answers when it is active already says so and goes on.
@@ -204,11 +204,12 @@ TEST_F(IdentityTest, FoundsOnlyIfAllowedAndNoSeedAnswers) {
   EXPECT_EQ(joiner.status().cluster_uuid(), founder.status().cluster_uuid());
 }
 
-TEST_F(IdentityTest, ASeedThatIsTheNodeItselfIsNoSeed) {
+TEST_F(IdentityTest, ANodeThatIsItsOnlySeedCreatesTheCluster) {
   const std::string address = "127.0.0.1:" + std::to_string(free_port());
   Daemon& joiner = cluster_.add_stranger("a", {"--listen", address, "--join", address});
   ASSERT_TRUE(joiner.up());
   expect_log(joiner, "the only seed is this node itself");
+  EXPECT_TRUE(becomes_active(joiner));
 }
 
 TEST_F(IdentityTest, FoundOnAFoundedDirectoryDoesNothing) {
@@ -311,7 +312,7 @@ TEST_F(IdentityTest, AMemberThatKnowsOnlyPeersThatHaveGoneIsARingOfOne) {
   const std::string cluster = founder.status().cluster_uuid();
   end(member);
   end(founder);
-  Daemon& other = cluster_.add_stranger("x", {"--listen", address});
+  Daemon& other = cluster_.add_stranger("x", {"--listen", address, "--data", data("x")});
   ASSERT_TRUE(becomes_active(other));
   founder.process().start();
   ASSERT_TRUE(becomes_active(founder)) << founder.process().err();

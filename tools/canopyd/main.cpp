@@ -45,8 +45,9 @@ int main(int argc, char** argv) {
   const canopy::tools::CommandLineText text{
       summary,
       examples,
-      {"name", "listen", "advertise", "join", "data", "control", "config", "check-config",
-       "profile", "log-level", "flow", "gateway", "credentials", "allow-anonymous", "queue"}};
+      {"name", "listen", "advertise", "join", "data", "control", "config", "check-config", "tls-ca",
+       "tls-certificate", "tls-key", "profile", "log-level", "flow", "gateway", "credentials",
+       "allow-anonymous", "queue"}};
   if (auto status = canopy::tools::read_command_line(table, text, argc, argv))
     return canopy::tools::end_output("canopyd", *status);
   if (settings.check_config) return check_config(table, settings);

@@ -43,6 +43,7 @@ class NodeRef {
   void reply(std::shared_ptr<OpenRequest> request, Payload payload, ReplyOptions options,
              Completion<> done) const;
   void status(Completion<NodeStatus> done) const;
+  void diagnose(Completion<std::vector<Finding>> done) const;
   void ring(Completion<Ring> done) const;
   void route(Key key, Completion<Route> done) const;
   void tree(GroupName group, std::string secret, Completion<Tree> done) const;

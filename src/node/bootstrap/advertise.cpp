@@ -1,10 +1,14 @@
 #include "node/bootstrap/advertise.hpp"
 
+#include <cstring>
+#include <memory>
+#include <net/if.h>
 #include <optional>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/address.hpp>
 #include <boost/asio/ip/udp.hpp>
+#include <ifaddrs.h>
 
 #include "base/option_value.hpp"
 
@@ -31,13 +35,32 @@ std::optional<std::string> source_towards(const ip::address& target) {
   return source.to_string();
 }
 
+std::optional<std::string> first_interface_address(int family) {
+  ifaddrs* first = nullptr;
+  if (::getifaddrs(&first) != 0) return std::nullopt;
+  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owner(first, ::freeifaddrs);
+  for (const ifaddrs* entry = first; entry; entry = entry->ifa_next) {
+    if (!entry->ifa_addr || entry->ifa_addr->sa_family != family ||
+        !(entry->ifa_flags & IFF_RUNNING))
+      continue;
+    ip::udp::endpoint endpoint;
+    std::memcpy(endpoint.data(), entry->ifa_addr,
+                family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6));
+    const ip::address address = endpoint.address();
+    const bool link_local = address.is_v6() ? address.to_v6().is_link_local()
+                                            : address.to_string().starts_with("169.254.");
+    if (!address.is_loopback() && !link_local) return address.to_string();
+  }
+  return std::nullopt;
+}
+
 std::optional<std::string> source_towards_seeds(const std::vector<std::string>& seeds, bool v6) {
   for (const std::string& seed : seeds) {
     const auto endpoint = parse_endpoint(seed);
     if (!endpoint) continue;
     boost::system::error_code error;
     const ip::address address = ip::make_address(endpoint->host, error);
-    if (error || address.is_v6() != v6) continue;
+    if (error || address.is_v6() != v6 || address.is_loopback()) continue;
     if (auto source = source_towards(address)) return source;
   }
   return std::nullopt;
@@ -61,9 +84,19 @@ std::vector<Endpoint> advertised(const std::vector<std::string>& given, const En
   };
   add(seeds, false);
   if (address.is_v6()) add(seeds, true);  // a wildcard of IPv6 takes both
+  if (addresses.empty()) {
+    auto host = first_interface_address(AF_INET);
+    if (!host && address.is_v6()) host = first_interface_address(AF_INET6);
+    if (host) addresses.push_back({*host, listening.port});
+  }
   if (addresses.empty())
     addresses.push_back({address.is_v6() ? "::1" : "127.0.0.1", listening.port});
   return addresses;
+}
+
+bool is_loopback(const Endpoint& endpoint) {
+  boost::system::error_code not_numeric;
+  return endpoint.host == "localhost" || ip::make_address(endpoint.host, not_numeric).is_loopback();
 }
 
 }  // namespace canopy::node

@@ -40,7 +40,8 @@ Arrival::Arrival(const FoundingFacts& facts, std::string name,
       timers_(timers),
       host_(host),
       random_(random),
-      seeds_(seeds, config.seeds, random_.fork()) {}
+      seeds_(seeds, config.seeds, random_.fork()),
+      election_(Id::hash_of(name_)) {}
 
 Arrival::~Arrival() { stop(); }
 
@@ -53,17 +54,61 @@ void Arrival::start() {
   running_ = true;
   if (first() != FoundingStep::ask_seeds) return begin_alone(first());
   patience_timer_ = timers_.after(config_.patience, [this] { patience_over(); });
+  update_election();
   dial_due();
+}
+
+void Arrival::update_election() {
+  if (facts_.is_member || active_) return;
+  const MonoTime now = net::mono_now();
+  const SeedSurvey survey = seeds_.survey();
+  if (election_.update(survey, facts_.may_found && out_of_patience_, now)) {
+    if (survey.joining > 0)
+      log::info("{}: elected to create the cluster, with {} other seed(s)", name_, survey.joining);
+    else if (survey.missing == 0)
+      log::info("{}: the only seed is this node itself, so it creates the cluster", name_);
+    else
+      log::warn("{}: no seed answers: continuing as a single-node ring", name_);
+    return begin_alone(FoundingStep::found);
+  }
+  host_.announce(election_.announcement(now));
+  if (election_.involved(now)) {
+    seeds_.hurry(now + Election::update_interval);
+    dial_due();
+  }
+  election_timer_ = timers_.after(Election::update_interval, [this] { update_election(); });
+}
+
+void Arrival::seed_resolved(const std::string& name, const std::vector<std::string>& addresses) {
+  seeds_.resolved(name, addresses);
+  if (running_ && searching()) dial_due();
+}
+
+void Arrival::seed_joining(const std::string& seed, const wire::Candidates& candidates) {
+  if (!running_) return;
+  const MonoTime now = net::mono_now();
+  seeds_.joining(seed, candidates.front().id, now);
+  election_.seed_announced(candidates, now);
+  if (seeds_.should_log(seed, "joining", now))
+    log::info("{}: {} has no cluster yet; a majority of the seeds can create one", name_,
+              described(seed));
+  if (!active_) dial_due();
+}
+
+void Arrival::caller_joining(const wire::Candidates& candidates) {
+  election_.caller_announced(candidates, net::mono_now());
 }
 
 void Arrival::stop() {
   running_ = false;
+  timers_.cancel(election_timer_);
   timers_.cancel(dial_timer_);
   timers_.cancel(patience_timer_);
 }
 
 void Arrival::begin_alone(FoundingStep step) {
   timers_.cancel(patience_timer_);
+  search_until_ = net::mono_now() + config_.search_time;
   if (step == FoundingStep::found) {
     host_.found_cluster();
   } else {
@@ -91,7 +136,7 @@ void Arrival::seed_answered(const std::string& seed, PeerRef peer) {
 }
 
 std::string Arrival::described(const std::string& seed) const {
-  return (seeds_.is_remembered(seed) ? "known peer " : "seed ") + seed;
+  return (seeds_.is_remembered(seed) ? "known peer " : "seed ") + seeds_.name_of(seed);
 }
 
 // Who founds has nobody to look for; who was a member before may be alone only
@@ -126,8 +171,9 @@ void Arrival::seed_failed(const std::string& seed, boost::system::error_code err
   const Duration pause = seeds_.failed(seed, net::mono_now());
   // Of those that are only remembered, nobody says that they are to be there.
   if (settled() || (active_ && seeds_.is_remembered(seed))) return;
-  log::warn("{}: {} {} ({}); trying again in {:.1f} s", name_, described(seed),
-            is_refusal(error) ? "refuses" : "does not answer", text, in_seconds(pause));
+  if (seeds_.should_log(seed, text, net::mono_now()))
+    log::warn("{}: {} {} ({}); trying again in {:.1f} s", name_, described(seed),
+              is_refusal(error) ? "refuses" : "does not answer", text, in_seconds(pause));
   if (!active_) dial_due();
 }
 
@@ -136,19 +182,16 @@ void Arrival::seed_refused(const std::string& seed, boost::system::error_code er
   const Duration pause = seeds_.refused(seed, net::mono_now());
   if (!knew_cluster_ || (contacts_.empty() && seeds_.all_refuse()))
     return host_.give_up(error, fmt::format("{} refuses: {}", described(seed), text));
-  log::warn("{}: skipping {}, which refuses the connection ({}); trying again in {:.1f} s", name_,
-            described(seed), text, in_seconds(pause));
+  if (seeds_.should_log(seed, text, net::mono_now()))
+    log::warn("{}: skipping {}, which refuses the connection ({}); trying again in {:.1f} s", name_,
+              described(seed), text, in_seconds(pause));
   dial_due();
 }
 
 void Arrival::seed_is_self(const std::string& seed) {
   seeds_.is_self(seed);
   log::info("{}: {} is this node itself and is not used", name_, described(seed));
-  if (seeds_.only_self() && !facts_.is_member && !facts_.may_found)
-    log::warn(
-        "{}: cannot join, because the only seed is this node itself: name another peer with "
-        "--join, or use --found to start a new cluster",
-        name_);
+
   if (!active_) dial_due();
 }
 
@@ -174,13 +217,14 @@ void Arrival::activated() {
 }
 
 void Arrival::patience_over() {
+  out_of_patience_ = true;
   const FoundingStep step = step_without_seeds(facts_);
   const bool smallest =
       std::all_of(contacts_.begin(), contacts_.end(),
                   [&](const Contact& contact) { return host_.smaller_id_than(contact.peer); });
   const bool unheard = contacts_.empty() && seeds_.all_tried();
-  const bool all_wait = !contacts_.empty() && smallest && step == FoundingStep::resume;
-  if (step != FoundingStep::ask_seeds && (unheard || all_wait)) {
+  const bool all_wait = !contacts_.empty() && smallest;
+  if (step == FoundingStep::resume && (unheard || all_wait)) {
     log::warn("{}: no {} {}: continuing as a single-node ring", name_,
               facts_.has_seeds ? "seed" : "previously known peer",
               all_wait ? "is active" : "answers");
@@ -190,7 +234,9 @@ void Arrival::patience_over() {
 }
 
 void Arrival::look_around() {
-  if (host_.alone()) {
+  if (searching()) {
+    // Pastry follows up one contact at a time, so they take turns.
+    if (!contacts_.empty()) std::rotate(contacts_.begin(), contacts_.begin() + 1, contacts_.end());
     for (const Contact& contact : contacts_) host_.join_by(contact.peer);
     dial_due();
   } else if (next_seed_ <= net::mono_now()) {

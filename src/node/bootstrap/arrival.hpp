@@ -10,7 +10,8 @@
 // together and know each other only as seeds would wait for each other for
 // ever: there the one with the smallest id begins.
 //
-// Peers that a node knows from an earlier life are seeds, too.
+// Peers that a node knows from an earlier life are seeds, too. Peers that have no cluster
+// yet hold an election (election.hpp).
 //
 // A seed of another cluster ends the start of a node that knows no cluster yet:
 // which one it was to join is then unclear. Who knows its own passes such seeds
@@ -27,6 +28,7 @@
 
 #include "base/peer.hpp"
 #include "base/random.hpp"
+#include "node/bootstrap/election.hpp"
 #include "node/bootstrap/founding.hpp"
 #include "node/bootstrap/seeds.hpp"
 #include "runtime/timer_queue.hpp"
@@ -40,6 +42,8 @@ class ArrivalHost {
   virtual void found_cluster() = 0;  // draw a UUID, become active
   virtual void resume_alone() = 0;   // become active in the cluster that is known
   virtual void join_by(PeerRef contact) = 0;
+  // Handshakes carry these candidates from now on.
+  virtual void announce(wire::Candidates) {}
   // No waiting will help: the node cannot be part of that cluster.
   virtual void give_up(boost::system::error_code error, const std::string& text) = 0;
   virtual bool smaller_id_than(PeerRef peer) const = 0;
@@ -58,6 +62,8 @@ class Arrival {
     Duration lonely_pause = std::chrono::seconds(5);  // between looks at being alone
     Duration seed_pause = std::chrono::seconds(60);   // between tries of a seed when it is not
     double seed_tries = 4;                            // in that time, by the whole ring
+    // For this long, a node that started a ring looks for other rings at all its seeds.
+    Duration search_time = std::chrono::minutes(5);
   };
 
   // `name`: this node's, for the log.
@@ -73,6 +79,10 @@ class Arrival {
   FoundingStep first() const noexcept { return first_step(facts_); }
   void start();
 
+  void seed_resolved(const std::string& name, const std::vector<std::string>& addresses);
+  // The seed, or a peer that dialled this node, has no cluster either.
+  void seed_joining(const std::string& seed, const wire::Candidates& candidates);
+  void caller_joining(const wire::Candidates& candidates);
   void seed_answered(const std::string& seed, PeerRef peer);
   // Errors as of net::Links::dial_seed.
   void seed_failed(const std::string& seed, boost::system::error_code error, std::string_view text);
@@ -82,6 +92,10 @@ class Arrival {
   void became_member() { facts_.is_member = true; }
   void activated();
   void stop();
+
+  // Whether this node is joining or alone, or started its ring recently.
+  bool searching() const { return !settled() || net::mono_now() < search_until_; }
+  bool has_other_seeds() const { return !seeds_.only_self(); }
 
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
@@ -98,6 +112,7 @@ class Arrival {
   void add_contact(const Contact& contact);
   void use(const Contact& contact);
   void patience_over();
+  void update_election();
   bool looks_for_others() const;
   bool settled() const { return active_ && !host_.alone(); }
   void try_seed();
@@ -114,6 +129,10 @@ class Arrival {
   Random random_;
   Seeds seeds_;
   std::vector<Contact> contacts_;
+  Election election_;
+  bool out_of_patience_ = false;
+  MonoTime search_until_{};
+  TimerQueue::Entry election_timer_ = TimerQueue::none;
   TimerQueue::Entry dial_timer_ = TimerQueue::none;
   TimerQueue::Entry patience_timer_ = TimerQueue::none;
   MonoTime next_seed_{};  // is tried then, if this node is not alone

@@ -2,7 +2,8 @@
 //
 // Founding draws the cluster's UUID, and rings of different UUIDs never merge:
 // so a node founds only if it was told of no seed and has no past, or if it was
-// allowed to (found) and no seed answers. A node whose data directory names a
+// allowed to (found) and no seed answers, or if it wins an election (election.hpp).
+// A node whose data directory names a
 // cluster never founds; it waits for its seeds and for the peers that it knew, and
 // forms a ring of one when none answers. Plain functions.
 #pragma once

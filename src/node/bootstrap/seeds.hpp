@@ -12,10 +12,20 @@
 #include <string_view>
 #include <vector>
 
+#include "base/id.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
 
 namespace canopy::node {
+
+// The state of the seeds while none of them belongs to a cluster.
+struct SeedSurvey {
+  std::size_t joining = 0;  // distinct other peers that answer
+  std::size_t missing = 0;
+  bool includes_self = false;
+  bool all_tried = false;
+  MonoTime oldest_answer = never;  // of the joining ones
+};
 
 class Seeds {
  public:
@@ -30,6 +40,11 @@ class Seeds {
   // More of them, from an earlier life.
   void remember(const std::vector<std::string>& addresses);
   bool is_remembered(std::string_view address) const noexcept;
+
+  // Replaces a given host name, or its previous addresses, with these addresses.
+  void resolved(const std::string& name, const std::vector<std::string>& addresses);
+  // The seed as the user gave it.
+  std::string name_of(const std::string& address) const;
 
   // The seeds to dial now; they count as being dialled from here on.
   std::vector<std::string> due(MonoTime now);
@@ -50,6 +65,16 @@ class Seeds {
   Duration refused(std::string_view address, MonoTime now);
 
   void connected(std::string_view address);
+
+  // The peer there answers, but has no cluster either. It is dialled again after a pause.
+  void joining(std::string_view address, const Id& peer, MonoTime now);
+  SeedSurvey survey() const;
+
+  // Ends all pauses at this time at the latest.
+  void hurry(MonoTime deadline);
+
+  // False if the same text was logged for this seed in the last 30 seconds.
+  bool should_log(std::string_view address, std::string_view text, MonoTime now);
 
   // It leads back to this node: never dialled again.
   void is_self(std::string_view address);
@@ -72,8 +97,16 @@ class Seeds {
     bool tried = false;
     bool refuses = false;  // said so at the last dial
     bool remembered = false;
+    std::string name;           // as given; the addresses of a host name share it
+    std::optional<Id> joining;  // the peer that answered the last dial, without a cluster
+    MonoTime answered{};
+    std::string logged;
+    MonoTime logged_at{};
+
+    bool answers() const { return joining || state == State::self; }
   };
   void add(const std::string& address, bool remembered);
+  std::size_t dialling() const noexcept;
   Seed* find(std::string_view address);
   const Seed* find(std::string_view address) const;
 

@@ -158,6 +158,7 @@ Identity wanted_identity(const NodeOptions& options) {
   identity.cluster = options.cluster;
   identity.digit_bits = options.digit_bits;
   identity.leaf_set_size = options.leaf_set_size;
+  identity.leaving = Uuid::parse(options.leave_cluster);
   return identity;
 }
 
@@ -177,6 +178,13 @@ DirectoryHold::~DirectoryHold() {
 
 std::optional<Identity> DataDirectory::check(const std::string& path, const Identity& wanted) {
   std::optional<Identity> kept = DataDirectory(path, -1).read();
+  if (kept && wanted.leaving &&
+      (kept->cluster_uuid == wanted.leaving || kept->cluster_uuid.is_nil())) {
+    kept->cluster_uuid = {};
+    kept->cluster = wanted.cluster;
+    kept->digit_bits = wanted.digit_bits;
+    kept->leaf_set_size = wanted.leaf_set_size;
+  }
   const std::string difference = kept ? contradiction(*kept, wanted) : std::string();
   if (!difference.empty())
     throw StartError(

@@ -30,7 +30,8 @@ struct Identity {
   Uuid store;           // of the queues kept here; drawn with the directory
   unsigned digit_bits = 4;
   unsigned leaf_set_size = 16;
-  std::uint64_t incarnation = 0;  // of the latest boot
+  std::uint64_t incarnation = 0;     // of the latest boot
+  std::optional<Uuid> leaving = {};  // a stored cluster to forget; itself not stored
 };
 
 // The identity that the options ask for, without UUIDs and incarnation.
