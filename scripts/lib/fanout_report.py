@@ -3,7 +3,7 @@
 from statistics import median
 from typing import Any
 
-from fanout_rows import CANOPY, COMPETITORS, LATENCY_RATIO_MAX, SHARE_SPREAD_MAX, Row
+from fanout_rows import CANOPY, COMPETITORS, LATENCY_RATIO_MAX, SHARE_SPREAD_MAX, TLS, Row
 
 Figures = dict[str, Any]
 
@@ -32,6 +32,11 @@ def check_targets(row: Row, system: str, measured: dict[str, Figures]) -> list[F
         targets.append({"name": name, "value": value, "relation": relation, "bound": bound,
                         "met": within and not any(own[fault] for fault in FAULTS)})
 
+    if system == TLS:
+        if row.tls_ratio_min and "best-effort" in measured:
+            plain = measured["best-effort"]["deliveries_per_s"]
+            add("TLS/plain", own["deliveries_per_s"] / plain, ">=", row.tls_ratio_min)
+        return targets
     if system in row.targets and "ratio" in own:
         add("ratio", own["ratio"], ">=", row.targets[system])
     if row.rate and "nats" in measured:
@@ -51,7 +56,7 @@ def summarize(row: Row, rounds: dict[str, list[Figures]], skipped: dict[str, str
     for system, result in measured.items():
         if baseline:
             result["ratio"] = result["deliveries_per_s"] / measured[baseline]["deliveries_per_s"]
-        result["targets"] = check_targets(row, system, measured) if system in CANOPY else []
+        result["targets"] = check_targets(row, system, measured) if system in (*CANOPY, TLS) else []
     return {"row": row.name, "title": row.title, "baseline": baseline, "systems": systems,
             "skipped": skipped}
 

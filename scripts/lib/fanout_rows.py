@@ -4,7 +4,8 @@ from dataclasses import dataclass, field
 
 CANOPY = ("best-effort", "ordered")
 COMPETITORS = ("nats", "zenoh")
-SYSTEMS = (*COMPETITORS, *CANOPY, "tcp")
+TLS = "tls"  # best-effort over TLS links
+SYSTEMS = (*COMPETITORS, *CANOPY, TLS, "tcp")
 
 # Upper bounds for Canopy's latency, as multiples of NATS's.
 LATENCY_RATIO_MAX = {"p50_ms": 1.25, "p99_ms": 1.5}
@@ -25,14 +26,16 @@ class Row:
     systems: tuple[str, ...] = SYSTEMS
     # Lower bounds for throughput, as multiples of the fastest competitor's.
     targets: dict[str, float] = field(default_factory=dict)
+    tls_ratio_min: float = 0  # lower bound for throughput with TLS, as a multiple of plain links'
 
     def group_names(self) -> list[str]:
         return [f"group-{number}" for number in range(self.groups)]
 
 
 ROWS = {row.name: row for row in [
-    Row("small-10", "100 B, 10 subscribers", targets={"best-effort": 1.5, "ordered": 1.2}),
-    Row("small-50", "100 B, 50 subscribers", subscribers=50,
+    Row("small-10", "100 B, 10 subscribers", targets={"best-effort": 1.5, "ordered": 1.2},
+        tls_ratio_min=0.7),
+    Row("small-50", "100 B, 50 subscribers", subscribers=50, tls_ratio_min=0.7,
         targets={"best-effort": 1.5, "ordered": 1.2}),
     Row("large-10", "64 KiB, 10 subscribers", message_bytes=65536,
         targets={"best-effort": 1.0, "ordered": 0.8}),

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from fanout_processes import Process, wait_until
-from fanout_rows import CANOPY, Row
+from fanout_rows import CANOPY, TLS, Row
 from local_ring import Failure
 
 # These limits keep the server from disconnecting a subscriber as a slow consumer.
@@ -23,7 +23,7 @@ def nats_server() -> str | None:
 
 
 def worker_program(row: Row, system: str) -> str:
-    if system in CANOPY:
+    if system in (*CANOPY, TLS):
         return "fanout-stream" if row.daemons else "fanout-canopy"
     return "fanout-stream" if system == "tcp" else f"fanout-{system}"
 
@@ -72,10 +72,21 @@ class Deployment:
                    *(f"{key}={int(value)}" for key, value in settings.items()),
                    *(f"group={group}" for group in groups),
                    *(f"endpoint={endpoint}" for endpoint in endpoints)]
+        name = f"{role}-{len(workers)}"
+        if self.system == TLS:
+            command += [f"tls_file={path}" for path in self.issue_certificate(name)]
         workers.append(self.spawn(
-            f"{role}-{len(workers)}", command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            name, command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             pass_fds=[endpoint for endpoint in endpoints if isinstance(endpoint, int)]))
         return str(workers[-1].answer())
+
+    def issue_certificate(self, name: str) -> list[Path]:
+        folder = self.scratch / "pki"
+        ca = [str(self.programs / "canopy"), "ca"]
+        has_ca = folder.exists() or succeeds([*ca, "init", str(folder)])
+        if not (has_ca and succeeds([*ca, "issue", str(folder), name])):
+            raise Failure(f"cannot issue a certificate for {name}")
+        return [folder / file for file in ("ca.pem", f"{name}.pem", f"{name}.key")]
 
     def add_remaining_workers(self, endpoints: Sequence[str]) -> None:
         while len(self.publishers) < self.row.publishers:

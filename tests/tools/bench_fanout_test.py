@@ -29,6 +29,10 @@ class ReportTest(unittest.TestCase):
             rounds = [run(9), run(9), run(9, **{fault: 1})]
             self.assertEqual(verdicts("small-10", nats=[run()], ordered=rounds), [(9, False)])
 
+    def test_compares_tls_with_plain_links(self):
+        summary = summarize(ROWS["small-10"], {"best-effort": [run(10)], "tls": [run(6)]}, {})
+        self.assertIn("TLS/plain 0.60 (target >= 0.7) MISSED", format_summary(summary))
+
     def test_latency_and_shares_have_upper_bounds(self):
         self.assertEqual(verdicts("latency", nats=[run()], ordered=[run(p99_ms=2)]),
                          [(1, True), (2, False)])

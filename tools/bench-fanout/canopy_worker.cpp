@@ -1,5 +1,5 @@
-// A worker with an embedded node in its default configuration. It uses only the API of release
-// 0.1.0, so it measures what existing programs get. Endpoints are seeds.
+// A worker with an embedded node in its default configuration. Apart from TLS it uses only the API
+// of release 0.1.0, so it measures what existing programs get. Endpoints are seeds.
 #include <algorithm>
 #include <deque>
 #include <iostream>
@@ -27,6 +27,10 @@ void check(error_code error, const char* operation) {
   if (error) throw boost::system::system_error(error, operation);
 }
 
+TlsOptions tls_options(const std::vector<std::string>& files) {
+  return files.empty() ? TlsOptions{} : TlsOptions{files.at(0), files.at(1), files.at(2)};
+}
+
 class CanopyTransport : public Transport {
  public:
   explicit CanopyTransport(const Settings& settings)
@@ -35,7 +39,8 @@ class CanopyTransport : public Transport {
         window_(std::min(in_flight_messages_max, in_flight_bytes_max / settings.message_bytes)),
         node_(io_.get_executor(), {.name = (settings.is_publisher ? "publisher-" : "subscriber-") +
                                            std::to_string(settings.index),
-                                   .join = settings.endpoints}) {
+                                   .join = settings.endpoints,
+                                   .tls = tls_options(settings.tls_files)}) {
     node_.async_start([this](error_code error) { complete(error, "start"); });
     run_until_complete();
   }

@@ -17,6 +17,7 @@ struct Settings {
   bool ordered = false;
   std::vector<std::string> groups;     // a publisher has exactly one
   std::vector<std::string> endpoints;  // each transport defines their format
+  std::vector<std::string> tls_files;  // CA, certificate and key; empty for plain TCP
 };
 
 }  // namespace canopy::fanout

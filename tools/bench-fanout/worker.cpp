@@ -35,7 +35,8 @@ Settings parse_settings(int argc, char** argv) {
           .rate = number("rate"),
           .ordered = number("ordered") != 0,
           .groups = values["group"],
-          .endpoints = values["endpoint"]};
+          .endpoints = values["endpoint"],
+          .tls_files = values["tls_file"]};
 }
 
 std::string execute(const std::string& command, const Settings& settings, Transport& transport,
