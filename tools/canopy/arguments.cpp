@@ -122,6 +122,9 @@ class Parser {
     add_looking();
     add_messages();
     add_access();
+    add_ca_commands(add("ca", "Create and revoke certificates for TLS between peers",
+                        [this] { arguments_.command = ca_; }),
+                    ca_);
     queue_.emplace(add("queue", "Work with the queues of the daemon's gateway",
                        [this] { arguments_.command = queue_->command(); }));
     declare_storage_commands(add("storage", "Show and change where queues are stored",
@@ -157,6 +160,13 @@ class Parser {
     cli::Command command = add("status", "Show the daemon and its place in the ring",
                                [this] { arguments_.command = status_; });
     command.flag("--counters", status_.counters, "Show all counters as well");
+
+    command = add("doctor", "Check connectivity, versions, clocks, certificates and disk space",
+                  [this] { arguments_.command = doctor_; });
+    command.flag("--strict", doctor_.strict, "Exit with status 1 on warnings, too");
+    command.footer(
+        "The daemon connects to up to 32 neighbours and seeds, and asks each to connect back.\n"
+        "Each problem comes with a remedy. The exit status is 1 if there is an error.");
 
     add("ring", "List every peer of the cluster, in id order",
         [this] { arguments_.command = RingCommand{}; });
@@ -456,6 +466,8 @@ class Parser {
   std::string token_file_;
   std::optional<cli::Option> text_;
   StatusCommand status_;
+  DoctorCommand doctor_;
+  CaCommand ca_;
   RouteCommand route_;
   BackupCommand backup_;
   CreateCommand create_;

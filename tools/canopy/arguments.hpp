@@ -13,6 +13,7 @@
 #include "base/time.hpp"
 #include "canopy/access_arguments.hpp"
 #include "canopy/bridge_arguments.hpp"
+#include "canopy/ca.hpp"
 #include "canopy/queue_arguments.hpp"
 #include "canopy/request_arguments.hpp"
 #include "wire/content.hpp"
@@ -24,6 +25,9 @@ struct StatusCommand {
   bool counters = false;
 };
 struct RingCommand {};
+struct DoctorCommand {
+  bool strict = false;
+};
 struct RouteCommand {
   std::optional<Id> key;
   std::optional<std::string> name;   // the key is its hash
@@ -81,7 +85,7 @@ using Command =
     std::variant<StatusCommand, RingCommand, RouteCommand, CreateCommand, JoinCommand,
                  PublishCommand, GroupsCommand, TreeCommand, ShutdownCommand, RequestCommand,
                  ReplyCommand, QueueCommand, BridgeCommand, AccessCommand, DeleteCommand,
-                 TokenCommand, MembersCommand, BackupCommand>;
+                 TokenCommand, MembersCommand, BackupCommand, DoctorCommand, CaCommand>;
 
 struct Arguments {
   std::string control;  // the socket's path

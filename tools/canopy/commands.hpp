@@ -30,6 +30,7 @@ struct Context {
 
 int run(Context& context, const StatusCommand& command);
 int run(Context& context, const RingCommand& command);
+int run(Context& context, const DoctorCommand& command);
 int run(Context& context, const RouteCommand& command);
 int run(Context& context, const GroupsCommand& command);
 int run(Context& context, const TreeCommand& command);

@@ -30,6 +30,8 @@ std::string control_socket(const std::string& given) {
 int run_command(int argc, const char* const* argv) {
   auto arguments = parse_arguments(argc, argv);
   if (!arguments) return end_output("canopy", 0);
+  if (const auto* ca = std::get_if<CaCommand>(&arguments->command))
+    return run(*ca, arguments->json);
   if (const auto* token = std::get_if<TokenCommand>(&arguments->command))
     return run(*token, arguments->json);
   Client client(control_socket(arguments->control));

@@ -1,0 +1,85 @@
+"""Bootstrapping between hosts in network namespaces that have no default route."""
+
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parent / "lib"))
+from peer_case import PeerCase, joins, run  # noqa: E402
+import chaos_network  # noqa: E402
+
+
+class NetworkTest(PeerCase):
+    @classmethod
+    def setUpClass(cls):
+        try:
+            cls.network = chaos_network.Network(4, 0, 0)
+        except chaos_network.NotAllowed as error:
+            raise unittest.SkipTest(str(error)) from error
+
+    def hosts(self, names):
+        for host, peer in enumerate(self.peers(names)):
+            peer.prefix = self.network.before(host)
+            peer.address = peer.listen = f"{self.network.address(host)}:7400"
+        return self.all_peers
+
+    def override_hosts_file(self, peer):
+        peer.hosts_file = self.folder / f"{peer.name}.hosts"
+        script = 'mount --bind "$0" /etc/hosts && exec "$@"'
+        peer.prefix += ["unshare", "--mount", "sh", "-c", script, peer.hosts_file,
+                        "env", "RESOLV_MULTI=on"]
+
+    def resolve_to(self, peer, seeds):
+        peer.hosts_file.write_text("".join(f"{seed.address.split(':')[0]} seeds.test\n"
+                                           for seed in seeds))
+
+    def test_rings_merge_when_a_name_gains_addresses(self):
+        a, b, c, d = peers = self.hosts("abcd")
+        for peer, seeds in ((a, [a, b]), (b, [a, b]), (c, [c]), (d, [])):
+            self.override_hosts_file(peer)
+            self.resolve_to(peer, seeds)
+            peer.start("--join", "seeds.test:7400", *peer.data)
+        self.wait_for_ring(a, b)
+        self.wait_for_ring(c)
+        self.wait_for_log(d, "the name cannot be resolved")
+        self.assertIn(("ring", "error"), d.problems())
+        for peer in peers:
+            self.resolve_to(peer, peers)
+        self.wait_for_ring(*peers)
+
+    def test_a_wildcard_is_advertised_as_a_real_interface(self):
+        for peer, wildcard in zip(self.hosts("ab"), ("0.0.0.0:7400", "[::]:7400")):
+            peer.listen = wildcard
+            self.wait_for(lambda: "state UP" in run(*peer.prefix, "ip", "link").stdout, "the link")
+            peer.start()
+            self.wait_for_log(peer, f"bound to {wildcard}, advertised as {peer.address}\n")
+            self.wait_for_log(peer, "TLS is off")
+
+    def test_a_peer_on_loopback_warns_when_it_joins_another_host(self):
+        a, b = self.hosts("ab")
+        b.listen = "127.0.0.1:7400"
+        a.start()
+        b.start(*joins([a]))
+        self.wait_for_log(b, "advertises the loopback address 127.0.0.1:7400")
+        self.wait_for_ring(a, b)
+        self.assertIn("peer 'a' cannot connect", b.problems()["inbound", "error"])
+
+    def test_a_partition_and_its_end_are_logged(self):
+        a, b = self.hosts("ab")
+        a.start()
+        b.start(*joins([a]))
+        self.wait_for_ring(a, b)
+        self.network.plug(1, False)
+        self.wait_for_log(a, f"neighbour 'b' ({b.address}) does not answer and is declared dead")
+        self.network.plug(1, True)
+        self.wait_for(lambda: a.log().count(f"'b' ({b.address}) joined") >= 2, "the return of b")
+
+
+if __name__ == "__main__":
+    if chaos_network.is_inside():
+        unittest.main()
+    try:
+        sys.exit(chaos_network.enter(sys.argv))
+    except chaos_network.NotAllowed as reason:
+        print(f"skipped: {reason}")
+        sys.exit(77)
