@@ -9,7 +9,7 @@ function(fanout_worker name)
   target_link_libraries(fanout-${name} PRIVATE fanout_harness ${ARGN})
 endfunction()
 
-fanout_worker(canopy canopy::canopy)
+fanout_worker(canopy canopy::node)
 fanout_worker(stream)
 add_custom_target(fanout-workers DEPENDS fanout-canopy fanout-stream)
 
