@@ -70,6 +70,11 @@ struct JoinOptions {
   // Continues after an earlier Subscription::position(), and overrides `last`. An ordered group
   // replays what its peers still retain. Everything else is reported as Gap or Lost.
   std::optional<StreamPosition> resume_after = {};
+  // The name is a pattern (pattern.hpp). The subscription receives from every matching group that
+  // this node or `token` may join, including groups that appear later, and Message::group names the
+  // source. It takes no anycasts, and reports all losses as Lost. The join fails with bad_name if
+  // the pattern is invalid, or is combined with `requests`, `presence`, `last` or `resume_after`.
+  bool pattern = false;
 };
 
 class Subscription {

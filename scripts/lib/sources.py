@@ -10,8 +10,8 @@ NODE_LAYERS = ["runtime", "node", "routing", "service", "web", "control", "daemo
 
 # The layers of src/, in order: each may include only those before it. raft, cells, topic and
 # placement are still to come.
-LAYERS = ["base", "wire", "pastry", "scribe", "raft", "files", "store", "cells", "queue", "topic",
-          "placement", "net", "postgres", "gateway", *NODE_LAYERS, "sim"]
+LAYERS = ["base", "wire", "pastry", "scribe", "pattern", "raft", "files", "store", "cells", "queue",
+          "topic", "placement", "net", "postgres", "gateway", *NODE_LAYERS, "sim"]
 
 # The subfolders of a layer, in order: each may include only those before it. The files directly in
 # the layer's folder come last.

@@ -76,7 +76,10 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
                    }),
       started_at_(net::mono_now()) {}
 
-Overlay::~Overlay() { memberships_.end(errc::shutting_down); }
+Overlay::~Overlay() {
+  patterns_.end(errc::shutting_down);
+  memberships_.end(errc::shutting_down);
+}
 
 void Overlay::restore(const std::vector<wire::GroupState>& states) {
   for (const wire::GroupState& state : states) peer_.scribe().restore(state);
@@ -107,6 +110,8 @@ void Overlay::wake_at(MonoTime deadline) {
 void Overlay::tick() {
   wake_timer_ = TimerQueue::none;
   peer_.tick();
+  announcer_.tick();
+  matcher_.tick();
   after_input();
   sweep_peers();
 }
@@ -129,6 +134,7 @@ void Overlay::sweep_peers() {
 // --- scribe::Events ---
 
 void Overlay::multicast(const wire::Multicast& message) {
+  if (announcer_.on_multicast(message) || matcher_.on_multicast(message)) return;
   const std::size_t repliers = memberships_.multicast(message);
   if (message.asking.asker) peer_.scribe().expect_replies(message, repliers);
 }
@@ -139,6 +145,8 @@ void Overlay::gap(const Id& group, const scribe::Missed& missed) {
 
 void Overlay::lost(const Id& group, std::uint64_t count, LossCause cause) {
   memberships_.lost(group, count, cause);
+  announcer_.on_lost(group);
+  matcher_.on_lost(group, cause);
 }
 
 void Overlay::child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) {
@@ -172,6 +180,8 @@ void Overlay::request_over(const wire::MessageId& id, boost::system::error_code 
 
 void Overlay::detached(const Id& group, boost::system::error_code reason) {
   memberships_.detached(group, reason);
+  announcer_.on_detached(group);
+  matcher_.on_detached(group, reason);
 }
 
 void Overlay::root_state_lost(const wire::GroupName& group, const std::string& what) {
@@ -268,6 +278,7 @@ void Overlay::stopped(boost::system::error_code error) {
   state_ = NodeState::stopped;
   ended_by_ = error;
   timers_.cancel(wake_timer_);
+  patterns_.end(errc::shutting_down);
   memberships_.end(errc::shutting_down);
   for (const auto& done : std::exchange(wait_done_, {})) done->complete(error);
 }

@@ -43,6 +43,8 @@
 #include "node/peer_tls.hpp"
 #include "node/publish_handlers.hpp"
 #include "node/subscriptions/memberships.hpp"
+#include "node/subscriptions/pattern_subscriptions.hpp"
+#include "pattern/announcer.hpp"
 #include "runtime/mailbox.hpp"
 #include "runtime/operation.hpp"
 #include "runtime/timer_queue.hpp"
@@ -148,6 +150,9 @@ class Overlay final : private wire::Env,
   void gap(const Id& group, const scribe::Missed& missed) override;
   void lost(const Id& group, std::uint64_t count, LossCause cause) override;
   void replayed(const scribe::OrderItem& item) override { memberships_.replayed(item); }
+  bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
+    return announcer_.ready_to_publish(group, name);
+  }
   void child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) override;
   std::vector<SlowConsumer> slow_subscribers(const Id& group) override {
     return memberships_.slow_subscribers(group);
@@ -196,6 +201,14 @@ class Overlay final : private wire::Env,
               const wire::GroupName* group) const;
   errc refusal(const wire::GroupName* group) const;
   wire::GroupName full_name(const GroupName& group) const;
+  // Wraps the completion of a change to a group, so that patterns match it from then on.
+  template <class Done>
+  auto after_rematching(const wire::GroupName& name, Done done) {
+    return [this, name, done](boost::system::error_code error, const auto&... results) {
+      if (error) return done(error, results...);
+      matcher_.group_changed(name, [done, error, results...] { done(error, results...); });
+    };
+  }
   scribe::StateCompletion tells(const std::shared_ptr<Operation<GroupDefinition>>& done) const;
   std::vector<PeerInfo> infos(std::span<const PeerRef> peers) const;
   GroupInfo info_of(const scribe::GroupView& view) const;
@@ -218,6 +231,9 @@ class Overlay final : private wire::Env,
   const PeerRef self_;
   scribe::OverlayPeer peer_;
   Memberships memberships_;
+  pattern::Announcer announcer_{config_.scribe, peer_.scribe(), *this};
+  pattern::Matcher matcher_{config_.scribe, peer_.scribe(), *this};
+  PatternSubscriptions patterns_{peer_.scribe(), matcher_, memberships_, mailbox_};
   Inspector inspector_;
   PeerTls tls_;
   Doctor doctor_;

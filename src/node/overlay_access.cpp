@@ -22,7 +22,8 @@ void Overlay::create(const GroupName& group, const CreateOptions& options,
     done->complete(error, {outcome.existed, static_cast<GroupMode>(outcome.mode)});
   };
   peer_.scribe().create(name, static_cast<wire::GroupMode>(options.mode), to_wire(access),
-                        token_key(options.token), finish, options.flow == FlowPolicy::drop);
+                        token_key(options.token), after_rematching(name, finish),
+                        options.flow == FlowPolicy::drop);
   after_input();
 }
 
@@ -55,7 +56,8 @@ void Overlay::set_access(const GroupName& group, std::uint64_t version, const Ac
                          const std::shared_ptr<Operation<GroupDefinition>>& done) {
   const wire::GroupName name = full_name(group);
   if (refuse(done, &name) || !done->commit()) return;
-  peer_.scribe().set_access(name, version, to_wire(access), token_key(secret), tells(done));
+  peer_.scribe().set_access(name, version, to_wire(access), token_key(secret),
+                            after_rematching(name, tells(done)));
   after_input();
 }
 

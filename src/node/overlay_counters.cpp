@@ -194,7 +194,9 @@ std::vector<Counter> Overlay::counters(const net::LinkCounters& links) const {
   names.add("node.disk_failures", bootstrap_.disk_failures() + groups_kept_.failures());
   names.add("node.joins_over_limit", memberships_.refused());
   names.add("node.malformed_contents", memberships_.malformed());
-  names.add("node.messages_lost", memberships_.lost());
+  names.add("node.messages_lost", memberships_.lost() + patterns_.lost());
+  names.add("pattern.announcements", announcer_.counters().announcements);
+  names.add("pattern.announcement_timeouts", announcer_.counters().timeouts);
   names.add("node.namesakes_dropped", name_guard_.joins_dropped());
   names.add("node.peers_known", peers_.size());
   return names.take();

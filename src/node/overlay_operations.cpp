@@ -84,8 +84,9 @@ void Overlay::create(const GroupName& group, GroupMode mode,
                      const std::shared_ptr<Operation<>>& done) {
   const wire::GroupName name = full_name(group);
   if (refuse(done, &name) || !done->commit()) return;
-  peer_.scribe().create(name, static_cast<wire::GroupMode>(mode),
-                        [done](boost::system::error_code error) { done->complete(error); });
+  peer_.scribe().create(
+      name, static_cast<wire::GroupMode>(mode),
+      after_rematching(name, [done](boost::system::error_code error) { done->complete(error); }));
   after_input();
 }
 
@@ -93,7 +94,11 @@ void Overlay::join(const GroupName& group, const JoinOptions& options,
                    std::shared_ptr<Operation<Subscription>> done) {
   const wire::GroupName name = full_name(group);
   if (refuse(done, &name)) return;
-  memberships_.join(name, options, std::move(done));
+  if (options.pattern) {
+    patterns_.join(name, options, std::move(done));
+  } else {
+    memberships_.join(name, options, std::move(done));
+  }
   after_input();
 }
 
@@ -314,7 +319,7 @@ void Overlay::status(const std::shared_ptr<Operation<NodeStatus>>& done) {
   status.table_entries = pastry.routing_table().size();
   status.neighbors = pastry.neighborhood_set().size();
   status.groups = peer_.scribe().groups().size();
-  status.subscriptions = memberships_.subscriptions();
+  status.subscriptions = memberships_.subscriptions() + patterns_.size();
   const net::LinkCounters links = links_.counters();
   status.links = links.links;
   status.counters = counters(links);

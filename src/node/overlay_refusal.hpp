@@ -25,6 +25,7 @@ inline errc Overlay::refusal(const wire::GroupName* group) const {
   if (state_ != NodeState::active) return errc::not_active;
   if (group && !(is_valid_name(group->name) && is_valid_name(group->creator)))
     return errc::bad_name;
+  if (group && scribe::is_internal(*group)) return errc::bad_name;
   return {};
 }
 

@@ -275,6 +275,11 @@ void Scribe::publish(const wire::GroupName& name, wire::AckMode ack, Buffer body
 
 void Scribe::break_chain(std::uint64_t chain) { parts_->publisher.break_chain(chain); }
 
+void Scribe::resume_publishing(const Id& group) {
+  parts_->publisher.resume(group);
+  parts_->core.wake_at(parts_->core.now());
+}
+
 wire::MessageId Scribe::anycast(const wire::GroupName& name, Buffer body, AnycastCompletion done,
                                 const AnycastTerms& terms) {
   const wire::MessageId id = parts_->anycasts.start(name, std::move(body), terms, std::move(done));
@@ -368,6 +373,7 @@ void Scribe::replay(const Id& group, const wire::Position& after) {
 void Scribe::depart() {
   Core& core = parts_->core;
   if (core.departing) return;
+  parts_->publisher.stop_waiting_for_host();
   core.departing = true;
   parts_->departure_deadline = core.now() + core.config.departure_timeout;
   core.wake_at(parts_->departure_deadline);
@@ -478,7 +484,9 @@ void Scribe::child_failed(PeerRef peer) {
 
 // --- State ---
 
-std::vector<Id> Scribe::groups() const { return parts_->core.group_ids(); }
+std::vector<Id> Scribe::groups() const {
+  return parts_->core.groups_where([](const Group& group) { return !is_internal(*group.name()); });
+}
 
 std::optional<GroupView> Scribe::view(const Id& id) const {
   const Group* group = parts_->core.find(id);
@@ -504,6 +512,14 @@ std::optional<GroupView> Scribe::view(const Id& id) const {
 const OrderHistory* Scribe::history(const Id& id) const {
   const Group* group = parts_->core.find(id);
   return group && group->order ? &group->order->stream.history() : nullptr;
+}
+
+bool Scribe::may_join(const Id& id, const TokenKey& key) const {
+  const Group* group = parts_->core.find(id);
+  if (!group || !restricts_joining(group->list())) return true;
+  const wire::Grant& grant = group->list()->join;
+  return grants(grant, parts_->core.env.peers().id(parts_->core.self)) ||
+         (key && grants(grant, key->public_key()));
 }
 
 bool Scribe::is_tree_neighbor(PeerRef peer) const { return parts_->core.neighbors.contains(peer); }

@@ -69,6 +69,8 @@ class Scribe final : public pastry::Application {
                const PublishTerms& terms = {});
   // A publish of this chain has failed before it came here.
   void break_chain(std::uint64_t chain);
+  // Events::ready_to_publish would now agree.
+  void resume_publishing(const Id& group);
   // The message's id; zero if it cannot be sent, which `done` is told.
   wire::MessageId anycast(const wire::GroupName& name, Buffer body, AnycastCompletion done,
                           const AnycastTerms& terms = {});
@@ -150,11 +152,14 @@ class Scribe final : public pastry::Application {
   // this node in.
   void child_failed(PeerRef peer);
 
-  std::vector<Id> groups() const;  // all whose tree this node is in, in id order
+  // The groups whose trees contain this node, in id order, without internal ones.
+  std::vector<Id> groups() const;
   std::optional<GroupView> view(const Id& group) const;
   // What is kept of an ordered group, for members that are not as far yet; null
   // if the group is not ordered. Not longer than until the next call.
   const OrderHistory* history(const Id& group) const;
+  // Whether the group's access list, as this node knows it, admits this node or the key.
+  bool may_join(const Id& group, const TokenKey& key) const;
   // Whether an edge of any tree runs between the peer and this node.
   bool is_tree_neighbor(PeerRef peer) const;
   const Counters& counters() const;

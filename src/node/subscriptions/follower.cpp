@@ -18,12 +18,12 @@ Gap to_gap(const scribe::Missed& missed, LossCause cause) {
   return {missed.epoch, missed.first, missed.last, cause};
 }
 
+}  // namespace
+
 Gap to_gap(const scribe::Missed& missed) {
   if (missed.congestion) return to_gap(missed, LossCause::congestion);
   return to_gap(missed, missed.last == 0 ? LossCause::root_change : LossCause::peer_failure);
 }
-
-}  // namespace
 
 void Follower::multicast(const wire::Multicast& multicast, const Message& message,
                          const scribe::OrderHistory* history, const Translate& translate) {

@@ -19,6 +19,8 @@
 
 namespace canopy::node {
 
+Gap to_gap(const scribe::Missed& missed);
+
 class Follower {
  public:
   using State = detail::SubscriptionState;

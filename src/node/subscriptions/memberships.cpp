@@ -50,25 +50,50 @@ Memberships::Memberships(scribe::Scribe& scribe, TimerQueue& timers,
 
 void Memberships::join(const wire::GroupName& name, const JoinOptions& options,
                        std::shared_ptr<Join> join) {
+  enter(name, {options, std::move(join)});
+}
+
+void Memberships::observe(const wire::GroupName& name, const std::string& token,
+                          GroupObserver& observer) {
+  enter(name, {{.token = token}, nullptr, &observer});
+}
+
+void Memberships::stop_observing(const Id& id, const GroupObserver& observer) {
+  Group& group = groups_.at(id);
+  std::erase(group.observers, &observer);
+  waiting_ -= std::erase_if(group.waiting,
+                            [&](const Waiting& waiting) { return waiting.observer == &observer; });
+  leave_if_unused(id);
+}
+
+void Memberships::Waiting::fail(const Id& id, boost::system::error_code error) const {
+  if (observer) return observer->joined(id, error);
+  join->fail(error);
+}
+
+void Memberships::enter(const wire::GroupName& name, Waiting waiting) {
   const Id id = scribe::group_id(name, Id::bits);
+  // Patterns leave a quarter of the groups to explicit subscriptions.
+  const std::size_t groups_max =
+      limits_.groups_max - (waiting.observer ? limits_.groups_max / 4 : 0);
   const bool full = subscriptions_ + waiting_ >= limits_.subscriptions_max ||
-                    (groups_.size() >= limits_.groups_max && !groups_.contains(id));
+                    (groups_.size() >= groups_max && !groups_.contains(id));
   if (full) {
     ++refused_;
-    return join->fail(errc::limit);
+    return waiting.fail(id, errc::limit);
   }
   auto [position, fresh] = groups_.try_emplace(id);
   Group& group = position->second;
   if (fresh) {
     group.name = name;
   } else if (group.name != name) {
-    return join->fail(errc::name_conflict);
+    return waiting.fail(id, errc::name_conflict);
   }
-  if (group.joined) return subscribe(id, group, {options, std::move(join)});
-  group.waiting.push_back({options, std::move(join)});
+  if (group.joined) return subscribe(id, group, waiting);
+  group.waiting.push_back(std::move(waiting));
   ++waiting_;
   if (!fresh) return;
-  group.token = options.token;
+  group.token = group.waiting.back().options.token;
   start_join(id, group);
 }
 
@@ -82,7 +107,7 @@ void Memberships::start_join(const Id& id, Group& group) {
 bool Memberships::try_other_token(const Id& id, Group& group) {
   const auto shown = [&](const Waiting& waiting) { return waiting.options.token == group.token; };
   for (const Waiting& waiting : group.waiting) {
-    if (shown(waiting)) waiting.join->fail(errc::denied);
+    if (shown(waiting)) waiting.fail(id, errc::denied);
   }
   waiting_ -= std::erase_if(group.waiting, shown);
   if (group.waiting.empty()) return false;
@@ -96,7 +121,7 @@ void Memberships::joined(const Id& id, boost::system::error_code error) {
   if (position == groups_.end()) return;  // the node has stopped meanwhile
   if (error == errc::denied && try_other_token(id, position->second)) return;
   if (error) {
-    end_group(position->second, error);
+    end_group(id, position->second, error);
     groups_.erase(position);
     return;
   }
@@ -107,13 +132,26 @@ void Memberships::joined(const Id& id, boost::system::error_code error) {
   leave_if_unused(id);
 }
 
-void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) {
-  if (!waiting.join->claim()) return;  // cancelled
-  JoinOptions options = waiting.options;
+Follower Memberships::make_follower(const wire::GroupName& name, JoinOptions options) {
   ++subscriptions_made_;
   if (!is_valid_name(options.name))
     options.name = fmt::format("subscription {}", subscriptions_made_);
-  auto subscription = std::make_shared<State>(executor_, to_group_name(group.name), options);
+  Follower follower(std::make_shared<State>(executor_, to_group_name(name), options),
+                    policy_of(options, limits_.flow.policy));
+  follower.subscription().set_paced(follower.lag.paced());
+  return follower;
+}
+
+void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) {
+  if (waiting.observer) {
+    if (!waiting.observer->may_observe(id)) return waiting.fail(id, errc::denied);
+    group.observers.push_back(waiting.observer);
+    return waiting.observer->joined(id, {});
+  }
+  if (!waiting.join->claim()) return;  // cancelled
+  const JoinOptions& options = waiting.options;
+  Follower& follower = group.subscriptions.emplace_back(make_follower(group.name, options));
+  std::shared_ptr<State> subscription = follower.handle();
   subscription->set_access_version(scribe_.access_version(id));
   const wire::Position position = scribe_.position(id);
   subscription->set_position({position.epoch, position.sequence});
@@ -124,9 +162,6 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) 
   subscription->on_drained([this, id, mailbox = mailbox_, weak = std::weak_ptr(subscription)] {
     mailbox->post_always([this, id, weak] { drained(id, weak.lock()); });
   });
-  Follower& follower =
-      group.subscriptions.emplace_back(subscription, policy_of(options, limits_.flow.policy));
-  subscription->set_paced(follower.lag.paced());
   ++subscriptions_;
   if (options.resume_after) {
     resume(id, group, follower, *options.resume_after);
@@ -168,13 +203,18 @@ void Memberships::review_flow(const Id& id) {
   const MonoTime now = net::mono_now();
   bool full = false;
   bool lagging = false;
-  for (Follower& follower : position->second.subscriptions) {
+  const auto review = [&](Follower& follower, bool may_pace) {
     const bool was_lagging = follower.lag.lagging();
     follower.lag.update(follower.subscription().sample(), limits_.flow, now);
-    follower.subscription().set_paced(follower.lag.paced() && !ignored);
+    follower.subscription().set_paced(follower.lag.paced() && may_pace);
     if (follower.lag.lagging() != was_lagging) report_lag(position->second, follower);
     full |= follower.lag.limiting() || (follower.lag.paced() && follower.is_starting());
     lagging |= follower.lag.lagging();
+  };
+  for (Follower& follower : position->second.subscriptions) review(follower, !ignored);
+  // An observer's queue also serves other groups, whose publishers may be waiting for it.
+  for (GroupObserver* observer : position->second.observers) {
+    for (Follower& follower : observer->followers()) review(follower, true);
   }
   scribe_.set_subscribers_full(id, full);
   if (!full && !lagging) return;
@@ -192,6 +232,11 @@ void Memberships::update_access_version(const Id& id, const Group& group) const 
   if (version == 0) return;
   for (const Follower& follower : group.subscriptions)
     follower.subscription().set_access_version(version);
+}
+
+void Memberships::review_full_groups() {
+  for (const Id& group : under_pressure_) review_flow(group);
+  scribe_.flush();
 }
 
 void Memberships::report_lag(const Group& group, const Follower& follower) {
@@ -212,10 +257,13 @@ std::vector<SlowConsumer> Memberships::slow_subscribers(const Id& id) const {
   std::vector<SlowConsumer> slow;
   const auto position = groups_.find(id);
   if (position == groups_.end()) return slow;
-  for (const Follower& follower : position->second.subscriptions) {
+  const auto add = [&](const Follower& follower) {
     if (follower.lag.lagging() || follower.lag.limiting())
       slow.push_back({follower.subscription().name(), follower.lag.lagging()});
-  }
+  };
+  std::ranges::for_each(position->second.subscriptions, add);
+  for (GroupObserver* observer : position->second.observers)
+    std::ranges::for_each(observer->followers(), add);
   std::ranges::stable_sort(slow, {}, &SlowConsumer::lagging);
   return slow;
 }
@@ -301,7 +349,7 @@ Follower::Translate Memberships::translation(const Group& group) {
 void Memberships::leave_if_unused(const Id& id) {
   auto position = groups_.find(id);
   const Group& group = position->second;
-  if (!group.joined || !group.subscriptions.empty()) return;
+  if (!group.joined || !group.subscriptions.empty() || !group.observers.empty()) return;
   groups_.erase(position);
   scribe_.leave(id);
 }
@@ -333,8 +381,21 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
       follower.multicast(multicast, message, history, translate);
     }
   }
+  if (!group.observers.empty()) tell_observers(multicast.group, group, message, multicast.count);
   review_flow(multicast.group);
   return repliers;
+}
+
+// This may erase the group, if the access list has changed and no longer admits its observers.
+void Memberships::tell_observers(const Id& id, Group& group, const Message& message,
+                                 std::uint32_t count) {
+  std::erase_if(group.observers, [&](GroupObserver* observer) {
+    if (observer->may_observe(id)) return false;
+    observer->detached(id);
+    return true;
+  });
+  for (GroupObserver* observer : group.observers) observer->received(id, message, count);
+  leave_if_unused(id);
 }
 
 void Memberships::gap(const Id& id, const scribe::Missed& missed) {
@@ -344,6 +405,9 @@ void Memberships::gap(const Id& id, const scribe::Missed& missed) {
   const auto translate = translation(position->second);
   for (Follower& follower : position->second.subscriptions)
     follower.gap(missed, history, translate);
+  const Gap gap = to_gap(missed);
+  for (GroupObserver* observer : position->second.observers)
+    observer->lost({gap.last == 0 ? 0 : gap.last - gap.first + 1, true, gap.cause});
 }
 
 void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
@@ -351,6 +415,7 @@ void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
   if (position == groups_.end()) return;
   for (const Follower& follower : position->second.subscriptions)
     follower.subscription().push(Lost{count, true, cause});
+  for (GroupObserver* observer : position->second.observers) observer->lost({count, true, cause});
 }
 
 std::optional<std::uint32_t> Memberships::anycast_backlog(const Id& id) const {
@@ -435,18 +500,19 @@ bool Memberships::to_message(const Group& group, const wire::MessageId& id, cons
 void Memberships::detached(const Id& id, boost::system::error_code reason) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;
-  end_group(position->second, reason);
+  end_group(id, position->second, reason);
   groups_.erase(position);
 }
 
 void Memberships::end(boost::system::error_code reason) {
-  for (auto& [id, group] : groups_) end_group(group, reason);
+  for (auto& [id, group] : groups_) end_group(id, group, reason);
   groups_.clear();
 }
 
-void Memberships::end_group(Group& group, boost::system::error_code reason) {
+void Memberships::end_group(const Id& id, Group& group, boost::system::error_code reason) {
   waiting_ -= group.waiting.size();
-  for (const Waiting& waiting : group.waiting) waiting.join->fail(reason);
+  for (const Waiting& waiting : group.waiting) waiting.fail(id, reason);
+  for (GroupObserver* observer : group.observers) observer->detached(id);
   for (Follower& follower : group.subscriptions) {
     follower.detach(reason);
     lost_before_ += follower.subscription().lost();
@@ -456,7 +522,10 @@ void Memberships::end_group(Group& group, boost::system::error_code reason) {
 
 std::size_t Memberships::subscriptions_of(const Id& group) const {
   auto position = groups_.find(group);
-  return position == groups_.end() ? 0 : position->second.subscriptions.size();
+  if (position == groups_.end()) return 0;
+  std::size_t count = position->second.subscriptions.size();
+  for (GroupObserver* observer : position->second.observers) count += observer->followers().size();
+  return count;
 }
 
 std::uint64_t Memberships::lost() const noexcept {

@@ -22,6 +22,7 @@
 #include "base/id.hpp"
 #include "net/log_limit.hpp"
 #include "node/subscriptions/follower.hpp"
+#include "node/subscriptions/group_observer.hpp"
 #include "node/subscriptions/request_book.hpp"
 #include "runtime/mailbox.hpp"
 #include "runtime/operation.hpp"
@@ -47,6 +48,15 @@ class Memberships {
 
   // The creator is filled in. Becomes a member if this node is none yet.
   void join(const wire::GroupName& name, const JoinOptions& options, std::shared_ptr<Join> join);
+
+  // --- For pattern subscriptions ---
+  // Joins on behalf of the observer, which may be told the result within this call.
+  void observe(const wire::GroupName& name, const std::string& token, GroupObserver& observer);
+  void stop_observing(const Id& group, const GroupObserver& observer);
+  // A subscription that belongs to no group yet.
+  Follower make_follower(const wire::GroupName& name, JoinOptions options);
+  // An observer's queue has room again.
+  void review_full_groups();
 
   // --- From the tree ---
   // So many subscriptions owe a reply, if it asks for any.
@@ -81,16 +91,22 @@ class Memberships {
   struct Waiting {
     JoinOptions options;
     std::shared_ptr<Join> join;
+    GroupObserver* observer = nullptr;  // instead of `join`
+
+    void fail(const Id& id, boost::system::error_code error) const;
   };
   struct Group {
     wire::GroupName name;
     bool joined = false;
     std::vector<Follower> subscriptions;
+    std::vector<GroupObserver*> observers;
     std::vector<Waiting> waiting;  // for the tree
     std::size_t next_anycast = 0;  // whose turn it is to be offered one
     std::string token;             // that the join under way shows
   };
 
+  void enter(const wire::GroupName& name, Waiting waiting);
+  void tell_observers(const Id& id, Group& group, const Message& message, std::uint32_t count);
   void start_join(const Id& id, Group& group);
   void joined(const Id& id, boost::system::error_code error);
   bool try_other_token(const Id& id, Group& group);
@@ -109,7 +125,7 @@ class Memberships {
                                               const std::shared_ptr<State>& subscription);
   Follower::Translate translation(const Group& group);
   void leave_if_unused(const Id& id);
-  void end_group(Group& group, boost::system::error_code reason);
+  void end_group(const Id& id, Group& group, boost::system::error_code reason);
   bool to_message(const Group& group, const wire::MessageId& id, const Buffer& body,
                   Message& message);
   bool to_message(const Group& group, const wire::Multicast& multicast, Message& message);

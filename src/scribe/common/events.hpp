@@ -35,6 +35,13 @@ class Events {
   // An item from before this node's history, in answer to Scribe::replay().
   virtual void replayed(const OrderItem& /*item*/) {}
 
+  // Asked before each batch leaves this node, and at a root on behalf of publishers of the first
+  // release. After `false`, the group's publishes wait for Scribe::resume_publishing(). Must not
+  // call Scribe.
+  virtual bool ready_to_publish(const Id& /*group*/, const wire::GroupName& /*name*/) {
+    return true;
+  }
+
   // A child started or stopped lagging. These three must not call Scribe.
   virtual void child_lagging(const wire::GroupName& /*group*/, PeerRef /*child*/,
                              bool /*lagging*/) {}

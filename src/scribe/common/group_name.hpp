@@ -16,4 +16,9 @@ bool valid_name(const wire::GroupName& name) noexcept;
 // Whether the group of this id is called that: what comes from outside may lie.
 bool names(const wire::GroupName& name, const Id& group, unsigned id_bits);
 
+// Groups that carry the protocols of higher layers. Users can neither see nor use them, and a
+// root's limits on creators and publish rates do not apply to them.
+wire::GroupName internal_group(const std::string& name);
+bool is_internal(const wire::GroupName& name) noexcept;
+
 }  // namespace canopy::scribe

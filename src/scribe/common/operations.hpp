@@ -86,6 +86,8 @@ struct RequestTerms {
   std::size_t replies_max = 1000;  // kept; more are counted as dropped
   std::size_t bytes_max = std::size_t{16} << 20;
   TokenKey key = nullptr;  // where the group's access list asks for one
+  // To all: do not wait until the deadline for parts of the tree that are known to be lost.
+  bool reachable_only = false;
 };
 
 struct GivenReply {

@@ -66,7 +66,14 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
 // A root that hands over has told its successor where its messages end, and sends no more.
 bool Dissemination::can_admit(const Group& group, const wire::Publish& publish) const {
   return group.standing() == Standing::root && flow_.has_credit(publish.group) &&
-         (publish.ack != wire::AckMode::members || tracking_.has_room_for(publish.body));
+         (publish.ack != wire::AckMode::members || tracking_.has_room_for(publish.body)) &&
+         host_is_ready(publish);
+}
+
+// Current publishers have asked their own host.
+bool Dissemination::host_is_ready(const wire::Publish& publish) const {
+  return publish.waits_for_credit || core_.departing ||
+         core_.events.ready_to_publish(publish.group, publish.name);
 }
 
 void Dissemination::hold(const wire::Publish& publish) {
@@ -91,7 +98,9 @@ bool Dissemination::admit() {
   for (const Id& id : admission_.groups()) {
     while (admission_.holds(id)) {
       const Group* group = core_.find(id);
-      if (group && group->serves_as_root() && !can_admit(*group, admission_.peek(id))) break;
+      const wire::Publish& next = admission_.peek(id);
+      if (!(group && group->serves_as_root() ? can_admit(*group, next) : host_is_ready(next)))
+        break;
       serve_held(admission_.take(id, core_.now()));
       any = true;
     }
@@ -144,7 +153,7 @@ bool Dissemination::may_publish(const wire::Publish& publish, Way way) {
   const Group* group = core_.find(publish.group);
   const wire::AccessRef list = group->list();
   const bool open = grant_of(list, wire::Right::publish).everybody;
-  if (open && !core_.access.limits_rates()) return true;
+  if (open && (!core_.access.limits_rates() || is_internal(publish.name))) return true;
   if (is_known(*group, publish) && !is_partly_known(*group, publish)) return true;
   const Duration wait =
       core_.access.wait_to_publish(publish.origin, publish.id, publish.body.size(), publish.count);
@@ -264,6 +273,8 @@ void Dissemination::report(const TrackedRound& round) {
 }
 
 void Dissemination::refuse_unknown(const wire::Publish& publish) {
+  // The group may have a member by the time the host is ready.
+  if (!host_is_ready(publish) && admission_.hold(publish, core_.now())) return;
   ++core_.counters.publishes_unknown_group;
   acknowledge(publish, errc::no_such_group, Way::routed);
 }

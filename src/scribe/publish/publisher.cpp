@@ -127,7 +127,7 @@ void Publisher::send_queued(const Id& group) {
       PendingPublish late = dequeue(lane, true);
       tell(late, {});
       send(late.message, {});
-    } else if (has_room(group, lane, window)) {
+    } else if (has_room(group, lane, window) && host_is_ready(group, lane)) {
       launch(lane, dequeue(lane, window != 0));
     } else {
       break;
@@ -138,6 +138,28 @@ void Publisher::send_queued(const Id& group) {
   } else if (expire_at_ == never) {
     expire_at_ = core_.start_timer(core_.now() + core_.config.request_retry_interval / 10);
   }
+}
+
+bool Publisher::host_is_ready(const Id& group, Lane& lane) {
+  lane.waits_for_host =
+      asks_host_ && !core_.events.ready_to_publish(group, lane.queued.front().message.name);
+  return !lane.waits_for_host;
+}
+
+void Publisher::resume(const Id& group) {
+  const auto lane = lanes_.find(group);
+  if (lane == lanes_.end()) return;
+  lane->second.progress_at = core_.now();
+  lanes_to_review_.push_back(group);
+}
+
+void Publisher::stop_waiting_for_host() {
+  asks_host_ = false;
+  std::vector<Id> waiting;
+  for (const auto& [group, lane] : lanes_) {
+    if (lane.waits_for_host) waiting.push_back(group);
+  }
+  for (const Id& group : waiting) send_queued(group);
 }
 
 // The window that the group's root allows; 0 unless it is known to accept batches.

@@ -50,6 +50,9 @@ class Publisher {
 
   // Sends the queued publishes that acknowledgements have made room for.
   void send_queued();
+  // These end a wait for Events::ready_to_publish: of one group, or of all before a departure.
+  void resume(const Id& group);
+  void stop_waiting_for_host();
 
   void on_publish_ack(PeerRef from, const wire::PublishAck& ack);
   void on_held(const wire::PublishHeld& held);
@@ -72,11 +75,13 @@ class Publisher {
     // At this time the root was working on the publishes from `progress_from` on.
     MonoTime progress_at{};
     std::uint64_t progress_from = 0;
+    bool waits_for_host = false;
   };
 
   void send_queued(const Id& group);
   std::size_t batch_window(const Id& group);
   bool has_room(const Id& group, const Lane& lane, std::size_t window);
+  bool host_is_ready(const Id& group, Lane& lane);
   PendingPublish dequeue(Lane& lane, bool whole);
   void launch(Lane& lane, PendingPublish publish);
   void leave_window(PendingPublish& pending);
@@ -112,6 +117,7 @@ class Publisher {
   std::vector<Id> lanes_to_review_;
   std::size_t queued_bytes_ = 0;
   MonoTime expire_at_ = never;
+  bool asks_host_ = true;
   PublishTable pending_;  // sent
   PublishLines lines_;
   PublishChains chains_;

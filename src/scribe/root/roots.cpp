@@ -320,7 +320,7 @@ void Roots::finish_search(const Id& id) {
       record->offered = true;
       keeping_.note_change(id);
       serve(id, *record, Start::takeover);
-    } else if (wanted && core_.config.creators && !group->list()) {
+    } else if (wanted && core_.config.creators && !group->list() && !is_internal(*group->name())) {
       ++core_.counters.changes_denied;
       tree_.fail(id, wire::JoinRefusal::no_such_group);
     } else if (wanted) {
