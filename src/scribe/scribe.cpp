@@ -18,7 +18,7 @@
 #include "scribe/root/administration.hpp"
 #include "scribe/root/requests.hpp"
 #include "scribe/root/roots.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 #include "scribe/state/membership.hpp"
 #include "scribe/tree/bottleneck_remover.hpp"
 #include "scribe/tree/path_collapse.hpp"
@@ -34,40 +34,41 @@ using pastry::ForwardAction;
 // callbacks and interfaces that are connected here.
 struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   Parts(const Config& config, pastry::Pastry& pastry, wire::Env& env, Events& events)
-      : core(config, pastry, env, events),
-        flow(core),
-        losses(core, flow),
-        tracking(core, [this](const TrackedRound& round) { dissemination.report(round); }),
-        tree(core, *this, tracking),
-        ordering(core, tree, *this, tracking, flow,
+      : core{config, pastry, env, events, [this] { table.unsettle_all(); }},
+        table(core),
+        flow(core, table),
+        losses(core, table, flow),
+        tracking(core, table, [this](const TrackedRound& round) { dissemination.report(round); }),
+        tree(core, table, *this, tracking),
+        ordering(core, table, tree, *this, tracking, flow,
                  [this](const wire::Publish& publish, const wire::Position& position) {
                    dissemination.placed(publish, position);
                  }),
         search(core),
-        states(core, ordering),
+        states(core, table, ordering),
         keeping(core, states),
-        roots(core, tree, ordering, tracking, losses, search, states, keeping,
+        roots(core, table, tree, ordering, tracking, losses, search, states, keeping,
               [this](const wire::RoutedBody& body, bool known) { answer(body, known); }),
-        changes(core, roots, states, keeping),
-        publisher(core,
+        changes(core, table, roots, states, keeping),
+        publisher(core, table,
                   [this](const wire::Publish& publish) {
                     dissemination.serve(publish, Dissemination::Way::direct);
                   }),
-        dissemination(core, roots, tree, ordering, tracking, publisher, flow, losses),
+        dissemination(core, table, roots, tree, ordering, tracking, publisher, flow, losses),
         replier(core,
                 [this](const Replier::ToAsker& message) {
                   std::visit([this](const auto& m) { asker.on(core.self, m); }, message);
                 }),
-        anycasts(core, replier),
+        anycasts(core, table, replier),
         asker(core, anycasts, publisher, replier),
-        requests(core, roots, changes, keeping, flow),
-        administration(core, roots, changes, keeping),
-        counts(core),
-        repair(core, tree, counts),
-        last(core),
-        relocations(core, tree),
-        remover(core),
-        collapse(core) {}
+        requests(core, table, roots, changes, keeping, flow),
+        administration(core, table, roots, changes, keeping),
+        counts(core, table),
+        repair(core, table, tree, counts),
+        last(core, table),
+        relocations(core, table, tree),
+        remover(core, table),
+        collapse(core, table) {}
 
   // --- Tree::Listener ---
   void membership_begins(Group& group) override {
@@ -184,7 +185,8 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
     if (!core.upcalls.empty()) core.wake_at(core.now());
   }
 
-  Core core;
+  Environment core;
+  GroupTable table;
   FlowControl flow;
   LossReports losses;
   Tracking tracking;
@@ -345,22 +347,22 @@ void Scribe::set_subscribers_full(const Id& group, bool full) {
 }
 
 bool Scribe::ignores_subscribers(const Id& id) const {
-  const Group* group = parts_->core.find(id);
+  const Group* group = parts_->table.find(id);
   return group && group->ignore_subscribers;
 }
 
 wire::Position Scribe::position(const Id& id) const {
-  const Group* group = parts_->core.find(id);
+  const Group* group = parts_->table.find(id);
   return group && group->order ? group->position() : wire::Position{0, stream(id).latest};
 }
 
 wire::StreamState Scribe::stream(const Id& id) const {
-  const Group* group = parts_->core.find(id);
+  const Group* group = parts_->table.find(id);
   return group ? LossReports::state(*group) : wire::StreamState{};
 }
 
 std::uint64_t Scribe::access_version(const Id& id) const {
-  const Group* group = parts_->core.find(id);
+  const Group* group = parts_->table.find(id);
   const wire::AccessRef list = group ? group->list() : nullptr;
   return list ? list->mark : 0;
 }
@@ -371,7 +373,7 @@ void Scribe::replay(const Id& group, const wire::Position& after) {
 }
 
 void Scribe::depart() {
-  Core& core = parts_->core;
+  Environment& core = parts_->core;
   if (core.departing) return;
   parts_->publisher.stop_waiting_for_host();
   core.departing = true;
@@ -390,7 +392,7 @@ void Scribe::depart() {
 }
 
 bool Scribe::departed() const {
-  return parts_->core.departing && parts_->core.groups.empty() && !parts_->tracking.waiting();
+  return parts_->core.departing && parts_->table.groups.empty() && !parts_->tracking.waiting();
 }
 
 // --- Input from the host ---
@@ -404,8 +406,7 @@ void Scribe::tick() {
   Parts& parts = *parts_;
   parts.core.look_at_clock();
   parts.core.clock.clear_wake();
-  const bool maintenance = parts.core.config.maintenance;
-  if (maintenance) parts.repair.tick();
+  if (parts.core.config.maintenance) parts.repair.tick();
   parts.relocations.tick();
   parts.remover.tick();
   parts.collapse.tick();
@@ -430,7 +431,7 @@ void Scribe::tick() {
     parts.tracking.give_up_all();
   }
   flush();
-  parts.core.wake_at(std::min({maintenance ? parts.core.neighbors.next_deadline() : never,
+  parts.core.wake_at(std::min({parts.core.due_at(parts.table.neighbors.next_deadline()),
                                parts.tree.next_deadline(),
                                parts.roots.next_deadline(),
                                parts.ordering.next_deadline(),
@@ -485,11 +486,11 @@ void Scribe::child_failed(PeerRef peer) {
 // --- State ---
 
 std::vector<Id> Scribe::groups() const {
-  return parts_->core.groups_where([](const Group& group) { return !is_internal(*group.name()); });
+  return parts_->table.groups_where([](const Group& group) { return !is_internal(*group.name()); });
 }
 
 std::optional<GroupView> Scribe::view(const Id& id) const {
-  const Group* group = parts_->core.find(id);
+  const Group* group = parts_->table.find(id);
   if (!group) return std::nullopt;
   GroupView view;
   view.group = id;
@@ -505,31 +506,31 @@ std::optional<GroupView> Scribe::view(const Id& id) const {
   view.access = group->list();
   const MemberTally below = tally_of(*group, parts_->core.now());
   view.below = {below.members, below.complete == 1};
-  if (const auto last = parts_->core.last.find(id)) view.last = last->stamp;
+  if (const auto last = parts_->table.last.find(id)) view.last = last->stamp;
   return view;
 }
 
 const OrderHistory* Scribe::history(const Id& id) const {
-  const Group* group = parts_->core.find(id);
+  const Group* group = parts_->table.find(id);
   return group && group->order ? &group->order->stream.history() : nullptr;
 }
 
 bool Scribe::may_join(const Id& id, const TokenKey& key) const {
-  const Group* group = parts_->core.find(id);
+  const Group* group = parts_->table.find(id);
   if (!group || !restricts_joining(group->list())) return true;
   const wire::Grant& grant = group->list()->join;
   return grants(grant, parts_->core.env.peers().id(parts_->core.self)) ||
          (key && grants(grant, key->public_key()));
 }
 
-bool Scribe::is_tree_neighbor(PeerRef peer) const { return parts_->core.neighbors.contains(peer); }
+bool Scribe::is_tree_neighbor(PeerRef peer) const { return parts_->table.neighbors.contains(peer); }
 
 const Counters& Scribe::counters() const { return parts_->core.counters; }
 
 void Scribe::collect_peers(std::vector<PeerRef>& in_use) const {
-  const Core& core = parts_->core;
-  for (const auto& [id, group] : core.groups) group.collect_peers(in_use);
-  core.neighbors.collect_peers(in_use);
+  const GroupTable& table = parts_->table;
+  for (const auto& [id, group] : table.groups) group.collect_peers(in_use);
+  table.neighbors.collect_peers(in_use);
   parts_->search.collect_peers(in_use);
   parts_->states.collect_peers(in_use);
   parts_->keeping.collect_peers(in_use);
@@ -653,7 +654,7 @@ bool Scribe::Parts::age(wire::RoutedBody& body, std::uint32_t waited_ms) {
 bool Scribe::Parts::outlived(const wire::Publish& publish, std::uint32_t waited_ms) {
   const MonoTime came = core.now() - std::chrono::milliseconds(waited_ms);
   if (publish.origin == core.self || !core.clock.is_stale(came)) return false;
-  const Group* group = core.find(publish.group);
+  const Group* group = table.find(publish.group);
   const bool serves = group && group->serves_as_root();
   const bool long_ago = !serves && core.clock.stale_by() >= core.config.request_timeout;
   if (waited_ms == 0 && !long_ago) return false;
@@ -683,7 +684,7 @@ ForwardAction Scribe::Parts::forward(PeerRef from, wire::Routed& message, PeerRe
   message.waited_ms = 0;
   if (core.departing) return ForwardAction::proceed;  // others serve it
   const auto* anycast = std::get_if<wire::Anycast>(message.body.get());
-  const Group* group = core.find(message.key);
+  const Group* group = table.find(message.key);
   if (!group) return ForwardAction::proceed;
   if (group->standing() == Standing::root) {
     // Closer peers there may be, but none that has taken the group over.
@@ -706,7 +707,7 @@ ForwardAction Scribe::Parts::forward_join(PeerRef from, wire::Routed& message) {
   ++core.counters.joins_received;
   // Whoever is on the way into the ring or out of it takes no children.
   if (core.departing || !core.pastry.active()) return ForwardAction::proceed;
-  const Group* group = core.find(join.group);
+  const Group* group = table.find(join.group);
   if (join.straight && (!group || !group->in_tree())) return ForwardAction::proceed;
   if (tree.on_join(join, true) != Tree::Outcome::handled) return ForwardAction::proceed;
   last.on_join(join, roots.record(join.group));
@@ -720,7 +721,7 @@ void Scribe::Parts::deliver(const wire::RoutedBody& body) {
 
 void Scribe::Parts::deliver_join(const wire::GroupJoin& join) {
   if (join.child == core.self) {
-    const Group* group = core.find(join.group);
+    const Group* group = table.find(join.group);
     if (group && group->standing() == Standing::joining) roots.become_root_of(join.group);
     return;
   }

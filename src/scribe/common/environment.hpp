@@ -9,6 +9,7 @@
 #include "scribe/common/deadline_set.hpp"
 #include "scribe/common/events.hpp"
 #include "scribe/common/stall_clock.hpp"
+#include "scribe/common/time_left.hpp"
 #include "scribe/common/upcalls.hpp"
 #include "wire/env.hpp"
 
@@ -19,6 +20,7 @@ struct Environment {
   pastry::Pastry& pastry;
   wire::Env& env;
   Events& events;
+  std::function<void()> on_stall;
   const PeerRef self = pastry.self();
 
   Counters counters{};
@@ -44,25 +46,51 @@ struct Environment {
     return known;
   }
 
+  // This process was suspended since it was last active.
+  void stalled() {
+    clock.record_stall(now());
+    on_stall();
+  }
+  // Detects a stall without Pastry, whose next timer may be much later.
+  void look_at_clock() {
+    if (!clock.overslept(now())) return;
+    clock.clear_wake();
+    stalled();
+  }
+  // What remains of a message's timeout, given that it may have waited out a stall in a socket.
+  std::uint32_t left_of(std::uint32_t within_ms) { return left_of(within_ms, now()); }
+  std::uint32_t left_of(std::uint32_t within_ms, MonoTime came) {
+    look_at_clock();
+    if (within_ms == 0 || !clock.is_stale(came)) return within_ms;
+    return left_after(within_ms, clock.stale_by());
+  }
+
   // Requests a tick, even if Config::maintenance is off.
   void wake_at(MonoTime deadline) {
     if (deadline == never) return;
     clock.expect_wake(deadline);
     env.wake_at(deadline);
   }
-  // Starts a timer for a retry, timeout or refresh and returns its deadline. If Config::maintenance
-  // is off, such timers do not run and the result is `never`.
-  MonoTime start_timer(MonoTime deadline) {
-    if (!config.maintenance) return never;
-    wake_at(deadline);
-    return deadline;
+
+  // --- Retries, timeouts and refreshes. They never fall due if Config::maintenance is off. ---
+
+  MonoTime due_at(MonoTime deadline) const { return config.maintenance ? deadline : never; }
+  bool is_due(MonoTime deadline) const { return now() >= due_at(deadline); }
+  MonoTime due_after(Duration delay, double jitter) const {
+    return config.maintenance ? now() + env.random().jittered(delay, jitter) : never;
   }
-  // The same for one key of a set of timers.
+  // Returns the timer's deadline.
+  MonoTime start_timer(MonoTime deadline) {
+    wake_at(due_at(deadline));
+    return due_at(deadline);
+  }
+  // Starts one of a set of timers, and returns whether it runs.
   template <class Key>
-  void start_timer(DeadlineSet<Key>& timers, const Key& key, MonoTime deadline) {
-    if (!config.maintenance) return;
+  bool start_timer(DeadlineSet<Key>& timers, const Key& key, MonoTime deadline) {
+    if (!config.maintenance) return false;
     timers.schedule(key, deadline);
     wake_at(timers.next());
+    return true;
   }
 };
 

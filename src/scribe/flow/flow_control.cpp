@@ -106,7 +106,7 @@ void FlowControl::add_mark(const Group& group, const Id& id, Stream& stream, Mar
 
 void FlowControl::on_request(PeerRef from, const wire::CreditRequest& request) {
   const Id& id = request.group;
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (!group || group->standing() == Standing::root ||
       group->judge(from, core_.now()) == SenderVerdict::stray) {
     return core_.send(from, wire::Credit{id, request.mark, 0});
@@ -127,7 +127,7 @@ void FlowControl::on_request(PeerRef from, const wire::CreditRequest& request) {
 }
 
 void FlowControl::on_credit(PeerRef from, const wire::Credit& credit) {
-  const Group* group = core_.find(credit.group);
+  const Group* group = table_.find(credit.group);
   if (!group || !find(credit.group, from)) return;
   Stream& stream = streams_.at(credit.group);
   ChildCredit& child = stream.children.at(from);
@@ -138,7 +138,7 @@ void FlowControl::on_credit(PeerRef from, const wire::Credit& credit) {
 }
 
 void FlowControl::set_subscribers_full(const Id& id, bool full) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (!group || std::exchange(group->subscribers_full, full) == full) return;
   if (const auto stream = streams_.find(id); stream != streams_.end())
     release(*group, id, stream->second);
@@ -254,7 +254,7 @@ void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, C
 
 // Returns whether the stream is still needed.
 bool FlowControl::review(const Id& id, Stream& stream) {
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   if (!group) {
     return_marks(id, stream, stream.marks.size());
     return false;
@@ -278,7 +278,7 @@ void FlowControl::tick() {
     stream = review(stream->first, stream->second) ? std::next(stream) : streams_.erase(stream);
   }
   std::erase_if(links_, [&](const auto& link) {
-    return streams_.empty() || !core_.neighbors.contains(link.first);
+    return streams_.empty() || !table_.neighbors.contains(link.first);
   });
   review_at_ = streams_.empty() ? never : now + review_interval();
 }

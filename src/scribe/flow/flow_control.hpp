@@ -17,7 +17,7 @@
 #include <optional>
 #include <vector>
 
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 #include "wire/batch.hpp"
 
 namespace canopy::scribe {
@@ -30,7 +30,7 @@ std::size_t credit_cost(const Batched& batch) noexcept {
 
 class FlowControl {
  public:
-  explicit FlowControl(Core& core) : core_(core) {}
+  FlowControl(Environment& core, GroupTable& table) : core_(core), table_(table) {}
 
   // --- At the root ---
 
@@ -110,7 +110,8 @@ class FlowControl {
   const ChildCredit* find(const Id& id, PeerRef child) const;
   Duration review_interval() const { return core_.config.flow.period / 20; }
 
-  Core& core_;
+  Environment& core_;
+  GroupTable& table_;
   std::map<Id, Stream> streams_;
   std::map<PeerRef, LinkProgress> links_;
   std::uint64_t last_mark_ = 0;

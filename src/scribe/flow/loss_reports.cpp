@@ -56,13 +56,13 @@ void LossReports::expect(Group& group, const Id& id, const wire::StreamState& st
 }
 
 void LossReports::on_update(PeerRef from, const wire::StreamUpdate& update) {
-  Group* group = core_.find(update.group);
+  Group* group = table_.find(update.group);
   if (!group || group->standing() == Standing::root) return;
   if (from == group->parent() || !group->parent()) expect(*group, update.group, update.stream);
 }
 
 void LossReports::link_broken(PeerRef peer) {
-  for (const auto& [id, group] : core_.groups) {
+  for (const auto& [id, group] : table_.groups) {
     if (count_of(state(group).latest) != 0 && group.children.contains(peer))
       schedule_announcement(id);
   }
@@ -95,7 +95,7 @@ void LossReports::schedule_announcement(const Id& id) {
 }
 
 bool LossReports::announce(const Id& id) {
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   if (!group || state(*group).latest == 0) return false;
   for (const Child& child : group->children) {
     // A child whose messages are being dropped learns the count with its cause later.
@@ -108,7 +108,7 @@ bool LossReports::announce(const Id& id) {
 void LossReports::tick() {
   const MonoTime now = core_.now();
   for (const Id& id : reports_.take_due(now)) {
-    Group* group = core_.find(id);
+    Group* group = table_.find(id);
     if (group && group->losses) report(*group, id);
   }
   for (const Id& id : repeats_.take_due(now)) announce(id);

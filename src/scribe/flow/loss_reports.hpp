@@ -8,13 +8,14 @@
 
 #include "scribe/common/deadline_set.hpp"
 #include "scribe/flow/flow_control.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
 class LossReports {
  public:
-  LossReports(Core& core, const FlowControl& flow) : core_(core), flow_(flow) {}
+  LossReports(Environment& core, GroupTable& table, const FlowControl& flow)
+      : core_(core), table_(table), flow_(flow) {}
 
   // This node, the root, starts numbering. `previous` is the last number of a root that handed
   // over; with 0, members are told that they may have missed messages.
@@ -44,7 +45,8 @@ class LossReports {
   // How long a missing message may still arrive through a former parent.
   Duration patience() const { return 2 * core_.config.heartbeat_interval; }
 
-  Core& core_;
+  Environment& core_;
+  GroupTable& table_;
   const FlowControl& flow_;
   std::uint64_t reigns_ = 0;
   DeadlineSet<Id> reports_;

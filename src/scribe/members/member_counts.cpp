@@ -47,23 +47,23 @@ wire::MemberChanges MemberCounts::take_changes(const Id& id) {
 // --- What has changed ---
 
 void MemberCounts::watch(const Id& id, bool wanted) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (!group || group->watching == wanted) return;
   group->watching = wanted;
-  core_.members_changed(id);
+  table_.members_changed(id);
 }
 
 std::optional<Presence> MemberCounts::shown(const Id& id) const {
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   if (!group || !group->shown.known) return std::nullopt;
   return Presence{group->shown.members, group->shown.complete == 1, {}};
 }
 
 void MemberCounts::look() {
-  if (core_.member_news.empty()) return;
-  const auto news = std::exchange(core_.member_news, {});
+  if (table_.member_news.empty()) return;
+  const auto news = std::exchange(table_.member_news, {});
   for (const auto& [id, left] : news) {
-    Group* group = core_.find(id);
+    Group* group = table_.find(id);
     if (!group) {
       if (state_) state_->changes.erase(id);
       continue;
@@ -113,12 +113,12 @@ void MemberCounts::tick() {
 MonoTime MemberCounts::next_deadline() const { return state_ ? state_->due.next() : never; }
 
 void MemberCounts::review(const Id& id, Batches& batches) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (!group) {
     state_->changes.erase(id);
     return;
   }
-  if (!watched(*group)) set_shown(core_, *group, id, {});
+  if (!watched(*group)) set_shown(table_, *group, id, {});
   if (group->parent()) {
     tell(*group, id, batches);
   } else if (group->serves_as_root()) {
@@ -133,7 +133,7 @@ void MemberCounts::review(const Id& id, Batches& batches) {
 // Whoever leaves its parent tells it first what it has not told yet of others.
 void MemberCounts::take_leave(const Id& id) {
   look();
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (!state_ || !group || !group->parent()) return;
   const auto change = state_->changes.find(id);
   const bool of_others = change != state_->changes.end() && !names_only_self(change->second.who);
@@ -157,7 +157,7 @@ void MemberCounts::tell(Group& group, const Id& id, Batches& batches) {
   const auto change = state_->changes.find(id);
   const bool names = change != state_->changes.end() && !nothing(change->second.who);
   if (now == group.told && !names) return;
-  set_told(core_, group, id, now);
+  set_told(table_, group, id, now);
   wire::MemberWords& words = batches[group.parent()];
   words.words.push_back({id, to_wire(now), take_changes(id)});
   state_->paused.schedule(id, core_.now() + core_.config.heartbeat_interval);
@@ -166,7 +166,7 @@ void MemberCounts::tell(Group& group, const Id& id, Batches& batches) {
 // In as many messages as it takes.
 void MemberCounts::send(PeerRef to, wire::MemberWords& words) {
   core_.counters.member_words_sent += words.words.size();
-  core_.neighbors.word_sent_to(to);
+  table_.neighbors.word_sent_to(to);
   wire::MemberWords part;
   std::size_t names = 0;
   const auto flush = [&] {
@@ -187,14 +187,14 @@ void MemberCounts::send(PeerRef to, wire::MemberWords& words) {
 
 void MemberCounts::on_words(PeerRef from, const wire::MemberWords& words) {
   for (const wire::MemberWord& word : words.words) {
-    Group* group = core_.find(word.group);
+    Group* group = table_.find(word.group);
     Child* child = group ? group->children.find(from) : nullptr;
     if (!child) continue;  // heartbeats find out
     const bool fresh = !child->below.watched;
-    take_tally(core_, *group, word.group, *child, to_tally(word.below));
+    take_tally(table_, *group, word.group, *child, to_tally(word.below));
     if (!nothing(word.changes)) {
       core_.counters.member_names_dropped += merge(change_of(word.group).who, word.changes);
-      core_.members_changed(word.group);
+      table_.members_changed(word.group);
     }
     const bool wants = child->below.watched && (fresh || words.again);
     if (wants && child->acknowledged && group->shown.known) {
@@ -207,7 +207,7 @@ void MemberCounts::tell_again(PeerRef parent) {
   if (planted_bug == PlantedBug::word_not_repeated) return;
   look();
   std::vector<Id> shared;
-  for (const auto& [id, group] : core_.groups) {
+  for (const auto& [id, group] : table_.groups) {
     if (group.parent() == parent) shared.push_back(id);
   }
   if (shared.empty()) return;
@@ -219,9 +219,9 @@ void MemberCounts::tell_again(PeerRef parent) {
   state();
   for (std::size_t i = 0; i < count; ++i) {
     const Id& id = shared[(start + i) % shared.size()];
-    Group& group = *core_.find(id);
+    Group& group = *table_.find(id);
     const MemberTally now = tally_of(group, core_.now());
-    set_told(core_, group, id, now);
+    set_told(table_, group, id, now);
     words.words.push_back({id, to_wire(now), take_changes(id)});
   }
   core_.counters.member_words_again += words.words.size();
@@ -262,7 +262,7 @@ void MemberCounts::show_as_root(Group& group, const Id& id) {
 void MemberCounts::show(Group& group, const Id& id, const ShownMembers& shown,
                         wire::MemberChanges changes) {
   const ShownMembers before = group.shown;
-  set_shown(core_, group, id, shown);
+  set_shown(table_, group, id, shown);
   wire::PresenceUpdate update = presence_of(group, id);
   update.changes = std::move(changes);
   for (const Child& child : group.children) {
@@ -279,9 +279,9 @@ void MemberCounts::show(Group& group, const Id& id, const ShownMembers& shown,
 }
 
 void MemberCounts::on_presence(PeerRef from, const wire::PresenceUpdate& update) {
-  Group* group = core_.find(update.group);
+  Group* group = table_.find(update.group);
   if (!group || group->parent() != from || !watched(*group)) return;
-  core_.neighbors.heard_from_parent(from, core_.now());
+  table_.neighbors.heard_from_parent(from, core_.now());
   show(*group, update.group, shown_members(update.members, update.complete), update.changes);
 }
 

@@ -26,7 +26,7 @@
 // Where somebody wants presence, the words say so (Membership::watched), up to the
 // root, which tells down those branches at most one PresenceUpdate per heartbeat
 // interval. What was shown is in the same hash.
-// A part of a Scribe node; shares its Core. Not thread-safe.
+// A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -37,13 +37,13 @@
 
 #include "scribe/common/deadline_set.hpp"
 #include "scribe/common/events.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
 class MemberCounts {
  public:
-  explicit MemberCounts(Core& core) : core_(core) {}
+  MemberCounts(Environment& core, GroupTable& table) : core_(core), table_(table) {}
 
   // The own members want to know of each other (Events::presence), or no more.
   void watch(const Id& id, bool wanted);
@@ -89,7 +89,8 @@ class MemberCounts {
   void show(Group& group, const Id& id, const ShownMembers& shown, wire::MemberChanges changes);
   void send(PeerRef to, wire::MemberWords& words);
 
-  Core& core_;
+  Environment& core_;
+  GroupTable& table_;
   std::unique_ptr<State> state_;  // none before the first change
 };
 

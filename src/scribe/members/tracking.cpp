@@ -35,8 +35,9 @@ wire::Reach only_missing(PeerRef peer) {
 
 }  // namespace
 
-Tracking::Tracking(Core& core, Report report)
+Tracking::Tracking(Environment& core, GroupTable& table, Report report)
     : core_(core),
+      table_(table),
       report_(std::move(report)),
       room_(core.config.tracked_rounds_max, core.config.tracked_bytes_max) {}
 
@@ -113,7 +114,7 @@ void Tracking::note_lost(TrackedRound& round, const Group& group) {
 
 void Tracking::finish(TrackedRound& round) {
   const wire::Multicast& message = round.message();
-  if (const Group* group = core_.find(message.group)) note_lost(round, *group);
+  if (const Group* group = table_.find(message.group)) note_lost(round, *group);
   room_.give_back(message.body.size());
   finished_.push(message.id);
   round.finish();
@@ -140,7 +141,7 @@ void Tracking::ask_again(TrackedRound& round) {
     } else if (core_.pastry.backlog(child) < wire::batch_bytes_max) {
       // Behind a backlog, the first copy has probably not left yet.
       ++core_.counters.tracked_repeated;
-      core_.neighbors.sent_to(child, core_.now());
+      table_.neighbors.sent_to(child, core_.now());
       core_.send(child, again);
     }
   }
@@ -153,7 +154,7 @@ void Tracking::ask_again(TrackedRound& round) {
 void Tracking::answer(PeerRef to, const wire::Multicast& message, wire::TrackState state,
                       wire::Reach reach) {
   wire::MulticastAck ack{message.group, message.id, round_of(message), state, std::move(reach)};
-  const Group* group = core_.find(message.group);
+  const Group* group = table_.find(message.group);
   if (message.epoch == 0 && group && group->tracked.epoch > ack.round.epoch) {
     ack.latest = group->tracked;
   }
@@ -213,7 +214,7 @@ void Tracking::on_request(PeerRef from, const wire::AckRequest& request) {
 void Tracking::on_ack(PeerRef from, const wire::MulticastAck& ack) {
   TrackedRound* round = find(ack.id);
   if (!round || round->done() || round->round() != ack.round) return;
-  Group* group = core_.find(ack.group);
+  Group* group = table_.find(ack.group);
   if (!round->awaits(from)) {
     rare<"tracking: an ack of one that is not waited for">();
     // It has become a child since, or was given up too early.

@@ -16,7 +16,7 @@
 //
 // Per message O(children). Bounded: a round that has no room is answered as not
 // complete, and counted.
-// A part of a Scribe node; shares its Core. Not thread-safe.
+// A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -31,7 +31,7 @@
 #include "base/quota.hpp"
 #include "scribe/common/deadline_set.hpp"
 #include "scribe/members/tracked_round.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
@@ -56,7 +56,7 @@ class Tracking {
   // A round of this node's own is over.
   using Report = std::function<void(const TrackedRound& round)>;
 
-  Tracking(Core& core, Report report);
+  Tracking(Environment& core, GroupTable& table, Report report);
 
   // --- Multicasts that are tracked ---
   // It has come from the asker, or starts here, and goes on to all children but
@@ -124,7 +124,8 @@ class Tracking {
   static LostSubtrees& lost_of(Group& group);
   void inherit(Group& group, const std::vector<wire::LostSubtree>& left);
 
-  Core& core_;
+  Environment& core_;
+  GroupTable& table_;
   Report report_;
   Rounds rounds_;
   DeadlineSet<wire::MessageId> timers_;

@@ -40,7 +40,7 @@ bool well_formed(const OrderItem& item) {
 
 GroupOrder& Ordering::ensure(Group& group, const Id& id) {
   if (group.order) return *group.order;
-  group.order = std::make_unique<GroupOrder>(id, core_.order_room, core_.config);
+  group.order = std::make_unique<GroupOrder>(id, table_.order_room, core_.config);
   GroupOrder& order = *group.order;
   if (const auto former = std::exchange(group.former_order, nullptr)) {
     rare<"ordering: a member gets another order than it had">();
@@ -135,14 +135,14 @@ void Ordering::on_item(PeerRef from, OrderItem item) {
     return;
   }
   const Id id = group_of(item);
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (!group || !acceptable(*group, id, from)) {
     ++core_.counters.strays_dropped;
     tree_.answer_stray(from, id);
     if (const auto* multicast = tracked(item)) tracking_.refuse(from, *multicast);
     return;
   }
-  core_.neighbors.heard_from_parent(from, core_.now());
+  table_.neighbors.heard_from_parent(from, core_.now());
   if (group->position() == wire::Position{}) {
     if (from != group->parent()) {
       ++core_.counters.order_unplaced;
@@ -254,7 +254,7 @@ void Ordering::deliver(GroupOrder& order, const Id& id, const OrderStream::Step&
     return order.stream.withhold(position, Withheld::had);
   }
   order.latest.note(multicast->id, window);
-  core_.passed(*multicast);
+  table_.passed(*multicast);
   if (member) {
     core_.counters.multicasts_delivered += multicast->count;
     core_.upcalls.multicast(*multicast);
@@ -276,7 +276,7 @@ void Ordering::forward(Group& group, const OrderItem& item, PeerRef except) {
       continue;
     }
     core_.counters.multicasts_sent += batch ? batch->count : 1;
-    core_.neighbors.sent_to(child.peer, core_.now());
+    table_.neighbors.sent_to(child.peer, core_.now());
     core_.send(child.peer, to_message(item));
   }
   if (group.children.empty()) return;
@@ -310,11 +310,11 @@ bool Ordering::relay(Group& group, const OrderItem& item) {
 }
 
 void Ordering::on_latest(PeerRef from, const wire::LatestPosition& latest) {
-  Group* group = core_.find(latest.group);
+  Group* group = table_.find(latest.group);
   if (!group || group->judge(from, core_.now()) == SenderVerdict::stray) {
     return tree_.answer_stray(from, latest.group);
   }
-  core_.neighbors.heard_from_parent(from, core_.now());
+  table_.neighbors.heard_from_parent(from, core_.now());
   if (from != group->parent() || group->position() == wire::Position{}) return;
   OrderStream& stream = group->order->stream;
   const wire::Position known = std::max(stream.position(), group->order->highest);
@@ -370,7 +370,7 @@ void Ordering::close_hole(Group& group, const Id& id) {
 // --- What others miss ---
 
 void Ordering::on_refill_request(PeerRef from, const wire::RefillRequest& request) {
-  Group* group = core_.find(request.group);
+  Group* group = table_.find(request.group);
   const Child* child = group ? group->children.find(from) : nullptr;
   const bool neighbor =
       group && (child || from == group->parent() || from == group->untold_parent());
@@ -397,7 +397,7 @@ void Ordering::on_refill_request(PeerRef from, const wire::RefillRequest& reques
 }
 
 void Ordering::replay(const Id& id, const wire::Position& after) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (!group || !group->order) return;
   Refills::List& all = group->order->refills.all();
   const auto own = std::ranges::find(all, core_.self, &Refill::peer);
@@ -448,7 +448,7 @@ bool Ordering::send_batch(GroupOrder& order, Refill& owed) {
     owed.cursor = position_of(*next);
     bytes += bytes_of(*next);
     ++core_.counters.refills_sent;
-    core_.neighbors.sent_to(owed.peer, core_.now());
+    table_.neighbors.sent_to(owed.peer, core_.now());
     core_.send(owed.peer, to_message(*next, history.age_of(owed.cursor, core_.now())));
   }
   return false;
@@ -521,10 +521,9 @@ void Ordering::review(Group& group, const Id& id) {
 
 void Ordering::schedule(GroupOrder& order, const Id& id) {
   const MonoTime next = order.next_deadline();
-  if (!core_.config.maintenance || next >= order.scheduled) return;
+  if (next >= order.scheduled || core_.start_timer(next) == never) return;
   order.scheduled = next;
   timers_.schedule(id, next);
-  core_.wake_at(next);
 }
 
 void Ordering::look_at(Group& group, const Id& id) {
@@ -549,7 +548,7 @@ void Ordering::expire(GroupOrder& order) {
 
 void Ordering::tick() {
   for (const Id& id : timers_.take_due(core_.now())) {
-    Group* group = core_.find(id);
+    Group* group = table_.find(id);
     if (group && group->order) look_at(*group, id);
   }
 }

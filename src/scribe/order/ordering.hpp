@@ -16,7 +16,7 @@
 // position, for there is only one order; members that have had it do not get it
 // twice. Nor does anybody get it behind a later one of the same publisher: a root that
 // knows of that one gives it no place, and under another's it is told as a gap.
-// A part of a Scribe node; shares its Core. Not thread-safe.
+// A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <functional>
@@ -24,7 +24,7 @@
 
 #include "scribe/common/deadline_set.hpp"
 #include "scribe/flow/flow_control.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
@@ -47,8 +47,10 @@ class Ordering {
     virtual void renew_epoch(const Id& id) = 0;
   };
 
-  Ordering(Core& core, Tree& tree, Root& root, Tracking& tracking, FlowControl& flow, Placed placed)
+  Ordering(Environment& core, GroupTable& table, Tree& tree, Root& root, Tracking& tracking,
+           FlowControl& flow, Placed placed)
       : core_(core),
+        table_(table),
         tree_(tree),
         root_(root),
         tracking_(tracking),
@@ -127,7 +129,8 @@ class Ordering {
   void look_at(Group& group, const Id& id);
   void schedule(GroupOrder& order, const Id& id);
 
-  Core& core_;
+  Environment& core_;
+  GroupTable& table_;
   Tree& tree_;
   Root& root_;
   Tracking& tracking_;

@@ -77,7 +77,7 @@ void Ordering::freeze(Group& group) {
 }
 
 wire::Position Ordering::last_position(const Id& id) const {
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   return group && serves(*group) ? group->order->sequencer->last() : wire::Position{};
 }
 
@@ -127,7 +127,7 @@ void Ordering::serve(Group& group, const Id& id, const wire::Publish& publish) {
 }
 
 void Ordering::place(const Id& id, const wire::Publish& publish, const wire::Position& position) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   CANOPY_ASSERT(group && group->order);
   OrderStream& stream = group->order->stream;
   wire::Multicast message;

@@ -34,10 +34,11 @@ bool is_partly_known(const Group& group, const wire::Publish& publish) {
 
 }  // namespace
 
-Dissemination::Dissemination(Core& core, Roots& roots, Tree& tree, Ordering& ordering,
-                             Tracking& tracking, Publisher& publisher, FlowControl& flow,
-                             LossReports& losses)
+Dissemination::Dissemination(Environment& core, GroupTable& table, Roots& roots, Tree& tree,
+                             Ordering& ordering, Tracking& tracking, Publisher& publisher,
+                             FlowControl& flow, LossReports& losses)
     : core_(core),
+      table_(table),
       roots_(roots),
       tree_(tree),
       ordering_(ordering),
@@ -50,7 +51,7 @@ Dissemination::Dissemination(Core& core, Roots& roots, Tree& tree, Ordering& ord
 // --- At the root ---
 
 void Dissemination::serve(const wire::Publish& publish, Way way) {
-  Group* group = core_.find(publish.group);
+  Group* group = table_.find(publish.group);
   if (*group->name() != publish.name) return acknowledge(publish, errc::name_conflict, way);
   if (roots_.hold_in_doubt(publish.group, publish)) return;
   if (!may_publish(publish, way)) return;
@@ -97,7 +98,7 @@ bool Dissemination::admit() {
   bool any = false;
   for (const Id& id : admission_.groups()) {
     while (admission_.holds(id)) {
-      const Group* group = core_.find(id);
+      const Group* group = table_.find(id);
       const wire::Publish& next = admission_.peek(id);
       if (!(group && group->serves_as_root() ? can_admit(*group, next) : host_is_ready(next)))
         break;
@@ -110,7 +111,7 @@ bool Dissemination::admit() {
 
 // The group may have changed its root or its access list meanwhile.
 void Dissemination::serve_held(const wire::Publish& publish) {
-  const Group* group = core_.find(publish.group);
+  const Group* group = table_.find(publish.group);
   if (group && !group->root_role() && group->untold_parent()) {
     core_.send(group->untold_parent(), publish);  // the root that this node has handed over to
   } else if (!group || !group->serves_as_root() || *group->name() != publish.name) {
@@ -136,7 +137,7 @@ void Dissemination::tick() {
     serve_held(publish);
   for (const Admission::Notice& notice : admission_.notices(now)) {
     // A handover that hangs is a failure, so publishers may time out.
-    const Group* group = core_.find(notice.message.group);
+    const Group* group = table_.find(notice.message.group);
     if (group && group->standing() == Standing::root) notify(notice);
   }
   notify_at_ = admission_.empty() ? never : now + core_.config.request_retry_interval / 4;
@@ -150,7 +151,7 @@ std::uint32_t Dissemination::publisher_window() const {
 // Else it has said so, or counted what nobody asks about. What has been let through
 // once is asked about as often as its publisher likes.
 bool Dissemination::may_publish(const wire::Publish& publish, Way way) {
-  const Group* group = core_.find(publish.group);
+  const Group* group = table_.find(publish.group);
   const wire::AccessRef list = group->list();
   const bool open = grant_of(list, wire::Right::publish).everybody;
   if (open && (!core_.access.limits_rates() || is_internal(publish.name))) return true;
@@ -172,7 +173,7 @@ bool Dissemination::may_publish(const wire::Publish& publish, Way way) {
 }
 
 void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
-  Group* group = core_.find(publish.group);
+  Group* group = table_.find(publish.group);
   const bool tracked = publish.ack == wire::AckMode::members;
   if (tracked && tracking_.is_own(publish.id)) return acknowledge(publish, {}, way);
   if (is_partly_known(*group, publish)) {
@@ -229,7 +230,7 @@ void Dissemination::acknowledge(const wire::Publish& publish, boost::system::err
     ack.id = publish.id;
     ack.error = static_cast<std::uint16_t>(error.value());
     ack.root = core_.self;
-    const Group* group = core_.find(publish.group);
+    const Group* group = table_.find(publish.group);
     ack.ordered = group && Ordering::serves(*group);
     ack.epoch = position.epoch;
     ack.sequence = position.sequence;
@@ -289,7 +290,7 @@ bool Dissemination::is_closest(PeerRef peer, const Id& group) const {
 // was stopped itself, it is in doubt; if it was given up wrongly, epochs tell the two
 // roots apart.
 void Dissemination::on_direct_publish(PeerRef from, const wire::Publish& publish) {
-  const Group* group = core_.find(publish.group);
+  const Group* group = table_.find(publish.group);
   if (group && group->serves_as_root()) return serve(publish, Way::direct);
   ++core_.counters.publishes_forwarded;
   const PeerRef next = core_.pastry.next_hop(publish.group);
@@ -307,7 +308,7 @@ void Dissemination::on_direct_publish(PeerRef from, const wire::Publish& publish
 void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
   if (message.epoch != 0) return ordering_.on_item(from, message);
   const bool tracked = message.tracking.within_ms != 0;
-  Group* group = core_.find(message.group);
+  Group* group = table_.find(message.group);
   const SenderVerdict verdict = group ? group->judge(from, core_.now()) : SenderVerdict::stray;
   if (verdict == SenderVerdict::stray) {
     ++core_.counters.strays_dropped;
@@ -315,7 +316,7 @@ void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
     if (tracked) tracking_.refuse(from, message);
     return;
   }
-  core_.neighbors.heard_from_parent(from, core_.now());
+  table_.neighbors.heard_from_parent(from, core_.now());
   if (from == group->parent()) ordering_.drop(*group, message.group);
   if (group->has_seen_part(message.id, message.count)) {
     for (const wire::Multicast& single : wire::split(message)) on_multicast(from, single);
@@ -349,10 +350,10 @@ void Dissemination::spread(const wire::Multicast& message, Group& group, PeerRef
   for (const Child& child : group.children) {
     if (child.peer == except || !group.may_get(child)) continue;
     core_.counters.multicasts_sent += message.count;
-    core_.neighbors.sent_to(child.peer, core_.now());
+    table_.neighbors.sent_to(child.peer, core_.now());
     flow_.forward(group, child.peer, message);
   }
-  if (fresh) core_.passed(message);
+  if (fresh) table_.passed(message);
   if (fresh ? group.member : message.tracking.within_ms != 0 && group.new_to_member(message.id)) {
     core_.counters.multicasts_delivered += message.count;
     core_.upcalls.multicast(message);

@@ -3,14 +3,14 @@
 // The root checks access, removes duplicates and acknowledges once per batch. While the group has
 // no credit (flow_control.hpp), publishes wait in Admission and their publishers are told so.
 //
-// A part of a Scribe node; shares its Core. Not thread-safe.
+// A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <vector>
 
 #include "scribe/flow/admission.hpp"
 #include "scribe/publish/publisher.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 #include "wire/message.hpp"
 
 namespace canopy::scribe {
@@ -25,8 +25,8 @@ class Tree;
 
 class Dissemination {
  public:
-  Dissemination(Core& core, Roots& roots, Tree& tree, Ordering& ordering, Tracking& tracking,
-                Publisher& publisher, FlowControl& flow, LossReports& losses);
+  Dissemination(Environment& core, GroupTable& table, Roots& roots, Tree& tree, Ordering& ordering,
+                Tracking& tracking, Publisher& publisher, FlowControl& flow, LossReports& losses);
 
   // --- At the root ---
   enum class Way { routed, direct };
@@ -72,7 +72,8 @@ class Dissemination {
   void spread(const wire::Multicast& message, Group& group, PeerRef except, bool fresh);
   std::size_t window_of(const Group& group) const;
 
-  Core& core_;
+  Environment& core_;
+  GroupTable& table_;
   Roots& roots_;
   Tree& tree_;
   Ordering& ordering_;

@@ -46,7 +46,7 @@ bool possible(const Group& group, const RootRecord* record, const wire::Position
 // --- Asking ---
 
 void LastMessages::ask(const Id& id, LastCompletion done) {
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   if (group && !sure(id) && !core_.departing) {
     search(*group, id).users.push_back(std::move(done));
     return;
@@ -54,13 +54,13 @@ void LastMessages::ask(const Id& id, LastCompletion done) {
   boost::system::error_code error;
   if (core_.departing) error = errc::shutting_down;
   std::optional<wire::Multicast> message;
-  if (const auto kept = core_.last.find(id); group && kept) message = multicast_of(*kept);
+  if (const auto kept = table_.last.find(id); group && kept) message = multicast_of(*kept);
   core_.upcalls.call([done = std::move(done), error, message] { done(error, message); });
 }
 
 // Whether what is here is the last one.
 bool LastMessages::sure(const Id& id) const {
-  return core_.last.find(id) && !(state_ && state_->fetches.contains(id));
+  return table_.last.find(id) && !(state_ && state_->fetches.contains(id));
 }
 
 LastMessages::State& LastMessages::state() {
@@ -77,7 +77,7 @@ LastMessages::Search& LastMessages::search(const Group& group, const Id& id) {
   MonoTime look_at = now + core_.config.request_retry_interval;
   if (group.serves_as_root()) {
     const bool later_elsewhere =
-        core_.last.newest(id) != wire::Position{} || state_->fetches.contains(id);
+        table_.last.newest(id) != wire::Position{} || state_->fetches.contains(id);
     const bool recovers = group.lost && group.lost->missing_until(now) != MonoTime{};
     const int intervals = later_elsewhere || recovers ? last_patience_intervals : 0;
     look_at = std::min(search.deadline, now + intervals * core_.config.heartbeat_interval);
@@ -95,11 +95,11 @@ void LastMessages::ask_parent(const Group& group, const Id& id) {
 }
 
 void LastMessages::tick() {
-  if (core_.last.settle_at() <= core_.now()) core_.last.settle();
+  if (table_.last.settle_at() <= core_.now()) table_.last.settle();
   if (!state_) return;
   for (const Id& id : state_->fetch_timers.take_due(core_.now())) ask_children(id);
   for (const Id& id : state_->timers.take_due(core_.now())) {
-    const Group* group = core_.find(id);
+    const Group* group = table_.find(id);
     const MonoTime deadline = state_->searches.at(id).deadline;
     if (!group || core_.now() >= deadline) {
       const bool unanswered = !group || !group->serves_as_root();
@@ -113,8 +113,8 @@ void LastMessages::tick() {
 }
 
 MonoTime LastMessages::next_deadline() const {
-  if (!state_) return core_.last.settle_at();
-  return std::min({core_.last.settle_at(), state_->timers.next(), state_->fetch_timers.next()});
+  if (!state_) return table_.last.settle_at();
+  return std::min({table_.last.settle_at(), state_->timers.next(), state_->fetch_timers.next()});
 }
 
 // With what there is now.
@@ -124,10 +124,10 @@ void LastMessages::finish(const Id& id, errc reason) {
   if (!search) return;
   state_->timers.cancel(id);
   // A later one than what is here cannot be had: then what is here is the last.
-  if (!core_.last.find(id)) core_.last.disbelieve(id);
+  if (!table_.last.find(id)) table_.last.disbelieve(id);
   for (const PeerRef asker : search.mapped().askers) give(asker, id);
   std::optional<wire::Multicast> message;
-  if (const auto kept = core_.last.find(id)) message = multicast_of(*kept);
+  if (const auto kept = table_.last.find(id)) message = multicast_of(*kept);
   boost::system::error_code error;
   if (reason != errc{} && !message) error = reason;
   for (LastCompletion& done : search.mapped().users) {
@@ -142,7 +142,7 @@ void LastMessages::finish(const Id& id, errc reason) {
 void LastMessages::claimed(const Group& group, const Id& id, const wire::Position& stamp,
                            const RootRecord* record) {
   if (planted_bug == PlantedBug::last_not_fetched || core_.departing) return;
-  if (!later(stamp, core_.last.newest(id))) return;
+  if (!later(stamp, table_.last.newest(id))) return;
   if (group.serves_as_root() && !possible(group, record, stamp)) return refuse();
   const auto [entry, fresh] = state().fetches.try_emplace(id);
   if (later(stamp, entry->second.stamp)) entry->second.stamp = stamp;
@@ -154,9 +154,9 @@ void LastMessages::claimed(const Group& group, const Id& id, const wire::Positio
 void LastMessages::refuse() { ++core_.counters.last_refused; }
 
 void LastMessages::ask_children(const Id& id) {
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   Fetch& fetch = state_->fetches.at(id);
-  const bool had = !later(fetch.stamp, core_.last.newest(id));
+  const bool had = !later(fetch.stamp, table_.last.newest(id));
   if (!group || had || fetch.attempts == fetches_max) {
     state_->fetches.erase(id);
     return;
@@ -175,7 +175,7 @@ void LastMessages::ask_children(const Id& id) {
 void LastMessages::give(PeerRef to, const Id& id) {
   wire::LastReply reply;
   reply.group = id;
-  if (auto kept = core_.last.find(id)) {
+  if (auto kept = table_.last.find(id)) {
     ++core_.counters.last_given;
     reply = std::move(*kept);
   }
@@ -183,14 +183,14 @@ void LastMessages::give(PeerRef to, const Id& id) {
 }
 
 void LastMessages::on_request(PeerRef from, const wire::LastRequest& request) {
-  const Group* group = core_.find(request.group);
+  const Group* group = table_.find(request.group);
   const Child* child = group ? group->children.find(from) : nullptr;
   const bool from_child = child && child->acknowledged;
   if (!from_child && (!group || group->parent() != from)) {
     ++core_.counters.strays_dropped;
     return;
   }
-  const bool here = from_child ? sure(request.group) : core_.last.find(request.group).has_value();
+  const bool here = from_child ? sure(request.group) : table_.last.find(request.group).has_value();
   if (here || core_.departing) return give(from, request.group);
   if (!from_child) return;  // whoever is below passes it up once it is here
   wire::Peers& askers = search(*group, request.group).askers;
@@ -198,7 +198,7 @@ void LastMessages::on_request(PeerRef from, const wire::LastRequest& request) {
 }
 
 void LastMessages::on_reply(PeerRef from, const wire::LastReply& reply, const RootRecord* record) {
-  const Group* group = core_.find(reply.group);
+  const Group* group = table_.find(reply.group);
   const bool given =
       group && group->serves_as_root() && record && record->given_by == from && record->own;
   const bool from_parent = group && group->parent() == from;
@@ -218,23 +218,23 @@ void LastMessages::on_reply(PeerRef from, const wire::LastReply& reply, const Ro
 
 void LastMessages::on_reply_from_above(const Group& group, const wire::LastReply& reply) {
   if (reply.hint) {
-    if (core_.last.heard_of(reply.group, reply.stamp)) spread(group, reply.group, reply.stamp);
+    if (table_.last.heard_of(reply.group, reply.stamp)) spread(group, reply.group, reply.stamp);
     return;
   }
-  if (reply.found && core_.last.wants(reply)) core_.passed(multicast_of(reply));
+  if (reply.found && table_.last.wants(reply)) table_.passed(multicast_of(reply));
   finish(reply.group);
 }
 
 // Passed on unread: if the root takes it, it comes down again as a hint.
 void LastMessages::on_reply_from_below(const Group& group, const wire::LastReply& reply,
                                        const RootRecord* record) {
-  if (!later(reply.stamp, core_.last.newest(reply.group))) return;
+  if (!later(reply.stamp, table_.last.newest(reply.group))) return;
   if (!group.serves_as_root()) {
     if (group.parent()) core_.send(group.parent(), reply);
     return;
   }
   if (!possible(group, record, reply.stamp)) return refuse();
-  core_.passed(multicast_of(reply));
+  table_.passed(multicast_of(reply));
   spread(group, reply.group, reply.stamp);
   finish(reply.group);
 }
@@ -252,16 +252,16 @@ void LastMessages::spread(const Group& group, const Id& id, const wire::Position
 }
 
 void LastMessages::on_join(const wire::GroupJoin& join, const RootRecord* record) {
-  const Group* group = core_.find(join.group);
+  const Group* group = table_.find(join.group);
   if (!group || !group->children.contains(join.child)) return;
   if (!core_.config.maintenance || !of_its_mode(*group, join.last)) return;
   claimed(*group, join.group, join.last, record);
 }
 
 void LastMessages::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
-  const Group* group = core_.find(ack.group);
+  const Group* group = table_.find(ack.group);
   if (!group || group->parent() != from) return;
-  if (of_its_mode(*group, ack.last) && core_.last.heard_of(ack.group, ack.last)) {
+  if (of_its_mode(*group, ack.last) && table_.last.heard_of(ack.group, ack.last)) {
     spread(*group, ack.group, ack.last);
   }
   if (state_ && state_->searches.contains(ack.group)) ask_parent(*group, ack.group);

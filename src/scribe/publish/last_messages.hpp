@@ -15,7 +15,7 @@
 // its successor sends something, a peer of the tree that lies can put a message in the
 // last one's place. (A root that knows nothing of the reigns before, as all who kept
 // the group's state died at once, takes none.)
-// A part of a Scribe node; shares its Core. Not thread-safe.
+// A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <map>
@@ -26,7 +26,7 @@
 
 #include "scribe/common/deadline_set.hpp"
 #include "scribe/common/operations.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
@@ -34,7 +34,7 @@ struct RootRecord;
 
 class LastMessages {
  public:
-  explicit LastMessages(Core& core) : core_(core) {}
+  LastMessages(Environment& core, GroupTable& table) : core_(core), table_(table) {}
 
   // Done within Config::last_timeout: with the message, or nothing if nobody who
   // was asked has one. timed_out, shutting_down: nobody has answered.
@@ -85,7 +85,8 @@ class LastMessages {
                            const RootRecord* record);
   void spread(const Group& group, const Id& id, const wire::Position& stamp);
 
-  Core& core_;
+  Environment& core_;
+  GroupTable& table_;
   std::unique_ptr<State> state_;  // none before the first question
 };
 

@@ -45,8 +45,9 @@ bool is_in_doubt(errc error) {
 
 }  // namespace
 
-Publisher::Publisher(Core& core, LocalRoot local_root)
+Publisher::Publisher(Environment& core, const GroupTable& table, LocalRoot local_root)
     : core_(core),
+      table_(table),
       local_root_(std::move(local_root)),
       pending_(core.config.pending_publishes_max, core.config.pending_bytes_max),
       roots_known_(core.config.root_cache_max) {}
@@ -116,7 +117,7 @@ void Publisher::send_queued(const Id& group) {
     PendingPublish& next = lane.queued.front();
     restart_timeout(next, lane.progress_at);
     const std::size_t window = batch_window(group);
-    const bool expired = core_.config.maintenance && core_.now() >= next.deadline;
+    const bool expired = core_.is_due(next.deadline);
     if (expired && next.message.ack != wire::AckMode::none) {
       PendingPublish failed = dequeue(lane, true);
       chains_.break_at(failed.chain);
@@ -324,7 +325,7 @@ bool Publisher::postpone_retry(PendingPublish& pending) {
 // --- Sending, acknowledgements and retries ---
 
 bool Publisher::is_local_root(const Id& group) const {
-  const Group* known = core_.find(group);
+  const Group* known = table_.find(group);
   return known && known->serves_as_root();
 }
 
@@ -460,13 +461,11 @@ void Publisher::take_answer(const wire::PublishAck& ack) {
 // Too fast for the root: the message waits here, as long as somebody waits for it, and
 // so do those after it.
 bool Publisher::back_off(PendingPublish& pending, const wire::PublishAck& ack) {
-  if (!core_.config.maintenance || ack.error != static_cast<std::uint16_t>(errc::limit)) {
-    return false;
-  }
+  if (ack.error != static_cast<std::uint16_t>(errc::limit)) return false;
   const Id group = pending.message.group;
   const std::uint64_t sequence = ack.id.sequence;
   const Duration wait = std::chrono::milliseconds(ack.retry_after_ms);
-  const MonoTime again = core_.now() + core_.env.random().jittered(wait + wait / 8, 0.1);
+  const MonoTime again = core_.due_after(wait + wait / 8, 0.1);
   if (!pending.placed) {
     if (again >= pending.line_until || pending.last_try) return false;
     lines_.refuse(group, sequence, {ack.ordered, ack.retry_after_ms});

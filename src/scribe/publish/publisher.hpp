@@ -15,7 +15,7 @@
 // group keep the publisher's order. Messages over a root's rate limit wait in PublishLines. If one
 // of those times out, the ones behind it fail with it.
 //
-// A part of a Scribe node; shares its Core. Not thread-safe.
+// A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <functional>
@@ -30,7 +30,7 @@
 #include "scribe/publish/publish_lines.hpp"
 #include "scribe/publish/publish_table.hpp"
 #include "scribe/publish/root_cache.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
@@ -39,7 +39,7 @@ class Publisher {
   // Takes a publish for a group whose root is this node.
   using LocalRoot = std::function<void(const wire::Publish&)>;
 
-  Publisher(Core& core, LocalRoot local_root);
+  Publisher(Environment& core, const GroupTable& table, LocalRoot local_root);
 
   // Returns the id of the last message; zero if it cannot be sent, which `done` is told.
   wire::MessageId publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
@@ -109,7 +109,8 @@ class Publisher {
   void tell(PendingPublish& pending, const wire::PublishAck& ack);
   std::uint32_t time_left(const PendingPublish& pending) const;
 
-  Core& core_;
+  Environment& core_;
+  const GroupTable& table_;
   LocalRoot local_root_;
   // Hashing a group's name would be a large part of a lone publish's latency.
   std::unique_ptr<std::pair<wire::GroupName, Id>> latest_group_;

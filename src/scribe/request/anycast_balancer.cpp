@@ -16,7 +16,7 @@ void AnycastBalancer::start(wire::Anycast& message, bool follows_balanced) {
   if (!core_.config.maintenance) return;
   message.balance.attempt = 1;
   const bool own_is_idle =
-      core_.find(message.group) && core_.find(message.group)->member &&
+      table_.find(message.group) && table_.find(message.group)->member &&
       core_.events.anycast_backlog(message.group).value_or(unwilling) < backlog_from;
   if (own_is_idle && !follows_balanced) return;
   message.balance.phase = wire::AnycastPhase::ascend;

@@ -12,13 +12,13 @@
 #include <map>
 
 #include "base/fifo.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
 class AnycastBalancer {
  public:
-  explicit AnycastBalancer(Core& core) : core_(core) {}
+  AnycastBalancer(Environment& core, const GroupTable& table) : core_(core), table_(table) {}
 
   // At the origin. Its own member is the nearest, and is preferred unless it has a backlog or the
   // message would overtake one that is being balanced.
@@ -54,7 +54,8 @@ class AnycastBalancer {
   bool is_near(PeerRef peer) const;
   Decisions& decisions_for(const wire::Anycast& message);
 
-  Core& core_;
+  Environment& core_;
+  const GroupTable& table_;
   std::array<std::uint32_t, 64> turns_{};  // by a hash of the group
   std::map<Attempt, Decisions> decisions_;
   Fifo<Attempt> oldest_first_;

@@ -22,11 +22,12 @@ constexpr std::size_t told_every = 8;  // nodes that a search has seen
 
 }  // namespace
 
-Anycasts::State::State(Core& core)
-    : room(core.config.pending_publishes_max, core.config.pending_bytes_max), balancer(core) {}
+Anycasts::State::State(Environment& core, const GroupTable& table)
+    : room(core.config.pending_publishes_max, core.config.pending_bytes_max),
+      balancer(core, table) {}
 
 Anycasts::State& Anycasts::ensure() {
-  if (!state_) state_ = std::make_unique<State>(core_);
+  if (!state_) state_ = std::make_unique<State>(core_, table_);
   return *state_;
 }
 
@@ -82,7 +83,7 @@ void Anycasts::launch(Pending& pending) {
   if (++pending.searches > 1) ++core_.counters.anycasts_repeated;
   schedule(pending, pending.pause);
   pending.pause = std::min(2 * pending.pause, longest_pause * core_.config.request_retry_interval);
-  if (const Group* group = core_.find(message.group); group && group->in_tree()) {
+  if (const Group* group = table_.find(message.group); group && group->in_tree()) {
     // Later, because the member that is asked first may be this node's own.
     core_.upcalls.call([this, message] { visit(message); });
   } else {
@@ -123,12 +124,12 @@ void Anycasts::on_reply(const wire::AnycastReply& reply) {
 
 // It waits here, as long as somebody waits for it.
 bool Anycasts::back_off(Pending& pending, const wire::AnycastReply& reply) {
-  if (!core_.config.maintenance || reply.retry_after_ms == 0) return false;
+  if (reply.retry_after_ms == 0) return false;
   const Duration wait = std::chrono::milliseconds(reply.retry_after_ms);
-  const Duration pause = core_.env.random().jittered(wait + wait / 8, 0.1);
-  if (core_.now() + pause >= pending.search.deadline) return false;
+  const MonoTime again = core_.due_after(wait + wait / 8, 0.1);
+  if (again >= pending.search.deadline) return false;
   ++pending.looks;  // its search was not lost
-  schedule(pending, pause);
+  schedule(pending, again - core_.now());
   return true;
 }
 
@@ -200,7 +201,7 @@ void Anycasts::visit(wire::Anycast message) {
     return;
   }
   ++core_.counters.anycasts_handled;
-  const Group* group = core_.find(message.group);
+  const Group* group = table_.find(message.group);
   if (group && !may_enter(message)) return;
   if (group && !core_.access.allows(group->list(), wire::Right::publish, message.group,
                                     message.origin, message.proof)) {

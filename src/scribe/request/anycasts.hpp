@@ -13,7 +13,7 @@
 // How many one peer may send, the first node that its search comes to decides: most
 // never see the root.
 //
-// A part of a Scribe node; shares its Core. Takes no memory before it is used. Not
+// A part of a Scribe node. Takes no memory before it is used. Not
 // thread-safe.
 #pragma once
 
@@ -28,7 +28,7 @@
 #include "scribe/common/deadline_set.hpp"
 #include "scribe/common/operations.hpp"
 #include "scribe/request/anycast_balancer.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
@@ -36,7 +36,8 @@ class Replier;
 
 class Anycasts {
  public:
-  Anycasts(Core& core, Replier& replier) : core_(core), replier_(replier) {}
+  Anycasts(Environment& core, const GroupTable& table, Replier& replier)
+      : core_(core), table_(table), replier_(replier) {}
 
   // The message's id; zero if it cannot be sent, which `done` is told.
   wire::MessageId start(const wire::GroupName& name, Buffer body, const AnycastTerms& terms,
@@ -80,7 +81,7 @@ class Anycasts {
     bool too_fast = false;  // the latest answer: it is to wait
   };
   struct State {
-    explicit State(Core& core);
+    State(Environment& core, const GroupTable& table);
     std::map<std::uint64_t, Pending> pending;  // by sequence
     Quota room;
     DeadlineSet<std::uint64_t> timers;
@@ -102,7 +103,8 @@ class Anycasts {
   void answer(PeerRef origin, const wire::AnycastReply& reply);
   wire::Peers nearest_first(const Group& group) const;
 
-  Core& core_;
+  Environment& core_;
+  const GroupTable& table_;
   Replier& replier_;
   std::unique_ptr<State> state_;
 };

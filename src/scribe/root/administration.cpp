@@ -31,9 +31,9 @@ struct Administration::State {
   Answers<wire::GroupChangeReply> answers;
 };
 
-Administration::Administration(Core& core, Roots& roots, RootAdministration& changes,
-                               Keeping& keeping)
-    : core_(core), roots_(roots), changes_(changes), keeping_(keeping) {}
+Administration::Administration(Environment& core, const GroupTable& table, Roots& roots,
+                               RootAdministration& changes, Keeping& keeping)
+    : core_(core), table_(table), roots_(roots), changes_(changes), keeping_(keeping) {}
 Administration::~Administration() = default;
 
 Administration::State& Administration::state() {
@@ -158,7 +158,7 @@ void Administration::on_change(const wire::GroupChange& change) {
   // In doubt whether it still is the root, or about to hand over: what was changed now
   // could get lost.
   if (roots_.hold_in_doubt(change.group, change)) return;
-  const Group* group = core_.find(change.group);
+  const Group* group = table_.find(change.group);
   if (group && group->standing() == Standing::handing_over) return;  // it asks again
   carry_out(change);
 }

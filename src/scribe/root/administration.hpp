@@ -5,7 +5,7 @@
 // Config::change_timeout: enough for a root that has failed to be replaced. Whoever is
 // the root by then knows a change that the one before has made, and says that it is
 // done. timed_out leaves open whether it is. Takes no memory before the first. A part of a Scribe
-// node; shares its Core. Not thread-safe.
+// node. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -14,13 +14,14 @@
 
 #include "scribe/common/operations.hpp"
 #include "scribe/root/root_administration.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
 class Administration {
  public:
-  Administration(Core& core, Roots& roots, RootAdministration& changes, Keeping& keeping);
+  Administration(Environment& core, const GroupTable& table, Roots& roots,
+                 RootAdministration& changes, Keeping& keeping);
   ~Administration();
 
   void look(const wire::GroupName& name, StateCompletion done);
@@ -47,7 +48,8 @@ class Administration {
   void carry_out(const wire::GroupChange& change);
   void answer(const wire::GroupChange& change, boost::system::error_code error);
 
-  Core& core_;
+  Environment& core_;
+  const GroupTable& table_;
   Roots& roots_;
   RootAdministration& changes_;
   Keeping& keeping_;

@@ -21,11 +21,10 @@ bool lasts(const wire::GroupState& state) { return state.created || state.delete
 }  // namespace
 
 void Keeping::when_kept(const Id& id, PeerRef asker, std::uint32_t within_ms, Completion done) {
-  if (!core_.config.maintenance) return done({});
   if (waits_.size() >= waits_max) return done(errc::unconfirmed);
-  waits_.push_back(
-      {id, asker, std::move(done), core_.now() + keeping_time(core_.config, within_ms)});
-  core_.wake_at(waits_.back().deadline);
+  const MonoTime deadline = core_.start_timer(core_.now() + keeping_time(core_.config, within_ms));
+  if (deadline == never) return done({});
+  waits_.push_back({id, asker, std::move(done), deadline});
   look_after_kept();
 }
 

@@ -48,7 +48,7 @@ void Requests::create(const wire::GroupName& name, wire::GroupMode mode, wire::A
 // What lets this node look: without a token, what it became a member by.
 wire::ProofRef Requests::pass(const Id& group, const TokenKey& key) {
   wire::ProofRef proof = core_.access.prove(group, wire::Right::join, key);
-  const Group* known = core_.find(group);
+  const Group* known = table_.find(group);
   return proof || !known ? proof : known->proof();
 }
 
@@ -205,7 +205,7 @@ wire::TreeReply Requests::place_in(const wire::TreeRequest& request) {
   wire::TreeReply reply;
   reply.nonce = request.nonce;
   reply.group = request.group;
-  if (const Group* group = core_.find(request.group)) {
+  if (const Group* group = table_.find(request.group)) {
     if (!may_look(*group, request)) {
       reply.error = static_cast<std::uint16_t>(errc::denied);
       return reply;

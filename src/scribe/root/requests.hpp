@@ -1,6 +1,6 @@
 // Questions of this node to others that end in one answer: creating a group,
 // looking at a tree. Asked again until answered or out of time.
-// A part of a Scribe node; shares its Core. Not thread-safe.
+// A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -16,15 +16,20 @@
 #include "scribe/common/operations.hpp"
 #include "scribe/flow/flow_control.hpp"
 #include "scribe/root/root_administration.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
 class Requests {
  public:
-  Requests(Core& core, Roots& roots, RootAdministration& changes, Keeping& keeping,
-           const FlowControl& flow)
-      : core_(core), roots_(roots), changes_(changes), keeping_(keeping), flow_(flow) {}
+  Requests(Environment& core, const GroupTable& table, Roots& roots, RootAdministration& changes,
+           Keeping& keeping, const FlowControl& flow)
+      : core_(core),
+        table_(table),
+        roots_(roots),
+        changes_(changes),
+        keeping_(keeping),
+        flow_(flow) {}
 
   // `access`: the list that it is to have; null: everybody may everything.
   void create(const wire::GroupName& name, wire::GroupMode mode, wire::AccessRef access,
@@ -72,7 +77,8 @@ class Requests {
   bool may_look(const Group& group, const wire::TreeRequest& request);
   wire::TreeReply place_in(const wire::TreeRequest& request);
 
-  Core& core_;
+  Environment& core_;
+  const GroupTable& table_;
   Roots& roots_;
   RootAdministration& changes_;
   Keeping& keeping_;

@@ -14,7 +14,7 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
   if (wished.access && grants_of(*wished.access) > wire::grants_max) return {errc::limit};
   RootRecord* record = states_.registry().find(id);
   const bool there = record && !record->state.deleted();
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   if ((there && record->state.name != wished.name) ||
       (!there && group && *group->name() != wished.name)) {
     return {errc::name_conflict};
@@ -105,7 +105,7 @@ boost::system::error_code RootAdministration::may_change(const wire::GroupChange
 boost::system::error_code RootAdministration::change_mode(RootRecord& record,
                                                           wire::GroupMode mode) {
   const Id id = record.state.group;
-  Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   if (record.state.created || !record.own || !group || group->member || !group->children.empty()) {
     return errc::mode_conflict;
   }

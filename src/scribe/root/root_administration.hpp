@@ -8,8 +8,9 @@ namespace canopy::scribe {
 
 class RootAdministration {
  public:
-  RootAdministration(Core& core, Roots& roots, RootStates& states, Keeping& keeping)
-      : core_(core), roots_(roots), states_(states), keeping_(keeping) {}
+  RootAdministration(Environment& core, const GroupTable& table, Roots& roots, RootStates& states,
+                     Keeping& keeping)
+      : core_(core), table_(table), roots_(roots), states_(states), keeping_(keeping) {}
 
   struct Created {
     boost::system::error_code error;
@@ -29,7 +30,8 @@ class RootAdministration {
   boost::system::error_code change_mode(RootRecord& record, wire::GroupMode mode);
   wire::AccessRef new_list(const wire::AccessRef& before, const wire::AccessRef& wished);
 
-  Core& core_;
+  Environment& core_;
+  const GroupTable& table_;
   Roots& roots_;
   RootStates& states_;
   Keeping& keeping_;

@@ -25,13 +25,11 @@ bool RootSearch::start(const Id& id) {
   Search& search = searches_[id];
   if (search.nonce != 0) return true;  // under way
   search.nonce = ++last_search_nonce_;
-  if (core_.config.maintenance) {
-    search.unanswered = core_.pastry.closest(id, core_.config.root_replicas);
-    std::erase(search.unanswered, core_.self);
-  }
+  search.unanswered = core_.pastry.closest(id, core_.config.root_replicas);
+  std::erase(search.unanswered, core_.self);
   if (search.unanswered.empty()) return false;
-  search.deadline = core_.now() + core_.config.root_search_timeout;
-  core_.wake_at(search.deadline);
+  search.deadline = core_.start_timer(core_.now() + core_.config.root_search_timeout);
+  if (search.deadline == never) return false;
   for (const PeerRef peer : search.unanswered) {
     core_.send(peer, wire::RootStateRequest{search.nonce, id});
   }

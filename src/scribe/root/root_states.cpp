@@ -51,7 +51,7 @@ void RootStates::send_transfers() {
       message.states.push_back(RootRegistry::told(*record, core_.now()));
       message.states.back().closed =
           message.handover ? ordering_.last_position(id) : wire::Position{};
-      const Group* group = message.handover ? core_.find(id) : nullptr;
+      const Group* group = message.handover ? table_.find(id) : nullptr;
       if (group) message.states.back().last_number = group->last_number;
     }
     ++core_.counters.replica_updates_sent;

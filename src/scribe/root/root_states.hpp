@@ -16,8 +16,9 @@ wire::GroupState state_from_tree(const Group& group, const Id& id);
 
 class RootStates {
  public:
-  RootStates(Core& core, const Ordering& ordering)
+  RootStates(Environment& core, const GroupTable& table, const Ordering& ordering)
       : core_(core),
+        table_(table),
         ordering_(ordering),
         registry_(core.config.groups_max, core.config.deletion_memory),
         transfers_(core.config.request_retry_interval) {}
@@ -52,7 +53,8 @@ class RootStates {
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
-  Core& core_;
+  Environment& core_;
+  const GroupTable& table_;
   const Ordering& ordering_;
   RootRegistry registry_;
   StateTransfers transfers_;

@@ -28,9 +28,11 @@ Duration predecessor_grace(const Config& config) {
 
 }  // namespace
 
-Roots::Roots(Core& core, Tree& tree, Ordering& ordering, Tracking& tracking, LossReports& losses,
-             RootSearch& search, RootStates& states, Keeping& keeping, Replay replay)
+Roots::Roots(Environment& core, GroupTable& table, Tree& tree, Ordering& ordering,
+             Tracking& tracking, LossReports& losses, RootSearch& search, RootStates& states,
+             Keeping& keeping, Replay replay)
     : core_(core),
+      table_(table),
       tree_(tree),
       ordering_(ordering),
       tracking_(tracking),
@@ -45,7 +47,7 @@ Roots::Roots(Core& core, Tree& tree, Ordering& ordering, Tracking& tracking, Los
 // --- Becoming the root ---
 
 void Roots::become_root_of(const Id& id) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   CANOPY_ASSERT(group && !group->root_role());
   if (RootRecord* record = usable(id)) return serve(id, *record, Start::takeover);
   tree_.release_parent(*group, id);
@@ -54,11 +56,11 @@ void Roots::become_root_of(const Id& id) {
 }
 
 bool Roots::serve_or_hold(const Id& id, const wire::RoutedBody& body) {
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   if (group && group->serves_as_root()) return true;
   if (RootRecord* record = usable(id)) {
     serve(id, *record, Start::takeover);
-    group = core_.find(id);
+    group = table_.find(id);
     if (record->state.deleted()) replay_(body, false);
     return group && group->serves_as_root();
   }
@@ -74,7 +76,7 @@ bool Roots::hold_in_doubt(const Id& id, const wire::RoutedBody& body) {
 }
 
 void Roots::prepare_for_join(const Id& id) {
-  if (const Group* group = core_.find(id)) {
+  if (const Group* group = table_.find(id)) {
     if (!group->root_role()) become_root_of(id);
   } else if (RootRecord* record = usable(id)) {
     serve(id, *record, Start::takeover);
@@ -92,7 +94,7 @@ void Roots::found(wire::GroupState state) {
   state.version = 1;
   if (RootRecord* record = registry_.merge(state, core_.now())) {
     serve(state.group, *record, Start::founding);
-    if (Group* group = core_.find(state.group)) expect_strays(*group);
+    if (Group* group = table_.find(state.group)) expect_strays(*group);
   } else {
     ++core_.counters.limits_met;
   }
@@ -108,7 +110,7 @@ void Roots::expect_strays(Group& group) {
 
 void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Position& closed,
                   std::uint64_t last_number) {
-  const Group* other = core_.find(id);
+  const Group* other = table_.find(id);
   const bool conflicts = other && *other->name() != record.state.name;
   if (other && !conflicts) learn_from_tree(record.state, *other);
   if (withdraw_deleted(id, record)) return;
@@ -164,7 +166,7 @@ void Roots::learn_from_tree(wire::GroupState& state, const Group& group) {
 
 // The state goes to the replicas with the next word to them, which is now.
 void Roots::begin_epoch(const Id& id, RootRecord& record, const wire::Position& closed) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (record.state.mode == wire::GroupMode::ordered) {
     record.state.epoch = ordering_.begin_epoch(*group, id, record.state.epoch, closed);
   } else {
@@ -200,7 +202,7 @@ void Roots::renew_epoch(const Id& id) {
 void Roots::resume(const Id& id, RootRecord& record) {
   rare<"roots: a handover is called off">();
   // It may have taken others for its children, too.
-  Group& group = *core_.find(id);
+  Group& group = *table_.find(id);
   tracking_.root_lost(group, record.successor);
   const bool refused = states_.is_leaving(record.successor);
   record.successor = {};
@@ -251,7 +253,7 @@ void Roots::review() {
 }
 
 void Roots::review_own(const Id& id, RootRecord& record) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   CANOPY_ASSERT(group && group->serves_as_root());
   const PeerRef closer = core_.pastry.next_hop(id);
   if (!closer) {
@@ -289,7 +291,7 @@ void Roots::peer_failed(PeerRef peer) {
 void Roots::depart() {
   for (const Id& id : search_.due_by(never)) {
     search_.take(id);  // who asked asks again, and somebody else then
-    if (Group* group = core_.find(id); group && group->standing() == Standing::searching) {
+    if (Group* group = table_.find(id); group && group->standing() == Standing::searching) {
       group->step_down();
     }
   }
@@ -311,7 +313,7 @@ void Roots::start_search(const Id& id) {
 
 void Roots::finish_search(const Id& id) {
   const Search search = search_.take(id);
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   const bool wanted = group && (group->member || !group->children.empty());
   if (!group || !group->serves_as_root()) {
     RootRecord* record =
@@ -330,14 +332,14 @@ void Roots::finish_search(const Id& id) {
   if (RootRecord* record = registry_.find(id); record && record->doubted) {
     end_doubt(id, *record, search);
   }
-  group = core_.find(id);
+  group = table_.find(id);
   if (group && group->standing() == Standing::searching) {
     rare<"roots: a search ends that nobody wants">();
     group->step_down();  // nobody wants it any more, or there was no room
     tree_.prune(id);
   }
   for (const wire::RoutedBody& body : search.held) {
-    group = core_.find(id);
+    group = table_.find(id);
     replay_(body, group && group->serves_as_root());
   }
 }
@@ -347,7 +349,7 @@ void Roots::finish_search(const Id& id) {
 void Roots::abdicate(const Id& id, RootRecord& record) {
   rare<"roots: one in doubt finds another">();
   record.own = record.doubted = false;
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   ordering_.resign(*group);
   group->become_searching();
 }
@@ -359,9 +361,9 @@ void Roots::end_doubt(const Id& id, RootRecord& record, const Search& search) {
   if (!record.own || !search.best || !supersedes(*search.best, record.state)) return;
   if (!keep(*search.best) || !record.own) return;
   rare<"roots: one in doubt had a stand-in meanwhile">();
-  tracking_.root_lost(*core_.find(id), {});  // whom the other had below it, nobody knows here
+  tracking_.root_lost(*table_.find(id), {});  // whom the other had below it, nobody knows here
   renew_epoch(id);
-  losses_.begin_reign(*core_.find(id), id);
+  losses_.begin_reign(*table_.find(id), id);
 }
 
 // Another peer is the root, and closer: this node's view of the ring is behind.
@@ -369,7 +371,7 @@ void Roots::redirect_search(const Id& id, PeerRef root) {
   rare<"roots: a search finds a closer root">();
   const Search search = search_.take(id);
   for (const wire::RoutedBody& body : search.held) core_.pastry.route_via(root, id, body);
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (!group || group->standing() != Standing::searching) return;
   group->step_down();
   if (group->needed()) {
@@ -380,7 +382,7 @@ void Roots::redirect_search(const Id& id, PeerRef root) {
 }
 
 void Roots::on_state_request(PeerRef from, const wire::RootStateRequest& request) {
-  const Group* group = core_.find(request.group);
+  const Group* group = table_.find(request.group);
   RootRecord* record = registry_.find(request.group);
   wire::RootStateReply reply;
   reply.nonce = request.nonce;
@@ -421,7 +423,7 @@ void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
   RootRecord* record = registry_.find(reply.group);
   if (reply.root && record && record->doubted) return abdicate(reply.group, *record);
   if (search->unanswered.empty() || (reply.root && search->best)) finish_search(reply.group);
-  const Group* group = core_.find(reply.group);
+  const Group* group = table_.find(reply.group);
   if (reply.root && group && group->serves_as_root()) tree_.adopt_old_root(reply.group, from);
 }
 
@@ -452,7 +454,7 @@ bool Roots::keep(const wire::GroupState& state) {
   if (record->own && withdraw_deleted(state.group, *record)) return true;
   const bool changed = mark != mark_of(list_before) || record->state.life != life_before;
   if (record->own && changed) access_changed(state.group, *record);
-  if (record->own && *core_.find(state.group)->name() != record->state.name) {
+  if (record->own && *table_.find(state.group)->name() != record->state.name) {
     // Two groups of one id, founded apart: this node's has lost.
     record->own = record->doubted = false;
     tree_.fail(state.group, wire::JoinRefusal::name_conflict);
@@ -464,7 +466,7 @@ bool Roots::keep(const wire::GroupState& state) {
 
 // A group whose state was lost may have been founded anew by a JOIN, in another mode.
 void Roots::settle_mode(const Id& id, const RootRecord& record) {
-  const Group& group = *core_.find(id);
+  const Group& group = *table_.find(id);
   const bool ordered = record.state.mode == wire::GroupMode::ordered;
   if (group.standing() == Standing::root && Ordering::serves(group) != ordered) renew_epoch(id);
 }
@@ -544,7 +546,7 @@ void Roots::on_states_ack(PeerRef from, const wire::RootStatesAck& message) {
 
 void Roots::access_changed(const Id& id, RootRecord& record) {
   ++record.state.version;
-  if (Group* group = core_.find(id); group && record.own) {
+  if (Group* group = table_.find(id); group && record.own) {
     tree_.take_list(*group, id, record.state.access, record.state.life);
     tree_.check_membership(id);
   }
@@ -558,7 +560,7 @@ bool Roots::withdraw_deleted(const Id& id, RootRecord& record) {
   record.successor = record.predecessor = {};
   record.own = record.doubted = false;
   record.holders.clear();
-  if (core_.find(id)) tree_.fail(id, wire::JoinRefusal::no_such_group);
+  if (table_.find(id)) tree_.fail(id, wire::JoinRefusal::no_such_group);
   return true;
 }
 
@@ -620,7 +622,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
   if (!keep(state)) return false;
   RootRecord& record = *registry_.find(state.group);
   if (record.state.deleted()) return true;
-  Group* group = core_.find(state.group);
+  Group* group = table_.find(state.group);
   const bool again = group && group->standing() == Standing::root && record.predecessor == from &&
                      (state.closed ? record.taken == state.closed
                                    : state.last_number != 0 &&
@@ -648,7 +650,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
     states_.replicate(state.group, record);
   } else {
     serve(state.group, record, Start::takeover, state.closed, state.last_number);
-    group = core_.find(state.group);
+    group = table_.find(state.group);
     if (!group) return false;
   }
   record.predecessor_until = core_.now() + predecessor_grace(core_.config);
@@ -674,12 +676,12 @@ void Roots::lose_successor(PeerRef peer) {
 void Roots::hand_over_or_drop(const Id& id, RootRecord& record) {
   if (const PeerRef next = states_.successor(id)) return begin_handover(id, record, next);
   record.own = record.doubted = false;
-  core_.find(id)->step_down();
+  table_.find(id)->step_down();
   tree_.prune(id);
 }
 
 void Roots::begin_handover(const Id& id, RootRecord& record, PeerRef closer) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   CANOPY_ASSERT(group && group->serves_as_root());
   if (record.successor && record.successor != closer) {
     // It may have begun: an order is handed over to one only.
@@ -696,14 +698,14 @@ void Roots::begin_handover(const Id& id, RootRecord& record, PeerRef closer) {
 // The new root has the state, and this node for its child. A JOIN makes that
 // last; a node that serves nobody any more says goodbye instead.
 void Roots::handed_over_to(PeerRef peer, const Id& id) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (!group || group->standing() != Standing::handing_over) return;
   ++core_.counters.handovers;
   RootRecord& record = *registry_.find(id);
   record.own = record.doubted = false;
   record.successor = {};
   record.touched = core_.now();
-  if (auto last = core_.last.find(id)) core_.send(peer, std::move(*last));
+  if (auto last = table_.last.find(id)) core_.send(peer, std::move(*last));
   tree_.step_down_below(*group, id, peer);
   ordering_.handed_over(*group, peer);
   if (search_.contains(id)) redirect_search(id, peer);
@@ -722,7 +724,7 @@ void Roots::plan_refresh() {
 }
 
 bool Roots::abandoned(const Id& id, RootRecord& record) {
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   CANOPY_ASSERT(group);
   if (group->member || !group->children.empty()) record.touched = core_.now();
   return !record.state.created && core_.now() - record.touched >= core_.config.empty_group_expiry;
@@ -741,7 +743,7 @@ void Roots::refresh() {
   for (const Id& id : forgotten) {
     ++core_.counters.groups_forgotten;
     forget(id);
-    core_.find(id)->step_down();
+    table_.find(id)->step_down();
     tree_.prune(id);
   }
   states_.send_digests();
@@ -754,9 +756,8 @@ void Roots::tick() {
   const MonoTime now = core_.now();
   for (const Id& id : search_.due_by(now)) finish_search(id);
   if (review_at_ <= now) {
-    review_at_ = core_.config.maintenance && !registry_.records().empty()
-                     ? now + core_.config.heartbeat_interval
-                     : never;
+    review_at_ =
+        registry_.records().empty() ? never : core_.due_at(now + core_.config.heartbeat_interval);
     review();
   }
   if (refresh_at_ <= now) {

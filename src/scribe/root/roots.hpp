@@ -8,7 +8,7 @@
 // while, before it serves again: another may have taken over. An old root serves its tree until
 // the new one has its state and has taken it for its child, so that messages
 // reach everybody by one way or both.
-// A part of a Scribe node; shares its Core. Not thread-safe.
+// A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <functional>
@@ -17,7 +17,7 @@
 #include "scribe/root/keeping.hpp"
 #include "scribe/root/root_search.hpp"
 #include "scribe/root/root_states.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
@@ -31,8 +31,9 @@ class Roots {
   // tells whether this node serves the group now.
   using Replay = std::function<void(const wire::RoutedBody& body, bool known)>;
 
-  Roots(Core& core, Tree& tree, Ordering& ordering, Tracking& tracking, LossReports& losses,
-        RootSearch& search, RootStates& states, Keeping& keeping, Replay replay);
+  Roots(Environment& core, GroupTable& table, Tree& tree, Ordering& ordering, Tracking& tracking,
+        LossReports& losses, RootSearch& search, RootStates& states, Keeping& keeping,
+        Replay replay);
 
   // This node is to be the root of a group that it is in the tree of.
   void become_root_of(const Id& id);
@@ -121,7 +122,8 @@ class Roots {
   void refresh();
   bool abandoned(const Id& id, RootRecord& record);
 
-  Core& core_;
+  Environment& core_;
+  GroupTable& table_;
   Tree& tree_;
   Ordering& ordering_;
   Tracking& tracking_;

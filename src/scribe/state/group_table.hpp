@@ -35,6 +35,8 @@ class GroupTable {
   };
   std::vector<MemberNews> member_news;  // since MemberCounts looked last
 
+  const PeerTable& peers() const { return env_.env.peers(); }
+
   Group* find(const Id& id) {
     const auto found = groups.find(id);
     return found == groups.end() ? nullptr : &found->second;
@@ -72,6 +74,11 @@ class GroupTable {
     members_changed(id);
   }
   void unsettle(Group& group, const Id& id) { unsettle(group, id, settling_time()); }
+
+  // After a stall, children may have moved and a parent may have evicted this node.
+  void unsettle_all() {
+    for (auto& [id, group] : groups) unsettle(group, id);
+  }
 
   // A message of the group has come through the tree, or begins here.
   void passed(const wire::Multicast& message) {

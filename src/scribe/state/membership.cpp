@@ -27,12 +27,13 @@ MemberTally tally_of(const Group& group, MonoTime now) {
   return to_tally({told, complete, group.member, wanted});
 }
 
-std::uint64_t edge_hash(const Core& core, const Group& group, const wire::Peers& path) {
-  return path_hash(path, core.env.peers()) ^ access_hash(group.list());
+std::uint64_t edge_hash(const GroupTable& table, const Group& group, const wire::Peers& path) {
+  return path_hash(path, table.peers()) ^ access_hash(group.list());
 }
 
-Edge edge_above(const Core& core, const Group& group, const Id& id, const wire::Peers& root_path) {
-  return {id, edge_hash(core, group, root_path), group.told.bits(),
+Edge edge_above(const GroupTable& table, const Group& group, const Id& id,
+                const wire::Peers& root_path) {
+  return {id, edge_hash(table, group, root_path), group.told.bits(),
           group.told.watched ? group.shown.bits() : 0};
 }
 
@@ -41,33 +42,33 @@ Edge edge_below(const Group& group, const Id& id, const Child& child) {
           child.below.watched ? group.shown.bits() : 0};
 }
 
-void take_tally(Core& core, const Group& group, const Id& id, Child& child,
+void take_tally(GroupTable& table, const Group& group, const Id& id, Child& child,
                 const MemberTally& tally) {
   if (child.below == tally) return;
   const Edge before = edge_below(group, id, child);
   child.below = tally;
   if (child.acknowledged) {
-    core.neighbors.change(child.peer, Side::parent_of, before, edge_below(group, id, child));
+    table.neighbors.change(child.peer, Side::parent_of, before, edge_below(group, id, child));
   }
-  core.members_changed(id);
+  table.members_changed(id);
 }
 
-void set_told(Core& core, Group& group, const Id& id, const MemberTally& tally) {
+void set_told(GroupTable& table, Group& group, const Id& id, const MemberTally& tally) {
   if (group.told == tally) return;
-  const Edge before = edge_above(core, group, id, group.root_path());
+  const Edge before = edge_above(table, group, id, group.root_path());
   group.told = tally;
   if (!group.parent()) return;
-  core.neighbors.change(group.parent(), Side::child_of, before,
-                        edge_above(core, group, id, group.root_path()));
+  table.neighbors.change(group.parent(), Side::child_of, before,
+                         edge_above(table, group, id, group.root_path()));
 }
 
-void set_shown(Core& core, Group& group, const Id& id, const ShownMembers& shown) {
+void set_shown(GroupTable& table, Group& group, const Id& id, const ShownMembers& shown) {
   if (group.shown == shown) return;
   const ShownMembers before = group.shown;
   const auto change = [&](PeerRef peer, Side side, Edge edge) {
     Edge old = edge;
     old.shown = before.bits();
-    core.neighbors.change(peer, side, old, edge);
+    table.neighbors.change(peer, side, old, edge);
   };
   group.shown = shown;
   for (const Child& child : group.children) {
@@ -76,7 +77,7 @@ void set_shown(Core& core, Group& group, const Id& id, const ShownMembers& shown
     }
   }
   if (group.parent() && group.told.watched) {
-    change(group.parent(), Side::child_of, edge_above(core, group, id, group.root_path()));
+    change(group.parent(), Side::child_of, edge_above(table, group, id, group.root_path()));
   }
 }
 

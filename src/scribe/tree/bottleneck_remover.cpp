@@ -26,19 +26,16 @@ Duration patience(const Config& config) { return 4 * config.child_refresh_interv
 }  // namespace
 
 std::size_t BottleneckRemover::excess() const {
-  const std::size_t entries = core_.neighbors.children_entries();
+  const std::size_t entries = table_.neighbors.children_entries();
   const std::size_t allowed = core_.config.children_entries_max;
   return allowed > 0 && entries > allowed ? entries - allowed : 0;
 }
 
-bool BottleneckRemover::overloaded() const {
-  return excess() > 0 && core_.config.maintenance && !core_.departing;
-}
+bool BottleneckRemover::overloaded() const { return excess() > 0 && !core_.departing; }
 
 void BottleneckRemover::watch() {
   if (look_at_ != never || !overloaded()) return;
-  look_at_ = core_.now() + core_.env.random().jittered(pause_, look_jitter);
-  core_.wake_at(look_at_);
+  look_at_ = core_.start_timer(core_.due_after(pause_, look_jitter));
 }
 
 void BottleneckRemover::measured(PeerRef peer, Duration round_trip) {
@@ -63,12 +60,12 @@ void BottleneckRemover::rest() {
   round_trips_us_.clear();
   stayed_.clear();
   rounds_ = 0;
-  core_.overload_stays = false;
+  table_.overload_stays = false;
   pause_ = core_.config.heartbeat_interval;
 }
 
 bool BottleneckRemover::is_child(const Place& place) const {
-  const Group* group = core_.find(place.first);
+  const Group* group = table_.find(place.first);
   return group && group->children.contains(place.second);
 }
 
@@ -94,7 +91,7 @@ void BottleneckRemover::review_drops() {
   }
   if (gone) {
     pause_ = core_.config.heartbeat_interval;
-    core_.overload_stays = false;
+    table_.overload_stays = false;
   } else if (stayed) {
     pause_ = std::min(2 * pause_, patience(core_.config));
   }
@@ -108,7 +105,7 @@ void BottleneckRemover::relieve() {
   std::vector<Load> loads = groups_by_load();
   if (rounds_ == 1) {
     // A child too many may be one that is about to leave: the first look measures.
-    for (const Load& load : loads) farthest_child(load.group, *core_.find(load.group));
+    for (const Load& load : loads) farthest_child(load.group, *table_.find(load.group));
     return;
   }
   bool dropped = false;
@@ -127,7 +124,7 @@ void BottleneckRemover::relieve() {
   const bool waits = !dropped_.empty() || measurements_ > 0;
   if (dropped || waits) return;
   pause_ = std::min(2 * pause_, patience(core_.config));
-  core_.overload_stays = true;
+  table_.overload_stays = true;
 }
 
 // Where nobody takes anybody, asking costs the same however many children there are.
@@ -140,7 +137,7 @@ std::size_t BottleneckRemover::drops_now() const {
 // With the children that stay.
 std::vector<BottleneckRemover::Load> BottleneckRemover::groups_by_load() const {
   std::vector<Load> loads;
-  for (const auto& [id, group] : core_.groups) {
+  for (const auto& [id, group] : table_.groups) {
     if (!group.in_tree()) continue;
     std::size_t children = 0;
     for (const Child& child : group.children) {
@@ -152,7 +149,7 @@ std::vector<BottleneckRemover::Load> BottleneckRemover::groups_by_load() const {
 }
 
 bool BottleneckRemover::drop_from(const Id& id) {
-  const Group& group = *core_.find(id);
+  const Group& group = *table_.find(id);
   const auto child = farthest_child(id, group);
   if (!child) return false;
   ++core_.counters.children_dropped;
@@ -220,7 +217,7 @@ wire::Relocation BottleneckRemover::relocation(const Id& id, const Group& group,
   siblings.resize(std::min(siblings.size(), named_candidates));
   wire::Relocation message;
   message.group = id;
-  message.entries = static_cast<std::uint32_t>(core_.neighbors.children_entries());
+  message.entries = static_cast<std::uint32_t>(table_.neighbors.children_entries());
   for (const Sibling& sibling : siblings) {
     message.candidates.push_back(sibling.peer);
     message.round_trips_us.push_back(sibling.round_trip_us);

@@ -9,7 +9,7 @@
 // decides by its own load (Tree::on_direct_join): so the load spreads where it
 // can, moves come to an end, and nodes that all have too many let each other be.
 // JOINs that come by the usual way are never refused for it.
-// A part of a Scribe node; shares its Core. Not thread-safe.
+// A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <compare>
@@ -20,13 +20,14 @@
 #include <utility>
 #include <vector>
 
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
 class BottleneckRemover {
  public:
-  explicit BottleneckRemover(Core& core) : core_(core), pause_(core.config.heartbeat_interval) {}
+  BottleneckRemover(Environment& core, GroupTable& table)
+      : core_(core), table_(table), pause_(core.config.heartbeat_interval) {}
 
   // The protocol is at rest: begins if there is reason to. Cheap.
   void watch();
@@ -56,7 +57,8 @@ class BottleneckRemover {
   bool on_its_way(const Id& id, PeerRef child) const { return dropped_.contains({id, child}); }
   void rest();
 
-  Core& core_;
+  Environment& core_;
+  GroupTable& table_;
   MonoTime look_at_ = never;
   Duration pause_;
   std::map<Place, MonoTime> dropped_;                // until then they may be on their way

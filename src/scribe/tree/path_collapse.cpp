@@ -19,17 +19,17 @@ constexpr std::size_t memories_max = 4096;
 }  // namespace
 
 bool PathCollapse::superfluous(const Id& id) const {
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   return group && !group->member && group->standing() == Standing::attached &&
          group->children.size() == 1 && group->children.begin()->acknowledged;
 }
 
 void PathCollapse::watch() {
-  if (core_.changed_places.empty()) return;
-  const std::vector<Id> changed = std::exchange(core_.changed_places, {});
+  if (table_.changed_places.empty()) return;
+  const std::vector<Id> changed = std::exchange(table_.changed_places, {});
   if (core_.departing) return;
   for (const Id& id : changed) {
-    if (!core_.find(id)) {
+    if (!table_.find(id)) {
       due_.cancel(id);
     } else if (!due_.contains(id) && superfluous(id)) {
       schedule(id);
@@ -60,7 +60,7 @@ void PathCollapse::tick() {
 // Its parent has one child less as soon as this node has left, and takes it
 // whatever it has now.
 void PathCollapse::collapse(const Id& id) {
-  const Group& group = *core_.find(id);
+  const Group& group = *table_.find(id);
   ++core_.counters.collapses_started;
   const auto round_trip = core_.pastry.round_trip(group.parent());
   core_.send(group.children.begin()->peer,

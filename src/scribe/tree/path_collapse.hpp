@@ -6,20 +6,20 @@
 // A node that has just got into a tree waits, since more children may come. One
 // that gets in again and again, by JOINs that come by, waits twice as long each
 // time; so does one whose child does not move.
-// A part of a Scribe node; shares its Core. Not thread-safe.
+// A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <map>
 #include <vector>
 
 #include "scribe/common/deadline_set.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
 class PathCollapse {
  public:
-  explicit PathCollapse(Core& core) : core_(core) {}
+  PathCollapse(Environment& core, GroupTable& table) : core_(core), table_(table) {}
 
   // The protocol is at rest: looks at the groups whose place in the tree has
   // changed. Cheap.
@@ -38,7 +38,8 @@ class PathCollapse {
   void collapse(const Id& id);
   void remember(const Id& id);
 
-  Core& core_;
+  Environment& core_;
+  GroupTable& table_;
   DeadlineSet<Id> due_;
   std::map<Id, Memory> memories_;
 };

@@ -24,7 +24,7 @@ void Relocations::on_relocation(PeerRef from, const wire::Relocation& relocation
     ++core_.counters.malformed;
     return;
   }
-  const Group* group = core_.find(relocation.group);
+  const Group* group = table_.find(relocation.group);
   if (!group) return tree_.answer_stray(from, relocation.group);
   if (core_.departing || group->parent() != from) return;
   if (const auto known = moves_.find(relocation.group); known != moves_.end()) {
@@ -87,7 +87,7 @@ void Relocations::measured(PeerRef peer, Duration round_trip) {
 // Those that have not answered the measuring come last.
 void Relocations::ask_next(const Id& id) {
   Move& move = moves_.at(id);
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (!group || core_.departing || group->parent() != move.parent || move.candidates.empty() ||
       core_.now() >= move.deadline) {
     return end(id);
@@ -108,12 +108,12 @@ void Relocations::ask_next(const Id& id) {
 void Relocations::on_join_ack(const Id& id) {
   const auto move = moves_.find(id);
   if (move == moves_.end()) return;
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   if (!group || group->parent() != move->second.parent) end(id);
 }
 
 bool Relocations::on_refused(PeerRef from, const wire::JoinRefused& refusal) {
-  Group* group = core_.find(refusal.group);
+  Group* group = table_.find(refusal.group);
   if (!group || !group->asked(from, refusal.nonce)) return false;
   group->forget_candidate();
   if (moves_.contains(refusal.group)) ask_next(refusal.group);
@@ -121,7 +121,7 @@ bool Relocations::on_refused(PeerRef from, const wire::JoinRefused& refusal) {
 }
 
 void Relocations::end(const Id& id) {
-  if (Group* group = core_.find(id)) group->forget_candidate();
+  if (Group* group = table_.find(id)) group->forget_candidate();
   timers_.cancel(id);
   moves_.erase(id);
 }

@@ -8,7 +8,7 @@
 // silent is passed over. The present parent serves on until one has taken the
 // child, and goes on if none does; if it is lost meanwhile, the usual JOIN finds
 // another one.
-// A part of a Scribe node; shares its Core. Not thread-safe.
+// A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "scribe/common/deadline_set.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
@@ -29,7 +29,8 @@ constexpr Duration relocation_time_max(const Config& config) {
 
 class Relocations {
  public:
-  Relocations(Core& core, Tree& tree) : core_(core), tree_(tree) {}
+  Relocations(Environment& core, GroupTable& table, Tree& tree)
+      : core_(core), table_(table), tree_(tree) {}
 
   void on_relocation(PeerRef from, const wire::Relocation& relocation);
   // Some parent has taken this node.
@@ -61,7 +62,8 @@ class Relocations {
   void ask_next(const Id& id);
   void end(const Id& id);
 
-  Core& core_;
+  Environment& core_;
+  GroupTable& table_;
   Tree& tree_;
   std::map<Id, Move> moves_;
   DeadlineSet<Id> timers_;

@@ -19,11 +19,11 @@ constexpr int round_trips_min = 3;
 }  // namespace
 
 void Repair::tick() {
-  const Neighbors::Due due = core_.neighbors.take_due(core_.now());
+  const Neighbors::Due due = table_.neighbors.take_due(core_.now());
   core_.counters.heartbeats_suppressed += due.suppressed;
   for (const PeerRef peer : due.heartbeats) {
     ++core_.counters.heartbeats_sent;
-    core_.send(peer, core_.neighbors.heartbeat_for(peer));
+    core_.send(peer, table_.neighbors.heartbeat_for(peer));
   }
   for (const PeerRef peer : due.quiet_parents) ask(peer);
   for (const PeerRef peer : due.mute_parents) leave_early(peer);
@@ -46,7 +46,7 @@ void Repair::ask(PeerRef parent) {
   const Duration for_answer = core_.config.heartbeat_interval / TrafficWatch::patience_share;
   const auto round_trip = core_.pastry.round_trip(parent);
   if (!round_trip || *round_trip * round_trips_min > for_answer) return;
-  if (core_.neighbors.edges_from(parent) > early_edges_max) return;
+  if (table_.neighbors.edges_from(parent) > early_edges_max) return;
   if (groups_below(parent).empty()) return;
   ++core_.counters.quiet_parents_asked;
   core_.pastry.suspect(parent);
@@ -64,7 +64,7 @@ void Repair::leave_early(PeerRef parent) {
 // Of which it is the parent, but not the root.
 std::vector<Id> Repair::groups_below(PeerRef parent) const {
   std::vector<Id> groups;
-  for (const auto& [id, group] : core_.groups) {
+  for (const auto& [id, group] : table_.groups) {
     if (group.parent() == parent && group.root_path().size() > 1) groups.push_back(id);
   }
   return groups;
@@ -75,7 +75,7 @@ std::vector<Id> Repair::groups_below(PeerRef parent) const {
 // ahead of the JOIN that will be needed.
 void Repair::doubt(PeerRef parent) {
   core_.pastry.suspect(parent);
-  for (const auto& [id, group] : core_.groups) {
+  for (const auto& [id, group] : table_.groups) {
     if (group.parent() != parent || group.root_path().size() != 1) continue;
     core_.pastry.route(id, wire::TreeRequest{0, id, core_.self});
     break;
@@ -83,7 +83,7 @@ void Repair::doubt(PeerRef parent) {
 }
 
 void Repair::on_heartbeat(PeerRef from, const wire::TreeHeartbeat& heartbeat) {
-  const Neighbors::Mismatch mismatch = core_.neighbors.on_heartbeat(from, heartbeat, core_.now());
+  const Neighbors::Mismatch mismatch = table_.neighbors.on_heartbeat(from, heartbeat, core_.now());
   if (mismatch.parent_of) send_pages(from, Side::parent_of);
   if (mismatch.child_of) send_pages(from, Side::child_of);
   if (mismatch.words) counts_.tell_again(from);
@@ -102,7 +102,7 @@ void Repair::send_pages(PeerRef to, Side side) {
 
 std::vector<Id> Repair::shared_groups(PeerRef peer, Side side) const {
   std::vector<Id> groups;
-  for (const auto& [id, group] : core_.groups) {
+  for (const auto& [id, group] : table_.groups) {
     if (side == Side::child_of) {
       // A former parent strikes nobody that is still to say goodbye to it.
       if (group.parent() == peer || group.untold_parent() == peer) groups.push_back(id);
@@ -130,7 +130,7 @@ void Repair::settle_as_parent(PeerRef child, const wire::GroupSetPage& page) {
   // A JoinAck may have crossed the page: entries that are this young stay.
   const Duration guard = 2 * core_.config.heartbeat_interval;
   for (const Id& id : groups.only_ours) {
-    const Child* entry = core_.find(id)->children.find(child);
+    const Child* entry = table_.find(id)->children.find(child);
     if (ChildrenTable::age(*entry, core_.now()) < guard) continue;
     tree_.strike_child(id, child, Tree::Loss::silent);
   }

@@ -4,12 +4,12 @@
 //
 // The child's word decides: an entry that the child does not know is struck, a
 // child that the parent does not know looks for a parent again.
-// A part of a Scribe node; shares its Core. Not thread-safe.
+// A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <vector>
 
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
@@ -18,8 +18,8 @@ class Tree;
 
 class Repair {
  public:
-  Repair(Core& core, Tree& tree, MemberCounts& counts)
-      : core_(core), tree_(tree), counts_(counts) {}
+  Repair(Environment& core, GroupTable& table, Tree& tree, MemberCounts& counts)
+      : core_(core), table_(table), tree_(tree), counts_(counts) {}
 
   void on_heartbeat(PeerRef from, const wire::TreeHeartbeat& heartbeat);
   void on_page(PeerRef from, const wire::GroupSetPage& page);
@@ -35,7 +35,8 @@ class Repair {
   void settle_as_parent(PeerRef child, const wire::GroupSetPage& page);
   void settle_as_child(PeerRef parent, const wire::GroupSetPage& page);
 
-  Core& core_;
+  Environment& core_;
+  GroupTable& table_;
   Tree& tree_;
   MemberCounts& counts_;
 };

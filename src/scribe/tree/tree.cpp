@@ -56,7 +56,7 @@ void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion don
   if (core_.departing) return fail_with(errc::shutting_down);
   if (!valid_name(name)) return fail_with(errc::bad_name);
   const Id id = group_id(name, core_.pastry.config().id_bits);
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (group && *group->name() != name) return fail_with(errc::name_conflict);
   const bool fresh = !group;
   if (!group) group = enter(id, name);
@@ -70,7 +70,7 @@ void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion don
     group->subscribers_full = false;
   }
   group->member = true;
-  core_.members_changed(id);
+  table_.members_changed(id);
   waiting_joins_[id].push_back(std::move(done));
   if (group->in_tree()) {
     access_.send_claim(*group, id);
@@ -83,21 +83,21 @@ void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion don
 }
 
 void Tree::give_up_join(const Id& id) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   CANOPY_ASSERT(group && group->member);
   group->member = false;
-  core_.members_changed(id);
+  table_.members_changed(id);
   complete(id, group->refused_for_want_of_room > 0 ? errc::limit : errc::timed_out);
   prune(id);
 }
 
 void Tree::leave(const Id& id) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (!group || !group->member) return;
   group->member = false;
   group->watching = false;
-  core_.place_changed(id);
-  core_.members_changed(id);
+  table_.place_changed(id);
+  table_.members_changed(id);
   complete(id, errc::cancelled);
   access_.send_claim(*group, id);
   prune(id);
@@ -114,12 +114,12 @@ void Tree::complete(const Id& id, boost::system::error_code error) {
 }
 
 Group* Tree::enter(const Id& id, const wire::GroupName& name) {
-  if (Group* known = core_.find(id)) return known;
-  if (core_.groups.size() >= core_.config.groups_max) {
+  if (Group* known = table_.find(id)) return known;
+  if (table_.groups.size() >= core_.config.groups_max) {
     ++core_.counters.limits_met;
     return nullptr;
   }
-  const auto entry = core_.groups.try_emplace(id, std::make_shared<const wire::GroupName>(name));
+  const auto entry = table_.groups.try_emplace(id, std::make_shared<const wire::GroupName>(name));
   return &entry.first->second;
 }
 
@@ -131,7 +131,7 @@ Tree::Outcome Tree::on_join(const wire::GroupJoin& join, bool may_pass_on) {
     refuse(join, reason);
     return Outcome::handled;
   };
-  Group* group = core_.find(join.group);
+  Group* group = table_.find(join.group);
   const bool fresh = !group;
   if (!group) group = enter(join.group, join.name);
   if (!group) return decline(wire::JoinRefusal::limit);
@@ -171,7 +171,7 @@ void Tree::on_direct_join(PeerRef from, const wire::GroupJoin& join) {
     ++core_.counters.malformed;
     return;
   }
-  const Group* group = core_.find(join.group);
+  const Group* group = table_.find(join.group);
   if (core_.departing || !core_.pastry.active() || !group || !group->in_tree()) {
     return refuse(join, wire::JoinRefusal::loop);
   }
@@ -184,24 +184,24 @@ void Tree::on_direct_join(PeerRef from, const wire::GroupJoin& join) {
 bool Tree::has_room_for(const wire::GroupJoin& join, const Group& group) const {
   if (group.children.contains(join.child)) return true;
   if (group.root_path().size() >= direct_join_depth_max) return false;
-  const std::size_t entries = core_.neighbors.children_entries();
+  const std::size_t entries = table_.neighbors.children_entries();
   const std::size_t allowed = core_.config.children_entries_max;
   return relieves(entries, join.entries, allowed) ||
-         (entries == allowed && entries < join.entries && !core_.overload_stays);
+         (entries == allowed && entries < join.entries && !table_.overload_stays);
 }
 
 void Tree::acknowledge(Group& group, const Id& id, Child& child) {
   if (!child.acknowledged) {
     tell_path_if_changed(group, id);
-    core_.add_edge(child.peer, Side::parent_of, edge_below(group, id, child));
+    table_.add_edge(child.peer, Side::parent_of, edge_below(group, id, child));
     child.acknowledged = child.answered_for = 1;
-    core_.place_changed(id);
+    table_.place_changed(id);
   }
   tracking_.child_taken(group, child.peer);
-  core_.members_changed(id);
+  table_.members_changed(id);
   core_.send(child.peer,
              wire::JoinAck{id, child.nonce, path_below(group), group.position(), group.tracked,
-                           group.list(), to_wire(child.below), core_.last.newest(id), group.life(),
+                           group.list(), to_wire(child.below), table_.last.newest(id), group.life(),
                            LossReports::state(group)});
   if (child.below.watched && group.shown.known) core_.send(child.peer, presence_of(group, id));
   listener_.child_acknowledged(group, id);
@@ -209,7 +209,7 @@ void Tree::acknowledge(Group& group, const Id& id, Child& child) {
 
 void Tree::forget_acknowledgement(const Group& group, const Id& id, Child& child) {
   child.acknowledged = 0;
-  core_.neighbors.remove(child.peer, Side::parent_of, edge_below(group, id, child));
+  table_.neighbors.remove(child.peer, Side::parent_of, edge_below(group, id, child));
 }
 
 void Tree::remove_child(Group& group, const Id& id, PeerRef peer) {
@@ -217,12 +217,12 @@ void Tree::remove_child(Group& group, const Id& id, PeerRef peer) {
   if (child && child->acknowledged) forget_acknowledgement(group, id, *child);
   // Who was below it turns up elsewhere, or has done so.
   if (child && (!child->below.complete || child->below.members > child->below.itself)) {
-    core_.unsettle(group, id);
+    table_.unsettle(group, id);
   }
   group.children.remove(peer);
   if (group.access) group.access->proofs.erase(peer);
-  core_.place_changed(id);
-  core_.members_changed(id);
+  table_.place_changed(id);
+  table_.members_changed(id);
   listener_.child_removed(group, peer);
 }
 
@@ -244,18 +244,18 @@ void Tree::note_arrival(Group& group, const Id& id) {
   if (const PeerRef left = std::exchange(group.left_parent, {}); !left || left == group.parent()) {
     return;
   }
-  core_.unsettle(group, id, std::max(group.left_until - core_.now(), core_.settling_time()));
+  table_.unsettle(group, id, std::max(group.left_until - core_.now(), table_.settling_time()));
 }
 
 void Tree::adopt_old_root(const Id& id, PeerRef peer) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   CANOPY_ASSERT(group);
   if (group->lost) group->lost->root_settled();
   if (group->children.contains(peer)) return;
   // An edge from the start, so that heartbeats find out if its JOIN never comes.
   tell_path_if_changed(*group, id);
   Child& child = group->children.adopt(peer, 0, core_.now());
-  core_.add_edge(peer, Side::parent_of, edge_below(*group, id, child));
+  table_.add_edge(peer, Side::parent_of, edge_below(*group, id, child));
   child.acknowledged = child.answered_for = child.cleared = 1;
   child.claim = static_cast<std::uint32_t>(wire::Claim::carries);  // until its JOIN says more
   tracking_.child_taken(*group, peer);
@@ -264,11 +264,11 @@ void Tree::adopt_old_root(const Id& id, PeerRef peer) {
 // --- Looking for a parent ---
 
 void Tree::look_for_parent(const Id& id, Duration delay, Way way) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   CANOPY_ASSERT(group);
   group->begin_join(next_nonce(), way);
-  if (delay == Duration::zero() || !core_.config.maintenance) return send_join(id);
-  core_.start_timer(join_timers_, id, core_.now() + delay);
+  if (delay == Duration::zero() || !core_.start_timer(join_timers_, id, core_.now() + delay))
+    send_join(id);
 }
 
 // Not by others who would have to join first: where all ways to the root are by one that
@@ -278,7 +278,7 @@ void Tree::look_elsewhere(const Id& id) {
 }
 
 void Tree::send_join(const Id& id) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   CANOPY_ASSERT(group && group->standing() == Standing::joining);
   if (core_.departing) return;
   const bool root = core_.pastry.active() && core_.pastry.is_root(id);
@@ -287,14 +287,11 @@ void Tree::send_join(const Id& id) {
     listener_.reached_root(id);
     return;
   }
-  if (core_.config.maintenance) {
-    const unsigned doublings = std::min<unsigned>(group->join_attempts(), backoff_doublings_max);
-    const Duration wait =
-        std::min(core_.config.join_retry_interval * (1 << doublings), core_.config.join_retry_max);
-    const Duration patience = patience_per_join * join_timers_.size();
-    core_.start_timer(join_timers_, id,
-                      core_.now() + core_.env.random().jittered(wait + patience, retry_jitter));
-  }
+  const unsigned doublings = std::min<unsigned>(group->join_attempts(), backoff_doublings_max);
+  const Duration wait =
+      std::min(core_.config.join_retry_interval * (1 << doublings), core_.config.join_retry_max);
+  const Duration patience = patience_per_join * join_timers_.size();
+  core_.start_timer(join_timers_, id, core_.due_after(wait + patience, retry_jitter));
   // activated() goes on from here, or the next try: the root before may still act.
   if (!core_.pastry.active() || root) return;
   const bool detour =
@@ -321,7 +318,7 @@ PeerRef Tree::random_first_hop() {
 }
 
 void Tree::ask_candidate(const Id& id, PeerRef candidate, std::uint32_t entries) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   CANOPY_ASSERT(group);
   if (group->untold_parent() == candidate) {
     rare<"trees: back to a parent that is owed a Leave">();
@@ -347,7 +344,7 @@ void Tree::part_with_parent(Group& group, const Id& id, std::uint32_t nonce) {
 
 void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
   const Id& id = ack.group;
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (!group) return send_leave(from, id, ack.nonce, wire::LeaveReason::gone);
   const wire::Peers path = nearest(ack.root_path);
   const wire::Peers path_before = group->root_path();
@@ -357,12 +354,12 @@ void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
     if (!loop && from != group->parent()) part_with_parent(*group, id, ack.nonce);
   }
   const bool had_parent = group->parent() == from;
-  if (had_parent) set_told(core_, *group, id, to_tally(ack.counted));
+  if (had_parent) set_told(table_, *group, id, to_tally(ack.counted));
   switch (group->on_join_ack(from, ack.nonce, path, core_.self)) {
     case AckVerdict::attached: {
       join_timers_.cancel(id);
       group->told = to_tally(ack.counted);
-      core_.add_edge(from, Side::child_of, edge_above(*group, id));
+      table_.add_edge(from, Side::child_of, edge_above(*group, id));
       group->answered_from = ack.position ? ack.position : ack.tracked;
       group->tracked = std::max(group->tracked, ack.tracked);
       note_arrival(*group, id);
@@ -372,14 +369,14 @@ void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
       take_list(*group, id, ack.access, ack.life.value_or(group->life()));
       listener_.attached(*group, ack);
       settled(id, group->root_path() != path_before);
-      core_.place_changed(id);
+      table_.place_changed(id);
       prune(id);  // the refused may have been all that it was in the tree for
       break;
     }
     case AckVerdict::path_changed: path_changed(*group, id, path_before); [[fallthrough]];
     case AckVerdict::unchanged:
       take_list(*group, id, ack.access, ack.life.value_or(group->life()));
-      core_.members_changed(id);
+      table_.members_changed(id);
       check_membership(id);
       break;
     case AckVerdict::surplus:
@@ -392,7 +389,7 @@ void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
       drop_looped_parent(*group, id);
       break;
   }
-  core_.neighbors.heard_from_parent(from, core_.now());
+  table_.neighbors.heard_from_parent(from, core_.now());
 }
 
 // A child that waits for its JoinAck while it is an ancestor already has found
@@ -409,9 +406,9 @@ void Tree::refuse_pending_ancestors(Group& group, const Id& id) {
 }
 
 void Tree::settled(const Id& id, bool path_changed) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   CANOPY_ASSERT(group && group->in_tree());
-  core_.members_changed(id);
+  table_.members_changed(id);
   if (path_changed) tell_children_path(*group, id);
   for (const PeerRef peer : group->children.peers()) {
     Child& child = *group->children.find(peer);
@@ -428,7 +425,7 @@ void Tree::settled(const Id& id, bool path_changed) {
 }
 
 void Tree::on_join_refused(PeerRef from, const wire::JoinRefused& refusal) {
-  Group* group = core_.find(refusal.group);
+  Group* group = table_.find(refusal.group);
   if (!group) return;
   const bool final = refusal.reason == wire::JoinRefusal::denied ||
                      refusal.reason == wire::JoinRefusal::no_such_group;
@@ -455,18 +452,16 @@ void Tree::on_join_refused(PeerRef from, const wire::JoinRefused& refusal) {
 // whoever waits for it is told; else the JOIN is sent again in a while.
 void Tree::look_for_room(Group& group, const Id& id) {
   if (group.refused_for_want_of_room < room_refusals_max) ++group.refused_for_want_of_room;
-  if (!core_.config.maintenance) return;
   if (group.refused_for_want_of_room < room_refusals_max) {
-    group.take_detour();
-    core_.start_timer(join_timers_, id,
-                      core_.now() + core_.env.random().jittered(detour_delay, 0.5));
+    if (core_.start_timer(join_timers_, id, core_.due_after(detour_delay, 0.5)))
+      group.take_detour();
   } else if (user_joins_.contains(id)) {
     give_up_join(id);
   }
 }
 
 void Tree::fail(const Id& id, wire::JoinRefusal reason) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   CANOPY_ASSERT(group);
   for (const PeerRef peer : group->children.peers()) {
     const Child& child = *group->children.find(peer);
@@ -484,7 +479,7 @@ void Tree::fail(const Id& id, wire::JoinRefusal reason) {
 
 // The membership is over: whoever has it, or waits for it, learns why.
 void Tree::tell_end(const Id& id, boost::system::error_code error) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   const bool told_by_join = waiting_joins_.contains(id);
   complete(id, error);
   if (group->member && !told_by_join) {
@@ -492,7 +487,7 @@ void Tree::tell_end(const Id& id, boost::system::error_code error) {
   }
   group->member = false;
   group->watching = false;
-  core_.members_changed(id);
+  table_.members_changed(id);
 }
 
 // --- Leaving ---
@@ -500,7 +495,7 @@ void Tree::tell_end(const Id& id, boost::system::error_code error) {
 void Tree::send_leave(PeerRef to, const Id& id, std::uint32_t nonce, wire::LeaveReason reason) {
   ++core_.counters.leaves_sent;
   wire::Leave leave{id, nonce, reason, {}, {}};
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   if (reason == wire::LeaveReason::moved) {
     leave.since = group->answered_from;
   } else if (reason == wire::LeaveReason::gone && group && group->lost) {
@@ -511,7 +506,7 @@ void Tree::send_leave(PeerRef to, const Id& id, std::uint32_t nonce, wire::Leave
 
 // To a peer that is not the parent, or not any more.
 void Tree::send_leave(PeerRef to, const Id& id, std::uint32_t nonce) {
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   wire::LeaveReason reason = wire::LeaveReason::gone;
   if (!group) {
     // If its Leave got lost, so did the word of those that it could not reach.
@@ -530,8 +525,8 @@ void Tree::send_leave(PeerRef to, const Id& id, std::uint32_t nonce) {
 void Tree::plan_farewell(Group& group, const Id& id) {
   group.welcome_former_until(core_.now() + core_.config.heartbeat_interval);
   if (!group.untold_parent()) return;
-  if (!core_.config.maintenance) return say_farewell(group, id);
-  core_.start_timer(farewells_, id, core_.now() + core_.config.heartbeat_interval / farewell_share);
+  const MonoTime quiet = core_.now() + core_.config.heartbeat_interval / farewell_share;
+  if (!core_.start_timer(farewells_, id, quiet)) say_farewell(group, id);
 }
 
 void Tree::say_farewell(Group& group, const Id& id) {
@@ -539,7 +534,7 @@ void Tree::say_farewell(Group& group, const Id& id) {
   const PeerRef former = group.untold_parent();
   if (!former) return;
   send_leave(former, id, last_nonce_);
-  core_.unsettle(group, id);
+  table_.unsettle(group, id);
   // Else it is told once more, by whom this node is answered for.
   if (group.in_tree() || !group.needed()) group.take_untold_parent();
 }
@@ -558,7 +553,7 @@ void Tree::on_multicast(const Group& group, const Id& id, PeerRef from, bool fre
 }
 
 void Tree::prune(const Id& id) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (!group || group->needed()) return;
   join_timers_.cancel(id);
   access_.forget(id);
@@ -568,29 +563,29 @@ void Tree::prune(const Id& id) {
     send_leave(group->parent(), id, group->join_nonce(), wire::LeaveReason::gone);
   }
   say_farewell(*group, id);
-  core_.members_changed(id);
-  core_.last.forget(id);
+  table_.members_changed(id);
+  table_.last.forget(id);
   tracking_.leaves_tree(*group, id);
-  core_.groups.erase(id);
+  table_.groups.erase(id);
 }
 
 void Tree::on_leave(PeerRef from, const wire::Leave& leave) {
-  Group* group = core_.find(leave.group);
+  Group* group = table_.find(leave.group);
   if (!group) return;
   const Child* child = group->children.find(from);
   if (!child) {
     const bool lost = group->lost && group->lost->contains(from, core_.now());
     if (lost) tracking_.child_left(*group, from, leave);
-    if (lost) core_.unsettle(*group, leave.group);
+    if (lost) table_.unsettle(*group, leave.group);
     return;
   }
   if (earlier(leave.nonce, child->nonce)) return;
   const bool answered_for = child->answered_for;
   const bool member_left = child->below.itself && leave.reason == wire::LeaveReason::gone;
   remove_child(*group, leave.group, from);
-  if (member_left) core_.members_changed(leave.group, from);
+  if (member_left) table_.members_changed(leave.group, from);
   if (leave.reason != wire::LeaveReason::gone) {
-    core_.unsettle(*group, leave.group);
+    table_.unsettle(*group, leave.group);
   }
   if (answered_for) tracking_.child_left(*group, from, leave);
   if (planted_bug != PlantedBug::leave_not_pruned) prune(leave.group);
@@ -608,7 +603,7 @@ void Tree::answer_stray(PeerRef from, const Id& id) {
 void Tree::disclaim(PeerRef from, const Id& id) {
   // While this node looks for a parent, one more that serves it does no harm.
   // To one that it has just parted with, it says goodbye in its own time.
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   const bool farewell_planned = group && group->untold_parent() == from && farewells_.contains(id);
   if (farewell_planned || (group && group->standing() == Standing::joining)) return;
   // Two roots: this one's tree is not below the other's yet.
@@ -620,12 +615,12 @@ void Tree::disclaim(PeerRef from, const Id& id) {
 
 void Tree::tick() {
   for (const Id& id : user_joins_.take_due(core_.now())) give_up_join(id);
-  for (const Id& id : farewells_.take_due(core_.now())) say_farewell(*core_.find(id), id);
+  for (const Id& id : farewells_.take_due(core_.now())) say_farewell(*table_.find(id), id);
   for (const Id& id : access_.take_due()) {
     if (access_.deny_silent_children(id)) prune(id);
   }
   for (const Id& id : join_timers_.take_due(core_.now())) {
-    const Group* group = core_.find(id);
+    const Group* group = table_.find(id);
     if (group && group->standing() == Standing::joining) send_join(id);
   }
 }

@@ -1,7 +1,7 @@
 // Growing and keeping the trees: JOINs and LEAVEs, parents and children, the
 // path from the root; and who may be in them (TreeAccess).
 //
-// A part of a Scribe node; shares its Core. Not thread-safe.
+// A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +14,7 @@
 
 #include "scribe/common/deadline_set.hpp"
 #include "scribe/common/operations.hpp"
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 #include "scribe/tree/tree_access.hpp"
 
 namespace canopy::scribe {
@@ -38,11 +38,12 @@ class Tree {
     virtual void has_newer_list(const Group& group, const Id& id) = 0;
   };
 
-  Tree(Core& core, Listener& listener, Tracking& tracking)
+  Tree(Environment& core, GroupTable& table, Listener& listener, Tracking& tracking)
       : core_(core),
+        table_(table),
         listener_(listener),
         tracking_(tracking),
-        access_(core,
+        access_(core, table,
                 [this](Group& group, const Id& id, PeerRef peer) { lose_child(group, id, peer); }) {
   }
 
@@ -168,7 +169,8 @@ class Tree {
   void tell_end(const Id& id, boost::system::error_code error);
   void give_up_join(const Id& id);
 
-  Core& core_;
+  Environment& core_;
+  GroupTable& table_;
   Listener& listener_;
   Tracking& tracking_;
   TreeAccess access_;

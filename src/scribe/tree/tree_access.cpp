@@ -31,7 +31,7 @@ wire::GroupJoin TreeAccess::make_join(const Group& group, const Id& id, std::uin
           false,
           claim_of(group),
           group.proof(),
-          core_.last.newest(id)};
+          table_.last.newest(id)};
 }
 
 bool TreeAccess::may_be_member(const Group& group, const Id& id) const {
@@ -56,7 +56,7 @@ void TreeAccess::send_claim(const Group& group, const Id& id) {
 bool TreeAccess::has_too_many_entries(const Group& group, PeerRef child) const {
   const std::uint32_t most = core_.config.child_entries_max;
   return most != 0 && !group.children.contains(child) &&
-         core_.neighbors.children_entries_of(child) >= most;
+         table_.neighbors.children_entries_of(child) >= most;
 }
 
 void TreeAccess::note_claim(Group& group, Child& child, const wire::GroupJoin& join) const {
@@ -120,7 +120,7 @@ void TreeAccess::doubt_children(Group& group, const Id& id) {
 }
 
 bool TreeAccess::on_claim(PeerRef from, const wire::AccessClaim& claim) {
-  Group* group = core_.find(claim.group);
+  Group* group = table_.find(claim.group);
   Child* child = group ? group->children.find(from) : nullptr;
   if (!child || !child->acknowledged) return false;
   child->claim = static_cast<std::uint32_t>(claim.claim);
@@ -134,7 +134,7 @@ bool TreeAccess::on_claim(PeerRef from, const wire::AccessClaim& claim) {
 }
 
 bool TreeAccess::deny_silent_children(const Id& id) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (!group || !group->in_tree()) return false;
   for (const PeerRef peer : group->children.peers()) {
     const Child& child = *group->children.find(peer);

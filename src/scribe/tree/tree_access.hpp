@@ -9,7 +9,7 @@
 
 #include <functional>
 
-#include "scribe/state/core.hpp"
+#include "scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
 
@@ -18,7 +18,8 @@ class TreeAccess {
   // Removes a child that was denied.
   using LoseChild = std::function<void(Group& group, const Id& id, PeerRef peer)>;
 
-  TreeAccess(Core& core, LoseChild lose_child) : core_(core), lose_child_(std::move(lose_child)) {}
+  TreeAccess(Environment& core, GroupTable& table, LoseChild lose_child)
+      : core_(core), table_(table), lose_child_(std::move(lose_child)) {}
 
   wire::GroupJoin make_join(const Group& group, const Id& id, std::uint32_t nonce,
                             std::uint32_t entries = 0) const;
@@ -42,7 +43,8 @@ class TreeAccess {
   bool may_be_child(Group& group, const Id& id, const Child& child, const wire::ProofRef& proof);
   void deny(Group& group, const Id& id, PeerRef peer);
 
-  Core& core_;
+  Environment& core_;
+  GroupTable& table_;
   LoseChild lose_child_;
   DeadlineSet<Id> claim_checks_;
 };

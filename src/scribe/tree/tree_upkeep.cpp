@@ -13,7 +13,7 @@ namespace canopy::scribe {
 // --- The path from the root ---
 
 void Tree::on_root_path(PeerRef from, const wire::RootPathUpdate& update) {
-  Group* group = core_.find(update.group);
+  Group* group = table_.find(update.group);
   if (!group) return answer_stray(from, update.group);
   const wire::Peers path_before = group->root_path();
   switch (group->on_root_path(from, nearest(update.root_path), core_.self)) {
@@ -27,7 +27,7 @@ void Tree::on_root_path(PeerRef from, const wire::RootPathUpdate& update) {
       drop_looped_parent(*group, update.group);
       break;
   }
-  core_.neighbors.heard_from_parent(from, core_.now());
+  table_.neighbors.heard_from_parent(from, core_.now());
 }
 
 wire::Peers Tree::nearest(const wire::Peers& path) const {
@@ -40,20 +40,20 @@ wire::Peers Tree::path_below(const Group& group) const {
 }
 
 Edge Tree::edge_above(const Group& group, const Id& id) const {
-  return scribe::edge_above(core_, group, id, group.root_path());
+  return scribe::edge_above(table_, group, id, group.root_path());
 }
 
 // The path may have changed since the children were told one: they are told
 // before there is another, since the edges to all of them have the same hash.
 void Tree::tell_path_if_changed(Group& group, const Id& id) {
-  if (group.told_path_hash != edge_hash(core_, group, path_below(group))) {
+  if (group.told_path_hash != edge_hash(table_, group, path_below(group))) {
     tell_children_path(group, id);
   }
 }
 
 void Tree::path_changed(Group& group, const Id& id, const wire::Peers& before) {
-  core_.neighbors.change(group.parent(), Side::child_of,
-                         scribe::edge_above(core_, group, id, before), edge_above(group, id));
+  table_.neighbors.change(group.parent(), Side::child_of,
+                          scribe::edge_above(table_, group, id, before), edge_above(group, id));
   tell_children_path(group, id);
 }
 
@@ -61,7 +61,7 @@ void Tree::tell_children_path(Group& group, const Id& id) {
   if (!group.in_tree()) return;
   const wire::Peers path = path_below(group);
   const std::uint64_t before = group.told_path_hash;
-  group.told_path_hash = edge_hash(core_, group, path);
+  group.told_path_hash = edge_hash(table_, group, path);
   for (const Child& child : group.children) {
     if (!child.acknowledged) continue;
     change_path_hash(group, id, child, before);
@@ -74,11 +74,11 @@ void Tree::change_path_hash(const Group& group, const Id& id, const Child& child
   const Edge edge = edge_below(group, id, child);
   Edge old = edge;
   old.path_hash = before;
-  core_.neighbors.change(child.peer, Side::parent_of, old, edge);
+  table_.neighbors.change(child.peer, Side::parent_of, old, edge);
 }
 
 void Tree::tell_path(PeerRef child, const Id& id) {
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   if (!group || !group->in_tree()) return;
   core_.send(child, wire::RootPathUpdate{id, path_below(*group)});
   if (group->access) core_.send(child, wire::AccessUpdate{id, group->list(), group->life()});
@@ -86,8 +86,8 @@ void Tree::tell_path(PeerRef child, const Id& id) {
 
 void Tree::forget_parent(Group& group, const Id& id) {
   group.left_parent = group.parent();
-  group.left_until = core_.now() + core_.settling_time();
-  core_.neighbors.remove(group.parent(), Side::child_of, edge_above(group, id));
+  group.left_until = core_.now() + table_.settling_time();
+  table_.neighbors.remove(group.parent(), Side::child_of, edge_above(group, id));
 }
 
 void Tree::drop_looped_parent(Group& group, const Id& id) {
@@ -104,7 +104,7 @@ void Tree::drop_looped_parent(Group& group, const Id& id) {
 // --- The access list ---
 
 void Tree::check_membership(const Id& id) {
-  const Group* group = core_.find(id);
+  const Group* group = table_.find(id);
   if (group && group->member && group->in_tree() && !access_.may_be_member(*group, id)) {
     end_membership(id, errc::denied);
   } else {
@@ -114,14 +114,14 @@ void Tree::check_membership(const Id& id) {
 
 void Tree::end_membership(const Id& id, errc reason) {
   tell_end(id, reason);
-  core_.place_changed(id);
+  table_.place_changed(id);
   prune(id);
 }
 
 void Tree::on_denied(const Id& id) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (group->member) end_membership(id, errc::denied);
-  group = core_.find(id);
+  group = table_.find(id);
   if (!group || group->standing() != Standing::joining) return;
   if (!group->needed()) return prune(id);
   look_for_parent(id, core_.config.join_retry_interval);  // for its children, who need no right
@@ -147,10 +147,10 @@ void Tree::take_list(Group& group, const Id& id, const wire::AccessRef& list, st
   group.ensure_access().list = list;
   group.access->life = life;
   if (group.parent()) {
-    core_.neighbors.change(group.parent(), Side::child_of, above, edge_above(group, id));
+    table_.neighbors.change(group.parent(), Side::child_of, above, edge_above(group, id));
   }
   const std::uint64_t before = group.told_path_hash;
-  group.told_path_hash = edge_hash(core_, group, path_below(group));
+  group.told_path_hash = edge_hash(table_, group, path_below(group));
   for (const Child& child : group.children) {
     if (!child.acknowledged) continue;
     change_path_hash(group, id, child, before);
@@ -160,14 +160,14 @@ void Tree::take_list(Group& group, const Id& id, const wire::AccessRef& list, st
 }
 
 void Tree::on_access_update(PeerRef from, const wire::AccessUpdate& update) {
-  Group* group = core_.find(update.group);
+  Group* group = table_.find(update.group);
   if (!group || group->judge(from, core_.now()) == SenderVerdict::stray) {
     return answer_stray(from, update.group);
   }
   if (from != group->parent()) return;
   take_list(*group, update.group, update.access, update.life.value_or(group->life()));
   check_membership(update.group);
-  group = core_.find(update.group);
+  group = table_.find(update.group);
   if (group) access_.send_claim(*group, update.group);
 }
 
@@ -190,25 +190,25 @@ void Tree::lose_parent(Group& group, const Id& id, Loss loss, Duration spread) {
 
 void Tree::parent_lost(PeerRef peer, Loss loss, Duration spread) {
   const auto below = [&](const Group& group) { return group.parent() == peer; };
-  for (const Id& id : core_.groups_where(below)) lose_parent(*core_.find(id), id, loss, spread);
+  for (const Id& id : table_.groups_where(below)) lose_parent(*table_.find(id), id, loss, spread);
 }
 
 void Tree::give_up_parent(const Id& id, PeerRef peer, Loss loss) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   if (group && group->parent() == peer) lose_parent(*group, id, loss, Duration::zero());
 }
 
 void Tree::child_lost(PeerRef peer) {
   const auto above = [&](const Group& group) { return group.children.contains(peer); };
-  for (const Id& id : core_.groups_where(above)) strike_child(id, peer, Loss::failed);
+  for (const Id& id : table_.groups_where(above)) strike_child(id, peer, Loss::failed);
 }
 
 void Tree::strike_child(const Id& id, PeerRef peer, Loss loss) {
-  Group* group = core_.find(id);
+  Group* group = table_.find(id);
   const Child* child = group ? group->children.find(peer) : nullptr;
   if (!child) return;
   ++core_.counters.children_struck;
-  if (child->below.itself && loss == Loss::failed) core_.members_changed(id, peer);
+  if (child->below.itself && loss == Loss::failed) table_.members_changed(id, peer);
   lose_child(*group, id, peer);
   prune(id);
 }
@@ -238,16 +238,16 @@ void Tree::step_down_below(Group& group, const Id& id, PeerRef root) {
 
 void Tree::activated() {
   const auto joining = [](const Group& group) { return group.standing() == Standing::joining; };
-  for (const Id& id : core_.groups_where(joining)) send_join(id);
+  for (const Id& id : table_.groups_where(joining)) send_join(id);
 }
 
 void Tree::depart() {
-  for (const Id& id : core_.group_ids()) {
-    Group& group = *core_.find(id);
+  for (const Id& id : table_.group_ids()) {
+    Group& group = *table_.find(id);
     join_timers_.cancel(id);
     group.member = false;
     group.watching = false;
-    core_.members_changed(id);
+    table_.members_changed(id);
     complete(id, errc::shutting_down);
     for (const PeerRef peer : group.children.peers()) send_off(group, id, peer);
     prune(id);
@@ -267,8 +267,8 @@ void Tree::send_off(Group& group, const Id& id, PeerRef peer) {
 }
 
 void Tree::leave_all() {
-  for (const Id& id : core_.group_ids()) {
-    Group& group = *core_.find(id);
+  for (const Id& id : table_.group_ids()) {
+    Group& group = *table_.find(id);
     for (const PeerRef peer : group.children.peers()) lose_child(group, id, peer);
     if (group.root_role()) group.step_down();
     prune(id);
