@@ -27,6 +27,42 @@ JoinHelper::Verdict JoinHelper::request(PeerRef joiner, const wire::Routed& mess
   return Verdict::wait;
 }
 
+void JoinHelper::add_rows(wire::JoinRequest& join) const {
+  constexpr std::size_t rows_max = 64;  // that a JOIN carries
+  const unsigned b = state_.config.b;
+  const Id& joiner = state_.id(join.joiner);
+  const unsigned shared = shared_prefix_length(state_.self_id, joiner, b);
+  const unsigned first = join.rows.empty() ? 0 : join.rows.back().row + 1U;
+  for (unsigned index = first; index <= shared && join.rows.size() < rows_max; ++index) {
+    wire::TableRow row{static_cast<std::uint8_t>(index), {}};
+    for (const auto& entry : state_.table.row(index)) {
+      if (state_.id(entry.peer) != joiner) row.peers.push_back(entry.peer);
+    }
+    if (index == shared) row.peers.push_back(state_.self);
+    join.rows.push_back(std::move(row));
+  }
+}
+
+void JoinHelper::help_join(const wire::Routed& message) {
+  const auto& join = std::get<wire::JoinRequest>(*message.body);
+  switch (request(join.joiner, message)) {
+    case Verdict::help: {
+      ++state_.counters.joins_helped;
+      wire::JoinReply reply{join.nonce, {}, join.rows};
+      for (const Leaf& leaf : state_.leaves.all()) {
+        if (leaf.id != state_.id(join.joiner)) reply.leaves.push_back(leaf.peer);
+      }
+      state_.send(join.joiner, std::move(reply));
+      break;
+    }
+    case Verdict::wait: ++state_.counters.joins_queued; break;
+    case Verdict::defer:
+      ++state_.counters.joins_deferred;
+      state_.send(join.joiner, wire::JoinDeferred{join.nonce, retry_after_ms()});
+      break;
+  }
+}
+
 bool JoinHelper::finish(PeerRef joiner) {
   if (!current_ || current_ != joiner) return false;
   current_ = {};

@@ -23,6 +23,11 @@ class JoinHelper {
 
   explicit JoinHelper(NodeState& state) : state_(state) {}
 
+  // Adds the rows of this node's routing table that the joiner can use.
+  void add_rows(wire::JoinRequest& join) const;
+  // Answers, queues or defers a JOIN whose root is this node.
+  void help_join(const wire::Routed& message);
+
   // A JOIN whose root this node is. One from the joiner that is being helped
   // already is answered again.
   Verdict request(PeerRef joiner, const wire::Routed& message);

@@ -29,6 +29,9 @@ struct NodeState {
   const Id& id(PeerRef peer) const { return env.peers().id(peer); }
   bool is_self(PeerRef peer) const { return id(peer) == self_id; }
 
+  // Whether leases, repairs and periodic rounds run.
+  bool maintains() const noexcept { return active && config.maintenance; }
+
   // Numbers requests, so that answers can be told apart. Never 0.
   std::uint32_t next_nonce() noexcept;
 
@@ -74,6 +77,8 @@ struct NodeState {
   SelfTuning tuning;
   Counters counters;
   bool active = false;
+  bool has_left = false;
+  bool leaf_set_changed = false;  // and the application does not know yet
   // A live peer was met that found no place in the leaf set, and nobody has
   // been lost since: the leaf set does not hold everybody.
   bool met_beyond_leaves = false;

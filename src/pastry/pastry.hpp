@@ -15,25 +15,7 @@
 #include <vector>
 
 #include "base/peer.hpp"
-#include "pastry/application.hpp"
-#include "pastry/config.hpp"
-#include "pastry/hop_acks.hpp"
-#include "pastry/inspection.hpp"
-#include "pastry/join_helper.hpp"
-#include "pastry/joiner.hpp"
-#include "pastry/leaf_set.hpp"
-#include "pastry/leases.hpp"
-#include "pastry/maintenance.hpp"
-#include "pastry/measurer.hpp"
-#include "pastry/meeting.hpp"
-#include "pastry/neighborhood_set.hpp"
-#include "pastry/newcomer.hpp"
-#include "pastry/node_state.hpp"
-#include "pastry/prober.hpp"
-#include "pastry/router.hpp"
-#include "pastry/routing_table.hpp"
-#include "pastry/table_repair.hpp"
-#include "pastry/takeovers.hpp"
+#include "pastry/parts.hpp"
 #include "wire/env.hpp"
 
 namespace canopy::pastry {
@@ -131,111 +113,18 @@ class Pastry {
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
-  struct Held {
-    PeerRef from;
-    MonoTime since;
-    wire::Routed message;
-  };
-  struct Inspection {
-    RouteTraces traces;
-    std::vector<std::unique_ptr<RingWalk>> walks;
-  };
-  class Receiver;  // dispatches a message by its type
-  class Turn;      // one call from outside; what it left open is settled at its end
-  enum class Loss : std::uint8_t { failed, goodbye, replaced, forgotten };
+  class Turn;  // one call from outside; what it left open is settled at its end
 
-  // Input and time
-  bool admit(PeerRef from);
-  void take(PeerRef from, wire::Message& message);
-  void on_relay(PeerRef from, const wire::Relay& relay);
-  void send_on(PeerRef from, const wire::Relay& relay);
   void notice_stall();
   void settle();
   void arm();
   MonoTime deadline();
 
-  // Routing
-  void start_route(PeerRef first_hop, const Id& key, wire::RoutedBody body);
-  Router::Hop next_hop(const wire::Routed& message) const;
-  void pass_on(PeerRef from, wire::Routed message, PeerRef first_hop = {});
-  bool may_go_on(PeerRef from, wire::Routed& message, PeerRef& next_hop);
-  void arrive(PeerRef from, wire::Routed message);
-  void answer_trace(const wire::RouteTrace& trace);
-  void send_hop(PeerRef to, PeerRef from, wire::Routed message);
-  void send_again(HopAcks::Pending pending);
-  void hold(PeerRef from, wire::Routed message);
-  void release_held();
-  bool must_wait_for_others(const Id& key) const;
-  bool must_wait(const wire::Routed& message);
-
-  // Membership
-  bool member() const noexcept;
-  void become_active();
-  void check_join();
-  void finish_help(PeerRef joiner);
-  void help_join(const wire::Routed& message);
-  void add_rows(wire::JoinRequest& request) const;
-  void announce();
-  void announce_rows();
-  void probe_all_leaves();
-
-  // Other peers
-  bool newer(PeerRef peer, PeerRef than) const;  // by incarnation
-  void admit_leaf(PeerRef peer);
-  void consider_leaves(const wire::Peers& candidates);
-  void welcome(PeerRef from);
-  void came_back(PeerRef from);
-  void on_measured(PeerRef peer, Duration round_trip);
-  void drop(PeerRef peer, Loss loss);
-  void await_lease(PeerRef lost, Duration silence);
-  void note_vouched_for(PeerRef neighbor, const wire::Peers& its_leaves);
-  void ask_vouched_for(PeerRef lost_neighbor);
-  void repair_leaf_set(const Id& lost, bool was_full, bool was_watched);
-  void consider_known();
-  void compare_with(PeerRef peer, const wire::Peers& its_leaves);
-  Inspection& inspection();
-  template <typename Call>
-  void for_each_walk(Call call);
-
-  // What each message does
-  void on_routed(PeerRef from, wire::Routed message);
-  void on_join_request(PeerRef from, wire::Routed message);
-  void on_leaf_probe(PeerRef from, const wire::LeafProbe& probe);
-  void on_probe_reply(PeerRef from, const wire::ProbeReply& reply);
-  void on_distance_report(PeerRef from, const wire::DistanceReport& report);
-  void on_state_request(PeerRef from, const wire::StateRequest& request);
-  void on_state_reply(PeerRef from, const wire::StateReply& reply);
-  void on_row_announce(PeerRef from, const wire::RowAnnounce& announce);
-  void on_join_reply(PeerRef from, const wire::JoinReply& reply);
-  void on_join_deferred(PeerRef from, const wire::JoinDeferred& deferred);
-  void on_departure(PeerRef from, const wire::Departure& departure);
-  void on_hop_ack(PeerRef from, const wire::HopAck& ack);
-
   NodeState state_;
-  Application& application_;
-  Prober prober_;
-  Router router_;
-  HopAcks acks_;
-  SeenHops seen_hops_;
-  Leases leases_;
-  Takeovers takeovers_;
-  Measurer measurer_;
-  TableRepair table_repair_;
-  Maintenance maintenance_;
-  Meeting meeting_;
-  JoinHelper helper_;
-  std::unique_ptr<Joiner> joiner_;
-  std::unique_ptr<Newcomer> newcomer_;
-  std::unique_ptr<Inspection> inspection_;
-  std::vector<Held> held_;
-  Quota held_room_;
-
-  unsigned depth_ = 0;  // of calls within calls
-  bool departed_ = false;
-  bool leaf_set_changed_ = false;  // and the application does not know yet
-  bool waits_ended_ = false;       // held messages may be delivered now
-  bool announce_failure_ = false;  // of a watched peer, to all leaves
-  MonoTime wake_ = never;          // what Env was asked for last
+  Parts parts_;
+  unsigned depth_ = 0;        // of calls within calls
+  bool waits_ended_ = false;  // held messages may be delivered now
+  MonoTime wake_ = never;     // what Env was asked for last
 };
 
 }  // namespace canopy::pastry

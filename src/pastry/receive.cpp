@@ -3,9 +3,8 @@
 #include <utility>
 
 #include "base/rare.hpp"
-#include "pastry/pastry.hpp"
+#include "pastry/parts.hpp"
 #include "pastry/planted_bug.hpp"
-#include "pastry/turn.hpp"
 
 namespace canopy::pastry {
 
@@ -14,67 +13,68 @@ namespace {
 // An inactive contact asks joiners to come back after this.
 constexpr std::uint32_t not_active_retry_ms = 100;
 
-}  // namespace
-
-class Pastry::Receiver {
+class Receiver {
  public:
-  Receiver(Pastry& pastry, PeerRef from) : pastry_(pastry), from_(from) {}
+  explicit Receiver(Parts& parts) : parts_(parts), state_(parts.state) {}
 
-  void operator()(wire::Heartbeat& heartbeat) {
-    pastry_.welcome(from_);
-    pastry_.leases_.on_heartbeat(from_, heartbeat);
-    // A leaf that takes this node for its neighbour, and is wrong, does not know
-    // who is between.
-    const LeafSet& leaves = pastry_.state_.leaves;
-    const bool neighbor = leaves.left() == from_ || leaves.right() == from_;
-    if (pastry_.state_.active && !neighbor && leaves.contains(from_)) {
-      pastry_.prober_.probe(from_, goal::leaves);
-    }
-  }
-  void operator()(wire::Probe& probe) {
-    const std::uint32_t tuning_s = pastry_.state_.tuning.own_seconds();
-    pastry_.state_.relays.answer(from_, wire::ProbeReply{probe.nonce, tuning_s});
-  }
-  void operator()(wire::ProbeReply& reply) { pastry_.on_probe_reply(from_, reply); }
-  void operator()(wire::DistanceReport& report) { pastry_.on_distance_report(from_, report); }
-  void operator()(wire::LeafProbe& probe) { pastry_.on_leaf_probe(from_, probe); }
-  void operator()(wire::StateRequest& request) { pastry_.on_state_request(from_, request); }
-  void operator()(wire::StateReply& reply) { pastry_.on_state_reply(from_, reply); }
-  void operator()(wire::RowAnnounce& announce) { pastry_.on_row_announce(from_, announce); }
-  void operator()(wire::JoinReply& reply) { pastry_.on_join_reply(from_, reply); }
-  void operator()(wire::JoinDeferred& deferred) { pastry_.on_join_deferred(from_, deferred); }
-  void operator()(wire::JoinDone&) { pastry_.finish_help(from_); }
-  void operator()(wire::Departure& departure) { pastry_.on_departure(from_, departure); }
-  void operator()(wire::HopAck& ack) { pastry_.on_hop_ack(from_, ack); }
-  void operator()(wire::RouteTraceReply& reply) {
-    if (pastry_.inspection_) pastry_.inspection_->traces.on_reply(reply);
-  }
-  void operator()(wire::Routed& routed) { pastry_.on_routed(from_, std::move(routed)); }
-  void operator()(wire::Relay& relay) { pastry_.on_relay(from_, relay); }
-
-  // What is for the layer above may come from a leaf that this node lacks.
-  template <typename Other>
-  void operator()(Other&) {
-    pastry_.welcome(from_);
-  }
+  void take(PeerRef from, wire::Message& message);
 
  private:
-  Pastry& pastry_;
-  PeerRef from_;
+  void on(PeerRef from, const wire::Heartbeat& heartbeat);
+  void on(PeerRef from, const wire::Probe& probe);
+  void on(PeerRef from, const wire::JoinDone&);
+  void on(PeerRef, const wire::RouteTraceReply& reply);
+  void on(PeerRef from, const wire::Relay& relay);
+  void send_on(PeerRef from, const wire::Relay& relay);
+  void on(PeerRef from, wire::Routed& message);
+  void on_join_request(PeerRef from, wire::Routed message);
+  void on(PeerRef from, const wire::LeafProbe& probe);
+  void on(PeerRef from, const wire::ProbeReply& reply);
+  void on(PeerRef from, const wire::DistanceReport& report);
+  void on(PeerRef from, const wire::StateRequest& request);
+  void on(PeerRef from, const wire::StateReply& reply);
+  void on(PeerRef from, const wire::RowAnnounce& announce);
+  void on(PeerRef from, const wire::JoinReply& reply);
+  void on(PeerRef from, const wire::JoinDeferred& deferred);
+  void on(PeerRef from, const wire::Departure& departure);
+  void on(PeerRef from, const wire::HopAck& ack);
+  // What is for the layer above may come from a leaf that this node lacks.
+  template <typename Other>
+  void on(PeerRef from, const Other&) {
+    parts_.membership.welcome(from);
+  }
+
+  Parts& parts_;
+  NodeState& state_;
 };
 
-void Pastry::receive(PeerRef from, wire::Message message) {
-  const Turn turn(*this);
-  take(from, message);
+void Receiver::take(PeerRef from, wire::Message& message) {
+  if (!parts_.membership.admit(from)) return;
+  if (state_.has_left && !std::holds_alternative<wire::Routed>(message)) return;
+  std::visit([&](auto& typed) { on(from, typed); }, message);
 }
 
-void Pastry::take(PeerRef from, wire::Message& message) {
-  if (!admit(from)) return;
-  if (departed_ && !std::holds_alternative<wire::Routed>(message)) return;
-  std::visit(Receiver(*this, from), message);
+void Receiver::on(PeerRef from, const wire::Heartbeat& heartbeat) {
+  parts_.membership.welcome(from);
+  parts_.leases.on_heartbeat(from, heartbeat);
+  // A leaf that takes this node for its neighbour, and is wrong, does not know
+  // who is between.
+  const LeafSet& leaves = state_.leaves;
+  const bool neighbor = leaves.left() == from || leaves.right() == from;
+  if (state_.active && !neighbor && leaves.contains(from)) parts_.prober.probe(from, goal::leaves);
 }
 
-void Pastry::on_relay(PeerRef from, const wire::Relay& relay) {
+void Receiver::on(PeerRef from, const wire::Probe& probe) {
+  state_.relays.answer(from, wire::ProbeReply{probe.nonce, state_.tuning.own_seconds()});
+}
+
+void Receiver::on(PeerRef from, const wire::JoinDone&) { parts_.forwarder.finish_help(from); }
+
+void Receiver::on(PeerRef, const wire::RouteTraceReply& reply) {
+  parts_.inspections.on_trace_reply(reply);
+}
+
+void Receiver::on(PeerRef from, const wire::Relay& relay) {
   if (relay.to != state_.self) return send_on(from, relay);
   if (!relay.message || relay.from == from) {
     ++state_.counters.relay_drops;
@@ -83,15 +83,15 @@ void Pastry::on_relay(PeerRef from, const wire::Relay& relay) {
   state_.relays.handle(relay.from, from);
   wire::Message message = *relay.message;
   take(relay.from, message);
-  if (!wire::for_pastry(message)) application_.receive(relay.from, std::move(message));
+  if (!wire::for_pastry(message)) parts_.application.receive(relay.from, std::move(message));
   state_.relays.handle({}, {});
 }
 
 // Only what a peer says itself, and only to leaves that this node reaches itself.
-void Pastry::send_on(PeerRef from, const wire::Relay& relay) {
+void Receiver::send_on(PeerRef from, const wire::Relay& relay) {
   const PeerRef to = relay.to;
   const bool reaches =
-      state_.leaves.contains(to) && !prober_.suspected(to) && !state_.relays.contains(to);
+      state_.leaves.contains(to) && !parts_.prober.suspected(to) && !state_.relays.contains(to);
   if (relay.from != from || !reaches) {
     ++state_.counters.relay_drops;
     return;
@@ -100,51 +100,12 @@ void Pastry::send_on(PeerRef from, const wire::Relay& relay) {
   state_.env.send(to, relay);
 }
 
-// Notes a sign of life. False for peers that are not to be listened to: an
-// older self of a peer that has restarted since, and whoever has this node's id.
-bool Pastry::admit(PeerRef from) {
-  if (state_.relays.came_by_relay(from)) state_.relays.refresh(from);
-  prober_.heard(from);
-  if (state_.proximity.heard(from, state_.now())) return true;
-  const Id& id = state_.id(from);
-  if (id == state_.self_id) {
-    if (from != state_.self && newer(from, state_.self)) application_.superseded(from);
-    return false;
-  }
-  const PeerRef known = state_.find(id);
-  if (known && known != from) {
-    if (newer(known, from)) {
-      ++state_.counters.stale_senders;
-      // It learns from its successor's handle that it has one.
-      state_.send(from, wire::LeafProbe{0, true, state_.active, {known}, {}});
-      return false;
-    }
-    ++state_.counters.replaced;
-    drop(known, Loss::replaced);
-  }
-  if (state_.departed.fell_silent(from)) came_back(from);
-  state_.departed.remove(from);
-  return true;
-}
-
-void Pastry::on_routed(PeerRef from, wire::Routed message) {
+void Receiver::on(PeerRef from, wire::Routed& message) {
   if (!message.body) {
     ++state_.counters.malformed;
     return;
   }
-  if (message.hop_id != 0) {
-    const bool room =
-        !must_wait(message) || held_room_.has_room_for(wire::size_estimate(*message.body));
-    if (!room) {
-      ++state_.counters.held_drops;  // unacked: it looks for another way
-      return;
-    }
-    state_.send(from, wire::HopAck{message.hop_id});
-    if (!seen_hops_.first(from, message.hop_id)) {
-      ++state_.counters.duplicate_hops;
-      return;
-    }
-  }
+  if (!parts_.forwarder.accept_hop(from, message)) return;
   if (std::holds_alternative<wire::JoinRequest>(*message.body)) {
     on_join_request(from, std::move(message));
     return;
@@ -158,14 +119,14 @@ void Pastry::on_routed(PeerRef from, wire::Routed message) {
     longer.hops.push_back(state_.self);
     message.body = std::make_shared<const wire::RoutedBody>(std::move(longer));
   }
-  if (!member() && !departed_) {
-    hold(from, std::move(message));
+  if (!parts_.activation.member() && !state_.has_left) {
+    parts_.forwarder.hold(from, std::move(message));
   } else {
-    pass_on(from, std::move(message));
+    parts_.forwarder.pass_on(from, std::move(message));
   }
 }
 
-void Pastry::on_join_request(PeerRef from, wire::Routed message) {
+void Receiver::on_join_request(PeerRef from, wire::Routed message) {
   wire::JoinRequest request = std::get<wire::JoinRequest>(*message.body);
   const PeerRef joiner = request.joiner;
   if (!joiner || message.key != state_.id(joiner)) {
@@ -178,35 +139,35 @@ void Pastry::on_join_request(PeerRef from, wire::Routed message) {
   }
   const PeerRef known = state_.find(message.key);
   if (known && known != joiner) {
-    if (newer(known, joiner)) {
+    if (parts_.membership.newer(known, joiner)) {
       ++state_.counters.stale_senders;
       return;
     }
     ++state_.counters.replaced;
-    drop(known, Loss::replaced);
+    parts_.membership.drop(known, Loss::replaced);
   }
-  if (!member()) {
+  if (!parts_.activation.member()) {
     state_.send(joiner, wire::JoinDeferred{request.nonce, not_active_retry_ms});
     return;
   }
-  add_rows(request);
+  parts_.helper.add_rows(request);
   message.body = std::make_shared<const wire::RoutedBody>(std::move(request));
-  pass_on(from, std::move(message));
+  parts_.forwarder.pass_on(from, std::move(message));
 }
 
-void Pastry::on_leaf_probe(PeerRef from, const wire::LeafProbe& probe) {
+void Receiver::on(PeerRef from, const wire::LeafProbe& probe) {
   state_.tuning.told(from, probe.tuning_s);
   std::optional<Duration> round_trip;
   bool answer = false;
   if (probe.reply) {
-    const Prober::Answer answered = prober_.answered(from, probe.nonce, true);
+    const Prober::Answer answered = parts_.prober.answered(from, probe.nonce, true);
     round_trip = answered.round_trip;
     answer = answered.goals != 0;
   }
-  if (!member()) {
+  if (!parts_.activation.member()) {
     // Not in the ring: says so by an empty leaf set. Whoever asks is, and knows the way in.
     if (!probe.reply) {
-      if (joiner_ && probe.active) joiner_->add_contact(from);
+      if (parts_.activation.joiner() && probe.active) parts_.activation.joiner()->add_contact(from);
       state_.relays.answer(from, wire::LeafProbe{probe.nonce, true, false, {}, {}});
     }
     return;
@@ -214,10 +175,10 @@ void Pastry::on_leaf_probe(PeerRef from, const wire::LeafProbe& probe) {
   if (round_trip) state_.measured(from, *round_trip);
   // Only members ask, and only who is none answers with an empty leaf set.
   if (!probe.reply || probe.active || !probe.leaves.empty()) {
-    admit_leaf(from);
-    if (round_trip) leases_.answered(from, state_.now() - *round_trip);
-    if (probe.reply) leases_.told_leaves(from, probe.nonce);
-    if (!probe.reply && !probe.active) leases_.met_newcomer(from);
+    parts_.membership.admit_leaf(from);
+    if (round_trip) parts_.leases.answered(from, state_.now() - *round_trip);
+    if (probe.reply) parts_.leases.told_leaves(from, probe.nonce);
+    if (!probe.reply && !probe.active) parts_.leases.met_newcomer(from);
     const std::uint32_t distance = state_.proximity.distance(from);
     if (distance != unknown_distance) {
       state_.offer_measured(from);
@@ -225,51 +186,52 @@ void Pastry::on_leaf_probe(PeerRef from, const wire::LeafProbe& probe) {
       state_.proximity.track(from, state_.now());
     }
   }
-  if (probe.active && helper_.current() == from) finish_help(from);
+  if (probe.active && parts_.helper.current() == from) parts_.forwarder.finish_help(from);
   for (const PeerRef failed : probe.failed) {
     if (state_.holds(failed)) {
       if (planted_bug == PlantedBug::evicted_by_hearsay) {
-        drop(failed, Loss::failed);
+        parts_.membership.drop(failed, Loss::failed);
         continue;
       }
-      prober_.confirm(failed);
+      parts_.prober.confirm(failed);
     }
     // A newcomer may be active before it has found out by itself.
-    if (!state_.active) await_lease(failed, Duration::zero());
+    if (!state_.active) parts_.membership.await_lease(failed, Duration::zero());
   }
-  note_vouched_for(from, probe.leaves);
-  consider_leaves(probe.leaves);
+  parts_.membership.note_vouched_for(from, probe.leaves);
+  parts_.membership.consider_leaves(probe.leaves);
   if (!probe.reply) {
     state_.relays.answer(from, state_.leaf_probe(probe.nonce, true));
-  } else if (answer && state_.active && state_.config.maintenance) {
-    compare_with(from, probe.leaves);
+  } else if (answer && state_.maintains()) {
+    parts_.membership.compare_with(from, probe.leaves);
   }
 }
 
 // Distance is mutual: whom this node has a place for may have one for this node.
-void Pastry::on_probe_reply(PeerRef from, const wire::ProbeReply& reply) {
+void Receiver::on(PeerRef from, const wire::ProbeReply& reply) {
   state_.tuning.told(from, reply.tuning_s);
-  if (joiner_ && joiner_->on_probe_reply(from, reply)) return;
+  if (parts_.activation.joiner() && parts_.activation.joiner()->on_probe_reply(from, reply)) return;
   if (state_.relays.answered(from, reply.nonce)) {
     rare<"relays: a neighbour can be reached again">();
   }
-  const Prober::Answer answer = prober_.answered(from, reply.nonce, false);
+  const Prober::Answer answer = parts_.prober.answered(from, reply.nonce, false);
   if (!answer.round_trip) return;
-  on_measured(from, *answer.round_trip);
+  parts_.membership.on_measured(from, *answer.round_trip);
   if ((answer.goals & goal::distance) != 0 && state_.holds(from)) {
     state_.send(from, wire::DistanceReport{distance_of(*answer.round_trip)});
   }
 }
 
-void Pastry::on_distance_report(PeerRef from, const wire::DistanceReport& report) {
+void Receiver::on(PeerRef from, const wire::DistanceReport& report) {
   if (report.round_trip_us == 0) {
     ++state_.counters.malformed;
     return;
   }
-  if (member()) on_measured(from, Duration(report.round_trip_us));
+  if (parts_.activation.member())
+    parts_.membership.on_measured(from, Duration(report.round_trip_us));
 }
 
-void Pastry::on_state_request(PeerRef from, const wire::StateRequest& request) {
+void Receiver::on(PeerRef from, const wire::StateRequest& request) {
   if (!state_.active) {
     state_.send(from, wire::JoinDeferred{request.nonce, not_active_retry_ms});
     return;
@@ -295,18 +257,19 @@ void Pastry::on_state_request(PeerRef from, const wire::StateRequest& request) {
   state_.send(from, std::move(reply));
 }
 
-void Pastry::on_state_reply(PeerRef from, const wire::StateReply& reply) {
-  if (joiner_ && joiner_->on_state_reply(from, reply)) return;
-  if (newcomer_ && newcomer_->on_state_reply(reply)) return;
-  if (table_repair_.on_state_reply(from, reply) || maintenance_.on_state_reply(reply)) return;
-  if (meeting_.on_state_reply(from, reply)) return;
-  for_each_walk([&](RingWalk& walk) { walk.on_state_reply(from, reply); });
+void Receiver::on(PeerRef from, const wire::StateReply& reply) {
+  if (parts_.activation.joiner() && parts_.activation.joiner()->on_state_reply(from, reply)) return;
+  if (parts_.activation.newcomer() && parts_.activation.newcomer()->on_state_reply(reply)) return;
+  if (parts_.table_repair.on_state_reply(from, reply) || parts_.maintenance.on_state_reply(reply))
+    return;
+  if (parts_.meeting.on_state_reply(from, reply)) return;
+  parts_.inspections.for_each_walk([&](RingWalk& walk) { walk.on_state_reply(from, reply); });
 }
 
 // A row holds the peers that are closest to its owner. An owner closer than this
 // node's own entry is likely to name a closer one (more than half of them take
 // the entry, in rings grown by the simulator), any other is not (one in a hundred).
-void Pastry::on_row_announce(PeerRef from, const wire::RowAnnounce& announce) {
+void Receiver::on(PeerRef from, const wire::RowAnnounce& announce) {
   if (!state_.active) return;
   const std::uint32_t distance = state_.proximity.distance(from);
   for (const PeerRef peer : announce.row.peers) {
@@ -314,44 +277,51 @@ void Pastry::on_row_announce(PeerRef from, const wire::RowAnnounce& announce) {
     const auto slot = state_.table.slot_of(state_.id(peer));
     if (distance <= state_.table.distance_at(slot) ||
         state_.table.prefers_zone_of(peer, state_.id(peer))) {
-      measurer_.add(peer);
+      parts_.measurer.add(peer);
     }
   }
 }
 
-void Pastry::on_join_reply(PeerRef from, const wire::JoinReply& reply) {
-  if (!joiner_ || !joiner_->on_join_reply(from, reply)) {
+void Receiver::on(PeerRef from, const wire::JoinReply& reply) {
+  if (!parts_.activation.joiner() || !parts_.activation.joiner()->on_join_reply(from, reply)) {
     // Helped twice, by the roots of two requests: one of them is enough.
-    const bool helper = joiner_ && joiner_->helper() == from;
+    const bool helper = parts_.activation.joiner() && parts_.activation.joiner()->helper() == from;
     if (!helper) state_.send(from, wire::JoinDone{reply.nonce});
     return;
   }
   wire::Peers leaves = reply.leaves;
   leaves.push_back(from);
   if (planted_bug == PlantedBug::activation_skipped) {
-    for (const PeerRef leaf : leaves) admit_leaf(leaf);
+    for (const PeerRef leaf : leaves) parts_.membership.admit_leaf(leaf);
     return;
   }
-  consider_leaves(leaves);
+  parts_.membership.consider_leaves(leaves);
 }
 
-void Pastry::on_join_deferred(PeerRef from, const wire::JoinDeferred& deferred) {
-  if (joiner_ && joiner_->on_deferred(from, deferred)) return;
-  for_each_walk([&](RingWalk& walk) { walk.refused(from, deferred.nonce); });
+void Receiver::on(PeerRef from, const wire::JoinDeferred& deferred) {
+  if (parts_.activation.joiner() && parts_.activation.joiner()->on_deferred(from, deferred)) return;
+  parts_.inspections.for_each_walk([&](RingWalk& walk) { walk.refused(from, deferred.nonce); });
 }
 
-void Pastry::on_departure(PeerRef from, const wire::Departure& departure) {
+void Receiver::on(PeerRef from, const wire::Departure& departure) {
   ++state_.counters.departures;
-  drop(from, Loss::goodbye);
-  if (member()) consider_leaves(departure.leaves);
+  parts_.membership.drop(from, Loss::goodbye);
+  if (parts_.activation.member()) parts_.membership.consider_leaves(departure.leaves);
 }
 
-void Pastry::on_hop_ack(PeerRef from, const wire::HopAck& ack) {
-  if (joiner_ && joiner_->on_hop_ack(from, ack.hop_id)) return;
-  if (const auto round_trip = acks_.acked(from, ack.hop_id)) {
+void Receiver::on(PeerRef from, const wire::HopAck& ack) {
+  if (parts_.activation.joiner() && parts_.activation.joiner()->on_hop_ack(from, ack.hop_id))
+    return;
+  if (const auto round_trip = parts_.acks.acked(from, ack.hop_id)) {
     const bool direct = !state_.relays.came_by_relay(from);
-    if (direct && state_.holds(from)) on_measured(from, *round_trip);
+    if (direct && state_.holds(from)) parts_.membership.on_measured(from, *round_trip);
   }
+}
+
+}  // namespace
+
+void dispatch(Parts& parts, PeerRef from, wire::Message& message) {
+  Receiver(parts).take(from, message);
 }
 
 }  // namespace canopy::pastry
