@@ -94,6 +94,24 @@ class MixedRingTest(unittest.TestCase):
             with self.subTest(root=root, mode=mode), ExitStack() as stack:
                 self.check_bursts(root, mode, stack)
 
+    def test_patterns_match_unless_publisher_and_root_are_both_old(self):
+        # Each first segment has its directory at other peers, old ones among them.
+        for publisher, root in 3 * [("new-1", "old-1"), ("old-2", "new-1"), ("old-cli", "old-2")]:
+            group = next(name for name in (f"space-{number}.eu" for number in self.numbers)
+                         if not self.clients[root].json("route", "--group", name)["hops"])
+            with (self.subTest(publisher=publisher, root=root),
+                  self.member("new-2", "join", "--pattern", group.replace("eu", "*")) as lines):
+                burst = [str(number) for number in range(200)]
+                self.clients[publisher].run("publish", group, "--lines", stdin="\n".join(burst))
+                self.assertCountEqual(lines(len(burst)), [f"{group}\t{line}" for line in burst])
+
+    def test_pattern_on_an_old_daemon_is_an_error(self):
+        client = Client(CURRENT, self.clients["old-1"].daemon)
+        result = subprocess.run([*client.command, "join", "--pattern", "orders.*"],
+                                capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("does not support patterns", result.stderr)
+
     def test_requests_get_replies(self):
         for root, mode, replier in itertools.product(("old-1", "new-1"), MODES,
                                                      ("old-2", "new-2", "old-cli")):

@@ -35,6 +35,7 @@ void Box::wake_at(MonoTime deadline) {
 }
 
 void Box::multicast(const wire::Multicast& message) {
+  if (upper) return upper->multicast(message);
   if (message.count > 1) {
     for (const wire::Multicast& single : wire::split(message)) multicast(single);
     return;
@@ -49,7 +50,8 @@ void Box::multicast(const wire::Multicast& message) {
   for (std::size_t i = 0; i < repliers; ++i) had.push_back(message.id);
 }
 
-void Box::lost(const Id&, std::uint64_t count, LossCause cause) {
+void Box::lost(const Id& group, std::uint64_t count, LossCause cause) {
+  if (upper) return upper->lost(group, count, cause);
   told_lost += count;
   loss_causes.push_back(cause);
 }
@@ -68,7 +70,10 @@ void Box::request_over(const wire::MessageId& id, boost::system::error_code reas
   over.emplace_back(id, reason);
 }
 
-void Box::detached(const Id&, boost::system::error_code reason) { detachments.push_back(reason); }
+void Box::detached(const Id& group, boost::system::error_code reason) {
+  if (upper) return upper->detached(group, reason);
+  detachments.push_back(reason);
+}
 
 void Box::keep_state(const wire::GroupState& state) {
   if (!disk_works) return;
@@ -137,6 +142,7 @@ void MiniNet::hang(PeerRef ref) { boxes_.at(ref)->hung = true; }
 void MiniNet::tick(Box& box) {
   box.wake = never;
   box.peer->tick();
+  if (box.upper) box.upper->tick();
 }
 
 void MiniNet::wake_up(PeerRef ref, WakesTo first) {

@@ -32,6 +32,15 @@ struct Delivered {
   wire::Position position = {};
 };
 
+// A protocol that runs on top of a peer's Scribe.
+class UpperLayer : public Events {
+ public:
+  virtual void tick() = 0;
+
+ protected:
+  ~UpperLayer() = default;
+};
+
 class Box final : public wire::Env, public Events {
  public:
   Box(MiniNet& net, PeerRef ref, const OverlayConfig& config, std::uint64_t seed);
@@ -46,6 +55,9 @@ class Box final : public wire::Env, public Events {
 
   // Events
   void multicast(const wire::Multicast& message) override;
+  bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
+    return !upper || upper->ready_to_publish(group, name);
+  }
   void gap(const Id& group, const Missed& missed) override;
   void lost(const Id& group, std::uint64_t count, LossCause cause) override;
   void presence(const Id& group, const Presence& presence) override;
@@ -62,6 +74,7 @@ class Box final : public wire::Env, public Events {
 
   MiniNet& net;
   const PeerRef ref;
+  UpperLayer* upper = nullptr;  // if set, it gets the multicasts, losses and detachments
   bool alive = true;
   bool hung = false;
   bool willing = true;  // to take anycasts

@@ -12,7 +12,7 @@
 //
 // A sum is complete only where nobody may be counted twice, or not at all. Whoever has
 // moved to another parent takes its own for incomplete until the old one's, without it,
-// must have come to the root (Core::settling_time); after a failure, until whatever
+// must have come to the root (settling_time()); after a failure, until whatever
 // counts the old parent must have noticed (Config::child_expiry more). So does the old
 // parent for its own. Words that take a completeness back are told without a pause: so
 // at each node one of the two says so as long as the two do not fit. (Unless that word
