@@ -23,13 +23,15 @@ class Row:
     message_bytes: int = 100
     rate: int = 0  # messages per second; 0 means as fast as possible
     daemons: int = 0  # 0 means that every worker embeds a node
+    pattern: str = ""  # that a further client of each daemon subscribes to
     systems: tuple[str, ...] = SYSTEMS
     # Lower bounds for throughput, as multiples of the fastest competitor's.
     targets: dict[str, float] = field(default_factory=dict)
     tls_ratio_min: float = 0  # lower bound for throughput with TLS, as a multiple of plain links'
 
     def group_names(self) -> list[str]:
-        return [f"group-{number}" for number in range(self.groups)]
+        separator = "." if self.pattern else "-"
+        return [f"group{separator}{number}" for number in range(self.groups)]
 
 
 ROWS = {row.name: row for row in [
@@ -41,6 +43,8 @@ ROWS = {row.name: row for row in [
         targets={"best-effort": 1.0, "ordered": 0.8}),
     Row("attached", "100 B, 10 command-line clients attached to 3 daemons", daemons=3,
         systems=("nats", *CANOPY), targets={"best-effort": 1.0, "ordered": 1.0}),
+    Row("unmatched", "as attached, beside patterns that share the group's first segment",
+        daemons=3, pattern="group.other.>", systems=CANOPY),
     Row("latency", "100 B, 10 subscribers, 2,000 messages a second", rate=2000),
     Row("publishers", "100 B, 10 subscribers, 4 publishers to one group", publishers=4,
         systems=(*COMPETITORS, *CANOPY)),

@@ -124,6 +124,10 @@ def start_attached(run: Deployment) -> None:
     (group,) = run.row.group_names()
     if not succeeds([*clients[0], "create", group, "--mode", run.system]):
         raise Failure(f"cannot create {group}")
+    if run.row.pattern:
+        for number, client in enumerate(clients):
+            run.spawn(f"pattern-{number}",
+                      [*client, "join", "--pattern", run.row.pattern]).wait_for_log("joined")
     with ExitStack() as descriptors:
         def pipe() -> tuple[int, int]:
             ends = os.pipe()

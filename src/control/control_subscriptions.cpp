@@ -43,6 +43,7 @@ void ControlSubscriptions::join(JoinId id, const control::Join& request) {
   added.id = id;
   added.cancel = std::make_shared<asio::cancellation_signal>();
   added.batches = request.batches();
+  added.pattern = request.pattern();
   auto done = [this, weak = added.weak_from_this(), signal = added.cancel](
                   boost::system::error_code error, Subscription subscription) {
     const auto pending = weak.lock();
@@ -65,6 +66,7 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
   options.token = request.token();
   options.presence = request.presence();
   options.last = request.last();
+  options.pattern = request.pattern();
   options.accept_anycast = !request.no_anycast();
   options.requests = request.requests();
   // A policy of a later version counts as unset.
@@ -127,6 +129,7 @@ void ControlSubscriptions::joined(Join& join, Subscription subscription) {
   control::Joined answer;
   *answer.mutable_group() = control::to_proto(name);
   answer.set_group_id(control::to_proto(scribe::group_id(name, Id::bits)));
+  answer.set_pattern(join.pattern);
   answer.set_mode(static_cast<std::uint32_t>(join.subscription.mode()));
   send_event(join, control::make_answer(std::move(answer)), join.subscription.position());
   pull(join);  // sends the report of missed messages together with the new position
@@ -158,14 +161,15 @@ void ControlSubscriptions::pull(Join& join) {
 
 void ControlSubscriptions::deliver(Join& join, detail::SubscriptionState::Delivery& delivery) {
   auto& [event, count, position] = delivery;
-  if (count == 1) return send_event(join, translate(join, event), position);
+  if (count == 1) return send_event(join, translate(join, event), position, &event);
   auto& run = std::get<Message>(event);
-  if (join.batches) return send_event(join, to_answer(run, count), position);
+  if (join.batches) return send_event(join, to_answer(run, count), position, &event);
   std::vector<Event> messages;
   take_from_run(run, count, count, &messages);
   for (const Event& message : messages) {
     const std::uint64_t later = std::min<std::uint64_t>(--count, position.sequence);
-    send_event(join, translate(join, message), {position.epoch, position.sequence - later});
+    send_event(join, translate(join, message), {position.epoch, position.sequence - later},
+               &message);
   }
 }
 
@@ -197,9 +201,13 @@ control::AnswerEnvelope ControlSubscriptions::translate(Join& join, const Event&
 }
 
 void ControlSubscriptions::send_event(const Join& join, control::AnswerEnvelope event,
-                                      const StreamPosition& position) {
-  event.header.mutable_position()->set_epoch(position.epoch);
-  event.header.mutable_position()->set_sequence(position.sequence);
+                                      const StreamPosition& position, const Event* source) {
+  if (!join.pattern) {
+    event.header.mutable_position()->set_epoch(position.epoch);
+    event.header.mutable_position()->set_sequence(position.sequence);
+  } else if (const auto* message = std::get_if<Message>(source)) {
+    event.header.set_matched_name(message->group.name);
+  }
   outbox_.send_event(join.id, std::move(event));
 }
 

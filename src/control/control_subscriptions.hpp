@@ -44,6 +44,7 @@ class ControlSubscriptions {
     Subscription subscription;  // empty until the join has completed
     OpenRequests requests;
     bool batches = false;  // the client accepts MessageBatch
+    bool pattern = false;
     bool pull_pending = false;
   };
 
@@ -55,7 +56,8 @@ class ControlSubscriptions {
   void pull(Join& join);
   void deliver(Join& join, detail::SubscriptionState::Delivery& delivery);
   control::AnswerEnvelope translate(Join& join, const Event& event);
-  void send_event(const Join& join, control::AnswerEnvelope event, const StreamPosition& position);
+  void send_event(const Join& join, control::AnswerEnvelope event, const StreamPosition& position,
+                  const Event* source = nullptr);
 
   ControlHost& host_;
   ControlOutbox& outbox_;

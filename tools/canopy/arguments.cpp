@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <canopy/message.hpp>
+#include <canopy/pattern.hpp>
 
 #include "base/option_value.hpp"
 #include "base/text.hpp"
@@ -244,6 +245,7 @@ class Parser {
     command.option("groups", join_.groups, "One or more groups, as NAME or NAME@CREATOR")
         .required()
         .value_name("GROUP");
+    command.flag("--pattern", join_.pattern, "Treat the names as patterns, such as 'orders.*'");
     command.option("--count", join_.count, "Exit after this many messages")
         .check(counting_number)
         .value_name("N");
@@ -266,6 +268,8 @@ class Parser {
     command.footer(
         "Each message is printed as one line, with control characters and binary data escaped.\n"
         "--raw and --json keep the exact bytes.\n\n"
+        "In a pattern, * matches one dot-separated segment, and a final > matches one or more.\n"
+        "The first segment must be literal. Each line starts with the group's name and a tab.\n\n"
         "If the daemon restarts, the command resumes or reports what it missed. It waits for 10 s\n"
         "unless --reconnect DURATION|forever is given.\n\n"
         "--flow auto  Publishers wait while this command takes at least 256 KiB per 2 s. Below\n"
@@ -427,7 +431,13 @@ class Parser {
   }
 
   void finish_join() {
-    for (const std::string& group : join_.groups) parse_group(group);
+    for (const std::string& group : join_.groups) {
+      const std::string_view error = pattern_error(parse_group(group).name);
+      if (join_.pattern && !error.empty())
+        throw UsageError("join: invalid pattern '" + group + "': " + std::string(error));
+    }
+    if (join_.pattern && (join_.last || join_.presence || join_.prefetch != 0))
+      throw UsageError("join: --last, --presence and --prefetch cannot be used with --pattern");
     join_.token = presented_token(token_file_);
     join_.flow = parse_flow(flow_);
     arguments_.command = join_;

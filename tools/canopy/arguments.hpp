@@ -49,6 +49,7 @@ struct JoinCommand {
   bool no_anycast = false;
   std::optional<FlowPolicy> flow;
   bool fail_on_loss = false;
+  bool pattern = false;
   std::uint64_t prefetch = 0;  // 0: no limit
   RawOptions raw;
   std::string name;

@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <canopy/pattern.hpp>
+
 #include "canopy/commands.hpp"
 #include "canopy/descriptor_watch.hpp"
 #include "canopy/loss_text.hpp"
@@ -68,6 +70,7 @@ class Joining {
   struct Membership {
     wire::GroupName group;
     std::string label;  // as the user called it
+    std::string given_creator;
     bool joined = false;
     bool ended = false;
     bool has_last = false;                            // --last has been answered
@@ -121,6 +124,7 @@ class Joining {
   void add(const wire::GroupName& group) {
     auto& membership = memberships_.emplace_back(std::make_unique<Membership>());
     membership->group = group;
+    membership->given_creator = group.creator;
     membership->label = display_name(group, "");
   }
 
@@ -130,6 +134,7 @@ class Joining {
     auto request =
         control::group_request(&control::Request::mutable_join, member.group, command_.token);
     control::Join& join = *request.header.mutable_join();
+    join.set_pattern(command_.pattern);
     join.set_presence(command_.presence);
     join.set_last(command_.last && !member.has_last);
     if (join.last()) member.position.reset();
@@ -151,6 +156,10 @@ class Joining {
   void receive(Membership& member, const control::AnswerEnvelope& answer) {
     const control::Answer& header = answer.header;
     const bool rejoined = header.has_joined() && member.joined;
+    if (command_.pattern) {
+      matched_name_ = header.matched_name();
+      matched_label_ = display_name({matched_name_, member.given_creator}, "");
+    }
     dispatch(member, answer);
     if (rejoined && !(member.position && header.has_position())) {
       control::Lost unknown;
@@ -169,6 +178,7 @@ class Joining {
     json::object object;
     object["event"] = name;
     put_group(object, member.group);
+    if (command_.pattern) object["pattern"] = member.group.name;
     return object;
   }
 
@@ -194,6 +204,8 @@ class Joining {
   }
 
   void on(Membership& member, const control::Joined& joined) {
+    if (command_.pattern && !joined.pattern())
+      throw Failure("this daemon does not support patterns: upgrade canopyd");
     const bool again = std::exchange(member.joined, true);
     member.group = from_proto(joined.group());  // with its creator
     if (context_.json) {
@@ -203,9 +215,13 @@ class Joining {
       object["mode"] = text_of(control::mode_of(joined.mode()));
       print_json(object);
     } else {
-      complain(fmt::format("{} {}, {}", again ? "rejoined" : "joined", member.label,
-                           text_of(control::mode_of(joined.mode()))));
+      complain(fmt::format(
+          "{} {}, {}", again ? "rejoined" : "joined", member.label,
+          command_.pattern ? "as a pattern" : text_of(control::mode_of(joined.mode()))));
     }
+    if (!again && !command_.pattern && looks_like_pattern(member.group.name))
+      complain(fmt::format("'{}' is taken as a literal name: add --pattern to use wildcards",
+                           member.label));
   }
 
   void on(Membership& member, const control::Message& message, const wire::Content& content) {
@@ -233,6 +249,7 @@ class Joining {
     std::string& text = lines_.text();
     if (context_.json) {
       json::object object = event("message", member);
+      if (command_.pattern) object["group"] = matched_name_;
       object["id"] = to_json(message.id());
       if (message.epoch() != 0) {
         object["epoch"] = message.epoch();
@@ -244,7 +261,8 @@ class Joining {
       put_bytes(object, "payload", payload);
       text.append(json::serialize(object)) += '\n';
     } else {
-      if (memberships_.size() > 1 && !format_.raw()) text.append(member.label) += '\t';
+      if ((command_.pattern || memberships_.size() > 1) && !format_.raw())
+        text.append(command_.pattern ? matched_label_ : member.label) += '\t';
       format_.append(text, payload);
     }
   }
@@ -322,6 +340,9 @@ class Joining {
   SubscriberOutput lines_;
   std::optional<Failure> outage_;
   std::vector<std::unique_ptr<Membership>> memberships_;
+  // With --pattern, the group of the messages that are being printed.
+  std::string matched_name_;
+  std::string matched_label_;
   std::uint64_t received_ = 0;
   std::size_t active_ = 0;
   bool interrupted_ = false;

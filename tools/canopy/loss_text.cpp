@@ -12,7 +12,7 @@ const char* cause_text(LossCause cause) noexcept {
     case LossCause::peer_failure: return "a peer or link on their way has failed";
     case LossCause::root_change: return "the group's root failed or was cut off, and was replaced";
     case LossCause::not_subscribed:
-      return "they were published while this command was disconnected";
+      return "they were published while this command was not in the group";
     case LossCause::unknown: break;
   }
   return "they could not be delivered";
