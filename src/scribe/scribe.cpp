@@ -67,7 +67,6 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
         repair(core, table, tree, counts),
         last(core, table),
         relocations(core, table, tree),
-        remover(core, table),
         collapse(core, table) {}
 
   // --- Tree::Listener ---
@@ -175,7 +174,9 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
     do {
       publisher.send_queued();
     } while (dissemination.admit());
-    remover.watch();
+    if (!remover && table.neighbors.children_entries() != 0)
+      remover = std::make_unique<BottleneckRemover>(core, table);
+    if (remover) remover->watch();
     collapse.watch();
     counts.look();
   }
@@ -208,7 +209,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   Repair repair;
   LastMessages last;
   Relocations relocations;
-  BottleneckRemover remover;
+  std::unique_ptr<BottleneckRemover> remover;  // from the first child on, to keep idle nodes small
   PathCollapse collapse;
   MonoTime departure_deadline = never;
 };
@@ -408,7 +409,7 @@ void Scribe::tick() {
   parts.core.clock.clear_wake();
   if (parts.core.config.maintenance) parts.repair.tick();
   parts.relocations.tick();
-  parts.remover.tick();
+  if (parts.remover) parts.remover->tick();
   parts.collapse.tick();
   parts.tree.tick();
   parts.counts.tick();
@@ -446,7 +447,7 @@ void Scribe::tick() {
                                parts.requests.next_deadline(),
                                parts.administration.next_deadline(),
                                parts.relocations.next_deadline(),
-                               parts.remover.next_deadline(),
+                               parts.remover ? parts.remover->next_deadline() : never,
                                parts.collapse.next_deadline(),
                                parts.counts.next_deadline(),
                                parts.last.next_deadline(),
@@ -546,7 +547,7 @@ void Scribe::collect_peers(std::vector<PeerRef>& in_use) const {
   parts_->counts.collect_peers(in_use);
   parts_->last.collect_peers(in_use);
   parts_->relocations.collect_peers(in_use);
-  parts_->remover.collect_peers(in_use);
+  if (parts_->remover) parts_->remover->collect_peers(in_use);
 }
 
 // --- pastry::Application ---
@@ -585,7 +586,7 @@ void Scribe::peer_failed(PeerRef peer) {
 
 void Scribe::measured(PeerRef peer, Duration round_trip) {
   parts_->relocations.measured(peer, round_trip);
-  parts_->remover.measured(peer, round_trip);
+  if (parts_->remover) parts_->remover->measured(peer, round_trip);
 }
 
 void Scribe::activated() {
