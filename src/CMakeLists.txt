@@ -22,7 +22,7 @@ canopy_layer(daemon WITH control DEPENDS service web)
 canopy_layer(sim DEPENDS base wire pastry scribe)
 
 # The canopy command needs these files, and would link all of the daemon with their unity unit.
-set_source_files_properties(control/control_path.cpp control/control_values.cpp
+set_source_files_properties(control/control_path.cpp control/control_values.cpp pattern/syntax.cpp
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # For programs that embed Canopy: pub-sub alone, or with queues.

@@ -516,11 +516,11 @@ const OrderHistory* Scribe::history(const Id& id) const {
   return group && group->order ? &group->order->stream.history() : nullptr;
 }
 
-bool Scribe::may_join(const Id& id, const TokenKey& key) const {
+bool Scribe::may_join(const Id& id, const TokenKey& key, bool key_only) const {
   const Group* group = parts_->table.find(id);
   if (!group || !restricts_joining(group->list())) return true;
   const wire::Grant& grant = group->list()->join;
-  return grants(grant, parts_->core.env.peers().id(parts_->core.self)) ||
+  return (!key_only && grants(grant, parts_->core.env.peers().id(parts_->core.self))) ||
          (key && grants(grant, key->public_key()));
 }
 

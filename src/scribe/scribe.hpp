@@ -159,7 +159,7 @@ class Scribe final : public pastry::Application {
   // if the group is not ordered. Not longer than until the next call.
   const OrderHistory* history(const Id& group) const;
   // Whether the group's access list, as this node knows it, admits this node or the key.
-  bool may_join(const Id& group, const TokenKey& key) const;
+  bool may_join(const Id& group, const TokenKey& key, bool key_only) const;
   // Whether an edge of any tree runs between the peer and this node.
   bool is_tree_neighbor(PeerRef peer) const;
   const Counters& counters() const;

@@ -50,6 +50,7 @@ Memberships::Memberships(scribe::Scribe& scribe, TimerQueue& timers,
 
 void Memberships::join(const wire::GroupName& name, const JoinOptions& options,
                        std::shared_ptr<Join> join) {
+  if (options.token_only) return join->fail(errc::bad_name);
   enter(name, {options, std::move(join)});
 }
 

@@ -19,10 +19,11 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
                                           public GroupObserver,
                                           public pattern::Matcher::Subscriber {
  public:
-  Entry(PatternSubscriptions& owner, wire::GroupName name, std::string token)
+  Entry(PatternSubscriptions& owner, wire::GroupName name, const JoinOptions& options)
       : owner_(owner),
         name_(std::move(name)),
-        token_(std::move(token)),
+        token_(options.token),
+        token_only_(options.token_only),
         key_(token_key(token_)),
         handle_(owner.matcher_.add(name_, *this)) {}
 
@@ -69,7 +70,9 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   // --- GroupObserver ---
 
   std::span<Follower> followers() override { return followers_; }
-  bool may_observe(const Id& group) const override { return owner_.scribe_.may_join(group, key_); }
+  bool may_observe(const Id& group) const override {
+    return owner_.scribe_.may_join(group, key_, token_only_);
+  }
   void joined(const Id& group, boost::system::error_code error) override {
     if (!owner_.stopped_) owner_.matcher_.on_joined(handle_, group, error);
   }
@@ -110,12 +113,13 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   void destroy_if_unused() {
     if (!followers_.empty() || owner_.stopped_) return;
     owner_.matcher_.remove(handle_);
-    owner_.entries_.erase({name_.name, name_.creator, token_});
+    owner_.entries_.erase({name_.name, name_.creator, token_, token_only_});
   }
 
   PatternSubscriptions& owner_;
   const wire::GroupName name_;
   const std::string token_;
+  const bool token_only_;
   const scribe::TokenKey key_;
   const pattern::Matcher::Handle handle_;
   bool active_ = false;
@@ -139,12 +143,12 @@ void PatternSubscriptions::join(const wire::GroupName& pattern, JoinOptions opti
   if (!looks_like_pattern(pattern.name))
     return memberships_.join(pattern, options, std::move(join));
 
-  const EntryKey key{pattern.name, pattern.creator, options.token};
+  const EntryKey key{pattern.name, pattern.creator, options.token, options.token_only};
   if (size_ >= pattern_subscriptions_max ||
       (entries_.size() >= distinct_patterns_max && !entries_.contains(key)))
     return join->fail(errc::limit);
   std::shared_ptr<Entry>& entry = entries_[key];
-  if (!entry) entry = std::make_shared<Entry>(*this, pattern, options.token);
+  if (!entry) entry = std::make_shared<Entry>(*this, pattern, options);
   entry->add(std::move(options), std::move(join));
 }
 

@@ -32,7 +32,8 @@ class PatternSubscriptions {
 
  private:
   class Entry;
-  using EntryKey = std::tuple<std::string, std::string, std::string>;  // name, creator, token
+  // Name, creator, token and token_only.
+  using EntryKey = std::tuple<std::string, std::string, std::string, bool>;
 
   scribe::Scribe& scribe_;
   pattern::Matcher& matcher_;

@@ -209,6 +209,9 @@ constexpr MetricRow metric_rows[] = {
     {"flow.subscribers_lagging", "Times a local subscriber was declared lagging."},
     {"flow.congestion_drops", "Best-effort messages not sent to a congested child."},
 
+    {"pattern.announcements", "Requests that announced groups to pattern subscribers."},
+    {"pattern.announcement_timeouts", "Announcements that were not answered in time."},
+
     {"node.peers_known", "Peers in this daemon's address table.", "node_peers_known"},
     {"node.calls_refused", "Operations refused because the mailbox was full."},
     {"node.disk_failures", "Failures to store the identity, peers or groups."},
