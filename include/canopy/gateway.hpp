@@ -28,6 +28,7 @@
 #include <canopy/node.hpp>
 #include <canopy/queue_limits.hpp>
 #include <canopy/storage_options.hpp>
+#include <canopy/topic_options.hpp>
 
 namespace canopy {
 
@@ -97,6 +98,9 @@ struct GatewayOptions {
   std::vector<std::string> cors_origins = {};
 
   StorageOptions storage = {};
+
+  // Topics, which the same endpoint serves with the Amazon SNS API.
+  TopicOptions sns = {};
 };
 
 class Gateway {
@@ -131,6 +135,7 @@ class Gateway {
   // resumes them at its start; while there are any, it counts as work of the node's
   // executor, which has to outlive it and to run. Like the node's, these functions
   // take any completion token, and handlers run by default on the node's executor.
+  // "topic:NAME", or a topic's ARN, feeds that topic instead of a queue.
   // Common errors: unavailable (the disk is full, or too much is asked at once),
   // shutting_down once it drains.
 

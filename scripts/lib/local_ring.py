@@ -18,6 +18,7 @@ import sys
 import tempfile
 import time
 import urllib.error
+import urllib.parse
 import urllib.request
 
 UP_TIMEOUT_S = 10
@@ -235,6 +236,29 @@ def show_queue_once(ring):
     print(f"and received from it: {bodies[0]}")
 
 
+def show_topic_once(ring):
+    """Subscribes a queue to a topic, publishes a message and receives it from the queue."""
+    url = ring.daemons[0].queues_url()
+    queue = ask_queues(url, "CreateQueue", QueueName="inbox")["QueueUrl"]
+    topic = f"arn:aws:sns:us-east-1:{ACCOUNT}:news"
+    text = "hello from the topic"
+    print(f"a message is published to the topic {topic}")
+    for form in ({"Action": "CreateTopic", "Name": "news"},
+                 {"Action": "Subscribe", "TopicArn": topic, "Protocol": "sqs",
+                  "Endpoint": f"arn:aws:sqs:us-east-1:{ACCOUNT}:inbox"},
+                 {"Action": "Publish", "TopicArn": topic, "Message": text}):
+        try:
+            urllib.request.urlopen(url, urllib.parse.urlencode(form).encode(),
+                                   DELIVERY_TIMEOUT_S).close()
+        except OSError as error:
+            raise Failure(f"{form['Action']} failed: {error}") from error
+    messages = ask_queues(url, "ReceiveMessage", QueueUrl=queue, WaitTimeSeconds=20)
+    texts = [json.loads(message["Body"])["Message"] for message in messages.get("Messages", [])]
+    if texts != [text]:
+        raise Failure(f"the subscribed queue gave {texts} instead of what was published")
+    print(f"and delivered to a subscribed queue: {text}")
+
+
 def gateway_address(port=GATEWAY_PORT):
     """The usual port if nobody has it."""
     with socket.socket() as probe:
@@ -307,6 +331,7 @@ def run(args, ring_type, show_queue):
         if args.once:
             show_once(ring)
             show_queue(ring)
+            show_topic_once(ring)
         else:
             explain(ring, program)
             stay(ring)

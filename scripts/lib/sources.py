@@ -8,16 +8,17 @@ import sys
 # The layers that implement the public interface and the daemon.
 NODE_LAYERS = ["runtime", "node", "routing", "service", "web", "control", "daemon"]
 
-# The layers of src/, in order: each may include only those before it. raft, cells, topic and
+# The layers of src/, in order: each may include only those before it. raft, cells and
 # placement are still to come.
 LAYERS = ["base", "wire", "pastry", "scribe", "pattern", "raft", "files", "store", "cells", "queue",
-          "topic", "placement", "net", "postgres", "gateway", *NODE_LAYERS, "sim"]
+          "topic", "placement", "net", "postgres", "gateway", "webhook", *NODE_LAYERS, "sim"]
 
 # The subfolders of a layer, in order: each may include only those before it. The files directly in
 # the layer's folder come last.
 SUBFOLDERS = {
     "scribe": ["common", "state", "flow", "members", "tree", "order", "root", "publish", "request"],
     "queue": ["text", "api", "policy", "validation", "format", "state", "handlers"],
+    "topic": ["api", "policy", "message", "state", "delivery", "handlers"],
     "web": ["transport", "access", "pubsub", "queues", "metrics", "routes"],
     "net": ["tls"],
     "node": ["disk", "bootstrap", "diagnostics", "convert", "subscriptions"],
@@ -26,7 +27,8 @@ SUBFOLDERS = {
 
 # Layers that never touch a clock, a socket, a thread or a global random source.
 SANS_IO = [layer for layer in LAYERS
-           if layer not in ("files", "store", "net", "postgres", "gateway", *NODE_LAYERS)]
+           if layer not in ("files", "store", "net", "postgres", "gateway", "webhook",
+                            *NODE_LAYERS)]
 
 CPP_FOLDERS = ["examples", "include", "src", "tests", "tools"]
 TEXT_FOLDERS = CPP_FOLDERS + ["packaging", "proto", "scripts", ".ci"]

@@ -16,6 +16,7 @@
 #include "node/peer_tls.hpp"
 #include "queue/api/md5.hpp"
 #include "service/declared_queues.hpp"
+#include "service/declared_topics.hpp"
 #include "service/gateway_options.hpp"
 #include "store/recovery.hpp"
 #include "web/web_server.hpp"
@@ -94,6 +95,8 @@ std::string find_gateway_problem(const DaemonSettings& settings) {
   std::error_code ignored;
   const bool has_store =
       !settings.data.empty() && fs::exists(store::store_directory(settings.data), ignored);
+  if (std::string problem = problem_with_declared_topics(options, has_store); !problem.empty())
+    return problem;
   return problem_with_declared_queues(options, has_store);
 }
 

@@ -8,7 +8,7 @@
 
 namespace canopy::gateway {
 
-inline constexpr std::array<std::string_view, 27> action_names{
+inline constexpr auto action_names = std::to_array<std::string_view>({
     "AddPermission",
     "CancelMessageMoveTask",
     "ChangeMessageVisibility",
@@ -36,7 +36,43 @@ inline constexpr std::array<std::string_view, 27> action_names{
     "StartMessageMoveTask",
     "TagQueue",
     "UntagQueue",
-};
+    "SNS.AddPermission",
+    "SNS.ConfirmSubscription",
+    "SNS.CreateTopic",
+    "SNS.DeleteTopic",
+    "SNS.GetCertificate",
+    "SNS.GetDataProtectionPolicy",
+    "SNS.GetSubscriptionAttributes",
+    "SNS.GetTopicAttributes",
+    "SNS.GetTopicStats",
+    "SNS.GetWorkerStats",
+    "SNS.ListSubscriptions",
+    "SNS.ListSubscriptionsByTopic",
+    "SNS.ListTagsForResource",
+    "SNS.ListTopics",
+    "SNS.ManageService",
+    "SNS.Publish",
+    "SNS.PublishBatch",
+    "SNS.PutDataProtectionPolicy",
+    "SNS.RemovePermission",
+    "SNS.SetSubscriptionAttributes",
+    "SNS.SetTopicAttributes",
+    "SNS.Subscribe",
+    "SNS.TagResource",
+    "SNS.Unsubscribe",
+    "SNS.UntagResource",
+});
+
+inline constexpr std::string_view topic_action_prefix = "SNS.";
+
+inline bool is_topic_action(std::size_t action) noexcept {
+  return action_names[action].starts_with(topic_action_prefix);
+}
+
+// The name that requests use.
+inline std::string_view bare_action_name(std::size_t action) noexcept {
+  return action_names[action].substr(is_topic_action(action) ? topic_action_prefix.size() : 0);
+}
 
 // Index in action_names.
 inline std::optional<std::size_t> action_index(std::string_view name) noexcept {

@@ -82,16 +82,17 @@ std::string result_in_plain_json(std::string_view action, const queue::Result& r
                      whole, request_id);
 }
 
-std::string failure_in_xml(const Failure& failure, std::string_view request_id) {
+std::string failure_in_xml(const Failure& failure, bool of_topic, std::string_view request_id) {
   std::string body(xml_prolog);
   if (failure.info.query_code == "UnknownOperationException" && failure.message.empty())
     return body + fmt::format("<UnknownOperationException xmlns=\"{}\"/>", sqs_namespace);
   XmlWriter writer(body);
-  body += fmt::format("<ErrorResponse xmlns=\"{}\"><Error>", sqs_namespace);
+  body +=
+      fmt::format("<ErrorResponse xmlns=\"{}\"><Error>", of_topic ? sns_namespace : sqs_namespace);
   writer.text("Type", failure.info.sender_fault ? "Sender" : "Receiver");
   writer.text("Code", failure.info.query_code);
   writer.text("Message", query_message(failure));
-  body += "<Detail/></Error>";
+  body += of_topic ? "</Error>" : "<Detail/></Error>";
   writer.text("RequestId", request_id);
   writer.close("ErrorResponse");
   return body;
@@ -143,12 +144,12 @@ Answer write_failure(Protocol protocol, const Failure& failure, std::string requ
     answer.body = failure_in_json(failure);
     answer.query_error = fmt::format("{};{}", failure.info.query_code,
                                      failure.info.sender_fault ? "Sender" : "Receiver");
-  } else if (protocol != Protocol::query) {
+  } else if (protocol != Protocol::query && protocol != Protocol::topic_query) {
     answer.content_type = plain_json_type;
     answer.body = failure_in_plain_json(failure, protocol == Protocol::peek_json, request_id);
   } else {
     answer.content_type = xml_type;
-    answer.body = failure_in_xml(failure, request_id);
+    answer.body = failure_in_xml(failure, protocol == Protocol::topic_query, request_id);
   }
   answer.request_id = std::move(request_id);
   return answer;

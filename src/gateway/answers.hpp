@@ -13,12 +13,13 @@ namespace canopy::gateway {
 
 // query_json: the query protocol where JSON was asked for. peek_json: as emulators
 // answer a look at a queue.
-enum class Protocol : std::uint8_t { json, query, query_json, peek_json };
+enum class Protocol : std::uint8_t { json, query, query_json, peek_json, topic_query };
 
 inline constexpr std::string_view plain_json_type = "application/json";
 
-// The namespaces of the two services' answers in XML.
+// The namespaces of the services' answers in XML.
 inline constexpr std::string_view sqs_namespace = "http://queue.amazonaws.com/doc/2012-11-05/";
+inline constexpr std::string_view sns_namespace = "http://sns.amazonaws.com/doc/2010-03-31/";
 inline constexpr std::string_view sts_namespace = "https://sts.amazonaws.com/doc/2011-06-15/";
 
 Answer write_result(Protocol protocol, std::string_view action, const queue::Result& result,

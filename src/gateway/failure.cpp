@@ -34,7 +34,7 @@ Failure unknown_operation() {
 
 Failure other_service() {
   return common("UnknownOperationException", "UnknownOperationException", 404,
-                "This endpoint speaks Amazon SQS only.");
+                "This endpoint speaks Amazon SQS and SNS only.");
 }
 
 Failure invalid_action(std::string_view action) {

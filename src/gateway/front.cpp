@@ -58,7 +58,18 @@ bool wants_json(const Request& request) {
 bool is_for_others(const Request& request) {
   const std::string_view signed_by = request.field("authorization");
   return signed_by.find("/aws4_request") != std::string_view::npos &&
-         signed_by.find("/sqs/aws4_request") == std::string_view::npos;
+         signed_by.find("/sqs/aws4_request") == std::string_view::npos &&
+         signed_by.find("/sns/aws4_request") == std::string_view::npos;
+}
+
+// The service for which a request must be signed.
+std::string_view signing_service(const Request& request, std::size_t action) {
+  const std::string_view name = bare_action_name(action);
+  if (name == "GetCallerIdentity") return "sts";
+  const bool of_both = name == "GetAPIStats" || name == "HealthCheck" || name == "ManageService";
+  const bool of_topics =
+      of_both ? claimed_credential(request).service == "sns" : is_topic_action(action);
+  return of_topics ? "sns" : "sqs";
 }
 
 }  // namespace
@@ -90,6 +101,7 @@ Front::Taken Front::take(const Request& request, std::int64_t now, std::string_v
   in.path = without_prefix(path, prefix);
   if (in.route.prefix_is_trusted && in.path == path) in.stripped_prefix = prefix;
   if (auto status = answer_status(in.path, shared_.service)) return *std::move(status);
+  if (auto certificate = take_certificate(in)) return *std::move(certificate);
   // A peek is recognized below any prefix, so that no unsigned header can turn it into a receive.
   if (const std::size_t peek = in.path.find(peek_path); peek != std::string_view::npos)
     return take_peek(in, in.path.substr(peek + peek_path.size()));
@@ -103,7 +115,7 @@ Front::Taken Front::take_json(Incoming& in, std::string_view target) {
     if (target.starts_with(prefix)) name = target.substr(prefix.size());
   if (name.empty()) return fail(Protocol::json, other_service());
   const auto action = action_index(name);
-  if (!action) return fail(Protocol::json, unknown_operation());
+  if (!action || is_topic_action(*action)) return fail(Protocol::json, unknown_operation());
   shared_.statistics.count_call(*action);
   const auto who = admit(in, *action);
   if (who.has_error()) return fail(Protocol::json, *action, who.error());
@@ -115,6 +127,7 @@ Front::Taken Front::take_call(std::string_view name, std::string_view body, cons
   const auto action = action_index(name);
   if (!action) return fail(Protocol::json, unknown_operation());
   shared_.statistics.count_call(*action);
+  if (is_topic_action(*action)) return take_topic_call(*action, body, who);
   return take_action(
       *action, body, who,
       {shared_.options.local_place(who.region, who.caller.account, std::move(origin)), std::nullopt,
@@ -142,8 +155,9 @@ Front::Taken Front::take_query(Incoming& in) {
   if (!node || !node->value)
     return fail(Protocol::query, is_for_others(request) ? other_service() : unknown_operation());
   const std::string_view name = *node->value;
+  if (auto taken = take_topic_query(in, name, parameters)) return *std::move(taken);
   const auto action = action_index(name);
-  if (!action) return fail(protocol, invalid_action(name));
+  if (!action || is_topic_action(*action)) return fail(protocol, invalid_action(name));
   shared_.statistics.count_call(*action);
   const auto who = admit(in, *action);
   if (who.has_error()) return fail(protocol, *action, who.error());
@@ -203,6 +217,7 @@ Front::Taken Front::take_peek(Incoming& in, std::string_view rest) {
 
 Answer Front::finish(const Reply& reply, const queue::Outcome& outcome) {
   shared_.statistics.record_latency(reply.action, reply.started);
+  if (is_topic_action(reply.action)) return finish_topic(reply, outcome);
   if (outcome.has_error()) {
     log_refusal(reply, outcome.error());
     return fail(reply.protocol, reply.action, failure_of(outcome.error()));
@@ -240,7 +255,7 @@ Answer Front::preflight(const Incoming& in) {
 }
 
 boost::system::result<Identity, Failure> Front::admit(const Incoming& in, std::size_t action) {
-  const std::string_view name = action_names[action];
+  const std::string_view name = bare_action_name(action);
   if (!method_permits(in.request.method, name)) {
     Failure refusal = method_not_allowed(in.request.method, name);
     shared_.refusals.record(RefusalCause::protocol, in.route.address, refusal.message);
@@ -252,7 +267,7 @@ boost::system::result<Identity, Failure> Front::admit(const Incoming& in, std::s
   }
   const bool is_sts = name == "GetCallerIdentity";
   // A signer may leave the body out if TLS protects it, or if it cannot select a queue.
-  const SigningTarget target{is_sts ? "sts" : "sqs", in.stripped_prefix,
+  const SigningTarget target{signing_service(in.request, action), in.stripped_prefix,
                              in.route.secure || is_sts || name == "ListQueues"};
   auto who = authenticator_.identify(in.request, in.now, target);
   if (who.has_error()) {

@@ -111,6 +111,16 @@ class Front {
   Taken take_peek(Incoming& in, std::string_view rest);
   Answer preflight(const Incoming& in);
 
+  // Topics (front_topics.cpp). The first two return nothing if the request is for something else.
+  std::optional<Taken> take_certificate(Incoming& in);
+  std::optional<Taken> take_topic_query(Incoming& in, std::string_view name,
+                                        const QueryTree& query);
+  Taken take_topic_call(std::size_t action, std::string_view body, const Identity& who);
+  template <class Read>
+  Taken topic_work(const Reply& reply, const Identity& who, std::string base_url,
+                   Read read_parameters);
+  Answer finish_topic(const Reply& reply, const queue::Outcome& outcome);
+
   // Checks the method and the signature, and logs a refusal.
   boost::system::result<Identity, Failure> admit(const Incoming& in, std::size_t action);
   // Moves the base URL out of `in`.

@@ -83,6 +83,7 @@ class ResultWriter {
   void operator()(const queue::Bridge&) {}
   void operator()(const queue::ListBridgesResult&) {}
   void operator()(const queue::ExtensionResult&) {}
+  void operator()(const queue::Records&) {}
 
  private:
   static void optional(Writer& writer, std::string_view name, std::string_view value) {

@@ -25,6 +25,10 @@ class Statistics {
   }
   const ActionCounts& of(std::size_t action) const noexcept { return counts_[action]; }
 
+  void clear_counts() noexcept {
+    for (ActionCounts& counts : counts_) counts.calls = counts.failures = 0;
+  }
+
  private:
   static void add(std::atomic<std::uint64_t>& counter) noexcept {
     counter.fetch_add(1, std::memory_order_relaxed);

@@ -30,9 +30,10 @@ Answer health_answer(const std::string& problem) {
 // listens, so every start-up stage is complete.
 std::optional<Answer> localstack_answer(std::string_view name, const Service& service) {
   if (name == "health")
-    return status_answer(fmt::format(
-        R"({{"services": {{"sqs": "{0}", "sts": "{0}"}}, "edition": "canopy", "version": "{1}"}})",
-        service.problem().empty() ? "running" : "error", CANOPY_VERSION));
+    return status_answer(
+        fmt::format(R"({{"services": {{"sqs": "{0}", "sts": "{0}", "sns": "{0}"}}, )"
+                    R"("edition": "canopy", "version": "{1}"}})",
+                    service.problem().empty() ? "running" : "error", CANOPY_VERSION));
   if (name == "init")
     return status_answer(R"({"completed": {"BOOT": true, "START": true, "READY": true, )"
                          R"("SHUTDOWN": false}, "scripts": []})");

@@ -12,6 +12,7 @@
 #include "queue/handlers/moving.hpp"
 #include "queue/handlers/partitioning.hpp"
 #include "queue/handlers/receiving.hpp"
+#include "queue/handlers/records.hpp"
 #include "queue/handlers/removing.hpp"
 #include "queue/handlers/sending.hpp"
 #include "queue/handlers/survey.hpp"
@@ -109,6 +110,12 @@ Prepared Machine::prepare(Action action, const Caller& caller, WallTime now, Tok
         } else if constexpr (std::is_same_v<T, ExtensionCall>) {
           if (request.extension == survey_extension) return survey_queues(parts_->state);
           return parts_->partitioning.prepare(std::move(request), caller, token);
+        } else if constexpr (std::is_same_v<T, ReadRecords>) {
+          return read_records(state, request, caller);
+        } else if constexpr (std::is_same_v<T, ListHiddenQueues>) {
+          return Outcome(list_hidden_queues(state.reader, request));
+        } else if constexpr (std::is_same_v<T, WriteRecords>) {
+          return prepare_records(state, std::move(request), caller);
         } else if constexpr (std::is_same_v<T, ListBridges>) {
           return parts_->bridging.answer(request);
         } else if constexpr (is_one_of<T, GetQueueUrl, ListQueues, GetQueueAttributes,
@@ -189,6 +196,8 @@ Outcome Machine::apply_body(Command& command) {
           return parts_->bridging.apply(command, body);
         } else if constexpr (std::is_same_v<T, command::PartitionOp>) {
           return parts_->partitioning.apply(command, body);
+        } else if constexpr (std::is_same_v<T, command::WriteRecords>) {
+          return write_records(parts_->state, std::move(body));
         } else if constexpr (std::is_same_v<T, command::DeleteQueue>) {
           parts_->bridging.queue_goes(body.queue);
           return parts_->administration.apply(command, body);

@@ -15,6 +15,7 @@
 #include "base/text_reader.hpp"
 #include "net/log.hpp"
 #include "node/convert/values.hpp"
+#include "topic/api/call.hpp"
 
 namespace canopy::detail {
 
@@ -125,6 +126,8 @@ queue::Multicast to_multicast(const Message& message) {
 
 std::optional<queue::QueueName> bridged_queue(const std::string& queue,
                                               const gateway::Place& place) {
+  if (const auto target = topic::parse_bridge_target(queue, place.region, place.account))
+    return topic::hidden_queue(*target);
   return gateway::parse_queue_url(queue, place);
 }
 
@@ -215,16 +218,24 @@ void Bridges::add(GroupName group, const std::string& queue, Completion<BridgeIn
   if (!name) return operation->fail(errc::no_such_queue);
   if (!is_valid_name(name->group.name) || !is_valid_name(name->group.creator))
     return operation->fail(errc::bad_name);
-  ask(queue::AddBridge{std::move(*name)},
-      [operation](Bridges& self, const queue::Outcome& outcome) {
+  if (!is_hidden(name->queue)) return store(std::move(*name), operation);
+  ask(topic::internal_call("OpenBridgeInbox", name->queue),
+      [operation, name](Bridges& self, const queue::Outcome& outcome) {
         if (outcome.has_error()) return operation->fail(to_errc(outcome.error().code));
-        const BridgePtr bridge = self.ensure(std::get<queue::Bridge>(*outcome));
-        if (bridge->joined || !bridge->problem.empty()) {
-          operation->complete({}, self.info(*bridge));
-        } else {
-          bridge->waiting.push_back(operation);
-        }
+        self.store(*name, operation);
       });
+}
+
+void Bridges::store(queue::BridgeName name, const std::shared_ptr<Add>& operation) {
+  ask(queue::AddBridge{std::move(name)}, [operation](Bridges& self, const queue::Outcome& outcome) {
+    if (outcome.has_error()) return operation->fail(to_errc(outcome.error().code));
+    const BridgePtr bridge = self.ensure(std::get<queue::Bridge>(*outcome));
+    if (bridge->joined || !bridge->problem.empty()) {
+      operation->complete({}, self.info(*bridge));
+    } else {
+      bridge->waiting.push_back(operation);
+    }
+  });
 }
 
 void Bridges::remove(GroupName group, const std::string& queue, Completion<> done) {
@@ -305,6 +316,10 @@ BridgeInfo Bridges::info(const Bridge& bridge) const {
   info.group = bridge.group;
   info.queue = bridge.name.queue.name;
   info.queue_url = gateway::queue_url(bridge.name.queue, place_);
+  if (const auto target = topic::topic_of_queue(bridge.name.queue)) {
+    info.queue = "topic:" + target->name;
+    info.queue_url = target->arn();
+  }
   info.joined = bridge.joined;
   info.problem = shortened(bridge.problem);
   info.counts = bridge.counts;

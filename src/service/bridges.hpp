@@ -77,6 +77,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void ask(queue::Action action, Then then);
   std::optional<queue::BridgeName> name_of(const GroupName& group, const std::string& queue) const;
 
+  void store(queue::BridgeName name, const std::shared_ptr<Add>& operation);
   BridgePtr ensure(const queue::Bridge& known);
   void reconcile(const std::vector<queue::Bridge>& known);
   void end(const queue::BridgeName& name);

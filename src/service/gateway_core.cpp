@@ -11,13 +11,16 @@
 #include "net/log.hpp"
 #include "node/node_core.hpp"
 #include "queue/api/md5.hpp"
+#include "routing/request.hpp"
 #include "runtime/file_limit.hpp"
 #include "runtime/signal_guard.hpp"
 #include "service/blocking_call.hpp"
 #include "service/cluster_bridges.hpp"
 #include "service/declared_queues.hpp"
+#include "service/declared_topics.hpp"
 #include "service/gateway_options.hpp"
 #include "service/storage_calls.hpp"
+#include "topic/api/call.hpp"
 
 namespace canopy::detail {
 
@@ -43,12 +46,16 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
     gateway::Credentials credentials = node::read_credentials(options_);
     warn_if_no_keys(credentials, options_);
     queues_ = std::make_unique<node::QueueBackend>(node_, executor, options_);
+    topics_ = std::make_unique<node::TopicRuntime>(
+        options_, queues_->service(), NodeRef(node_, executor), node_->identity().cluster);
+    make_topics_ = topics_->extensions();
     if (!queues_->is_clustered()) start_local_queues();
     gateway::HttpOptions http = node::to_http_options(options_);
     http.connections_max = node::fit_connection_limit(http.connections_max, http.threads);
     server_ = std::make_unique<gateway::HttpServer>(
         std::move(http), node::to_front_options(options_), queues_->service());
     server_->set_credentials(std::move(credentials));
+    topics_->start_deliveries(default_place().origin);
     if (queues_->is_clustered())
       start_cluster(executor);
     else
@@ -64,6 +71,7 @@ GatewayCore::~GatewayCore() {
   bridges_->stop();
   const std::uint64_t refused_by_gateway = shared().refusals.count();
   server_.reset();
+  topics_.reset();
   queues_->stop();
   const auto counted = queues_->queue_counters();
   log::info("queues: {} commands were applied in {} batches; {} requests were refused",
@@ -72,7 +80,7 @@ GatewayCore::~GatewayCore() {
 }
 
 node::Extensions GatewayCore::make_extensions(gateway::Service& local) {
-  node::Extensions extensions;
+  node::Extensions extensions = make_topics_(local);
   if (queues_->is_clustered())
     extensions[ClusterBridges::extension] =
         static_cast<ClusterBridges&>(*bridges_).make_extension(local);
@@ -83,6 +91,7 @@ node::Extensions GatewayCore::make_extensions(gateway::Service& local) {
 
 void GatewayCore::declare(gateway::Service& service) const {
   node::declare_queues(service, options_);
+  node::declare_topics(service, options_);
 }
 
 gateway::Place GatewayCore::default_place() {
@@ -109,9 +118,9 @@ void GatewayCore::start_local_bridges(const boost::asio::any_io_executor& execut
 
 // Declaring may need other gateways, so it goes on in the background.
 void GatewayCore::start_cluster(const boost::asio::any_io_executor& executor) {
-  if (const std::string problem = node::problem_with_declared_queues(options_, true);
-      !problem.empty())
-    throw StartError(problem);
+  for (const std::string& problem : {node::problem_with_declared_queues(options_, true),
+                                     node::problem_with_declared_topics(options_, true)})
+    if (!problem.empty()) throw StartError(problem);
   const std::string& cluster = node_->identity().cluster;
   const auto bridges = std::make_shared<ClusterBridges>(
       NodeRef(node_, executor), executor, queues_->service(), default_place(), cluster);
@@ -120,7 +129,14 @@ void GatewayCore::start_cluster(const boost::asio::any_io_executor& executor) {
   routing::ClusterHooks hooks;
   hooks.declare = std::bind_front(&GatewayCore::declare, this);
   hooks.tick = [bridges] { bridges->reconcile(); };
-  hooks.migrated = [bridges](const queue::QueueName& name) { bridges->reconcile_at(name); };
+  hooks.migrated = [bridges, &router = queues_->service()](const queue::QueueName& name) {
+    bridges->reconcile_at(name);
+    // Any request makes a topic's new partition load it and resume its deliveries.
+    if (topic::topic_of_queue(name))
+      router.call(queue::Caller::local_root(name.account),
+                  topic::internal_call("GetTopicStats", name),
+                  routing::make_call([](const queue::Outcome&) {}));
+  };
   queues_->start(std::bind_front(&GatewayCore::make_extensions, this), std::move(hooks));
 }
 

@@ -12,6 +12,7 @@
 
 #include "service/bridges.hpp"
 #include "service/queue_backend.hpp"
+#include "service/topic_runtime.hpp"
 
 namespace canopy::gateway {
 class HttpServer;
@@ -56,7 +57,9 @@ class GatewayCore {
   const std::shared_ptr<NodeCore> node_;  // holds the data directory's lock
   const GatewayOptions options_;
   std::shared_ptr<BridgeSet> bridges_;  // stops first, but must outlive the partitions
+  node::MakeExtensions make_topics_;
   std::unique_ptr<node::QueueBackend> queues_;
+  std::unique_ptr<node::TopicRuntime> topics_;  // stops before the queues
   std::unique_ptr<gateway::HttpServer> server_;
 };
 

@@ -54,6 +54,7 @@ std::vector<Counter> GatewayCore::counters() const {
   add_queues(all, queues_->queue_counters());
   for (const Counter& counter : queues_->storage_counters()) all.push_back(counter);
   add_bridges(all, bridges_->counted());
+  topics_->add_counters(all);
   return all;
 }
 

@@ -12,8 +12,10 @@
 #include "queue/validation/message_checks.hpp"
 #include "service/bridge_tokens.hpp"
 #include "service/declared_queues.hpp"
+#include "service/declared_topics.hpp"
 #include "service/gateway_options.hpp"
 #include "service/storage_settings.hpp"
+#include "service/topic_settings.hpp"
 
 namespace canopy::node {
 namespace {
@@ -89,9 +91,10 @@ std::optional<std::string> check_queue(const std::string& text) {
 std::optional<std::string> useless_flag(const OptionTable& table, const GatewaySettings& settings) {
   if (settings.listen) return std::nullopt;
   for (const std::string_view name :
-       {"credentials", "allow-anonymous", "account", "region", "queue", "create-on-first-use",
-        "bridge-token-file", "gateway-certificate", "gateway-key", "gateway-threads", "public-url",
-        "trusted-proxy", "cors-origin", "storage", "queue-scope"}) {
+       {"credentials", "allow-anonymous", "account", "region", "queue", "topic", "subscription",
+        "create-on-first-use", "bridge-token-file", "gateway-certificate", "gateway-key",
+        "gateway-threads", "public-url", "trusted-proxy", "cors-origin", "storage",
+        "queue-scope"}) {
     const Option* option = table.find(name);
     CANOPY_ASSERT(option != nullptr);
     if (option->source() == OptionSource::flag)
@@ -123,7 +126,7 @@ std::optional<std::string> refused_queue(const GatewaySettings& settings) {
 
 void declare_gateway(OptionTable& table, GatewaySettings& settings) {
   table.add("gateway", settings.listen,
-            "address to serve the Amazon SQS API on; port 0 picks a free port");
+            "address to serve the Amazon SQS and SNS APIs on; port 0 picks a free port");
   table
       .add("credentials", settings.values.credentials_file,
            "access keys for verifying requests, in the format of ~/.aws/credentials; reloaded at "
@@ -149,6 +152,7 @@ void declare_gateway(OptionTable& table, GatewaySettings& settings) {
       .value_name("QUEUE")
       .separated_by(";")
       .check(check_queue);
+  declare_topic_options(table, settings);
   table.add("create-on-first-use", settings.values.create_on_first_use,
             "create a missing queue when a request uses it");
   table
@@ -263,6 +267,7 @@ void declare_queue_limits(OptionTable& table, GatewaySettings& settings) {
     return "sqs.retention-min must not be longer than sqs.retention-max";
   });
   table.check([&settings] { return refused_queue(settings); });
+  declare_topic_limits(table, settings.values.sns);
 }
 
 GatewayOptions to_gateway_options(const GatewaySettings& settings) {
@@ -270,6 +275,10 @@ GatewayOptions to_gateway_options(const GatewaySettings& settings) {
   options.listen = format_endpoint(settings.listen.value());
   for (const std::string& text : settings.queues)
     options.queues.push_back(parse_queue(text).value());
+  for (const std::string& text : settings.topics)
+    options.sns.topics.push_back(parse_topic(text).value());
+  for (const std::string& text : settings.subscriptions)
+    options.sns.subscriptions.push_back(parse_subscription(text).value());
   for (const std::string& text : settings.bridge_token_files)
     options.bridge_token_files.push_back(parse_bridge_token_file(text).value());
   return options;

@@ -19,6 +19,8 @@ struct GatewaySettings {
   std::vector<std::string> queues;              // "NAME ATTRIBUTE=VALUE ..."
   std::vector<std::string> bridge_token_files;  // "FILE" or "GROUP=FILE"
   GatewayOptions values;                        // what is bound as it is
+  std::vector<std::string> topics;              // like `queues`
+  std::vector<std::string> subscriptions;       // "TOPIC PROTOCOL ENDPOINT ATTRIBUTE=VALUE ..."
 };
 
 // The settings must outlive the table.

@@ -35,6 +35,9 @@ class Node(unittest.TestCase):
     def test_the_sdk(self):
         self.run_script("sdk.mjs", "@aws-sdk/client-sqs")
 
+    def test_the_sns_sdk(self):
+        self.run_script("topics.mjs", "@aws-sdk/client-sqs", "@aws-sdk/client-sns")
+
     def test_sqs_consumer(self):
         self.run_script("consumer.mjs", "@aws-sdk/client-sqs", "sqs-consumer")
 

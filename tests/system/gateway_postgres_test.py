@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the SQS system tests on PostgreSQL, through a gateway that owns no queue.
+"""Runs the SQS and SNS system tests on PostgreSQL, through a gateway that owns no queue.
 
   gateway_postgres_test.py                     the main tests, or all with CANOPY_TEST_FULL=1
   gateway_postgres_test.py FILE [ARGUMENT...]  one file of this directory, with unittest's arguments
@@ -18,6 +18,7 @@ SKIPPED = 77
 MAIN = [
     "gateway_answers_test.py",
     "gateway_errors_test.py",
+    "topic_crash_test.py",
     "gateway_test.py -k Receiving -k stays_deleted -k deduplication_id_survive",
 ]
 # Omits tests of the data directory, and those that build their own ring.
@@ -32,6 +33,9 @@ REMAINING = [
     "gateway_debian_cli_test.py",
     "gateway_debian_boto3_test.py",
     "gateway_node_test.py",
+    "topic_api_test.py",
+    "topic_delivery_test.py",
+    "topic_http_test.py",
 ]
 
 

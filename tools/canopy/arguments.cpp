@@ -133,6 +133,9 @@ class Parser {
                                    arguments_.command = QueueCommand{{}, {}, storage_};
                                  }),
                              storage_);
+    declare_topic_commands(add("topic", "Work with the topics of the daemon's gateway",
+                               [this] { arguments_.command = topic_; }),
+                           topic_);
     bridge_.emplace(add("bridge", "Subscribe queues to groups", [this] { finish_bridge(); }));
   }
 
@@ -491,6 +494,7 @@ class Parser {
   std::optional<RequestParser> request_;
   std::optional<QueueParser> queue_;
   StorageAction storage_;
+  TopicCommand topic_;
   std::optional<BridgeParser> bridge_;
 };
 

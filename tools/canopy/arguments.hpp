@@ -16,6 +16,7 @@
 #include "canopy/ca.hpp"
 #include "canopy/queue_arguments.hpp"
 #include "canopy/request_arguments.hpp"
+#include "canopy/topic_arguments.hpp"
 #include "wire/content.hpp"
 #include "wire/scribe_messages.hpp"
 
@@ -82,11 +83,11 @@ struct BackupCommand {
   std::string directory;
 };
 
-using Command =
-    std::variant<StatusCommand, RingCommand, RouteCommand, CreateCommand, JoinCommand,
-                 PublishCommand, GroupsCommand, TreeCommand, ShutdownCommand, RequestCommand,
-                 ReplyCommand, QueueCommand, BridgeCommand, AccessCommand, DeleteCommand,
-                 TokenCommand, MembersCommand, BackupCommand, DoctorCommand, CaCommand>;
+using Command = std::variant<StatusCommand, RingCommand, RouteCommand, CreateCommand, JoinCommand,
+                             PublishCommand, GroupsCommand, TreeCommand, ShutdownCommand,
+                             RequestCommand, ReplyCommand, QueueCommand, TopicCommand,
+                             BridgeCommand, AccessCommand, DeleteCommand, TokenCommand,
+                             MembersCommand, BackupCommand, DoctorCommand, CaCommand>;
 
 struct Arguments {
   std::string control;  // the socket's path

@@ -7,7 +7,8 @@ namespace {
 constexpr const char* bridge_footer =
     "A bridge copies each message of a group into a queue. The daemon needs a gateway, and\n"
     "stores its bridges with its queues: canopyd --gateway 127.0.0.1:9324 --data DIR.\n\n"
-    "GROUP is NAME or NAME@CREATOR. QUEUE is a queue name or URL.\n\n"
+    "GROUP is NAME or NAME@CREATOR. QUEUE is a queue name or URL. To feed a topic instead,\n"
+    "give topic:NAME or the topic's ARN.\n\n"
     "Examples:\n"
     "  canopy queue create jobs\n"
     "  canopy bridge add prices jobs\n"
@@ -68,7 +69,9 @@ class BridgeParser::Words {
   template <class What>
   static void add_names(cli::Command command, What& what) {
     command.option("group", what.group, "NAME or NAME@CREATOR").required().value_name("GROUP");
-    command.option("queue", what.queue, "Name or URL").required().value_name("QUEUE");
+    command.option("queue", what.queue, "Name or URL, or topic:NAME")
+        .required()
+        .value_name("QUEUE");
   }
 
   cli::Command bridge_;

@@ -20,6 +20,10 @@ namespace {
                                   const std::string& queue) {
   switch (static_cast<errc>(failure.code())) {
     case errc::no_such_queue:
+      if (queue.starts_with("topic:") || queue.find(":sns:") != std::string::npos)
+        throw Failure(fmt::format("there is no topic {}: see `canopy topic ls`",
+                                  queue.substr(queue.rfind(':') + 1)),
+                      failure);
       throw Failure(fmt::format("there is no queue {0}: list queues with `canopy queue ls`, or "
                                 "create it with `canopy queue create {0}`",
                                 name_of(queue)),

@@ -44,6 +44,7 @@ int run(Context& context, const PublishCommand& command);
 int run(Context& context, const RequestCommand& command);
 int run(Context& context, const ReplyCommand& command);
 int run(Context& context, const QueueCommand& command);
+int run(Context& context, const TopicCommand& command);
 int run(Context& context, const BridgeCommand& command);
 int run(Context& context, const MembersCommand& command);
 // Asks no daemon.

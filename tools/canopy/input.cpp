@@ -2,6 +2,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <iostream>
 #include <sys/epoll.h>
 #include <utility>
 
@@ -12,6 +13,7 @@
 
 #include "base/text_reader.hpp"
 #include "canopy/failure.hpp"
+#include "common/escaped.hpp"
 
 namespace canopy::tools {
 
@@ -40,6 +42,14 @@ bool read_chunk(std::string& to) {
 
 std::string InputLimit::text() const {
   return fmt::format("more than {} bytes ({})", bytes, source);
+}
+
+bool confirm(std::string_view question) {
+  std::cerr << escaped(question) << "? [y/N] ";
+  std::string line;
+  std::getline(std::cin, line);
+  const std::string_view answer = trim_blanks(line);
+  return answer == "y" || answer == "Y" || answer == "yes";
 }
 
 std::string read_input(const InputLimit& limit) {

@@ -24,6 +24,9 @@ struct InputLimit {
 // Reads everything, blocking. Throws Failure beyond the limit.
 std::string read_input(const InputLimit& limit);
 
+// Asks a yes-or-no question on standard error, and reads the answer.
+bool confirm(std::string_view question);
+
 class LineReader {
  public:
   // `line` gets one line without its end after the other, as long as it

@@ -47,21 +47,21 @@ std::string account(const std::string& text) {
                                      : "'" + text + "' is not an account id: give twelve digits";
 }
 
-std::pair<std::string, std::string> key_and_value(const std::string& text) {
+}  // namespace
+
+std::pair<std::string, std::string> key_and_value(const std::string& text, const char* command) {
   const std::size_t equals = text.find('=');
   if (equals == 0 || equals == std::string::npos)
-    throw UsageError(fmt::format("queue: --attribute '{}' is not NAME=VALUE", text));
+    throw UsageError(fmt::format("{}: --attribute '{}' is not NAME=VALUE", command, text));
   return {text.substr(0, equals), text.substr(equals + 1)};
 }
 
-QueueSend::Attribute message_attribute(const std::string& text) {
-  auto [name, value] = key_and_value(text);
+QueueSend::Attribute message_attribute(const std::string& text, const char* command) {
+  auto [name, value] = key_and_value(text, command);
   const std::size_t colon = name.find(':');
   if (colon == std::string::npos) return {std::move(name), "String", std::move(value)};
   return {name.substr(0, colon), name.substr(colon + 1), std::move(value)};
 }
-
-}  // namespace
 
 class QueueParser::Words {
  public:

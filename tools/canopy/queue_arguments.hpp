@@ -92,6 +92,11 @@ struct QueueCommand {
       what;
 };
 
+// These parse --attribute NAME=VALUE and NAME[:TYPE]=VALUE, and throw UsageError.
+std::pair<std::string, std::string> key_and_value(const std::string& text,
+                                                  const char* command = "queue");
+QueueSend::Attribute message_attribute(const std::string& text, const char* command = "queue");
+
 // Declares what comes behind `queue`, and reads it once the words are taken
 // apart. The command line must outlive it.
 class QueueParser {

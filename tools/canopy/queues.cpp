@@ -149,11 +149,7 @@ class Listing {
 bool agreed(QueueClient& queues, bool sure, std::string_view what) {
   if (sure || ::isatty(STDIN_FILENO) == 0) return true;
   const Counts counts = counts_of(queues.ask("GetQueueAttributes", count_parameters(queues)));
-  std::cerr << fmt::format("{} ({} messages)? [y/N] ", escaped(what), counts.all());
-  std::string answer;
-  std::getline(std::cin, answer);
-  answer = std::string(trim_blanks(answer));
-  return answer == "y" || answer == "Y" || answer == "yes";
+  return confirm(fmt::format("{} ({} messages)", what, counts.all()));
 }
 
 int tell(QueueClient& queues, const char* done) {

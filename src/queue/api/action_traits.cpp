@@ -38,8 +38,9 @@ std::size_t payload_bytes(const Action& action) {
 }
 
 const QueueName* made_by_use(const Action& action) {
-  return queue_if<SendMessage, SendMessageBatch, ReceiveMessage, PeekMessage, GetQueueUrl,
-                  GetQueueAttributes>(action);
+  const QueueName* name = queue_if<SendMessage, SendMessageBatch, ReceiveMessage, PeekMessage,
+                                   GetQueueUrl, GetQueueAttributes>(action);
+  return name != nullptr && !is_hidden(*name) ? name : nullptr;
 }
 
 CreateQueue default_creation(const QueueName& name) {

@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -36,13 +37,19 @@ struct QueueName {
   friend auto operator<=>(const QueueName&, const QueueName&) = default;
 };
 
+// A hidden queue holds the state of an extension. Its region is "EXTENSION/REGION", and it exists
+// only for local callers.
+inline bool is_hidden_region(std::string_view region) { return region.find('/') != region.npos; }
+inline bool is_hidden(const QueueName& queue) { return is_hidden_region(queue.region); }
+
 // Who calls. Permissions are checked against the queue's policy (authorization.hpp).
 struct Caller {
   AccountId account;
   std::string principal;  // the access key's user, as SenderId shows it
   std::string source_ip = {};
   bool secure_transport = false;
-  bool local = false;  // the control socket, a bridge or the daemon itself
+  bool local = false;           // the control socket, a bridge or the daemon itself
+  std::string source_arn = {};  // the topic that delivers a message; `account` is then empty
 
   static Caller local_root(const AccountId& id) { return {id, id, {}, true, true}; }
 };
@@ -348,6 +355,43 @@ struct ExtensionResult {
   std::vector<Buffer> bodies;  // one from each partition that was called
 };
 
+// A hidden queue has an ordered table of records. These actions are never forwarded. A nonzero
+// `number` must be the queue's, which protects a queue that was deleted and created again.
+struct Record {
+  std::string key;
+  std::string value;
+};
+struct RecordChange {
+  std::string key;
+  std::optional<std::string> value;  // without a value, the record is erased
+  std::string end = {};              // if set, all records in [key, end) are erased
+};
+// Applies the changes atomically and in order, even while storage space is low.
+struct WriteRecords {
+  QueueName queue;
+  std::uint64_t number = 0;
+  std::vector<RecordChange> changes;
+};
+// Reads those of `keys` that exist, and then the records in [first, end) up to the limits.
+struct ReadRecords {
+  std::string first = {};
+  std::string end = {};
+  std::size_t count_max = 0;
+  std::size_t bytes_max = 0;  // the record that exceeds this is the last one
+  std::vector<std::string> keys = {};
+  QueueName queue = {};
+  std::uint64_t number = 0;
+};
+struct Records {
+  std::vector<Record> records;
+  std::string next;  // the first unread key of the range, if any
+  std::uint64_t number = 0;
+};
+// The result is a ListQueuesResult. A page can be empty although more follow.
+struct ListHiddenQueues {
+  std::string next_token;
+};
+
 struct Done {};
 
 using Action =
@@ -357,13 +401,14 @@ using Action =
                  DeleteMessage, DeleteMessageBatch, ChangeMessageVisibility,
                  ChangeMessageVisibilityBatch, ListDeadLetterSourceQueues, StartMessageMoveTask,
                  CancelMessageMoveTask, ListMessageMoveTasks, AddBridge, RemoveBridge, ListBridges,
-                 SendMulticasts, ExtensionCall>;
+                 SendMulticasts, ExtensionCall, ReadRecords, WriteRecords, ListHiddenQueues>;
 
-using Result = std::variant<Done, CreateQueueResult, GetQueueUrlResult, ListQueuesResult,
-                            GetQueueAttributesResult, ListQueueTagsResult, Sent,
-                            SendMessageBatchResult, ReceiveMessageResult, BatchResult,
-                            StartMessageMoveTaskResult, CancelMessageMoveTaskResult,
-                            ListMessageMoveTasksResult, Bridge, ListBridgesResult, ExtensionResult>;
+using Result =
+    std::variant<Done, CreateQueueResult, GetQueueUrlResult, ListQueuesResult,
+                 GetQueueAttributesResult, ListQueueTagsResult, Sent, SendMessageBatchResult,
+                 ReceiveMessageResult, BatchResult, StartMessageMoveTaskResult,
+                 CancelMessageMoveTaskResult, ListMessageMoveTasksResult, Bridge, ListBridgesResult,
+                 ExtensionResult, Records>;
 
 // An action that failed as a whole has no result.
 using Outcome = boost::system::result<Result, Error>;

@@ -44,7 +44,7 @@ std::optional<QueueName> parse_arn(std::string_view arn) {
   // Partitions of other clouds ("aws-cn") name the same queues.
   if (scheme != "arn" || !partition.starts_with("aws") || service != "sqs") return std::nullopt;
   if (region.empty() || account.empty() || name.empty()) return std::nullopt;
-  if (name.find(':') != std::string_view::npos) return std::nullopt;
+  if (name.find(':') != std::string_view::npos || is_hidden_region(region)) return std::nullopt;
   return QueueName{std::string(region), std::string(account), std::string(name)};
 }
 

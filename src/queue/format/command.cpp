@@ -56,6 +56,8 @@ void fields(auto& f, command::SendMulticasts& c) {
   f.added(c.position);
 }
 
+void fields(auto& f, command::WriteRecords& c) { f(c.queue, c.changes); }
+void fields(auto& f, RecordChange& c) { f(c.key, c.value, c.end); }
 void fields(auto& f, StreamPosition& p) { f(p.epoch, p.sequence); }
 void fields(auto& f, QueueName& n) { f(n.region, n.account, n.name); }
 void fields(auto& f, Position& p) { f(p.lane, p.time, p.sequence); }

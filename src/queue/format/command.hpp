@@ -229,6 +229,11 @@ struct PartitionOp {
   Buffer operation;
 };
 
+struct WriteRecords {
+  QueueNumber queue = 0;
+  std::vector<RecordChange> changes;
+};
+
 }  // namespace command
 
 // Appended to only: a kind's number is its place.
@@ -239,7 +244,7 @@ using CommandBody =
                  command::SetVisibility, command::NoteReceives, command::PlaceGroup,
                  command::MoveOut, command::Deliver, command::Delivered, command::Housekeeping,
                  command::StartTask, command::EndTask, command::AddBridge, command::RemoveBridge,
-                 command::SendMulticasts, command::PartitionOp>;
+                 command::SendMulticasts, command::PartitionOp, command::WriteRecords>;
 
 struct Origin {
   std::uint64_t peer = 0;

@@ -6,6 +6,7 @@
 //   s target's ARN 0 queue               queues whose dead letters go there
 //   d queue                              definition
 //   c queue                              counters
+//   e queue key                          record of an extension
 //   m queue lane time sequence           message of a standard queue
 //   f queue group sequence               message of a FIFO queue
 //   r queue position                     how often a message was received
@@ -41,6 +42,7 @@ enum Table : char {
   source = 's',
   definition = 'd',
   counters = 'c',
+  record = 'e',
   message = 'm',
   fifo_message = 'f',
   receive = 'r',
@@ -62,9 +64,9 @@ enum Table : char {
 };
 
 // The tables in which a queue has a range of keys. They are deleted and migrated with it.
-inline constexpr Table queue_tables[] = {message,         fifo_message,  receive,   group,
-                                         available_group, deduplication, delivered, task,
-                                         running_task,    bridge,        multicasts};
+inline constexpr Table queue_tables[] = {message,         fifo_message,  receive,    group,
+                                         available_group, deduplication, delivered,  task,
+                                         running_task,    bridge,        multicasts, record};
 
 std::string of(Table table);
 std::string of(Table table, std::uint64_t number);

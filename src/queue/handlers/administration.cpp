@@ -185,6 +185,10 @@ Prepared Administration::prepare(CreateQueue action, const Caller& caller) {
   }
   const Limits& limits = state_.config.limits;
   action.attributes = normalised(std::move(action.attributes));
+  if (is_hidden(action.queue)) {
+    if (!caller.local) return Outcome(invalid_parameter("The region is not valid."));
+    return state_.command(command::CreateQueue{action.queue, std::move(action.attributes), {}});
+  }
   if (auto error = check_name(action)) return Outcome(std::move(*error));
   const bool fifo = wants_fifo(action.attributes);
   if (!fifo && action.attributes.contains("FifoQueue")) {
@@ -279,6 +283,7 @@ Outcome Administration::answer(const ListQueues& action, const Caller& caller) {
   if (caller.account != action.account) {
     return Error{ErrorCode::access_denied, "Queues are listed by their own account."};
   }
+  if (!caller.local && is_hidden_region(action.region)) return ListQueuesResult{};
   const std::uint32_t max = action.results_max.value_or(limits.list_max);
   if (max < 1 || max > limits.list_max) {
     return invalid_parameter(

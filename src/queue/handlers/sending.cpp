@@ -161,12 +161,16 @@ Prepared Sending::prepare(SendMessage action, const Caller& caller) {
 Prepared Sending::prepare(SendMessageBatch action, const Caller& caller) {
   const auto queue = state_.open(action.queue, caller, "SendMessage");
   if (!queue) return Outcome(queue.error());
-  if (auto error = check_batch(action.entries, state_.config.limits)) {
-    return Outcome(std::move(*error));
+  // A topic bounds its own batches, and handles each rejected message separately.
+  const bool from_topic = !caller.source_arn.empty();
+  if (!from_topic) {
+    if (auto error = check_batch(action.entries, state_.config.limits)) {
+      return Outcome(std::move(*error));
+    }
   }
   std::size_t bytes = 0;
   for (const SendEntry& entry : action.entries) bytes += size_of(entry);
-  if (bytes > state_.config.limits.batch_bytes_max) {
+  if (!from_topic && bytes > state_.config.limits.batch_bytes_max) {
     return Outcome(
         Error{ErrorCode::batch_request_too_long,
               fmt::format("Batch requests cannot be longer than {} bytes. You have sent {} bytes.",
@@ -184,7 +188,7 @@ Prepared Sending::prepare(SendMessageBatch action, const Caller& caller) {
     SendEntry& entry = action.entries[i];
     if (auto error = check_entry(**queue, entry, i + 1)) {
       // The order of a FIFO queue has no gaps.
-      if ((*queue)->fifo()) return Outcome(std::move(*error));
+      if ((*queue)->fifo() && !from_topic) return Outcome(std::move(*error));
       command.failed.push_back({std::move(entry.id), std::move(*error)});
     } else {
       add(**queue, std::move(entry), caller, command, &digests[i]);

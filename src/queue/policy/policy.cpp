@@ -4,6 +4,7 @@
 
 #include <boost/json.hpp>
 
+#include "queue/api/arn.hpp"
 #include "queue/policy/policy_reader.hpp"
 
 namespace canopy::queue {
@@ -84,11 +85,13 @@ std::optional<std::string> with_permission(std::string_view policy, const std::s
     if (statement_id(statement) == label) return std::nullopt;
   }
   std::vector<std::string> principals;
-  const std::string partition = queue_arn.substr(0, queue_arn.find(":sqs:"));
+  const ArnFields resource = split_arn(queue_arn);
+  const std::string partition = "arn:" + std::string(resource.partition);
   for (const AccountId& account : accounts)
     principals.push_back(partition + ":iam::" + account + ":root");
   std::vector<std::string> named;
-  for (const std::string& action : actions) named.push_back("SQS:" + action);
+  for (const std::string& action : actions)
+    named.push_back((resource.service == "sns" ? "SNS:" : "SQS:") + action);
   statements.push_back(json::object{{"Sid", json::string(label)},
                                     {"Effect", "Allow"},
                                     {"Principal", json::object{{"AWS", one_or_list(principals)}}},

@@ -29,11 +29,16 @@ std::optional<Error> check_access(const Queue& queue, const Caller& caller, std:
   const bool is_owner = caller.account == queue.definition.name.account;
   const bool relaxed = caller.local || limits.relaxed_policies;
   if (is_owner && (relaxed || !queue.policy)) return std::nullopt;
+  const bool from_topic = !caller.source_arn.empty();
+  if (from_topic && limits.relaxed_policies) return std::nullopt;
 
   const std::string arn = arn_of(queue.definition.name);
   const AccessRequest request{.action = action,
                               .account = caller.account,
                               .principal = caller.principal,
+                              .source_arn = caller.source_arn,
+                              .source_account = split_arn(caller.source_arn).account,
+                              .calling_service = from_topic ? "sns.amazonaws.com" : "",
                               .source_ip = caller.source_ip,
                               .secure_transport = caller.secure_transport,
                               .epoch_seconds = now / second_ms,
@@ -47,8 +52,9 @@ std::optional<Error> check_access(const Queue& queue, const Caller& caller, std:
     if (relaxed && queue.policy->allows(request, arn, PolicyRules::relaxed)) return std::nullopt;
     hint = queue.policy->problem();
   }
-  std::string message = fmt::format("User: {} is not authorized to perform: sqs:{} on resource: {}",
-                                    principal_arn(request, arn), action, arn);
+  std::string message =
+      fmt::format("User: {} is not authorized to perform: sqs:{} on resource: {}",
+                  from_topic ? caller.principal : principal_arn(request, arn), action, arn);
   if (decision == Decision::explicit_deny)
     message += " with an explicit deny in a resource-based policy";
   return Error{ErrorCode::access_denied, std::move(message), std::move(hint)};

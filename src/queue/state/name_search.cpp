@@ -22,7 +22,8 @@ std::vector<QueueName> find_queues_named(const store::Reader& reader, const std:
     QueueName candidate = keys::queue_name_of(cursor->key());
     candidate.name = name;
     from = keys::after(keys::of_name_prefix(candidate.account, candidate.region, ""));
-    if (read(reader, keys::of(keys::name, candidate))) found.push_back(std::move(candidate));
+    if (!is_hidden(candidate) && read(reader, keys::of(keys::name, candidate)))
+      found.push_back(std::move(candidate));
   }
   return found;
 }

@@ -39,6 +39,7 @@ State::State(MachineConfig with, const store::Reader& from)
 
 boost::system::result<Queue*, Error> State::open(const QueueName& name, const Caller& caller,
                                                  std::string_view action) {
+  if (!caller.local && is_hidden(name)) return queue_does_not_exist();
   Queue* queue = catalogue.find(name, now);
   if (queue == nullptr) {
     if (auto relocated = relocation_error(tx, name)) return std::move(*relocated);
@@ -53,7 +54,7 @@ boost::system::result<Queue*, Error> State::open(const QueueName& name, const Ca
 }
 
 std::optional<const Queue*> State::find_anywhere(const QueueName& name) {
-  if (is_shard(name)) return nullptr;
+  if (is_shard(name) || is_hidden(name)) return nullptr;
   const Queue* queue = catalogue.find(name, now);
   if (queue != nullptr || !config.clustered) return queue;
   return remote.find(name, now);

@@ -194,6 +194,7 @@ TEST(Command, EveryKindComesBackAsItWas) {
           {1, 2, 3, 4, 5, 6, 7, 8},
           {{{Id::hash_of("p"), 2, 3}, {4, 5, "g", "d", Uuid{}, Buffer::copy_of("x")}}}},
       command::PartitionOp{{"r", "a", "n"}, Buffer::copy_of("x")},
+      command::WriteRecords{1, {{"k", "v"}, {"a", std::nullopt, "b"}}},
   };
   ASSERT_EQ(bodies.size(), std::variant_size_v<CommandBody>);
   for (std::size_t kind = 0; kind < bodies.size(); ++kind) {

@@ -62,6 +62,20 @@ class CliCases:
     def url(self, name):
         return f"{self.daemon.url}/{ACCOUNT}/{name}"
 
+    def test_a_topic_delivers_to_a_queue(self):
+        topic = ("--topic-arn", f"arn:aws:sns:us-east-1:{ACCOUNT}:news")
+        with self.daemon.connect() as connection:
+            connection.call("CreateQueue", QueueName="inbox")
+            for arguments in (("create-topic", "--name", "news"),
+                              ("subscribe", *topic, "--protocol", "sqs", "--notification-endpoint",
+                               f"arn:aws:sqs:us-east-1:{ACCOUNT}:inbox"),
+                              ("publish", *topic, "--message", "hello")):
+                result = self.run_cli("sns", *arguments)
+                self.assertEqual(result.returncode, 0, result.stderr)
+            envelope = json.loads(connection.receive("inbox", WaitTimeSeconds=20)[0]["Body"])
+        self.assertEqual((envelope["Message"], envelope["MessageId"]),
+                         ("hello", json.loads(result.stdout)["MessageId"]))
+
     def test_the_example_of_the_manual(self):
         commands = manual_example()
         self.assertEqual(len(commands), 5, commands)

@@ -1,0 +1,83 @@
+#include "service/declared_topics.hpp"
+
+#include <fmt/format.h>
+
+#include "base/text_reader.hpp"
+#include "service/blocking_call.hpp"
+#include "service/declared_queues.hpp"
+#include "service/topic_runtime.hpp"
+#include "topic/api/call.hpp"
+
+namespace canopy::node {
+
+namespace {
+
+std::string take_word(std::string_view& text) {
+  text = trim_blanks(text);
+  std::string word(text.substr(0, text.find_first_of(" \t\r\n")));
+  text.remove_prefix(word.size());
+  return word;
+}
+
+void declare_one(gateway::Service& service, const GatewayOptions& options,
+                 const std::string& action, boost::json::object members,
+                 const std::string& description) {
+  const std::string& account = options.default_account;
+  members["Update"] = "true";
+  try {
+    const topic::Request request{
+        queue::Caller::local_root(account), action, options.default_region, {}, std::move(members)};
+    topic::decode_response(action, call_and_wait(service, account, topic::encode_request(request)));
+  } catch (const topic::Rejection& rejection) {
+    throw StartError(fmt::format("{} cannot be created: {}", description, rejection.what()));
+  }
+}
+
+}  // namespace
+
+std::optional<GatewayTopic> parse_topic(std::string_view text) {
+  auto parsed = parse_queue(text);
+  if (!parsed) return std::nullopt;
+  return GatewayTopic{std::move(parsed->name), std::move(parsed->attributes)};
+}
+
+std::optional<GatewaySubscription> parse_subscription(std::string_view text) {
+  GatewaySubscription subscription{take_word(text), take_word(text), take_word(text)};
+  auto rest = parse_topic(subscription.topic + std::string(text));
+  if (!rest || subscription.endpoint.empty()) return std::nullopt;
+  subscription.attributes = std::move(rest->attributes);
+  return subscription;
+}
+
+void declare_topics(gateway::Service& service, const GatewayOptions& options) {
+  for (GatewayTopic declared : options.sns.topics) {
+    if (declared.name.ends_with(".fifo")) declared.attributes.emplace("FifoTopic", "true");
+    declare_one(service, options, "CreateTopic",
+                {{"Name", declared.name}, {"Attributes", topic::to_json(declared.attributes)}},
+                fmt::format("the topic '{}'", declared.name));
+  }
+  for (const GatewaySubscription& declared : options.sns.subscriptions)
+    declare_one(service, options, "Subscribe",
+                {{"TopicArn", declared.topic},
+                 {"Protocol", declared.protocol},
+                 {"Endpoint", declared.endpoint},
+                 {"Attributes", topic::to_json(declared.attributes)}},
+                fmt::format("the {} subscription to '{}'", declared.protocol, declared.topic));
+}
+
+std::string problem_with_declared_topics(GatewayOptions options, bool has_stored_topics) {
+  if (has_stored_topics)
+    for (const GatewaySubscription& declared : options.sns.subscriptions)
+      options.sns.topics.push_back({declared.topic});
+  try {
+    Partition partition{QueueServiceOptions()};
+    const TopicRuntime runtime(options, partition, std::nullopt, {});
+    partition.start(runtime.extensions());
+    declare_topics(partition, options);
+    return {};
+  } catch (const std::runtime_error& error) {
+    return error.what();
+  }
+}
+
+}  // namespace canopy::node

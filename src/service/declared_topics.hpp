@@ -1,0 +1,27 @@
+// The topics and subscriptions that the configuration declares: parsing, checking and creating
+// them.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <canopy/gateway.hpp>
+
+#include "gateway/service.hpp"
+
+namespace canopy::node {
+
+// Parses "NAME ATTRIBUTE=VALUE ...".
+std::optional<GatewayTopic> parse_topic(std::string_view text);
+// Parses "TOPIC PROTOCOL ENDPOINT ATTRIBUTE=VALUE ...".
+std::optional<GatewaySubscription> parse_subscription(std::string_view text);
+
+// Creates them, or updates their attributes. Throws StartError.
+void declare_topics(gateway::Service& service, const GatewayOptions& options);
+
+// Declares them in a temporary in-memory service, which delivers nothing, and returns the error
+// message, if any. With `has_stored_topics`, undeclared topics are assumed to exist.
+std::string problem_with_declared_topics(GatewayOptions options, bool has_stored_topics);
+
+}  // namespace canopy::node

@@ -1,0 +1,27 @@
+// Stops loops between topics and groups. A message carries a trail with a short hash of every topic
+// and group that it has passed, and enters none of them again. Pure functions.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "base/crypto.hpp"
+#include "base/text.hpp"
+
+namespace canopy::topic {
+
+// The header that carries the trail through a group.
+inline constexpr std::string_view trail_header = "canopy-trail";
+
+// `place` is a topic's ARN or a group's NAME@CREATOR.
+inline std::string trail_mark(std::string_view place) {
+  return to_hex(view_of(sha256(place)).substr(0, 8)) + '.';
+}
+
+inline bool may_enter(std::string_view trail, std::string_view place) {
+  constexpr std::size_t places_max = 16;
+  const std::string mark = trail_mark(place);
+  return trail.size() < places_max * mark.size() && trail.find(mark) == std::string_view::npos;
+}
+
+}  // namespace canopy::topic
