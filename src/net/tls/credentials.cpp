@@ -13,7 +13,8 @@ namespace {
 
 constexpr int chain_depth_max = 8;
 constexpr long chain_bytes_max = 32 << 10;
-constexpr std::size_t read_ahead_bytes = std::size_t{96} << 10;
+// Two records. More would save system calls, but OpenSSL moves the unread rest after each record.
+constexpr std::size_t read_ahead_bytes = 34'000;
 
 // An outdated revocation list stays in force instead of disconnecting the whole cluster, and an
 // authority does not need to have a list.
@@ -41,7 +42,7 @@ OpenSslPtr<SSL_CTX> new_peer_context() {
   // A resumed session would skip the certificate checks.
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
-  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_read_ahead(context, 1);
   SSL_CTX_set_default_read_buffer_len(context, read_ahead_bytes);
   return owner;

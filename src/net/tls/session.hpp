@@ -1,7 +1,7 @@
 // TLS on one non-blocking socket, which the caller owns and waits for. One thread.
 //
-// Unlike Asio's SSL stream, a session reads and writes many records per system call, and holds no
-// buffers while it is idle. It sends no close_notify, because frames carry their own length.
+// Unlike Asio's SSL stream, a session reads and writes several records per system call.
+// It sends no close_notify, because frames carry their own length.
 #pragma once
 
 #include <cstddef>
