@@ -153,7 +153,7 @@ class RepeatedBootstrapTest(PeerCase):
         for size, staggered in itertools.product((3, 9), (False, True)):
             clusters = [self.peers([f"p{len(self.all_peers)}-{n}" for n in range(size)])
                         for _ in range(50)]
-            with ThreadPoolExecutor(60 // size) as pool:
+            with ThreadPoolExecutor(90 // size) as pool:
                 times = list(pool.map(self.trial, range(50), clusters, [staggered] * 50))
             slowest = ", ".join(f"{max(column):.1f} s" for column in zip(*times))
             print(f"{size} peers, staggered={staggered}: slowest of {len(times)} (start, restart "
