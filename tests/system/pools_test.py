@@ -1,7 +1,12 @@
 #!/usr/bin/env python3
 """Several pools: placement, migration, the catalogue and shards."""
+import contextlib
+import os
 import pathlib
+import random
 import sys
+import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -78,6 +83,42 @@ class Pools(PostgresCase):
         self.wait(lambda: b.query("bridge", "list")["bridges"][0]["joined"])
         b.cli("publish", "news", "x")
         self.wait(lambda: b.depth("copies") == 1)
+
+    def test_killing_either_side_of_a_migration_leaves_one_home(self):
+        starts = {"a": lambda: self.start("a", "--storage-forward-only", data=True),
+                  "b": lambda: self.start("b")}
+        starts["b"]().create("q.fifo")
+        starts["a"]()
+        sent, choices = [], random.Random(1)
+
+        def migrate_until(stop, gateway, pool, moves):
+            while not stop.is_set():
+                with contextlib.suppress(AssertionError):
+                    moves.append(gateway.query("queue", "migrate", "q.fifo", "--to", pool)["moved"])
+
+        def homes():
+            partitions = self.gateways["b"].query("storage", "ls")["partitions"]
+            counts = [row["queues"] for row in partitions]
+            return 0 if None in counts else sum(counts)
+
+        # The victim also drives the migrations, so the two partitions must settle them alone.
+        for name in "ab" * (12 if os.environ.get("CANOPY_TEST_FULL") == "1" else 1):
+            victim, stop, moves = self.gateways[name], threading.Event(), []
+            sent.append(str(len(sent)))
+            victim.send("q.fifo", sent[-1])
+            with ThreadPoolExecutor(6) as threads:
+                for pool in ["default", "peer:a"] * 3:
+                    threads.submit(migrate_until, stop, victim, pool, moves)
+                try:
+                    self.wait(lambda: sum(moves) >= 3)
+                    time.sleep(choices.random() / 20)  # selects the step
+                finally:
+                    stop.set()
+                    victim.kill()
+            starts[name]()
+            self.wait(homes)
+            self.assertEqual(homes(), 1)
+        self.assertEqual(self.gateways["a"].take_all("q.fifo"), sent)
 
     def test_other_pools_work_without_the_catalogue_and_restore_it(self):
         a, b = self.start_pair()

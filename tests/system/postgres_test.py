@@ -12,6 +12,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
 from cluster_case import Gateway, PostgresCase, arn_of, redrive_to  # noqa: E402
 from gateway_daemon import BIN  # noqa: E402
+from postgres import program  # noqa: E402
 
 
 class Serving(PostgresCase):
@@ -121,6 +122,18 @@ class Serving(PostgresCase):
                 b.signal(signal.SIGCONT)
             self.assertEqual(stale.result(), [])
         self.wait_for_owners(a, "aabb")
+
+    def test_a_dump_of_a_running_cluster_can_be_restored(self):
+        a = self.start("a", "--queue", "q")
+        a.send("q", "saved")
+        dump = subprocess.check_output(
+            [program("pg_dump"), "--schema=canopy", self.cluster.url(self.database)], text=True)
+        a.send("q", "later")
+        a.kill()
+        copy = self.new_database()
+        self.cluster.sql(dump, copy)
+        restored = self.start("b", arguments=self.cluster.storage_arguments(copy))
+        self.assertEqual(restored.take_all("q"), ["saved"])
 
     def test_a_damaged_log_is_reported(self):
         self.start("a").kill()
