@@ -40,9 +40,11 @@ void ShardLayouts::load(const QueueName& name, Reply done) {
           if (outcome) {
             ++first_turn_;
             Entry& entry =
-                entries_.try_emplace(name, Entry{{1, 1, first_turn_, first_turn_}, {}, {}})
+                entries_
+                    .try_emplace(
+                        name, Entry{{1, 1, Rotation(first_turn_), Rotation(first_turn_)}, {}, {}})
                     .first->second;
-            entry = {{write, read, entry.layout.next_send, entry.layout.next_receive},
+            entry = {{write, read, entry.layout.sends, entry.layout.receives},
                      read > 1 ? bytes : "",
                      net::mono_now()};
           }

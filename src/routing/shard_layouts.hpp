@@ -8,11 +8,33 @@
 
 namespace canopy::routing {
 
+// Takes shards in turn. Calls that arrive together stay together, and so share a frame and a
+// commit.
+class Rotation {
+ public:
+  explicit Rotation(std::uint64_t first = 0) : turn_(first) {}
+
+  std::uint64_t next(MonoTime now) {
+    constexpr unsigned run_max = 32;
+    constexpr Duration gap_max{50};
+    if (now - std::exchange(last_, now) > gap_max || ++run_ >= run_max) {
+      run_ = 0;
+      ++turn_;
+    }
+    return turn_;
+  }
+
+ private:
+  std::uint64_t turn_;
+  unsigned run_ = 0;
+  MonoTime last_;
+};
+
 struct ShardLayout {
   std::uint64_t write = 1;  // shards that take new messages
   std::uint64_t read = 1;
-  std::uint64_t next_send = 0;
-  std::uint64_t next_receive = 0;
+  Rotation sends;
+  Rotation receives;
 };
 
 class ShardLayouts {

@@ -120,16 +120,16 @@ struct Shards::Spreader {
   }
 
   void operator()(const queue::SendMessage& send) const {
-    to(is_fifo() ? shard_of(send.entry) : layout.next_send++ % layout.write);
+    to(is_fifo() ? shard_of(send.entry) : layout.sends.next(request->started) % layout.write);
   }
   void operator()(const queue::SendMessageBatch& batch) const {
     if (is_fifo()) return split<queue::SendMessageBatchResult>(batch);
-    to(layout.next_send++ % layout.write);
+    to(layout.sends.next(request->started) % layout.write);
   }
   void operator()(const queue::ReceiveMessage& receive) const {
     // A repeated attempt should find the shard that served it.
-    const std::uint64_t first =
-        receive.attempt_id ? queue::lane_of(*receive.attempt_id) : layout.next_receive++;
+    const std::uint64_t first = receive.attempt_id ? queue::lane_of(*receive.attempt_id)
+                                                   : layout.receives.next(request->started);
     shards.sweep(request, first % layout.read, layout.read, layout.read, reply);
   }
   void operator()(const queue::DeleteMessage& action) const { to(shard_of(action)); }
