@@ -80,7 +80,7 @@ void Forwarder::release_held() {
   if (held_.empty()) return;
   std::vector<Held> released = std::exchange(held_, {});
   // Who asks to be told of what comes is asked in before what has come is told on.
-  std::ranges::stable_partition(released, [](const Held& held) {
+  std::stable_partition(released.begin(), released.end(), [](const Held& held) {
     return std::holds_alternative<wire::GroupJoin>(*held.message.body);
   });
   for (Held& held : released) {
