@@ -30,8 +30,8 @@ class Row:
     tls_ratio_min: float = 0  # lower bound for throughput with TLS, as a multiple of plain links'
 
     def group_names(self) -> list[str]:
-        separator = "." if self.pattern else "-"
-        return [f"group{separator}{number}" for number in range(self.groups)]
+        stem = "group.busy" if self.pattern else "group"  # both have their root on the same daemon
+        return [f"{stem}-{number}" for number in range(self.groups)]
 
 
 ROWS = {row.name: row for row in [
