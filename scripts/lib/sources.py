@@ -8,9 +8,8 @@ import sys
 # The layers that implement the public interface and the daemon.
 NODE_LAYERS = ["runtime", "node", "routing", "service", "web", "control", "daemon"]
 
-# The layers of src/, in order: each may include only those before it. raft, cells and
-# placement are still to come.
-LAYERS = ["base", "wire", "pastry", "scribe", "pattern", "raft", "files", "store", "cells", "queue",
+# The layers of src/, in order: each may include only those before it.
+LAYERS = ["base", "wire", "pastry", "scribe", "pattern", "files", "store", "queue",
           "topic", "placement", "net", "postgres", "gateway", "webhook", *NODE_LAYERS, "sim"]
 
 # The subfolders of a layer, in order: each may include only those before it. The files directly in
