@@ -3,6 +3,8 @@
 
 import asyncio
 import json
+import signal
+import ssl
 import unittest
 
 from web_case import DEADLINE_S, TOKENS, WebCase, require, until
@@ -50,7 +52,7 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
     async def connect(self, peer, token="admin"):
         asyncio.get_running_loop().set_debug(False)
         return Client(await self.enterAsyncContext(websockets.connect(
-            f"ws://127.0.0.1:{peer.port}/v1/ws?access_token={TOKENS[token]}",
+            f"{peer.url.replace('http', 'ws')}/v1/ws?access_token={TOKENS[token]}", ssl=peer.tls,
             max_size=None, max_queue=1, ping_interval=None)))
 
     async def test_many_subscriptions_and_unsubscribe(self):
@@ -150,6 +152,22 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
             await client.socket.send(frame)
             self.assertIn(text, (await client.next())["message"])
         await client.ok("unsubscribe", subscription="g")
+
+    async def test_tls_and_a_revoked_token(self):
+        certificate, key = self.certificate(days=1)
+        tokens = self.folder / "revocable"
+        tokens.write_text(f"{TOKENS['admin']} admin\n")
+        peer = self.start("tls", "--http-certificate", certificate, "--http-key", key,
+                          "--http-token-file", tokens, tokens=False, ready=False)
+        peer.tls = ssl.create_default_context(cafile=certificate)
+        until(lambda: peer.call("/readyz")[0] == 200)
+        client = await self.connect(peer)
+        await client.ok("subscribe", group="g")
+        await client.send("publish", group="g", payload="x" * 500000)
+        self.assertEqual((await client.next())["payload"], "x" * 500000)
+        tokens.write_text("")
+        peer.process.send_signal(signal.SIGHUP)
+        self.assertEqual(await client.closed(), 1008)
 
     async def test_close_codes(self):
         peer = self.start("small", "--limit-http-request", "1KiB")

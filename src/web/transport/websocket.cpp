@@ -7,6 +7,8 @@
 #include <boost/beast/websocket/stream.hpp>
 #include <fmt/format.h>
 
+#include "web/transport/burst_executor.hpp"
+
 namespace canopy::web {
 namespace {
 
@@ -23,12 +25,12 @@ constexpr std::size_t read_step_bytes = std::size_t{64} << 10;
 // interleave with other frames.
 class BeastStream {
  public:
-  using executor_type = asio::any_io_executor;
+  using executor_type = BurstExecutor;
 
   explicit BeastStream(std::shared_ptr<Connection> connection)
       : connection_(std::move(connection)) {}
 
-  executor_type get_executor() noexcept { return connection_->executor(); }
+  executor_type get_executor() noexcept { return executor_; }
   Connection& connection() { return *connection_; }
 
   void wake() {
@@ -100,6 +102,7 @@ class BeastStream {
   }
 
   const std::shared_ptr<Connection> connection_;
+  const BurstExecutor executor_ = BurstExecutor::on(connection_->executor());
   std::function<void()> retry_;
 };
 
