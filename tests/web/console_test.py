@@ -7,6 +7,7 @@ import shutil
 import threading
 import unittest
 import urllib.parse
+import urllib.request
 
 from web_case import GATEWAY, MARKUP, SOURCE, TOKENS, WebCase, require, until
 
@@ -138,6 +139,19 @@ class Console(BrowserCase):
         self.press("Purge")
         self.see("was purged")
         self.assertEqual(bodies(), [])
+
+    def test_topics_and_their_subscriptions(self):
+        self.visit(self.a, "topics")
+        self.see("No topics")
+        self.a.sqs("CreateQueue", QueueName="inbox")
+        place = "us-east-1:000000000000"
+        for action in ("CreateTopic&Name=news", f"Subscribe&TopicArn=arn:aws:sns:{place}:news"
+                       f"&Protocol=sqs&Endpoint=arn:aws:sqs:{place}:inbox"):
+            form = f"Version=2010-03-31&Action={action}".encode()
+            urllib.request.urlopen(self.a.queues_url(), form).close()
+        self.press("news")
+        self.see("inboxsqsconfirmed", "#subscriptions")
+        self.assertNotIn("news", [queue["name"] for queue in self.a.ok("/v1/queues")["queues"]])
 
     def test_the_browser_example_works_only_from_a_listed_origin(self):
         files = functools.partial(http.server.SimpleHTTPRequestHandler,

@@ -95,6 +95,20 @@ class Access(WebCase):
             self.assertEqual(streams[revoked].next().get("error"), "denied")
             self.assertEqual(streams[1 - revoked].next().get("payload"), "after")
 
+    def test_a_pattern_skips_groups_that_only_the_daemon_may_join(self):
+        token, entry = self.group_token("hr")
+        self.a.canopy("create", "hr.pay", "--allow-join", "peer:b", "--allow-join", entry)
+        holder = self.events(self.b, "hr.*", f"?pattern&group_token={token}")
+        other = self.events(self.b, "hr.*", "?pattern")
+        self.assertEqual(self.b.call("/v1/groups/hr.pay/events?pattern")[0], 403)
+        self.a.publish("hr.pay", "secret")
+        self.assertEqual(holder.next()["payload"], "secret")
+        self.a.canopy("access", "hr.pay", "--deny-join", entry)
+        self.a.publish("hr.pay", "revoked", "?ack=members")
+        self.a.publish("hr.news", "public")
+        self.assertEqual([stream.next().get("payload") for stream in (holder, other)],
+                         ["public"] * 2)
+
     def test_reloading_tokens(self):
         path = self.folder / "reloaded"
         path.write_text(f"{TOKENS['admin']} admin\n")

@@ -2,7 +2,6 @@
 """Publishing, event streams and the read-only routes, through real daemons."""
 
 import base64
-import json
 import os
 import shutil
 import socket
@@ -94,6 +93,15 @@ class HttpApi(WebCase):
         self.assertEqual(self.a.publish("work", "job", "?to=one")["member"], "b")
         self.assertEqual(worker.next()["payload"], "job")
 
+    def test_patterns(self):
+        one, many = [self.events(self.b, name, "?pattern=true") for name in ("shop.*", "shop.>")]
+        for group in ("shop.eu.paid", "shop.us"):
+            self.a.publish(group, "x")
+            self.assertEqual(many.next()["group"], group)
+        self.assertEqual(one.next()["group"], "shop.us")
+        resumed = self.events(self.a, "shop.*", "?pattern", headers={"Last-Event-ID": one.last_id})
+        self.assertEqual(resumed.next(), {"event": "lost", "count": 0, "cause": "not_subscribed"})
+
     def test_a_group_without_subscribers(self):
         self.assert_refused(self.a.call("/v1/groups/nobody/messages", "x"), 404, "allow_empty")
         self.assertEqual(self.a.publish("nobody", "x", "?allow_empty=true"), {"discarded": True})
@@ -130,6 +138,8 @@ class HttpApi(WebCase):
             ("/messages", "x", 400, "group name"),
             ("n" * 256 + "/events", None, 400, "255"),
             ("g/events?after=x", None, 400, "Last-Event-ID"),
+            ("*.x/events?pattern", None, 400, "first segment"),
+            ("x.*/events?pattern&last", None, 400, "'last'"),
             ("g/batch", "{", 400, "line 1"),
             ("g/batch", "[" * 100000, 400, "too deep"),
             ("g/batch", "[]", 400, "object"),
@@ -152,7 +162,7 @@ class HttpApi(WebCase):
         pipelined = self.raw(f"GET {start}\r\nHEAD {start}\r\n" * 50)
         self.assertEqual((pipelined.count("200 OK"), pipelined.count('"ok"')), (100, 50))
         chunked = self.a.publish("none", iter([b"a", b"b"]), "?allow_empty")
-        self.assertEqual(json.dumps(chunked), '{"discarded": true}')
+        self.assertEqual(chunked, {"discarded": True})
 
     def test_the_stream_limit_and_shutdown(self):
         peer = self.start("small", "--limit-http-streams", "1")

@@ -70,6 +70,13 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         self.assertEqual(await reader.closed(), 1000)
         until(lambda: self.b.ok("/v1/status")["subscriptions"] == 0)
 
+    async def test_a_pattern(self):
+        client = await self.connect(self.b)
+        await client.ok("subscribe", group="shop.>", pattern=True)
+        await client.send("publish", group="shop.eu.paid", payload="x")
+        event = await client.next()
+        self.assertEqual((event["subscription"], event["group"]), ("shop.>", "shop.eu.paid"))
+
     async def test_binary_payloads_in_fragments(self):
         client = await self.connect(self.a)
         await client.ok("subscribe", group="b", binary=True)

@@ -25,18 +25,12 @@ bool GroupAccess::allows(const AccessList& list, GroupRight right, const std::st
          (right == GroupRight::inspect && (lists_token(list.publish) || lists_token(list.manage)));
 }
 
-std::optional<bool> GroupAccess::recent_decision(const GroupName& group, GroupRight right,
-                                                 const std::string& token) {
-  const auto found = entries_.find(group);
-  if (found == entries_.end() || net::mono_now() >= found->second.expires) return std::nullopt;
-  return allows(found->second.list, right, token);
-}
-
 void GroupAccess::check(const GroupName& group, GroupRight right, const std::string& token,
                         Freshness freshness, Handler done) {
-  if (freshness == Freshness::recent && recent_decision(group, right, token).value_or(false))
-    return done({});
   Entry& entry = entries_[group];
+  if (freshness == Freshness::recent && net::mono_now() < entry.expires &&
+      allows(entry.list, right, token))
+    return done({});
   auto& checks =
       entry.fetching && freshness == Freshness::current ? entry.next_lookup : entry.this_lookup;
   checks.push_back({right, token, std::move(done)});

@@ -8,7 +8,6 @@
 
 #include <functional>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,10 +34,6 @@ class GroupAccess {
   // Completes with success, errc::denied or the error of the lookup, possibly within the call.
   void check(const GroupName& group, GroupRight right, const std::string& token,
              Freshness freshness, Handler done);
-
-  // The decision according to a recent list, if there is one.
-  std::optional<bool> recent_decision(const GroupName& group, GroupRight right,
-                                      const std::string& token);
 
   void expire(MonoTime now);
 

@@ -95,6 +95,7 @@ paths:
         - {name: Last-Event-ID, in: header, description: Resume here., schema: {type: string}}
         - {name: after, in: query, description: Same as Last-Event-ID., schema: {type: string}}
         - {name: flow, in: query, schema: {type: string, enum: [drop, auto, wait], default: drop}}
+        - {name: pattern, in: query, description: The name has wildcards., schema: {type: boolean}}
         - {name: last, in: query, description: Get the last message first., schema: {type: boolean}}
         - {name: presence, in: query, description: Get presence events., schema: {type: boolean}}
         - {name: anycast, in: query, description: Take `to=one` messages., schema: {type: boolean}}

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <canopy/pattern.hpp>
+
 #include "base/text.hpp"
 #include "web/pubsub/event_json.hpp"
 #include "wire/content.hpp"
@@ -117,7 +119,7 @@ RequestOptions read_request_options(Fields& fields) {
   return options;
 }
 
-JoinOptions read_join_options(Fields& fields, const Client& client) {
+JoinOptions read_join_options(const GroupName& group, Fields& fields, const Client& client) {
   constexpr FlowPolicy policies[] = {FlowPolicy::drop, FlowPolicy::automatic, FlowPolicy::wait};
   JoinOptions options;
   options.flow = policies[fields.choice("flow", {"drop", "auto", "wait"})];
@@ -134,6 +136,13 @@ JoinOptions read_join_options(Fields& fields, const Client& client) {
     options.resume_after = parse_position(*after);
     if (!options.resume_after)
       fields.refuse("after", "or Last-Event-ID must be EPOCH-POSITION, such as 17-42");
+  }
+  if (fields.flag("pattern")) {
+    if (const std::string_view problem = pattern_error(group.name); !problem.empty())
+      fields.refuse("pattern", fmt::format("is invalid: {}", problem));
+    if (options.last || options.presence || options.accept_anycast)
+      fields.refuse("pattern", "cannot be combined with 'last', 'presence' or 'anycast'");
+    options.pattern = looks_like_pattern(group.name);
   }
   return options;
 }

@@ -45,6 +45,7 @@ std::vector<Content> read_batch(json::value& messages, std::size_t payload_bytes
 // Reads everything but the messages.
 PublishCommand read_publish(std::string_view group, Fields& fields);
 RequestOptions read_request_options(Fields& fields);
-JoinOptions read_join_options(Fields& fields, const Client& client);
+// JoinOptions::pattern is set only if the name has a wildcard.
+JoinOptions read_join_options(const GroupName& group, Fields& fields, const Client& client);
 
 }  // namespace canopy::web

@@ -13,9 +13,13 @@ Feed::Feed(Hub& hub, std::shared_ptr<Connection> connection, GroupName group, Jo
       options_(std::move(options)) {
   options_.queue_bytes_max = subscriber_queue_bytes_max;
   if (options_.name.empty()) options_.name = "HTTP client " + connection_->client_address();
+  if (!options_.pattern) return;
+  options_.token_only = true;
+  resumes_pattern_ = std::exchange(options_.resume_after, std::nullopt).has_value();
 }
 
 void Feed::start() {
+  if (options_.pattern) return join();  // the node checks the token for each matching group
   hub_.access.check(group_, GroupRight::join, options_.token, Freshness::current,
                     while_alive([this](error_code error) { error ? end(error) : join(); }));
 }
@@ -30,6 +34,7 @@ void Feed::joined(error_code error, Subscription subscription) {
   if (error) return end(error);
   subscription_ = std::move(subscription);
   if (!std::exchange(started_, true)) on_started({});
+  if (resumes_pattern_) on_notice(Lost{0, true, LossCause::not_subscribed});
   pump();
 }
 

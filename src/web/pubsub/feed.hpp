@@ -65,6 +65,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   Subscription subscription_;
   Fifo<State::Delivery> taken_;
   std::uint64_t checked_version_ = 0;
+  bool resumes_pattern_ = false;
   bool started_ = false;
   bool check_failed_ = false;
 };

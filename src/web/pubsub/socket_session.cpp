@@ -103,10 +103,12 @@ class SocketSession final : public Protocol, public std::enable_shared_from_this
     const GroupName group = read_group_name(name);
     const std::string id = fields.text("subscription").value_or(name);
     const bool binary = fields.flag("binary");
-    JoinOptions options = read_join_options(fields, client_);
+    JoinOptions options = read_join_options(group, fields, client_);
     options.shared_room = room_;
     options.requests = fields.number("requests", 0, socket_requests_max).value_or(0);
     if (options.requests != 0) client_.require(Rights::publish);
+    if (options.requests != 0 && options.pattern)
+      fields.refuse("pattern", "cannot be combined with 'requests'");
     fields.refuse_unknown();
     if (id != name && !is_valid_name(id))
       fields.refuse("subscription", "must be 1 to 255 bytes of printable text");

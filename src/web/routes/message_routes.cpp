@@ -61,10 +61,11 @@ void post_request(Exchange& exchange) {
 void get_events(Exchange& exchange) {
   exchange.accept_group_token();
   exchange.accept_header("last-event-id", "after");
-  JoinOptions options = read_join_options(exchange.query, exchange.client);
+  GroupName group = read_group_name(exchange.name);
+  JoinOptions options = read_join_options(group, exchange.query, exchange.client);
   exchange.query.refuse_unknown();
-  serve_event_stream(exchange.backend.hub, exchange.session, exchange.client,
-                     read_group_name(exchange.name), std::move(options));
+  serve_event_stream(exchange.backend.hub, exchange.session, exchange.client, std::move(group),
+                     std::move(options));
 }
 
 void get_websocket(Exchange& exchange) {
