@@ -10,6 +10,7 @@ import urllib.parse
 import urllib.request
 
 from web_case import GATEWAY, MARKUP, SOURCE, TOKENS, WebCase, require, until
+from postgres import Cluster
 
 webdriver = require("selenium.webdriver")
 Keys = webdriver.Keys
@@ -152,6 +153,23 @@ class Console(BrowserCase):
         self.press("news")
         self.see("inboxsqsconfirmed", "#subscriptions")
         self.assertNotIn("news", [queue["name"] for queue in self.a.ok("/v1/queues")["queues"]])
+
+    def test_storage_on_postgresql(self):
+        cluster = self.enterContext(Cluster())
+        peer = self.start("owner", *GATEWAY, *cluster.storage_arguments("canopy"),
+                          "--storage-partitions", "2")
+        self.addCleanup(peer.kill)
+        job = peer.ok("/v1/storage/weight", {"pool": "default", "weight": 73})["job"]
+        until(lambda: peer.ok("/v1/storage/job", {"job": job})["finished"])
+        self.visit(peer, "storage")
+        self.see("–available73", "#pools")
+        self.see("default1owner–available", "#partitions")
+        peer.sqs("CreateQueue", QueueName="placed")
+        self.press("Queues")
+        self.press("placed")
+        self.see("owner–available", "#placement")
+        self.assertEqual(peer.metrics()["canopy_storage_partitions_unavailable"], 0)
+        self.assertEqual(peer.call("/v1/placement?queue=missing")[0], 404)
 
     def test_the_browser_example_works_only_from_a_listed_origin(self):
         files = functools.partial(http.server.SimpleHTTPRequestHandler,

@@ -58,6 +58,11 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "The queue store of {{ $labels.instance }} is failing."}
+      - alert: CanopyPartitionsUnavailable
+        expr: canopy_storage_partitions_unavailable > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} cannot reach {{ $value }} partitions."}
       - alert: CanopyDiskAlmostFull
         expr: canopy_store_disk_available_bytes / canopy_store_disk_size_bytes < 0.1
         for: 5m
