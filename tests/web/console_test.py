@@ -152,7 +152,7 @@ class Console(BrowserCase):
             urllib.request.urlopen(self.a.queues_url(), form).close()
         self.press("news")
         self.see("inboxsqsconfirmed", "#subscriptions")
-        self.assertNotIn("news", [queue["name"] for queue in self.a.ok("/v1/queues")["queues"]])
+        self.assertNotIn("news", str(self.a.ok("/v1/queues")))
 
     def test_storage_on_postgresql(self):
         cluster = self.enterContext(Cluster())

@@ -70,6 +70,17 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         self.assertEqual(await reader.closed(), 1000)
         until(lambda: self.b.ok("/v1/status")["subscriptions"] == 0)
 
+    async def test_a_batch_reaches_each_subscriber_in_its_own_form(self):
+        forms = [("s", False), ("s", False), ("t", False), ("s", True)]
+        clients = [await self.connect(self.b) for _ in forms]
+        for client, (name, binary) in zip(clients, forms):
+            await client.ok("subscribe", group="forms", subscription=name, binary=binary)
+        self.a.ok("/v1/groups/forms/batch", {"messages": [{"payload": str(i)} for i in range(500)]})
+        for client, (name, binary) in zip(clients, forms):
+            events = [await client.next() for _ in range(500)]
+            self.assertEqual([(event["subscription"], event["payload"]) for event in events],
+                             [(name, b"%d" % i if binary else str(i)) for i in range(500)])
+
     async def test_a_pattern(self):
         client = await self.connect(self.b)
         await client.ok("subscribe", group="shop.>", pattern=True)

@@ -57,11 +57,19 @@ std::vector<QueueSummary> with_shards_summed(const std::vector<QueueSummary>& so
 
 Outcome survey_queues(State& state) {
   const std::string first = keys::of(keys::name);
-  const auto cursor = state.reader.range(first, keys::after(first));
+  auto cursor = state.reader.range(first, keys::after(first));
   // One queue more than the limit tells the reader that the survey is incomplete.
   std::vector<Queue*> queues;
-  for (; cursor->valid() && queues.size() <= survey_queues_max; cursor->next())
+  while (cursor->valid() && queues.size() <= survey_queues_max) {
+    if (const QueueName name = keys::queue_name_of(cursor->key()); is_hidden(name)) {
+      // Skips the whole region, which holds the queues behind topics.
+      cursor = state.reader.range(keys::after(keys::of_name_prefix(name.account, name.region, "")),
+                                  keys::after(first));
+      continue;
+    }
     if (Queue* queue = state.find(ByteReader(cursor->value()).u64())) queues.push_back(queue);
+    cursor->next();
+  }
   check(*cursor);
 
   ByteWriter out;

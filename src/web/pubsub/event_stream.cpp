@@ -43,7 +43,7 @@ class EventStream final : public Feed, public Protocol {
     StreamPosition position = subscription().position();
     const std::uint64_t step = position.sequence >= count ? 1 : 0;  // 0 if it is unknown
     position.sequence -= step * count;
-    for (const Payload& fields : *encoded) {
+    for (const Payload& fields : encoded->messages) {
       position.sequence += step;
       write_event("id: " + format_position(position) + "\ndata: {", fields);
     }

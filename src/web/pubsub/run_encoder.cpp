@@ -11,7 +11,7 @@ constexpr std::size_t usual_envelope_bytes = 160;
 
 std::size_t cached_bytes(const EncodedRun& run) {
   std::size_t bytes = 512;  // the key and the bookkeeping
-  for (const Payload& message : run) bytes += sizeof message + message.size();
+  for (const Payload& message : run.messages) bytes += sizeof message + message.size();
   return bytes;
 }
 
@@ -57,9 +57,11 @@ std::shared_ptr<const EncodedRun> RunEncoder::encode_now(Message run, std::uint3
     if (binary) text->append("\n").append(message.payload.view());
     offsets.push_back(text->size());
   }
-  const auto encoded = std::make_shared<EncodedRun>(count);
+  const auto encoded = std::make_shared<EncodedRun>();
+  encoded->messages.resize(count);
   for (std::size_t i = 0; i < count; ++i)
-    (*encoded)[i] = {text, std::string_view(*text).substr(offsets[i], offsets[i + 1] - offsets[i])};
+    encoded->messages[i] = {
+        text, std::string_view(*text).substr(offsets[i], offsets[i + 1] - offsets[i])};
   return encoded;
 }
 

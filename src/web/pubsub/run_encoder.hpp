@@ -15,9 +15,13 @@
 
 namespace canopy::web {
 
-// The result of append_message_fields() for each message. In the binary form, a line feed and the
-// raw payload follow it.
-using EncodedRun = std::vector<Payload>;
+struct EncodedRun {
+  // The result of append_message_fields() for each message. In the binary form, a line feed and
+  // the raw payload follow it.
+  std::vector<Payload> messages;
+  // The run's WebSocket frames by subscription name, while some connection still has to send them.
+  mutable std::map<std::string, std::weak_ptr<const std::string>> frames;
+};
 
 class RunEncoder {
  public:

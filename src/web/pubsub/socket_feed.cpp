@@ -12,7 +12,7 @@ namespace canopy::web {
 
 void write_json_frame(Connection& connection, const json::object& object) {
   const std::string text = json::serialize(object);
-  write_frame_header(connection, Opcode::text, text.size());
+  connection.write(frame_header(Opcode::text, text.size()));
   connection.write(text);
 }
 
@@ -44,12 +44,31 @@ void SocketFeed::cancel() {
 void SocketFeed::on_messages(const Message& run, std::uint32_t count) {
   if (run.request) requests_[format_id(run.id)] = *run.request;
   const auto encoded = hub().encoder.encode(run, count, setup_.binary);
-  const Opcode opcode = setup_.binary ? Opcode::binary : Opcode::text;
-  for (const Payload& fields : *encoded) {
-    write_frame_header(connection(), opcode, opening_.size() + fields.size());
-    connection().write(opening_);
-    connection().write(fields);
-  }
+  if (count > 1) return connection().write(frames_of(*encoded));
+  // A single message may be large, so it is shared whatever the subscription's name.
+  const Payload& fields = encoded->messages.front();
+  connection().write(frame_header(opcode(), opening_.size() + fields.size()));
+  connection().write(opening_);
+  connection().write(fields);
+}
+
+// Subscriptions with the same name, which is the default, send the same bytes.
+Payload SocketFeed::frames_of(const EncodedRun& run) const {
+  constexpr std::size_t shared_names_max = 4;
+  constexpr std::size_t header_bytes_max = 10;
+  if (const auto found = run.frames.find(setup_.id); found != run.frames.end())
+    if (const auto shared = found->second.lock()) return {shared, *shared};
+  std::size_t size = 0;
+  for (const Payload& fields : run.messages)
+    size += header_bytes_max + opening_.size() + fields.size();
+  const auto frames = std::make_shared<std::string>();
+  frames->reserve(size);
+  for (const Payload& fields : run.messages)
+    frames->append(frame_header(opcode(), opening_.size() + fields.size()))
+        .append(opening_)
+        .append(fields.view());
+  if (run.frames.size() < shared_names_max) run.frames[setup_.id] = frames;
+  return {frames, *frames};
 }
 
 void SocketFeed::on_notice(const Event& event) {

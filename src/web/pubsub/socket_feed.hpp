@@ -8,6 +8,7 @@
 
 #include "web/pubsub/commands.hpp"
 #include "web/pubsub/feed.hpp"
+#include "web/transport/websocket.hpp"
 
 namespace canopy::web {
 
@@ -35,6 +36,9 @@ class SocketFeed final : public Feed {
   void on_started(error_code error) override;
   void on_messages(const Message& run, std::uint32_t count) override;
   void on_notice(const Event& event) override;
+
+  Opcode opcode() const noexcept { return setup_.binary ? Opcode::binary : Opcode::text; }
+  Payload frames_of(const EncodedRun& run) const;
 
   Setup setup_;
   std::string opening_;                          // the start of each message's JSON

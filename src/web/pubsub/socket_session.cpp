@@ -52,7 +52,7 @@ class SocketSession final : public Protocol, public std::enable_shared_from_this
       std::shared_ptr((next++)->second)->retry();
     if (now < next_ping_) return;
     next_ping_ = now + heartbeat_interval;
-    write_frame_header(*connection_, Opcode::ping, 0);
+    connection_->write(frame_header(Opcode::ping, 0));
   }
 
   void on_shutdown() override {

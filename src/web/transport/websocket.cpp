@@ -156,7 +156,7 @@ class BeastReader final : public WebSocketReader, public std::enable_shared_from
 
 }  // namespace
 
-void write_frame_header(Connection& connection, Opcode opcode, std::size_t size) {
+std::string frame_header(Opcode opcode, std::size_t size) {
   char header[10] = {static_cast<char>(final_frame_bit | static_cast<unsigned>(opcode)),
                      static_cast<char>(size)};
   std::size_t length = 2;
@@ -166,15 +166,14 @@ void write_frame_header(Connection& connection, Opcode opcode, std::size_t size)
     for (int shift = is_long ? 56 : 8; shift >= 0; shift -= 8)
       header[length++] = static_cast<char>(std::uint64_t{size} >> shift);
   }
-  connection.write(std::string_view(header, length));
+  return {header, length};
 }
 
 void close_websocket(Connection& connection, CloseCode code, std::string_view reason) {
   const auto number = static_cast<unsigned>(code);
   std::string body{static_cast<char>(number >> 8), static_cast<char>(number)};
   body += reason;
-  write_frame_header(connection, Opcode::close, body.size());
-  connection.write(body);
+  connection.write(frame_header(Opcode::close, body.size()) + body);
   connection.finish();
 }
 

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "gateway/http_request.hpp"
@@ -18,8 +19,8 @@ namespace canopy::web {
 enum class Opcode : std::uint8_t { text = 1, binary = 2, close = 8, ping = 9 };
 enum class CloseCode : std::uint16_t { going_away = 1001, policy = 1008, too_large = 1009 };
 
-// The caller must write the frame's `size` bytes next.
-void write_frame_header(Connection& connection, Opcode opcode, std::size_t size);
+// Precedes an unfragmented frame of `size` bytes.
+std::string frame_header(Opcode opcode, std::size_t size);
 
 // Sends a close frame and finishes the connection. The reason has at most 123 bytes.
 void close_websocket(Connection& connection, CloseCode code, std::string_view reason);
