@@ -47,6 +47,7 @@ class Client:
 
     def __init__(self, url: str) -> None:
         self.url = url
+        self.queue_urls: dict[str, str] = {}
         self.http = http.client.HTTPConnection(url.removeprefix("http://"), timeout=TIMEOUT_S)
 
     def close(self) -> None:
@@ -74,7 +75,7 @@ class Client:
         return {element.tag.rpartition("}")[2]: element.text or "" for element in root.iter()}
 
     def sqs(self, action: str, queue: str, **members: Any) -> Any:
-        members["QueueUrl"] = f"{self.url}/000000000000/{queue}"
+        members["QueueUrl"] = self.queue_urls.get(queue, f"/000000000000/{queue}")
         return json.loads(self.post(json.dumps(members).encode(), action) or b"{}")
 
     def create_topic(self, name: str) -> str:
@@ -83,8 +84,9 @@ class Client:
                         Attributes=attributes if name.endswith(".fifo") else {})["TopicArn"]
 
     def create_queue(self, name: str) -> None:
-        self.sqs("CreateQueue", name, QueueName=name,
-                 Attributes={"FifoQueue": "true"} if name.endswith(".fifo") else {})
+        attributes = {"FifoQueue": "true"} if name.endswith(".fifo") else {}
+        created = self.sqs("CreateQueue", name, QueueName=name, Attributes=attributes)
+        self.queue_urls[name] = created["QueueUrl"]
 
     def subscribe_new_queue(self, topic: str, name: str, raw: bool) -> None:
         self.create_queue(name)

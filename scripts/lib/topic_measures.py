@@ -9,7 +9,7 @@ import tempfile
 import threading
 import time
 from argparse import Namespace
-from typing import Any, Iterator
+from typing import Any, Callable, Iterator
 
 from local_ring import Failure
 from sns_client import TIMEOUT_S, Client, form_of
@@ -19,6 +19,7 @@ from sqs_servers import Server, run_bench, start_canopy, start_fauxqs
 Figures = Iterator[tuple[str, float]]
 SIZE = 100
 QUEUES = 100
+CONNECTIONS = 16
 
 
 @contextlib.contextmanager
@@ -35,9 +36,23 @@ def serving(options: Namespace, fauxqs: bool = False) -> Iterator[Server]:
             server.process.wait()
 
 
+def in_parallel(url: str, count: int, call: Callable[[Client, int], object]) -> None:
+    """Spreads call(client, 0) to call(client, count - 1) over several connections."""
+    def work(first: int) -> None:
+        with contextlib.closing(Client(url)) as client:
+            for number in range(first, count, CONNECTIONS):
+                call(client, number)
+
+    with concurrent.futures.ThreadPoolExecutor(CONNECTIONS) as pool:
+        list(pool.map(work, range(CONNECTIONS)))
+
+
 def topic_with_queues(client: Client, count: int, raw: bool) -> str:
+    """`client` subscribes the last queues, in order."""
     topic = client.create_topic("queues")
-    for number in range(count):
+    in_parallel(client.url, count - QUEUES,
+                lambda own, number: own.subscribe_new_queue(topic, f"q{number}", raw))
+    for number in range(count - QUEUES, count):
         client.subscribe_new_queue(topic, f"q{number}", raw)
     client.sns("Publish", TopicArn=topic, Message="creates the signing key")
     client.take(f"q{count - 1}", wait_s=20)
@@ -77,24 +92,17 @@ def sends(options: Namespace, server: Server, *more: Any) -> Any:
 
 def deliveries_per_second(options: Namespace, raw: bool, fauxqs: bool) -> tuple[float, int]:
     """Also returns the size of a delivered message."""
-    publishers = 8
     with serving(options, fauxqs) as server:
         client = Client(server.url)
         topic = topic_with_queues(client, QUEUES, raw)
-        batches = max(1, int(options.seconds * (10 if fauxqs else 25)))
-
-        def publish(_: int) -> None:
-            with contextlib.closing(Client(server.url)) as own:
-                for batch in [batch_of_ten(topic)] * batches:
-                    own.post(batch)
-
+        batches = max(1, int(options.seconds * (40 if fauxqs else 250)))
+        batch = batch_of_ten(topic)
         start = time.monotonic()
-        with concurrent.futures.ThreadPoolExecutor(publishers) as pool:
-            list(pool.map(publish, range(publishers)))
+        in_parallel(server.url, batches, lambda own, _: own.post(batch))
         if not fauxqs:  # which delivers before it responds
             wait_for_fan_out(client, topic)
         seconds = time.monotonic() - start
-        messages = publishers * batches * 10
+        messages = batches * 10
         if min(length(client, f"q{number}") for number in range(QUEUES)) < messages:
             raise Failure(f"{server.name} has not delivered every message")
         return messages * QUEUES / seconds, len(client.take(f"q{QUEUES - 1}")[0]["Body"])
@@ -105,10 +113,11 @@ def throughput(options: Namespace) -> Figures:
         rate, size = deliveries_per_second(options, raw, fauxqs=False)
         yield f"{name}_bytes", size
         yield f"{name}_deliveries_per_second", round(rate)
-        with serving(options) as server:
-            direct = sends(options, server, "--batch", 10, "--size", size, "--queues", QUEUES,
-                           "--connections", QUEUES)
-        yield f"{name}_ratio_to_send_message_batch", rate / direct["messages_per_second"]
+        for queues, connections in ((1, 64), (QUEUES, 2 * QUEUES)):
+            with serving(options) as server:
+                direct = sends(options, server, "--batch", 10, "--size", size, "--queues", queues,
+                               "--connections", connections)
+            yield f"{name}_ratio_to_batches_into_{queues}", rate / direct["messages_per_second"]
         if options.fauxqs:
             yield f"{name}_ratio_to_fauxqs", rate / deliveries_per_second(options, raw, True)[0]
 
