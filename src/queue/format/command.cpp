@@ -24,8 +24,14 @@ void fields(auto& f, command::CreateQueue& c) {
 }
 void fields(auto& f, command::DeleteQueue& c) { f(c.queue); }
 void fields(auto& f, command::SetAttributes& c) { f(c.queue, c.changes); }
-void fields(auto& f, command::SetTags& c) { f(c.queue, c.set, c.removed); }
-void fields(auto& f, command::AddPermission& c) { f(c.queue, c.label, c.accounts, c.actions); }
+void fields(auto& f, command::SetTags& c) {
+  f(c.queue, c.set, c.removed);
+  f.added(c.tags_max);
+}
+void fields(auto& f, command::AddPermission& c) {
+  f(c.queue, c.label, c.accounts, c.actions);
+  f.added(c.limits);
+}
 void fields(auto& f, command::RemovePermission& c) { f(c.queue, c.label); }
 void fields(auto& f, command::Purge& c) { f(c.queue); }
 void fields(auto& f, command::Send& c) { f(c.queue, c.messages); }
@@ -58,6 +64,7 @@ void fields(auto& f, command::SendMulticasts& c) {
 
 void fields(auto& f, command::WriteRecords& c) { f(c.queue, c.changes); }
 void fields(auto& f, RecordChange& c) { f(c.key, c.value, c.end); }
+void fields(auto& f, command::PolicyLimits& l) { f(l.bytes_max, l.statements_max); }
 void fields(auto& f, StreamPosition& p) { f(p.epoch, p.sequence); }
 void fields(auto& f, QueueName& n) { f(n.region, n.account, n.name); }
 void fields(auto& f, Position& p) { f(p.lane, p.time, p.sequence); }
@@ -86,6 +93,10 @@ class Encoder {
   void operator()(auto&... values) { (write(values), ...); }
   void added(auto& value) { write(value); }
   void added(bool& value) {
+    if (value) write(value);
+  }
+  template <typename T>
+  void added(std::optional<T>& value) {
     if (value) write(value);
   }
   void added(StreamPosition& value) {

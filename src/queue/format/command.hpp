@@ -52,6 +52,15 @@ struct SetTags {
   QueueNumber queue = 0;
   Tags set;
   std::vector<std::string> removed;
+  std::optional<std::uint64_t> tags_max = {};  // see PolicyLimits
+};
+
+// Earlier commands can change a queue between prepare and apply, so apply checks the limits again.
+// The command carries them because a replay under other settings must have the same outcome.
+// Commands written by 0.1.0 have none and are not checked.
+struct PolicyLimits {
+  std::uint64_t bytes_max = 0;
+  std::uint64_t statements_max = 0;
 };
 
 struct AddPermission {
@@ -59,6 +68,7 @@ struct AddPermission {
   std::string label;
   std::vector<AccountId> accounts;
   std::vector<std::string> actions;
+  std::optional<PolicyLimits> limits = {};
 };
 
 struct RemovePermission {

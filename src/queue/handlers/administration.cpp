@@ -28,6 +28,28 @@ Error name_exists(const std::string& attribute) {
       "A queue already exists with the same name and a different value for attribute " + attribute};
 }
 
+Error too_many_tags(const std::string& queue) {
+  return invalid_parameter("Too many tags added for queue " + queue + ".");
+}
+
+std::size_t tag_count_after(const Tags& present, const Tags& added) {
+  std::size_t total = present.size();
+  for (const auto& [key, value] : added) total += present.contains(key) ? 0 : 1;
+  return total;
+}
+
+// `grown` is the policy with the new statement, or nothing if its label is taken.
+std::optional<Error> check_policy_growth(std::string_view policy,
+                                         const std::optional<std::string>& grown,
+                                         const command::PolicyLimits& limits) {
+  if (statement_count(policy) >= limits.statements_max) {
+    return Error{ErrorCode::over_limit,
+                 fmt::format("{} Statements were found, maximum allowed is {}.",
+                             limits.statements_max + 1, limits.statements_max)};
+  }
+  return grown ? check_policy_size(*grown, limits.bytes_max) : std::nullopt;
+}
+
 // An action that others than the queue's owner may be allowed.
 std::optional<Error> check_permitted(const std::string& action) {
   constexpr std::string_view allowed[] = {
@@ -153,7 +175,7 @@ std::optional<Error> Administration::check_tags(const Tags& tags, std::size_t to
                                                 const std::string& name) const {
   const Limits& limits = state_.config.limits;
   if (total > limits.tags_max) {
-    return invalid_parameter("Too many tags added for queue " + name + ".");
+    return too_many_tags(name);
   }
   for (const auto& [key, value] : tags) {
     if (key.empty() || !fits_characters(key, limits.tag_key_max) ||
@@ -450,14 +472,12 @@ Prepared Administration::prepare(TagQueue action, const Caller& caller) {
   const auto opened = state_.open(action.queue, caller, "TagQueue");
   if (!opened) return Outcome(opened.error());
   const Queue& queue = **opened;
-  std::size_t total = queue.definition.tags.size();
-  for (const auto& [key, value] : action.tags) {
-    total += queue.definition.tags.contains(key) ? 0 : 1;
-  }
+  const std::size_t total = tag_count_after(queue.definition.tags, action.tags);
   if (auto error = check_tags(action.tags, total, action.queue.name)) {
     return Outcome(std::move(*error));
   }
-  return state_.command(command::SetTags{queue.number(), std::move(action.tags), {}});
+  return state_.command(
+      command::SetTags{queue.number(), std::move(action.tags), {}, state_.config.limits.tags_max});
 }
 
 Prepared Administration::prepare(UntagQueue action, const Caller& caller) {
@@ -469,6 +489,9 @@ Prepared Administration::prepare(UntagQueue action, const Caller& caller) {
 Outcome Administration::apply(const Command&, const command::SetTags& set) {
   Queue* queue = state_.find(set.queue);
   if (queue == nullptr) return queue_does_not_exist();
+  if (set.tags_max && tag_count_after(queue->definition.tags, set.set) > *set.tags_max) {
+    return too_many_tags(queue->definition.name.name);
+  }
   for (const auto& [key, value] : set.set) queue->definition.tags[key] = value;
   for (const std::string& key : set.removed) queue->definition.tags.erase(key);
   state_.catalogue.store(*queue);
@@ -503,22 +526,18 @@ Prepared Administration::prepare(AddPermission action, const Caller& caller) {
                                      action.actions.size(), limits.permission_actions_max)});
   }
   const auto& attributes = (*opened)->definition.attributes;
-  const auto policy = attributes.find("Policy");
-  if (policy != attributes.end() &&
-      statement_count(policy->second) >= limits.permission_statements_max) {
-    return Outcome(
-        Error{ErrorCode::over_limit,
-              fmt::format("{} Statements were found, maximum allowed is {}.",
-                          limits.permission_statements_max + 1, limits.permission_statements_max)});
-  }
-  if (const auto grown =
-          with_permission(policy == attributes.end() ? "" : policy->second, arn_of(action.queue),
-                          action.label, action.accounts, action.actions)) {
-    if (auto error = check_policy_size(*grown, limits)) return Outcome(std::move(*error));
+  const auto found = attributes.find("Policy");
+  const std::string policy = found == attributes.end() ? "" : found->second;
+  const auto grown =
+      with_permission(policy, arn_of(action.queue), action.label, action.accounts, action.actions);
+  const command::PolicyLimits policy_limits{limits.policy_bytes_max,
+                                            limits.permission_statements_max};
+  if (auto error = check_policy_growth(policy, grown, policy_limits)) {
+    return Outcome(std::move(*error));
   }
   return state_.command(command::AddPermission{(*opened)->number(), std::move(action.label),
                                                std::move(action.accounts),
-                                               std::move(action.actions)});
+                                               std::move(action.actions), policy_limits});
 }
 
 Outcome Administration::apply(const Command& command, const command::AddPermission& add) {
@@ -527,6 +546,9 @@ Outcome Administration::apply(const Command& command, const command::AddPermissi
   Attributes attributes = queue->definition.attributes;
   auto policy = with_permission(attributes["Policy"], arn_of(queue->definition.name), add.label,
                                 add.accounts, add.actions);
+  if (add.limits) {
+    if (auto error = check_policy_growth(attributes["Policy"], policy, *add.limits)) return *error;
+  }
   if (!policy) {
     return invalid_parameter("Value " + add.label +
                              " for parameter Label is invalid. Reason: Already exists.");

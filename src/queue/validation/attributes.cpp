@@ -138,7 +138,7 @@ std::optional<Error> check_policy(const std::string& value, const Limits& limits
 }
 
 std::optional<Error> check_size(const Row& row, const std::string& value, const Limits& limits) {
-  if (row.kind == Kind::policy) return check_policy_size(value, limits);
+  if (row.kind == Kind::policy) return check_policy_size(value, limits.policy_bytes_max);
   const std::size_t max =
       row.name == "KmsMasterKeyId" ? limits.arn_bytes_max : limits.queue_attribute_bytes_max;
   if (value.size() <= max) return {};
@@ -226,12 +226,12 @@ std::optional<Error> check_attributes(const Attributes& given, bool fifo, bool c
   return check_encryption(given);
 }
 
-std::optional<Error> check_policy_size(std::string_view policy, const Limits& limits) {
-  if (policy.size() <= limits.policy_bytes_max) return {};
+std::optional<Error> check_policy_size(std::string_view policy, std::size_t bytes_max) {
+  if (policy.size() <= bytes_max) return {};
   return Error{ErrorCode::over_limit,
                fmt::format("Submitted policy is over max allowed size. The Policy has {} bytes, "
                            "and the limit is {} (--sqs-policy-size).",
-                           policy.size(), limits.policy_bytes_max)};
+                           policy.size(), bytes_max)};
 }
 
 Settings settings_of(const Attributes& set, bool fifo, const Limits& limits) {

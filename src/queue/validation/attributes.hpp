@@ -38,7 +38,7 @@ Attributes normalised(Attributes given);
 std::optional<Error> check_attributes(const Attributes& given, bool fifo, bool creating,
                                       const Limits& limits);
 
-std::optional<Error> check_policy_size(std::string_view policy, const Limits& limits);
+std::optional<Error> check_policy_size(std::string_view policy, std::size_t bytes_max);
 
 // From attributes that were checked.
 Settings settings_of(const Attributes& set, bool fifo, const Limits& limits);
