@@ -8,9 +8,27 @@
 #include "pastry/body_peers.hpp"
 
 namespace canopy::pastry {
+namespace {
+
+constexpr std::size_t hop_burst_min = 16;  // fewer waiting messages cannot overload a peer
+
+Duration burst_timeout(const Config& config) { return config.hop_patience / 5; }
+
+// A surplus acknowledgement shows that a message was resent although its hop was only slow. Each
+// copy is forwarded and resent in turn, so a burst would multiply until the ring breaks down.
+void back_off_burst(std::vector<HopAcks::Pending>& waiting, const Config& config) {
+  if (waiting.size() < hop_burst_min) return;
+  for (HopAcks::Pending& pending : waiting) {
+    pending.deadline = std::max(pending.deadline, pending.sent + burst_timeout(config));
+  }
+}
+
+}  // namespace
 
 Duration HopAcks::timeout(PeerRef to, unsigned tries) const {
   const Config& config = state_.config;
+  // An overloaded hop may send no acknowledgements at all.
+  if (tries > 1 && pending_.size() >= hop_burst_min) return burst_timeout(config);
   const Duration first =
       state_.proximity.tight_timeout(to, config.hop_ack_timeout_min, config.hop_ack_timeout_max);
   const unsigned doublings = std::min(tries - 1, 8U);
@@ -54,7 +72,10 @@ std::optional<Duration> HopAcks::acked(PeerRef from, std::uint32_t hop_id) {
   const auto at = std::find_if(pending_.begin(), pending_.end(), [&](const Pending& pending) {
     return pending.message.hop_id == hop_id && pending.to == from;
   });
-  if (at == pending_.end()) return std::nullopt;
+  if (at == pending_.end()) {
+    back_off_burst(pending_, state_.config);
+    return std::nullopt;
+  }
   std::optional<Duration> round_trip;
   if (at->tries == 1) round_trip = state_.now() - at->sent;
   room_.give_back(wire::size_estimate(*at->message.body));

@@ -99,6 +99,32 @@ TEST_F(HopAcksTest, AnotherWayStartsWithAShortTimeoutButIsNoNewMessage) {
   EXPECT_EQ(acks.take_overdue()[0].begun, begun);
 }
 
+TEST_F(HopAcksTest, ALateAckSlowsTheRetriesOfABurstOnly) {
+  state.proximity.sample(hop, 40ms, env.time);
+  state.proximity.sample(other, 40ms, env.time);
+  for (const auto& [count, timeout] : {std::pair{15U, 80ms}, std::pair{16U, 2000ms}}) {
+    const std::uint32_t first = add(hop);
+    while (acks.size() < count) add(hop);
+    env.time += 80ms;
+    for (HopAcks::Pending& pending : acks.take_overdue()) acks.add_elsewhere(other, pending);
+    acks.acked(hop, first);
+    env.time += timeout - 1ms;
+    EXPECT_TRUE(acks.take_overdue().empty());
+    acks.acked(hop, first + 1);  // does not extend the wait again
+    env.time += 1ms;
+    EXPECT_EQ(acks.take_overdue().size(), count);
+  }
+}
+
+TEST_F(HopAcksTest, OnlySixteenMessagesOfABurstAreRepeatedQuickly) {
+  for (int i = 0; i < 100; ++i) add(hop);
+  env.time += 500ms;
+  for (HopAcks::Pending& pending : acks.take_overdue()) acks.add_again(std::move(pending));
+  env.time += 500ms;
+  EXPECT_EQ(acks.take_overdue().size(), 16U);
+  EXPECT_EQ(acks.deadline(), env.time + 1500ms);
+}
+
 TEST_F(HopAcksTest, GivesBackAllThatAwaitsAPeer) {
   add(hop);
   add(other);
