@@ -32,8 +32,8 @@ using Microseconds = std::chrono::duration<double, std::micro>;
 
 constexpr std::size_t member_daemons = 8;  // the very first publishes
 constexpr std::size_t hop_daemons = 8;
-constexpr std::size_t all_daemons = member_daemons + hop_daemons;
 constexpr std::size_t publisher = 0;
+constexpr std::size_t forwarder = member_daemons;  // the first hop; its id is neither group's root
 constexpr unsigned bits_per_digit = 2;
 
 constexpr std::size_t load_rate = 160 / slowness;  // messages a second to each group
@@ -139,18 +139,21 @@ std::string sibling_of(const std::string& group) {
 class SlowMemberTest : public testing::Test {
  protected:
   SlowMemberTest()
-      : cluster_({"--digit-bits", "2", "--leaf-set", "4"}),
+      : cluster_({"--digit-bits", "2", "--leaf-set", "4", "--scribe-path-collapse=false"}),
         streams_{Stream(cluster_, "orders"), Stream(cluster_, sibling_of("orders"))} {}
 
+  // Round-trip times on the loopback are random, so zones shape the trees. Every second member
+  // shares a zone with the forwarder, meets it before any other hop and keeps routing through it.
   void grow() {
     for (const std::string& name :
          names_around(id_of_group("orders"), bits_per_digit, member_daemons, hop_daemons)) {
-      Daemon& daemon = cluster_.add(name);
-      if (cluster_.size() == 1) {
-        ASSERT_TRUE(daemon.up()) << cluster_.logs();
-      }
+      const std::size_t index = cluster_.size();
+      const bool near = index == forwarder || (index < member_daemons && index % 2 == 1);
+      Daemon& daemon = cluster_.add(name, {"--zone", near ? "near" : "far"});
+      ASSERT_TRUE(daemon.up() && cluster_.until(seconds(20) * slowness, [&] {
+        return daemon.active();
+      })) << cluster_.logs();
     }
-    for (std::size_t i = 0; i < cluster_.size(); ++i) ASSERT_TRUE(cluster_[i].up());
     ASSERT_TRUE(cluster_.becomes_one_ring(seconds(60) * slowness)) << cluster_.logs();
     cluster_[publisher].client().ask<control::Done>(
         control::create_request({streams_[ordered].name(), ""}, wire::GroupMode::ordered));
@@ -176,22 +179,6 @@ class SlowMemberTest : public testing::Test {
       if (std::ranges::all_of(streams_, childless)) return daemon;
     }
     return std::nullopt;
-  }
-
-  // A hop with members below it in the ordered group's tree, and no group's root.
-  std::optional<std::size_t> forwarder() {
-    std::optional<std::size_t> found;
-    cluster_.until(seconds(10) * slowness, [&] {
-      const auto nodes = cluster_[publisher].tree(streams_[ordered].name());
-      const auto others = cluster_[publisher].tree(streams_[best_effort].name());
-      for (std::size_t n = 1; n < nodes.size() && !found; ++n) {
-        const std::size_t daemon = daemon_named(nodes[n].peer().name());
-        if (daemon < member_daemons || daemon_named(others.at(0).peer().name()) == daemon) continue;
-        if (!below(daemon, nodes).empty()) found = daemon;
-      }
-      return found.has_value();
-    });
-    return found;
   }
 
   std::size_t daemon_named(const std::string& name) {
@@ -341,18 +328,19 @@ TEST_F(SlowMemberTest, ALeafThatIsStoppedHarmsNobody) {
 
 TEST_F(SlowMemberTest, AForwarderThatIsStoppedCostsThoseBelowItAPause) {
   ASSERT_NO_FATAL_FAILURE(grow());
-  const auto stopped = forwarder();
-  ASSERT_TRUE(stopped) << "the tree has no forwarder to stop";
-  ASSERT_NO_FATAL_FAILURE(join(*stopped));
+  for (const Stream& stream : streams_) {
+    ASSERT_NE(daemon_named(cluster_[publisher].tree(stream.name()).at(0).peer().name()), forwarder);
+  }
+  ASSERT_NO_FATAL_FAILURE(join(forwarder));
   load_for(before_time);
   std::array<std::set<std::size_t>, kinds> beneath;
-  std::set<std::size_t> affected{*stopped};
+  std::set<std::size_t> affected{forwarder};
   for (const Kind kind : {ordered, best_effort}) {
-    beneath[kind] = below(*stopped, cluster_[publisher].tree(streams_[kind].name()));
+    beneath[kind] = below(forwarder, cluster_[publisher].tree(streams_[kind].name()));
     affected.insert(beneath[kind].begin(), beneath[kind].end());
   }
-  ASSERT_FALSE(beneath[ordered].empty()) << "nobody is below it any more";
-  load_while_stopped(cluster_[*stopped].process());
+  ASSERT_FALSE(beneath[ordered].empty()) << "no member routes through the forwarder";
+  load_while_stopped(cluster_[forwarder].process());
   settle();
   std::cout << fmt::format("a forwarder of {} stopped: nobody's memory grew by more than {} KiB\n",
                            affected.size() - 1, growth_kib_);
@@ -363,12 +351,12 @@ TEST_F(SlowMemberTest, AForwarderThatIsStoppedCostsThoseBelowItAPause) {
                              stream.name(), beneath[kind].size(),
                              stream.p99_of(beneath[kind], 0, stopped_from_) / 1000,
                              stream.p99_of(beneath[kind], stopped_from_, stopped_until_) / 1000);
-    report(stream.told()[*stopped], kind);
+    report(stream.told()[forwarder], kind);
     for (const std::size_t member : members_) {
       SCOPED_TRACE(stream.name() + " at " + cluster_[member].name());
       const Told& told = stream.told()[member];
       expect_everything_told(told, stream.published(), kind);
-      if (!affected.contains(member) || (kind == ordered && member != *stopped)) {
+      if (!affected.contains(member) || (kind == ordered && member != forwarder)) {
         EXPECT_EQ(told.numbers.size(), stream.published());
       }
     }
