@@ -29,6 +29,17 @@ struct Trouble {
   std::atomic<bool> sync_fails = false;
   std::atomic<bool> holds_syncs = false;
   std::atomic<int> syncs = 0;
+  // Accessed with relaxed order, so that they hide no race from ThreadSanitizer.
+  std::atomic<bool> holds_refusals = false;
+  std::atomic<bool> refusal_held = false;
+
+  error_code refuse() {
+    while (holds_refusals.load(std::memory_order_relaxed)) {
+      refusal_held.store(true, std::memory_order_relaxed);
+      std::this_thread::yield();
+    }
+    return {ENOSPC, boost::system::system_category()};
+  }
 };
 
 class TroubledFile final : public File {
@@ -37,7 +48,7 @@ class TroubledFile final : public File {
       : file_(std::move(file)), trouble_(trouble) {}
 
   error_code write(std::uint64_t offset, std::span<const std::string_view> pieces) override {
-    if (trouble_.full) return {ENOSPC, boost::system::system_category()};
+    if (trouble_.full) return trouble_.refuse();
     return file_->write(offset, pieces);
   }
   error_code sync() override {
@@ -47,7 +58,7 @@ class TroubledFile final : public File {
     return file_->sync();
   }
   error_code allocate(std::uint64_t size) override {
-    if (trouble_.full) return {ENOSPC, boost::system::system_category()};
+    if (trouble_.full) return trouble_.refuse();
     return file_->allocate(size);
   }
   error_code truncate(std::uint64_t size) override { return file_->truncate(size); }
@@ -122,6 +133,12 @@ class SegmentedLogTest : public testing::Test {
     trouble_.holds_syncs = true;
     ASSERT_TRUE(submit("held"));
     while (trouble_.syncs == before) loop_.run_ready();
+  }
+  // Waits for a change that the log does not announce.
+  static bool poll_until(const auto& condition) {
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+    while (!condition() && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
+    return condition();
   }
   void release_syncs() {
     trouble_.holds_syncs = false;
@@ -285,6 +302,24 @@ TEST_F(SegmentedLogTest, CutsInTheBackground) {
   open();
   EXPECT_EQ(log_->last(), 5000u);
   EXPECT_EQ(replayed().size(), 5001 - log_->first());
+}
+
+// Under ThreadSanitizer this also checks that a retry reads the cut index under the lock.
+TEST_F(SegmentedLogTest, HonoursACutRequestedDuringARetryOnAFullDisk) {
+  open();
+  for (int i = 0; i < 7; ++i) ASSERT_TRUE(submit(std::string(300'000, 'x')));  // three per segment
+  ASSERT_TRUE(wait_for(7));
+  trouble_.full = true;
+  ASSERT_TRUE(submit("lost"));
+  ASSERT_TRUE(loop_.run_until([&] { return !told_.failures.empty(); }));
+  trouble_.holds_refusals = true;
+  EXPECT_TRUE(poll_until([&] { return trouble_.refusal_held.load(std::memory_order_relaxed); }));
+  log_->cut_before(5);
+  trouble_.holds_refusals = false;
+  EXPECT_TRUE(poll_until([&] { return log_->first() == 4; })) << log_->first();
+  trouble_.full = false;
+  open();
+  EXPECT_EQ(replayed().size(), 4u);
 }
 
 TEST_F(SegmentedLogTest, ASecondProcessIsRefused) {
