@@ -95,6 +95,12 @@ endfunction()
 # Tests need not run fast, and compile a quarter faster so.
 set(CANOPY_TEST_OPTIONS "$<$<CONFIG:Release>:-O1;-g0>" CACHE STRING "Compiler options for tests")
 
+# The time limit of a Python test file, in seconds. scripts/test configures before every run.
+set(CANOPY_SCRIPT_TIMEOUT 600)
+if(CANOPY_SANITIZE OR "$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
+  set(CANOPY_SCRIPT_TIMEOUT 1800)
+endif()
+
 # Tests in these folders depend on real clocks. scripts/test gives them priority over the others.
 set(CANOPY_REALTIME_FOLDERS store net gateway node service web daemon tools system compat)
 
@@ -156,7 +162,8 @@ function(canopy_tests folder)
       CANOPY_BUILD_DIR=${PROJECT_BINARY_DIR}
       CANOPY_SANITIZE=${CANOPY_SANITIZE})
     set_tests_properties(${folder}.${stem} PROPERTIES
-      TIMEOUT 600 RUN_SERIAL ${script_serial} SKIP_RETURN_CODE 77 LABELS ${label}
+      TIMEOUT ${CANOPY_SCRIPT_TIMEOUT} RUN_SERIAL ${script_serial} SKIP_RETURN_CODE 77
+      LABELS ${label}
       ENVIRONMENT "${environment}")
   endforeach()
 endfunction()

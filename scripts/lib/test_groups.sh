@@ -4,17 +4,27 @@
 # Tests labelled realtime-* mostly wait for timers and sockets. All others only compute, so they run
 # at a low priority and use the processor time that the first group leaves idle.
 
+# shellcheck source=scripts/lib/sanitizers.sh
+source "$(dirname "${BASH_SOURCE[0]}")/sanitizers.sh"
+
 # run_test_group BUILD NAME NICENESS CTEST_ARGUMENT...
 run_test_group() {
     local directory=$1/test-groups/$2 niceness=$3
+    local reports=$directory/sanitizer-reports report
     shift 3
+    rm -rf "$reports"
     # Two ctest processes cannot share a directory.
-    mkdir -p "$directory"
+    mkdir -p "$directory" "$reports"
     : >"$directory/ctest.log"
     echo 'subdirs("../..")' >"$directory/CTestTestfile.cmake"
-    nice -n "$niceness" ctest --test-dir "$directory" --output-on-failure --no-tests=ignore \
+    with_sanitizer_reports "$reports" \
+        nice -n "$niceness" ctest --test-dir "$directory" --output-on-failure --no-tests=ignore \
         --output-log "$directory/ctest.log" "$@" </dev/null ||
         echo "ctest exited with status $?" >>"$directory/ctest.log"
+    list_sanitizer_reports "$reports" | while read -r report; do
+        head -n 100 "$report"
+        echo "sanitizer report $report" >>"$directory/ctest.log"
+    done
 }
 
 # run_test_groups BUILD CTEST_ARGUMENT...
@@ -40,7 +50,8 @@ run_test_groups() {
     } 3>&1
 }
 
-# summarize_tests CTEST_LOG...: fails if a test failed, ctest itself failed, or there was no test.
+# summarize_tests CTEST_LOG...: fails if a test failed, ctest itself failed, a sanitizer found
+# something, or there was no test.
 summarize_tests() {
     awk '
         /^ *[0-9]+\/[0-9]+ +Test +#[0-9]+: / {
@@ -58,6 +69,7 @@ summarize_tests() {
             failed++
             print "FAILED: " $0 " (" FILENAME ")"
         }
+        /^sanitizer report / { failed++; print "FAILED: " $0 }
         END {
             none = passed + failed + skipped == 0
             if (none) print "no tests ran"

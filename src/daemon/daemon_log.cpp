@@ -84,6 +84,11 @@ DaemonLog::DaemonLog(LogLevel level) {
   spdlog::set_default_logger(std::move(logger));
 }
 
-DaemonLog::~DaemonLog() { spdlog::shutdown(); }
+DaemonLog::~DaemonLog() {
+  // Keeps the logger until its thread is joined. Otherwise only a reference count inside libspdlog
+  // orders its destruction, and ThreadSanitizer cannot see that.
+  const auto logger = spdlog::default_logger();
+  spdlog::shutdown();
+}
 
 }  // namespace canopy::node

@@ -88,6 +88,9 @@ rocksdb::Options options_for(const RocksOptions& wanted) {
   bound_memory(options, wanted);
   expect_deletes(options);
   options.max_background_jobs = 2;
+  // With a limit on open files, RocksDB opens at most 16 tables at start-up. Doing that in parallel
+  // makes ThreadSanitizer report a local static whose guard it cannot see.
+  options.max_file_opening_threads = 1;
   options.bytes_per_sync = 1 << 20;
   options.avoid_flush_during_shutdown = true;  // it would wait for a full disk
   options.avoid_unnecessary_blocking_io = true;

@@ -20,6 +20,7 @@ add_test(bad.compute false)
 add_test(bad.realtime sh -c "kill -KILL $$")
 add_test(bad.missing ./missing)
 add_test(interrupted sh -c "kill -KILL $PPID")
+add_test(unnoticed sh -c "./overflow 2>/dev/null || true")
 set_tests_properties(good.realtime bad.realtime PROPERTIES LABELS realtime)
 set_tests_properties(good.skipped PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(good.disabled PROPERTIES DISABLED ON)
@@ -32,7 +33,11 @@ class Summary(unittest.TestCase):
             build = pathlib.Path(folder) / "build"
             build.mkdir()
             (build / "CTestTestfile.cmake").write_text(TESTS, encoding="utf-8")
+            subprocess.run(["cc", "-fsanitize=undefined", "-xc", "-", "-o", build / "overflow"],
+                           input=b"int main(int n, char** v) { return n + 2147483647; }",
+                           check=True)
             for pattern, status, summary in (("good|bad", 1, "2 passed, 3 failed, 2 skipped"),
+                                             ("unnoticed", 1, "1 passed, 1 failed, 0 skipped"),
                                              ("good", 0, "2 passed, 0 failed, 2 skipped"),
                                              ("good.compute", 0, "1 passed, 0 failed, 0 skipped"),
                                              ("interrupted", 1, "0 passed, 1 failed, 0 skipped"),

@@ -18,7 +18,7 @@ namespace canopy::system_test {
 namespace {
 
 constexpr std::size_t few_groups = 10;
-constexpr std::size_t many_groups = 1000;
+constexpr std::size_t many_groups = sanitized ? 50 : 1000;
 constexpr std::size_t ring_size = 5;
 constexpr seconds calm_time{20};  // until no child is moved any more
 // Replicas are confirmed, and children report to parents, every 30 s.

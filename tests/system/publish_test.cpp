@@ -91,7 +91,7 @@ TEST(Publish, ReachesEveryMemberOnce) {
   for (std::size_t i = 0; i < cluster.size(); ++i) members.join(i);
   ASSERT_TRUE(
       cluster.until(seconds(10) * slowness, [&] { return members.joined() == cluster.size(); }));
-  constexpr std::size_t count = 500;
+  constexpr std::size_t count = sanitized ? 60 : 500;
   for (std::size_t n = 0; n < count; ++n)
     publish(cluster[n % cluster.size()], "news", std::to_string(n));
   EXPECT_TRUE(cluster.until(seconds(20) * slowness, [&] {
