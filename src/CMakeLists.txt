@@ -7,25 +7,27 @@ canopy_layer(base LIBS fmt::fmt OpenSSL::Crypto tomlplusplus::tomlplusplus)
 canopy_layer(wire DEPENDS base LIBS ${canopy_proto_lib})
 canopy_layer(pastry DEPENDS base wire)
 canopy_layer(scribe WITH pattern DEPENDS base wire pastry)
+canopy_layer(durable DEPENDS scribe)
 canopy_layer(files DEPENDS base)
 canopy_layer(store DEPENDS base files LIBS RocksDB::rocksdb ${CANOPY_LIBDEFLATE})
 canopy_layer(queue DEPENDS base store)
 canopy_layer(topic DEPENDS base queue)
+canopy_layer(journal DEPENDS durable queue)
 canopy_layer(net DEPENDS base wire LIBS spdlog::spdlog OpenSSL::SSL)
 canopy_layer(placement DEPENDS queue)
 canopy_layer(postgres DEPENDS placement net LIBS PostgreSQL::PostgreSQL)
 canopy_layer(gateway DEPENDS base queue topic net LIBS OpenSSL::SSL)
 canopy_layer(webhook DEPENDS base queue topic LIBS CURL::libcurl)
-canopy_layer(node WITH runtime DEPENDS base wire pastry scribe files net)
+canopy_layer(node WITH runtime DEPENDS base wire pastry scribe durable files net)
 canopy_layer(routing DEPENDS node postgres gateway)
-canopy_layer(service DEPENDS node queue gateway routing webhook)
+canopy_layer(service DEPENDS node queue gateway routing webhook journal)
 canopy_layer(web DEPENDS service LIBS ${CANOPY_LIBPROMETHEUS})
 canopy_layer(daemon WITH control DEPENDS service web)
 canopy_layer(sim DEPENDS base wire pastry scribe)
 
 # The canopy command needs these files, and would link all of the daemon with their unity unit.
 set_source_files_properties(control/control_path.cpp control/control_values.cpp pattern/syntax.cpp
-  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  node/convert/replay_text.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # For programs that embed Canopy: pub-sub alone, or with queues.
 add_library(canopy::node ALIAS canopy_node)
@@ -33,7 +35,8 @@ add_library(canopy::canopy ALIAS canopy_service)
 
 target_precompile_headers(canopy_base PRIVATE ${CANOPY_STD_HEADERS})
 canopy_reuse_precompiled(canopy_base canopy_wire canopy_pastry canopy_scribe canopy_store
-  canopy_files canopy_queue canopy_placement canopy_postgres canopy_topic canopy_webhook canopy_sim)
+  canopy_files canopy_queue canopy_placement canopy_postgres canopy_topic canopy_webhook canopy_sim
+  canopy_durable canopy_journal)
 target_precompile_headers(canopy_net PRIVATE ${CANOPY_ASIO_HEADERS})
 canopy_reuse_precompiled(canopy_net canopy_gateway canopy_node canopy_service canopy_daemon)
 

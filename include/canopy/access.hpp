@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include <canopy/durable.hpp>
 #include <canopy/flow.hpp>
 #include <canopy/key.hpp>
 #include <canopy/message.hpp>
@@ -54,6 +55,7 @@ struct CreateOptions {
   // FlowPolicy::drop keeps every subscriber from slowing the group. Otherwise each subscription
   // chooses. A group that has been created keeps its setting.
   FlowPolicy flow = FlowPolicy::automatic;
+  Retention retention = {};  // of a new durable group
 };
 
 struct CreateResult {

@@ -39,6 +39,8 @@ enum class errc {
   conflict = 29,        // somebody else has changed it meanwhile
   unconfirmed = 30,     // done, but not all peers that are to keep it have said that they do
   chain_broken = 31,    // one before it in its chain has failed: it was not sent
+  no_storage = 32,      // no gateway can store or read the durable group
+  bad_position = 33,    // the durable group has no such position
 };
 
 const boost::system::error_category& error_category() noexcept;

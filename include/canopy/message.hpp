@@ -41,6 +41,7 @@ struct GroupName {
 enum class GroupMode : std::uint8_t {
   best_effort = 1,  // losses around repairs are possible
   ordered = 2,      // one order for all; what is missing is filled, or told as a Gap
+  durable = 3,      // ordered, stored by a gateway, and replayable (durable.hpp)
 };
 const char* to_string(GroupMode mode) noexcept;
 

@@ -255,6 +255,28 @@ class Node {
   // No reply will come: a request to one member goes to the next. Thread-safe.
   static void decline(const Message& request) noexcept;
 
+  // Stores a consumer's position in a durable group, normally Subscription::position() once the
+  // received events are processed. std::nullopt removes the consumer. It needs the right to join;
+  // `secret` is a token, or empty.
+  //
+  // Completion: void(error_code). bad_name, bad_position, denied, limit (512 consumers),
+  // no_storage, no_such_group, timed_out, unsupported (the group is not durable).
+  template <class Token>
+  auto async_commit(GroupName group, std::string consumer, std::optional<StreamPosition> position,
+                    std::string secret, Token&& token) {
+    return detail::initiate<>(std::forward<Token>(token), &detail::NodeRef::commit, ref_,
+                              std::move(group), std::move(consumer), position, std::move(secret));
+  }
+
+  // Describes what a durable group has stored. Rights and errors are those of async_commit.
+  //
+  // Completion: void(error_code, GroupHistory).
+  template <class Token>
+  auto async_history(GroupName group, std::string secret, Token&& token) {
+    return detail::initiate<GroupHistory>(std::forward<Token>(token), &detail::NodeRef::history,
+                                          ref_, std::move(group), std::move(secret));
+  }
+
   // This node itself. Completion: void(error_code, NodeStatus); works in every
   // state until the node is stopped.
   template <class Token>

@@ -46,7 +46,7 @@ struct PublishResult {
   std::optional<PeerInfo> root;  // unknown with Ack::none
   std::uint64_t epoch = 0;       // of the group's order; 0 in best-effort groups
   std::uint64_t position = 0;    // within the epoch; a log offset in durable groups
-  bool persisted = false;        // on the disks of a majority (durable groups)
+  bool persisted = false;        // committed to storage (durable groups)
 
   // With Ack::members.
   // Peers that are members and have got the message: at least so many. One that

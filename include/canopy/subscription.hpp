@@ -19,6 +19,7 @@
 #include <boost/system/error_code.hpp>
 
 #include <canopy/detail/initiate.hpp>
+#include <canopy/durable.hpp>
 #include <canopy/error.hpp>
 #include <canopy/message.hpp>
 
@@ -78,6 +79,11 @@ struct JoinOptions {
   // For a pattern that serves a remote client: rights that a list gives this node by name do not
   // count. The join fails with bad_name unless it is for a pattern with a wildcard.
   bool token_only = false;
+  // Only for durable groups; otherwise the join fails with unsupported. The subscription starts at
+  // the first of these that exists: `resume_after`, the consumer's stored position, `from`, the
+  // next message. A new consumer is stored at that start, and only Node::async_commit moves it.
+  std::optional<ReplayStart> from = {};
+  std::string consumer = {};
 };
 
 class Subscription {

@@ -9,8 +9,9 @@ import sys
 NODE_LAYERS = ["runtime", "node", "routing", "service", "web", "control", "daemon"]
 
 # The layers of src/, in order: each may include only those before it.
-LAYERS = ["base", "wire", "pastry", "scribe", "pattern", "files", "store", "queue",
-          "topic", "placement", "net", "postgres", "gateway", "webhook", *NODE_LAYERS, "sim"]
+LAYERS = ["base", "wire", "pastry", "scribe", "pattern", "durable", "files", "store", "queue",
+          "topic", "journal", "placement", "net", "postgres", "gateway", "webhook", *NODE_LAYERS,
+          "sim"]
 
 # The subfolders of a layer, in order: each may include only those before it. The files directly in
 # the layer's folder come last.

@@ -44,6 +44,11 @@ const char* text_of(errc error) noexcept {
       return "the change was applied, but not all replicas confirmed it: it may be lost if the "
              "root fails now";
     case errc::chain_broken: return "not sent, because an earlier message in its chain failed";
+    case errc::no_storage:
+      return "the durable group's storage is missing, unreachable or full: it needs a running "
+             "canopyd with --gateway, and with --data or --storage";
+    case errc::bad_position:
+      return "the position is beyond the group's last message, or belongs to a deleted group";
     case errc::no_such_queue: return "no such queue: create it first";
     case errc::no_such_bridge: return "the queue has no bridge to this group";
     case errc::unavailable:

@@ -12,6 +12,7 @@ constexpr const char* cause_name(LossCause cause) noexcept {
     case LossCause::peer_failure: return "peer_failure";
     case LossCause::root_change: return "root_change";
     case LossCause::not_subscribed: return "not_subscribed";
+    case LossCause::expired: return "expired";
     case LossCause::unknown: break;
   }
   return "unknown";

@@ -193,6 +193,8 @@ void ControlSession::dispatch(RequestId id, const control::RequestEnvelope& requ
     case control::Request::kRemoveBridge: return on_remove_bridge(id, header.remove_bridge());
     case control::Request::kBridges: return on_bridges(id);
     case control::Request::kBackup: return on_backup(id, header.backup());
+    case control::Request::kCommit: return on_commit(id, header.commit());
+    case control::Request::kHistory: return on_history(id, header.history());
     case control::Request::kAccess: return on_access(id, header.access());
     case control::Request::kSetAccess: return on_set_access(id, header.set_access());
     case control::Request::kDeleteGroup: return on_delete_group(id, header.delete_group());
@@ -320,6 +322,9 @@ void ControlSession::on_create(RequestId id, const control::Create& request) {
   CreateOptions options;
   options.mode = static_cast<GroupMode>(control::mode_of(request.mode()));
   if (request.ignore_subscribers()) options.flow = FlowPolicy::drop;
+  if (request.has_retention())
+    options.retention = {std::chrono::milliseconds(request.retention().age_ms()),
+                         request.retention().bytes()};
   if (request.has_access()) options.access = to_access_list(request.access());
   options.token = request.token();
   add(id);
@@ -334,6 +339,22 @@ void ControlSession::on_create(RequestId id, const control::Create& request) {
         }
         self.update_reading();
       }));
+}
+
+void ControlSession::on_commit(RequestId id, const control::Commit& request) {
+  std::optional<StreamPosition> position;
+  if (request.has_position())
+    position = StreamPosition{request.position().epoch(), request.position().sequence()};
+  host_->node.async_commit(group_named_by(request.group()), request.consumer(), position,
+                           request.token(),
+                           ends(id, [id](ControlSession& self) { self.send(id, done_answer()); }));
+}
+
+void ControlSession::on_history(RequestId id, const control::GetMembers& request) {
+  host_->node.async_history(group_named_by(request.group()), request.token(),
+                            ends(id, [id](ControlSession& self, const GroupHistory& history) {
+                              self.send(id, to_answer(history));
+                            }));
 }
 
 void ControlSession::on_access(RequestId id, const control::GroupName& name) {

@@ -84,6 +84,8 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void on_remove_bridge(RequestId id, const control::BridgeName& request);
   void on_bridges(RequestId id);
   void on_backup(RequestId id, const control::Backup& request);
+  void on_commit(RequestId id, const control::Commit& request);
+  void on_history(RequestId id, const control::GetMembers& request);
   void on_access(RequestId id, const control::GroupName& name);
   void on_set_access(RequestId id, const control::SetAccess& request);
   void on_delete_group(RequestId id, const control::DeleteGroup& request);

@@ -75,6 +75,10 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
   options.flow = has_flow ? static_cast<FlowPolicy>(request.flow()) : host_.limits.flow;
   options.name =
       request.subscriber().empty() ? fmt::format("client {}", client_) : request.subscriber();
+  options.consumer = request.consumer();
+  if (request.from_kind() != 0)
+    options.from =
+        ReplayStart{static_cast<ReplayStart::Kind>(request.from_kind()), request.from_value()};
   if (request.has_resume_after())
     options.resume_after =
         StreamPosition{request.resume_after().epoch(), request.resume_after().sequence()};

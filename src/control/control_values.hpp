@@ -34,6 +34,7 @@ control::Lost to_answer(const Lost& lost);
 control::Failure to_answer(const boost::system::error_code& error);
 control::Failure failure_answer(errc error, std::string text);
 control::Done done_answer(bool existed = false, GroupMode mode = GroupMode::best_effort);
+control::History to_answer(const GroupHistory& history);
 
 // The parts of an answer that may be long: at least one, possibly empty.
 std::vector<control::AnswerEnvelope> to_answers(const Ring& ring);

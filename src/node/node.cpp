@@ -154,6 +154,23 @@ void NodeRef::reply(std::shared_ptr<OpenRequest> request, Payload payload, Reply
            });
 }
 
+void NodeRef::commit(GroupName group, std::string consumer, std::optional<StreamPosition> position,
+                     std::string secret, Completion<> done) const {
+  start_on(core_, executor_, std::move(done), 0,
+           [group = std::move(group), consumer = std::move(consumer), position,
+            secret = std::move(secret)](node::Overlay& overlay, const auto& operation) {
+             overlay.commit(group, consumer, position, secret, operation);
+           });
+}
+
+void NodeRef::history(GroupName group, std::string secret, Completion<GroupHistory> done) const {
+  start_on(core_, executor_, std::move(done), 0,
+           [group = std::move(group), secret = std::move(secret)](node::Overlay& overlay,
+                                                                  const auto& operation) {
+             overlay.history(group, secret, operation);
+           });
+}
+
 void NodeRef::status(Completion<NodeStatus> done) const {
   start_on(core_, executor_, std::move(done), 0,
            [](node::Overlay& overlay, const auto& operation) { overlay.status(operation); });

@@ -10,6 +10,7 @@
 
 #include "base/assert.hpp"
 #include "base/option_value.hpp"
+#include "durable/peer.hpp"
 #include "net/log.hpp"
 #include "node/bootstrap/advertise.hpp"
 #include "node/convert/values.hpp"
@@ -59,7 +60,7 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
       bound_(links_.listen(*parse_endpoint(options.listen))),
       self_(advertise()),
       peer_(config_, self_, *this, *this),
-      memberships_(peer_.scribe(), timers_, mailbox_, std::move(executor),
+      memberships_(peer_.scribe(), durable_->client, timers_, mailbox_, std::move(executor),
                    membership_limits(options)),
       inspector_(peer_, *this, inspector_limits(options)),
       tls_(options_, links_, timers_),
@@ -135,6 +136,7 @@ void Overlay::sweep_peers() {
 
 void Overlay::multicast(const wire::Multicast& message) {
   if (announcer_.on_multicast(message) || matcher_.on_multicast(message)) return;
+  if (durable_->server.on_multicast(message)) return;
   const std::size_t repliers = memberships_.multicast(message);
   if (message.asking.asker) peer_.scribe().expect_replies(message, repliers);
 }
@@ -180,6 +182,7 @@ void Overlay::request_over(const wire::MessageId& id, boost::system::error_code 
 
 void Overlay::detached(const Id& group, boost::system::error_code reason) {
   memberships_.detached(group, reason);
+  durable_->server.on_detached(group);
   announcer_.on_detached(group);
   matcher_.on_detached(group, reason);
 }
@@ -198,6 +201,10 @@ void Overlay::join_stalled(std::string_view reason) {
 
 void Overlay::received(PeerRef from, wire::Message message) {
   if (auto* data = std::get_if<wire::GatewayData>(&message)) {
+    if (data->durable) {
+      durable_->transport.receive(from, data->body);
+      return after_input();
+    }
     if (gateway_receiver_) gateway_receiver_(peers_[from], std::move(data->body));
     return;
   }

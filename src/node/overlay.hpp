@@ -52,6 +52,10 @@
 #include "wire/batch.hpp"
 #include "wire/env.hpp"
 
+namespace canopy::durable {
+struct Peer;
+}
+
 namespace canopy::node {
 
 struct OverlayHooks {
@@ -88,6 +92,7 @@ class Overlay final : private wire::Env,
   const Endpoint& bound() const noexcept { return bound_; }
   PeerTls& tls() noexcept { return tls_; }
   TimerQueue& timers() noexcept { return timers_; }
+  durable::Peer& durable_peer() noexcept { return *durable_; }
 
   // Best-effort messages between gateways. The receiver is called on the overlay's thread.
   using GatewayReceiver = std::function<void(const PeerDescriptor& from, Buffer data)>;
@@ -125,6 +130,11 @@ class Overlay final : private wire::Env,
   void cancel_request(const wire::MessageId& id);
   void reply(const std::shared_ptr<detail::OpenRequest>& request, const Payload& payload,
              const ReplyOptions& options, const std::shared_ptr<Operation<>>& done);
+  void commit(const GroupName& group, const std::string& consumer,
+              const std::optional<StreamPosition>& position, const std::string& secret,
+              const std::shared_ptr<Operation<>>& done);
+  void history(const GroupName& group, const std::string& secret,
+               const std::shared_ptr<Operation<GroupHistory>>& done);
   void status(const std::shared_ptr<Operation<NodeStatus>>& done);
   void diagnose(const FileFacts& files, Doctor::Done done);
   void ring(std::shared_ptr<Operation<Ring>> done);
@@ -153,6 +163,8 @@ class Overlay final : private wire::Env,
   bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
     return announcer_.ready_to_publish(group, name);
   }
+  bool stores(const Id& group) override;
+  bool store(const wire::Publish& publish, const Stored& done) override;
   void child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) override;
   std::vector<SlowConsumer> slow_subscribers(const Id& group) override {
     return memberships_.slow_subscribers(group);
@@ -209,6 +221,12 @@ class Overlay final : private wire::Env,
       matcher_.group_changed(name, [done, error, results...] { done(error, results...); });
     };
   }
+  // Wraps the completion of a change, so that a durable group's gateway learns of it first.
+  scribe::StateCompletion after_storing(const scribe::StateCompletion& done);
+  std::shared_ptr<durable::Peer> make_durable_peer();
+  void create_group(const wire::GroupName& name, const CreateOptions& options,
+                    const wire::AccessRef& access, const scribe::CreateCompletion& done);
+  wire::ProofRef proof_to_join(const wire::GroupName& name, const std::string& secret);
   scribe::StateCompletion tells(const std::shared_ptr<Operation<GroupDefinition>>& done) const;
   std::vector<PeerInfo> infos(std::span<const PeerRef> peers) const;
   GroupInfo info_of(const scribe::GroupView& view) const;
@@ -230,6 +248,7 @@ class Overlay final : private wire::Env,
   const Endpoint bound_;
   const PeerRef self_;
   scribe::OverlayPeer peer_;
+  const std::shared_ptr<durable::Peer> durable_ = make_durable_peer();
   Memberships memberships_;
   pattern::Announcer announcer_{config_.scribe, peer_.scribe(), *this};
   pattern::Matcher matcher_{config_.scribe, peer_.scribe(), *this};

@@ -21,9 +21,7 @@ void Overlay::create(const GroupName& group, const CreateOptions& options,
                              const scribe::CreateOutcome& outcome) {
     done->complete(error, {outcome.existed, static_cast<GroupMode>(outcome.mode)});
   };
-  peer_.scribe().create(name, static_cast<wire::GroupMode>(options.mode), to_wire(access),
-                        token_key(options.token), after_rematching(name, finish),
-                        options.flow == FlowPolicy::drop);
+  create_group(name, options, to_wire(access), finish);
   after_input();
 }
 
@@ -57,7 +55,7 @@ void Overlay::set_access(const GroupName& group, std::uint64_t version, const Ac
   const wire::GroupName name = full_name(group);
   if (refuse(done, &name) || !done->commit()) return;
   peer_.scribe().set_access(name, version, to_wire(access), token_key(secret),
-                            after_rematching(name, tells(done)));
+                            after_rematching(name, after_storing(tells(done))));
   after_input();
 }
 
@@ -65,9 +63,12 @@ void Overlay::delete_group(const GroupName& group, const std::string& secret,
                            const std::shared_ptr<Operation<>>& done) {
   const wire::GroupName name = full_name(group);
   if (refuse(done, &name) || !done->commit()) return;
-  peer_.scribe().remove(
-      name, token_key(secret),
-      [done](boost::system::error_code error, const wire::GroupState&) { done->complete(error); });
+  // The answer to a deletion does not say whether the group had a log to delete as well.
+  const auto before = std::make_shared<wire::GroupState>();
+  peer_.scribe().look(name, [before](auto, const wire::GroupState& state) { *before = state; });
+  const auto finish = after_storing([done](auto error, const auto&) { done->complete(error); });
+  peer_.scribe().remove(name, token_key(secret),
+                        [before, finish](auto error, const auto&) { finish(error, *before); });
   after_input();
 }
 

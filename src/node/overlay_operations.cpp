@@ -84,9 +84,10 @@ void Overlay::create(const GroupName& group, GroupMode mode,
                      const std::shared_ptr<Operation<>>& done) {
   const wire::GroupName name = full_name(group);
   if (refuse(done, &name) || !done->commit()) return;
-  peer_.scribe().create(
-      name, static_cast<wire::GroupMode>(mode),
-      after_rematching(name, [done](boost::system::error_code error) { done->complete(error); }));
+  create_group(name, {.mode = mode}, nullptr,
+               [done](boost::system::error_code error, const scribe::CreateOutcome&) {
+                 done->complete(error);
+               });
   after_input();
 }
 
@@ -94,7 +95,10 @@ void Overlay::join(const GroupName& group, const JoinOptions& options,
                    std::shared_ptr<Operation<Subscription>> done) {
   const wire::GroupName name = full_name(group);
   if (refuse(done, &name)) return;
+  if (!options.consumer.empty() && !is_valid_name(options.consumer))
+    return done->fail(errc::bad_name);
   if (options.pattern) {
+    if (options.from || !options.consumer.empty()) return done->fail(errc::unsupported);
     patterns_.join(name, options, std::move(done));
   } else {
     memberships_.join(name, options, std::move(done));
@@ -127,6 +131,7 @@ PublishResult Overlay::result_of(const scribe::PublishOutcome& outcome, Ack ack)
   PublishResult result;
   result.id = to_message_id(outcome.id);
   if (outcome.root) result.root = to_peer_info(peers_[outcome.root]);
+  result.persisted = outcome.persisted;
   result.epoch = outcome.epoch;
   result.position = outcome.sequence;
   result.retry_after = std::chrono::duration_cast<std::chrono::milliseconds>(outcome.retry_after);
@@ -286,6 +291,7 @@ GroupInfo Overlay::info_of(const scribe::GroupView& view) const {
   info.root = view.root;
   info.attached = view.attached;
   info.mode = view.ordered ? GroupMode::ordered : GroupMode::best_effort;
+  if (peer_.scribe().is_durable(view.group)) info.mode = GroupMode::durable;
   if (view.parent) info.parent = to_peer_info(peers_[view.parent]);
   info.root_path = infos(view.root_path);
   info.children = infos(view.children);

@@ -244,6 +244,11 @@ void Scribe::look(const wire::GroupName& name, StateCompletion done) {
   parts_->tell_later();
 }
 
+void Scribe::offer(const wire::GroupState& kept, StateCompletion done) {
+  parts_->administration.offer(kept, std::move(done));
+  parts_->tell_later();
+}
+
 void Scribe::set_access(const wire::GroupName& name, std::uint64_t expected, wire::AccessRef rights,
                         const TokenKey& key, StateCompletion done) {
   parts_->administration.set_access(name, expected, std::move(rights), key, std::move(done));
@@ -523,6 +528,13 @@ bool Scribe::may_join(const Id& id, const TokenKey& key, bool key_only) const {
   return (!key_only && grants(grant, parts_->core.env.peers().id(parts_->core.self))) ||
          (key && grants(grant, key->public_key()));
 }
+
+bool Scribe::is_durable(const Id& id) const {
+  const Group* group = parts_->table.find(id);
+  return group && group->durable;
+}
+
+AccessControl& Scribe::access_control() { return parts_->core.access; }
 
 bool Scribe::is_tree_neighbor(PeerRef peer) const { return parts_->table.neighbors.contains(peer); }
 

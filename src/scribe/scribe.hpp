@@ -86,6 +86,8 @@ class Scribe final : public pastry::Application {
   void set_access(const wire::GroupName& name, std::uint64_t expected, wire::AccessRef rights,
                   const TokenKey& key, StateCompletion done);
   void remove(const wire::GroupName& name, const TokenKey& key, StateCompletion done);
+  // Merges a stored state into the root's. The result may be that of a deleted group.
+  void offer(const wire::GroupState& kept, StateCompletion done);
   // How many members the group has, as its root knows.
   void members(const wire::GroupName& name, MemberCountCompletion done,
                const TokenKey& key = nullptr);
@@ -162,6 +164,9 @@ class Scribe final : public pastry::Application {
   bool may_join(const Id& group, const TokenKey& key, bool key_only) const;
   // Whether an edge of any tree runs between the peer and this node.
   bool is_tree_neighbor(PeerRef peer) const;
+  // False unless this node is in the group's tree.
+  bool is_durable(const Id& group) const;
+  AccessControl& access_control();
   const Counters& counters() const;
   void collect_peers(std::vector<PeerRef>& in_use) const;
 

@@ -60,6 +60,8 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
       start_cluster(executor);
     else
       start_local_bridges(executor);
+    if (durable())
+      durable_groups_ = std::make_unique<node::DurableStorage>(*node_, queues_->service());
   } catch (const StartError&) {
     throw;
   } catch (const std::exception& error) {
@@ -71,6 +73,7 @@ GatewayCore::~GatewayCore() {
   bridges_->stop();
   const std::uint64_t refused_by_gateway = shared().refusals.count();
   server_.reset();
+  durable_groups_.reset();
   topics_.reset();
   queues_->stop();
   const auto counted = queues_->queue_counters();
@@ -86,6 +89,7 @@ node::Extensions GatewayCore::make_extensions(gateway::Service& local) {
         static_cast<ClusterBridges&>(*bridges_).make_extension(local);
   else
     extensions[routing::storage_extension] = node::make_local_storage(local, node_->self().name);
+  extensions[node::DurableStorage::extension] = node::DurableStorage::make_extension(*node_, local);
   return extensions;
 }
 

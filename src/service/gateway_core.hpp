@@ -11,6 +11,7 @@
 #include <canopy/gateway.hpp>
 
 #include "service/bridges.hpp"
+#include "service/durable_storage.hpp"
 #include "service/queue_backend.hpp"
 #include "service/topic_runtime.hpp"
 
@@ -61,6 +62,7 @@ class GatewayCore {
   std::unique_ptr<node::QueueBackend> queues_;
   std::unique_ptr<node::TopicRuntime> topics_;  // stops before the queues
   std::unique_ptr<gateway::HttpServer> server_;
+  std::unique_ptr<node::DurableStorage> durable_groups_;
 };
 
 }  // namespace canopy::detail

@@ -32,10 +32,14 @@ Relay from_proto(Reader& reader, const overlay::Relay& from);
 
 overlay::GatewayData to_proto(Writer& writer, const GatewayData& from) {
   writer.body = from.body;
-  return {};
+  overlay::GatewayData to;
+  to.set_durable(from.durable);
+  return to;
 }
 
-GatewayData from_proto(Reader& reader, const overlay::GatewayData&) { return {reader.body}; }
+GatewayData from_proto(Reader& reader, const overlay::GatewayData& from) {
+  return {reader.body, from.durable()};
+}
 
 // --- Bodies of routed messages ---
 

@@ -145,6 +145,7 @@ overlay::Publish to_proto(Writer& writer, const Publish& from) {
   writer.put_shared(from.proof, [&] { return to.mutable_proof(); });
   to.set_reply_within_ms(from.reply_within_ms);
   writer.body = from.body;
+  writer.put_position(from.stored, [&] { return to.mutable_stored(); });
   return to;
 }
 Publish from_proto(Reader& reader, const overlay::Publish& from) {
@@ -161,6 +162,7 @@ Publish from_proto(Reader& reader, const overlay::Publish& from) {
   to.proof = reader.proof(from.proof(), from.has_proof());
   to.reply_within_ms = from.reply_within_ms();
   to.body = reader.body;
+  to.stored = reader.position(from.stored());
   return to;
 }
 
@@ -213,6 +215,7 @@ overlay::JoinAck to_proto(Writer& writer, const JoinAck& from) {
   to.set_stream_previous(from.stream.previous);
   writer.put_position(from.last, [&] { return to.mutable_last(); });
   if (from.life) to.set_life(*from.life);
+  to.set_durable(from.durable);
   return to;
 }
 JoinAck from_proto(Reader& reader, const overlay::JoinAck& from) {
@@ -227,6 +230,7 @@ JoinAck from_proto(Reader& reader, const overlay::JoinAck& from) {
   to.stream = {from.stream_latest(), from.stream_previous()};
   to.last = reader.position(from.last());
   if (from.has_life()) to.life = from.life();
+  to.durable = from.durable();
   return to;
 }
 
@@ -305,6 +309,7 @@ overlay::Multicast to_proto(Writer& writer, const Multicast& from) {
   if (from.asking.asker) writer.put(to.mutable_asker(), from.asking.asker);
   to.set_reply_within_ms(from.asking.within_ms);
   writer.body = from.body;
+  writer.put_position(from.stored, [&] { return to.mutable_stored(); });
   return to;
 }
 Multicast from_proto(Reader& reader, const overlay::Multicast& from) {
@@ -325,6 +330,7 @@ Multicast from_proto(Reader& reader, const overlay::Multicast& from) {
   to.reign = from.reign();
   to.asking = {reader.optional_peer(from.asker(), from.has_asker(), "asker"),
                from.reply_within_ms()};
+  to.stored = reader.position(from.stored());
   return to;
 }
 
@@ -491,6 +497,7 @@ overlay::TreeReply to_proto(Writer& writer, const TreeReply& from) {
   writer.put_position(from.position, [&] { return to.mutable_position(); });
   put_membership(to, from.below, &overlay::TreeReply::mutable_below);
   to.set_error(from.error);
+  to.set_durable(from.durable);
   return to;
 }
 TreeReply from_proto(Reader& reader, const overlay::TreeReply& from) {
@@ -510,6 +517,7 @@ TreeReply from_proto(Reader& reader, const overlay::TreeReply& from) {
   to.position = reader.position(from.position());
   to.below = membership(from.below());
   to.error = reader.number<std::uint16_t>(from.error(), "error");
+  to.durable = from.durable();
   return to;
 }
 

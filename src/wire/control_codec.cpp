@@ -54,6 +54,7 @@ bool is_valid(const Request& in, const Buffer& body) {
   switch (in.what_case()) {
     case Request::kRoute: return is_id(in.route());
     case Request::kCreate: return is_mode(in.create().mode()) && is_valid(in.create().access());
+    case Request::kJoin: return in.join().from_kind() <= 3;  // ReplayStart::Kind
     case Request::kSetAccess: return is_valid(in.set_access().access());
     case Request::kPublish:
     case Request::kAnycast:

@@ -58,6 +58,7 @@ struct Routed {
 // Bytes that one gateway sends to another (placement/channel.hpp).
 struct GatewayData {
   Buffer body = {};
+  bool durable = false;  // the body is a Frame of durable.proto, to or from any peer
 };
 
 struct Message;

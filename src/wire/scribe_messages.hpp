@@ -162,6 +162,7 @@ struct Publish {
   std::uint32_t reply_within_ms = 0;  // so long it waits for replies; 0: it wants none
   std::uint32_t count = 1;  // messages in `body`; the other fields describe the last (batch.hpp)
   bool waits_for_credit = false;  // the publisher understands PublishHeld
+  Position stored = {};           // in a durable group's log
 };
 
 // How an anycast is shared among equally near members (scribe/request/anycast_balancer.hpp).
@@ -237,6 +238,7 @@ struct JoinAck {
   // The group's, which the list is of; none: the sender does not say.
   std::optional<std::uint32_t> life = {};
   StreamState stream = {};
+  bool durable = false;
 };
 
 // A parent's list is another one now; null: everybody may everything. Answered by an
@@ -337,6 +339,7 @@ struct Multicast {
   Asking asking = {};
   std::uint32_t count = 1;  // messages in `body`; the other fields describe the last (batch.hpp)
   bool after_congestion = false;  // a congested link dropped the messages just before these
+  Position stored = {};           // in a durable group's log
 };
 
 enum class TrackState : std::uint8_t {
@@ -601,6 +604,7 @@ struct TreeReply {
   std::uint16_t error = 0;  // errc: nothing but that is told
   std::vector<SlowConsumer> slow_consumers = {};
   std::uint64_t messages = 0;  // the number of the latest message that the peer knows of
+  bool durable = false;
 };
 
 // The sender is to be relieved of the receiver, its child, which looks for the

@@ -11,6 +11,7 @@ void adapt_header(Publish& part, std::uint32_t before, std::uint32_t after) {
   // A batch that comes after itself already has its place, and so have its parts.
   const bool placed = part.after == part.id.sequence;
   part.id.sequence -= after;
+  if (part.stored) part.stored.sequence -= after;
   if (before != 0) part.after = part.id.sequence - part.count;
   if (placed) part.after = part.id.sequence;
   if (after == 0) return;
@@ -20,6 +21,7 @@ void adapt_header(Publish& part, std::uint32_t before, std::uint32_t after) {
 
 void adapt_header(Multicast& part, std::uint32_t before, std::uint32_t after) {
   part.id.sequence -= after;
+  if (part.stored) part.stored.sequence -= after;
   part.sequence -= after;
   if (before != 0) part.after_congestion = false;
   if (after != 0) part.tracking = {};

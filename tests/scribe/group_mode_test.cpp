@@ -36,7 +36,7 @@ TEST_P(GroupModeTest, AGroupHasOne) {
   ASSERT_FALSE(net.create(ref, prices, wire::GroupMode::ordered));
   EXPECT_FALSE(net.create(ref, prices, wire::GroupMode::ordered));
   EXPECT_EQ(net.create(ref, prices, wire::GroupMode::best_effort), errc::mode_conflict);
-  EXPECT_EQ(net.create(ref, {"logs", "ann"}, wire::GroupMode::durable), errc::unsupported);
+  EXPECT_EQ(net.create(ref, prices, wire::GroupMode::durable), errc::mode_conflict);
 }
 
 // It was founded anew by who joined, and then one turns up who knows it from before.

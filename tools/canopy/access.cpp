@@ -120,6 +120,9 @@ int run(Context& context, const CreateCommand& command) {
   control::Create& create = *request.header.mutable_create();
   create.set_mode(static_cast<std::uint32_t>(command.mode));
   create.set_ignore_subscribers(command.flow == FlowPolicy::drop);
+  create.mutable_retention()->set_age_ms(
+      static_cast<std::uint64_t>(command.max_age.value_or(Retention().age).count()));
+  create.mutable_retention()->set_bytes(command.max_size.value_or(0));
   if (!command.access.empty()) {
     AccessList list;
     command.access.apply(list);
@@ -129,6 +132,8 @@ int run(Context& context, const CreateCommand& command) {
     return context.client.ask<control::Done>(request, context.deadline());
   });
   if (group.creator.empty()) group.creator = cluster;
+  if (done.existed() && (command.max_age || command.max_size))
+    complain("the group already exists, so it keeps its retention limits");
   if (done.existed() && command.flow)
     complain("the group already exists, so it keeps its --flow setting");
   const Id id = id_of(group);

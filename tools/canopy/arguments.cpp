@@ -18,6 +18,7 @@
 #include "common/cli.hpp"
 #include "common/whole_number.hpp"
 #include "control/control_path.hpp"
+#include "node/convert/replay_text.hpp"
 
 namespace canopy::tools {
 
@@ -76,9 +77,9 @@ std::string ack_mode(const std::string& text) {
 }
 
 std::string group_mode(const std::string& text) {
-  return text == "best-effort" || text == "ordered"
+  return text == "best-effort" || text == "ordered" || text == "durable"
              ? ""
-             : "'" + text + "' is not allowed: give best-effort or ordered";
+             : "'" + text + "' is not allowed: give best-effort, ordered or durable";
 }
 
 std::optional<FlowPolicy> parse_flow(const std::string& text) {
@@ -98,6 +99,15 @@ std::string group_flow(const std::string& text) {
 
 std::string subscriber_name(const std::string& text) {
   return is_valid_name(text) ? "" : "give 1 to 255 bytes of printable text";
+}
+
+template <class Value>
+cli::Check parse_into(std::optional<Value>& value, std::optional<Value> (*parse)(std::string_view),
+                      std::string_view forms) {
+  return [&value, parse, forms](const std::string& text) {
+    value = parse(text);
+    return value ? "" : fmt::format("'{}' is not allowed: give {}", text, forms);
+  };
 }
 
 class Parser {
@@ -207,6 +217,17 @@ class Parser {
         "If joining is restricted, you need the right to join, or to be listed as a publisher\n"
         "or manager. Use `canopy join --presence` to follow arrivals and departures.");
 
+    command = add("history", "Show a durable group's stored range, limits and consumers", [this] {
+      parse_group(history_.group);
+      history_.token = presented_token(token_file_);
+      arguments_.command = history_;
+    });
+    add_group(command, history_.group);
+    add_token_option(command, token_file_);
+    command.option("--forget", history_.forget, "Remove this consumer first")
+        .check(subscriber_name)
+        .value_name("CONSUMER");
+
     command = add("backup", "Copy the running daemon's queues, created groups and identity",
                   [this] { arguments_.command = backup_; });
     command.option("directory", backup_.directory, "A new or empty directory")
@@ -226,7 +247,19 @@ class Parser {
     add_group(command, create_.group);
     command.option("--mode", mode_, "Delivery mode (default best-effort)")
         .check(group_mode)
-        .value_name("best-effort|ordered");
+        .value_name("best-effort|ordered|durable");
+    command
+        .option_read_by(
+            "--max-age",
+            parse_into(create_.max_age, node::parse_age, "a duration such as 12h or 7d, or 0"),
+            "How long a durable group keeps messages (default 7d; 0 for no limit)")
+        .value_name("DURATION");
+    command
+        .option_read_by(
+            "--max-size",
+            parse_into(create_.max_size, parse_byte_size, "a size such as 500MiB or 2GiB, or 0"),
+            "How much a durable group keeps (default 0, no limit)")
+        .value_name("SIZE");
     command.option("--flow", flow_, "With drop, no subscriber can slow this group's publishers")
         .check(group_flow)
         .value_name("auto|drop");
@@ -237,7 +270,8 @@ class Parser {
             "best-effort  Messages may be lost while the tree is being repaired.\n"
             "ordered      All subscribers get the same messages in the same order. Missing "
             "messages\n"
-            "             are retransmitted, or reported as a gap.\n\n"
+            "             are retransmitted, or reported as a gap.\n"
+            "durable      Ordered, and stored for replay by a gateway with --data or --storage.\n\n"
             "By default anyone may publish and join, and this daemon manages the group.\n") +
         who_footer);
 
@@ -253,6 +287,16 @@ class Parser {
         .check(counting_number)
         .value_name("N");
     add_raw_options(command, join_.raw);
+    command
+        .option_read_by("--from",
+                        parse_into(join_.from, ReplayStart::parse, node::replay_start_forms),
+                        "Replay a durable group from here, then continue live")
+        .value_name("earliest|POSITION|TIME");
+    command
+        .option("--consumer", join_.consumer,
+                "Store the position in a durable group under this name, and resume from it")
+        .check(subscriber_name)
+        .value_name("NAME");
     command.flag("--last", join_.last, "Print the group's most recent message first");
     command.flag("--presence", join_.presence, "Report arrivals and departures on standard error");
     add_token_option(command, token_file_);
@@ -414,6 +458,9 @@ class Parser {
   void finish_create() {
     parse_group(create_.group);
     if (mode_ == "ordered") create_.mode = wire::GroupMode::ordered;
+    if (mode_ == "durable") create_.mode = wire::GroupMode::durable;
+    if (mode_ != "durable" && (create_.max_age || create_.max_size))
+      throw UsageError("create: --max-age and --max-size need --mode durable");
     create_.flow = parse_flow(flow_);
     check(create_.access);
     create_.token = presented_token(token_file_);
@@ -441,6 +488,8 @@ class Parser {
     }
     if (join_.pattern && (join_.last || join_.presence || join_.prefetch != 0))
       throw UsageError("join: --last, --presence and --prefetch cannot be used with --pattern");
+    if ((join_.from || !join_.consumer.empty()) && (join_.pattern || join_.last))
+      throw UsageError("join: --from and --consumer cannot be used with --pattern or --last");
     join_.token = presented_token(token_file_);
     join_.flow = parse_flow(flow_);
     arguments_.command = join_;
@@ -485,6 +534,7 @@ class Parser {
   BackupCommand backup_;
   CreateCommand create_;
   JoinCommand join_;
+  HistoryCommand history_;
   PublishCommand publish_;
   AccessCommand access_;
   DeleteCommand delete_;

@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include <canopy/durable.hpp>
 #include <canopy/flow.hpp>
 
 #include "base/id.hpp"
@@ -40,6 +41,8 @@ struct CreateCommand {
   AccessChanges access;
   std::string token;
   std::optional<FlowPolicy> flow;
+  std::optional<std::chrono::milliseconds> max_age;
+  std::optional<std::uint64_t> max_size;
 };
 struct JoinCommand {
   std::vector<std::string> groups;
@@ -54,6 +57,8 @@ struct JoinCommand {
   std::uint64_t prefetch = 0;  // 0: no limit
   RawOptions raw;
   std::string name;
+  std::optional<ReplayStart> from;
+  std::string consumer;
 };
 struct PublishCommand {
   std::string group;
@@ -66,6 +71,11 @@ struct PublishCommand {
   bool to_one = false;  // member, in place of all
   bool wait = false;    // to one: until a member has room
   bool allow_empty = false;
+};
+struct HistoryCommand {
+  std::string group;
+  std::string token;
+  std::string forget;  // a consumer
 };
 struct GroupsCommand {};
 struct TreeCommand {
@@ -85,9 +95,9 @@ struct BackupCommand {
 
 using Command = std::variant<StatusCommand, RingCommand, RouteCommand, CreateCommand, JoinCommand,
                              PublishCommand, GroupsCommand, TreeCommand, ShutdownCommand,
-                             RequestCommand, ReplyCommand, QueueCommand, TopicCommand,
-                             BridgeCommand, AccessCommand, DeleteCommand, TokenCommand,
-                             MembersCommand, BackupCommand, DoctorCommand, CaCommand>;
+                             RequestCommand, ReplyCommand, QueueCommand, BridgeCommand,
+                             AccessCommand, DeleteCommand, TokenCommand, MembersCommand,
+                             BackupCommand, DoctorCommand, CaCommand, HistoryCommand, TopicCommand>;
 
 struct Arguments {
   std::string control;  // the socket's path

@@ -40,6 +40,7 @@ int run(Context& context, const CreateCommand& command);
 int run(Context& context, const AccessCommand& command);
 int run(Context& context, const DeleteCommand& command);
 int run(Context& context, const JoinCommand& command);
+int run(Context& context, const HistoryCommand& command);
 int run(Context& context, const PublishCommand& command);
 int run(Context& context, const RequestCommand& command);
 int run(Context& context, const ReplyCommand& command);

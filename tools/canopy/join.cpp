@@ -9,6 +9,7 @@
 #include <canopy/pattern.hpp>
 
 #include "canopy/commands.hpp"
+#include "canopy/consumer_position.hpp"
 #include "canopy/descriptor_watch.hpp"
 #include "canopy/loss_text.hpp"
 #include "canopy/output.hpp"
@@ -53,6 +54,9 @@ class Joining {
     }
     if (output_closed_) throw OutputClosed();
     lines_.drain();
+    closing_ = true;
+    for (const auto& member : memberships_)
+      if (member->consumer && !member->ended) member->consumer->finish();
     if (failed_on_loss_) return 1;
     // The end of the connection leaves the groups.
     if (enough() || (command_.count == 0 && all_joined())) return 0;
@@ -76,6 +80,7 @@ class Joining {
     bool has_last = false;                            // --last has been answered
     std::optional<control::StreamPosition> position;  // to resume after
     std::optional<control::Failure> suspended;        // by the daemon's shutdown
+    std::optional<ConsumerPosition> consumer;
   };
 
   // Receives across restarts of the daemon. Returns false if the deadline comes first.
@@ -96,6 +101,8 @@ class Joining {
         break;
       outage_.reset();
       lines_.reconnected();
+      for (const auto& member : memberships_)
+        if (member->consumer) member->consumer->reconnected();
     }
     for (const auto& member : memberships_)
       if (member->suspended) end(*member, *member->suspended);
@@ -105,7 +112,7 @@ class Joining {
 
   bool enough() const { return command_.count > 0 && received_ >= command_.count; }
   bool finished() const { return interrupted_ || failed_on_loss_ || output_closed_ || enough(); }
-  bool over() const { return finished() || active_ == 0; }
+  bool over() const { return closing_ || finished() || active_ == 0; }
 
   bool all_joined() const {
     for (const auto& membership : memberships_)
@@ -126,6 +133,10 @@ class Joining {
     membership->group = group;
     membership->given_creator = group.creator;
     membership->label = display_name(group, "");
+    if (command_.consumer.empty()) return;
+    auto commit = control::group_request(&control::Request::mutable_commit, group, command_.token);
+    commit.header.mutable_commit()->set_consumer(command_.consumer);
+    membership->consumer.emplace(context_.client, lines_, std::move(commit));
   }
 
   void subscribe(Membership& member) {
@@ -142,6 +153,11 @@ class Joining {
     join.set_no_anycast(command_.no_anycast);
     if (command_.flow) join.set_flow(static_cast<std::uint32_t>(*command_.flow));
     join.set_batches(true);
+    join.set_consumer(command_.consumer);
+    if (command_.from) {
+      join.set_from_kind(static_cast<std::uint32_t>(command_.from->kind));
+      join.set_from_value(command_.from->value);
+    }
     join.set_subscriber(command_.name.empty() ? fmt::format("canopy join, pid {}", ::getpid())
                                               : command_.name);
     join.set_messages_max(command_.count == 0 ? 0 : command_.count - received_);
@@ -160,7 +176,14 @@ class Joining {
       matched_name_ = header.matched_name();
       matched_label_ = display_name({matched_name_, member.given_creator}, "");
     }
+    const std::uint64_t before = received_;
     dispatch(member, answer);
+    // A gap that makes the command fail is not committed, so the next run reports it again.
+    if (member.consumer && header.has_position() && !failed_on_loss_) {
+      const std::uint64_t unprinted =
+          header.has_message_batch() ? header.message_batch().count() - (received_ - before) : 0;
+      member.consumer->printed(header.position().epoch(), header.position().sequence() - unprinted);
+    }
     if (rejoined && !(member.position && header.has_position())) {
       control::Lost unknown;
       unknown.set_on_the_way(true);
@@ -206,6 +229,9 @@ class Joining {
   void on(Membership& member, const control::Joined& joined) {
     if (command_.pattern && !joined.pattern())
       throw Failure("this daemon does not support patterns: upgrade canopyd");
+    if ((command_.from || member.consumer) &&
+        control::mode_of(joined.mode()) != wire::GroupMode::durable)
+      throw Failure("this daemon does not support durable groups: upgrade canopyd");
     const bool again = std::exchange(member.joined, true);
     member.group = from_proto(joined.group());  // with its creator
     if (context_.json) {
@@ -346,6 +372,7 @@ class Joining {
   std::uint64_t received_ = 0;
   std::size_t active_ = 0;
   bool interrupted_ = false;
+  bool closing_ = false;
   bool failed_on_loss_ = false;
   bool output_closed_ = false;
 };

@@ -19,6 +19,7 @@
 #include "canopy/output.hpp"
 #include "canopy/publish_report.hpp"
 #include "common/progress_bar.hpp"
+#include "durable/calls.hpp"
 
 namespace canopy::tools {
 
@@ -221,6 +222,9 @@ class Publishing {
       if (is_refusal(*failure)) tally_.refused(number, count);
       backlog_.retry(number, count);
     } else {
+      // A durable group commits a whole window at once, even if its lines were sent singly.
+      if (count == 1 && durable::is_log_epoch(outcome.header.published().epoch()))
+        window_ = std::min(window_ + 1, window_max);
       backlog_.settle(number, count);
       on_answer(number, count, outcome);
     }

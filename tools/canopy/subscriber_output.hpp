@@ -33,6 +33,10 @@ class SubscriberOutput {
   std::string& text() noexcept { return buffer_; }
   void commit(const Progress& progress);
 
+  // Bytes of output so far, and how many of them the reader has taken.
+  std::uint64_t appended() const noexcept { return written_ + buffer_.size(); }
+  std::uint64_t consumed() const noexcept { return read_; }
+
   // Writes the rest, blocking. Throws like print(), as the event loop may.
   void drain();
 

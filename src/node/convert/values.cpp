@@ -38,6 +38,7 @@ Payload::Payload(std::string_view bytes) {
 }
 
 const char* to_string(GroupMode mode) noexcept {
+  if (mode == GroupMode::durable) return "durable";
   return mode == GroupMode::ordered ? "ordered" : "best-effort";
 }
 

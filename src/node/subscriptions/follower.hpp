@@ -21,6 +21,8 @@ namespace canopy::node {
 
 Gap to_gap(const scribe::Missed& missed);
 
+class LogReader;
+
 class Follower {
  public:
   using State = detail::SubscriptionState;
@@ -31,6 +33,7 @@ class Follower {
       : lag(policy), subscription_(std::move(subscription)) {}
 
   LagDetector lag;
+  std::shared_ptr<LogReader> reader;  // in a durable group, it delivers the messages instead
 
   // It waits for other peers, while the history that it will need fills up.
   bool is_starting() const noexcept { return replaying_ || (held_ && position_); }

@@ -35,10 +35,11 @@ std::optional<std::uint64_t> sent_since(std::uint64_t last, const wire::StreamSt
 
 }  // namespace
 
-Memberships::Memberships(scribe::Scribe& scribe, TimerQueue& timers,
+Memberships::Memberships(scribe::Scribe& scribe, durable::Client& logs, TimerQueue& timers,
                          std::shared_ptr<Mailbox> mailbox, boost::asio::any_io_executor executor,
                          const Limits& limits)
     : scribe_(scribe),
+      logs_(logs),
       timers_(timers),
       mailbox_(std::move(mailbox)),
       executor_(std::move(executor)),
@@ -149,28 +150,37 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) 
     group.observers.push_back(waiting.observer);
     return waiting.observer->joined(id, {});
   }
-  if (!waiting.join->claim()) return;  // cancelled
-  const JoinOptions& options = waiting.options;
+  JoinOptions options = waiting.options;
+  const bool reads_log = LogReader::is_needed(logs_, id, options);
+  if (reads_log ? waiting.join->claimed() : !waiting.join->claim()) return;  // cancelled
+  if (reads_log) {
+    options.flow = FlowPolicy::drop;
+    options.queue_bytes_max = std::min(options.queue_bytes_max, LogReader::queue_bytes_max);
+  }
   Follower& follower = group.subscriptions.emplace_back(make_follower(group.name, options));
   std::shared_ptr<State> subscription = follower.handle();
   subscription->set_access_version(scribe_.access_version(id));
   const wire::Position position = scribe_.position(id);
   subscription->set_position({position.epoch, position.sequence});
   if (scribe_.history(id)) subscription->set_mode(GroupMode::ordered);
-  subscription->on_end([this, id, mailbox = mailbox_, weak = std::weak_ptr(subscription)] {
+  const auto remove = [this, id, mailbox = mailbox_, weak = std::weak_ptr(subscription)] {
     mailbox->post_always([this, id, weak] { ended(id, weak.lock()); });
-  });
+  };
+  subscription->on_end(remove);
   subscription->on_drained([this, id, mailbox = mailbox_, weak = std::weak_ptr(subscription)] {
     mailbox->post_always([this, id, weak] { drained(id, weak.lock()); });
   });
   ++subscriptions_;
-  if (options.resume_after) {
+  if (reads_log) {
+    follower.reader = std::make_shared<LogReader>(logs_, group.name, options, subscription, remove);
+    follower.reader->start(waiting.join);
+  } else if (options.resume_after) {
     resume(id, group, follower, *options.resume_after);
   } else if (options.last) {
     begin_last(id, follower);
   }
   if (waiting.options.presence) begin_presence(id, *subscription);
-  waiting.join->finish({}, Subscription(std::move(subscription)));
+  if (!reads_log) waiting.join->finish({}, Subscription(std::move(subscription)));
 }
 
 void Memberships::resume(const Id& id, Group& group, Follower& follower,
@@ -205,6 +215,7 @@ void Memberships::review_flow(const Id& id) {
   bool full = false;
   bool lagging = false;
   const auto review = [&](Follower& follower, bool may_pace) {
+    if (follower.reader) return;
     const bool was_lagging = follower.lag.lagging();
     follower.lag.update(follower.subscription().sample(), limits_.flow, now);
     follower.subscription().set_paced(follower.lag.paced() && may_pace);
@@ -331,7 +342,10 @@ void Memberships::drained(const Id& id, const std::shared_ptr<State>& subscripti
   if (position == groups_.end()) return;
   auto found = find(position->second, subscription);
   if (found == position->second.subscriptions.end()) return;
-  found->catch_up(scribe_.history(id), translation(position->second));
+  if (found->reader)
+    found->reader->on_drained();
+  else
+    found->catch_up(scribe_.history(id), translation(position->second));
   review_flow(id);
   scribe_.flush();
 }
@@ -371,15 +385,19 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   const wire::Asking& asking = multicast.asking;
   const bool asks = asking.asker && asking.within_ms != 0 && multicast.count == 1;
   std::size_t repliers = 0;
+  const auto pass_on = [&](Follower& follower, const Message& run) {
+    if (follower.reader) return follower.reader->on_multicast(multicast, run);
+    follower.multicast(multicast, run, history, translate);
+  };
   for (Follower& follower : group.subscriptions) {
     if (asks && follower.subscription().replies()) {
       // One that is behind gets it later, as an ordinary message: this one declines.
       Message request = message;
       request.request = requests_.issue(multicast.id, asking.within_ms, follower.handle());
-      follower.multicast(multicast, request, history, translate);
+      pass_on(follower, request);
       ++repliers;
     } else {
-      follower.multicast(multicast, message, history, translate);
+      pass_on(follower, message);
     }
   }
   if (!group.observers.empty()) tell_observers(multicast.group, group, message, multicast.count);
@@ -415,7 +433,7 @@ void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;
   for (const Follower& follower : position->second.subscriptions)
-    follower.subscription().push(Lost{count, true, cause});
+    if (!follower.reader) follower.subscription().push(Lost{count, true, cause});
   for (GroupObserver* observer : position->second.observers) observer->lost({count, true, cause});
 }
 
@@ -479,8 +497,10 @@ bool Memberships::to_message(const Group& group, const wire::Multicast& multicas
     message.id = to_message_id(wire::first_id(multicast));
     message.payload = to_payload(multicast.body);
   }
-  message.epoch = multicast.epoch;
-  if (message.epoch != 0) message.position = multicast.sequence - (multicast.count - 1);
+  const wire::Position last =
+      multicast.stored ? multicast.stored : wire::Position{multicast.epoch, multicast.sequence};
+  message.epoch = last.epoch;
+  if (last) message.position = last.sequence - (multicast.count - 1);
   return true;
 }
 
@@ -515,6 +535,7 @@ void Memberships::end_group(const Id& id, Group& group, boost::system::error_cod
   for (const Waiting& waiting : group.waiting) waiting.fail(id, reason);
   for (GroupObserver* observer : group.observers) observer->detached(id);
   for (Follower& follower : group.subscriptions) {
+    if (follower.reader) follower.reader->stop(reason);
     follower.detach(reason);
     lost_before_ += follower.subscription().lost();
   }

@@ -23,6 +23,7 @@
 #include "net/log_limit.hpp"
 #include "node/subscriptions/follower.hpp"
 #include "node/subscriptions/group_observer.hpp"
+#include "node/subscriptions/log_reader.hpp"
 #include "node/subscriptions/request_book.hpp"
 #include "runtime/mailbox.hpp"
 #include "runtime/operation.hpp"
@@ -43,8 +44,9 @@ class Memberships {
     FlowOptions flow = {};
   };
 
-  Memberships(scribe::Scribe& scribe, TimerQueue& timers, std::shared_ptr<Mailbox> mailbox,
-              boost::asio::any_io_executor executor, const Limits& limits);
+  Memberships(scribe::Scribe& scribe, durable::Client& logs, TimerQueue& timers,
+              std::shared_ptr<Mailbox> mailbox, boost::asio::any_io_executor executor,
+              const Limits& limits);
 
   // The creator is filled in. Becomes a member if this node is none yet.
   void join(const wire::GroupName& name, const JoinOptions& options, std::shared_ptr<Join> join);
@@ -132,6 +134,7 @@ class Memberships {
   bool give(Follower& follower, const wire::Anycast& anycast, Message& message);
 
   scribe::Scribe& scribe_;
+  durable::Client& logs_;
   TimerQueue& timers_;
   std::shared_ptr<Mailbox> mailbox_;
   boost::asio::any_io_executor executor_;

@@ -340,6 +340,7 @@ bool SubscriptionState::detach(boost::system::error_code reason) {
 }
 
 void SubscriptionState::shed() {
+  if (mode_ == GroupMode::durable) return;  // its reader waits for room
   while (!queue_.empty() && !accepts(0, 0)) {
     const Queued& oldest = queue_.front();
     std::uint64_t lost = messages_in(oldest.event);

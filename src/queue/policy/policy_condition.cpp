@@ -7,8 +7,8 @@
 #include <functional>
 #include <utility>
 
+#include "base/iso_time.hpp"
 #include "queue/api/arn.hpp"
-#include "queue/text/iso_time.hpp"
 #include "queue/text/wildcard.hpp"
 
 namespace canopy::queue {

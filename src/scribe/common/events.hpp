@@ -3,11 +3,14 @@
 // implementations may call Scribe.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <boost/system/error_code.hpp>
+
+#include <canopy/error.hpp>
 
 #include "base/id.hpp"
 #include "scribe/common/order_item.hpp"
@@ -41,6 +44,14 @@ class Events {
   virtual bool ready_to_publish(const Id& /*group*/, const wire::GroupName& /*name*/) {
     return true;
   }
+
+  // A publish to a durable group is stored before it is multicast. stores() says whether the group
+  // is known to be durable. store() returns false if this host has no access to storage; otherwise
+  // it later reports the position of the last message, in the order of the calls, or
+  // errc::unsupported if the group is not durable after all. Neither may call Scribe.
+  using Stored = std::function<void(errc, const wire::Position&)>;
+  virtual bool stores(const Id& /*group*/) { return false; }
+  virtual bool store(const wire::Publish& /*publish*/, const Stored& /*done*/) { return false; }
 
   // A child started or stopped lagging. These three must not call Scribe.
   virtual void child_lagging(const wire::GroupName& /*group*/, PeerRef /*child*/,

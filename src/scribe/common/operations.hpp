@@ -29,6 +29,7 @@ struct PublishOutcome {
   // those of the first.
   std::uint32_t offset = 0;
   std::uint32_t count = 1;
+  bool persisted = false;
 };
 
 struct PublishTerms {

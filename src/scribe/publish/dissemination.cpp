@@ -152,6 +152,10 @@ std::uint32_t Dissemination::publisher_window() const {
 // once is asked about as often as its publisher likes.
 bool Dissemination::may_publish(const wire::Publish& publish, Way way) {
   const Group* group = table_.find(publish.group);
+  if (group->durable && !publish.stored && publish.reply_within_ms == 0) {
+    acknowledge(publish, errc::unsupported, way);  // tells the publisher to store it first
+    return false;
+  }
   const wire::AccessRef list = group->list();
   const bool open = grant_of(list, wire::Right::publish).everybody;
   if (open && (!core_.access.limits_rates() || is_internal(publish.name))) return true;
@@ -206,6 +210,7 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
     message.reign = roots_.record(publish.group)->state.epoch;
     message.body = publish.body;
     message.count = publish.count;
+    if (group->durable) message.stored = publish.stored;
     message.asking = asking_of(publish);
     losses_.number(*group, message);
     if (tracked) {
@@ -347,6 +352,7 @@ void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
 // A later round goes the same way; who was a member then has had the message.
 void Dissemination::spread(const wire::Multicast& message, Group& group, PeerRef except,
                            bool fresh) {
+  if (message.stored) group.durable = true;
   for (const Child& child : group.children) {
     if (child.peer == except || !group.may_get(child)) continue;
     core_.counters.multicasts_sent += message.count;

@@ -25,6 +25,10 @@ std::size_t memory_of(const PendingPublish& publish) { return publish.message.bo
 
 bool is_request(const PendingPublish& publish) { return publish.replies_until != MonoTime{}; }
 
+bool is_storable(const PendingPublish& publish) {
+  return !publish.message.stored && !is_request(publish);
+}
+
 // Waiting for a root that makes progress is not a timeout. A request keeps its own deadline.
 void restart_timeout(PendingPublish& publish, MonoTime from) {
   if (!is_request(publish)) publish.deadline = std::max(publish.deadline, from + publish.time);
@@ -71,7 +75,7 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
   }
   const Id group = latest_group_->second;
   const wire::MessageId id = core_.next_message_id(terms.count);
-  PendingPublish& publish = lanes_[group].queued.emplace_back();
+  PendingPublish publish;
   publish.message = {.group = group,
                      .name = name,
                      .id = id,
@@ -88,7 +92,12 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
   publish.replies_until = terms.replies_until;
   publish.chain = terms.chain;
   publish.on_wait = terms.on_wait;
+  if (is_storable(publish) && core_.events.stores(group)) {
+    store(std::move(publish));
+    return id;
+  }
   queued_bytes_ += memory_of(publish);
+  lanes_[group].queued.push_back(std::move(publish));
   send_queued(group);
   return id;
 }
@@ -99,6 +108,54 @@ errc Publisher::refusal(const wire::GroupName& name, const Buffer& body) const {
   if (!valid_name(name)) return errc::bad_name;
   if (body.size() > core_.config.body_max) return errc::too_large;
   return queued_bytes_ < core_.config.pending_bytes_max ? errc{} : errc::queue_full;
+}
+
+// --- Durable groups ---
+
+void Publisher::store(PendingPublish publish) {
+  const auto waiting = std::make_shared<PendingPublish>(std::move(publish));
+  if (!waiting->done) waiting->done = [](const PublishOutcome&) {};
+  queued_bytes_ += memory_of(*waiting);
+  const auto done = [this, waiting](errc error, const wire::Position& last) {
+    stored(*waiting, error, last);
+  };
+  if (!core_.events.store(waiting->message, done)) done(errc::no_storage, {});
+}
+
+void Publisher::stored(PendingPublish& publish, errc error, const wire::Position& last) {
+  if (error == errc{}) {
+    publish.message.stored = last;
+    publish.chain = 0;  // it can no longer fail
+  }
+  const bool proceeds = error == errc{} || error == errc::unsupported;
+  if (!proceeds || core_.departing) {
+    queued_bytes_ -= memory_of(publish);
+    chains_.break_at(publish.chain);
+    return tell(publish, failure_ack(proceeds ? errc::shutting_down : error));
+  }
+  const Id group = publish.message.group;
+  restart_timeout(publish, core_.now());
+  lanes_[group].queued.push_back(std::move(publish));
+  send_queued(group);
+}
+
+// The root has said that the group is durable. Everything under way is stored in its order.
+void Publisher::store_all(const Id& group) {
+  for (const std::uint64_t sequence : pending_.after(group, 0)) {
+    if (!is_storable(*pending_.find(sequence))) continue;
+    auto sent = pending_.take(sequence);
+    leave_window(*sent);
+    leave_line(group, sequence);
+    store(std::move(*sent));
+  }
+  const auto lane = lanes_.find(group);
+  if (lane == lanes_.end()) return;
+  lane->second.queued.remove_if([this](const PendingPublish& queued) {
+    if (!is_storable(queued)) return false;
+    queued_bytes_ -= memory_of(queued);
+    store(queued);
+    return true;
+  });
 }
 
 // --- The queue and the window ---
@@ -426,6 +483,13 @@ void Publisher::tell(PendingPublish& pending, const wire::PublishAck& ack) {
     outcome.epoch = ack.epoch;
     outcome.sequence = ack.sequence - (outcome.count - 1);
   }
+  // Subscribers read a stored message from the log if its multicast fails.
+  if (const wire::Position& last = pending.message.stored) {
+    outcome.error = {};
+    outcome.persisted = true;
+    outcome.epoch = last.epoch;
+    outcome.sequence = last.sequence - (outcome.count - 1);
+  }
   outcome.reach = ack.reach;
   outcome.retry_after = std::chrono::milliseconds(ack.retry_after_ms);
   // A root that does not track it says nothing of anybody.
@@ -443,6 +507,11 @@ void Publisher::on_publish_ack(PeerRef, const wire::PublishAck& ack) {
 void Publisher::take_answer(const wire::PublishAck& ack) {
   PendingPublish* pending = pending_.find(ack.id.sequence);
   if (!pending) return;
+  if (ack.error == static_cast<std::uint16_t>(errc::unsupported)) {
+    const Id group = pending->message.group;
+    if (is_storable(*pending)) store_all(group);
+    return;
+  }
   if (ack.root && ack.error == 0 && ack.root != core_.self) {
     roots_known_.set(pending->message.group, ack.root, core_.now(), ack.ordered, ack.window);
   }

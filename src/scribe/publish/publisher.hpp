@@ -90,6 +90,10 @@ class Publisher {
   void expire_queued();
   bool postpone_retry(PendingPublish& pending);
 
+  void store(PendingPublish publish);
+  void stored(PendingPublish& publish, errc error, const wire::Position& last);
+  void store_all(const Id& group);
+
   bool is_local_root(const Id& group) const;
   bool needs_ack(const wire::Publish& message, const CachedRoot* cached) const;
   void send(const wire::Publish& publish, PeerRef root);

@@ -47,6 +47,10 @@ void Administration::look(const wire::GroupName& name, StateCompletion done) {
   ask({}, name, std::move(done));
 }
 
+void Administration::offer(const wire::GroupState& kept, StateCompletion done) {
+  ask({.kind = wire::ChangeKind::offer, .states = {kept}}, kept.name, std::move(done));
+}
+
 void Administration::set_access(const wire::GroupName& name, std::uint64_t expected,
                                 wire::AccessRef rights, const TokenKey& key, StateCompletion done) {
   wire::GroupChange change;

@@ -26,6 +26,7 @@ class Administration {
 
   void look(const wire::GroupName& name, StateCompletion done);
   // If the list is still the one with this mark.
+  void offer(const wire::GroupState& kept, StateCompletion done);
   void set_access(const wire::GroupName& name, std::uint64_t expected, wire::AccessRef rights,
                   const TokenKey& key, StateCompletion done);
   void remove(const wire::GroupName& name, const TokenKey& key, StateCompletion done);

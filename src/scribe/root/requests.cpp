@@ -27,7 +27,6 @@ void Requests::create(const wire::GroupName& name, wire::GroupMode mode, wire::A
                       const TokenKey& key, CreateCompletion done, bool ignore_subscribers) {
   errc error{};
   if (!valid_name(name)) error = errc::bad_name;
-  if (mode == wire::GroupMode::durable) error = errc::unsupported;
   if (access && grants_of(*access) > wire::grants_max) error = errc::limit;
   if (error != errc{} || !acceptable(error)) {
     core_.upcalls.call([done = std::move(done), error] { done(error, {}); });
@@ -213,6 +212,7 @@ wire::TreeReply Requests::place_in(const wire::TreeRequest& request) {
     reply.in_tree = group->in_tree();
     reply.root = group->serves_as_root();
     reply.member = group->member;
+    reply.durable = group->durable;
     reply.position = group->position();
     reply.below = to_wire(tally_of(*group, core_.now()));
     if (request.brief) return reply;
@@ -244,8 +244,7 @@ void Requests::on_create_reply(const wire::GroupCreateReply& reply) {
   // The root is of a version that knows no lists: the group is open.
   if (!error && reply.mode == 0 && closed) error = errc::version;
   CreateOutcome created{reply.existed, creation.message.state.mode};
-  if (reply.mode == static_cast<std::uint8_t>(wire::GroupMode::best_effort) ||
-      reply.mode == static_cast<std::uint8_t>(wire::GroupMode::ordered)) {
+  if (reply.mode != 0 && reply.mode <= static_cast<std::uint8_t>(wire::GroupMode::durable)) {
     created.mode = static_cast<wire::GroupMode>(reply.mode);
   }
   end(reply.nonce, error, created);

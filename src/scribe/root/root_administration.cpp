@@ -10,7 +10,6 @@ namespace canopy::scribe {
 RootAdministration::Created RootAdministration::create(const wire::GroupCreate& create) {
   const wire::GroupState& wished = create.state;
   const Id& id = wished.group;
-  if (wished.mode == wire::GroupMode::durable) return {errc::unsupported};
   if (wished.access && grants_of(*wished.access) > wire::grants_max) return {errc::limit};
   RootRecord* record = states_.registry().find(id);
   const bool there = record && !record->state.deleted();

@@ -11,6 +11,7 @@ wire::GroupState state_from_tree(const Group& group, const Id& id) {
   state.group = id;
   state.name = *group.name();
   if (group.order) state.mode = wire::GroupMode::ordered;
+  if (group.durable) state.mode = wire::GroupMode::durable;
   state.access = group.list();
   state.life = group.life();
   state.created = state.access || state.life != 0;

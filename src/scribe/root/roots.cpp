@@ -139,6 +139,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Pos
     begin_rounds(*group, record);
   }
   losses_.begin_reign(*group, id, last_number);
+  group->durable = record.state.mode == wire::GroupMode::durable;
   tree_.take_list(*group, id, record.state.access, record.state.life);
   tree_.settled(id, path_changed);
   states_.replicate(id, record);
@@ -452,7 +453,10 @@ bool Roots::keep(const wire::GroupState& state) {
     ++core_.counters.access_conflicts;
   }
   if (record->own && withdraw_deleted(state.group, *record)) return true;
-  const bool changed = mark != mark_of(list_before) || record->state.life != life_before;
+  const bool became_durable =
+      record->state.mode == wire::GroupMode::durable && own.mode != record->state.mode;
+  const bool changed =
+      mark != mark_of(list_before) || record->state.life != life_before || became_durable;
   if (record->own && changed) access_changed(state.group, *record);
   if (record->own && *table_.find(state.group)->name() != record->state.name) {
     // Two groups of one id, founded apart: this node's has lost.
@@ -547,6 +551,7 @@ void Roots::on_states_ack(PeerRef from, const wire::RootStatesAck& message) {
 void Roots::access_changed(const Id& id, RootRecord& record) {
   ++record.state.version;
   if (Group* group = table_.find(id); group && record.own) {
+    group->durable = record.state.mode == wire::GroupMode::durable;
     tree_.take_list(*group, id, record.state.access, record.state.life);
     tree_.check_membership(id);
   }

@@ -85,6 +85,7 @@ class Group {
   std::uint32_t unmarked_bytes = 0;   // at the root: sent since the last CreditRequest
   bool subscribers_full = false;      // a local subscriber wants publishers to wait
   bool ignore_subscribers = false;    // the group's setting, as last heard from the root
+  bool durable = false;
 
   std::unique_ptr<GroupAccess> access;
   wire::AccessRef list() const { return access ? access->list : nullptr; }

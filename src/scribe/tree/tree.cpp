@@ -202,7 +202,7 @@ void Tree::acknowledge(Group& group, const Id& id, Child& child) {
   core_.send(child.peer,
              wire::JoinAck{id, child.nonce, path_below(group), group.position(), group.tracked,
                            group.list(), to_wire(child.below), table_.last.newest(id), group.life(),
-                           LossReports::state(group)});
+                           LossReports::state(group), group.durable});
   if (child.below.watched && group.shown.known) core_.send(child.peer, presence_of(group, id));
   listener_.child_acknowledged(group, id);
 }
@@ -367,6 +367,7 @@ void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
       plan_farewell(*group, id);
       refuse_pending_ancestors(*group, id);
       take_list(*group, id, ack.access, ack.life.value_or(group->life()));
+      group->durable = ack.durable;
       listener_.attached(*group, ack);
       settled(id, group->root_path() != path_before);
       table_.place_changed(id);

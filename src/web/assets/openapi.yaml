@@ -94,6 +94,11 @@ paths:
         - {name: group_token, in: query, description: Same as the header., schema: {type: string}}
         - {name: Last-Event-ID, in: header, description: Resume here., schema: {type: string}}
         - {name: after, in: query, description: Same as Last-Event-ID., schema: {type: string}}
+        - name: from
+          in: query
+          description: Replay a durable group from `earliest`, a position, a time or an age.
+          schema: {type: string}
+        - {name: consumer, in: query, description: Resume this consumer., schema: {type: string}}
         - {name: flow, in: query, schema: {type: string, enum: [drop, auto, wait], default: drop}}
         - {name: pattern, in: query, description: The name has wildcards., schema: {type: boolean}}
         - {name: last, in: query, description: Get the last message first., schema: {type: boolean}}
@@ -105,6 +110,65 @@ paths:
           description: The subscription is active. The data of each event is an Event in JSON.
           content: {text/event-stream: {schema: {type: string}}}
         default: *error
+  /v1/groups/{name}/create:
+    post:
+      operationId: createGroup
+      summary: Create a group that is open to anyone
+      x-right: admin
+      parameters:
+        - *group
+        - *groupToken
+        - {name: mode, in: query, schema: {type: string, enum: [best-effort, ordered, durable]}}
+        - {name: max_age, in: query, description: Durable only., schema: {type: string}}
+        - {name: max_size, in: query, description: Durable only., schema: {type: string}}
+      responses:
+        "200":
+          description: The group exists. One that existed before keeps its settings.
+          content:
+            application/json: {schema: {type: object, properties: {existed: {type: boolean}}}}
+        default: *error
+  /v1/groups/{name}/history:
+    get:
+      operationId: getHistory
+      summary: Describe what a durable group has stored
+      x-right: read
+      parameters: [*group, *groupToken]
+      responses:
+        "200":
+          description: The retained positions, the limits, and the position of each consumer.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  epoch: {type: integer}
+                  first: {type: integer}
+                  last: {type: integer}
+                  bytes: {type: integer}
+                  max_age_ms: {type: integer}
+                  max_size: {type: integer}
+                  consumers: {type: object, additionalProperties: {type: integer}}
+        default: *error
+  /v1/groups/{name}/commit:
+    post:
+      operationId: commitPosition
+      summary: Store the EPOCH-POSITION of the last message that a consumer has processed
+      x-right: read
+      parameters:
+        - *group
+        - *groupToken
+        - &consumer {name: consumer, in: query, required: true, schema: {type: string}}
+        - {name: position, in: query, required: true, schema: {type: string}}
+      responses: &stored
+        "200": {description: Stored., content: {application/json: {schema: {type: object}}}}
+        default: *error
+  /v1/groups/{name}/forget:
+    post:
+      operationId: forgetConsumer
+      summary: Remove a consumer of a durable group
+      x-right: admin
+      parameters: [*group, *groupToken, *consumer]
+      responses: *stored
   /v1/ws:
     get:
       operationId: openWebSocket
@@ -371,7 +435,7 @@ components:
             properties:
               group: {type: string}
               id: {type: string}
-              mode: &mode {type: string, enum: [best-effort, ordered]}
+              mode: &mode {type: string, enum: [best-effort, ordered, durable]}
               root: {type: boolean}
               member: {type: boolean}
               attached: {type: boolean}

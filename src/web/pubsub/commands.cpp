@@ -5,6 +5,7 @@
 #include <canopy/pattern.hpp>
 
 #include "base/text.hpp"
+#include "node/convert/replay_text.hpp"
 #include "web/pubsub/event_json.hpp"
 #include "wire/content.hpp"
 
@@ -132,6 +133,11 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
   options.name = fields.text("name").value_or("");
   if (!options.name.empty() && !is_valid_name(options.name))
     fields.refuse("name", "must be at most 255 bytes of printable text");
+  options.consumer = fields.text("consumer").value_or("");
+  if (const auto from = fields.text("from")) {
+    options.from = ReplayStart::parse(*from);
+    if (!options.from) fields.refuse("from", fmt::format("must be {}", node::replay_start_forms));
+  }
   if (const auto after = fields.text("after")) {
     options.resume_after = parse_position(*after);
     if (!options.resume_after)

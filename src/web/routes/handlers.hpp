@@ -53,6 +53,12 @@ void post_request(Exchange& exchange);
 void get_events(Exchange& exchange);
 void get_websocket(Exchange& exchange);
 
+// durable_routes.cpp
+void post_create(Exchange& exchange);
+void get_history(Exchange& exchange);
+void post_commit(Exchange& exchange);
+void post_forget(Exchange& exchange);
+
 // cluster_routes.cpp
 void get_status(Exchange& exchange);
 void get_ring(Exchange& exchange);

@@ -35,6 +35,10 @@ constexpr HttpRoute http_routes[] = {
     {"POST", "/v1/groups/{name}/messages", RouteKind::api, Rights::publish, post_message},
     {"POST", "/v1/groups/{name}/batch", RouteKind::api, Rights::publish, post_batch},
     {"POST", "/v1/groups/{name}/requests", RouteKind::api, Rights::publish, post_request},
+    {"POST", "/v1/groups/{name}/create", RouteKind::api, Rights::admin, post_create},
+    {"GET", "/v1/groups/{name}/history", RouteKind::api, Rights::read, get_history},
+    {"POST", "/v1/groups/{name}/commit", RouteKind::api, Rights::read, post_commit},
+    {"POST", "/v1/groups/{name}/forget", RouteKind::api, Rights::admin, post_forget},
     {"GET", "/v1/ws", RouteKind::stream, Rights::none, get_websocket},  // checks each command
     {"GET", "/v1/queues", RouteKind::api, Rights::read, get_queues},
     {"GET", "/v1/placement", RouteKind::api, Rights::read, get_placement},

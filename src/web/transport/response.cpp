@@ -23,19 +23,14 @@ struct ErrorMapping {
 };
 
 constexpr ErrorMapping error_mappings[] = {
-    {errc::bad_name, 400, "invalid_request"},
-    {errc::unsupported, 400, "unsupported"},
-    {errc::no_such_group, 404, "no_such_group"},
-    {errc::name_conflict, 409, "name_conflict"},
-    {errc::not_awaited, 410, "not_awaited"},
-    {errc::too_large, 413, "too_large"},
-    {errc::limit, 429, "limit"},
-    {errc::no_member, 503, "no_member"},
-    {errc::not_active, 503, "not_active"},
-    {errc::shutting_down, 503, "shutting_down"},
-    {errc::queue_full, 503, "overloaded"},
-    {errc::lost_root, 504, "lost_root"},
-    {errc::lost_member, 504, "lost_member"},
+    {errc::bad_name, 400, "invalid_request"},    {errc::unsupported, 400, "unsupported"},
+    {errc::no_such_group, 404, "no_such_group"}, {errc::name_conflict, 409, "name_conflict"},
+    {errc::mode_conflict, 409, "mode_conflict"}, {errc::bad_position, 400, "bad_position"},
+    {errc::no_storage, 503, "no_storage"},       {errc::not_awaited, 410, "not_awaited"},
+    {errc::too_large, 413, "too_large"},         {errc::limit, 429, "limit"},
+    {errc::no_member, 503, "no_member"},         {errc::not_active, 503, "not_active"},
+    {errc::shutting_down, 503, "shutting_down"}, {errc::queue_full, 503, "overloaded"},
+    {errc::lost_root, 504, "lost_root"},         {errc::lost_member, 504, "lost_member"},
     {errc::timed_out, 504, "timed_out"},
 };
 

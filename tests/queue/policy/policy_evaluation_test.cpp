@@ -5,9 +5,9 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "base/iso_time.hpp"
 #include "base/random.hpp"
 #include "queue/policy/policy.hpp"
-#include "queue/text/iso_time.hpp"
 
 namespace canopy::queue {
 namespace {

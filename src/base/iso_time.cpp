@@ -1,8 +1,8 @@
-#include "queue/text/iso_time.hpp"
+#include "base/iso_time.hpp"
 
 #include <chrono>
 
-namespace canopy::queue {
+namespace canopy {
 
 namespace {
 
@@ -74,4 +74,4 @@ std::optional<double> parse_iso_time(std::string_view text) {
          seconds;
 }
 
-}  // namespace canopy::queue
+}  // namespace canopy

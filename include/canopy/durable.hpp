@@ -1,0 +1,40 @@
+// Settings and reports of durable groups. Plain values; see docs/durable-groups.md.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace canopy {
+
+// The oldest messages are deleted when either limit is exceeded. 0 means no limit.
+struct Retention {
+  std::chrono::milliseconds age = std::chrono::days(7);
+  std::uint64_t bytes = 0;
+};
+
+// The first message that a subscription receives.
+struct ReplayStart {
+  enum class Kind : std::uint8_t { earliest = 1, position = 2, time = 3 };
+
+  Kind kind = Kind::earliest;
+  std::uint64_t value = 0;  // a position from 1, or Unix milliseconds
+
+  // Accepts "earliest", a position, an ISO 8601 time, or an age such as "15min".
+  static std::optional<ReplayStart> parse(std::string_view text);
+};
+
+// What a durable group has stored. It is empty if `first` exceeds `last`.
+struct GroupHistory {
+  std::uint64_t epoch = 0;
+  std::uint64_t first = 0;
+  std::uint64_t last = 0;
+  std::uint64_t bytes = 0;
+  Retention retention;
+  std::map<std::string, std::uint64_t> consumers;  // the last position that each has committed
+};
+
+}  // namespace canopy

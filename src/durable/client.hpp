@@ -1,0 +1,59 @@
+// Makes calls to a group's log from any peer, and repeats them while its gateway fails over.
+#pragma once
+
+#include "durable/finder.hpp"
+
+namespace canopy::durable {
+
+class Client {
+ public:
+  // Creates the group at its root.
+  using Define = std::function<void(const scribe::CreateCompletion&)>;
+
+  Client(Host& host, Transport& transport)
+      : host_(host), transport_(transport), finder_(host, transport) {}
+
+  Host& host() const { return host_; }
+
+  // Completes within about 20 s, never within the call. Besides the log's own errors:
+  // no_storage (it had no effect), timed_out (it may have), unsupported (the group is not durable),
+  // no_such_group, shutting_down.
+  void call(Call call, OnAnswer done);
+
+  // Defines the group only once a gateway is known to be able to store it.
+  void create(Call call, Define define, scribe::CreateCompletion done);
+
+  // Makes the log's gateway fetch the group's definition, which has changed.
+  void definition_changed(const wire::GroupName& group, Host::Task done);
+
+ private:
+  struct Exchange {
+    Call call;
+    OnAnswer done;
+    MonoTime started;
+    std::optional<PeerDescriptor> gateway = {};  // if set, no other may be used
+    unsigned timeouts = 0;
+    bool in_doubt = false;
+  };
+  struct Creation {
+    Call call;
+    Define define;
+    scribe::CreateCompletion done;
+    MonoTime started;
+  };
+  using ExchangePtr = std::shared_ptr<Exchange>;
+
+  void attempt(const ExchangePtr& exchange);
+  void send(const ExchangePtr& exchange, const PeerDescriptor& gateway);
+  void explain_absence(const ExchangePtr& exchange, bool uncertain);
+  void retry(const ExchangePtr& exchange);
+  void place(const Creation& creation);
+  void create_at(const Creation& creation, const PeerDescriptor& gateway);
+
+  Host& host_;
+  Transport& transport_;
+  Finder finder_;
+  std::map<Id, PeerDescriptor> homes_;
+};
+
+}  // namespace canopy::durable

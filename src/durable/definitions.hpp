@@ -1,0 +1,48 @@
+// A gateway's cache of group definitions, which it needs to apply access lists.
+//
+// The group's root is the authority, and the log keeps a copy. Each refresh reconciles the two: it
+// updates the copy, deletes the log of a deleted group, or restores a definition that the ring has
+// forgotten because its peers have no data directories.
+#pragma once
+
+#include <map>
+
+#include "durable/host.hpp"
+#include "wire/durable_messages.hpp"
+
+namespace canopy::durable {
+
+// Executes a call in the partition that owns the log. Never completes within the call.
+using Storage = std::function<void(const Id& group, const Call& call, const OnAnswer& done)>;
+
+class Definitions {
+ public:
+  // Errors: no_such_group, unavailable.
+  using Known = std::function<void(errc, const wire::GroupState&)>;
+
+  Definitions(Host& host, Storage storage) : host_(host), storage_(std::move(storage)) {}
+
+  // Returns null unless the definition was confirmed in the last two seconds.
+  const wire::GroupState* recent(const Id& group);
+  // Completes with a definition that was fetched after this call.
+  void refresh(const Id& group, Known known);
+
+ private:
+  struct Entry {
+    wire::GroupState state;
+    MonoTime expires{};
+    std::vector<Known> this_fetch;
+    std::vector<Known> next_fetch;
+  };
+
+  void fetch(const Id& group);
+  void ask_root(const wire::GroupState& stored);
+  void reconcile(const wire::GroupState& stored, const wire::GroupState& current);
+  void finish(const Id& group, errc error, const wire::GroupState& state = {});
+
+  Host& host_;
+  const Storage storage_;
+  std::map<Id, Entry> entries_;
+};
+
+}  // namespace canopy::durable

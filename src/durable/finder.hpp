@@ -1,0 +1,48 @@
+// Finds a gateway that serves a group's log, by asking all of them. The first to confirm wins.
+#pragma once
+
+#include <optional>
+#include <set>
+
+#include "durable/transport.hpp"
+
+namespace canopy::durable {
+
+struct Location {
+  std::optional<PeerDescriptor> home;
+  // Without a home: a working gateway that could store the log, preferably this node.
+  std::optional<PeerDescriptor> candidate;
+  bool uncertain = false;  // a gateway did not answer, or its storage is unavailable
+};
+
+class Finder {
+ public:
+  using Found = std::function<void(const Location&)>;
+
+  Finder(Host& host, Transport& transport) : host_(host), transport_(transport) {}
+
+  // Concurrent searches for one group are merged.
+  void find(const wire::GroupName& group, Found found);
+
+ private:
+  struct Search {
+    Call probe;
+    std::vector<Found> waiting;
+    std::set<std::pair<Id, std::uint64_t>> asked;  // with their incarnations
+    std::size_t unanswered = 0;
+    Location location;
+  };
+  using SearchPtr = std::shared_ptr<Search>;
+
+  void list_gateways(const SearchPtr& search);
+  void ask(const SearchPtr& search, const PeerDescriptor& gateway);
+  void answered(Search& search);
+
+  Host& host_;
+  Transport& transport_;
+  std::map<Id, SearchPtr> searches_;
+  std::vector<PeerDescriptor> gateways_;
+  std::vector<SearchPtr> awaiting_list_;
+};
+
+}  // namespace canopy::durable

@@ -1,0 +1,57 @@
+#include "durable/transport.hpp"
+
+namespace canopy::durable {
+
+void Transport::call(const PeerDescriptor& to, const Call& call, Duration timeout, OnAnswer done) {
+  Frame frame;
+  frame.set_id(++last_id_);
+  *frame.mutable_call() = call;
+  pending_[last_id_] = {to.id, host_.env.now() + timeout, std::move(done)};
+  send(to, std::move(frame));
+  watch_deadlines();
+}
+
+void Transport::send(const PeerDescriptor& to, Frame&& frame) {
+  if (to.id == host_.env.peers().id(host_.self)) {
+    host_.after({},
+                [this, to, frame = std::move(frame)]() mutable { handle(to, std::move(frame)); });
+  } else if (!host_.is_stopping()) {
+    host_.env.send(host_.env.peers().intern(to), wire::GatewayData{to_buffer(frame), true});
+  }
+}
+
+void Transport::receive(PeerRef from, const Buffer& bytes) {
+  Frame frame;
+  if (parse(bytes.view(), frame)) handle(PeerDescriptor(host_.env.peers()[from]), std::move(frame));
+}
+
+void Transport::handle(const PeerDescriptor& from, Frame&& frame) {
+  const std::uint64_t id = frame.id();
+  if (frame.has_call()) {
+    return serve_(from, std::move(*frame.mutable_call()), [this, from, id](Answer&& answer) {
+      Frame reply;
+      reply.set_id(id);
+      *reply.mutable_answer() = std::move(answer);
+      send(from, std::move(reply));
+    });
+  }
+  const auto found = pending_.find(id);
+  if (frame.has_answer() && found != pending_.end() && found->second.gateway == from.id)
+    pending_.extract(found).mapped().done(std::move(*frame.mutable_answer()));
+}
+
+void Transport::watch_deadlines() {
+  if (pending_.empty() || std::exchange(watching_, true)) return;
+  host_.after(std::chrono::milliseconds(100), [this] {
+    watching_ = false;
+    const MonoTime now = host_.is_stopping() ? never : host_.env.now();
+    std::vector<std::uint64_t> overdue;
+    for (const auto& [id, pending] : pending_)
+      if (pending.deadline <= now) overdue.push_back(id);
+    for (const std::uint64_t id : overdue)
+      pending_.extract(id).mapped().done(failure(errc::timed_out));
+    watch_deadlines();
+  });
+}
+
+}  // namespace canopy::durable

@@ -1,0 +1,206 @@
+#include "journal/transaction.hpp"
+
+#include <algorithm>
+
+#include "durable/calls.hpp"
+
+namespace canopy::journal {
+
+using durable::Answer;
+using durable::Call;
+
+namespace {
+constexpr std::size_t trimmed_chunks_max = 4096;
+// Far longer than a publisher retries.
+constexpr std::uint64_t receipt_lifetime_ms = 3'600'000;
+
+bool is_consumer(const std::pair<const std::string, std::string>& record) {
+  return record.first.starts_with(consumer_key(""));
+}
+}  // namespace
+
+queue::ReadRecords Transaction::records_for(const std::vector<Call>& calls) {
+  const bool needs_consumers = std::ranges::any_of(calls, [](const Call& call) {
+    return call.kind() == Call::DESCRIBE || !call.consumer().empty();
+  });
+  queue::ReadRecords read;
+  if (needs_consumers) read = read_table(consumer_key(""), SIZE_MAX);
+  read.keys.emplace_back(head_key);
+  for (const Call& call : calls) {
+    if (call.kind() == Call::GET_DEFINITION) read.keys.emplace_back(definition_key);
+    if (call.chunks().empty()) continue;
+    for (const std::uint32_t table : {0U, 1U})
+      read.keys.push_back(receipt_key(table, call.chunks(0)));
+  }
+  return read;
+}
+
+Transaction::Transaction(std::vector<queue::Record> records, std::uint64_t now) : now_(now) {
+  for (queue::Record& record : records) records_[record.key] = std::move(record.value);
+  get(head_key, head_);
+}
+
+bool Transaction::exceeds_retention() const {
+  if (head_.bytes() == 0) return false;
+  const std::uint64_t age = now_ - std::min(now_, head_.first_time());
+  return (head_.bytes_max() != 0 && head_.bytes() > head_.bytes_max()) ||
+         (head_.age_ms_max() != 0 && age > head_.age_ms_max());
+}
+
+queue::ReadRecords Transaction::oldest_extents() const {
+  return read_table(extent_key(head_.first_time(), head_.first()), trimmed_chunks_max);
+}
+
+void Transaction::trim(const std::vector<queue::Record>& extents) {
+  for (const queue::Record& record : extents) {
+    durable::Extent extent;
+    if (!durable::parse(record.value, extent)) return;
+    head_.set_first_time(extent.time());
+    if (!exceeds_retention()) return;
+    changes_.push_back({record.key, std::nullopt});
+    changes_.push_back({chunk_key(extent.last()), std::nullopt});
+    head_.set_first(extent.last() + 1);
+    head_.set_bytes(head_.bytes() - extent.bytes());
+  }
+}
+
+Answer Transaction::apply(Call call) {
+  const bool exists = head_.epoch() != 0;
+  const bool outdated = exists && call.life() > head_.life();
+  if (call.kind() == Call::CREATE && (!exists || outdated)) create(call);
+  if (call.kind() == Call::SET_DEFINITION && outdated) {
+    head_.Clear();
+    deleted_ = true;
+  }
+  if (head_.epoch() == 0 || (call.kind() != Call::GET_DEFINITION && call.life() != head_.life()))
+    return durable::failure(errc::no_such_group);
+  Answer answer;
+  if (const errc error = execute(call, answer); error != errc{}) return durable::failure(error);
+  if (call.kind() != Call::CREATE) *answer.mutable_head() = head_;
+  return answer;
+}
+
+errc Transaction::execute(Call& call, Answer& answer) {
+  switch (call.kind()) {
+    case Call::CREATE: return {};
+    case Call::APPEND: return append(call, answer);
+    case Call::OPEN: return open(call, answer);
+    case Call::COMMIT:
+      if (call.epoch() != head_.epoch() || call.position() > head_.last())
+        return errc::bad_position;
+      return commit(call.consumer(), call.position());
+    case Call::FORGET:
+      records_.erase(consumer_key(call.consumer()));
+      changes_.push_back({consumer_key(call.consumer()), std::nullopt});
+      return {};
+    case Call::DESCRIBE:
+      for (const auto& record : records_)
+        if (is_consumer(record)) durable::parse(record.second, *answer.add_consumers());
+      return {};
+    case Call::GET_DEFINITION: answer.set_definition(records_[definition_key]); return {};
+    case Call::SET_DEFINITION: put(definition_key, call.definition()); return {};
+    default: return errc::version;
+  }
+}
+
+void Transaction::create(const Call& call) {
+  if (records_.contains(head_key) || !changes_.empty()) changes_ = {{"a", std::nullopt, "z"}};
+  records_.clear();
+  deleted_ = false;
+  head_.Clear();
+  head_.set_epoch(std::max(now_ / 1000, durable::epoch_min) + call.life());
+  head_.set_life(call.life());
+  head_.set_first(1);
+  head_.set_age_ms_max(call.age_ms_max());
+  head_.set_bytes_max(call.bytes_max());
+  head_.set_receipt_table_time(now_);
+  put(definition_key, call.definition());
+}
+
+errc Transaction::append(Call& call, Answer& answer) {
+  if (call.chunks().empty()) return errc::protocol;
+  const durable::Chunk& first = call.chunks(0);
+  durable::Receipt receipt;
+  if (!get(receipt_key(head_.receipt_table(), first), receipt))
+    get(receipt_key(1 - head_.receipt_table(), first), receipt);
+  if (first.sequence() < receipt.sequence()) return errc::conflict;  // a delayed retry
+  if (first.sequence() > receipt.sequence()) {
+    expire_receipts();
+    receipt.set_sequence(first.sequence());
+    receipt.set_position(head_.last() + 1);
+    put(receipt_key(head_.receipt_table(), first), receipt.SerializeAsString());
+    for (durable::Chunk& chunk : *call.mutable_chunks()) add_chunk(chunk);
+  }
+  answer.set_position(receipt.position());
+  return {};
+}
+
+void Transaction::add_chunk(durable::Chunk& chunk) {
+  durable::Extent extent;
+  extent.set_first(head_.last() + 1);
+  extent.set_last(head_.last() + chunk.count());
+  extent.set_bytes(chunk.batch().size());
+  extent.set_time(std::max(now_, head_.last_time()));  // the index must stay in position order
+  chunk.set_position(extent.first());
+  changes_.push_back({chunk_key(extent.last()), chunk.SerializeAsString()});
+  changes_.push_back({extent_key(extent.time(), extent.first()), extent.SerializeAsString()});
+  if (head_.bytes() == 0) head_.set_first_time(extent.time());
+  head_.set_last(extent.last());
+  head_.set_last_time(extent.time());
+  head_.set_bytes(head_.bytes() + extent.bytes());
+}
+
+// Two tables take turns, and the older one is emptied before it is used again.
+void Transaction::expire_receipts() {
+  if (now_ < head_.receipt_table_time() + receipt_lifetime_ms) return;
+  const std::uint32_t table = 1 - head_.receipt_table();
+  head_.set_receipt_table(table);
+  head_.set_receipt_table_time(now_);
+  changes_.push_back({receipt_table(table), std::nullopt, receipt_table(table + 1)});
+  records_.erase(records_.lower_bound(receipt_table(table)),
+                 records_.lower_bound(receipt_table(table + 1)));
+}
+
+errc Transaction::open(const Call& call, Answer& answer) {
+  if (durable::Consumer consumer; get(consumer_key(call.consumer()), consumer)) {
+    answer.set_position(consumer.position() + 1);
+    return {};
+  }
+  switch (call.start()) {
+    case Call::EARLIEST: answer.set_position(head_.first()); break;
+    case Call::LAST: answer.set_position(std::max(head_.first(), head_.last())); break;
+    case Call::POSITION: answer.set_position(call.position()); break;
+    default: answer.set_position(head_.last() + 1);
+  }
+  if (answer.position() == 0 || answer.position() > head_.last() + 1) return errc::bad_position;
+  return call.consumer().empty() ? errc{} : commit(call.consumer(), answer.position() - 1);
+}
+
+errc Transaction::commit(const std::string& name, std::uint64_t position) {
+  if (!records_.contains(consumer_key(name)) &&
+      static_cast<std::size_t>(std::ranges::count_if(records_, is_consumer)) >= consumers_max)
+    return errc::limit;
+  durable::Consumer consumer;
+  consumer.set_name(name);
+  consumer.set_position(position);
+  put(consumer_key(name), consumer.SerializeAsString());
+  return {};
+}
+
+std::vector<queue::RecordChange> Transaction::take_changes() {
+  if (const std::string head = head_.SerializeAsString(); head != records_[head_key])
+    put(head_key, head);
+  return std::exchange(changes_, {});
+}
+
+bool Transaction::get(const std::string& key, google::protobuf::MessageLite& value) const {
+  const auto found = records_.find(key);
+  return found != records_.end() && durable::parse(found->second, value);
+}
+
+void Transaction::put(const std::string& key, const std::string& value) {
+  records_[key] = value;
+  changes_.push_back({key, value});
+}
+
+}  // namespace canopy::journal

@@ -1,0 +1,72 @@
+// Feeds one subscription of a durable group with consecutive positions.
+//
+// A multicast is used only if it is the next message and the queue has room. Everything else is
+// read from the log, one page at a time, so a slow subscriber costs no memory and never delays
+// publishers. A poll each second finds messages whose multicast was lost. On the overlay's thread.
+#pragma once
+
+#include <deque>
+
+#include "node/subscriptions/subscription_state.hpp"
+#include "wire/scribe_messages.hpp"
+
+namespace canopy::durable {
+class Answer;
+class Call;
+class Client;
+}  // namespace canopy::durable
+
+namespace canopy::node {
+
+class LogReader : public std::enable_shared_from_this<LogReader> {
+ public:
+  static constexpr std::size_t queue_bytes_max = std::size_t{4} << 20;
+
+  // Whether a subscription to this group, which the node has joined, has to read a log.
+  static bool is_needed(durable::Client& client, const Id& group, const JoinOptions& options);
+
+  // `failed` is called if the reader ends the subscription.
+  LogReader(durable::Client& client, const wire::GroupName& group, JoinOptions options,
+            std::shared_ptr<detail::SubscriptionState> subscription, std::function<void()> failed);
+
+  // Completes `join` once the starting position is known.
+  void start(std::shared_ptr<Operation<Subscription>> join);
+  void on_multicast(const wire::Multicast& multicast, Message run);
+  void on_drained();
+  void stop(boost::system::error_code reason);
+
+ private:
+  struct Run {
+    Message message;
+    std::uint32_t count = 0;
+  };
+  using Step = void (LogReader::*)(const durable::Answer&);
+
+  void ask(durable::Call call, Step then);
+  void on_time_found(const durable::Answer& answer);
+  void open();
+  void on_opened(const durable::Answer& answer);
+  void read();
+  void on_page(const durable::Answer& answer);
+  bool add_chunk(const std::string& bytes);
+  bool deliver(Run& run);
+  void poll_later();
+  void fail(errc error);
+
+  durable::Client& client_;
+  const wire::GroupName name_;
+  const Id group_;
+  JoinOptions options_;
+  const wire::ProofRef proof_;
+  const std::shared_ptr<detail::SubscriptionState> subscription_;
+  const std::function<void()> failed_;
+  std::shared_ptr<Operation<Subscription>> join_;
+  std::uint64_t epoch_ = 0;  // 0 until the log is open
+  std::uint64_t next_ = 0;
+  std::uint64_t marked_last_ = 0;  // the position that JoinOptions::last asks for
+  std::deque<Run> page_;
+  bool behind_ = false;
+  bool reading_ = false;
+};
+
+}  // namespace canopy::node

@@ -1,0 +1,152 @@
+#include "service/durable_storage.hpp"
+
+#include "durable/peer.hpp"
+#include "journal/logs.hpp"
+#include "node/node_core.hpp"
+#include "routing/request.hpp"
+
+namespace canopy::node {
+
+// Lets the overlay's thread call a service that another thread may destroy.
+class ServiceLink : public std::enable_shared_from_this<ServiceLink> {
+ public:
+  ServiceLink(detail::NodeCore& node, gateway::Service& service)
+      : node_(node), mailbox_(node.mailbox().shared_from_this()), service_(&service) {}
+
+  // Drops the task if the node is gone.
+  void post(std::function<void(durable::Peer&)> task) const {
+    mailbox_->post_always([&node = node_, task = std::move(task)] {
+      durable::Peer& peer = node.overlay().durable_peer();
+      task(peer);
+      peer.host.scribe.flush();
+    });
+  }
+
+  // Completes on the overlay's thread, even if the service drops the call.
+  void call(queue::Action action, journal::OnOutcome done) {
+    const auto reply = std::make_shared<Reply>(shared_from_this(), std::move(done));
+    const std::lock_guard lock(mutex_);
+    if (service_)
+      service_->call(queue::Caller::local_root(journal::account), std::move(action), reply);
+  }
+
+  bool is_healthy() {
+    const std::lock_guard lock(mutex_);
+    return service_ && service_->problem().empty();
+  }
+
+  void close() {
+    const std::lock_guard lock(mutex_);
+    service_ = nullptr;
+  }
+
+ private:
+  class Reply final : public gateway::Call {
+   public:
+    Reply(std::shared_ptr<ServiceLink> link, journal::OnOutcome then)
+        : link_(std::move(link)), then_(std::move(then)) {}
+    ~Reply() override {
+      if (then_) done(queue::unavailable_because("the storage is closing"));
+    }
+    bool cancelled() const noexcept override { return false; }
+    void done(queue::Outcome outcome) override {
+      link_->post([then = std::exchange(then_, nullptr), outcome = std::move(outcome)](
+                      durable::Peer&) mutable { then(std::move(outcome)); });
+    }
+
+   private:
+    const std::shared_ptr<ServiceLink> link_;
+    journal::OnOutcome then_;
+  };
+
+  detail::NodeCore& node_;
+  const std::shared_ptr<Mailbox> mailbox_;
+  std::mutex mutex_;
+  gateway::Service* service_;
+};
+
+namespace {
+
+// Lists a partition's logs for maintenance, page by page, for as long as the partition is open.
+void sweep_logs(durable::Peer& peer, const std::weak_ptr<ServiceLink>& partition,
+                const std::string& page) {
+  const auto link = partition.lock();
+  if (!link) return;
+  link->call(queue::ListHiddenQueues{page}, [&peer, partition](queue::Outcome&& outcome) {
+    if (outcome) {
+      const auto& listed = std::get<queue::ListQueuesResult>(*outcome);
+      for (const queue::QueueName& name : listed.queues) {
+        const auto group = Id::from_hex(name.name);
+        if (group && name.region == journal::region) peer.server.maintain(*group);
+      }
+      if (!listed.next_token.empty()) return sweep_logs(peer, partition, listed.next_token);
+    }
+    peer.host.after(std::chrono::seconds(outcome ? 30 : 1),
+                    [&peer, partition] { sweep_logs(peer, partition, {}); });
+  });
+}
+
+class DurableExtension final : public Extension {
+ public:
+  DurableExtension(detail::NodeCore& node, gateway::Service& local)
+      : link_(std::make_shared<ServiceLink>(node, local)),
+        logs_(std::make_shared<journal::Logs>(journal::Partition{
+            std::bind_front(&ServiceLink::call, link_),
+            std::bind_front(&ServiceLink::is_healthy, link_), [] {
+              return static_cast<std::uint64_t>(net::wall_now().time_since_epoch().count());
+            }})) {
+    link_->post([link = link_](durable::Peer& peer) { sweep_logs(peer, link, {}); });
+  }
+  ~DurableExtension() override { link_->close(); }
+
+  void call(queue::Caller /*caller*/, queue::ExtensionCall request,
+            std::shared_ptr<gateway::Call> call) override {
+    link_->post(
+        [logs = logs_, request = std::move(request), call = std::move(call)](durable::Peer&) {
+          logs->call(request, [call](queue::Outcome&& outcome) { call->done(std::move(outcome)); });
+        });
+  }
+
+ private:
+  const std::shared_ptr<ServiceLink> link_;
+  const std::shared_ptr<journal::Logs> logs_;
+};
+
+durable::Answer to_log_answer(const queue::Outcome& outcome) {
+  if (routing::failed_with(outcome, queue::ErrorCode::queue_does_not_exist))
+    return durable::failure(errc::no_such_group);
+  if (routing::failed_with(outcome, queue::ErrorCode::over_limit))
+    return durable::failure(errc::limit);
+  const auto* result = outcome ? std::get_if<queue::ExtensionResult>(&*outcome) : nullptr;
+  durable::Answer answer;
+  if (!result || result->bodies.size() != 1 || !durable::parse(result->bodies[0].view(), answer))
+    return durable::failure(errc::unavailable);
+  return answer;
+}
+
+}  // namespace
+
+std::unique_ptr<Extension> DurableStorage::make_extension(detail::NodeCore& node,
+                                                          gateway::Service& local) {
+  return std::make_unique<DurableExtension>(node, local);
+}
+
+DurableStorage::DurableStorage(detail::NodeCore& node, gateway::Service& queues)
+    : link_(std::make_shared<ServiceLink>(node, queues)) {
+  const auto storage = [link = link_](const Id& group, const durable::Call& call,
+                                      const durable::OnAnswer& done) {
+    link->call(queue::ExtensionCall{extension,
+                                    {journal::region, journal::account, group.to_hex()},
+                                    durable::to_buffer(call),
+                                    call.kind() == durable::Call::CREATE},
+               [done](queue::Outcome&& outcome) { done(to_log_answer(outcome)); });
+  };
+  link_->post([storage](durable::Peer& peer) { peer.server.set_storage(storage); });
+}
+
+DurableStorage::~DurableStorage() {
+  link_->close();
+  link_->post([](durable::Peer& peer) { peer.server.set_storage(nullptr); });
+}
+
+}  // namespace canopy::node

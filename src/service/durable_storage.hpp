@@ -1,0 +1,30 @@
+// Stores durable groups in a gateway's partitions. Calls are processed on the overlay's thread,
+// which never waits for storage. Thread-safe.
+#pragma once
+
+#include "service/partition.hpp"
+
+namespace canopy::detail {
+class NodeCore;
+}
+
+namespace canopy::node {
+
+class ServiceLink;
+
+// While it exists, the gateway offers its storage to the ring. The arguments must outlive it.
+class DurableStorage {
+ public:
+  static constexpr const char* extension = "durable";
+  static std::unique_ptr<Extension> make_extension(detail::NodeCore& node, gateway::Service& local);
+
+  DurableStorage(detail::NodeCore& node, gateway::Service& queues);
+  ~DurableStorage();
+  DurableStorage(const DurableStorage&) = delete;
+  DurableStorage& operator=(const DurableStorage&) = delete;
+
+ private:
+  const std::shared_ptr<ServiceLink> link_;
+};
+
+}  // namespace canopy::node

@@ -1,0 +1,260 @@
+#!/usr/bin/env python3
+"""Durable groups on real daemons: replay, consumers, retention, access, bridges and crashes."""
+import datetime
+import json
+import os
+import pathlib
+import re
+import socket
+import subprocess
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
+from cluster_case import Gateway, PostgresCase, RingCase  # noqa: E402
+from gateway_daemon import BIN, DEADLINE_S  # noqa: E402
+
+FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
+
+
+def command(peer, *words):
+    return [BIN / "canopy", "--control", peer.out_path.with_suffix(".sock"), *map(str, words)]
+
+
+def numbers(first, last, width=0):
+    return [str(number).zfill(width) for number in range(first, last + 1)]
+
+
+def publish(peer, lines, *more, group="g"):
+    subprocess.run(command(peer, "publish", group, "--lines", *more), text=True, check=True,
+                   input="\n".join(lines) + "\n", stdout=subprocess.DEVNULL, timeout=DEADLINE_S)
+
+
+def take(peer, count, *more, group="g"):
+    return peer.cli("join", group, "--count", count, *more).split()
+
+
+class Follower:
+    """`canopy join --json`, writing to a file."""
+
+    def __init__(self, case, peer, name, *words):
+        self.path = case.folder / name
+        with self.path.open("w") as out:
+            self.process = case.spawn(
+                command(peer, "--json", "--reconnect", "forever", "join", *words), stdout=out)
+        case.wait(self.events)
+
+    def events(self):
+        return [json.loads(line) for line in self.path.read_text().split("\n")[:-1]]
+
+    def payloads(self):
+        return [event.get("payload", event["event"])
+                for event in self.events() if event["event"] != "joined"]
+
+
+class Peers:
+    def peer(self, name, *more, gateway=False, data=False):
+        """A daemon that keeps its address across restarts."""
+        peer = Gateway(self.folder, *more, name=name, data=data)
+        with socket.create_server(("127.0.0.1", 0)) as probe:
+            peer.command[peer.command.index("--listen") + 1] = f"127.0.0.1:{probe.getsockname()[1]}"
+        if not gateway:
+            del peer.command[peer.command.index("--gateway"):]
+        for other in self.gateways.values():
+            peer.command += ["--join", re.search(r"listening on (\S+)",
+                                                 other.out_path.read_text())[1]]
+        self.gateways[name] = peer
+        self.addCleanup(peer.kill)
+        self.restart(peer)
+        return peer
+
+    def restart(self, peer):
+        peer.kill()
+        peer.launch()
+        self.wait(lambda: self.succeeds(peer, "groups"))
+        if "--gateway" in peer.command:
+            self.wait(peer.find_url)
+
+    def succeeds(self, peer, *words):
+        return subprocess.run(command(peer, *words), capture_output=True).returncode == 0
+
+    def spawn(self, words, **streams):
+        process = self.enterContext(subprocess.Popen(words, text=True, **streams))
+        self.addCleanup(process.kill)
+        return process
+
+
+class Embedded(Peers, RingCase):
+    def pair(self, *settings):
+        store, plain = self.peer("store", gateway=True, data=True), self.peer("plain")
+        plain.cli("create", "g", "--mode", "durable", *settings)
+        return store, plain
+
+    def test_replay_starts_where_asked_and_continues_live(self):
+        store, plain = self.pair()
+        publish(plain, numbers(1, 3000))
+        middle = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(milliseconds=1)
+        self.assertEqual(store.query("tree", "g")["mode"], "durable")
+        self.assertEqual(store.query("publish", "g", 3001, "--header", "k=v")["position"], 3001)
+        for start, first in [("earliest", 1), (1500, 1500), ("1h", 1), (middle.isoformat(), 3001)]:
+            self.assertEqual(take(plain, 3002 - first, "--from", start), numbers(first, 3001))
+        self.assertEqual(take(plain, 1, "--last"), ["3001"])
+        self.assertIn("beyond", plain.cli("join", "g", "--from", 3003, status=1))
+        live = Follower(self, store, "live", "g")
+        replay = Follower(self, plain, "replay", "g", "--from", "earliest")
+        publish(plain, numbers(3002, 6000), "--require", 2)
+        for follower, first in [(live, 3002), (replay, 1)]:
+            self.wait(lambda: "6000" in follower.payloads())
+            self.assertEqual(follower.payloads(), numbers(first, 6000))
+        self.assertEqual([event["position"] for event in replay.events()[1:]], [*range(1, 6001)])
+        self.assertIn('"v"', json.dumps(replay.events()[3001]["headers"]))
+
+    def test_a_stalled_subscriber_neither_loses_messages_nor_delays_the_publisher(self):
+        store, plain = self.pair()
+        lines = numbers(1, 20000, 1000) + numbers(1, 3, 2**20)
+        stalled = self.spawn(command(plain, "join", "g", "--count", len(lines), "--flow", "wait"),
+                             stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.assertIn("joined g, durable", stalled.stderr.readline())
+        publish(store, lines)
+        self.assertTrue(stalled.communicate(timeout=DEADLINE_S)[0].split() == lines)
+
+    def test_a_consumer_continues_through_any_peer(self):
+        store, plain = self.pair()
+        publish(plain, numbers(1, 500), "--ack", "none")
+        for peer, first in [(plain, 1), (store, 151), (plain, 301)]:
+            self.assertEqual(take(peer, 150, "--consumer", "c", "--from", "earliest"),
+                             numbers(first, first + 149))
+        self.assertIn("c: at #450, 50 behind", plain.cli("history", "g"))
+        self.assertEqual(plain.query("history", "g", "--forget", "c")["consumers"], {})
+
+    def test_expired_positions_are_reported_as_a_gap(self):
+        store, plain = self.pair("--max-size", "3KiB")
+        for line in numbers(1, 10, 1000):
+            plain.cli("publish", "g", line)
+        _, gap, message = map(json.loads, plain.cli(
+            "--json", "join", "g", "--from", 2, "--count", 1).splitlines())
+        self.assertEqual([gap["first"], gap["last"], gap["cause"], message["position"]],
+                         [2, 7, "expired", 8])
+        store.cli("create", "brief", "--mode", "durable", "--max-age", "200ms")
+        publish(store, numbers(1, 5), group="brief")
+        self.wait(lambda: store.query("history", "brief")["first"] == 6)
+        self.assertIn("5 messages lost",
+                      plain.cli("join", "brief", "--from", 1, "--fail-on-loss", status=1))
+
+    def test_access_lists_apply_to_replay_and_deletion_removes_the_log(self):
+        secret = self.folder / "secret"
+        secret.write_text("0123456789abcdef0123456789abcdef\n")
+        secret.chmod(0o600)
+        token = ["--token-file", secret]
+        store, plain = self.pair("--allow-join", f"token:{secret}",
+                                 "--allow-publish", f"token:{secret}")
+        publish(plain, ["one"], *token)
+        member = Follower(self, plain, "member", "g", "--from", 1, *token)
+        for peer in (plain, store):
+            for words in (["join", "g", "--from", 1], ["history", "g"], ["publish", "g", "two"]):
+                self.assertIn("denied", peer.cli(*words, status=1))
+        self.wait(member.payloads)
+        plain.cli("delete", "g")
+        self.assertEqual(member.process.wait(DEADLINE_S), 1)
+        self.assertEqual(member.payloads(), ["one", "detached"])
+        self.assertIn("no such group", plain.cli("publish", "g", "x", *token, status=1))
+        store.cli("create", "g", "--mode", "durable")
+        publish(plain, ["new"])
+        self.assertEqual(take(plain, 1, "--from", "earliest"), ["new"])
+        store.cli("delete", "g")
+        store.cli("create", "g", "--mode", "ordered")
+        publish(plain, ["not stored"])
+
+    def test_patterns_and_requests_work_and_only_one_gateway_keeps_the_log(self):
+        store, plain = self.pair()
+        other = self.peer("other", gateway=True, data=True)
+        store.cli("create", "a.b", "--mode", "durable")
+        self.assertTrue(other.query("create", "a.b", "--mode", "durable")["existed"])
+        pattern = Follower(self, plain, "pattern", "--pattern", "a.*")
+        for number, peer in enumerate((other, store, plain), 1):
+            self.assertEqual(peer.query("publish", "a.b", number)["position"], number)
+        self.wait(lambda: pattern.payloads() == numbers(1, 3))
+        self.spawn(command(plain, "reply", "g", "--exec", "cat"), stdout=subprocess.DEVNULL)
+        self.wait(lambda: self.succeeds(other, "request", "g", "x", "--all"))
+        self.assertEqual(other.query("history", "g")["last"], 0)
+
+    def test_mistakes_are_explained(self):
+        peer = self.peer("memory", gateway=True)
+        self.assertIn("--data", peer.cli("create", "g", "--mode", "durable", status=1))
+        self.assertFalse(peer.query("create", "g")["existed"])
+        for group in ("g", "unknown"):
+            self.assertIn("mode", peer.cli("join", group, "--from", "earliest", status=1))
+        for start in ("0", "yesterday", "2030-02-30", "9" * 30):
+            self.assertIn("give earliest", peer.cli("join", "g", "--from", start, status=2))
+        self.assertIn("--mode durable", peer.cli("create", "h", "--max-age", "1d", status=2))
+
+    def test_kills_of_the_owner_the_root_and_subscribers_lose_nothing(self):
+        source = self.peer("source")
+        owner = self.peer("owner", gateway=True, data=True)
+        root, reader = self.peer("root"), self.peer("reader", gateway=True, data=True)
+        group = next(name for name in numbers(1, 999)
+                     if not root.query("route", "--group", name)["hops"])
+        owner.cli("create", group, "--mode", "durable")
+        reader.create("copy.fifo")
+        reader.cli("bridge", "add", group, "copy.fifo")
+        steady = Follower(self, reader, "steady", group)
+        runs = [Follower(self, source, "run", group, "--consumer", "c")]
+        lines = numbers(1, 600 * (50 if FULL else 3))
+        for kill, first in enumerate(range(0, len(lines), 600)):
+            publisher = self.spawn(command(source, "publish", group, "--lines"),
+                                   stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
+            victim = (owner, root, reader)[kill % 3]
+            for index, line in enumerate(lines[first:first + 600]):
+                print(line, file=publisher.stdin, flush=True)
+                if index == 0:
+                    self.wait(lambda: source.query("history", group)["last"] > first)
+                if index == 300:
+                    victim.kill()
+                    runs[-1].process.kill()
+            publisher.stdin.close()
+            self.restart(victim)
+            self.assertEqual(publisher.wait(DEADLINE_S), 0)
+            runs.append(Follower(self, source, f"run{kill}", group, "--consumer", "c"))
+
+        self.assertEqual(source.query("history", group)["last"], len(lines))
+        self.wait(lambda: lines[-1] in steady.payloads())
+        self.assertEqual(steady.payloads(), lines)
+        self.wait(lambda: source.query("history", group)["consumers"] == {"c": len(lines)})
+        self.assertEqual({line for run in runs for line in run.payloads()}, set(lines))
+        self.wait(lambda: reader.depth("copy.fifo") >= len(lines))
+        self.assertEqual(reader.take_all("copy.fifo"), lines)
+
+
+class OnPostgres(Peers, PostgresCase):
+    def test_a_group_survives_a_drain_a_takeover_and_the_loss_of_every_peer(self):
+        a, b = self.start_pair()
+        plain = self.peer("plain")
+        a.cli("storage", "add", "old", self.cluster.url(self.new_database()), "--partitions", 1)
+        a.cli("storage", "weight", "default", 0)
+        a.cli("create", "g", "--mode", "durable", "--allow-publish", "peer:plain")
+        follower = Follower(self, plain, "follower", "g")
+        publish(plain, numbers(1, 100))
+        self.assertEqual(take(b, 40, "--from", 1, "--consumer", "c"), numbers(1, 40))
+        a.cli("storage", "weight", "default", 1)
+        a.cli("storage", "rm", "old", status=1)
+        drain = self.spawn(command(a, "storage", "drain", "old"), stdout=subprocess.DEVNULL)
+        last = 100
+        while drain.poll() is None:
+            publish(plain, numbers(last + 1, last := last + 10))
+        self.assertEqual(drain.returncode, 0)
+        a.cli("storage", "rm", "old")
+        a.kill()
+        publish(plain, numbers(last + 1, last := last + 10))
+        self.wait(lambda: str(last) in follower.payloads())
+        self.assertEqual(follower.payloads(), numbers(1, last))
+
+        b.kill()
+        plain.kill()
+        fresh = self.start("fresh")
+        self.assertEqual(take(fresh, last - 40, "--consumer", "c"), numbers(41, last))
+        self.assertIn("denied", fresh.cli("publish", "g", "x", status=1))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,42 @@
+#!/usr/bin/env python3
+"""Durable groups through the HTTP API."""
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+from web_case import GATEWAY, WebCase, group_path  # noqa: E402
+
+
+class Durable(WebCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.a = cls.start("a", *GATEWAY)
+
+    def test_a_consumer_replays_commits_and_resumes(self):
+        self.a.ok(group_path("g", "create") + "?mode=durable&max_age=2d", "")
+        self.assertEqual([self.a.publish("g", text)["position"] for text in "abc"], [1, 2, 3])
+        stream = self.events(self.a, "g", "?from=earliest&consumer=c")
+        self.assertEqual(stream.next()["payload"], "a")
+        commit = group_path("g", "commit") + "?consumer=c&position="
+        self.a.ok(commit + stream.last_id, "", token="read")
+        self.assert_refused(self.a.call(commit + stream.last_id + "0", ""), 400, "position")
+        self.assertEqual(self.events(self.a, "g", "?consumer=c").next()["payload"], "b")
+        stream.next()
+        resumed = self.events(self.a, "g", "?from=1", headers={"Last-Event-ID": stream.last_id})
+        self.assertEqual(resumed.next()["payload"], "c")
+        history = self.a.ok(group_path("g", "history"))
+        self.assertEqual([history["last"], history["max_age_ms"], history["consumers"]],
+                         [3, 172_800_000, {"c": 1}])
+        self.a.ok(group_path("g", "forget") + "?consumer=c", "")
+        self.assertEqual(self.a.ok(group_path("g", "history"))["consumers"], {})
+
+    def test_clients_do_not_inherit_the_rights_of_the_daemon(self):
+        self.a.canopy("create", "closed", "--mode", "durable", "--allow-join", "peer:a")
+        for route, body in [("events?from=1", None), ("history", None),
+                            ("commit?consumer=c&position=1-0", ""), ("forget?consumer=c", "")]:
+            self.assertEqual(self.a.call(group_path("closed", route), body)[0], 403)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,63 @@
+// history: shows what a durable group has stored, and removes consumers.
+#include "base/option_value.hpp"
+#include "canopy/commands.hpp"
+#include "canopy/output.hpp"
+#include "canopy/values.hpp"
+
+namespace canopy::tools {
+namespace {
+
+void print_history(const control::History& history) {
+  print_line(history.first() > history.last()
+                 ? fmt::format("messages   none; the next is #{}", history.first())
+                 : fmt::format("messages   #{} to #{}, {} bytes", history.first(), history.last(),
+                               history.bytes()));
+  const control::Retention& limits = history.retention();
+  print_line("max age    " + (limits.age_ms() == 0
+                                  ? "unlimited"
+                                  : format_duration(std::chrono::milliseconds(limits.age_ms()))));
+  print_line("max size   " +
+             (limits.bytes() == 0 ? "unlimited" : format_byte_size(limits.bytes())));
+  for (const control::Counter& consumer : history.consumers())
+    print_line(fmt::format("consumer   {}: at #{}, {} behind", consumer.name(), consumer.value(),
+                           history.last() - consumer.value()));
+}
+
+void print_history_json(const wire::GroupName& group, const control::History& history) {
+  boost::json::object object;
+  put_group(object, group);
+  object["epoch"] = history.epoch();
+  object["first"] = history.first();
+  object["last"] = history.last();
+  object["bytes"] = history.bytes();
+  object["max_age_ms"] = history.retention().age_ms();
+  object["max_size"] = history.retention().bytes();
+  boost::json::object& consumers = object["consumers"].emplace_object();
+  for (const control::Counter& consumer : history.consumers())
+    consumers[consumer.name()] = consumer.value();
+  print_json(object);
+}
+
+}  // namespace
+
+int run(Context& context, const HistoryCommand& command) {
+  const wire::GroupName group = group_of(context, command.group);
+  const auto history = about(command.group, [&] {
+    if (!command.forget.empty()) {
+      auto request =
+          control::group_request(&control::Request::mutable_commit, group, command.token);
+      request.header.mutable_commit()->set_consumer(command.forget);
+      context.client.ask<control::Done>(request, context.deadline());
+    }
+    return context.client.ask<control::History>(
+        control::group_request(&control::Request::mutable_history, group, command.token),
+        context.deadline());
+  });
+  if (context.json)
+    print_history_json(group, history);
+  else
+    print_history(history);
+  return 0;
+}
+
+}  // namespace canopy::tools
