@@ -82,7 +82,7 @@ enum class Kind : std::uint8_t {
   credit = 0x6c,
   publish_held = 0x6d,
   stream_update = 0x6e,
-  gateway_data = 0x7f,  // handled by the gateway
+  gateway_data = 0x7d,  // handled by the gateway
 };
 
 inline constexpr Kind first_scribe_kind = Kind::group_join;
