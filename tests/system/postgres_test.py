@@ -167,6 +167,7 @@ class Replicated(PostgresCase):
 
         self.cluster.primary.kill()
         self.wait(lambda: not a.is_ready())
+        self.wait(lambda: all(row["problem"] for row in a.query("storage", "ls")["partitions"]))
         with ThreadPoolExecutor() as threads:
             codes = threads.map(lambda name: a.error_of("ReceiveMessage", name), ["q", "absent"])
             self.assertEqual(set(codes), {"ServiceUnavailable"})
