@@ -227,6 +227,13 @@ void Anycasts::visit(wire::Anycast message) {
       message.met_busy = true;
     }
   }
+  // The message was steered here, but this node has left the tree: the search starts again.
+  if (!group && message.balance.hops > 0 && message.visited.empty()) {
+    message.visited.push_back(core_.self);
+    message.balance.phase = wire::AnycastPhase::search;
+    core_.pastry.route(message.group, message);
+    return;
+  }
   const SearchStep step =
       next_step(message, core_.self, group ? group->parent() : PeerRef{},
                 group ? nearest_first(*group) : wire::Peers{}, core_.config.anycast_visits_max);

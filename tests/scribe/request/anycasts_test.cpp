@@ -83,6 +83,22 @@ TEST_F(AnycastsTest, WhoDiesWithTheSearchIsSearchedAround) {
   EXPECT_EQ(takers("second"), 1U);
 }
 
+TEST_F(AnycastsTest, AMessageSteeredToAMemberThatHasLeftReachesAnother) {
+  build(4);
+  ASSERT_FALSE(net.join(refs[0], prices));
+  const PeerRef root = net.roots(group)[0];
+  wire::Anycast steered;
+  steered.group = group;
+  steered.origin = root;
+  steered.id.sequence = 1;
+  steered.body = Buffer::copy_of("job");
+  steered.balance.phase = wire::AnycastPhase::descend;
+  steered.balance.attempt = steered.balance.hops = 1;
+  net[refs[refs[1] == root ? 2 : 1]].peer->receive(root, steered);
+  net.run_for(1s);
+  EXPECT_EQ(takers("job"), 1U);
+}
+
 TEST_F(AnycastsTest, TimeRunsOutIfNothingIsHeard) {
   build(10);
   ASSERT_FALSE(net.join(refs[0], prices));
