@@ -53,10 +53,10 @@ void FanOut::poll() {
 }
 
 void FanOut::read(const Slot& slot) {
-  constexpr std::size_t round_copies = 6'400;
+  constexpr std::size_t round_copies = 25'600;
   constexpr std::size_t round_bytes_max = std::size_t{128} << 10;
   const std::size_t subscribers = std::max<std::size_t>(topic_.subscriptions().all().size(), 1);
-  const std::size_t count = std::clamp<std::size_t>(round_copies / subscribers, 8, 128);
+  const std::size_t count = std::clamp<std::size_t>(round_copies / subscribers, 8, 256);
   topic_.journal.read({record_key(Table::job, {read_ + 1}),
                        record_key(Table::job, {committed_ + 1}), count, round_bytes_max},
                       [this, slot](queue::Records& records) { accept(records, slot); });

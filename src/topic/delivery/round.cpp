@@ -14,7 +14,8 @@ namespace {
 
 constexpr std::size_t concurrent_jobs_max = 4;
 constexpr std::size_t large_topic_subscriptions = 1'000;
-constexpr std::size_t job_copies_max = 256;
+constexpr std::size_t job_copies_max = 512;
+constexpr std::size_t large_topic_job_copies_max = 24;
 constexpr std::size_t delivery_job_bytes_max = std::size_t{512} << 10;
 
 bool is_raw(const Subscription& subscription, const Message& message) {
@@ -89,8 +90,10 @@ void Round::start_job() {
   ++running_jobs_;
   const auto job = std::make_shared<Job>();
   const auto& all = topic_.subscriptions().all();
-  std::size_t room = std::clamp<std::size_t>(job_copies_max / notifications_.size(), 1,
-                                             topic_.limits.job_subscribers_max);
+  const std::size_t copies =
+      all.size() > large_topic_subscriptions ? large_topic_job_copies_max : job_copies_max;
+  std::size_t room =
+      std::clamp<std::size_t>(copies / notifications_.size(), 1, topic_.limits.job_subscribers_max);
   auto next = all.lower_bound(next_subscription_);
   for (; next != all.end() && room > 0 && job->bytes < delivery_job_bytes_max; ++next, --room) {
     const Subscription& subscription = next->second;
