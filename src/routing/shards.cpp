@@ -102,10 +102,10 @@ struct Shards::Spreader {
     auto part = parts.begin();
     gather(
         parts.size(),
-        [&](std::size_t, Reply done) {
+        [&](std::size_t, const Reply& done) {
           shards.to_shard(
               {request->caller, std::move(part->second), request->client, request->repeatable},
-              part->first, std::move(done));
+              part->first, done);
           ++part;
         },
         [done = reply](const std::vector<Outcome>& outcomes) {

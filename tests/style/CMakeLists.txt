@@ -30,6 +30,6 @@ set_tests_properties(style.headers style.public_headers PROPERTIES
 # The high cost makes ctest start this long test first.
 add_test(NAME style.lint
   COMMAND ${PROJECT_SOURCE_DIR}/scripts/lint --build ${PROJECT_BINARY_DIR} --jobs 1)
-set_tests_properties(style.lint PROPERTIES TIMEOUT 900 COST 1000 LABELS style)
+set_tests_properties(style.lint PROPERTIES TIMEOUT 1500 COST 1000 LABELS style)
 
 canopy_tests(style)

@@ -44,6 +44,7 @@ class Summary(unittest.TestCase):
                                              ("nothing", 1, "0 passed, 0 failed, 0 skipped")):
                 with self.subTest(pattern):
                     result = subprocess.run(["bash", "-c", SCRIPT, LIBRARY, pattern], cwd=folder,
+                                            env=os.environ | {"UBSAN_OPTIONS": ""},
                                             capture_output=True, text=True, timeout=60, check=False)
                     self.assertEqual((result.returncode, result.stdout.splitlines()[-1]),
                                      (status, summary), result.stderr)
