@@ -90,7 +90,7 @@ TEST_F(AnycastsTest, AMessageSteeredToAMemberThatHasLeftReachesAnother) {
   wire::Anycast steered;
   steered.group = group;
   steered.origin = root;
-  steered.id.sequence = 1;
+  steered.id = {net[root].peers().id(root), 1, 1};
   steered.body = Buffer::copy_of("job");
   steered.balance.phase = wire::AnycastPhase::descend;
   steered.balance.attempt = steered.balance.hops = 1;
