@@ -134,8 +134,8 @@ TEST_F(IdentityTest, AMemberPassesOverASeedOfAnotherCluster) {
   Daemon& waiting = cluster_.add_stranger(
       "c", {"--data", data("c"), "--join", wrong.address(), "--join", nobody});
   expect_log(waiting, "two separate clusters have the name 'canopy'");
-  expect_log(waiting, "skipping seed");
   EXPECT_TRUE(becomes_active(waiting)) << waiting.process().err();
+  EXPECT_EQ(waiting.status().cluster_uuid(), good.status().cluster_uuid());
 }
 
 TEST_F(IdentityTest, SeedsOfTwoClustersAreRefusedByWhoKnowsNeither) {
