@@ -107,6 +107,9 @@ void Locator::answered(const TripPtr& trip, Outcome outcome) {
     return search_or(trip, [trip, outcome] { trip->reply(outcome); });
   }
   const bool is_fallback = trip->source == Source::final && !trip->is_news;
+  if (is_fallback && !trip->request->caller.local &&
+      failed_with(outcome, ErrorCode::queue_does_not_exist) && outcome.error().log_hint.empty())
+    return report_missing(trip, outcome.error());
   if (outcome && !is_fallback && (trip->is_news || trip->source != Source::cache)) {
     if (homes_.size() >= cached_homes_max) homes_.erase(homes_.begin());
     const Home before = std::exchange(homes_[trip->name], trip->home);
@@ -114,6 +117,24 @@ void Locator::answered(const TripPtr& trip, Outcome outcome) {
       directory_.record(trip->name, trip->home);
   }
   trip->reply(std::move(outcome));
+}
+
+// Another partition may have the name in another account or region, which the log should say.
+void Locator::report_missing(const TripPtr& trip, queue::Error error) {
+  std::vector<PartitionId> others = directory_.partitions();
+  std::erase_if(others, [&](const PartitionId& id) {
+    return id == trip->home.partition || !dispatcher_.is_available(id);
+  });
+  const auto request =
+      std::make_shared<Request>(Request{trip->request->caller, queue::GetQueueUrl{trip->name}});
+  dispatcher_.send_to_all(
+      others, request,
+      [trip, missing = std::move(error)](const std::vector<Outcome>& outcomes) mutable {
+        for (const Outcome& outcome : outcomes)
+          if (missing.log_hint.empty() && failed_with(outcome, ErrorCode::queue_does_not_exist))
+            missing.log_hint = outcome.error().log_hint;
+        trip->reply(missing);
+      });
 }
 
 // The directory is brought up to date before a pool is removed. If it still leads here, the

@@ -44,6 +44,7 @@ class Locator {
   void retry(const TripPtr& trip, const queue::Error& error);
   void visit(const TripPtr& trip, const Home& home, Source source);
   void answered(const TripPtr& trip, Outcome outcome);
+  void report_missing(const TripPtr& trip, queue::Error error);
   void dead_end(const TripPtr& trip, const Home& redirect);
 
   Loop& loop_;
