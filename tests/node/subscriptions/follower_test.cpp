@@ -60,13 +60,14 @@ class FollowerTest : public testing::Test {
 
   // What the subscriber reads, in words.
   std::string read(std::size_t count) {
-    std::string words;
-    subscription_.async_receive(count, [&](boost::system::error_code, std::vector<Event> events) {
-      for (const Event& event : events) words += (words.empty() ? "" : " ") + word(event);
-    });
+    subscription_.async_receive(count,
+                                [this](boost::system::error_code, std::vector<Event> events) {
+                                  for (const Event& event : events)
+                                    words_ += (words_.empty() ? "" : " ") + word(event);
+                                });
     io_.restart();
     io_.poll();
-    return words;
+    return std::exchange(words_, {});
   }
 
   static std::string word(const Event& event) {
@@ -78,6 +79,7 @@ class FollowerTest : public testing::Test {
     return std::holds_alternative<Lost>(event) ? "lost" : "detached";
   }
 
+  std::string words_;  // a receive that finds nothing completes during a later read()
   boost::asio::io_context io_;
   std::shared_ptr<Follower::State> state_ = std::make_shared<Follower::State>(
       io_.get_executor(), GroupName{"g", "c"}, JoinOptions{.queue_messages_max = room_for});
