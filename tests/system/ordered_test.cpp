@@ -47,17 +47,17 @@ class OrderedTest : public testing::Test {
     ASSERT_NO_FATAL_FAILURE(start());
     ASSERT_TRUE(cluster_.becomes_one_ring(seconds(60) * slowness)) << cluster_.logs();
     told_.assign(ordered_members, {});
-    std::size_t joined = 0;
+    const auto joined = std::make_shared<std::size_t>(0);
     cluster_[0].client().ask<control::Done>(control::create_request({group_, ""}, mode));
     for (std::size_t i = 0; i < ordered_members; ++i) {
       cluster_[i].client().send(
           control::group_request(&control::Request::mutable_join, {group_, ""}),
-          [this, i, &joined](const control::AnswerEnvelope& envelope) {
-            joined += envelope.header.has_joined();
+          [this, i, joined](const control::AnswerEnvelope& envelope) {
+            if (envelope.header.has_joined()) ++*joined;
             told_[i].note(envelope);
           });
     }
-    ASSERT_TRUE(cluster_.until(seconds(20) * slowness, [&] { return joined == ordered_members; }));
+    ASSERT_TRUE(cluster_.until(seconds(20) * slowness, [&] { return *joined == ordered_members; }));
     look();
     ASSERT_TRUE(cluster_.until(seconds(10) * slowness, [this] { return forwarders_.size() >= 2; }))
         << "the tree has too few forwarders to test anything";
