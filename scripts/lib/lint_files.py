@@ -29,6 +29,6 @@ def lintable_files(root: Path) -> list[Path]:
     lines = (root / EXEMPT_LIST).read_text(encoding="utf-8").splitlines()
     exempt = {Path(line) for line in lines if line and not line.startswith("#")}
     moved = {(path.parts[0], path.name) for path in exempt if not (root / path).exists()}
-    return [path for path in Tree(root).files([*TEXT_FOLDERS, "docs"])
+    return [path for path in dict.fromkeys(Tree(root).files([*TEXT_FOLDERS, "docs"]))
             if path not in exempt and (path.parts[0], path.name) not in moved
             and "node_modules" not in path.parts]

@@ -30,8 +30,8 @@ SANS_IO = [layer for layer in LAYERS
            if layer not in ("files", "store", "net", "postgres", "gateway", "webhook",
                             *NODE_LAYERS)]
 
-CPP_FOLDERS = ["examples", "include", "src", "tests", "tools"]
-TEXT_FOLDERS = CPP_FOLDERS + ["packaging", "proto", "scripts", ".ci"]
+CPP_FOLDERS = ["docs/examples/embedding", "include", "src", "tests", "tools"]
+TEXT_FOLDERS = CPP_FOLDERS + ["proto", "scripts", ".ci"]
 
 
 class Tree:

@@ -119,7 +119,7 @@ class InstallTest(unittest.TestCase):
                                 ignore=shutil.ignore_patterns(".git", "build", "tests"))
         for command in "init -b main", "add .", "-c user.name=a -c user.email=a commit -m Copy":
             run("git", *command.split(), cwd=clone)
-        shutil.copytree(SOURCE / "examples", self.folder / "examples")
+        shutil.copytree(SOURCE / "docs/examples/embedding", self.folder / "examples")
         (self.folder / "CMakeLists.txt").write_text(
             f"{PROJECT}include(FetchContent)\n"
             f"FetchContent_Declare(canopy GIT_REPOSITORY file://{clone} GIT_TAG main)\n"

@@ -87,10 +87,10 @@ class HttpApi(WebCase):
         self.assertGreater(lost, 0)
 
     def test_only_a_willing_subscriber_takes_an_anycast(self):
-        self.events(self.a, "work")
-        self.assert_refused(self.a.call("/v1/groups/work/messages?to=one", "x"), 503, "no member")
-        worker = self.events(self.b, "work", "?anycast=true")
-        self.assertEqual(self.a.publish("work", "job", "?to=one")["member"], "b")
+        self.events(self.a, "jobs")
+        self.assert_refused(self.a.call("/v1/groups/jobs/messages?to=one", "x"), 503, "no member")
+        worker = self.events(self.b, "jobs", "?anycast=true")
+        self.assertEqual(self.a.publish("jobs", "job", "?to=one")["member"], "b")
         self.assertEqual(worker.next()["payload"], "job")
 
     def test_patterns(self):

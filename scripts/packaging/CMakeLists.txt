@@ -15,7 +15,8 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/canopy TYPE INCLUDE)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/canopy-config.cmake
               ${CMAKE_CURRENT_BINARY_DIR}/canopy-config-version.cmake
   DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/canopy)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/canopy)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/examples/embedding/
+  DESTINATION ${CMAKE_INSTALL_DATADIR}/canopy/examples)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE RENAME copyright
   DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libcanopy-dev)
 
