@@ -9,9 +9,9 @@
 
 #include <canopy/inspect.hpp>
 
+#include "node/operation_context.hpp"
+#include "node/subscriptions/memberships.hpp"
 #include "node/tree_walk.hpp"
-#include "runtime/operation.hpp"
-#include "scribe/overlay_peer.hpp"
 
 namespace canopy::node {
 
@@ -23,19 +23,26 @@ class Inspector {
     Duration walk_time_max = std::chrono::seconds(30);
   };
 
-  Inspector(scribe::OverlayPeer& peer, wire::Env& env, const Limits& limits);
+  Inspector(const OperationContext& node, const Memberships& memberships, wire::Env& env,
+            const Limits& limits);
 
   void ring(std::shared_ptr<Operation<Ring>> done);
-  void route(const Id& key, std::shared_ptr<Operation<Route>> done);
-  void tree(const wire::GroupName& group, scribe::TokenKey key,
+  void route(const Key& key, std::shared_ptr<Operation<Route>> done);
+  void tree(const GroupName& group, const std::string& secret,
             const std::shared_ptr<Operation<Tree>>& done);
+  void member_count(const GroupName& group, const std::string& secret,
+                    const std::shared_ptr<Operation<MemberCount>>& done);
+  void groups(const std::shared_ptr<Operation<std::vector<GroupInfo>>>& done);
 
   void collect_peers(std::vector<PeerRef>& in_use);
 
  private:
   static constexpr std::size_t tree_walks_max = 64;  // at a time
 
-  scribe::OverlayPeer& peer_;
+  GroupInfo info_of(const scribe::GroupView& view) const;
+
+  const OperationContext& node_;
+  const Memberships& memberships_;
   wire::Env& env_;
   Limits limits_;
   std::vector<std::weak_ptr<TreeWalk>> tree_walks_;

@@ -62,7 +62,7 @@ void NodeRef::wait(Completion<> done) const {
 void NodeRef::create(GroupName group, GroupMode mode, Completion<> done) const {
   start_on(core_, executor_, std::move(done), 0,
            [group = std::move(group), mode](node::Overlay& overlay, const auto& operation) {
-             overlay.create(group, mode, operation);
+             overlay.admin().create(group, mode, operation);
            });
 }
 
@@ -71,14 +71,14 @@ void NodeRef::create_with(GroupName group, CreateOptions options,
   start_on(core_, executor_, std::move(done), 0,
            [group = std::move(group), options = std::move(options)](node::Overlay& overlay,
                                                                     const auto& operation) {
-             overlay.create(group, options, operation);
+             overlay.admin().create(group, options, operation);
            });
 }
 
 void NodeRef::access(GroupName group, Completion<GroupDefinition> done) const {
   start_on(core_, executor_, std::move(done), 0,
            [group = std::move(group)](node::Overlay& overlay, const auto& operation) {
-             overlay.access(group, operation);
+             overlay.admin().access(group, operation);
            });
 }
 
@@ -87,7 +87,7 @@ void NodeRef::set_access(GroupName group, std::uint64_t version, AccessList acce
   start_on(core_, executor_, std::move(done), 0,
            [group = std::move(group), version, access = std::move(access),
             secret = std::move(secret)](node::Overlay& overlay, const auto& operation) {
-             overlay.set_access(group, version, access, secret, operation);
+             overlay.admin().set_access(group, version, access, secret, operation);
            });
 }
 
@@ -95,14 +95,14 @@ void NodeRef::delete_group(GroupName group, std::string secret, Completion<> don
   start_on(core_, executor_, std::move(done), 0,
            [group = std::move(group), secret = std::move(secret)](node::Overlay& overlay,
                                                                   const auto& operation) {
-             overlay.delete_group(group, secret, operation);
+             overlay.admin().delete_group(group, secret, operation);
            });
 }
 
 void NodeRef::join(GroupName group, JoinOptions options, Completion<Subscription> done) const {
   start_on(core_, executor_, std::move(done), 0,
            [group = std::move(group), options](node::Overlay& overlay, const auto& operation) {
-             overlay.join(group, options, operation);
+             overlay.messaging().join(group, options, operation);
            });
 }
 
@@ -121,7 +121,7 @@ void NodeRef::anycast(GroupName group, Payload payload, AnycastOptions options,
   start_on(core_, executor_, std::move(done), bytes,
            [group = std::move(group), payload = std::move(payload), options = std::move(options)](
                node::Overlay& overlay, const auto& operation) {
-             overlay.anycast(group, payload, options, operation);
+             overlay.messaging().anycast(group, payload, options, operation);
            });
 }
 
@@ -133,13 +133,14 @@ void NodeRef::request(GroupName group, Payload payload, RequestOptions options,
   auto cancelled = [weak = core_, id] {
     const auto core = weak.lock();
     if (!core) return;
-    core->mailbox().post_always([raw = core.get(), id] { raw->overlay().cancel_request(*id); });
+    core->mailbox().post_always(
+        [raw = core.get(), id] { raw->overlay().messaging().cancel_request(*id); });
   };
   start_on(
       core_, executor_, std::move(done), bytes,
       [group = std::move(group), payload = std::move(payload), options = std::move(options), id](
           node::Overlay& overlay, const auto& operation) {
-        *id = overlay.request(group, payload, options, operation);
+        *id = overlay.messaging().request(group, payload, options, operation);
       },
       std::move(cancelled));
 }
@@ -150,7 +151,7 @@ void NodeRef::reply(std::shared_ptr<OpenRequest> request, Payload payload, Reply
   start_on(core_, executor_, std::move(done), bytes,
            [request = std::move(request), payload = std::move(payload),
             options = std::move(options)](node::Overlay& overlay, const auto& operation) {
-             overlay.reply(request, payload, options, operation);
+             overlay.messaging().reply(request, payload, options, operation);
            });
 }
 
@@ -159,7 +160,7 @@ void NodeRef::commit(GroupName group, std::string consumer, std::optional<Stream
   start_on(core_, executor_, std::move(done), 0,
            [group = std::move(group), consumer = std::move(consumer), position,
             secret = std::move(secret)](node::Overlay& overlay, const auto& operation) {
-             overlay.commit(group, consumer, position, secret, operation);
+             overlay.admin().commit(group, consumer, position, secret, operation);
            });
 }
 
@@ -167,7 +168,7 @@ void NodeRef::history(GroupName group, std::string secret, Completion<GroupHisto
   start_on(core_, executor_, std::move(done), 0,
            [group = std::move(group), secret = std::move(secret)](node::Overlay& overlay,
                                                                   const auto& operation) {
-             overlay.history(group, secret, operation);
+             overlay.admin().history(group, secret, operation);
            });
 }
 
@@ -187,20 +188,23 @@ void NodeRef::diagnose(Completion<std::vector<Finding>> done) const {
 }
 
 void NodeRef::ring(Completion<Ring> done) const {
-  start_on(core_, executor_, std::move(done), 0,
-           [](node::Overlay& overlay, const auto& operation) { overlay.ring(operation); });
+  start_on(core_, executor_, std::move(done), 0, [](node::Overlay& overlay, const auto& operation) {
+    overlay.inspector().ring(operation);
+  });
 }
 
 void NodeRef::route(Key key, Completion<Route> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           [key](node::Overlay& overlay, const auto& operation) { overlay.route(key, operation); });
+           [key](node::Overlay& overlay, const auto& operation) {
+             overlay.inspector().route(key, operation);
+           });
 }
 
 void NodeRef::tree(GroupName group, std::string secret, Completion<Tree> done) const {
   start_on(core_, executor_, std::move(done), 0,
            [group = std::move(group), secret = std::move(secret)](node::Overlay& overlay,
                                                                   const auto& operation) {
-             overlay.tree(group, secret, operation);
+             overlay.inspector().tree(group, secret, operation);
            });
 }
 
@@ -209,13 +213,14 @@ void NodeRef::member_count(GroupName group, std::string secret,
   start_on(core_, executor_, std::move(done), 0,
            [group = std::move(group), secret = std::move(secret)](node::Overlay& overlay,
                                                                   const auto& operation) {
-             overlay.member_count(group, secret, operation);
+             overlay.inspector().member_count(group, secret, operation);
            });
 }
 
 void NodeRef::groups(Completion<std::vector<GroupInfo>> done) const {
-  start_on(core_, executor_, std::move(done), 0,
-           [](node::Overlay& overlay, const auto& operation) { overlay.groups(operation); });
+  start_on(core_, executor_, std::move(done), 0, [](node::Overlay& overlay, const auto& operation) {
+    overlay.inspector().groups(operation);
+  });
 }
 
 }  // namespace detail

@@ -15,6 +15,7 @@
 #include "node/bootstrap/advertise.hpp"
 #include "node/convert/values.hpp"
 #include "node/overlay_config.hpp"
+#include "node/overlay_counters.hpp"
 #include "runtime/entropy.hpp"
 
 namespace canopy::node {
@@ -62,7 +63,8 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
       peer_(config_, self_, *this, *this),
       memberships_(peer_.scribe(), durable_->client, timers_, mailbox_, std::move(executor),
                    membership_limits(options)),
-      inspector_(peer_, *this, inspector_limits(options)),
+      admin_(context_, matcher_, durable_->client),
+      inspector_(context_, memberships_, *this, inspector_limits(options)),
       tls_(options_, links_, timers_),
       doctor_(options_, links_),
       bootstrap_({loop, options_, peers_, timers_, links_, peer_.pastry(), *this}, random_.fork(),
@@ -96,6 +98,112 @@ PeerRef Overlay::advertise() {
   hello.peer.addresses = advertised(options_.advertise, bound_, options_.join);
   links_.set_self(hello);
   return peers_.intern(hello.peer);
+}
+
+std::shared_ptr<durable::Peer> Overlay::make_durable_peer() {
+  const auto after = [this](Duration delay, durable::Host::Task task) {
+    auto run = [this, task = std::move(task)] {
+      task();
+      after_input();
+    };
+    if (delay == Duration::zero()) return mailbox_->post_always(std::move(run));
+    timers_.after(delay, std::move(run));
+  };
+  const auto is_stopping = [this] { return context_.is_stopping(); };
+  return std::make_shared<durable::Peer>(
+      durable::Host{peer_.scribe(), *this, self_, after, is_stopping});
+}
+
+// --- The operations of the public interface ---
+
+void Overlay::start(std::shared_ptr<Operation<>> done) {
+  if (done->claimed()) return;
+  if (state_ != NodeState::created)
+    return done->fail(state_ == NodeState::joining || state_ == NodeState::active
+                          ? errc::busy
+                          : errc::shutting_down);
+  state_ = NodeState::joining;
+  start_done_ = std::move(done);
+  bootstrap_.start();
+  after_input();
+}
+
+void Overlay::stop(std::shared_ptr<Operation<>> done) {
+  if (done->claimed()) return;
+  if (state_ == NodeState::stopped) return done->complete({});
+  stop_done_.push_back(std::move(done));
+  if (state_ == NodeState::departing) return;
+  const bool member = state_ == NodeState::active;
+  state_ = NodeState::departing;
+  if (start_done_) start_done_->fail(errc::shutting_down);
+  start_done_.reset();
+  bootstrap_.stop();
+  neighbors_.stop();
+  stop_timer_ =
+      timers_.after(options_.departure_time_max, [this] { departure_over(errc::timed_out); });
+  if (member) {
+    peer_.depart();
+    after_input();
+  } else {
+    flushing_ = true;
+    links_.shutdown([this] { departure_over({}); });
+  }
+}
+
+void Overlay::wait(std::shared_ptr<Operation<>> done) {
+  if (state_ == NodeState::stopped) return done->complete(ended_by_);
+  std::erase_if(wait_done_, [](const auto& other) { return other->claimed(); });
+  wait_done_.push_back(std::move(done));
+}
+
+void Overlay::status(const std::shared_ptr<Operation<NodeStatus>>& done) {
+  if (done->claimed()) return;
+  const pastry::Pastry& pastry = peer_.pastry();
+  NodeStatus status;
+  status.self = to_peer_info(self());
+  status.state = state_;
+  status.cluster = options_.cluster;
+  const Uuid& cluster = links_.self().cluster;
+  if (!cluster.is_nil()) status.cluster_uuid = cluster.to_string();
+  status.founded = bootstrap_.founded();
+  status.digit_bits = options_.digit_bits;
+  status.leaf_set_size = options_.leaf_set_size;
+  status.uptime =
+      std::chrono::duration_cast<std::chrono::milliseconds>(net::mono_now() - started_at_);
+  for (const pastry::Leaf& leaf : pastry.leaf_set().all())
+    status.leaves.push_back(to_peer_info(peers_[leaf.peer]));
+  status.table_entries = pastry.routing_table().size();
+  status.neighbors = pastry.neighborhood_set().size();
+  status.groups = peer_.scribe().groups().size();
+  status.subscriptions = memberships_.subscriptions() + patterns_.size();
+  const net::LinkCounters links = links_.counters();
+  status.links = links.links;
+  status.counters = counters(links);
+  tls_.add_counters(status.counters);
+  done->complete({}, std::move(status));
+}
+
+std::vector<Counter> Overlay::counters(const net::LinkCounters& links) const {
+  std::vector<Counter> all = protocol_counters(links, peer_);
+  all.push_back({"node.calls_refused", mailbox_->refused()});
+  all.push_back({"flow.subscribers_lagging", memberships_.times_lagging()});
+  all.push_back({"node.disk_failures", bootstrap_.disk_failures() + groups_kept_.failures()});
+  all.push_back({"node.joins_over_limit", memberships_.refused()});
+  all.push_back({"node.malformed_contents", memberships_.malformed()});
+  all.push_back({"node.messages_lost", memberships_.lost() + patterns_.lost()});
+  all.push_back({"pattern.announcements", announcer_.counters().announcements});
+  all.push_back({"pattern.announcement_timeouts", announcer_.counters().timeouts});
+  all.push_back({"node.namesakes_dropped", name_guard_.joins_dropped()});
+  all.push_back({"node.peers_known", peers_.size()});
+  return all;
+}
+
+void Overlay::diagnose(const FileFacts& files, Doctor::Done done) {
+  if (state_ != NodeState::joining && context_.refuse(done, nullptr)) return;
+  Doctor::Subjects subjects{state_ == NodeState::active, {}, neighbors_.dead(), files};
+  for (const pastry::Leaf& leaf : peer_.pastry().leaf_set().all())
+    subjects.neighbors.push_back(peers_[leaf.peer]);
+  doctor_.diagnose(subjects, std::move(done));
 }
 
 // --- wire::Env ---
@@ -149,6 +257,13 @@ void Overlay::lost(const Id& group, std::uint64_t count, LossCause cause) {
   memberships_.lost(group, count, cause);
   announcer_.on_lost(group);
   matcher_.on_lost(group, cause);
+}
+
+bool Overlay::stores(const Id& group) { return durable_->appender.knows(group); }
+
+bool Overlay::store(const wire::Publish& publish, const Stored& done) {
+  durable_->appender.append(publish, done);
+  return true;
 }
 
 void Overlay::child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) {

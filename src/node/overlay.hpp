@@ -8,9 +8,7 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,12 +17,8 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/system/error_code.hpp>
 
-#include <canopy/access.hpp>
 #include <canopy/inspect.hpp>
 #include <canopy/options.hpp>
-#include <canopy/publish.hpp>
-#include <canopy/request.hpp>
-#include <canopy/subscription.hpp>
 
 #include "base/peer.hpp"
 #include "base/random.hpp"
@@ -39,9 +33,10 @@
 #include "node/disk/cluster_record.hpp"
 #include "node/disk/group_record.hpp"
 #include "node/disk/peer_record.hpp"
+#include "node/group_admin.hpp"
 #include "node/inspector.hpp"
+#include "node/messaging.hpp"
 #include "node/peer_tls.hpp"
-#include "node/publish_handlers.hpp"
 #include "node/subscriptions/memberships.hpp"
 #include "node/subscriptions/pattern_subscriptions.hpp"
 #include "pattern/announcer.hpp"
@@ -49,7 +44,6 @@
 #include "runtime/operation.hpp"
 #include "runtime/timer_queue.hpp"
 #include "scribe/overlay_peer.hpp"
-#include "wire/batch.hpp"
 #include "wire/env.hpp"
 
 namespace canopy::durable {
@@ -105,45 +99,11 @@ class Overlay final : private wire::Env,
   void start(std::shared_ptr<Operation<>> done);
   void stop(std::shared_ptr<Operation<>> done);
   void wait(std::shared_ptr<Operation<>> done);
-  void create(const GroupName& group, GroupMode mode, const std::shared_ptr<Operation<>>& done);
-  void create(const GroupName& group, const CreateOptions& options,
-              const std::shared_ptr<Operation<CreateResult>>& done);
-  void access(const GroupName& group, const std::shared_ptr<Operation<GroupDefinition>>& done);
-  void set_access(const GroupName& group, std::uint64_t version, const AccessList& access,
-                  const std::string& secret,
-                  const std::shared_ptr<Operation<GroupDefinition>>& done);
-  void delete_group(const GroupName& group, const std::string& secret,
-                    const std::shared_ptr<Operation<>>& done);
-  void join(const GroupName& group, const JoinOptions& options,
-            std::shared_ptr<Operation<Subscription>> done);
-  // `offset` is added to the offsets of the outcomes.
-  void publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
-               const PublishOptions& options, const BatchCompletion& done);
-  // One of its publishes has failed before it came here.
-  void break_chain(std::uint64_t chain);
-  void anycast(const GroupName& group, const Payload& payload, const AnycastOptions& options,
-               const std::shared_ptr<Operation<AnycastResult>>& done);
-  // The request's id; zero if it cannot be sent.
-  wire::MessageId request(const GroupName& group, const Payload& payload,
-                          const RequestOptions& options,
-                          const std::shared_ptr<Operation<RequestResult>>& done);
-  void cancel_request(const wire::MessageId& id);
-  void reply(const std::shared_ptr<detail::OpenRequest>& request, const Payload& payload,
-             const ReplyOptions& options, const std::shared_ptr<Operation<>>& done);
-  void commit(const GroupName& group, const std::string& consumer,
-              const std::optional<StreamPosition>& position, const std::string& secret,
-              const std::shared_ptr<Operation<>>& done);
-  void history(const GroupName& group, const std::string& secret,
-               const std::shared_ptr<Operation<GroupHistory>>& done);
   void status(const std::shared_ptr<Operation<NodeStatus>>& done);
   void diagnose(const FileFacts& files, Doctor::Done done);
-  void ring(std::shared_ptr<Operation<Ring>> done);
-  void route(const Key& key, std::shared_ptr<Operation<Route>> done);
-  void tree(const GroupName& group, const std::string& secret,
-            const std::shared_ptr<Operation<Tree>>& done);
-  void member_count(const GroupName& group, const std::string& secret,
-                    const std::shared_ptr<Operation<MemberCount>>& done);
-  void groups(const std::shared_ptr<Operation<std::vector<GroupInfo>>>& done);
+  GroupAdmin& admin() noexcept { return admin_; }
+  Messaging& messaging() noexcept { return messaging_; }
+  Inspector& inspector() noexcept { return inspector_; }
 
  private:
   // wire::Env
@@ -208,30 +168,7 @@ class Overlay final : private wire::Env,
   void departure_over(boost::system::error_code error);
   void stopped(boost::system::error_code error);
 
-  template <class... Results>
-  bool refuse(const std::shared_ptr<Operation<Results...>>& done,
-              const wire::GroupName* group) const;
-  errc refusal(const wire::GroupName* group) const;
-  wire::GroupName full_name(const GroupName& group) const;
-  // Wraps the completion of a change to a group, so that patterns match it from then on.
-  template <class Done>
-  auto after_rematching(const wire::GroupName& name, Done done) {
-    return [this, name, done](boost::system::error_code error, const auto&... results) {
-      if (error) return done(error, results...);
-      matcher_.group_changed(name, [done, error, results...] { done(error, results...); });
-    };
-  }
-  // Wraps the completion of a change, so that a durable group's gateway learns of it first.
-  scribe::StateCompletion after_storing(const scribe::StateCompletion& done);
   std::shared_ptr<durable::Peer> make_durable_peer();
-  void create_group(const wire::GroupName& name, const CreateOptions& options,
-                    const wire::AccessRef& access, const scribe::CreateCompletion& done);
-  wire::ProofRef proof_to_join(const wire::GroupName& name, const std::string& secret);
-  scribe::StateCompletion tells(const std::shared_ptr<Operation<GroupDefinition>>& done) const;
-  std::vector<PeerInfo> infos(std::span<const PeerRef> peers) const;
-  GroupInfo info_of(const scribe::GroupView& view) const;
-  PublishResult result_of(const scribe::PublishOutcome& outcome, Ack ack) const;
-  RequestResult result_of(const scribe::RequestOutcome& outcome) const;
   std::vector<Counter> counters(const net::LinkCounters& links) const;
 
   boost::asio::io_context& loop_;
@@ -248,11 +185,15 @@ class Overlay final : private wire::Env,
   const Endpoint bound_;
   const PeerRef self_;
   scribe::OverlayPeer peer_;
+  NodeState state_ = NodeState::created;
+  const OperationContext context_{options_, state_, peers_, peer_, *this};
   const std::shared_ptr<durable::Peer> durable_ = make_durable_peer();
   Memberships memberships_;
   pattern::Announcer announcer_{config_.scribe, peer_.scribe(), *this};
   pattern::Matcher matcher_{config_.scribe, peer_.scribe(), *this};
   PatternSubscriptions patterns_{peer_.scribe(), matcher_, memberships_, mailbox_};
+  GroupAdmin admin_;
+  Messaging messaging_{context_, memberships_, patterns_};
   Inspector inspector_;
   PeerTls tls_;
   Doctor doctor_;
@@ -261,7 +202,6 @@ class Overlay final : private wire::Env,
   NeighborWatch neighbors_;
   GroupRecord groups_kept_;
 
-  NodeState state_ = NodeState::created;
   MonoTime started_at_{};
   TimerQueue::Entry wake_timer_ = TimerQueue::none;
   std::shared_ptr<Operation<>> start_done_;

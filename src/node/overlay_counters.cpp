@@ -1,5 +1,4 @@
-// What a node counts, under the names that people see.
-#include "node/overlay.hpp"
+#include "node/overlay_counters.hpp"
 
 namespace canopy::node {
 namespace {
@@ -184,21 +183,12 @@ void add_trees(Names& names, const scribe::Counters& trees) {
 
 }  // namespace
 
-std::vector<Counter> Overlay::counters(const net::LinkCounters& links) const {
+std::vector<Counter> protocol_counters(const net::LinkCounters& links,
+                                       const scribe::OverlayPeer& peer) {
   Names names;
   add_links(names, links);
-  add_ring(names, peer_.pastry().counters());
-  add_trees(names, peer_.scribe().counters());
-  names.add("node.calls_refused", mailbox_->refused());
-  names.add("flow.subscribers_lagging", memberships_.times_lagging());
-  names.add("node.disk_failures", bootstrap_.disk_failures() + groups_kept_.failures());
-  names.add("node.joins_over_limit", memberships_.refused());
-  names.add("node.malformed_contents", memberships_.malformed());
-  names.add("node.messages_lost", memberships_.lost() + patterns_.lost());
-  names.add("pattern.announcements", announcer_.counters().announcements);
-  names.add("pattern.announcement_timeouts", announcer_.counters().timeouts);
-  names.add("node.namesakes_dropped", name_guard_.joins_dropped());
-  names.add("node.peers_known", peers_.size());
+  add_ring(names, peer.pastry().counters());
+  add_trees(names, peer.scribe().counters());
   return names.take();
 }
 

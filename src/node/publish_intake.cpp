@@ -27,10 +27,11 @@ void publish_accepted(Overlay& overlay, const GroupName& group, const wire::Batc
   for (std::uint32_t i = 0; i <= batch.count; ++i) {
     const errc error = i < batch.count ? check(i) : errc{};
     if (i < batch.count && error == errc{}) continue;
-    if (first < i) overlay.publish(group, part_of(batch, first, i), first, options, done);
+    if (first < i)
+      overlay.messaging().publish(group, part_of(batch, first, i), first, options, done);
     first = i + 1;
     if (error == errc{}) continue;
-    overlay.break_chain(options.chain);
+    overlay.messaging().break_chain(options.chain);
     done({i, 1, error});
   }
 }
@@ -135,7 +136,7 @@ void PublishIntake::publish(GroupName group, wire::Batch batch, PublishOptions o
 void PublishIntake::break_chain(std::uint64_t chain) {
   if (chain == 0) return;
   seal();
-  mailbox_->post_always([this, chain] { overlay_.break_chain(chain); });
+  mailbox_->post_always([this, chain] { overlay_.messaging().break_chain(chain); });
 }
 
 // Releases the lock before waking the overlay's thread, which needs it at once.
