@@ -412,7 +412,7 @@ void Scribe::tick() {
   Parts& parts = *parts_;
   parts.core.look_at_clock();
   parts.core.clock.clear_wake();
-  if (parts.core.config.maintenance) parts.repair.tick();
+  parts.repair.tick();
   parts.relocations.tick();
   if (parts.remover) parts.remover->tick();
   parts.collapse.tick();
@@ -588,7 +588,7 @@ void Scribe::peer_failed(PeerRef peer) {
   parts.requests.peer_failed(peer);
   parts.asker.peer_failed(peer);
   parts.replier.peer_failed(peer);
-  if (parts.core.config.maintenance) {
+  if (parts.core.config.reacts_to_failures) {
     parts.tree.parent_lost(peer, Tree::Loss::failed, parts.core.config.heartbeat_interval / 20);
     parts.tree.child_lost(peer);
     parts.tracking.peer_failed(peer);

@@ -19,6 +19,16 @@ struct Config {
   // Off: no heartbeat, expiry, replication refresh or re-JOIN starts by itself
   // (worked examples).
   bool maintenance = true;
+  bool reacts_to_failures = true;  // rejoins and resends as soon as Pastry reports a failure
+  bool uses_windows = true;        // publishers wait for acknowledgements, and roots for credit
+  bool balances_anycasts = true;
+  bool counts_members = true;
+
+  // Leaves only the messages of the Scribe paper, so that a scripted run is in control of each
+  // step.
+  void make_quiet() {
+    maintenance = reacts_to_failures = uses_windows = balances_anycasts = counts_members = false;
+  }
 
   Duration heartbeat_interval = 1s;  // parent to child, per neighbour
   unsigned heartbeats_missed = 2;    // then the parent is lost

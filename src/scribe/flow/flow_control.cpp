@@ -43,7 +43,7 @@ bool FlowControl::has_credit(const Id& id) const {
 }
 
 void FlowControl::charge(Group& group, const wire::Multicast& message) {
-  if (!core_.config.maintenance) return;
+  if (!core_.config.uses_windows) return;
   group.unmarked_bytes += static_cast<std::uint32_t>(credit_cost(message));
   const auto known = streams_.find(message.group);
   const std::size_t usual = core_.config.window_min;

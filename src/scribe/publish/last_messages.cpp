@@ -146,9 +146,8 @@ void LastMessages::claimed(const Group& group, const Id& id, const wire::Positio
   if (group.serves_as_root() && !possible(group, record, stamp)) return refuse();
   const auto [entry, fresh] = state().fetches.try_emplace(id);
   if (later(stamp, entry->second.stamp)) entry->second.stamp = stamp;
-  if (!fresh) return;
-  state_->fetch_timers.schedule(id, core_.now());
-  core_.wake_at(core_.now());
+  if (fresh && !core_.start_timer(state_->fetch_timers, id, core_.now()))
+    state_->fetches.erase(entry);
 }
 
 void LastMessages::refuse() { ++core_.counters.last_refused; }
@@ -254,7 +253,7 @@ void LastMessages::spread(const Group& group, const Id& id, const wire::Position
 void LastMessages::on_join(const wire::GroupJoin& join, const RootRecord* record) {
   const Group* group = table_.find(join.group);
   if (!group || !group->children.contains(join.child)) return;
-  if (!core_.config.maintenance || !of_its_mode(*group, join.last)) return;
+  if (!of_its_mode(*group, join.last)) return;
   claimed(*group, join.group, join.last, record);
 }
 

@@ -236,7 +236,7 @@ bool Publisher::has_room(const Id& group, const Lane& lane, std::size_t window) 
   const wire::Publish& next = lane.queued.front().message;
   if (!pending_.has_room_for(next.body)) return false;
   // A line paces its publishes itself.
-  if (lane.batches_in_flight == 0 || lines_.any(group) || !core_.config.maintenance) return true;
+  if (lane.batches_in_flight == 0 || lines_.any(group) || !core_.config.uses_windows) return true;
   if (lane.bytes_in_flight >= (window != 0 ? window : core_.config.window_min)) return false;
   if (lane.batches_in_flight >= batches_in_flight_max) return false;
   if (is_local_root(group)) return true;
@@ -389,7 +389,7 @@ bool Publisher::is_local_root(const Id& group) const {
 // Whether to ask for an acknowledgement that the user does not want. Without one, a message would
 // bypass the window, and could overtake an earlier one that has to be sent again.
 bool Publisher::needs_ack(const wire::Publish& message, const CachedRoot* cached) const {
-  if (!core_.config.maintenance) return false;
+  if (!core_.config.uses_windows) return false;
   if (!cached || message.after != 0 || lines_.any(message.group) || is_local_root(message.group))
     return true;
   return core_.now() - cached->confirmed > core_.config.heartbeat_interval ||
@@ -632,7 +632,7 @@ void Publisher::peer_failed(PeerRef peer) {
 
 void Publisher::avoid(PeerRef peer) {
   roots_known_.forget_peer(peer);
-  if (!core_.config.maintenance) return;
+  if (!core_.config.reacts_to_failures) return;
   for (const std::uint64_t sequence : pending_.sent_to(peer)) {
     // The way may lead to it yet, and each that is refused would bring all of them here again.
     PendingPublish* pending = pending_.find(sequence);

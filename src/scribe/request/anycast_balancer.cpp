@@ -13,7 +13,7 @@ constexpr std::size_t compared_nodes_max = 8;
 }  // namespace
 
 void AnycastBalancer::start(wire::Anycast& message, bool follows_balanced) {
-  if (!core_.config.maintenance) return;
+  if (!core_.config.balances_anycasts) return;
   message.balance.attempt = 1;
   const bool own_is_idle =
       table_.find(message.group) && table_.find(message.group)->member &&

@@ -92,17 +92,18 @@ void Anycasts::launch(Pending& pending) {
   }
 }
 
-void Anycasts::schedule(const Pending& pending, Duration pause) {
-  core_.start_timer(state_->timers, pending.search.message.id.sequence,
-                    std::min(core_.now() + pause, pending.search.deadline));
+bool Anycasts::schedule(const Pending& pending, Duration pause) {
+  return core_.start_timer(state_->timers, pending.search.message.id.sequence,
+                           std::min(core_.now() + pause, pending.search.deadline));
 }
 
-void Anycasts::look_again(Pending& pending) {
+bool Anycasts::look_again(Pending& pending) {
+  if (!schedule(pending, pending.look_pause)) return false;
   if (auto& attempt = pending.search.message.balance.attempt; attempt != 0) ++attempt;
   ++pending.looks;
-  schedule(pending, pending.look_pause);
   pending.look_pause =
       std::min(2 * pending.look_pause, core_.config.request_retry_interval / longest_look_share);
+  return true;
 }
 
 void Anycasts::on_reply(const wire::AnycastReply& reply) {
@@ -115,10 +116,13 @@ void Anycasts::on_reply(const wire::AnycastReply& reply) {
   if (reply.error != 0) error = static_cast<errc>(reply.error);
   pending.too_fast = error == errc::limit;
   if (pending.too_fast && back_off(pending, reply)) return;
-  if (reply.searching) return schedule(pending, core_.config.request_retry_interval);
+  if (reply.searching) {
+    schedule(pending, core_.config.request_retry_interval);
+    return;
+  }
   const bool busy = error == errc::busy;
   const bool nobody = error == errc::no_member;
-  if ((busy || nobody) && looks_again(pending, busy)) return look_again(pending);
+  if ((busy || nobody) && looks_again(pending, busy) && look_again(pending)) return;
   finish(reply.id.sequence, busy ? errc::no_member : error, reply.member);
 }
 
@@ -135,7 +139,6 @@ bool Anycasts::back_off(Pending& pending, const wire::AnycastReply& reply) {
 
 // Where a search was lost, the tree may be under repair.
 bool Anycasts::looks_again(const Pending& pending, bool busy) const {
-  if (!core_.config.maintenance) return false;
   const bool lost_one = pending.searches > pending.looks + 1;
   return lost_one || pending.search.patience == Patience::until_deadline ||
          (busy && pending.search.patience == Patience::while_busy);

@@ -94,8 +94,8 @@ class Anycasts {
   bool looks_again(const Pending& pending, bool busy) const;
   bool back_off(Pending& pending, const wire::AnycastReply& reply);
   bool may_enter(const wire::Anycast& message);
-  void look_again(Pending& pending);
-  void schedule(const Pending& pending, Duration pause);
+  bool look_again(Pending& pending);
+  bool schedule(const Pending& pending, Duration pause);
   void finish(std::uint64_t sequence, boost::system::error_code error, PeerRef member);
   bool offer(const wire::Anycast& message);
   void tell_progress(const wire::Anycast& message);

@@ -61,7 +61,7 @@ class GroupTable {
 
   // The members in this node's subtree may be others now. `left`: a child that has.
   void members_changed(const Id& id, PeerRef left = {}) {
-    if (!env_.config.maintenance) return;
+    if (!env_.config.counts_members) return;
     member_news.push_back({id, left});
   }
 
@@ -87,7 +87,7 @@ class GroupTable {
   }
 
   void place_changed(const Id& id) {
-    if (env_.config.path_collapse && env_.config.maintenance) changed_places.push_back(id);
+    if (env_.config.path_collapse) changed_places.push_back(id);
   }
 
   void add_edge(PeerRef peer, Side side, const Edge& edge) {

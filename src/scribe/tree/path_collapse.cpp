@@ -45,7 +45,7 @@ void PathCollapse::schedule(const Id& id) {
     known->second.until = core_.now() + memory;
   }
   const Duration wait = settling_intervals * core_.config.heartbeat_interval * (1 << times);
-  core_.start_timer(due_, id, core_.now() + core_.env.random().jittered(wait, collapse_jitter));
+  core_.start_timer(due_, id, core_.due_after(wait, collapse_jitter));
 }
 
 void PathCollapse::tick() {

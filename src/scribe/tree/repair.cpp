@@ -19,6 +19,7 @@ constexpr int round_trips_min = 3;
 }  // namespace
 
 void Repair::tick() {
+  if (!core_.is_due(table_.neighbors.next_deadline())) return;
   const Neighbors::Due due = table_.neighbors.take_due(core_.now());
   core_.counters.heartbeats_suppressed += due.suppressed;
   for (const PeerRef peer : due.heartbeats) {

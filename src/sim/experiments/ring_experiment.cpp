@@ -51,7 +51,7 @@ SimulationConfig RingExperiment::config(bool maintenance) const {
   config.overlay.pastry = pastry::Config::wan();
   config.overlay.scribe = options_.scribe;
   config.overlay.pastry.maintenance = maintenance;
-  config.overlay.scribe.maintenance = maintenance;
+  if (!maintenance) config.overlay.scribe.make_quiet();
   return config;
 }
 

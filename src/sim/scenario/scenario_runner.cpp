@@ -113,7 +113,7 @@ Runner::Runner(const Scenario& scenario, const ScenarioOptions& options)
   pastry.neighborhood_size = scenario.neighborhood_size;
   pastry.maintenance = false;
   config.overlay.scribe = scribe::Config::wan();
-  config.overlay.scribe.maintenance = false;
+  config.overlay.scribe.make_quiet();
   for (const auto& node : scenario.nodes) plane_.attach(node.point);
   simulation_ = std::make_unique<Simulation>(config, plane_);
   simulation_->observe(log_);

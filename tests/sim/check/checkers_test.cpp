@@ -22,7 +22,7 @@ class Checkers : public ::testing::Test {
     config.overlay.pastry.b = 2;
     config.overlay.pastry.leaf_set_size = 4;
     config.overlay.pastry.maintenance = false;
-    config.overlay.scribe.maintenance = false;
+    config.overlay.scribe.make_quiet();
     config.overlay.scribe.children_entries_max = 3;
     simulation_ = std::make_unique<Simulation>(config, plane_);
     for (int i = 0; i < 30; ++i) {

@@ -21,7 +21,7 @@ class IdealOracle : public ::testing::Test {
     Random random(11);
     for (NodeIndex node = 0; node < routed_nodes; ++node) internet_.attach(random);
     config_.overlay.pastry.maintenance = false;
-    config_.overlay.scribe.maintenance = false;
+    config_.overlay.scribe.make_quiet();
     simulation_ = std::make_unique<Simulation>(config_, internet_);
     std::vector<RingOrder::Member> members;
     for (NodeIndex node = 0; node < routed_nodes; ++node) {
