@@ -72,8 +72,8 @@ void Client::create(Call call, Define define, scribe::CreateCompletion done) {
 
 void Client::place(const Creation& creation) {
   finder_.find(name_of(creation.call), [this, creation](const Location& location) {
-    if (location.home) return creation.define(creation.done);
-    if (location.candidate) return create_at(creation, *location.candidate);
+    if (location.home) return creation.define(0, creation.done);
+    if (!location.stores.empty()) return define(creation, location);
     if (host_.is_stopping()) return creation.done(errc::shutting_down, {});
     if (host_.env.now() - creation.started >= (location.uncertain ? call_time_max : gateway_grace))
       return creation.done(errc::no_storage, {});
@@ -81,16 +81,24 @@ void Client::place(const Creation& creation) {
   });
 }
 
-// Only the peer that defined the group creates its log. For any other, the log may be on a gateway
-// that is away, and a second one would split the history.
-void Client::create_at(const Creation& creation, const PeerDescriptor& gateway) {
-  creation.define([=, this](error_code error, const scribe::CreateOutcome& outcome) {
+void Client::define(const Creation& creation, const Location& location) {
+  const auto defined = [=, this](error_code error, const scribe::CreateOutcome& outcome) {
     if (error && error != errc::unconfirmed) return creation.done(error, outcome);
-    const OnAnswer finish = [done = creation.done, outcome](Answer&& answer) {
+    create_log(creation.call, location, [done = creation.done, outcome](Answer&& answer) {
       done(answer.error() == 0 ? error_code() : error_code(error_of(answer)), outcome);
-    };
-    if (outcome.existed) return call(make_call(Call::PROBE, name_of(creation.call)), finish);
-    attempt(std::make_shared<Exchange>(Exchange{creation.call, finish, host_.env.now(), gateway}));
+    });
+  };
+  creation.define(location.preferred_store, defined);
+}
+
+// Only the store that the definition names may create the log. If that store is away, it may have
+// the log already, and a second one would split the history.
+void Client::create_log(const Call& request, const Location& location, const OnAnswer& done) {
+  host_.scribe.look(name_of(request), [=, this](error_code error, const wire::GroupState& state) {
+    if (error) return done(failure(static_cast<errc>(error.value())));
+    const auto store = location.stores.find(state.first_store);
+    if (store == location.stores.end()) return call(make_call(Call::PROBE, name_of(request)), done);
+    attempt(std::make_shared<Exchange>(Exchange{request, done, host_.env.now(), store->second}));
   });
 }
 

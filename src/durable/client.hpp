@@ -8,7 +8,7 @@ namespace canopy::durable {
 class Client {
  public:
   // Creates the group at its root.
-  using Define = std::function<void(const scribe::CreateCompletion&)>;
+  using Define = std::function<void(std::uint64_t first_store, const scribe::CreateCompletion&)>;
 
   Client(Host& host, Transport& transport)
       : host_(host), transport_(transport), finder_(host, transport) {}
@@ -20,7 +20,8 @@ class Client {
   // no_such_group, shutting_down.
   void call(Call call, OnAnswer done);
 
-  // Defines the group only once a gateway is known to be able to store it.
+  // Defines the group only once a gateway is known to be able to store it. Repeating an
+  // interrupted creation completes it.
   void create(Call call, Define define, scribe::CreateCompletion done);
 
   // Makes the log's gateway fetch the group's definition, which has changed.
@@ -48,7 +49,8 @@ class Client {
   void explain_absence(const ExchangePtr& exchange, bool uncertain);
   void retry(const ExchangePtr& exchange);
   void place(const Creation& creation);
-  void create_at(const Creation& creation, const PeerDescriptor& gateway);
+  void define(const Creation& creation, const Location& location);
+  void create_log(const Call& request, const Location& location, const OnAnswer& done);
 
   Host& host_;
   Transport& transport_;

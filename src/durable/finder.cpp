@@ -49,8 +49,10 @@ void Finder::ask(const SearchPtr& search, const PeerDescriptor& gateway) {
       location.home = gateway;
     } else if (error != errc::no_such_group) {
       location.uncertain |= error != errc::no_storage;
-    } else if (!location.candidate || gateway.id == host_.env.peers().id(host_.self)) {
-      location.candidate = gateway;
+    } else {
+      if (location.stores.empty() || gateway.id == host_.env.peers().id(host_.self))
+        location.preferred_store = answer.store();
+      location.stores.try_emplace(answer.store(), gateway);
     }
     answered(*search);
   });

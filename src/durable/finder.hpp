@@ -10,8 +10,10 @@ namespace canopy::durable {
 
 struct Location {
   std::optional<PeerDescriptor> home;
-  // Without a home: a working gateway that could store the log, preferably this node.
-  std::optional<PeerDescriptor> candidate;
+  // Without a home: a working gateway for each store, and the store to use for a new log, which is
+  // preferably this node's.
+  std::map<std::uint64_t, PeerDescriptor> stores;
+  std::uint64_t preferred_store = 0;
   bool uncertain = false;  // a gateway did not answer, or its storage is unavailable
 };
 

@@ -34,7 +34,8 @@ errc check_call(const Call& call) {
 Server::Server(Host& host)
     : host_(host), definitions_(host, std::bind_front(&Server::store, this)) {}
 
-void Server::set_storage(Storage storage) {
+void Server::set_storage(Storage storage, std::uint64_t store) {
+  store_ = store;
   storage_ = std::move(storage);
   if (storage_) return join();
   if (!host_.is_stopping()) host_.scribe.leave(gateways_);
@@ -74,6 +75,7 @@ void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done
   request_bytes_ += bytes;
   const OnAnswer release = [this, bytes, done](Answer&& answer) {
     request_bytes_ -= bytes;
+    answer.set_store(store_);
     done(std::move(answer));
   };
   const auto request = std::make_shared<Request>(Request{from, std::move(call), release});
@@ -99,6 +101,8 @@ void Server::create(const std::shared_ptr<Request>& request) {
                       if (error) return request->done(failure(errc::unavailable));
                       if (state.mode != wire::GroupMode::durable)
                         return request->done(failure(errc::mode_conflict));
+                      if (state.first_store != store_)
+                        return request->done(failure(errc::no_storage));
                       request->call.set_definition(wire::encode_state(state));
                       execute(*request, state);
                     });

@@ -12,8 +12,8 @@ class Server {
  public:
   explicit Server(Host& host);
 
-  // Null withdraws the gateway.
-  void set_storage(Storage storage);
+  // Null withdraws the gateway. Gateways that share their storage have the same `store`.
+  void set_storage(Storage storage, std::uint64_t store = 0);
   void serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done);
   // Applies retention to a log and reconciles its definition, retrying until that succeeds.
   void maintain(const Id& group);
@@ -39,6 +39,7 @@ class Server {
   Host& host_;
   const Id gateways_ = scribe::group_id(gateways_group(), Id::bits);
   Storage storage_;
+  std::uint64_t store_ = 0;
   Definitions definitions_;
   std::size_t request_bytes_ = 0;
   std::set<Id> maintenance_due_;

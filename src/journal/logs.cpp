@@ -45,15 +45,16 @@ void Logs::call(const queue::ExtensionCall& request, const OnOutcome& done) {
 }
 
 void Logs::run(Lane& lane, queue::Action action, Step then) {
-  partition_.call(std::move(action),
-                  [self = shared_from_this(), &lane, then](queue::Outcome&& outcome) {
-                    if (outcome) return (*self.*then)(lane, *outcome);
-                    if (outcome.error().code == queue::ErrorCode::queue_does_not_exist)
-                      lane.in_doubt = false;
-                    for (const OnOutcome& done : lane.batches.front().callers)
-                      done(outcome.error());
-                    self->next(lane);
-                  });
+  partition_.call(std::move(action), continuation(lane, then));
+}
+
+OnOutcome Logs::continuation(Lane& lane, Step then) {
+  return [self = shared_from_this(), &lane, then](queue::Outcome&& outcome) {
+    if (outcome) return (*self.*then)(lane, *outcome);
+    if (outcome.error().code == queue::ErrorCode::queue_does_not_exist) lane.in_doubt = false;
+    for (const OnOutcome& done : lane.batches.front().callers) done(outcome.error());
+    self->next(lane);
+  };
 }
 
 void Logs::begin(Lane& lane) {
@@ -105,17 +106,38 @@ void Logs::apply(Lane& lane) {
   }
   std::vector<queue::RecordChange> changes = batch.transaction->take_changes();
   lane.in_doubt = true;
-  if (batch.transaction->deletes_log())
-    return run(lane, queue::DeleteQueue{lane.name}, &Logs::on_committed);
+  queue::Result nothing;
+  if (batch.transaction->deletes_log()) {
+    // The copy goes first. Once the log is gone, nothing would remove it, and it would revive the
+    // group.
+    if (!partition_.copy_definition) return delete_log(lane, nothing);
+    return partition_.copy_definition(lane.name.name, {}, continuation(lane, &Logs::delete_log));
+  }
   if (!changes.empty())
     return run(lane, queue::WriteRecords{lane.name, lane.number, std::move(changes)},
                &Logs::on_committed);
-  queue::Result nothing;
   on_committed(lane, nothing);
 }
 
+void Logs::delete_log(Lane& lane, queue::Result& /*result*/) {
+  run(lane, queue::DeleteQueue{lane.name}, &Logs::on_committed);
+}
+
+// A copy that fails does not fail the calls, because each later read of the definition repairs it.
 void Logs::on_committed(Lane& lane, queue::Result& /*result*/) {
   lane.in_doubt = false;
+  const Transaction& transaction = *lane.batches.front().transaction;
+  const std::string definition = transaction.definition();
+  if (!partition_.copy_definition || definition.empty()) return answer(lane);
+  if (transaction.changes_definition())
+    return partition_.copy_definition(
+        lane.name.name, definition,
+        [self = shared_from_this(), &lane](queue::Outcome&&) { self->answer(lane); });
+  partition_.copy_definition(lane.name.name, definition, nullptr);
+  answer(lane);
+}
+
+void Logs::answer(Lane& lane) {
   const Batch& batch = lane.batches.front();
   for (std::size_t i = 0; i < batch.callers.size(); ++i)
     batch.callers[i](to_outcome(batch.answers[i]));

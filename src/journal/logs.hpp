@@ -15,6 +15,10 @@ struct Partition {
   std::function<void(queue::Action, OnOutcome)> call;  // never completes within the call
   std::function<bool()> has_room;
   std::function<std::uint64_t()> now;  // Unix milliseconds
+  // Optional: keeps a copy of a group's definition outside the partition, or removes it if the
+  // definition is empty. The completion is null when the definition has only been read.
+  std::function<void(const std::string& group, const std::string& definition, const OnOutcome&)>
+      copy_definition;
 };
 
 class Logs : public std::enable_shared_from_this<Logs> {
@@ -41,12 +45,15 @@ class Logs : public std::enable_shared_from_this<Logs> {
   using Step = void (Logs::*)(Lane&, queue::Result&);
 
   void run(Lane& lane, queue::Action action, Step then);
+  OnOutcome continuation(Lane& lane, Step then);
   void begin(Lane& lane);
   void load(Lane& lane, queue::Result& result);
   void on_loaded(Lane& lane, queue::Result& result);
   void on_extents(Lane& lane, queue::Result& result);
   void apply(Lane& lane);
+  void delete_log(Lane& lane, queue::Result& result);
   void on_committed(Lane& lane, queue::Result& result);
+  void answer(Lane& lane);
   void next(Lane& lane);
 
   const Partition partition_;

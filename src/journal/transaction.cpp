@@ -193,12 +193,18 @@ std::vector<queue::RecordChange> Transaction::take_changes() {
   return std::exchange(changes_, {});
 }
 
+std::string Transaction::definition() const {
+  const auto found = records_.find(definition_key);
+  return deleted_ || found == records_.end() ? std::string() : found->second;
+}
+
 bool Transaction::get(const std::string& key, google::protobuf::MessageLite& value) const {
   const auto found = records_.find(key);
   return found != records_.end() && durable::parse(found->second, value);
 }
 
 void Transaction::put(const std::string& key, const std::string& value) {
+  redefined_ |= key == definition_key;
   records_[key] = value;
   changes_.push_back({key, value});
 }

@@ -28,6 +28,9 @@ class Transaction {
   std::vector<queue::RecordChange> take_changes();
   // If so, delete the hidden queue instead of writing the changes.
   bool deletes_log() const { return deleted_; }
+  // Empty unless a call has read or written the definition of a log that still exists.
+  std::string definition() const;
+  bool changes_definition() const { return redefined_; }
 
  private:
   void create(const durable::Call& call);
@@ -45,6 +48,7 @@ class Transaction {
   durable::Head head_;  // its epoch is 0 if there is no log
   std::vector<queue::RecordChange> changes_;
   bool deleted_ = false;
+  bool redefined_ = false;
 };
 
 }  // namespace canopy::journal

@@ -87,12 +87,13 @@ void GroupAdmin::delete_group(const GroupName& group, const std::string& secret,
 
 void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& options,
                               const wire::AccessRef& access, const scribe::CreateCompletion& done) {
-  const auto define = [=, this](const scribe::CreateCompletion& defined) {
+  const auto define = [=, this](std::uint64_t first_store,
+                                const scribe::CreateCompletion& defined) {
     node_.scribe().create(name, static_cast<wire::GroupMode>(options.mode), access,
                           token_key(options.token), after_rematching(name, defined),
-                          options.flow == FlowPolicy::drop);
+                          options.flow == FlowPolicy::drop, first_store);
   };
-  if (options.mode != GroupMode::durable) return define(done);
+  if (options.mode != GroupMode::durable) return define(0, done);
   if (options.retention.age.count() < 0) return done(errc::limit, {});
   durable::Call call = durable::make_call(durable::Call::CREATE, name);
   call.set_age_ms_max(static_cast<std::uint64_t>(options.retention.age.count()));

@@ -94,4 +94,20 @@ void CatalogueTables::erase(const queue::QueueName& name, const std::string& poo
       {name.account, name.region, name.name, pool});
 }
 
+std::map<std::string, std::string> CatalogueTables::definitions() {
+  const Rows rows = database_.run("SELECT id, data FROM canopy.definition");
+  std::map<std::string, std::string> all;
+  for (int row = 0; row < rows.size(); ++row) all[rows.text(row, 0)] = rows.text(row, 1);
+  return all;
+}
+
+void CatalogueTables::set_definition(const std::string& group, const std::string& definition) {
+  if (definition.empty())
+    database_.run("DELETE FROM canopy.definition WHERE id = $1", {group});
+  else
+    database_.run(
+        "INSERT INTO canopy.definition VALUES ($1, $2) ON CONFLICT (id) DO UPDATE SET data = $2",
+        {group, Bytes{definition}});
+}
+
 }  // namespace canopy::postgres

@@ -31,6 +31,10 @@ class CatalogueTables {
   // Removes the entry if it names this pool.
   void erase(const queue::QueueName& name, const std::string& pool);
 
+  // The encoded definitions of durable groups, by group id. Storing an empty one removes it.
+  std::map<std::string, std::string> definitions();
+  void set_definition(const std::string& group, const std::string& definition);
+
  private:
   Database database_;
 };

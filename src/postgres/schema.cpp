@@ -109,8 +109,13 @@ BEGIN
   DELETE FROM canopy.log WHERE part = $1 AND last >= last_cut AND last < cut;
 END $$)";
 
-bool has_schema(Connection& connection) {
-  return connection.run("SELECT FROM pg_tables WHERE schemaname = 'canopy' AND tablename = 'meta'")
+// Its rows are copies that the logs' owners write again, so any database can gain it empty.
+constexpr const char* definition_table_script =
+    R"(CREATE TABLE canopy.definition (id text COLLATE "C" PRIMARY KEY, data bytea NOT NULL))";
+
+bool has_table(Connection& connection, const std::string& name) {
+  return connection
+             .run("SELECT FROM pg_tables WHERE schemaname = 'canopy' AND tablename = $1", {name})
              .size() > 0;
 }
 
@@ -139,9 +144,10 @@ PoolIdentity check_schema(Connection& connection, bool allow_unreplicated) {
         found, schema_version));
   const Rows missing = connection.run(R"(
     SELECT current_user::text, privilege, name
-    FROM unnest(ARRAY['gateway', 'part', 'log', 'file', 'chunk', 'pool', 'tenant', 'entry']) name,
+    FROM unnest(ARRAY['gateway', 'part', 'log', 'file', 'chunk', 'pool', 'tenant', 'entry',
+                      'definition']) name,
          unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) privilege
-    WHERE NOT has_table_privilege('canopy.' || name, privilege))");
+    WHERE NOT has_table_privilege(to_regclass('canopy.' || name), privilege))");
   if (missing.size() > 0)
     throw Error(fmt::format("permission denied: the role {} lacks the {} privilege on canopy.{}",
                             missing.view(0, 0), missing.view(0, 1), missing.view(0, 2)));
@@ -155,7 +161,8 @@ PoolIdentity create_schema(Connection& connection, std::uint32_t partitions,
   check_durability(connection, allow_unreplicated);
   connection.run_script("BEGIN; SELECT pg_advisory_xact_lock(hashtext('canopy schema'))");
   try {
-    if (!has_schema(connection)) connection.run_script(schema_script);
+    if (!has_table(connection, "meta")) connection.run_script(schema_script);
+    if (!has_table(connection, "definition")) connection.run_script(definition_table_script);
   } catch (const Error& error) {
     throw Error(fmt::format(
         "cannot create the schema canopy, which needs the CREATE privilege on the database: {}",

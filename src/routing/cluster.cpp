@@ -7,6 +7,7 @@
 #include "postgres/partition_store.hpp"
 #include "postgres/schema.hpp"
 #include "routing/courier.hpp"
+#include "routing/definition_copies.hpp"
 #include "routing/router.hpp"
 #include "routing/storage_commands.hpp"
 #include "runtime/entropy.hpp"
@@ -66,6 +67,7 @@ class Cluster::Assembly : ClusterParts {
 
   std::optional<Router> router;
   std::optional<StorageCommands> commands;
+  std::unique_ptr<DefinitionCopies> definition_copies;
 
  private:
   PartitionId own() const { return placement::embedded_partition(self.peer.name); }
@@ -103,6 +105,7 @@ Cluster::Assembly::Assembly(const std::shared_ptr<detail::NodeCore>& node,
     identity = postgres::create_schema(*tables->database().connect(), storage.partitions,
                                        storage.allow_unreplicated);
     secret = identity.secret;
+    definition_copies = std::make_unique<DefinitionCopies>(*tables, identity.uuid);
   }
   forwarder.emplace(loop, local, self.id, secret,
                     [core = node_.get()](const PeerDescriptor& to, const Buffer& frame) {
@@ -326,5 +329,6 @@ void Cluster::give_back(QueueName queue, std::vector<std::string> receipt_handle
 
 std::string Cluster::problem() const { return assembly_->router->problem(); }
 std::vector<Counter> Cluster::counters() const { return assembly_->counters(); }
+DefinitionCopies* Cluster::definition_copies() const { return assembly_->definition_copies.get(); }
 
 }  // namespace canopy::routing

@@ -19,6 +19,8 @@ inline constexpr const char* storage_extension = "storage";
 
 using OpenStore = std::function<store::Opened(store::RocksOptions, store::LogEvents&, store::Post)>;
 
+class DefinitionCopies;
+
 struct ClusterHooks {
   // Opens a partition in PostgreSQL, on a thread that also releases the result. May throw.
   std::function<std::shared_ptr<gateway::Service>(std::uint64_t epoch, OpenStore open)>
@@ -53,6 +55,8 @@ class Cluster final : public gateway::Service {
   std::string problem() const override;
 
   std::vector<Counter> counters() const;
+  // Null without PostgreSQL.
+  DefinitionCopies* definition_copies() const;
 
  private:
   class Assembly;

@@ -58,7 +58,8 @@ class Scribe final : public pastry::Application {
   // With an access list (null: everybody may everything). Keys are those of tokens,
   // here and below: shown where a list asks for one.
   void create(const wire::GroupName& name, wire::GroupMode mode, wire::AccessRef access,
-              const TokenKey& key, CreateCompletion done, bool ignore_subscribers = false);
+              const TokenKey& key, CreateCompletion done, bool ignore_subscribers = false,
+              std::uint64_t first_store = 0);
   // Done when this node is in the tree: a publish made from then on reaches it.
   void join(const wire::GroupName& name, Completion done, const TokenKey& key = nullptr);
   void leave(const Id& group);
@@ -129,7 +130,7 @@ class Scribe final : public pastry::Application {
   bool departed() const;
 
   // --- Config::keeps_states ---
-  // What the disk had at the start, before the ring is joined.
+  // Takes a state from the disk or a gateway's storage, normally before the ring is joined.
   void restore(const wire::GroupState& state);
   // The disk tells of an earlier life of this node in the ring. Before the ring is
   // joined: groups that nobody has created are not on disks, and may have members whom

@@ -3,7 +3,10 @@
 #include "durable/peer.hpp"
 #include "journal/logs.hpp"
 #include "node/node_core.hpp"
+#include "routing/definition_copies.hpp"
 #include "routing/request.hpp"
+#include "service/blocking_call.hpp"
+#include "wire/state_codec.hpp"
 
 namespace canopy::node {
 
@@ -28,6 +31,14 @@ class ServiceLink : public std::enable_shared_from_this<ServiceLink> {
     const std::lock_guard lock(mutex_);
     if (service_)
       service_->call(queue::Caller::local_root(journal::account), std::move(action), reply);
+  }
+
+  // `copies` must outlive the service. `done` may be null.
+  void copy_definition(routing::DefinitionCopies* copies, const std::string& group,
+                       const std::string& definition, const journal::OnOutcome& done) {
+    const auto reply = done ? std::make_shared<Reply>(shared_from_this(), done) : nullptr;
+    const std::lock_guard lock(mutex_);
+    if (service_) copies->save(group, definition, reply);
   }
 
   bool is_healthy() {
@@ -86,15 +97,25 @@ void sweep_logs(durable::Peer& peer, const std::weak_ptr<ServiceLink>& partition
   });
 }
 
+journal::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
+                                    routing::DefinitionCopies* copies) {
+  journal::Partition partition;
+  partition.call = std::bind_front(&ServiceLink::call, link);
+  partition.has_room = std::bind_front(&ServiceLink::is_healthy, link);
+  partition.now = [] {
+    return static_cast<std::uint64_t>(net::wall_now().time_since_epoch().count());
+  };
+  if (copies)
+    partition.copy_definition = std::bind_front(&ServiceLink::copy_definition, link, copies);
+  return partition;
+}
+
 class DurableExtension final : public Extension {
  public:
-  DurableExtension(detail::NodeCore& node, gateway::Service& local)
+  DurableExtension(detail::NodeCore& node, gateway::Service& local,
+                   routing::DefinitionCopies* copies)
       : link_(std::make_shared<ServiceLink>(node, local)),
-        logs_(std::make_shared<journal::Logs>(journal::Partition{
-            std::bind_front(&ServiceLink::call, link_),
-            std::bind_front(&ServiceLink::is_healthy, link_), [] {
-              return static_cast<std::uint64_t>(net::wall_now().time_since_epoch().count());
-            }})) {
+        logs_(std::make_shared<journal::Logs>(to_log_partition(link_, copies))) {
     link_->post([link = link_](durable::Peer& peer) { sweep_logs(peer, link, {}); });
   }
   ~DurableExtension() override { link_->close(); }
@@ -124,15 +145,48 @@ durable::Answer to_log_answer(const queue::Outcome& outcome) {
   return answer;
 }
 
+// Skips an embedded log that cannot be read now. Its maintenance restores the definition later.
+std::map<std::string, std::string> stored_definitions(const QueueBackend& queues) {
+  std::map<std::string, std::string> all;
+  if (routing::DefinitionCopies* copies = queues.definition_copies()) all = copies->load();
+  if (!queues.embedded()) return all;
+  std::string page;
+  do {
+    const auto listing =
+        call_and_wait(*queues.embedded(), journal::account, queue::ListHiddenQueues{page});
+    if (!listing) break;
+    const auto& listed = std::get<queue::ListQueuesResult>(*listing);
+    for (const queue::QueueName& name : listed.queues) {
+      if (name.region != journal::region) continue;
+      const auto read =
+          call_and_wait(*queues.embedded(), journal::account,
+                        queue::ReadRecords{.keys = {journal::definition_key}, .queue = name});
+      if (!read) continue;
+      for (const queue::Record& record : std::get<queue::Records>(*read).records)
+        all[name.name] = record.value;
+    }
+    page = listed.next_token;
+  } while (!page.empty());
+  return all;
+}
+
+std::uint64_t store_identity(const detail::NodeCore& node, const QueueBackend& queues) {
+  const routing::DefinitionCopies* copies = queues.definition_copies();
+  const std::string uuid = copies ? copies->cluster_uuid() : node.identity().store.to_string();
+  return Id::hash_of(uuid, Id::bits).high64() | 1;
+}
+
 }  // namespace
 
 std::unique_ptr<Extension> DurableStorage::make_extension(detail::NodeCore& node,
+                                                          const QueueBackend& queues,
                                                           gateway::Service& local) {
-  return std::make_unique<DurableExtension>(node, local);
+  return std::make_unique<DurableExtension>(
+      node, local, &local == queues.embedded() ? nullptr : queues.definition_copies());
 }
 
-DurableStorage::DurableStorage(detail::NodeCore& node, gateway::Service& queues)
-    : link_(std::make_shared<ServiceLink>(node, queues)) {
+DurableStorage::DurableStorage(detail::NodeCore& node, const QueueBackend& queues)
+    : link_(std::make_shared<ServiceLink>(node, queues.service())) {
   const auto storage = [link = link_](const Id& group, const durable::Call& call,
                                       const durable::OnAnswer& done) {
     link->call(queue::ExtensionCall{extension,
@@ -141,7 +195,12 @@ DurableStorage::DurableStorage(detail::NodeCore& node, gateway::Service& queues)
                                     call.kind() == durable::Call::CREATE},
                [done](queue::Outcome&& outcome) { done(to_log_answer(outcome)); });
   };
-  link_->post([storage](durable::Peer& peer) { peer.server.set_storage(storage); });
+  link_->post([storage, store = store_identity(node, queues),
+               definitions = stored_definitions(queues)](durable::Peer& peer) {
+    for (const auto& [group, definition] : definitions)
+      if (const auto state = wire::decode_state(definition)) peer.host.scribe.restore(*state);
+    peer.server.set_storage(storage, store);
+  });
 }
 
 DurableStorage::~DurableStorage() {

@@ -2,7 +2,7 @@
 // which never waits for storage. Thread-safe.
 #pragma once
 
-#include "service/partition.hpp"
+#include "service/queue_backend.hpp"
 
 namespace canopy::detail {
 class NodeCore;
@@ -16,9 +16,13 @@ class ServiceLink;
 class DurableStorage {
  public:
   static constexpr const char* extension = "durable";
-  static std::unique_ptr<Extension> make_extension(detail::NodeCore& node, gateway::Service& local);
+  static std::unique_ptr<Extension> make_extension(detail::NodeCore& node,
+                                                   const QueueBackend& queues,
+                                                   gateway::Service& local);
 
-  DurableStorage(detail::NodeCore& node, gateway::Service& queues);
+  // Waits for the stored definitions and gives them to the node, so that a ring that has forgotten
+  // a group does not create it anew as an open, best-effort one. May throw.
+  DurableStorage(detail::NodeCore& node, const QueueBackend& queues);
   ~DurableStorage();
   DurableStorage(const DurableStorage&) = delete;
   DurableStorage& operator=(const DurableStorage&) = delete;

@@ -60,8 +60,7 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
       start_cluster(executor);
     else
       start_local_bridges(executor);
-    if (durable())
-      durable_groups_ = std::make_unique<node::DurableStorage>(*node_, queues_->service());
+    if (durable()) durable_groups_ = std::make_unique<node::DurableStorage>(*node_, *queues_);
   } catch (const StartError&) {
     throw;
   } catch (const std::exception& error) {
@@ -89,7 +88,8 @@ node::Extensions GatewayCore::make_extensions(gateway::Service& local) {
         static_cast<ClusterBridges&>(*bridges_).make_extension(local);
   else
     extensions[routing::storage_extension] = node::make_local_storage(local, node_->self().name);
-  extensions[node::DurableStorage::extension] = node::DurableStorage::make_extension(*node_, local);
+  extensions[node::DurableStorage::extension] =
+      node::DurableStorage::make_extension(*node_, *queues_, local);
   return extensions;
 }
 

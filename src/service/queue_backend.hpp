@@ -29,6 +29,10 @@ class QueueBackend {
   }
   // Null on a gateway that has PostgreSQL and no data directory.
   Partition* embedded() const { return embedded_.get(); }
+  // Null without PostgreSQL.
+  routing::DefinitionCopies* definition_copies() const {
+    return cluster_ ? cluster_->definition_copies() : nullptr;
+  }
 
   // Summed over the partitions that this gateway has served.
   QueueService::Counters queue_counters() const;

@@ -75,6 +75,7 @@ void Writer::put(overlay::GroupState* to, const GroupState& from) {
   put_shared(from.access, [&] { return to->mutable_access(); });
   to->set_life(from.life);
   to->set_deleted_for_ms(from.deleted_for_ms);
+  to->set_first_store(from.first_store);
   to->set_ignore_subscribers(from.ignore_subscribers);
   to->set_last_number(from.last_number);
 }
@@ -170,6 +171,7 @@ void Reader::get(GroupState& to, const overlay::GroupState& from, std::string_vi
   to.access = access(from.access(), from.has_access());
   to.life = from.life();
   to.deleted_for_ms = from.deleted_for_ms();
+  to.first_store = from.first_store();
   to.ignore_subscribers = from.ignore_subscribers();
   to.last_number = from.last_number();
 }

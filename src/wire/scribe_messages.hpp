@@ -68,6 +68,7 @@ struct GroupState {
   std::uint32_t deleted_for_ms = 0;  // so long that is still to be remembered
   bool ignore_subscribers = false;   // subscribers never slow the group's publishers
   std::uint64_t last_number = 0;     // best-effort handover: the old root's last loss number
+  std::uint64_t first_store = 0;     // of a durable group: the only store that may create its log
 
   bool deleted() const noexcept { return life % 2 == 1; }
 };

@@ -46,6 +46,20 @@ TEST_P(GroupModeTest, AGroupThatTurnsOutToBeOrderedIsServedInOrder) {
   expect_all_of_it_in_order();
 }
 
+TEST_P(GroupModeTest, AStateThatIsRestoredAfterJoiningReachesTheRoot) {
+  grow(30);
+  net[outsider()].peer->scribe().restore({group, prices, wire::GroupMode::ordered, 7, 3, true});
+  net.run_for(1s);
+  expect_all_of_it_in_order();
+}
+
+TEST_P(GroupModeTest, AStateThatIsRestoredAtTheRootTakesEffect) {
+  grow(30);
+  net[root()].peer->scribe().restore({group, prices, wire::GroupMode::ordered, 7, 3, true});
+  net.run_for(1s);
+  expect_all_of_it_in_order();
+}
+
 // By one that has a place of a replica no more.
 TEST_P(GroupModeTest, AGroupThatIsOfferedAsOrderedIsServedInOrder) {
   grow(30);

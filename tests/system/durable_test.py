@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import socket
 import subprocess
 import sys
@@ -78,6 +79,21 @@ class Peers:
 
     def succeeds(self, peer, *words):
         return subprocess.run(command(peer, *words), capture_output=True).returncode == 0
+
+    def create_definitions(self, peer):
+        for group in ("g", "closed", "deleted"):
+            peer.cli("create", group, "--mode", "durable")
+        publish(peer, ["1"])
+        peer.cli("access", "closed", "--allow-join", "peer:nobody")
+        peer.cli("delete", "deleted")
+
+    def check_definitions(self, peer):
+        """A plain join would create a forgotten group anew."""
+        self.assertIn("denied", peer.cli("join", "closed", status=1))
+        follower = Follower(self, peer, "follower", "g")
+        self.assertEqual(peer.query("publish", "g", 2)["position"], 2)
+        self.wait(lambda: follower.payloads() == ["2"])
+        self.assertFalse(peer.query("create", "deleted")["existed"])
 
     def spawn(self, words, **streams):
         process = self.enterContext(subprocess.Popen(words, text=True, **streams))
@@ -179,6 +195,27 @@ class Embedded(Peers, RingCase):
         self.wait(lambda: self.succeeds(other, "request", "g", "x", "--all"))
         self.assertEqual(other.query("history", "g")["last"], 0)
 
+    def test_definitions_apply_at_once_if_the_gateway_was_not_among_their_replicas(self):
+        store = self.peer("store", gateway=True, data=True)
+        self.create_definitions(store)
+        store.kill()
+        shutil.rmtree(pathlib.Path(store.command[store.command.index("--data") + 1], "groups"))
+        self.restart(store)
+        self.check_definitions(store)
+
+    def test_creating_a_group_again_while_its_gateway_is_away_makes_no_second_log(self):
+        store, plain = self.pair()
+        publish(plain, ["1"])
+        other = self.peer("other", gateway=True, data=True)
+        store.process.terminate()
+        store.process.wait(DEADLINE_S)
+        again = self.spawn(command(other, "create", "g", "--mode", "durable"),
+                           stdout=subprocess.DEVNULL)
+        self.assertRaises(subprocess.TimeoutExpired, again.wait, 1.5)
+        self.restart(store)
+        self.assertEqual(again.wait(DEADLINE_S), 0)
+        self.assertEqual(other.query("publish", "g", 2)["position"], 2)
+
     def test_mistakes_are_explained(self):
         peer = self.peer("memory", gateway=True)
         self.assertIn("--data", peer.cli("create", "g", "--mode", "durable", status=1))
@@ -254,6 +291,42 @@ class OnPostgres(Peers, PostgresCase):
         fresh = self.start("fresh")
         self.assertEqual(take(fresh, last - 40, "--consumer", "c"), numbers(41, last))
         self.assertIn("denied", fresh.cli("publish", "g", "x", status=1))
+
+    def test_definitions_apply_before_the_partitions_have_been_taken_over(self):
+        a = self.start("a")
+        self.create_definitions(a)
+        self.gateways.pop("a").kill()
+        fresh = self.peer("fresh", *self.arguments, "--storage-forward-only", gateway=True)
+        self.assertEqual(fresh.query("access", "g")["mode"], "durable")
+        self.assertIn("denied", fresh.cli("join", "closed", status=1))
+        self.start("owner")
+        self.check_definitions(fresh)
+
+    def test_lost_copies_of_definitions_are_written_again(self):
+        a = self.start("a")
+        self.create_definitions(a)
+        copies = "select * from canopy.definition order by id"
+        before = self.sql(copies)
+        self.assertEqual(len(before.splitlines()), 2)
+        a.process.terminate()
+        a.process.wait(DEADLINE_S)
+        self.sql("drop table canopy.definition")
+        self.start("b")
+        self.wait(lambda: self.sql(copies) == before)
+
+    def test_repeating_an_interrupted_creation_completes_it(self):
+        plain = self.peer("plain")
+        a = self.start("a")
+        group = next(name for name in numbers(1, 999)
+                     if not plain.query("route", "--group", name)["hops"])
+        create = ["create", group, "--mode", "durable"]
+        self.sql("alter table canopy.entry add constraint stuck check (false) not valid")
+        self.spawn(command(a, *create), stderr=subprocess.DEVNULL)
+        self.wait(lambda: self.succeeds(plain, "access", group))
+        a.kill()
+        self.sql("alter table canopy.entry drop constraint stuck")
+        self.assertTrue(self.start("b").query(*create)["existed"])
+        self.assertEqual(plain.query("publish", group, "x")["position"], 1)
 
 
 if __name__ == "__main__":

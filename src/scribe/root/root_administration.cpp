@@ -29,6 +29,7 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
     state.name = wished.name;
     state.mode = wished.mode;
     state.ignore_subscribers = wished.ignore_subscribers;
+    state.first_store = wished.first_store;
     state.created = true;
     state.access = new_list(nullptr, wished.access);
     if (record) {  // once more
@@ -47,6 +48,7 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
   if (!existed) {
     record->state.created = true;
     record->state.ignore_subscribers = wished.ignore_subscribers;
+    record->state.first_store = wished.first_store;
     if (wished.access) record->state.access = new_list(record->state.access, wished.access);
     roots_.access_changed(id, *record);
   }

@@ -144,6 +144,7 @@ wire::GroupState merged(const wire::GroupState& a, const wire::GroupState& b) {
   state.mode = std::max(a.mode, b.mode);
   state.created = a.created || b.created;
   state.ignore_subscribers = a.ignore_subscribers || b.ignore_subscribers;
+  state.first_store = std::max(a.first_store, b.first_store);
   state.access = merged(a.access, b.access);
   return state;
 }

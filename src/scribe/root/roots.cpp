@@ -579,6 +579,10 @@ void Roots::restore(const wire::GroupState& state) {
     ++core_.counters.malformed;
     return;
   }
+  if (const RootRecord* in_use = usable(state.group)) {
+    if (keep(state)) states_.offer(*in_use);
+    return;
+  }
   RootRecord* record = registry_.merge(state, core_.now());
   if (!record) {
     ++core_.counters.limits_met;
@@ -586,6 +590,7 @@ void Roots::restore(const wire::GroupState& state) {
   }
   record->offered = false;
   keeping_.on_restored(record->state);
+  states_.offer(*record);
   plan_refresh();
 }
 
