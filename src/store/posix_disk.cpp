@@ -44,6 +44,7 @@ class PosixFile final : public File {
   ~PosixFile() override { ::close(descriptor_); }
 
   error_code write(std::uint64_t offset, std::span<const std::string_view> pieces) override {
+    const std::uint64_t start = offset;
     std::array<iovec, pieces_max> vectors;
     while (!pieces.empty()) {
       std::size_t count = std::min(pieces.size(), vectors.size());
@@ -52,6 +53,8 @@ class PosixFile final : public File {
       if (error_code error = write_all(offset, std::span(vectors).first(count))) return error;
       pieces = pieces.subspan(count);
     }
+    // Another write of this size would pass the zeros anyway.
+    if (offset - start >= zeros_ahead) used_ = std::max(used_, offset);
     return write_zeros(offset);
   }
 

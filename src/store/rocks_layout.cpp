@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <memory>
+#include <mutex>
+#include <set>
+#include <utility>
 
 #include <rocksdb/sst_partitioner.h>
 
@@ -15,22 +18,63 @@ constexpr std::uint64_t table_bytes_max = std::uint64_t{32} << 20;
 constexpr std::uint64_t tables_per_disk_min = 128;
 constexpr std::uint64_t tables_per_compaction = 8;
 
+// The records of an extension (table 'e') have tables of their own, named by their first byte.
+std::string_view family_of(const rocksdb::Slice& key) {
+  return key.ToStringView().substr(0, key_family_bytes + (key.starts_with("e") ? 1 : 0));
+}
+
+// The families that have filled a file in earlier compactions. Thread-safe.
+class LargeFamilies {
+ public:
+  bool contains(std::string_view family) const {
+    const std::lock_guard lock(mutex_);
+    return families_.contains(family);
+  }
+
+  void add(std::string_view family) {
+    const std::lock_guard lock(mutex_);
+    if (families_.size() > families_max) families_.clear();
+    families_.emplace(family);
+  }
+
+ private:
+  static constexpr std::size_t families_max = 256;
+
+  mutable std::mutex mutex_;
+  std::set<std::string, std::less<>> families_;
+};
+
 class FamilyPartitioner final : public rocksdb::SstPartitioner {
  public:
+  explicit FamilyPartitioner(LargeFamilies& large) : large_(large) {}
   const char* Name() const override { return "canopy.FamilyPartitioner"; }
 
-  // Small queues share a file, so that their number does not decide the number of files.
+  // Small queues share a file, so that their number does not decide the number of files. A large
+  // family starts its own: a file that began before it would overlap all of its older keys.
   rocksdb::PartitionerResult ShouldPartition(const rocksdb::PartitionerRequest& request) override {
-    const std::size_t shared = request.prev_user_key->difference_offset(*request.current_user_key);
-    const bool same_key = *request.prev_user_key == *request.current_user_key;
-    const bool large = request.current_output_file_size >= table_bytes_min;
-    const bool split = !same_key && shared < (large ? key_family_bytes : 1);
+    const std::string_view previous = family_of(*request.prev_user_key);
+    const std::string_view family = family_of(*request.current_user_key);
+    const std::uint64_t size = request.current_output_file_size;
+    if (family == previous) {
+      if (size >= family_start_ + table_bytes_min && !std::exchange(reported_, true))
+        large_.add(family);
+      return rocksdb::kNotRequired;
+    }
+    const bool split = size >= table_bytes_min || previous.substr(0, 1) != family.substr(0, 1) ||
+                       large_.contains(family);
+    family_start_ = split ? 0 : size;
+    reported_ = false;
     return split ? rocksdb::kRequired : rocksdb::kNotRequired;
   }
 
   bool CanDoTrivialMove(const rocksdb::Slice& smallest, const rocksdb::Slice& largest) override {
     return smallest.difference_offset(largest) > 0;
   }
+
+ private:
+  LargeFamilies& large_;
+  std::uint64_t family_start_ = 0;  // in the current file
+  bool reported_ = false;
 };
 
 class FamilyPartitionerFactory final : public rocksdb::SstPartitionerFactory {
@@ -39,8 +83,11 @@ class FamilyPartitionerFactory final : public rocksdb::SstPartitionerFactory {
 
   std::unique_ptr<rocksdb::SstPartitioner> CreatePartitioner(
       const rocksdb::SstPartitioner::Context& /*context*/) const override {
-    return std::make_unique<FamilyPartitioner>();
+    return std::make_unique<FamilyPartitioner>(large_);
   }
+
+ private:
+  mutable LargeFamilies large_;
 };
 
 }  // namespace

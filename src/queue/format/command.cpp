@@ -215,6 +215,10 @@ Buffer encode(const Command& command) {
   if (const auto* send = std::get_if<command::Send>(&command.body))
     for (const command::NewMessage& message : send->messages)
       expected_bytes += sizeof message + message.record.size();
+  if (const auto* write = std::get_if<command::WriteRecords>(&command.body))
+    for (const RecordChange& change : write->changes)
+      expected_bytes +=
+          sizeof change + change.key.size() + (change.value ? change.value->size() : 0);
   encoder.out.reserve(expected_bytes);
   encoder.out.u8(command_version);
   encoder.out.u8(static_cast<std::uint8_t>(command.body.index()));
