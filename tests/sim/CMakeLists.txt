@@ -4,15 +4,19 @@
 function(canopy_sim_with_planted_bugs)
   set(planted)
   foreach(layer IN LISTS ARGN)
+    set_target_properties(canopy_${layer} PROPERTIES UNITY_BUILD_MODE GROUP)
     get_target_property(sources canopy_${layer} SOURCES)
     foreach(source IN LISTS sources)
       file(STRINGS ${source} mentions REGEX "planted_bug")
       if(mentions)
-        # Its object in the layer's library must hold nothing else: both would be linked.
-        set_source_files_properties(${source} TARGET_DIRECTORY canopy_${layer}
-          PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
         list(APPEND planted ${source})
+        set(unit planted)
+      else()
+        set(unit other)
       endif()
+      # An object that is replaced must hold nothing else, or both versions would be linked.
+      set_source_files_properties(${source} TARGET_DIRECTORY canopy_${layer}
+        PROPERTIES UNITY_GROUP ${unit})
     endforeach()
   endforeach()
   canopy_existing(shared canopy_tools_common)
