@@ -31,7 +31,7 @@ bool DefinitionCopies::write(const std::string& group, const std::string& defini
   if (net::mono_now() < away_until_) return false;
   try {
     if (net::mono_now() >= known_until_) {
-      known_ = load();
+      known_ = tables_.definitions();
       known_until_ = net::mono_now() + known_copies_lifetime;
     }
     if (only_repair && known_[group] == definition) return true;

@@ -12,12 +12,13 @@ namespace canopy::routing {
 
 class DefinitionCopies {
  public:
+  // Reads the copies. Throws postgres::Error.
   DefinitionCopies(postgres::CatalogueTables& tables, std::string cluster_uuid)
       : tables_(tables), cluster_uuid_(std::move(cluster_uuid)) {}
 
   const std::string& cluster_uuid() const { return cluster_uuid_; }
-  // Blocks. Throws postgres::Error.
-  std::map<std::string, std::string> load() { return tables_.definitions(); }
+  // The copies that the constructor read, by group id. For one call.
+  std::map<std::string, std::string> take_initial() { return std::move(initial_); }
   // An empty definition removes the copy. Without `call`, this only repairs a copy that is missing
   // or outdated, which it notices within 20 s.
   void save(std::string group, std::string definition, std::shared_ptr<gateway::Call> call);
@@ -27,6 +28,7 @@ class DefinitionCopies {
 
   postgres::CatalogueTables& tables_;
   const std::string cluster_uuid_;
+  std::map<std::string, std::string> initial_ = tables_.definitions();
   std::atomic<std::size_t> waiting_ = 0;
   // Of the worker:
   std::map<std::string, std::string> known_;

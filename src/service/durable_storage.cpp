@@ -148,7 +148,7 @@ durable::Answer to_log_answer(const queue::Outcome& outcome) {
 // Skips an embedded log that cannot be read now. Its maintenance restores the definition later.
 std::map<std::string, std::string> stored_definitions(const QueueBackend& queues) {
   std::map<std::string, std::string> all;
-  if (routing::DefinitionCopies* copies = queues.definition_copies()) all = copies->load();
+  if (routing::DefinitionCopies* copies = queues.definition_copies()) all = copies->take_initial();
   if (!queues.embedded()) return all;
   std::string page;
   do {

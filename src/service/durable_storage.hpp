@@ -21,7 +21,7 @@ class DurableStorage {
                                                    gateway::Service& local);
 
   // Waits for the stored definitions and gives them to the node, so that a ring that has forgotten
-  // a group does not create it anew as an open, best-effort one. May throw.
+  // a group does not create it anew as an open, best-effort one.
   DurableStorage(detail::NodeCore& node, const QueueBackend& queues);
   ~DurableStorage();
   DurableStorage(const DurableStorage&) = delete;
