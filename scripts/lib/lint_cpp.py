@@ -43,7 +43,10 @@ def translation_units(root: Path, files: list[Path]) -> list[list[Path]]:
 def run_clang_tidy(root: Path, flags: list[str], files: list[Path]) -> tuple[bool, str]:
     """Whether the files pass, and the diagnostics that are located in them."""
     with tempfile.NamedTemporaryFile("w", suffix=".cpp", encoding="utf-8") as unit:
-        unit.writelines(f'#include "{root / path}"\n' for path in files)
+        # All fuzz targets define the same function, which would force the unit to be split.
+        unit.writelines(f'#define LLVMFuzzerTestOneInput fuzz_target_{index}\n'
+                        f'#include "{root / path}"\n#undef LLVMFuzzerTestOneInput\n'
+                        for index, path in enumerate(files))
         unit.flush()
         result = subprocess.run(
             ["clang-tidy", "--quiet", f"--config-file={root / '.clang-tidy'}", "--header-filter=.*",

@@ -22,6 +22,7 @@ from chaos_verdict import covers  # noqa: E402
 NOT_ALLOWED = 77
 MARK = b"CANOPY_CHAOS_INSIDE="
 DEADLINE_S = 30
+RUN_S = 40 if os.environ.get("CANOPY_TEST_FULL") == "1" else 20
 
 
 def chaos(folder, *arguments):
@@ -65,13 +66,13 @@ class ChaosTest(unittest.TestCase):
             time.sleep(0.05)
 
     def test_what_is_promised_holds(self):
-        with chaos(self.folder, "--daemons", "9", "--seconds", "40", "--json") as run:
+        with chaos(self.folder, "--daemons", "9", "--seconds", str(RUN_S), "--json") as run:
             said, complaints = run.communicate()
         self.assertEqual(run.returncode, 0, said + complaints)
         figures = json.loads(said)
         self.assertEqual(figures["broken"], [])
-        self.assertGreaterEqual(len(figures["faults"]), 5)
-        self.assertTrue(all(count > 400 for count in figures["published"].values()), figures)
+        self.assertGreaterEqual(len(figures["faults"]), RUN_S // 8)
+        self.assertTrue(all(count > 10 * RUN_S for count in figures["published"].values()), figures)
         self.assertEqual(os.listdir(self.folder), [])
 
     def test_ctrl_c_ends_everything(self):

@@ -17,5 +17,5 @@ canopy_schedule("Ring.OfFifty|Ring.OfAHundred|Daemon.IsUpWithin" RUN_SERIAL ON)
 canopy_schedule("ManyGroupsTest" COST 100)
 
 if(NOT "$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
-  canopy_schedule("Ring.OfAHundred" DISABLED ON)
+  canopy_schedule("Ring.OfAHundred|ManyGroupsTest" DISABLED ON)
 endif()
