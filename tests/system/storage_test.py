@@ -91,6 +91,7 @@ class FullDisk(StorageCase):
 
         while eventually(send_next, 3 if FULL else 0):
             sent += 1
+        eventually(lambda: "almost full" in self.daemon.errors())  # another thread writes the log
         self.assertIn("almost full", self.daemon.errors())
         self.filled = table_bytes(self.data)
         return sent
