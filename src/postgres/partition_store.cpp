@@ -15,10 +15,28 @@
 namespace canopy::postgres {
 
 namespace {
+
 std::atomic<int> open_stores = 0;
+
+// ThreadSanitizer cannot see the guards of local statics in the prebuilt RocksDB, and would report
+// partitions that open at the same time. Writing one table beforehand initialises those statics.
+void initialize_rocksdb_statics() {
+#ifdef __SANITIZE_THREAD__
+  const std::unique_ptr<rocksdb::Env> memory(rocksdb::NewMemEnv(rocksdb::Env::Default()));
+  store::RocksOptions options;
+  options.use_remote_files = [&memory](rocksdb::Options& rocks) {
+    rocks.env = memory.get();
+    rocks.create_if_missing = true;
+  };
+  store::RocksStore("scratch", options).apply({}, 1);
+#endif
+}
+
 }  // namespace
 
-StoreMemory::StoreMemory(std::uint64_t bytes) : cache(rocksdb::NewLRUCache(bytes, 4, false, 0.3)) {}
+StoreMemory::StoreMemory(std::uint64_t bytes) : cache(rocksdb::NewLRUCache(bytes, 4, false, 0.3)) {
+  initialize_rocksdb_statics();
+}
 
 PartitionStore::PartitionStore(Tenure& tenure, StoreMemory memory)
     : tenure_(tenure),
