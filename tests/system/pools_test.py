@@ -178,6 +178,27 @@ class Shards(PostgresCase):
         self.assertEqual(a.error_of("SendMessage", "q", MessageBody="x"), "QueueDoesNotExist")
         self.assertEqual(sum(row["queues"] for row in a.query("storage", "ls")["partitions"]), 1)
 
+    def test_a_listing_counts_messages_in_any_shard(self):
+        a = self.start("a")
+        for name in ("empty", "q1", "q2", "r"):
+            a.create(name, NumberOfShards="3")
+        for name in ("q1", "q2", "r"):
+            for body in "abc":  # sends rotate, starting at another shard for each queue
+                a.send(name, body)
+            for _ in range(2):
+                (message,) = a.receive(name)
+                a.call("DeleteMessage", name, ReceiptHandle=message["ReceiptHandle"])
+
+        def listed(**members):
+            page = a.call("ListQueues", ContainingMessagesOnly=True, **members)
+            return [url.split("/")[-1] for url in page["QueueUrls"]], page.get("NextToken")
+
+        self.assertEqual(listed(), (["q1", "q2", "r"], None))
+        self.assertEqual(listed(QueueNamePrefix="q"), (["q1", "q2"], None))
+        first, token = listed(MaxResults=2)
+        self.assertEqual((first, listed(MaxResults=2, NextToken=token)),
+                         (["q1", "q2"], (["r"], None)))
+
     def test_a_fifo_queue_is_spread_by_group(self):
         a = self.start("a")
         a.create("whole.fifo", NumberOfShards="3")

@@ -10,6 +10,7 @@
 namespace canopy::queue {
 
 inline constexpr char shard_separator = '#';
+inline constexpr std::uint32_t shards_max = 100;
 
 inline bool is_shard(const QueueName& queue) {
   return queue.name.find(shard_separator) != std::string::npos;

@@ -99,6 +99,31 @@ Caller for_policy_repair(Caller caller, const QueueName& queue, bool policy_only
   return caller;
 }
 
+// Appends up to `count_max` listed queues after the name `last` whose given shard is in this store.
+void list_shards(const store::Reader& reader, const ListQueues& action, std::uint64_t shard,
+                 const std::string& last, std::size_t count_max, std::vector<QueueName>& names) {
+  const auto key_of = [&](const std::string& name) {
+    return keys::of_name_prefix(action.account, action.region,
+                                shard_name({{}, {}, name}, shard).name);
+  };
+  const std::string prefix = key_of(action.prefix);
+  const std::string first = last.empty() ? prefix : key_of(last) + '\0';
+  const auto cursor = reader.range(std::max(first, prefix), keys::after(prefix));
+  for (const std::size_t end = names.size() + count_max; cursor->valid() && names.size() < end;
+       cursor->next()) {
+    QueueName name{action.region, action.account, std::string(keys::name_of(cursor->key()))};
+    if (shard_index(name) != shard) continue;
+    if (action.containing_messages_only) {
+      const auto counted =
+          read(reader, keys::of(keys::counters, ByteReader(cursor->value()).u64()));
+      const auto counters = counted ? decode_counters(*counted) : std::nullopt;
+      if (!counters || counters->messages == 0) continue;
+    }
+    names.push_back(unsharded(std::move(name)));
+  }
+  queue::check(*cursor);
+}
+
 // Messages are assigned to the shards of a FIFO queue by group, which must not change.
 std::optional<Error> check_fifo_shards(const Definition& definition, const Attributes& changes) {
   if (!definition.fifo() || definition.read_shards() == 1) return std::nullopt;
@@ -315,28 +340,21 @@ Outcome Administration::answer(const ListQueues& action, const Caller& caller) {
   }
   const auto last = name_before(action.next_token);
   if (!last) return last.error();
-  const std::string prefix = keys::of_name_prefix(action.account, action.region, action.prefix);
-  std::string first = prefix;
-  if (!last->empty()) first = keys::of_name_prefix(action.account, action.region, *last) + '\0';
+  // A sharded queue contains messages if any of its shards does.
+  const bool with_shards = action.containing_messages_only && state_.config.sharding;
   ListQueuesResult result;
-  const auto cursor = state_.reader.range(std::max(first, prefix), keys::after(prefix));
-  for (; cursor->valid(); cursor->next()) {
-    if (result.queues.size() == max) {
-      // Without a limit of the caller's own there is no paging.
-      if (action.results_max) result.next_token = token_after(result.queues.back().name);
-      break;
-    }
-    QueueName name{action.region, action.account, std::string(keys::name_of(cursor->key()))};
-    if (is_shard(name)) continue;
-    if (action.containing_messages_only) {
-      const auto counted =
-          read(state_.reader, keys::of(keys::counters, ByteReader(cursor->value()).u64()));
-      const auto counters = counted ? decode_counters(*counted) : std::nullopt;
-      if (!counters || counters->messages == 0) continue;
-    }
-    result.queues.push_back(std::move(name));
+  for (std::uint64_t shard = 0; shard < (with_shards ? shards_max : 1); ++shard)
+    list_shards(state_.reader, action, shard, *last, max + 1, result.queues);
+  if (with_shards) {
+    std::ranges::sort(result.queues);
+    result.queues.erase(std::unique(result.queues.begin(), result.queues.end()),
+                        result.queues.end());
   }
-  queue::check(*cursor);
+  if (result.queues.size() > max) {
+    result.queues.resize(max);
+    // Without a limit of the caller's own there is no paging.
+    if (action.results_max) result.next_token = token_after(result.queues.back().name);
+  }
   return result;
 }
 

@@ -7,6 +7,7 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
+#include "queue/api/shard_name.hpp"
 #include "queue/policy/policy.hpp"
 #include "queue/text/wildcard.hpp"
 
@@ -26,7 +27,7 @@ struct Row {
 };
 
 constexpr Range partitions{1, 100, 100};
-constexpr Range shards{1, 100, 1};
+constexpr Range shards{1, shards_max, 1};
 
 constexpr auto rows = std::to_array<Row>({
     {"ContentBasedDeduplication", Kind::boolean, nullptr, true, "false"},
