@@ -209,19 +209,8 @@ const KindInfo& info_of(const Message& message) noexcept {
 
 }  // namespace
 
-RoutedBody::RoutedBody() = default;
-RoutedBody::RoutedBody(const RoutedBody&) = default;
-RoutedBody::RoutedBody(RoutedBody&&) noexcept = default;
-RoutedBody& RoutedBody::operator=(const RoutedBody&) = default;
-RoutedBody& RoutedBody::operator=(RoutedBody&&) noexcept = default;
-RoutedBody::~RoutedBody() = default;
-
-Message::Message() = default;
-Message::Message(const Message&) = default;
-Message::Message(Message&&) noexcept = default;
-Message& Message::operator=(const Message&) = default;
-Message& Message::operator=(Message&&) noexcept = default;
-Message::~Message() = default;
+CANOPY_DEFINE_SPECIAL_MEMBERS(RoutedBody);
+CANOPY_DEFINE_SPECIAL_MEMBERS(Message);
 
 bool for_pastry(const Message& message) noexcept {
   return kind_infos<Message::variant>[message.index()].kind < first_scribe_kind;

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <variant>
 
+#include "base/special_members.hpp"
 #include "wire/pastry_messages.hpp"
 #include "wire/scribe_messages.hpp"
 
@@ -25,12 +26,7 @@ struct OpaqueBody {
 struct RoutedBody : std::variant<JoinRequest, RouteTrace, GroupJoin, GroupCreate, Publish, Anycast,
                                  TreeRequest, GroupChange, OpaqueBody> {
   using variant::variant;
-  RoutedBody();
-  RoutedBody(const RoutedBody&);
-  RoutedBody(RoutedBody&&) noexcept;
-  RoutedBody& operator=(const RoutedBody&);
-  RoutedBody& operator=(RoutedBody&&) noexcept;
-  ~RoutedBody();
+  CANOPY_DECLARE_SPECIAL_MEMBERS(RoutedBody);
 };
 
 // The encoding in which a body arrived.
@@ -87,12 +83,7 @@ struct Message
                    LastRequest, LastReply, Reply, ReplyAck, RequestCheck, RequestCancel,
                    CreditRequest, Credit, PublishHeld, StreamUpdate, GatewayData> {
   using variant::variant;
-  Message();
-  Message(const Message&);
-  Message(Message&&) noexcept;
-  Message& operator=(const Message&);
-  Message& operator=(Message&&) noexcept;
-  ~Message();
+  CANOPY_DECLARE_SPECIAL_MEMBERS(Message);
 };
 
 // Whether the Pastry layer handles it (else Scribe does).

@@ -22,6 +22,7 @@
 
 #include "base/buffer.hpp"
 #include "base/id.hpp"
+#include "base/special_members.hpp"
 #include "queue/api/error.hpp"
 
 namespace canopy::queue {
@@ -394,21 +395,28 @@ struct ListHiddenQueues {
 
 struct Done {};
 
-using Action =
-    std::variant<CreateQueue, DeleteQueue, GetQueueUrl, ListQueues, GetQueueAttributes,
-                 SetQueueAttributes, PurgeQueue, TagQueue, UntagQueue, ListQueueTags, AddPermission,
-                 RemovePermission, SendMessage, SendMessageBatch, ReceiveMessage, PeekMessage,
-                 DeleteMessage, DeleteMessageBatch, ChangeMessageVisibility,
-                 ChangeMessageVisibilityBatch, ListDeadLetterSourceQueues, StartMessageMoveTask,
-                 CancelMessageMoveTask, ListMessageMoveTasks, AddBridge, RemoveBridge, ListBridges,
-                 SendMulticasts, ExtensionCall, ReadRecords, WriteRecords, ListHiddenQueues>;
+struct Action
+    : std::variant<CreateQueue, DeleteQueue, GetQueueUrl, ListQueues, GetQueueAttributes,
+                   SetQueueAttributes, PurgeQueue, TagQueue, UntagQueue, ListQueueTags,
+                   AddPermission, RemovePermission, SendMessage, SendMessageBatch, ReceiveMessage,
+                   PeekMessage, DeleteMessage, DeleteMessageBatch, ChangeMessageVisibility,
+                   ChangeMessageVisibilityBatch, ListDeadLetterSourceQueues, StartMessageMoveTask,
+                   CancelMessageMoveTask, ListMessageMoveTasks, AddBridge, RemoveBridge,
+                   ListBridges, SendMulticasts, ExtensionCall, ReadRecords, WriteRecords,
+                   ListHiddenQueues> {
+  using variant::variant;
+  CANOPY_DECLARE_SPECIAL_MEMBERS(Action);
+};
 
-using Result =
-    std::variant<Done, CreateQueueResult, GetQueueUrlResult, ListQueuesResult,
-                 GetQueueAttributesResult, ListQueueTagsResult, Sent, SendMessageBatchResult,
-                 ReceiveMessageResult, BatchResult, StartMessageMoveTaskResult,
-                 CancelMessageMoveTaskResult, ListMessageMoveTasksResult, Bridge, ListBridgesResult,
-                 ExtensionResult, Records>;
+struct Result
+    : std::variant<Done, CreateQueueResult, GetQueueUrlResult, ListQueuesResult,
+                   GetQueueAttributesResult, ListQueueTagsResult, Sent, SendMessageBatchResult,
+                   ReceiveMessageResult, BatchResult, StartMessageMoveTaskResult,
+                   CancelMessageMoveTaskResult, ListMessageMoveTasksResult, Bridge,
+                   ListBridgesResult, ExtensionResult, Records> {
+  using variant::variant;
+  CANOPY_DECLARE_SPECIAL_MEMBERS(Result);
+};
 
 // An action that failed as a whole has no result.
 using Outcome = boost::system::result<Result, Error>;

@@ -56,6 +56,8 @@ class Packer {
       out_.varint(static_cast<std::uint64_t>(value));
     } else if constexpr (std::is_integral_v<T>) {
       out_.zigzag(value);
+    } else if constexpr (requires { typename T::variant; }) {
+      (*this)(static_cast<const typename T::variant&>(value));
     } else if constexpr (std::is_aggregate_v<T>) {
       const std::size_t start = begin_struct();
       boost::pfr::for_each_field(value, [this](const auto& field) { (*this)(field); });
@@ -121,6 +123,8 @@ class Unpacker {
       value = static_cast<T>(in_.varint());
     } else if constexpr (std::is_integral_v<T>) {
       value = static_cast<T>(in_.zigzag());
+    } else if constexpr (requires { typename T::variant; }) {
+      (*this)(static_cast<typename T::variant&>(value));
     } else {
       const ByteReader outer = begin_struct();
       boost::pfr::for_each_field(value, [this](auto& field) {

@@ -209,6 +209,8 @@ bool decode_body(std::size_t kind, Decoder& decoder, CommandBody& body,
 
 }  // namespace
 
+CANOPY_DEFINE_SPECIAL_MEMBERS(CommandBody);
+
 Buffer encode(const Command& command) {
   Encoder encoder;
   std::size_t expected_bytes = 256;
@@ -241,7 +243,7 @@ std::optional<Command> decode_command(const Buffer& record) {
   command.origin.peer = decoder.in.u64();
   command.origin.incarnation = decoder.in.varint();
   command.sequence = decoder.in.varint();
-  constexpr auto kinds = std::make_index_sequence<std::variant_size_v<CommandBody>>();
+  constexpr auto kinds = std::make_index_sequence<std::variant_size_v<CommandBody::variant>>();
   if (!decode_body(kind, decoder, command.body, kinds)) return std::nullopt;
   // A later version may have appended fields.
   if (!decoder.in.ok()) return std::nullopt;

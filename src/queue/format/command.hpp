@@ -247,14 +247,18 @@ struct WriteRecords {
 }  // namespace command
 
 // Appended to only: a kind's number is its place.
-using CommandBody =
-    std::variant<command::Begin, command::CreateQueue, command::DeleteQueue, command::SetAttributes,
-                 command::SetTags, command::AddPermission, command::RemovePermission,
-                 command::Purge, command::Send, command::Receive, command::Remove,
-                 command::SetVisibility, command::NoteReceives, command::PlaceGroup,
-                 command::MoveOut, command::Deliver, command::Delivered, command::Housekeeping,
-                 command::StartTask, command::EndTask, command::AddBridge, command::RemoveBridge,
-                 command::SendMulticasts, command::PartitionOp, command::WriteRecords>;
+struct CommandBody
+    : std::variant<command::Begin, command::CreateQueue, command::DeleteQueue,
+                   command::SetAttributes, command::SetTags, command::AddPermission,
+                   command::RemovePermission, command::Purge, command::Send, command::Receive,
+                   command::Remove, command::SetVisibility, command::NoteReceives,
+                   command::PlaceGroup, command::MoveOut, command::Deliver, command::Delivered,
+                   command::Housekeeping, command::StartTask, command::EndTask, command::AddBridge,
+                   command::RemoveBridge, command::SendMulticasts, command::PartitionOp,
+                   command::WriteRecords> {
+  using variant::variant;
+  CANOPY_DECLARE_SPECIAL_MEMBERS(CommandBody);
+};
 
 struct Origin {
   std::uint64_t peer = 0;

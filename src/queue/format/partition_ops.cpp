@@ -2,6 +2,8 @@
 
 namespace canopy::queue::op {
 
+CANOPY_DEFINE_SPECIAL_MEMBERS(Any);
+
 Action call(const QueueName& queue, const Any& operation) {
   return ExtensionCall{std::string(extension), queue, buffer_from(pack(operation))};
 }

@@ -166,10 +166,13 @@ struct Seal {
   bool sealed = false;
 };
 
-using Any =
-    std::variant<Describe, DescribeSources, Learn, LearnSources, ListNames, Poll, ReadExports,
-                 Import, AcknowledgeExports, Mirror, BeginCopy, ReadCopy, Freeze, Commit, Resolve,
-                 BeginArrival, Copy, EndArrival, Vacate, Forget, Seal>;
+struct Any
+    : std::variant<Describe, DescribeSources, Learn, LearnSources, ListNames, Poll, ReadExports,
+                   Import, AcknowledgeExports, Mirror, BeginCopy, ReadCopy, Freeze, Commit, Resolve,
+                   BeginArrival, Copy, EndArrival, Vacate, Forget, Seal> {
+  using variant::variant;
+  CANOPY_DECLARE_SPECIAL_MEMBERS(Any);
+};
 
 Action call(const QueueName& queue, const Any& operation);
 std::optional<Any> decode(const Buffer& body);

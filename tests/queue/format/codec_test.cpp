@@ -196,7 +196,7 @@ TEST(Command, EveryKindComesBackAsItWas) {
       command::PartitionOp{{"r", "a", "n"}, Buffer::copy_of("x")},
       command::WriteRecords{1, {{"k", "v"}, {"a", std::nullopt, "b"}}},
   };
-  ASSERT_EQ(bodies.size(), std::variant_size_v<CommandBody>);
+  ASSERT_EQ(bodies.size(), std::variant_size_v<CommandBody::variant>);
   for (std::size_t kind = 0; kind < bodies.size(); ++kind) {
     Command command;
     command.body = bodies[kind];
