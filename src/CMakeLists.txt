@@ -1,26 +1,20 @@
-# The layers, in order: each may include only those above it (scripts/check-layers).
+# The libraries. Several layers share one, because each unity unit instantiates the same templates
+# again. scripts/check-layers enforces the order of the layers.
 
 canopy_protobuf(canopy_proto)
 canopy_existing(canopy_proto_lib canopy_proto)
 
-canopy_layer(base LIBS fmt::fmt OpenSSL::Crypto tomlplusplus::tomlplusplus)
+canopy_layer(base WITH files LIBS fmt::fmt OpenSSL::Crypto tomlplusplus::tomlplusplus)
 canopy_layer(wire DEPENDS base LIBS ${canopy_proto_lib})
 canopy_layer(pastry DEPENDS base wire)
-canopy_layer(scribe WITH pattern DEPENDS base wire pastry)
-canopy_layer(durable DEPENDS scribe)
-canopy_layer(files DEPENDS base)
-canopy_layer(store DEPENDS base files LIBS RocksDB::rocksdb ${CANOPY_LIBDEFLATE})
-canopy_layer(queue DEPENDS base store)
-canopy_layer(topic DEPENDS base queue)
-canopy_layer(journal DEPENDS durable queue)
+canopy_layer(scribe WITH pattern durable DEPENDS base wire pastry)
+canopy_layer(store DEPENDS base LIBS RocksDB::rocksdb ${CANOPY_LIBDEFLATE})
+canopy_layer(queue WITH topic placement DEPENDS base store)
 canopy_layer(net DEPENDS base wire LIBS spdlog::spdlog OpenSSL::SSL)
-canopy_layer(placement DEPENDS queue)
-canopy_layer(postgres DEPENDS placement net LIBS PostgreSQL::PostgreSQL)
-canopy_layer(gateway DEPENDS base queue topic net LIBS OpenSSL::SSL)
-canopy_layer(webhook DEPENDS base queue topic LIBS CURL::libcurl)
-canopy_layer(node WITH runtime DEPENDS base wire pastry scribe durable files net)
-canopy_layer(routing DEPENDS node postgres gateway)
-canopy_layer(service DEPENDS node queue gateway routing webhook journal)
+canopy_layer(gateway DEPENDS base queue net LIBS OpenSSL::SSL)
+canopy_layer(node WITH runtime DEPENDS base wire pastry scribe net)
+canopy_layer(service WITH journal postgres webhook routing DEPENDS node queue gateway
+  LIBS PostgreSQL::PostgreSQL CURL::libcurl)
 canopy_layer(web DEPENDS service LIBS ${CANOPY_LIBPROMETHEUS})
 canopy_layer(daemon WITH control DEPENDS service web)
 canopy_layer(sim DEPENDS base wire pastry scribe)
@@ -35,8 +29,7 @@ add_library(canopy::canopy ALIAS canopy_service)
 
 target_precompile_headers(canopy_base PRIVATE ${CANOPY_STD_HEADERS})
 canopy_reuse_precompiled(canopy_base canopy_wire canopy_pastry canopy_scribe canopy_store
-  canopy_files canopy_queue canopy_placement canopy_postgres canopy_topic canopy_webhook canopy_sim
-  canopy_durable canopy_journal)
+  canopy_queue canopy_sim)
 target_precompile_headers(canopy_net PRIVATE ${CANOPY_ASIO_HEADERS})
 canopy_reuse_precompiled(canopy_net canopy_gateway canopy_node canopy_service canopy_daemon)
 
@@ -53,4 +46,4 @@ target_sources(canopy_web PRIVATE ${embedded})
 set_source_files_properties(${embedded} web/transport/connection.cpp web/transport/websocket.cpp
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set_source_files_properties(${embedded} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
-canopy_reuse_precompiled(canopy_net canopy_routing canopy_web)
+canopy_reuse_precompiled(canopy_net canopy_web)

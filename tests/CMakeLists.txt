@@ -74,12 +74,10 @@ endfunction()
 
 canopy_test_headers(canopy_test_std_headers
   HEADERS ${CANOPY_STD_HEADERS}
-  TESTS base_test wire_test pastry_test scribe_test store_test queue_test gateway_test sim_test
-    files_test placement_test postgres_test topic_test webhook_test durable_test journal_test)
+  TESTS base_test wire_test pastry_test scribe_test store_test queue_test gateway_test sim_test)
 canopy_test_headers(canopy_test_asio_headers
   HEADERS ${CANOPY_ASIO_HEADERS}
-  TESTS net_test node_test service_test daemon_test tools_test system_test compat_test web_test
-    routing_test)
+  TESTS net_test node_test service_test daemon_test tools_test system_test compat_test web_test)
 
 if(CANOPY_STYLE_CHECKS)
   add_subdirectory(style)

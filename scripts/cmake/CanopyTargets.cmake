@@ -41,8 +41,11 @@ function(canopy_layer name)
   list(TRANSFORM arg_DEPENDS PREPEND canopy_)
   canopy_existing(below ${arg_DEPENDS})
   add_library(canopy_${name} STATIC ${sources})
+  foreach(layer IN LISTS arg_WITH)
+    add_library(canopy_${layer} ALIAS canopy_${name})
+  endforeach()
   # Each further unity unit would instantiate the same templates again.
-  set_target_properties(canopy_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 64)
+  set_target_properties(canopy_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
   target_include_directories(canopy_${name} PUBLIC
     $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/src> $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
   target_link_libraries(canopy_${name}
@@ -89,7 +92,7 @@ function(canopy_program name)
   list(TRANSFORM arg_DEPENDS PREPEND canopy_)
   canopy_existing(below ${arg_DEPENDS})
   add_executable(${name} ${sources})
-  set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 64)
+  set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tools ${PROJECT_SOURCE_DIR}/src
                              ${PROJECT_SOURCE_DIR}/include)
   target_link_libraries(${name} PRIVATE ${below} ${arg_LIBS} canopy_options canopy_warnings)
