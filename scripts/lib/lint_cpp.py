@@ -25,7 +25,8 @@ def compiler_flags(root: Path, build: Path) -> list[str]:
     for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
         words = shlex.split(entry["command"].replace(" -isystem ", " -isystem"))
         flags += [word for word in words if word.startswith(("-D", "-I", "-isystem"))]
-    return ["-std=c++20", "-w", *dict.fromkeys(flags)]
+    # Templates that nothing instantiates are not parsed, which leaves out most of the libraries.
+    return ["-std=c++20", "-w", "-fdelayed-template-parsing", *dict.fromkeys(flags)]
 
 
 def translation_units(root: Path, files: list[Path]) -> list[list[Path]]:
