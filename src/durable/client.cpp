@@ -19,6 +19,13 @@ void Client::call(Call call, OnAnswer done) {
   attempt(std::make_shared<Exchange>(Exchange{std::move(call), std::move(done), host_.env.now()}));
 }
 
+void Client::call_once(Call call, OnAnswer done) {
+  const auto home = homes_.find(group_of(call));
+  if (home == homes_.end())
+    return after({}, [done = std::move(done)] { done(failure(errc::no_storage)); });
+  transport_.call(home->second, std::move(call), attempt_timeout, std::move(done));
+}
+
 void Client::attempt(const ExchangePtr& exchange) {
   if (exchange->gateway) return send(exchange, *exchange->gateway);
   const Id group = group_of(exchange->call);

@@ -2,10 +2,11 @@
 #pragma once
 
 #include "durable/finder.hpp"
+#include "durable/log_caller.hpp"
 
 namespace canopy::durable {
 
-class Client {
+class Client final : public LogCaller {
  public:
   // Creates the group at its root.
   using Define = std::function<void(std::uint64_t first_store, const scribe::CreateCompletion&)>;
@@ -15,10 +16,10 @@ class Client {
 
   Host& host() const { return host_; }
 
-  // Completes within about 20 s, never within the call. Besides the log's own errors:
-  // no_storage (it had no effect), timed_out (it may have), unsupported (the group is not durable),
-  // no_such_group, shutting_down.
-  void call(Call call, OnAnswer done);
+  void call(Call call, OnAnswer done) override;
+  void call_once(Call call, OnAnswer done) override;
+  MonoTime now() const override { return host_.env.now(); }
+  void after(Duration delay, Host::Task task) override { host_.after(delay, std::move(task)); }
 
   // Defines the group only once a gateway is known to be able to store it. Repeating an
   // interrupted creation completes it.

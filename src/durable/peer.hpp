@@ -2,6 +2,7 @@
 #pragma once
 
 #include "durable/appender.hpp"
+#include "durable/client.hpp"
 #include "durable/server.hpp"
 
 namespace canopy::durable {

@@ -2,10 +2,10 @@
 
 namespace canopy::durable {
 
-void Transport::call(const PeerDescriptor& to, const Call& call, Duration timeout, OnAnswer done) {
+void Transport::call(const PeerDescriptor& to, Call call, Duration timeout, OnAnswer done) {
   Frame frame;
   frame.set_id(++last_id_);
-  *frame.mutable_call() = call;
+  *frame.mutable_call() = std::move(call);
   pending_[last_id_] = {to.id, host_.env.now() + timeout, std::move(done)};
   send(to, std::move(frame));
   watch_deadlines();

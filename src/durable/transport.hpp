@@ -15,7 +15,7 @@ class Transport {
   Transport(Host& host, Serve serve) : host_(host), serve_(std::move(serve)) {}
 
   // Completes once, never within the call, and with errc::timed_out if no answer comes.
-  void call(const PeerDescriptor& to, const Call& call, Duration timeout, OnAnswer done);
+  void call(const PeerDescriptor& to, Call call, Duration timeout, OnAnswer done);
   void receive(PeerRef from, const Buffer& bytes);
 
  private:

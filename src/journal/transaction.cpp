@@ -1,6 +1,7 @@
 #include "journal/transaction.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "durable/calls.hpp"
 
@@ -16,6 +17,29 @@ constexpr std::uint64_t receipt_lifetime_ms = 3'600'000;
 
 bool is_consumer(const std::pair<const std::string, std::string>& record) {
   return record.first.starts_with(consumer_key(""));
+}
+
+const durable::Receipt* find_receipt(const durable::Receipt& latest, std::uint64_t sequence) {
+  for (const durable::Receipt& earlier : latest.earlier())
+    if (earlier.sequence() == sequence) return &earlier;
+  return latest.sequence() == sequence ? &latest : nullptr;
+}
+
+// An append that does not overlap shows that the publisher has finished with all earlier ones.
+void add_receipt(durable::Receipt& latest, std::uint64_t sequence, std::uint64_t position,
+                 bool overlaps) {
+  auto& earlier = *latest.mutable_earlier();
+  if (overlaps) {
+    durable::Receipt& previous = *earlier.Add();
+    previous.set_sequence(latest.sequence());
+    previous.set_position(latest.position());
+    if (std::cmp_greater_equal(earlier.size(), durable::appends_in_flight_max))
+      earlier.erase(earlier.begin());
+  } else {
+    earlier.Clear();
+  }
+  latest.set_sequence(sequence);
+  latest.set_position(position);
 }
 }  // namespace
 
@@ -123,15 +147,18 @@ errc Transaction::append(Call& call, Answer& answer) {
   durable::Receipt receipt;
   if (!get(receipt_key(head_.receipt_table(), first), receipt))
     get(receipt_key(1 - head_.receipt_table(), first), receipt);
-  if (first.sequence() < receipt.sequence()) return errc::conflict;  // a delayed retry
-  if (first.sequence() > receipt.sequence()) {
-    expire_receipts();
-    receipt.set_sequence(first.sequence());
-    receipt.set_position(head_.last() + 1);
-    put(receipt_key(head_.receipt_table(), first), receipt.SerializeAsString());
-    for (durable::Chunk& chunk : *call.mutable_chunks()) add_chunk(chunk);
+  if (first.sequence() <= receipt.sequence()) {
+    const durable::Receipt* stored = find_receipt(receipt, first.sequence());
+    if (stored == nullptr) return errc::conflict;  // a delayed retry
+    answer.set_position(stored->position());
+    return {};
   }
-  answer.set_position(receipt.position());
+  if (call.after() != 0 && call.after() != receipt.sequence()) return errc::conflict;
+  expire_receipts();
+  answer.set_position(head_.last() + 1);
+  add_receipt(receipt, first.sequence(), answer.position(), call.after() != 0);
+  put(receipt_key(head_.receipt_table(), first), receipt.SerializeAsString());
+  for (durable::Chunk& chunk : *call.mutable_chunks()) add_chunk(chunk);
   return {};
 }
 
