@@ -1,4 +1,4 @@
-"""Migrates a large FIFO queue twice under load, and checks every message."""
+"""Under load, attaches a database and migrates a large FIFO queue twice. Checks every message."""
 
 import threading
 import time
@@ -39,7 +39,7 @@ class Traffic:
         return len(messages)
 
 
-def migrate(bench: Bench, traffic: Traffic, pool: str) -> Json:
+def under_load(bench: Bench, traffic: Traffic, *command: str) -> Json:
     done = threading.Event()
 
     def longest_call(sending: bool) -> float:
@@ -50,29 +50,31 @@ def migrate(bench: Bench, traffic: Traffic, pool: str) -> Json:
             longest = max(longest, time.monotonic() - called)
         return longest
 
-    say(f"migrating to {pool}")
+    say(" ".join(command))
     start, sent = time.monotonic(), traffic.sent
     with ThreadPoolExecutor() as threads:
         waits = threads.map(longest_call, (True, False))
         try:
-            result = bench.command("queue", "migrate", QUEUE, "--to", pool)
+            result = bench.command(*command)
         finally:
             done.set()
     return {"seconds": round(time.monotonic() - start, 1), "sent_meanwhile": traffic.sent - sent,
-            "frozen_ms": result["pause_ms"], "longest_call_ms": round(1000 * max(waits))}
+            "frozen_ms": result.get("pause_ms", 0),
+            "longest_call_ms": round(1000 * max(waits))}
 
 
 def measure(bench: Bench) -> Json:
-    gateway = bench.ring.add_gateway([*bench.server().storage_arguments(),
-                                      "--sqs-batch-entries", str(BULK)])
-    bench.command("storage", "add", "second", bench.server().url())
+    gateway = bench.ring.add_gateway(["--sqs-batch-entries", str(BULK)])
     bench.command("queue", "create", QUEUE)
-    bench.command("queue", "migrate", QUEUE, "--to", f"peer:{gateway.name}")
     traffic = Traffic(gateway.queues_url())
     while traffic.sent < bench.options.messages:
         say(f"sent {traffic.sent}")
         traffic.send(BULK)
-    moves = {pool: migrate(bench, traffic, pool) for pool in ("default", "second")}
+    moves = {"attach": under_load(bench, traffic, "storage", "attach", bench.server().url(),
+                                  "--storage-allow-unreplicated")}
+    bench.command("storage", "add", "second", bench.server().url())
+    for pool in ("default", "second"):
+        moves[pool] = under_load(bench, traffic, "queue", "migrate", QUEUE, "--to", pool)
     while traffic.take(BULK):
         say(f"received {traffic.received} of {traffic.sent}")
     quick = all(move["longest_call_ms"] < 1000 for move in moves.values())

@@ -51,6 +51,7 @@ void BackupSource::prepare() {
   for (const auto& file : fs::directory_iterator(data_ / "groups"))
     if (file.path().extension() == ".group") stage("groups" / file.path().filename());
   stage("peers.json");
+  stage("storage.json");
   fs::copy_file(data_ / "node.json", staging_ / "node.json");
   list("node.json");
 }

@@ -1,5 +1,8 @@
 #include "postgres/catalogue_tables.hpp"
 
+#include <boost/json/array.hpp>
+#include <boost/json/serialize.hpp>
+
 namespace canopy::postgres {
 
 namespace {
@@ -86,6 +89,34 @@ queue::Home CatalogueTables::propose(const queue::QueueName& name, const queue::
     RETURNING pool, part, generation)",
                                  {name.account, name.region, name.name, home.partition.pool,
                                   home.partition.index, home.generation}));
+}
+
+std::set<queue::QueueName> CatalogueTables::propose_all(std::span<const queue::op::NameInfo> names,
+                                                        const queue::PartitionId& partition) {
+  constexpr std::size_t statement_names_max = 2'000;
+  std::set<queue::QueueName> elsewhere;
+  while (!names.empty()) {
+    boost::json::array proposed;
+    for (const auto& info : names.first(std::min(names.size(), statement_names_max)))
+      proposed.emplace_back(
+          boost::json::array{info.name.account, info.name.region, info.name.name, info.generation});
+    names = names.subspan(proposed.size());
+    const Rows rows = database_.run(R"(
+      WITH written AS (
+        INSERT INTO canopy.entry AS entry
+        SELECT one->>0, one->>1, one->>2, $2::text, $3::int, (one->>3)::bigint
+        FROM jsonb_array_elements($1::jsonb) one
+        ON CONFLICT (account, region, name) DO UPDATE SET
+          pool = CASE WHEN excluded.generation > entry.generation THEN $2 ELSE entry.pool END,
+          part = CASE WHEN excluded.generation > entry.generation THEN $3 ELSE entry.part END,
+          generation = greatest(excluded.generation, entry.generation)
+        RETURNING *)
+      SELECT region, account, name FROM written WHERE (pool, part) <> ($2, $3))",
+                                    {serialize(proposed), partition.pool, partition.index});
+    for (int row = 0; row < rows.size(); ++row)
+      elsewhere.insert({rows.text(row, 0), rows.text(row, 1), rows.text(row, 2)});
+  }
+  return elsewhere;
 }
 
 void CatalogueTables::erase(const queue::QueueName& name, const std::string& pool) {

@@ -5,6 +5,9 @@
 // throw Error.
 #pragma once
 
+#include <set>
+#include <span>
+
 #include "placement/pools.hpp"
 #include "postgres/database.hpp"
 
@@ -28,6 +31,9 @@ class CatalogueTables {
   std::optional<queue::Home> find(const queue::QueueName& name);
   // Stores the home unless the entry has the same or a later generation. Returns the entry.
   queue::Home propose(const queue::QueueName& name, const queue::Home& home);
+  // Proposes one partition for many names. Returns those whose entries name another.
+  std::set<queue::QueueName> propose_all(std::span<const queue::op::NameInfo> names,
+                                         const queue::PartitionId& partition);
   // Removes the entry if it names this pool.
   void erase(const queue::QueueName& name, const std::string& pool);
 

@@ -76,6 +76,11 @@ void Machine::begin(WallTime now, Host& host) {
   hand_out(host);
 }
 
+void Machine::join_cluster() {
+  parts_->state.config.clustered = parts_->state.config.sharding = true;
+  if (parts_->leads) parts_->partitioning.start();
+}
+
 void Machine::hand_out(Host& host) {
   State& state = parts_->state;
   for (Command& command : std::exchange(state.own, {})) {

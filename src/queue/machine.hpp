@@ -39,6 +39,9 @@ class Machine {
   // After the log was replayed: this machine leads from now on.
   void begin(WallTime now, Host& host);
 
+  // Turns on MachineConfig::clustered and sharding in a machine that was started without them.
+  void join_cluster();
+
   // `token` names the request to Host if it has to wait.
   Prepared prepare(Action action, const Caller& caller, WallTime now, Token token, Host& host);
 

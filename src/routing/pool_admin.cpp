@@ -16,20 +16,13 @@ constexpr std::size_t pools_max = 64;
 
 void no_progress(std::uint64_t /*done*/, std::uint64_t /*total*/) {}
 
-void check_new_pool(const std::string& name, const std::string& url) {
+void check_pool_name(const std::string& name) {
   const auto is_allowed = [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
   };
   if (name.empty() || name.size() > 64 || !std::ranges::all_of(name, is_allowed))
     throw CommandFailed(
         "A pool's name has 1 to 64 letters, digits, dots, hyphens and underscores.");
-  if (const auto problem = postgres::problem_with_url(url))
-    throw CommandFailed("Invalid URL: " + *problem + '.');
-  if (const postgres::Settings settings = postgres::parse_url(url);
-      settings.contains("password") || settings.contains("sslpassword"))
-    throw CommandFailed(
-        "A pool's URL is stored in the catalogue, so it must not contain a password. Put it in "
-        "each gateway's ~/.pgpass or PGPASSFILE.");
 }
 
 }  // namespace
@@ -108,7 +101,7 @@ void PoolAdmin::let_gateways_catch_up() {
 
 void PoolAdmin::add(const std::string& name, placement::PoolInfo pool) {
   postgres::CatalogueTables& catalogue = tables();
-  check_new_pool(name, pool.url);
+  check_pool_name(name);
   placement::Pools known = current_pools();
   known.by_name[placement::first_pool].uuid = parts_.pools->first().uuid;
   if (known.by_name.contains(name) && known.by_name[name].url != pool.url)
@@ -239,13 +232,8 @@ PoolAdmin::Moved PoolAdmin::drain(const std::string& pool, const Migrator::Progr
 void PoolAdmin::enter(const PartitionId& partition, Registered& result) {
   const op::NamePage page = parts_.migrator->list(partition);
   result.has_arrivals |= page.has_arrivals;
-  for (const op::NameInfo& info : page.names) {
-    ++result.entries;
-    const auto entry = tables().find(info.name);
-    if (entry && entry->partition == partition) continue;
-    if (tables().propose(info.name, {partition, info.generation}).partition != partition)
-      result.conflicts.insert(info.name);
-  }
+  result.entries += page.names.size();
+  result.conflicts.merge(tables().propose_all(page.names, partition));
 }
 
 PoolAdmin::Registered PoolAdmin::rebuild(const Migrator::Progress& progress) {

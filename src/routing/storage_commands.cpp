@@ -7,6 +7,7 @@
 #include "base/text.hpp"
 #include "queue/api/arn.hpp"
 #include "queue/api/shard_name.hpp"
+#include "routing/command_parameters.hpp"
 #include "routing/storage_report.hpp"
 
 namespace canopy::routing {
@@ -18,40 +19,8 @@ namespace {
 constexpr unsigned commands_waiting_max = 64;
 constexpr std::size_t jobs_kept_max = 64;
 constexpr std::uint32_t weight_max = 1'000'000;
-constexpr std::uint32_t pool_partitions_max = 256;
-
-std::string text_member(const json::object& parameters, const char* name, bool required = true) {
-  constexpr std::size_t bytes_max = 4096;
-  const json::value* value = parameters.if_contains(name);
-  if (value == nullptr && !required) return {};
-  const json::string* text = value != nullptr ? value->if_string() : nullptr;
-  if (text == nullptr || text->size() > bytes_max ||
-      std::ranges::any_of(*text, [](unsigned char c) { return c < ' '; }))
-    throw CommandFailed(fmt::format(
-        "'{}' must be a string of at most {} bytes, without control characters.", name, bytes_max));
-  return std::string(*text);
-}
-
-std::uint32_t number_member(const json::object& parameters, const char* name, std::uint32_t max,
-                            std::optional<std::uint32_t> otherwise = {}) {
-  const json::value* value = parameters.if_contains(name);
-  if (value == nullptr && otherwise) return *otherwise;
-  if (value == nullptr || !value->is_int64() || value->get_int64() < 0 || value->get_int64() > max)
-    throw CommandFailed(fmt::format("'{}' must be an integer from 0 to {}.", name, max));
-  return static_cast<std::uint32_t>(value->get_int64());
-}
 
 Outcome json_reply(const json::object& result) { return op::packed_reply(json::serialize(result)); }
-
-Outcome or_failure(const std::function<Outcome()>& run) {
-  try {
-    return run();
-  } catch (const CommandFailed& failure) {
-    return queue::Error{failure.code, failure.what()};
-  } catch (const std::exception& error) {
-    return queue::Error{ErrorCode::service_unavailable, error.what()};
-  }
-}
 
 json::object describe_move(const std::string& pool, const PoolAdmin::Moved& moved) {
   return {{"pool", pool},
@@ -77,8 +46,26 @@ Outcome StorageCommands::execute(const queue::ExtensionCall& request) {
   const std::string command = text_member(parameters, "command");
   if (command == "ls") return json_reply(report_storage(parts_));
   if (command == "where") return json_reply(report_queue(parts_, request.queue));
+  if (command == "attach") return repeat_attach(url_member(parameters));
   if (command == "job") return report_job(number_member(parameters, "job", UINT32_MAX));
   return start_job(plan(command, request.queue, parameters));
+}
+
+// The command is meant for gateways with local queues, and repeating it succeeds.
+Outcome StorageCommands::repeat_attach(const std::string& url) const {
+  if (!parts_.pools)
+    throw CommandFailed(
+        "A gateway with --queue-scope ring cannot attach a database while it runs. Restart the "
+        "gateways with --storage URL.");
+  if (parts_.pools->first().url != url)
+    throw CommandFailed(
+        "This gateway already uses another database. Add further ones with `canopy storage add`.");
+  return attached_reply(parts_.self.peer.name);
+}
+
+Outcome attached_reply(const std::string& peer) {
+  return json_reply(
+      {{"pool", placement::first_pool}, {"embedded", placement::embedded_partition(peer).pool}});
 }
 
 StorageCommands::Work StorageCommands::plan(const std::string& command, const QueueName& name,
@@ -107,7 +94,7 @@ StorageCommands::Work StorageCommands::plan(const std::string& command, const Qu
   }
   const std::string pool = text_member(parameters, "pool");
   if (command == "add") {
-    const placement::PoolInfo info{text_member(parameters, "url"),
+    const placement::PoolInfo info{url_member(parameters),
                                    {},
                                    number_member(parameters, "partitions", pool_partitions_max, 0),
                                    number_member(parameters, "weight", weight_max, 1),

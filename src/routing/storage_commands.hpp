@@ -10,6 +10,9 @@
 
 namespace canopy::routing {
 
+// The result of the command "attach" on the named gateway.
+Outcome attached_reply(const std::string& peer);
+
 class StorageCommands {
  public:
   explicit StorageCommands(ClusterParts& parts) : parts_(parts), admin_(parts) {}
@@ -32,6 +35,7 @@ class StorageCommands {
   };
 
   Outcome execute(const queue::ExtensionCall& request);
+  Outcome repeat_attach(const std::string& url) const;
   Work plan(const std::string& command, const QueueName& name,
             const boost::json::object& parameters);
   Outcome start_job(Work work);

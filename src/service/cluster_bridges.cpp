@@ -31,11 +31,8 @@ struct ClusterBridges::Order {
 
 class ClusterBridges::OfPartition final : public node::Extension {
  public:
-  OfPartition(ClusterBridges& all, gateway::Service& local)
-      : all_(all),
-        local_(local),
-        bridges_(
-            std::make_shared<Bridges>(all.node_, all.executor_, local, all.place_, all.cluster_)) {
+  OfPartition(ClusterBridges& all, gateway::Service& local, std::shared_ptr<Bridges> bridges)
+      : all_(all), local_(local), bridges_(std::move(bridges)) {
     const std::lock_guard lock(all_.mutex_);
     all_.running_.insert(bridges_);
     if (all_.router_ == nullptr) bridges_->stop();
@@ -84,8 +81,10 @@ class ClusterBridges::OfPartition final : public node::Extension {
   const std::shared_ptr<Bridges> bridges_;
 };
 
-std::unique_ptr<node::Extension> ClusterBridges::make_extension(gateway::Service& local) {
-  return std::make_unique<OfPartition>(*this, local);
+std::unique_ptr<node::Extension> ClusterBridges::make_extension(gateway::Service& local,
+                                                                std::shared_ptr<Bridges> running) {
+  if (!running) running = std::make_shared<Bridges>(node_, executor_, local, place_, cluster_);
+  return std::make_unique<OfPartition>(*this, local, std::move(running));
 }
 
 void ClusterBridges::send(const std::optional<queue::QueueName>& queue, const Order& order,

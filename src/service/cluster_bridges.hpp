@@ -21,8 +21,10 @@ class ClusterBridges final : public BridgeSet {
         cluster_(std::move(cluster)),
         router_(&router) {}
 
-  // Runs the bridges of one partition. It must not outlive this object.
-  std::unique_ptr<node::Extension> make_extension(gateway::Service& local);
+  // Runs the bridges of one partition. It must not outlive this object. `running` are bridges
+  // that the partition already has, which go on without interruption.
+  std::unique_ptr<node::Extension> make_extension(gateway::Service& local,
+                                                  std::shared_ptr<Bridges> running = nullptr);
   // Starts and ends bridges whose queues have migrated: here, or at the owner of one queue.
   void reconcile();
   void reconcile_at(const queue::QueueName& queue);

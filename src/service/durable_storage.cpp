@@ -185,8 +185,12 @@ std::unique_ptr<Extension> DurableStorage::make_extension(detail::NodeCore& node
       node, local, &local == queues.embedded() ? nullptr : queues.definition_copies());
 }
 
-DurableStorage::DurableStorage(detail::NodeCore& node, const QueueBackend& queues)
-    : link_(std::make_shared<ServiceLink>(node, queues.service())) {
+DurableStorage::DurableStorage(detail::NodeCore& node, QueueBackend& queues)
+    : node_(node), queues_(queues), link_(std::make_shared<ServiceLink>(node, queues)) {
+  announce();
+}
+
+void DurableStorage::announce() {
   const auto storage = [link = link_](const Id& group, const durable::Call& call,
                                       const durable::OnAnswer& done) {
     link->call(queue::ExtensionCall{extension,
@@ -195,8 +199,8 @@ DurableStorage::DurableStorage(detail::NodeCore& node, const QueueBackend& queue
                                     call.kind() == durable::Call::CREATE},
                [done](queue::Outcome&& outcome) { done(to_log_answer(outcome)); });
   };
-  link_->post([storage, store = store_identity(node, queues),
-               definitions = stored_definitions(queues)](durable::Peer& peer) {
+  link_->post([storage, store = store_identity(node_, queues_),
+               definitions = stored_definitions(queues_)](durable::Peer& peer) {
     for (const auto& [group, definition] : definitions)
       if (const auto state = wire::decode_state(definition)) peer.host.scribe.restore(*state);
     peer.server.set_storage(storage, store);

@@ -22,12 +22,17 @@ class DurableStorage {
 
   // Waits for the stored definitions and gives them to the node, so that a ring that has forgotten
   // a group does not create it anew as an open, best-effort one.
-  DurableStorage(detail::NodeCore& node, const QueueBackend& queues);
+  DurableStorage(detail::NodeCore& node, QueueBackend& queues);
   ~DurableStorage();
   DurableStorage(const DurableStorage&) = delete;
   DurableStorage& operator=(const DurableStorage&) = delete;
 
+  // Offers the storage again, after the backend has attached a database.
+  void announce();
+
  private:
+  const detail::NodeCore& node_;
+  const QueueBackend& queues_;
   const std::shared_ptr<ServiceLink> link_;
 };
 

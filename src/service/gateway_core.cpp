@@ -14,8 +14,8 @@
 #include "routing/request.hpp"
 #include "runtime/file_limit.hpp"
 #include "runtime/signal_guard.hpp"
+#include "service/attached_storage.hpp"
 #include "service/blocking_call.hpp"
-#include "service/cluster_bridges.hpp"
 #include "service/declared_queues.hpp"
 #include "service/declared_topics.hpp"
 #include "service/gateway_options.hpp"
@@ -33,11 +33,18 @@ void warn_if_no_keys(const gateway::Credentials& credentials, const GatewayOptio
         "--allow-anonymous");
 }
 
+GatewayOptions with_stored_settings(const NodeCore& node, GatewayOptions options) {
+  options.storage = node::with_attached_storage(node.data_directory(), options.storage);
+  return options;
+}
+
 }  // namespace
 
 GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_executor executor,
                          GatewayOptions options)
-    : node_(std::move(node)), options_(std::move(options)) {
+    : node_(std::move(node)),
+      executor_(std::move(executor)),
+      options_(with_stored_settings(*node_, std::move(options))) {
   const node::SignalGuard guard;
   if (const std::string problem = node::problem_with(options_); !problem.empty())
     throw StartError(problem);
@@ -45,21 +52,21 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
     queue::Md5::require();
     gateway::Credentials credentials = node::read_credentials(options_);
     warn_if_no_keys(credentials, options_);
-    queues_ = std::make_unique<node::QueueBackend>(node_, executor, options_);
-    topics_ = std::make_unique<node::TopicRuntime>(
-        options_, queues_->service(), NodeRef(node_, executor), node_->identity().cluster);
+    queues_ = std::make_unique<node::QueueBackend>(node_, executor_, options_);
+    topics_ = std::make_unique<node::TopicRuntime>(options_, *queues_, NodeRef(node_, executor_),
+                                                   node_->identity().cluster);
     make_topics_ = topics_->extensions();
     if (!queues_->is_clustered()) start_local_queues();
     gateway::HttpOptions http = node::to_http_options(options_);
     http.connections_max = node::fit_connection_limit(http.connections_max, http.threads);
-    server_ = std::make_unique<gateway::HttpServer>(
-        std::move(http), node::to_front_options(options_), queues_->service());
+    server_ = std::make_unique<gateway::HttpServer>(std::move(http),
+                                                    node::to_front_options(options_), *queues_);
     server_->set_credentials(std::move(credentials));
     topics_->start_deliveries(default_place().origin);
     if (queues_->is_clustered())
-      start_cluster(executor);
+      start_cluster();
     else
-      start_local_bridges(executor);
+      start_local_bridges();
     if (durable()) durable_groups_ = std::make_unique<node::DurableStorage>(*node_, *queues_);
   } catch (const StartError&) {
     throw;
@@ -69,7 +76,8 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
 }
 
 GatewayCore::~GatewayCore() {
-  bridges_->stop();
+  stop_bridges();
+  { const std::lock_guard attach_has_ended(attach_mutex_); }
   const std::uint64_t refused_by_gateway = shared().refusals.count();
   server_.reset();
   durable_groups_.reset();
@@ -84,10 +92,10 @@ GatewayCore::~GatewayCore() {
 node::Extensions GatewayCore::make_extensions(gateway::Service& local) {
   node::Extensions extensions = make_topics_(local);
   if (queues_->is_clustered())
-    extensions[ClusterBridges::extension] =
-        static_cast<ClusterBridges&>(*bridges_).make_extension(local);
+    extensions[ClusterBridges::extension] = cluster_bridges_->make_extension(local);
   else
-    extensions[routing::storage_extension] = node::make_local_storage(local, node_->self().name);
+    extensions[routing::storage_extension] = node::make_local_storage(
+        local, node_->self().name, std::bind_front(&GatewayCore::attach_storage, this));
   extensions[node::DurableStorage::extension] =
       node::DurableStorage::make_extension(*node_, *queues_, local);
   return extensions;
@@ -108,32 +116,40 @@ void GatewayCore::start_local_queues() {
   queues_->start(std::bind_front(&GatewayCore::make_extensions, this), std::move(hooks));
 }
 
-void GatewayCore::start_local_bridges(const boost::asio::any_io_executor& executor) {
+void GatewayCore::start_local_bridges() {
   const std::string& cluster = node_->identity().cluster;
-  const auto bridges = std::make_shared<Bridges>(NodeRef(node_, executor), executor,
-                                                 queues_->service(), default_place(), cluster);
-  bridges->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
-  const auto known =
-      node::call_and_wait(queues_->service(), options_.default_account, queue::ListBridges{});
+  local_bridges_ = std::make_shared<Bridges>(NodeRef(node_, executor_), executor_,
+                                             *queues_->embedded(), default_place(), cluster);
+  local_bridges_->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
+  const auto known = node::call_and_wait(*queues_, options_.default_account, queue::ListBridges{});
   if (known.has_error()) throw StartError("the bridges cannot be read: " + known.error().message);
-  bridges->resume(std::get<queue::ListBridgesResult>(*known).bridges);
-  bridges_ = bridges;
+  local_bridges_->resume(std::get<queue::ListBridgesResult>(*known).bridges);
 }
 
 // Declaring may need other gateways, so it goes on in the background.
-void GatewayCore::start_cluster(const boost::asio::any_io_executor& executor) {
+void GatewayCore::start_cluster() {
   for (const std::string& problem : {node::problem_with_declared_queues(options_, true),
                                      node::problem_with_declared_topics(options_, true)})
     if (!problem.empty()) throw StartError(problem);
-  const std::string& cluster = node_->identity().cluster;
-  const auto bridges = std::make_shared<ClusterBridges>(
-      NodeRef(node_, executor), executor, queues_->service(), default_place(), cluster);
-  bridges->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
-  bridges_ = bridges;
-  routing::ClusterHooks hooks;
+  cluster_bridges_ = make_cluster_bridges();
+  routing::ClusterHooks hooks = cluster_hooks();
   hooks.declare = std::bind_front(&GatewayCore::declare, this);
-  hooks.tick = [bridges] { bridges->reconcile(); };
-  hooks.migrated = [bridges, &router = queues_->service()](const queue::QueueName& name) {
+  queues_->start(std::bind_front(&GatewayCore::make_extensions, this), std::move(hooks));
+}
+
+std::shared_ptr<ClusterBridges> GatewayCore::make_cluster_bridges() {
+  const std::string& cluster = node_->identity().cluster;
+  auto bridges = std::make_shared<ClusterBridges>(NodeRef(node_, executor_), executor_, *queues_,
+                                                  default_place(), cluster);
+  bridges->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
+  return bridges;
+}
+
+routing::ClusterHooks GatewayCore::cluster_hooks() const {
+  routing::ClusterHooks hooks;
+  hooks.declare = [](gateway::Service& /*service*/) {};
+  hooks.tick = [bridges = cluster_bridges_] { bridges->reconcile(); };
+  hooks.migrated = [bridges = cluster_bridges_, &router = *queues_](const queue::QueueName& name) {
     bridges->reconcile_at(name);
     // Any request makes a topic's new partition load it and resume its deliveries.
     if (topic::topic_of_queue(name))
@@ -141,7 +157,54 @@ void GatewayCore::start_cluster(const boost::asio::any_io_executor& executor) {
                   topic::internal_call("GetTopicStats", name),
                   routing::make_call([](const queue::Outcome&) {}));
   };
-  queues_->start(std::bind_front(&GatewayCore::make_extensions, this), std::move(hooks));
+  return hooks;
+}
+
+// Everything that can fail comes first, so that a failure leaves the gateway as it was.
+void GatewayCore::attach_storage(const node::AttachRequest& request) {
+  const std::lock_guard attaching(attach_mutex_);
+  if (stopping_) throw StartError("The gateway is shutting down.");
+  if (queues_->is_clustered()) throw routing::CommandFailed("A database is already attached.");
+  if (node_->data_directory().empty())
+    throw routing::CommandFailed(
+        "This gateway has no data directory in which to remember the database. Restart it with "
+        "--storage URL.");
+  if (options_.storage.scope == QueueScope::local)
+    throw routing::CommandFailed(
+        "This gateway was started with --queue-scope local, which excludes PostgreSQL.");
+  GatewayOptions options = options_;
+  options.storage.url = request.url;
+  options.storage.allow_unreplicated |= request.allow_unreplicated;
+  if (request.partitions != 0) options.storage.partitions = request.partitions;
+  const auto bridges = make_cluster_bridges();
+  auto cluster = std::make_unique<routing::Cluster>(node_, executor_, options,
+                                                    node::to_limits(options), std::string());
+  node::save_attached_storage(node_->data_directory(), options.storage);
+
+  node::Partition& embedded = *queues_->embedded();
+  {
+    const std::lock_guard lock(bridges_mutex_);
+    if (stopping_) bridges->stop();
+    embedded.add_extension(ClusterBridges::extension,
+                           bridges->make_extension(embedded, local_bridges_));
+    cluster_bridges_ = bridges;
+  }
+  queues_->attach(std::move(cluster), cluster_hooks());
+  durable_groups_->announce();
+  // A listing returns once all partitions have owners, or after the usual wait for them.
+  node::call_and_wait(*queues_, options_.default_account, queue::ListBridges{});
+  log::info("attached the database {}", request.url);
+}
+
+std::shared_ptr<BridgeSet> GatewayCore::bridges() const {
+  const std::lock_guard lock(bridges_mutex_);
+  if (cluster_bridges_) return cluster_bridges_;
+  return local_bridges_;
+}
+
+void GatewayCore::stop_bridges() {
+  stopping_ = true;
+  bridges()->stop();
 }
 
 std::string GatewayCore::url() const {
@@ -165,7 +228,7 @@ void GatewayCore::reload_credentials() {
     if (!options_.credentials_file.empty())
       log::info("loaded the credentials in {}: {} key{}", options_.credentials_file,
                 credentials.size(), credentials.size() == 1 ? "" : "s");
-    bridges_->set_tokens(std::move(tokens));
+    bridges()->set_tokens(std::move(tokens));
   } catch (const std::exception& error) {
     throw StartError(error.what());
   }
@@ -182,7 +245,7 @@ void GatewayCore::reload_certificate() {
 }
 
 bool GatewayCore::drain(std::chrono::milliseconds time_max) {
-  bridges_->stop();
+  stop_bridges();
   return server_->drain(time_max);
 }
 

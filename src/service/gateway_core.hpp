@@ -4,15 +4,18 @@
 // Thread-safe but for constructor and destructor.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <memory>
+#include <mutex>
 #include <string>
 
 #include <canopy/gateway.hpp>
 
-#include "service/bridges.hpp"
+#include "service/cluster_bridges.hpp"
 #include "service/durable_storage.hpp"
 #include "service/queue_backend.hpp"
+#include "service/storage_calls.hpp"
 #include "service/topic_runtime.hpp"
 
 namespace canopy::gateway {
@@ -33,7 +36,7 @@ class GatewayCore {
 
   std::string url() const;
   bool durable() const;
-  std::string problem() const { return queues_->service().problem(); }
+  std::string problem() const { return queues_->problem(); }
   void reload_credentials();
   void reload_certificate();
   bool drain(std::chrono::milliseconds time_max);
@@ -45,19 +48,30 @@ class GatewayCore {
 
   // For what asks the queues from within the process.
   gateway::Shared& shared() noexcept;
-  const std::shared_ptr<BridgeSet>& bridges() const noexcept { return bridges_; }
+  std::shared_ptr<BridgeSet> bridges() const;
 
  private:
   node::Extensions make_extensions(gateway::Service& local);
   void declare(gateway::Service& service) const;
   void start_local_queues();
-  void start_local_bridges(const boost::asio::any_io_executor& executor);
-  void start_cluster(const boost::asio::any_io_executor& executor);
+  void start_local_bridges();
+  void start_cluster();
+  std::shared_ptr<ClusterBridges> make_cluster_bridges();
+  routing::ClusterHooks cluster_hooks() const;
+  void attach_storage(const node::AttachRequest& request);
+  void stop_bridges();
   gateway::Place default_place();
 
   const std::shared_ptr<NodeCore> node_;  // holds the data directory's lock
+  const boost::asio::any_io_executor executor_;
   const GatewayOptions options_;
-  std::shared_ptr<BridgeSet> bridges_;  // stops first, but must outlive the partitions
+  std::atomic<bool> stopping_ = false;
+  std::mutex attach_mutex_;  // held while a database is being attached
+  // The bridges stop first, but must outlive the partitions. After a database has been attached
+  // both exist, and the local ones are part of the cluster's.
+  mutable std::mutex bridges_mutex_;
+  std::shared_ptr<Bridges> local_bridges_;
+  std::shared_ptr<ClusterBridges> cluster_bridges_;
   node::MakeExtensions make_topics_;
   std::unique_ptr<node::QueueBackend> queues_;
   std::unique_ptr<node::TopicRuntime> topics_;  // stops before the queues

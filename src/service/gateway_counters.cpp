@@ -53,7 +53,7 @@ std::vector<Counter> GatewayCore::counters() const {
   all.push_back({"gateway.refused", server_->shared().refusals.count()});
   add_queues(all, queues_->queue_counters());
   for (const Counter& counter : queues_->storage_counters()) all.push_back(counter);
-  add_bridges(all, bridges_->counted());
+  add_bridges(all, bridges()->counted());
   topics_->add_counters(all);
   return all;
 }

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 
 #include "service/queue_service.hpp"
@@ -40,6 +41,9 @@ class Partition final : public gateway::Service {
   // Call once, before the first ExtensionCall.
   void start(const MakeExtensions& make) { extensions_ = make(*this); }
 
+  // Adds an extension under a new name while the partition serves.
+  void add_extension(const std::string& name, std::unique_ptr<Extension> extension);
+
   void call(queue::Caller caller, queue::Action action,
             std::shared_ptr<gateway::Call> call) override;
   void call_all(std::vector<gateway::Ask>& asks) override;
@@ -55,6 +59,7 @@ class Partition final : public gateway::Service {
   Extension* extension_for(const queue::Action& action) const;
 
   QueueService queues_;
+  mutable std::mutex mutex_;  // guards the map; its extensions stay until the partition closes
   Extensions extensions_;
 };
 

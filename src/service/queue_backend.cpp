@@ -1,7 +1,11 @@
 #include "service/queue_backend.hpp"
 
+#include <thread>
+
 #include "node/node_core.hpp"
+#include "queue/format/partition_ops.hpp"
 #include "runtime/entropy.hpp"
+#include "service/blocking_call.hpp"
 #include "service/gateway_options.hpp"
 #include "service/storage_settings.hpp"
 
@@ -59,6 +63,7 @@ QueueBackend::QueueBackend(const std::shared_ptr<detail::NodeCore>& node,
   if (machine.clustered)
     cluster_ = std::make_unique<routing::Cluster>(node, executor, options, machine.limits,
                                                   read_gateway_secret(options.storage));
+  router_ = cluster_.get();
   if (!options.storage.is_postgres() || !options_.directory.empty())
     embedded_ = std::make_unique<Partition>(with_fresh_secrets(options_));
 }
@@ -71,10 +76,58 @@ void QueueBackend::start(MakeExtensions make_extensions, routing::ClusterHooks h
   make_extensions_ = std::move(make_extensions);
   if (embedded_) embedded_->start(make_extensions_);
   if (!cluster_) return hooks.declare(*embedded_);
+  start_cluster(std::move(hooks));
+}
+
+void QueueBackend::attach(std::unique_ptr<routing::Cluster> cluster, routing::ClusterHooks hooks) {
+  options_.host.machine.clustered = options_.host.machine.sharding = true;
+  options_.host.create_on_first_use = false;
+  cluster_ = std::move(cluster);
+  router_ = cluster_.get();
+  while (direct_calls_ != 0) std::this_thread::yield();
+  // This logged operation changes nothing. Once it is applied, so are all direct calls, and the
+  // catalogue cannot miss a queue that one of them created.
+  call_and_wait(*embedded_, {}, queue::op::call({}, queue::op::Seal{false}));
+  embedded_->queues().join_cluster();
+  start_cluster(std::move(hooks));
+}
+
+void QueueBackend::start_cluster(routing::ClusterHooks hooks) {
   hooks.embedded = embedded_.get();
   hooks.embedded_version = [this] { return embedded_->queues().counters().machine.name_changes; };
   hooks.open_partition = std::bind_front(&QueueBackend::open_partition, this);
   cluster_->start(std::move(hooks));
+}
+
+// The router is checked twice, so that only calls that race with attach() make it wait.
+template <class Use>
+void QueueBackend::route(const Use& use) {
+  if (gateway::Service* router = router_) return use(*router);
+  ++direct_calls_;
+  gateway::Service* router = router_;
+  use(router != nullptr ? *router : *embedded_);
+  --direct_calls_;
+}
+
+void QueueBackend::call(queue::Caller caller, queue::Action action,
+                        std::shared_ptr<gateway::Call> call) {
+  route([&](Service& next) { next.call(std::move(caller), std::move(action), std::move(call)); });
+}
+
+void QueueBackend::call_all(std::vector<gateway::Ask>& asks) {
+  route([&](Service& next) { next.call_all(asks); });
+}
+
+void QueueBackend::cancelled(const std::shared_ptr<gateway::Call>& call) {
+  route([&](Service& next) { next.cancelled(call); });
+}
+
+void QueueBackend::give_back(queue::QueueName queue, std::vector<std::string> receipt_handles) {
+  route([&](Service& next) { next.give_back(std::move(queue), std::move(receipt_handles)); });
+}
+
+std::string QueueBackend::problem() const {
+  return is_clustered() ? cluster_->problem() : embedded_->problem();
 }
 
 std::shared_ptr<gateway::Service> QueueBackend::open_partition(std::uint64_t epoch,

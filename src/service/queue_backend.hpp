@@ -1,7 +1,9 @@
 // The queues behind a gateway: its embedded partition, and in a cluster also the router and the
-// partitions that it owns in PostgreSQL. Thread-safe once it has started.
+// partitions that it owns in PostgreSQL. Calls go to the router if there is one, and otherwise
+// straight to the partition. Thread-safe once it has started.
 #pragma once
 
+#include <atomic>
 #include <set>
 
 #include "routing/cluster.hpp"
@@ -9,38 +11,49 @@
 
 namespace canopy::node {
 
-class QueueBackend {
+class QueueBackend final : public gateway::Service {
  public:
   // Throws StartError.
   QueueBackend(const std::shared_ptr<detail::NodeCore>& node,
                const boost::asio::any_io_executor& executor, const GatewayOptions& options);
-  ~QueueBackend() { stop(); }
+  ~QueueBackend() override { stop(); }
 
   // Fills in the hooks that concern partitions. With local queues, only `declare` is used, before
   // this returns.
   void start(MakeExtensions make_extensions, routing::ClusterHooks hooks);
 
+  // Turns a backend with local queues into one of a cluster, while calls go on. They wait until
+  // the embedded queues are in the catalogue. `cluster` must not have been started.
+  void attach(std::unique_ptr<routing::Cluster> cluster, routing::ClusterHooks hooks);
+
   // Hands the partitions in PostgreSQL over to other gateways.
   void stop();
 
-  bool is_clustered() const { return cluster_ != nullptr; }
-  gateway::Service& service() const {
-    return cluster_ ? static_cast<gateway::Service&>(*cluster_) : *embedded_;
-  }
+  void call(queue::Caller caller, queue::Action action,
+            std::shared_ptr<gateway::Call> call) override;
+  void call_all(std::vector<gateway::Ask>& asks) override;
+  void cancelled(const std::shared_ptr<gateway::Call>& call) override;
+  void give_back(queue::QueueName queue, std::vector<std::string> receipt_handles) override;
+  std::string problem() const override;
+
+  bool is_clustered() const { return router_ != nullptr; }
   // Null on a gateway that has PostgreSQL and no data directory.
   Partition* embedded() const { return embedded_.get(); }
   // Null without PostgreSQL.
   routing::DefinitionCopies* definition_copies() const {
-    return cluster_ ? cluster_->definition_copies() : nullptr;
+    return is_clustered() ? cluster_->definition_copies() : nullptr;
   }
 
   // Summed over the partitions that this gateway has served.
   QueueService::Counters queue_counters() const;
   std::vector<Counter> storage_counters() const {
-    return cluster_ ? cluster_->counters() : std::vector<Counter>();
+    return is_clustered() ? cluster_->counters() : std::vector<Counter>();
   }
 
  private:
+  template <class Use>
+  void route(const Use& use);
+  void start_cluster(routing::ClusterHooks hooks);
   std::shared_ptr<gateway::Service> open_partition(std::uint64_t epoch, routing::OpenStore open);
 
   QueueServiceOptions options_;
@@ -49,6 +62,8 @@ class QueueBackend {
   std::set<Partition*> owned_;
   QueueService::Counters closed_;
   std::unique_ptr<routing::Cluster> cluster_;
+  std::atomic<gateway::Service*> router_ = nullptr;  // publishes cluster_ to other threads
+  std::atomic<unsigned> direct_calls_ = 0;           // being handed to the embedded partition
   std::unique_ptr<Partition> embedded_;
 };
 

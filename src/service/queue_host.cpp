@@ -116,6 +116,17 @@ void QueueHost::begin(WallTime now) {
   settle_refused();
 }
 
+void QueueHost::join_cluster() {
+  options_.machine.clustered = options_.machine.sharding = true;
+  options_.create_on_first_use = false;  // the router does that
+  while (!waiting_.empty()) {
+    const CallPtr call = waiting_.begin()->second;
+    cancel(call.get());
+    call->done(queue::ReceiveMessageResult{});
+  }
+  if (machine_) guarded([&] { machine_->join_cluster(); });
+}
+
 // --- Requests ---
 
 void QueueHost::take(gateway::Ask request) {

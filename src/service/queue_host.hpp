@@ -82,6 +82,10 @@ class QueueHost final : public store::LogEvents, private queue::Host {
   // Does what is due.
   void finish_turn();
 
+  // Makes this a partition of a cluster on PostgreSQL. Waiting receives end without messages,
+  // because they did not come through the router and could not follow a migration.
+  void join_cluster();
+
   // When there is something to do without any event.
   std::optional<WallTime> next_turn() const;
 
@@ -153,7 +157,7 @@ class QueueHost final : public store::LogEvents, private queue::Host {
   void close_disk();
   void reopen_disk();
 
-  const QueueHostOptions options_;
+  QueueHostOptions options_;
   store::Opened disk_;  // empty between attempts to reopen it
   std::function<store::Opened()> reopen_;
   store::Backoff reopen_backoff_{std::chrono::seconds(1), std::chrono::seconds(30)};

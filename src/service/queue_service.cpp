@@ -160,6 +160,10 @@ void QueueService::with_store(UseStore use) {
   post()([this, use = std::move(use)] { use(host_.open_store()); });
 }
 
+void QueueService::join_cluster() {
+  post()([this] { host_.join_cluster(); });
+}
+
 std::string QueueService::problem() const {
   const std::lock_guard lock(state_mutex_);
   return problem_;

@@ -63,6 +63,9 @@ class QueueService final : public gateway::Service {
   using UseStore = std::function<void(store::KeyValueStore*)>;
   void with_store(UseStore use);
 
+  // See QueueHost::join_cluster(). It takes effect before any later call.
+  void join_cluster();
+
   struct Counters {
     QueueCounters host;
     queue::Machine::Statistics machine;

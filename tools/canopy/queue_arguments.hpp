@@ -82,6 +82,7 @@ struct StorageAction {
   std::optional<std::string> account;
   std::optional<std::uint64_t> weight;
   std::optional<std::uint64_t> partitions;
+  bool allow_unreplicated = false;
 };
 
 struct QueueCommand {

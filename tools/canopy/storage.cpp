@@ -45,6 +45,11 @@ void print_storage(const json::object& report) {
 std::string describe_result(const StorageAction& action, const json::object& result) {
   const auto of = [&result](const char* member) { return storage_cell(result.at(member)); };
   const std::string& command = action.command;
+  if (command == "attach")
+    return fmt::format(
+        "attached the pool {}, which takes new queues; `canopy storage drain {}` moves the "
+        "existing ones",
+        of("pool"), of("embedded"));
   if (command == "add") return "added the pool " + of("pool");
   if (command == "rm") return "removed the pool " + of("pool");
   if (command == "pin") return fmt::format("pinned {} to {}", of("account"), of("pool"));
@@ -90,6 +95,7 @@ int run(QueueClient& queues, const StorageAction& action) {
   set("account", action.account);
   set("weight", action.weight);
   set("partitions", action.partitions);
+  if (action.allow_unreplicated) parameters["allow_unreplicated"] = true;
   json::object result = queues.ask("Storage." + action.command, parameters);
   if (result.contains("job")) result = await_job(queues, result, action.command);
 

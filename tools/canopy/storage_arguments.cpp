@@ -7,6 +7,7 @@ void declare_storage_commands(cli::Command storage, StorageAction& action) {
   storage.footer(
       "Examples:\n"
       "  canopy storage ls\n"
+      "  canopy storage attach postgresql://canopy@db1,db2,db3/canopy\n"
       "  canopy storage add big postgresql://canopy@db4,db5,db6/canopy --weight 3\n"
       "  canopy storage drain peer:a    move gateway a's embedded queues to PostgreSQL");
   const auto add = [&](const char* name, const char* help) {
@@ -25,16 +26,23 @@ void declare_storage_commands(cli::Command storage, StorageAction& action) {
     return command;
   };
 
+  const auto with_database = [&action](cli::Command command) {
+    command.option("url", action.url, "postgresql://USER@HOST1,HOST2/DATABASE, without a password")
+        .required()
+        .value_name("URL");
+    command.option("--partitions", action.partitions, "Number of partitions (default 8)")
+        .value_name("N");
+    return command;
+  };
+
   add("ls", "List the pools, their partitions and their owners").also_called("list");
-  cli::Command create = with_pool(add("add", "Add a PostgreSQL group as a pool"));
-  create.option("url", action.url, "postgresql://USER@HOST1,HOST2/DATABASE, without a password")
-      .required()
-      .value_name("URL");
+  with_database(add("attach", "Connect a gateway with embedded queues to its first database"))
+      .flag("--storage-allow-unreplicated", action.allow_unreplicated,
+            "Accept a server without synchronous replication or fsync");
+  cli::Command create = with_database(with_pool(add("add", "Add a PostgreSQL group as a pool")));
   create.option("--weight", action.weight, "Its share of new queues (default 1)").value_name("N");
   create.option("--zone", action.zone, "Prefer gateways with this --zone as owners")
       .value_name("ZONE");
-  create.option("--partitions", action.partitions, "Number of partitions (default 8)")
-      .value_name("N");
   with_pool(add("weight", "Set a pool's share of new queues"))
       .option("weight", action.weight, "0 to 1000000")
       .required()

@@ -85,7 +85,7 @@ struct State {
   // What commands that take messages out say; the queue's head only grows.
   void raise_head(Queue& queue, const Position& head);
 
-  const MachineConfig config;
+  MachineConfig config;
   const store::Reader& reader;
   Transaction tx;
   Catalogue catalogue;

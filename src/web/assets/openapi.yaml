@@ -256,7 +256,7 @@ paths:
       summary: Start a storage command, or ask for its progress
       description: >
         A command returns the number of its job. Pass that to the command `job` until `finished`
-        is true or the job's error is returned.
+        is true or the job's error is returned. Only `attach` returns its result directly.
       x-right: admin
       parameters:
         - name: name
@@ -264,7 +264,7 @@ paths:
           required: true
           schema:
             type: string
-            enum: [add, weight, zone, pin, unpin, drain, rm, rebuild, migrate, job]
+            enum: [attach, add, weight, zone, pin, unpin, drain, rm, rebuild, migrate, job]
       requestBody:
         content:
           application/json:
@@ -275,6 +275,7 @@ paths:
                 url: {type: string}
                 weight: {type: integer}
                 partitions: {type: integer}
+                allow_unreplicated: {type: boolean}
                 zone: {type: string}
                 account: {type: string}
                 queue: {type: string}
