@@ -16,7 +16,7 @@ class Rotation {
 
   std::uint64_t next(MonoTime now) {
     constexpr unsigned run_max = 32;
-    constexpr Duration gap_max{50};
+    constexpr Duration gap_max = std::chrono::milliseconds(2);
     if (now - std::exchange(last_, now) > gap_max || ++run_ >= run_max) {
       run_ = 0;
       ++turn_;

@@ -184,7 +184,7 @@ class Shards(PostgresCase):
             a.create(name, NumberOfShards="3")
         for name in ("q1", "q2", "r"):
             for body in "abc":  # sends rotate, starting at another shard for each queue
-                a.send(name, body)
+                a.cli("queue", "send", name, body)
             for _ in range(2):
                 (message,) = a.receive(name)
                 a.call("DeleteMessage", name, ReceiptHandle=message["ReceiptHandle"])
