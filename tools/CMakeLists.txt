@@ -9,8 +9,6 @@ if(common)
   target_link_libraries(canopy_tools_common
     PUBLIC canopy_options canopy_boost ${below}
     PRIVATE CLI11::CLI11 canopy_warnings)
-  # This code runs once, when a program starts, and compiles a quarter faster so.
-  target_compile_options(canopy_tools_common PRIVATE $<$<CONFIG:Release>:-O1>)
 endif()
 canopy_existing(shared canopy_tools_common)
 
