@@ -15,8 +15,8 @@ from sources import CPP_FOLDERS
 
 DIAGNOSTIC_START = re.compile(r"^(?=(?:\S.*:\d+:\d+: )?(?:warning|error): )", re.MULTILINE)
 COMPILE_ERROR = "[clang-diagnostic-error]"
-# Only the benchmark needs these libraries, and scripts/setup does not install them.
-OPTIONAL_HEADER_MISSING = re.compile(r"'(zenoh\.h)' file not found")
+# Only the benchmark needs this library, and scripts/setup does not install it.
+OPTIONAL_HEADER = "zenoh.h"
 
 
 def compiler_flags(root: Path, build: Path) -> list[str]:
@@ -30,11 +30,13 @@ def compiler_flags(root: Path, build: Path) -> list[str]:
 
 
 def translation_units(root: Path, files: list[Path]) -> list[list[Path]]:
-    """One unit for the tests, one for the product, and one for each file that defines main()."""
+    """One unit each for the tests, the programs' main files and the rest of the product."""
     units: dict[str, list[Path]] = {}
     for path in files:
-        if re.search(rb"^int main\(", (root / path).read_bytes(), re.MULTILINE):
+        if f"<{OPTIONAL_HEADER}>".encode() in (root / path).read_bytes():
             key = str(path)
+        elif re.search(rb"^int main\(", (root / path).read_bytes(), re.MULTILINE):
+            key = "programs"
         else:
             key = "tests" if path.parts[0] == "tests" else "product"
         units.setdefault(key, []).append(path)
@@ -44,9 +46,9 @@ def translation_units(root: Path, files: list[Path]) -> list[list[Path]]:
 def run_clang_tidy(root: Path, flags: list[str], files: list[Path]) -> tuple[bool, str]:
     """Whether the files pass, and the diagnostics that are located in them."""
     with tempfile.NamedTemporaryFile("w", suffix=".cpp", encoding="utf-8") as unit:
-        # All fuzz targets define the same function, which would force the unit to be split.
-        unit.writelines(f'#define LLVMFuzzerTestOneInput fuzz_target_{index}\n'
-                        f'#include "{root / path}"\n#undef LLVMFuzzerTestOneInput\n'
+        # Programs and fuzz targets define the same functions, which would force a split.
+        unit.writelines(f'#define main main_{index}\n#define LLVMFuzzerTestOneInput fuzz_{index}\n'
+                        f'#include "{root / path}"\n#undef main\n#undef LLVMFuzzerTestOneInput\n'
                         for index, path in enumerate(files))
         unit.flush()
         result = subprocess.run(
@@ -56,8 +58,8 @@ def run_clang_tidy(root: Path, flags: list[str], files: list[Path]) -> tuple[boo
         middle = len(files) // 2
         halves = [run_clang_tidy(root, flags, half) for half in (files[:middle], files[middle:])]
         return all(passed for passed, _ in halves), "".join(output for _, output in halves)
-    if missing := OPTIONAL_HEADER_MISSING.search(result.stdout):
-        return True, f"{files[0]}: skipped because {missing[1]} is not installed\n"
+    if f"'{OPTIONAL_HEADER}' file not found" in result.stdout:
+        return True, f"{files[0]}: skipped because {OPTIONAL_HEADER} is not installed\n"
     locations = tuple(f"{root / path}:" for path in files)
     output = "".join(diagnostic for diagnostic in DIAGNOSTIC_START.split(result.stdout)
                      if diagnostic.startswith(locations) or COMPILE_ERROR in diagnostic)

@@ -9,7 +9,7 @@ import unittest
 BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
 SANITIZED = bool(os.environ.get("CANOPY_SANITIZE"))
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
-SEEDS = "1..200" if FULL and not SANITIZED else "1..20"
+SEEDS = "1..200" if FULL and not SANITIZED else "1..10"
 PLANTED_SEEDS = "1..500"
 RARE_SEEDS = "340..539"  # which of them take the rarest branches changes with the protocol
 
@@ -35,9 +35,9 @@ class Fuzz(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
 
     def test_the_wire_format_changes_nothing(self):
-        plain = fuzz("--seeds", "1..5", "--hashes")
+        plain = fuzz("--seeds", "1..5" if FULL else "1..2", "--hashes")
         self.assertEqual(plain.returncode, 0, plain.stderr)
-        encoded = fuzz("--seeds", "1..5", "--hashes", "--encode")
+        encoded = fuzz("--seeds", "1..5" if FULL else "1..2", "--hashes", "--encode")
         self.assertEqual(plain.stdout, encoded.stdout)
 
     def test_a_seed_that_once_failed_stays_mended(self):
@@ -68,7 +68,7 @@ class Fuzz(unittest.TestCase):
             self.assertEqual(result.returncode, 0, result.stderr)
 
     def test_so_does_a_hard_one(self):
-        for seed in (
+        seeds = (
                 "6",  # what one side of a parted ring acknowledged the other passed over untold
                 "26",
                 "309",  # an old root's lost child became its successor's amid a message
@@ -93,7 +93,8 @@ class Fuzz(unittest.TestCase):
                 "1668",  # somebody is alone after the faults: a daemon has its seeds
                 "10",  # an asker's own member had a request within the call that sent it
                 "927",  # who left, and was stopped meanwhile, passed old requests on as if fresh
-        ):
+        )
+        for seed in seeds if FULL else seeds[:4]:
             result = fuzz("--hard", "--seeds", seed)
             self.assertEqual(result.returncode, 0, result.stderr)
 

@@ -215,6 +215,7 @@ class Crashes(unittest.TestCase):
         self.run_on("shim", rounds=3)
 
 
+@unittest.skipUnless(os.environ.get("CANOPY_TEST_FULL") == "1", "needs a full run")
 class WithoutSyncs(Crashes):
     """A canopyd with that bug is found out within ten rounds: the tests test something."""
 

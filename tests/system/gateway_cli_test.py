@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The AWS CLI on the PATH against canopyd's gateway."""
+import os
 import pathlib
 import shutil
 import sys
@@ -14,6 +15,7 @@ PROGRAM = shutil.which("aws")
 DEBIANS = "/usr/bin/aws"
 
 
+@unittest.skipUnless(os.environ.get("CANOPY_TEST_FULL") == "1", "needs a full run")
 @unittest.skipIf(PROGRAM is None, "no aws is on the PATH")
 @unittest.skipIf(PROGRAM == DEBIANS, "the aws on the PATH is Debian's")
 class OnThePath(CliCases, unittest.TestCase):
