@@ -7,6 +7,9 @@ import subprocess
 import unittest
 
 BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
+FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
+# The wan profile samples the ring a tenth as often, so it runs several times faster.
+PROFILE = ("--profile", "lan" if FULL else "wan")
 
 
 def disaster(*arguments):
@@ -24,7 +27,8 @@ class Disaster(unittest.TestCase):
         return figures
 
     def test_half_of_all_die(self):
-        for profile, keys_max, leaf_sets_max in (("lan", 10, 20), ("wan", 60, 120)):
+        limits = (("lan", 10, 20), ("wan", 60, 120))
+        for profile, keys_max, leaf_sets_max in limits if FULL else limits[1:]:
             figures = self.measure("half", "--nodes", "300", "--groups", "10",
                                    "--profile", profile)
             self.assertLess(figures["nodes_after"], 200)
@@ -53,17 +57,19 @@ class Disaster(unittest.TestCase):
         self.assertLessEqual(figures["leaf_sets_exact_after_seconds"], 120)
 
     def test_a_crowd_joins(self):
-        figures = self.measure("flash-crowd", "--nodes", "100", "--groups", "10")
+        figures = self.measure("flash-crowd", "--nodes", "100", "--groups", "10", *PROFILE)
         self.assertEqual(figures["nodes_after"], 200)
 
     def test_a_stuck_node_costs_no_memory(self):
-        stuck, calm = (self.measure(what, "--nodes", "60", "--groups", "10", "--span", "10m")
+        stuck, calm = (self.measure(what, "--nodes", "60", "--groups", "10", "--span", "10m",
+                                    *PROFILE)
                        for what in ("stuck", "calm"))
         # What waits for it in the simulated network is not the others'.
         self.assertLessEqual(stuck["heap_bytes_during"], 1.25 * calm["heap_bytes_during"])
 
     def test_the_same_seed_is_the_same_run(self):
-        one, other = (self.measure("neighbors", "--nodes", "60", "--groups", "4", "--seed", "3")
+        one, other = (self.measure("neighbors", "--nodes", "60", "--groups", "4", "--seed", "3",
+                                   *PROFILE)
                       for _ in range(2))
         self.assertEqual(one["trace_hash"], other["trace_hash"])
 
