@@ -87,6 +87,12 @@ bool PoolAdmin::is_available(const PartitionId& partition) {
   return available;
 }
 
+// An empty embedded store is not listed as a pool, but draining or removing it is not an error.
+bool PoolAdmin::is_unused_store(const std::string& pool) {
+  return parts_.tables && placement::is_embedded(pool) && !current_pools().by_name.contains(pool) &&
+         is_available({pool, 0}) && parts_.migrator->list({pool, 0}).names.empty();
+}
+
 void PoolAdmin::seal(const std::string& pool, bool sealed) {
   if (placement::is_embedded(pool)) return;  // new queues are never placed there
   for (std::uint32_t index = require(pool).partitions; index-- > 0;)
@@ -145,6 +151,7 @@ void PoolAdmin::pin(const queue::AccountId& account, const std::string& pool) {
 }
 
 void PoolAdmin::remove(const std::string& pool) {
+  if (is_unused_store(pool)) return;
   const placement::PoolInfo info = require(pool);
   // A gateway that is gone for good cannot be asked. Its queues return if it does.
   const bool is_lost = placement::is_embedded(pool) && !is_available({pool, 0});
@@ -200,6 +207,7 @@ PoolAdmin::Moved PoolAdmin::migrate(const QueueName& name, const std::string& po
 }
 
 PoolAdmin::Moved PoolAdmin::drain(const std::string& pool, const Migrator::Progress& progress) {
+  if (is_unused_store(pool)) return {};
   const std::uint32_t partitions = require(pool).partitions;
   require_unpinned(pool);
   placement::Pools others = tables().pools();

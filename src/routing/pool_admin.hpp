@@ -43,6 +43,7 @@ class PoolAdmin {
   void require_unpinned(const std::string& pool);
   void require_empty(const std::string& pool);
   bool is_available(const PartitionId& partition);
+  bool is_unused_store(const std::string& pool);
   void seal(const std::string& pool, bool sealed);
   void enter(const PartitionId& partition, Registered& result);
   void let_gateways_catch_up();

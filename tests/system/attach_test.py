@@ -115,6 +115,14 @@ class Attach(PostgresCase):
         self.assertRaisesRegex(AssertionError, "cannot use .*storage.json", self.embedded)
         self.assertEqual(self.embedded(data=self.folder / "copy").take_all("q"), ["x"])
 
+    def test_the_same_steps_succeed_with_an_empty_store(self):
+        a = self.embedded()
+        self.attach(a)
+        self.assertEqual(a.query("storage", "drain", "peer:a")["moved"], 0)
+        a.cli("storage", "rm", "peer:a")
+        for command in ("drain", "rm"):
+            self.assertIn("no pool", a.cli("storage", command, "peer:typo", status=1))
+
     def test_a_failure_leaves_the_gateway_as_it_was(self):
         a = self.embedded()
         a.create("q")
