@@ -1,6 +1,6 @@
-# The workers of scripts/bench-fanout, which builds them on demand.
+# The workers of scripts/bench-fanout and scripts/bench-links, which build them on demand.
 
-add_library(fanout_harness STATIC message_source.cpp tally.cpp worker.cpp)
+add_library(fanout_harness STATIC line_pipe.cpp message_source.cpp tally.cpp worker.cpp)
 target_include_directories(fanout_harness PUBLIC ${PROJECT_SOURCE_DIR}/tools)
 target_link_libraries(fanout_harness PUBLIC fmt::fmt canopy_options canopy_warnings)
 

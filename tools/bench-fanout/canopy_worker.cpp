@@ -31,16 +31,25 @@ TlsOptions tls_options(const std::vector<std::string>& files) {
   return files.empty() ? TlsOptions{} : TlsOptions{files.at(0), files.at(1), files.at(2)};
 }
 
+NodeOptions node_options(const Settings& settings) {
+  NodeOptions options{.name = settings.name,
+                      .join = settings.endpoints,
+                      .zone = settings.zone,
+                      .tls = tls_options(settings.tls_files)};
+  if (options.name.empty())
+    options.name =
+        (settings.is_publisher ? "publisher-" : "subscriber-") + std::to_string(settings.index);
+  if (!settings.listen.empty()) options.listen = settings.listen;
+  return options;
+}
+
 class CanopyTransport : public Transport {
  public:
   explicit CanopyTransport(const Settings& settings)
       : settings_(settings),
         group_(GroupName::parse(settings.groups.at(0))),
         window_(std::min(in_flight_messages_max, in_flight_bytes_max / settings.message_bytes)),
-        node_(io_.get_executor(), {.name = (settings.is_publisher ? "publisher-" : "subscriber-") +
-                                           std::to_string(settings.index),
-                                   .join = settings.endpoints,
-                                   .tls = tls_options(settings.tls_files)}) {
+        node_(io_.get_executor(), node_options(settings)) {
     node_.async_start([this](error_code error) { complete(error, "start"); });
     run_until_complete();
   }
@@ -111,6 +120,7 @@ class CanopyTransport : public Transport {
                                  for (const Event& event : events)
                                    if (const auto* message = std::get_if<Message>(&event))
                                      tally.record(message->payload.view());
+                                 tally.flush();
                                  receive(subscription, tally);
                                });
   }

@@ -12,6 +12,10 @@ namespace canopy::fanout {
 MessageSource::MessageSource(const Settings& settings, bool probe)
     : message_(settings.message_bytes, 'x'),
       deadline_ns_(now_ns() + settings.duration_ms * 1'000'000) {
+  if (settings.lines) {
+    input_.emplace(*settings.lines);
+    return;
+  }
   if (message_.size() < header_bytes) throw std::runtime_error("the message size is too small");
   message_[0] = probe ? kind_probe : kind_data;
   write_number(&message_[publisher_offset], settings.index);
@@ -29,6 +33,10 @@ MessageSource::~MessageSource() {
 
 std::string_view MessageSource::next() {
   constexpr std::uint64_t messages_per_clock_read = 32;
+  if (input_) {
+    ++count_;
+    return input_->next();
+  }
   if (paced()) {
     if (ticks_due_ == 0 && read(timer_, &ticks_due_, sizeof ticks_due_) < 0)
       throw std::runtime_error("cannot read the pacing timer");

@@ -1,10 +1,12 @@
-// Generates a publisher's numbered messages for a fixed time. Not thread-safe.
+// Generates a publisher's numbered messages for a fixed time, or reads them. Not thread-safe.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "bench-fanout/line_pipe.hpp"
 #include "bench-fanout/settings.hpp"
 
 namespace canopy::fanout {
@@ -20,11 +22,13 @@ class MessageSource {
   // The view is valid until the next call. A paced source blocks until the message is due.
   std::string_view next();
 
-  bool done() const { return done_; }
+  // A source that reads lines blocks until it has one, and invalidates the last view.
+  bool done() { return input_ ? input_->at_end() : done_; }
   bool paced() const { return timer_ >= 0; }
   std::uint64_t count() const { return count_; }
 
  private:
+  std::optional<LineInput> input_;
   std::string message_;
   std::uint64_t deadline_ns_;
   std::uint64_t count_ = 0;

@@ -17,6 +17,7 @@ void check(natsStatus status) {
 void on_message(natsConnection*, natsSubscription*, natsMsg* message, void* tally) {
   static_cast<Tally*>(tally)->record(
       std::string_view(natsMsg_GetData(message), natsMsg_GetDataLength(message)));
+  static_cast<Tally*>(tally)->flush();
   natsMsg_Destroy(message);
 }
 

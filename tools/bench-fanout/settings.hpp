@@ -1,7 +1,8 @@
-// The settings of one benchmark worker. scripts/bench-fanout passes them as KEY=VALUE arguments.
+// The settings of one benchmark worker. The scripts pass them as KEY=VALUE arguments.
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,15 @@ struct Settings {
   std::vector<std::string> groups;     // a publisher has exactly one
   std::vector<std::string> endpoints;  // each transport defines their format
   std::vector<std::string> tls_files;  // CA, certificate and key; empty for plain TCP
+
+  // A descriptor from which a publisher reads its messages, or to which a subscriber writes them,
+  // instead of generating and checking them. A `rate` then only asks for low latency.
+  std::optional<int> lines;
+
+  // Of an embedded node; empty for the default.
+  std::string name;
+  std::string listen;
+  std::string zone;
 };
 
 }  // namespace canopy::fanout

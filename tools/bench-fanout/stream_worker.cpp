@@ -1,13 +1,12 @@
 // A worker that writes or reads lines of a fixed length. Its endpoints are inherited descriptors:
 // TCP connections for the bare TCP limit, or pipes to `canopy publish` and from `canopy join`.
-#include <cerrno>
 #include <cstring>
 #include <functional>
-#include <system_error>
 #include <thread>
 
 #include <unistd.h>
 
+#include "bench-fanout/line_pipe.hpp"
 #include "bench-fanout/worker.hpp"
 
 namespace canopy::fanout {
@@ -15,14 +14,6 @@ namespace {
 
 constexpr std::size_t write_bytes = 64U << 10;
 constexpr std::size_t read_bytes = 256U << 10;
-
-void write_all(int descriptor, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t written = write(descriptor, bytes.data(), bytes.size());
-    if (written < 0) throw std::system_error(errno, std::generic_category(), "write");
-    bytes.remove_prefix(written);
-  }
-}
 
 void read_lines(int descriptor, std::size_t message_bytes, Tally& tally) {
   std::string buffer(read_bytes + message_bytes, '\0');

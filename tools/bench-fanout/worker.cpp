@@ -27,6 +27,9 @@ Settings parse_settings(int argc, char** argv) {
       throw std::runtime_error(key + "= is missing: run this through scripts/bench-fanout");
     return std::stoul(values[key].back());
   };
+  const auto text = [&](const std::string& key) {
+    return values[key].empty() ? std::string() : values[key].back();
+  };
   return {.is_publisher = number("is_publisher") != 0,
           .index = number("index"),
           .publishers = number("publishers"),
@@ -36,7 +39,11 @@ Settings parse_settings(int argc, char** argv) {
           .ordered = number("ordered") != 0,
           .groups = values["group"],
           .endpoints = values["endpoint"],
-          .tls_files = values["tls_file"]};
+          .tls_files = values["tls_file"],
+          .lines = values["lines"].empty() ? std::nullopt : std::optional(std::stoi(text("lines"))),
+          .name = text("name"),
+          .listen = text("listen"),
+          .zone = text("zone")};
 }
 
 std::string execute(const std::string& command, const Settings& settings, Transport& transport,
@@ -49,6 +56,7 @@ std::string execute(const std::string& command, const Settings& settings, Transp
                        source.count() - failed, failed);
   }
   if (command == "connected") return tally.connected() ? "true" : "false";
+  if (command == "lines") return settings.lines ? "true" : "false";
   if (command == "report") return tally.to_json();
   if (command == "prepare" && settings.is_publisher) {
     transport.prepare_publisher();

@@ -4,9 +4,10 @@
 //   prepare    declares or joins the groups; sent when all workers are running
 //   probe      publishes one probe message
 //   connected  tells whether a probe has arrived from every publisher
-//   publish    publishes for the configured time
+//   publish    publishes for the configured time, or to the end of the lines
 //   wait N     waits for N messages
 //   report     prints what has arrived
+//   lines      tells whether messages pass through a descriptor; older workers fail instead
 #pragma once
 
 #include <cstdint>

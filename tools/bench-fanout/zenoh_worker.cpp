@@ -22,14 +22,21 @@ z_view_keyexpr_t key_of(const std::string& group) {
   return key;
 }
 
-// A large payload arrives in fragments. Only its header is copied.
-void on_sample(z_loaned_sample_t* sample, void* tally) {
+// A large payload arrives in fragments. Only its header is copied, unless it is passed on.
+void on_sample(z_loaned_sample_t* sample, void* context) {
+  Tally& tally = *static_cast<Tally*>(context);
   const z_loaned_bytes_t* payload = z_sample_payload(sample);
   z_bytes_reader_t reader = z_bytes_get_reader(payload);
+  if (tally.passes_lines()) {
+    std::string message(z_bytes_len(payload), '\0');
+    z_bytes_reader_read(&reader, reinterpret_cast<std::uint8_t*>(message.data()), message.size());
+    tally.record(message);
+    return tally.flush();
+  }
   char header[header_bytes];
   const std::size_t size =
       z_bytes_reader_read(&reader, reinterpret_cast<std::uint8_t*>(header), sizeof header);
-  static_cast<Tally*>(tally)->record({header, size}, z_bytes_len(payload));
+  tally.record({header, size}, z_bytes_len(payload));
 }
 
 class ZenohTransport : public Transport {
