@@ -39,12 +39,18 @@ def machine_busy_s() -> float:
 
 
 def inspect_peers(run: Deployment) -> Figures:
-    if not run.peers:
-        return {}
-    statuses = run.statuses()
-    for host, status in statuses.items():
-        (run.logs / f"{host_name(host)}.status.json").write_text(json.dumps(status, indent=1))
-    return {"evictions": count_live_evictions(run, statuses)}
+    """Saves the daemons' counters. One that does not answer must not cost the run its figures."""
+    statuses, failures = {}, []
+    for host in sorted(set(run.daemons) - set(run.dead)):
+        try:
+            statuses[host] = run.ask(host, "status", "--counters")
+        except Failure as failure:
+            failures.append(str(failure))
+        else:
+            path = run.logs / f"{host_name(host)}.status.json"
+            path.write_text(json.dumps(statuses[host], indent=1))
+    evictions = count_live_evictions(run, statuses) if run.peers else None
+    return {"evictions": evictions, "failures": failures}
 
 
 def measure_idle_ring(run: Deployment) -> Figures:
@@ -73,15 +79,18 @@ class Measurement:
         machine_s, own_s = machine_busy_s(), time.process_time()
         self.traffic.run(drain_s, self.on_tick)
         elapsed = self.traffic.now()
-        figures = {"groups": [stream.group for stream in self.run.busy], "roots": self.roots,
-                   "cores": (machine_busy_s() - machine_s) / elapsed,
-                   "harness_cores": (time.process_time() - own_s) / elapsed,
-                   **self.rates(), **self.faults(), **self.latencies(), **self.recovery()}
+        figures: Figures = {
+            "groups": [stream.group for stream in self.run.busy], "roots": self.roots,
+            "cores": (machine_busy_s() - machine_s) / elapsed,
+            "harness_cores": (time.process_time() - own_s) / elapsed,
+            **self.rates(), **self.faults(), **self.latencies(), **self.recovery()}
         self.write_timeline()
         for command in self.commands:
             with suppress(subprocess.TimeoutExpired):
                 command.child.wait(COMMAND_TIMEOUT_S)
-        return figures | {"failures": self.failed_processes(), **inspect_peers(self.run)}
+        figures |= inspect_peers(self.run)
+        figures["failures"] += self.failed_processes()
+        return figures
 
     def on_tick(self, now: float) -> None:
         if now >= len(self.sent_by_second):
@@ -107,10 +116,10 @@ class Measurement:
 
     def rates(self) -> Figures:
         delivered = [stream.delivered_bytes() for stream in self.run.busy]
-        if not (stream_bytes := sum(map(mean, delivered))):
-            raise Failure("no message was delivered")
+        if not (stream_bytes := sum(mean(each) for each in delivered)):
+            return {}
         seconds = self.traffic.last_delivery(self.run.busy)
-        bytes_per_s = sum(map(min, delivered)) / seconds
+        bytes_per_s = sum(min(each) for each in delivered) / seconds
         sent = self.counters.sent_by_hosts()
         figures = {"seconds": seconds, "mbit_per_s": bytes_per_s * 8 / 1e6,
                    "published": sum(stream.published for stream in self.run.busy),

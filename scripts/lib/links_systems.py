@@ -115,8 +115,7 @@ class Deployment:
         return json.loads(result.stdout)
 
     def statuses(self) -> dict[int, Any]:
-        return {host: self.ask(host, "status", "--counters") for host in self.daemons
-                if host not in self.dead and self.peers[host].child.poll() is None}
+        return {host: self.ask(host, "status", "--counters") for host in self.daemons}
 
     def add_worker(self, stream: Stream, host: int, settings: list[str]) -> Process:
         """Starts the stream's publisher or subscriber on a host."""
@@ -162,8 +161,7 @@ def start_daemons(run: Deployment, hosts: Sequence[int]) -> None:
         run.peers[host] = run.spawn(host, host_name(host),
                                     [run.programs / "canopyd", *flags, *run.daemon_flags])
         run.daemons.append(host)
-        wait_until(lambda: run.peers[host].check_running() or control_socket(host).exists(),
-                   f"{host_name(host)} to start")
+        run.peers[host].wait_for_log("control socket")
     wait_until(lambda: all(status["state"] == "active" for status in run.statuses().values()),
                "every daemon to enter the ring")
     wait_until(lambda: len(run.ask(hosts[0], "ring")["peers"]) == len(hosts), "a complete ring")
