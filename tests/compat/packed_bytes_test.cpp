@@ -1,0 +1,203 @@
+// Records and messages that are serialised by position keep the bytes that they had in 8ee1399.
+//
+// With CANOPY_RECORD_BYTES=FILE, the tests append their samples to FILE instead of checking them.
+#include <cstdlib>
+#include <fstream>
+
+#include <boost/algorithm/hex.hpp>
+
+#include "base/text.hpp"
+#include "compat/released_members.hpp"
+
+namespace canopy::compat {
+namespace {
+
+std::string released_bytes(const std::string& name) {
+  std::ifstream file(CANOPY_TEST_DATA_DIR "/compat/8ee1399/packed-bytes.txt");
+  for (std::string found, hex; file >> found >> hex;)
+    if (found == name) return boost::algorithm::unhex(hex);
+  throw std::runtime_error("packed-bytes.txt has no entry " + name);
+}
+
+// Decodes the bytes and encodes the result.
+using Recode = std::string (*)(const Buffer&);
+
+void check_bytes(const std::string& name, const Sampler& sampler, const std::string& encoded,
+                 Recode recode) {
+  if (const char* path = std::getenv("CANOPY_RECORD_BYTES")) {
+    std::ofstream(path, std::ios::app) << name << ' ' << to_hex(encoded) << '\n';
+    return;
+  }
+  const std::string released = released_bytes(name);
+  EXPECT_EQ(to_hex(recode(Buffer::copy_of(released))), to_hex(encoded)) << "reading " << name;
+  if (!sampler.has_grown()) {
+    EXPECT_EQ(to_hex(encoded), to_hex(released)) << "writing " << name;
+  }
+}
+
+template <class T>
+T sample(Sampler& sampler) {
+  T value{};
+  sampler.fill(value);
+  return value;
+}
+
+// Checks a sample of each type, which are numbered in the order given.
+template <class... T, class Encode>
+void check_alternatives(const std::string& name, Encode encode, Recode recode) {
+  int index = 0;
+  const auto check = [&](auto value) {
+    Sampler sampler;
+    sampler.fill(value);
+    const std::string encoded = encode(sampler, std::move(value));
+    check_bytes(name + '.' + std::to_string(index++), sampler, encoded, recode);
+  };
+  (check(T{}), ...);
+}
+
+template <class T>
+std::string repack(const Buffer& bytes) {
+  return queue::pack(queue::unpack<T>(bytes).value());
+}
+
+template <class T>
+void check_packed(const std::string& name) {
+  Sampler sampler;
+  const std::string encoded = queue::pack(sample<T>(sampler));
+  check_bytes(name, sampler, encoded, &repack<T>);
+}
+
+std::string recode_forwarded(const Buffer& bytes) {
+  const auto [id, content] = placement::decode_forwarded(bytes);
+  if (const auto* call = std::get_if<placement::ForwardedCall>(&content))
+    return placement::encode_call(id, call->partition, call->caller, call->action);
+  if (const auto* outcome = std::get_if<queue::Outcome>(&content))
+    return placement::encode_answer(id, *outcome);
+  if (const auto* back = std::get_if<placement::GiveBack>(&content))
+    return placement::encode_give_back(*back);
+  return std::holds_alternative<placement::Cancel>(content) ? placement::encode_cancel(id) : "";
+}
+
+constexpr std::uint64_t call_id = 300;
+
+TEST(PackedBytes, ForwardedCalls) {
+  const auto encode = [](Sampler& sampler, const queue::Action& action) {
+    const auto partition = sample<queue::PartitionId>(sampler);
+    return placement::encode_call(call_id, partition, sample<queue::Caller>(sampler), action);
+  };
+  check_alternatives<
+      queue::CreateQueue, queue::DeleteQueue, queue::GetQueueUrl, queue::ListQueues,
+      queue::GetQueueAttributes, queue::SetQueueAttributes, queue::PurgeQueue, queue::TagQueue,
+      queue::UntagQueue, queue::ListQueueTags, queue::AddPermission, queue::RemovePermission,
+      queue::SendMessage, queue::SendMessageBatch, queue::ReceiveMessage, queue::PeekMessage,
+      queue::DeleteMessage, queue::DeleteMessageBatch, queue::ChangeMessageVisibility,
+      queue::ChangeMessageVisibilityBatch, queue::ListDeadLetterSourceQueues,
+      queue::StartMessageMoveTask, queue::CancelMessageMoveTask, queue::ListMessageMoveTasks,
+      queue::AddBridge, queue::RemoveBridge, queue::ListBridges, queue::SendMulticasts,
+      queue::ExtensionCall, queue::ReadRecords, queue::WriteRecords, queue::ListHiddenQueues>(
+      "call", encode, &recode_forwarded);
+
+  Sampler sampler;
+  check_bytes("cancel", sampler, placement::encode_cancel(call_id), &recode_forwarded);
+  const std::string back = placement::encode_give_back(sample<placement::GiveBack>(sampler));
+  check_bytes("give_back", sampler, back, &recode_forwarded);
+}
+
+TEST(PackedBytes, ForwardedAnswers) {
+  const auto encode = [](Sampler&, const queue::Result& result) {
+    return placement::encode_answer(call_id, result);
+  };
+  check_alternatives<queue::Done, queue::CreateQueueResult, queue::GetQueueUrlResult,
+                     queue::ListQueuesResult, queue::GetQueueAttributesResult,
+                     queue::ListQueueTagsResult, queue::Sent, queue::SendMessageBatchResult,
+                     queue::ReceiveMessageResult, queue::BatchResult,
+                     queue::StartMessageMoveTaskResult, queue::CancelMessageMoveTaskResult,
+                     queue::ListMessageMoveTasksResult, queue::Bridge, queue::ListBridgesResult,
+                     queue::ExtensionResult, queue::Records>("result", encode, &recode_forwarded);
+
+  Sampler sampler;
+  const std::string error = placement::encode_answer(call_id, sample<queue::Error>(sampler));
+  check_bytes("error", sampler, error, &recode_forwarded);
+}
+
+std::string encode_operation(const op::Any& operation) {
+  return std::string(std::get<queue::ExtensionCall>(op::call({}, operation)).body.view());
+}
+
+TEST(PackedBytes, PartitionOperations) {
+  check_alternatives<op::Describe, op::DescribeSources, op::Learn, op::LearnSources, op::ListNames,
+                     op::Poll, op::ReadExports, op::Import, op::AcknowledgeExports, op::Mirror,
+                     op::BeginCopy, op::ReadCopy, op::Freeze, op::Commit, op::Resolve,
+                     op::BeginArrival, op::Copy, op::EndArrival, op::Vacate, op::Forget, op::Seal>(
+      "operation", [](Sampler&, const op::Any& operation) { return encode_operation(operation); },
+      [](const Buffer& bytes) { return encode_operation(op::decode(bytes).value()); });
+  check_packed<op::NamePage>("name_page");
+  check_packed<op::Work>("work");
+  check_packed<std::vector<BridgeInfo>>("bridges");
+}
+
+TEST(PackedBytes, MigrationRecords) {
+  check_packed<queue::RedirectRecord>("redirect");
+  check_packed<queue::ArrivalRecord>("arrival");
+  check_packed<op::Handover>("handover");
+  check_packed<Flights>("flights");
+  check_packed<queue::Exports::Entry>("export");
+
+  Sampler sampler;
+  const std::string definition = queue::encode(sample<queue::Definition>(sampler));
+  check_bytes("queue_definition", sampler, definition, [](const Buffer& bytes) {
+    return queue::encode(queue::decode_definition(bytes.view()).value());
+  });
+}
+
+TEST(PackedBytes, PlacementRecords) {
+  check_packed<queue::Home>("home");
+  check_packed<placement::GatewayAddress>("gateway_address");
+  check_packed<std::map<std::string, KnownStore>>("queue_homes");
+  check_alternatives<routing::GatewayNotice, routing::MoveNotice, routing::RemovalNotice>(
+      "notice", [](Sampler&, const routing::Notice& notice) { return queue::pack(notice); },
+      &repack<routing::Notice>);
+}
+
+template <class T>
+void check_topic_record(const std::string& name) {
+  Sampler sampler;
+  const std::string encoded = topic::encode(sample<T>(sampler));
+  check_bytes(name, sampler, encoded, [](const Buffer& bytes) {
+    return topic::encode(topic::Codec<T>::decode(bytes.view()));
+  });
+}
+
+TEST(PackedBytes, TopicRecords) {
+  check_topic_record<std::uint64_t>("topic_counter");
+  check_topic_record<topic::Definition>("topic_definition");
+  check_topic_record<topic::SubscriptionRecord>("topic_subscription");
+  check_topic_record<topic::Message>("topic_job");
+  check_topic_record<topic::Delivery>("topic_delivery");
+  check_topic_record<topic::Original>("topic_original");
+}
+
+TEST(PackedBytes, LogRecords) {
+  const auto encode = [](Sampler&, queue::CommandBody body) {
+    queue::Command record;
+    record.time = 1'700'000'000'000;
+    record.origin = {.peer = 2, .incarnation = 3};
+    record.sequence = 4;
+    record.body = std::move(body);
+    return std::string(queue::encode(record).view());
+  };
+  check_alternatives<command::Begin, command::CreateQueue, command::DeleteQueue,
+                     command::SetAttributes, command::SetTags, command::AddPermission,
+                     command::RemovePermission, command::Purge, command::Send, command::Receive,
+                     command::Remove, command::SetVisibility, command::NoteReceives,
+                     command::PlaceGroup, command::MoveOut, command::Deliver, command::Delivered,
+                     command::Housekeeping, command::StartTask, command::EndTask,
+                     command::AddBridge, command::RemoveBridge, command::SendMulticasts,
+                     command::PartitionOp, command::WriteRecords>(
+      "command", encode, [](const Buffer& bytes) {
+        return std::string(queue::encode(queue::decode_command(bytes).value()).view());
+      });
+}
+
+}  // namespace
+}  // namespace canopy::compat
