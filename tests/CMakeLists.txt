@@ -30,13 +30,15 @@ canopy_existing(tools_common canopy_tools_common)
 canopy_tests(tools SERIAL SERIAL_SCRIPTS canopy_bench_test canopy_flow_test
   DEPENDS daemon sim LIBS ${tools_common})
 canopy_tests(system SERIAL_SCRIPTS chaos_test DEPENDS daemon PROGRAMS canopyd canopy)
-canopy_tests(compat SERIAL_SCRIPTS mixed_ring_test DEPENDS daemon)
+canopy_tests(compat SERIAL_SCRIPTS mixed_gateways_test mixed_ring_test mixed_stream_test
+  DEPENDS daemon)
 set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
   ${CMAKE_CURRENT_LIST_DIR}/system/schedule.cmake)
 
 if(TEST compat.mixed_ring_test)
-  # This test may have to build the release first.
-  set_tests_properties(compat.mixed_ring_test PROPERTIES TIMEOUT 2400)
+  # These tests may have to build the releases first.
+  set_tests_properties(compat.mixed_gateways_test compat.mixed_ring_test compat.mixed_stream_test
+    compat.rolling_restart_test PROPERTIES TIMEOUT 2400)
 endif()
 if(TEST system.gateway_postgres_test)
   # A full run repeats most gateway tests.

@@ -1,8 +1,11 @@
-"""Describes the command line of either version: flags, JSON fields and exit statuses."""
+"""Describes the command line of any version: flags, JSON fields and exit statuses."""
 
+import json
 import re
 
-from compat_support import GATEWAY, flags_in, leaves, run, start_peer, temporary_ring
+from compat_support import (FIRST_RELEASE, GATEWAY, field_types, flags_in, run, start_peer,
+                            temporary_ring)
+from databases import Databases
 
 # Run in this order against one daemon, each with its exit status.
 COMMANDS = {
@@ -12,11 +15,33 @@ COMMANDS = {
     "publish g text --header k=v": 0, "publish g text --ack members": 0, "groups": 0, "tree g": 0,
     "members g": 0, "create g --mode best-effort": 1, "queue stats missing": 1, "delete g": 0,
 }
+# These follow in later releases. {folder}, {default} and {big} are a directory and two databases.
+LATER_COMMANDS = {
+    "status --counters": 0, "doctor": 0, "token": 0, "backup {folder}/backup": 0,
+    "ca init {folder}/ca": 0, "ca issue {folder}/ca b": 0, "ca list {folder}/ca": 0,
+    "ca revoke {folder}/ca b": 0,
+    "create d --mode durable --max-age 1d --max-size 1MiB": 0, "publish d text --header k=v": 0,
+    "join d --from earliest --consumer c --count 1": 0, "history d": 0, "history d --forget c": 0,
+    "join d --from 9": 1, "history missing": 1,
+    "topic create t": 0, "topic subscribe t sqs q --raw": 0, "topic publish t text": 0,
+    "topic ls": 0, "topic ls t": 0, "topic stats t": 0, "topic stats missing": 1, "topic rm t": 0,
+    "storage attach {default} --partitions 1 --storage-allow-unreplicated": 0,
+    "storage add big {big} --partitions 1": 0, "storage weight big 2": 0,
+    "storage zone big west": 0, "storage pin 111122223333 big": 0, "storage ls": 0,
+    "storage unpin 111122223333": 0, "queue migrate q --to big": 0, "queue where q": 0,
+    "storage rm big": 1, "storage drain big": 0, "storage rebuild": 0, "queue purge q": 0,
+    "queue rm q": 0,
+}
+
+
+def help_of(programs, program, *command):
+    short = run(programs / program, *command, "--help")
+    return run(programs / program, *command, "--help-all") if "--help-all" in short else short
 
 
 def list_flags(programs, program, *command):
     """The flags of a command and, recursively, of its subcommands."""
-    text = run(programs / program, *command, "--help")
+    text = help_of(programs, program, *command)
     flags = {" ".join([program, *command]): " ".join(flags_in(text))}
     section = text.partition("Subcommands:\n")[2].partition("\n\n")[0]
     for names in re.findall(r"^  ([-\w]+(?:, [-\w]+)*)", section, re.MULTILINE):
@@ -25,10 +50,21 @@ def list_flags(programs, program, *command):
     return flags
 
 
-def list_json_fields(programs):
-    """The type of each field that the commands print."""
-    with temporary_ring() as ring:
-        client = start_peer(ring, programs, "a", GATEWAY)
-        return {command: {path: type(value).__name__ for path, value
-                          in leaves(client.json(*command.split(), status=status)).items()}
-                for command, status in COMMANDS.items()}
+def fields_of(client, commands, **values):
+    fields = {}
+    for command, status in commands.items():
+        output = client.run("--json", *(word.format(**values) for word in command.split()),
+                            status=status)
+        objects = [json.loads(line) for line in output.splitlines()]
+        fields[command] = field_types(objects[0] if len(objects) == 1 else objects)
+    return fields
+
+
+def list_json_fields(programs, release):
+    """The type of each field that the commands of a release print."""
+    if release == FIRST_RELEASE:
+        with temporary_ring() as ring:
+            return fields_of(start_peer(ring, programs, "a", GATEWAY), COMMANDS)
+    with Databases() as databases, temporary_ring() as ring:
+        client = start_peer(ring, programs, "a", GATEWAY, databases.prefix)
+        return fields_of(client, COMMANDS | LATER_COMMANDS, folder=ring.folder, **databases.URLS)

@@ -1,4 +1,4 @@
-"""Daemons and commands of either version, for the compatibility tests."""
+"""Daemons and commands of any version, for the compatibility tests."""
 
 import json
 import os
@@ -13,7 +13,9 @@ SOURCE_DIR = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(SOURCE_DIR / "scripts/lib"))
 from local_ring import Daemon, Ring  # noqa: E402
 
-RELEASE = "93d299f"
+# The first release has no topics, durable groups, patterns, PostgreSQL storage or HTTP API.
+FIRST_RELEASE = "93d299f"
+RELEASES = (FIRST_RELEASE, "8ee1399")
 FIXTURES = SOURCE_DIR / "tests/data/compat"
 CURRENT = Path(os.environ.get("CANOPY_BIN_DIR", SOURCE_DIR / "build/release/bin")).resolve()
 GATEWAY = ["--gateway", "127.0.0.1:0", "--allow-anonymous"]
@@ -45,6 +47,9 @@ class Client:
         if queue:
             parameters["QueueUrl"] = f"/queue/{queue}"
         return json.loads(self.run("queue", "call", action, json.dumps(parameters)).strip() or "{}")
+
+    def sns(self, action, **parameters):
+        return self.sqs(f"SNS.{action}", **parameters)
 
 
 @contextmanager
@@ -89,5 +94,9 @@ def differences(released, current):
             for path, value in leaves(released).items() if now.get(path, "missing") != value]
 
 
-def load_fixture(name):
-    return json.loads((FIXTURES / name).read_text(encoding="utf-8"))
+def field_types(value):
+    return {path: type(scalar).__name__ for path, scalar in leaves(value).items()}
+
+
+def load_fixture(*path):
+    return json.loads(FIXTURES.joinpath(*path).read_text(encoding="utf-8"))

@@ -1,74 +1,20 @@
-"""Daemons and CLIs of the release work in one ring with current ones.
-
-Runs only if CANOPY_TEST_FULL=1 or CANOPY_RELEASED_BIN_DIR is set.
-"""
+"""Daemons and CLIs of each release work in one ring with current ones."""
 
 import itertools
-import os
 import subprocess
-import sys
 import unittest
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 
-from compat_support import CURRENT, GATEWAY, RELEASE, TIMEOUT_S, Client, start_peer, temporary_ring
-from released_build import released_programs
+from compat_support import CURRENT, FIRST_RELEASE, TIMEOUT_S, Client
+from mixed_case import MixedCase, main
 
-SKIPPED = 77
 MODES = ("best-effort", "ordered")
+ROOTS = ("old-1", "new-1")
 # A released peer tracks at most 4,096 recent publishes with --ack members.
 BURST_LINES = {"none": 3000, "root": 3000, "members": 200}
 
 
-class MixedRingTest(unittest.TestCase):
-    released = None
-    numbers = itertools.count()
-
-    @classmethod
-    def setUpClass(cls):
-        cls.ring = cls.enterClassContext(temporary_ring())
-        cls.clients = {}
-        seed = []
-        # Each peer joins through one of the other version.
-        for name in ("old-1", "new-1", "old-2", "new-2"):
-            programs = cls.released if name.startswith("old") else CURRENT
-            cls.clients[name] = start_peer(cls.ring, programs, name, GATEWAY + seed)
-            seed = ["--join", cls.clients[name].daemon.address]
-        cls.clients["old-cli"] = Client(cls.released, cls.clients["new-2"].daemon)
-
-    def create_group(self, root, mode):
-        """Creates a group with the given root, through a peer of the other version."""
-        group = next(name for name in (f"group-{number}" for number in self.numbers)
-                     if not self.clients[root].json("route", "--group", name)["hops"])
-        self.clients["new-2" if root == "old-1" else "old-2"].run("create", group, "--mode", mode)
-        return group
-
-    @contextmanager
-    def member(self, name, *command):
-        """Runs `join` or `reply` and yields a function that waits for lines of its output."""
-        output, errors = (self.ring.folder / f"{name}.{kind}" for kind in ("out", "err"))
-        with output.open("w") as stdout, errors.open("w") as stderr:
-            process = subprocess.Popen([*self.clients[name].command, *command],
-                                       stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr)
-
-        def lines(count):
-            def arrived():
-                self.assertEqual(errors.read_text().splitlines()[1:], [], f"warnings of {name}")
-                return output.read_text().count("\n") >= count
-
-            self.ring.wait_for(arrived, TIMEOUT_S, f"{count} lines at {name}")
-            return output.read_text().splitlines()
-
-        try:
-            self.ring.wait_for(lambda: "joined" in errors.read_text(), TIMEOUT_S, f"{name} to join")
-            yield lines
-        finally:
-            process.kill()
-            process.wait()
-
-    def assert_same_lines(self, received, expected, context):
-        for line, wanted in itertools.zip_longest(received, expected):
-            self.assertEqual(line, wanted, context)
-
+class RingCases(MixedCase):
     def check_bursts(self, root, mode, stack):
         group = self.create_group(root, mode)
         members = {name: stack.enter_context(self.member(name, "join", group))
@@ -90,7 +36,7 @@ class MixedRingTest(unittest.TestCase):
             self.assertTrue(client.json("tree", group)["complete"])
 
     def test_every_subscriber_gets_every_burst_once(self):
-        for root, mode in itertools.product(("old-1", "new-1"), MODES):
+        for root, mode in itertools.product(ROOTS, MODES):
             with self.subTest(root=root, mode=mode), ExitStack() as stack:
                 self.check_bursts(root, mode, stack)
 
@@ -105,16 +51,8 @@ class MixedRingTest(unittest.TestCase):
                 self.clients[publisher].run("publish", group, "--lines", stdin="\n".join(burst))
                 self.assertCountEqual(lines(len(burst)), [f"{group}\t{line}" for line in burst])
 
-    def test_pattern_on_an_old_daemon_is_an_error(self):
-        client = Client(CURRENT, self.clients["old-1"].daemon)
-        result = subprocess.run([*client.command, "join", "--pattern", "orders.*"],
-                                capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
-        self.assertEqual(result.returncode, 1)
-        self.assertIn("does not support patterns", result.stderr)
-
     def test_requests_get_replies(self):
-        for root, mode, replier in itertools.product(("old-1", "new-1"), MODES,
-                                                     ("old-2", "new-2", "old-cli")):
+        for root, mode, replier in itertools.product(ROOTS, MODES, ("old-2", "new-2", "old-cli")):
             group = self.create_group(root, mode)
             peer = self.clients[replier].daemon.name
             with (self.subTest(root=root, mode=mode, replier=replier),
@@ -125,7 +63,7 @@ class MixedRingTest(unittest.TestCase):
                                      [peer, "ALL"])
 
     def test_messages_to_one_member_arrive(self):
-        for root, name in itertools.product(("old-1", "new-1"), ("old-2", "new-2", "old-cli")):
+        for root, name in itertools.product(ROOTS, ("old-2", "new-2", "old-cli")):
             group = self.create_group(root, "best-effort")
             with self.subTest(root=root, member=name), self.member(name, "join", group) as lines:
                 for sender, client in self.clients.items():
@@ -144,12 +82,58 @@ class MixedRingTest(unittest.TestCase):
         self.assertEqual(message["MessageAttributes"]["source"]["StringValue"], "old")
 
 
+class FirstReleaseTest(RingCases, unittest.TestCase):
+    release = FIRST_RELEASE
+
+    def test_pattern_on_an_old_daemon_is_an_error(self):
+        client = Client(CURRENT, self.clients["old-1"].daemon)
+        result = subprocess.run([*client.command, "join", "--pattern", "orders.*"],
+                                capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("does not support patterns", result.stderr)
+
+
+class SecondReleaseTest(RingCases, unittest.TestCase):
+    release = "8ee1399"
+
+    def test_patterns_match_at_old_subscribers(self):
+        for publisher, name in itertools.product(("old-1", "new-1"), ("old-2", "old-cli")):
+            space = f"space-{next(self.numbers)}"
+            with (self.subTest(publisher=publisher, subscriber=name),
+                  self.member(name, "join", "--pattern", f"{space}.*") as lines):
+                self.clients[publisher].run("publish", f"{space}.eu", "text")
+                self.assertEqual(lines(1), [f"{space}.eu\ttext"])
+
+    def check_durable_group(self, group, stack):
+        members = [stack.enter_context(self.member(name, "join", group)) for name in self.clients]
+        stored = []
+        for publisher, client in self.clients.items():
+            burst = [f"{publisher} {number}" for number in range(300)]
+            client.run("publish", group, "--lines", stdin="\n".join(burst))
+            stored += burst
+        for lines in members:
+            self.assert_same_lines(lines(len(stored)), stored, "live")
+        # One consumer moves from peer to peer.
+        for index, (name, client) in enumerate(self.clients.items()):
+            replay = ("join", group, "--from", "earliest", "--count")
+            self.assert_same_lines(client.run(*replay, str(len(stored))).splitlines(), stored, name)
+            self.assertEqual(client.run(*replay, "1", "--consumer", "c"), stored[index] + "\n")
+            self.assertEqual(client.json("history", group)["last"], len(stored))
+
+    def test_durable_groups_are_stored_and_replayed(self):
+        for root, store in itertools.product(ROOTS, ("old-2", "new-2")):
+            with self.subTest(root=root, store=store), ExitStack() as stack:
+                self.check_durable_group(self.create_group(root, "durable", store), stack)
+
+    def test_old_cli_uses_the_topics_of_a_new_daemon(self):
+        client = self.clients["old-cli"]
+        group = self.create_group("old-1", "ordered")
+        client.run("topic", "create", "news")
+        client.run("topic", "subscribe", "news", "canopy", group, "--raw")
+        with self.member("old-2", "join", group) as lines:
+            client.run("topic", "publish", "news", "text")
+            self.assertEqual(lines(1), ["text"])
+
+
 if __name__ == "__main__":
-    if os.environ.get("CANOPY_TEST_FULL") != "1" and not os.environ.get("CANOPY_RELEASED_BIN_DIR"):
-        print("skipped: run scripts/test --full, or set CANOPY_RELEASED_BIN_DIR")
-        sys.exit(SKIPPED)
-    MixedRingTest.released = released_programs()
-    if not MixedRingTest.released:
-        print(f"skipped: the git history lacks {RELEASE}; set CANOPY_RELEASED_BIN_DIR")
-        sys.exit(SKIPPED)
-    unittest.main()
+    main()

@@ -11,6 +11,8 @@
 #include <canopy/gateway.hpp>
 #include <canopy/node.hpp>
 
+#include "compat/numbered_from.hpp"
+
 // Later releases may append fields to a struct.
 #pragma GCC diagnostic ignored "-Wmissing-field-initializers"
 
@@ -20,11 +22,6 @@ namespace {
 using namespace canopy;
 using namespace std::chrono_literals;
 using boost::asio::use_future;
-
-template <class... Enum>
-constexpr bool numbered_from(int first, Enum... values) {
-  return ((static_cast<int>(values) == first++) && ...);
-}
 
 static_assert(numbered_from(0, Ack::none, Ack::root, Ack::members));
 static_assert(numbered_from(1, GroupMode::best_effort, GroupMode::ordered));

@@ -1,21 +1,26 @@
-"""Finds the release's daemon and CLI, or builds them from the git history."""
+"""Finds a release's daemon and CLI, or builds them from the git history."""
 
 import os
 import subprocess
 from pathlib import Path
 
-from compat_support import RELEASE, SOURCE_DIR
+from compat_support import FIRST_RELEASE, SOURCE_DIR
 
 
-def released_programs():
+def given_programs(release):
+    general = os.environ.get("CANOPY_RELEASED_BIN_DIR") if release == FIRST_RELEASE else None
+    return os.environ.get(f"CANOPY_RELEASED_BIN_DIR_{release}", general)
+
+
+def released_programs(release):
     """The directory of the programs, or None if the history does not include the release."""
-    if given := os.environ.get("CANOPY_RELEASED_BIN_DIR"):
+    if given := given_programs(release):
         return Path(given).resolve()
     try:
-        archive = subprocess.check_output(["git", "archive", RELEASE], cwd=SOURCE_DIR)
+        archive = subprocess.check_output(["git", "archive", release], cwd=SOURCE_DIR)
     except (FileNotFoundError, subprocess.CalledProcessError):
         return None
-    tree = SOURCE_DIR / "build" / f"released-{RELEASE}"
+    tree = SOURCE_DIR / "build" / f"released-{release}"
     dependencies = tree / "build/deps"
     dependencies.parent.mkdir(parents=True, exist_ok=True)
     if not dependencies.is_symlink():

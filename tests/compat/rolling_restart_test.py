@@ -9,7 +9,7 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from compat_support import RELEASE, SOURCE_DIR
+from compat_support import FIRST_RELEASE, RELEASES, SOURCE_DIR
 from released_build import released_programs
 
 sys.path.insert(0, str(SOURCE_DIR / "tests/system/lib"))
@@ -138,20 +138,24 @@ class RollingRestartTest(PeerCase):
             self.check_subscriber(peer, set(load.published))
             self.assertEqual(peer.counter("tls.links"), 2)
 
-    def release(self):
-        return released_programs() or self.skipTest(f"the git history lacks {RELEASE}")
+    def release(self, name):
+        return released_programs(name) or self.skipTest(f"the git history lacks {name}")
 
     def test_switch_to_tls(self):
         self.switch_to_tls(BIN)
 
     @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
     def test_upgrade_and_switch_to_tls(self):
-        self.switch_to_tls(self.release())
+        self.switch_to_tls(self.release(FIRST_RELEASE))
+
+    @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
+    def test_upgrade_from_the_latest_release_and_switch_to_tls(self):
+        self.switch_to_tls(self.release(RELEASES[-1]))
 
     @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
     def test_doctor_finds_a_released_peer_without_disturbing_its_link(self):
         old, new = self.peers(["old", "new"])
-        old.programs = self.release()
+        old.programs = self.release(FIRST_RELEASE)
         old.start()
         new.start(*joins([old]), *self.certify("new"), "--tls-mode", "optional")
         self.wait_for_ring(old, new)

@@ -1,20 +1,67 @@
-"""Opens the released data directory and reads everything in it, with either version."""
+"""Opens the data that a release stored and reads everything in it, with any version."""
 
+import json
 import tarfile
+from contextlib import ExitStack, contextmanager
 
-from compat_support import FIXTURES, GATEWAY, start_peer
+from compat_support import (FIRST_RELEASE, FIXTURES, GATEWAY, TIMEOUT_S, load_fixture, start_peer,
+                            temporary_ring)
+from databases import Databases
 
-ARCHIVE = FIXTURES / "data-directory.tar.xz"
+# "postgres" is a data directory with storage.json, and a dump of each of two pools.
+STORES = {FIRST_RELEASE: ["embedded"], "8ee1399": ["embedded", "postgres"]}
 PEER = "released"
+TOPICS = "arn:aws:sns:us-east-1:000000000000"
 
 
-def unpack(ring):
-    with tarfile.open(ARCHIVE) as archive:
-        archive.extractall(ring.folder)
+class StoredData:
+    def __init__(self, release, store, ring, databases):
+        self.release, self.store, self.ring, self.databases = release, store, ring, databases
+        self.archive = FIXTURES / release / store / "data.tar.xz"
+
+    @classmethod
+    @contextmanager
+    def unpacked(cls, release, store):
+        with ExitStack() as stack:
+            databases = stack.enter_context(Databases()) if store == "postgres" else None
+            data = cls(release, store, stack.enter_context(temporary_ring()), databases)
+            with tarfile.open(data.archive) as archive:
+                archive.extractall(data.ring.folder)
+            if databases:
+                databases.restore(data.ring.folder)
+            yield data
+
+    def load(self, name):
+        return load_fixture(self.release, self.store, name)
+
+    def start(self, programs, *arguments, before=()):
+        """Without --storage: the daemon must find its database in storage.json."""
+        prefix = [*(self.databases.prefix if self.databases else []), *before]
+        client = start_peer(self.ring, programs, PEER, [*GATEWAY, *arguments], prefix)
+
+        def is_available():
+            report = self.ring.ask(client.daemon, "storage", "ls")
+            return report and not any(row["problem"] for row in report["partitions"])
+
+        if self.databases:
+            self.ring.wait_for(is_available, TIMEOUT_S, "the partitions to be taken over")
+        return client
 
 
-def open_directory(ring, programs):
-    return start_peer(ring, programs, PEER, GATEWAY)
+def token_file(ring):
+    """The token that may join the group "vault"."""
+    path = ring.folder / "vault.token"
+    path.touch(0o600)
+    path.write_text("vault-token-0123456789abcdef")
+    return path
+
+
+def wait_for_message(ring, client, queue, text):
+    def has_arrived():
+        peeked = client.sqs("PeekMessage", queue, MaxNumberOfMessages=10).get("Messages", [])
+        return any(text in message["Body"] for message in peeked)
+
+    ring.wait_for(has_arrived, TIMEOUT_S, f"'{text}' in the queue {queue}")
 
 
 def receive_all(client, queue):
@@ -27,23 +74,63 @@ def receive_all(client, queue):
             client.sqs("DeleteMessage", queue, ReceiptHandle=message.pop("ReceiptHandle"))
             del message["Attributes"]["ApproximateFirstReceiveTimestamp"]
         messages += batch
-    return messages if queue.endswith(".fifo") else sorted(messages, key=lambda m: m["Body"])
+    # The sort is stable, so each message group keeps its order.
+    fifo = queue.endswith(".fifo")
+    return sorted(messages, key=lambda m: m["Attributes"]["MessageGroupId"] if fifo else m["Body"])
 
 
-def read_state(client):
+def read_topics(client):
+    return [{**client.sns("GetTopicAttributes", TopicArn=arn),
+             **client.sns("ListTagsForResource", ResourceArn=arn),
+             "subscriptions": [
+                 client.sns("GetSubscriptionAttributes", SubscriptionArn=row["SubscriptionArn"])
+                 if row["SubscriptionArn"].startswith("arn:") else row
+                 for row in client.sns("ListSubscriptionsByTopic", TopicArn=arn)["Subscriptions"]]}
+            for arn in sorted(topic["TopicArn"] for topic in client.sns("ListTopics")["Topics"])]
+
+
+def read_durable_group(client, group):
+    history = client.json("history", group)
+    events = client.run("--json", "join", group, "--from", "earliest",
+                        "--count", str(history["last"]))
+    return {"definition": client.json("access", group), "history": history,
+            "messages": [event for event in map(json.loads, events.splitlines())
+                         if event["event"] == "message"]}
+
+
+def read_placement(client, queues):
+    report = client.json("storage", "ls")
+    return {"pools": report["pools"], "pins": report["pins"],
+            "homes": {name: [f"{shard['pool']}/{shard['partition']}"
+                             for shard in client.json("queue", "where", name)["shards"]]
+                      for name in queues}}
+
+
+def read_state(data, client):
     """Consumes the messages that it reads."""
     names = sorted(url.rsplit("/", 1)[1] for url in client.sqs("ListQueues")["QueueUrls"])
     bridges = client.json("bridge", "list")
     for bridge in bridges["bridges"]:
         for transient in ("url", "joined", "problem"):
             bridge.pop(transient, None)
-    return {
+    state = {
         "cluster_uuid": client.json("status")["cluster_uuid"],
         "groups": [client.json("access", group) for group in ("prices", "audit")],
         "deleted_group": client.json("access", "retired", status=1)["error"]["code"],
         **bridges,
+        # The queue "late" gets a message at start-up, with a new id each time.
         "queues": [{"name": name,
                     **client.sqs("GetQueueAttributes", name, AttributeNames=["All"]),
                     **client.sqs("ListQueueTags", name),
-                    "messages": receive_all(client, name)} for name in names],
+                    "messages": receive_all(client, name)} for name in names if name != "late"],
     }
+    if data.release != FIRST_RELEASE:
+        state["topics"] = read_topics(client)
+        state["durable_groups"] = [read_durable_group(client, group)
+                                   for group in ("ledger", "ledger-flushed", "ledger-logged")]
+        state["deleted_durable_groups"] = [
+            client.json("history", f"closed-{phase}", status=1)["error"]["code"]
+            for phase in ("flushed", "logged")]
+    if data.databases:
+        state["placement"] = read_placement(client, names)
+    return state

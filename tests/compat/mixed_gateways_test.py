@@ -1,0 +1,91 @@
+"""Released and current gateways share PostgreSQL: they forward calls and take over partitions."""
+
+import unittest
+
+from compat_support import CURRENT, GATEWAY, RELEASES, TIMEOUT_S, start_peer, temporary_ring
+from databases import Databases
+from mixed_case import main, programs_or_skip
+from stored_state import receive_all, wait_for_message
+
+NO_SUCH_BRIDGE = 22
+
+
+class MixedGatewaysTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.released = programs_or_skip(RELEASES[-1])
+
+    def setUp(self):
+        self.databases = self.enterContext(Databases())
+        self.ring = self.enterContext(temporary_ring())
+
+    def start(self, programs, name, *arguments):
+        seeds = [word for daemon in self.ring.daemons for word in ("--join", daemon.address)]
+        return start_peer(self.ring, programs, name, [
+            *GATEWAY, *self.databases.storage_arguments(), "--storage-partitions", "2", *seeds,
+            *arguments], self.databases.prefix)
+
+    def wait_for_owner(self, client, owner):
+        def owns_all():
+            report = self.ring.ask(client.daemon, "storage", "ls")
+            return report and all((row["owner"], row["problem"]) == (owner, "")
+                                  for row in report["partitions"] if ":" not in row["pool"])
+
+        self.ring.wait_for(owns_all, TIMEOUT_S, f"{owner} to own all partitions")
+
+    def use_everything(self, client):
+        client.sqs("CreateQueue", QueueName="jobs.fifo",
+                   Attributes={"FifoQueue": "true", "ContentBasedDeduplication": "true"})
+        client.run("queue", "send", "jobs.fifo", "sent", "--group", "g")
+        self.assertEqual(client.json("queue", "stats", "missing", status=1)["error"]["code"],
+                         "QueueDoesNotExist")
+        client.run("queue", "create", "feed")
+        client.run("topic", "create", "news")
+        client.run("topic", "subscribe", "news", "sqs", "feed", "--raw")
+        client.run("topic", "publish", "news", "from the topic")
+        client.run("create", "ledger", "--mode", "durable")
+        client.run("bridge", "add", "ledger", "feed")
+        client.run("publish", "ledger", "from the group")
+        for text in ("from the topic", "from the group"):
+            wait_for_message(self.ring, client, "feed", text)
+        (bridge,) = client.json("bridge", "list")["bridges"]
+        self.assertEqual((bridge["group"], bridge["queue"], bridge["joined"]),
+                         ("ledger", "feed", True))
+        client.run("bridge", "remove", "ledger", "feed")
+        self.assertEqual(client.json("bridge", "list")["bridges"], [])
+        refusal = client.json("bridge", "remove", "ledger", "feed", status=1)
+        self.assertEqual(refusal["error"]["code"], NO_SUCH_BRIDGE)
+
+    def check(self, owning, forwarding):
+        owner = self.start(owning, "owner")
+        forwarder = self.start(forwarding, "forwarder", "--storage-forward-only")
+        self.wait_for_owner(forwarder, "owner")
+        self.use_everything(forwarder)
+
+        # The queue moves to the other version's embedded store and back, with a message in flight.
+        (held,) = forwarder.sqs("ReceiveMessage", "jobs.fifo", VisibilityTimeout=3600)["Messages"]
+        forwarder.run("queue", "send", "jobs.fifo", "next", "--group", "g")
+        forwarder.run("queue", "migrate", "jobs.fifo", "--to", "peer:forwarder")
+        owner.run("queue", "migrate", "jobs.fifo", "--to", "default")
+
+        self.start(forwarding, "successor")
+        owner.daemon.process.kill()
+        owner.daemon.process.wait()
+        self.ring.daemons.remove(owner.daemon)
+        self.wait_for_owner(forwarder, "successor")
+        forwarder.sqs("DeleteMessage", "jobs.fifo", ReceiptHandle=held["ReceiptHandle"])
+        for queue, bodies in (("jobs.fifo", ["next"]),
+                              ("feed", ["from the group", "from the topic"])):
+            self.assertEqual([message["Body"] for message in receive_all(forwarder, queue)], bodies)
+        self.assertEqual(forwarder.run("join", "ledger", "--from", "earliest", "--count", "1"),
+                         "from the group\n")
+
+    def test_released_owner(self):
+        self.check(self.released, CURRENT)
+
+    def test_current_owner(self):
+        self.check(CURRENT, self.released)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,132 @@
+"""Data directories and databases that a release wrote open whole, including unflushed logs."""
+
+import json
+import unittest
+
+from compat_support import CURRENT, FIRST_RELEASE, TIMEOUT_S, differences, run
+from stored_state import (PEER, STORES, TOPICS, StoredData, read_state, receive_all, token_file,
+                          wait_for_message)
+
+
+class ContentsTest(unittest.TestCase):
+    maxDiff = None
+
+    def check_each_store(self, prepare):
+        for release, stores in STORES.items():
+            for store in stores:
+                with (self.subTest(f"{release} {store}"),
+                      StoredData.unpacked(release, store) as data):
+                    prepare(data)
+                    state = read_state(data, data.start(CURRENT))
+                    self.assertEqual(differences(data.load("stored-state.json"), state), [])
+
+    def test_has_what_the_release_finds_in_it(self):
+        self.check_each_store(lambda data: None)
+
+    def test_passes_the_check_and_survives_a_restart(self):
+        def check_and_restart(data):
+            run(CURRENT / "canopyd", "--check-store", data.ring.folder / PEER)
+            data.start(CURRENT)
+            self.assertEqual(data.ring.stop(), [])
+            data.ring.daemons.clear()
+
+        self.check_each_store(check_and_restart)
+
+
+class QueueCases:
+    """The cases of a class share one daemon, so each uses its own queues and groups."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.data = cls.enterClassContext(StoredData.unpacked(cls.release, cls.store))
+        cls.client = cls.data.start(CURRENT, "--bridge-token-file", token_file(cls.data.ring))
+
+    def bodies(self, queue, awaited=None):
+        if awaited:
+            wait_for_message(self.data.ring, self.client, queue, awaited)
+        return [message["Body"] for message in receive_all(self.client, queue)]
+
+    def wait_for_bridges(self):
+        self.data.ring.wait_for(
+            lambda: all(row["joined"] for row in self.client.json("bridge", "list")["bridges"]),
+            TIMEOUT_S, "the bridges to join")
+
+    def test_receipt_handles_stay_valid(self):
+        for queue, handle in self.data.load("receipt-handles.json").items():
+            self.client.sqs("DeleteMessage", queue, ReceiptHandle=handle)
+            self.assertEqual(self.bodies(queue), ["visible"], queue)
+
+    def test_fifo_queue_keeps_its_order_and_deduplication(self):
+        for body in ("flushed 1", "logged 1", "new"):
+            self.client.sqs("SendMessage", "orders.fifo", MessageBody=body,
+                            MessageGroupId="customer")
+        self.assertEqual(self.bodies("orders.fifo"),
+                         ["flushed 1", "flushed 2", "logged 1", "logged 2", "new"])
+
+    def test_bridge_resumes(self):
+        self.wait_for_bridges()
+        self.client.run("publish", "prices", "upgraded")
+        self.assertEqual(self.bodies("feed", "upgraded"), ["flushed", "logged", "upgraded"])
+
+
+class TopicAndDurableCases(QueueCases):
+    def test_bridge_continues_at_its_stored_position(self):
+        self.assertEqual(self.bodies("vault.fifo", "not bridged yet"),
+                         ["bridged", "not bridged yet"])
+
+    def test_bridge_into_a_topic_resumes(self):
+        self.wait_for_bridges()
+        self.client.run("publish", "alerts", "upgraded")
+        self.assertEqual(self.bodies("relayed", "upgraded"), ["flushed", "logged", "upgraded"])
+
+    def test_consumers_and_positions_continue(self):
+        self.assertEqual(self.client.json("publish", "ledger", "upgraded")["position"], 5)
+        for consumer, unread in (("billing", ["logged 1", "logged 2", "upgraded"]),
+                                 ("flushed", ["flushed 2", "logged 1", "logged 2", "upgraded"])):
+            self.assertEqual(self.client.run("join", "ledger", "--consumer", consumer, "--count",
+                                             str(len(unread))).splitlines(), unread)
+
+    def test_undelivered_job_is_delivered(self):
+        self.assertEqual(self.bodies("late", "undelivered"), ["undelivered"])
+
+    def test_subscriptions_keep_their_filters_and_signing_key(self):
+        for kind in ("open", "paid"):
+            self.client.run("topic", "publish", "news-logged", f"{kind} upgraded",
+                            "--attribute", f"kind={kind}")
+        self.assertEqual(self.bodies("paid-logged", "paid upgraded"),
+                         ["paid logged", "paid upgraded"])
+        envelopes = [json.loads(body) for body in self.bodies("envelopes-logged", "paid upgraded")]
+        self.assertCountEqual([envelope["Message"] for envelope in envelopes],
+                              ["open logged", "paid logged", "open upgraded", "paid upgraded"])
+        certificates = {envelope["SigningCertURL"].rsplit("/", 1)[1] for envelope in envelopes}
+        self.assertEqual(len(certificates), 1, certificates)
+
+    def test_fifo_topic_continues_its_sequence_without_duplicates(self):
+        for text in ("flushed", "logged", "new"):
+            result = self.client.sns("Publish", TopicArn=f"{TOPICS}:payments.fifo", Message=text,
+                                     MessageGroupId="customer", MessageDeduplicationId=text)
+        self.assertGreater(int(result["SequenceNumber"]), 10**19 + 3)
+        self.assertEqual(self.bodies("payments.fifo", "new"), ["flushed", "logged", "new"])
+
+    def test_message_groups_stay_in_their_shards(self):
+        for number in range(4):
+            for body in ("logged", "new"):
+                self.client.sqs("SendMessage", "sharded.fifo", MessageBody=body,
+                                MessageGroupId=f"g{number}")
+        self.assertEqual(self.bodies("sharded.fifo"), 4 * ["flushed", "logged", "new"])
+
+
+class FirstDirectoryTest(QueueCases, unittest.TestCase):
+    release, store = FIRST_RELEASE, "embedded"
+
+
+class SecondDirectoryTest(TopicAndDurableCases, unittest.TestCase):
+    release, store = "8ee1399", "embedded"
+
+
+class SecondDatabaseTest(TopicAndDurableCases, unittest.TestCase):
+    release, store = "8ee1399", "postgres"
+
+
+if __name__ == "__main__":
+    unittest.main()
