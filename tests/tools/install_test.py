@@ -65,6 +65,17 @@ class InstallTest(unittest.TestCase):
         self.configure(self.prefix / "share/canopy/examples")
         self.check_examples(self.build)
 
+    def test_projects_that_ask_for_an_earlier_version_find_this_one(self):
+        (self.folder / "CMakeLists.txt").write_text(
+            PROJECT + "find_package(canopy ${WANTED} REQUIRED COMPONENTS node)\n"
+            'message(STATUS "found canopy ${canopy_VERSION}")\n')
+        version = run(BIN / "canopy", "--version").split()[-1]
+        for wanted in ("0.1", "0.1.0", "0.2"):
+            self.assertIn(f"found canopy {version}\n",
+                          self.configure(self.folder, f"-DWANTED={wanted}"))
+        with self.assertRaisesRegex(AssertionError, r"compatible\s+with\s+requested\s+version"):
+            self.configure(self.folder, "-DWANTED=99")
+
     def test_only_queues_need_rocksdb(self):
         (self.folder / "CMakeLists.txt").write_text(
             PROJECT + "find_package(canopy REQUIRED COMPONENTS ${PART})\n")
