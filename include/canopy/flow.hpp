@@ -27,6 +27,13 @@ struct FlowOptions {
   std::chrono::microseconds recovery_time = std::chrono::seconds(10);
 };
 
+// Whether a peer passes on the messages of busy groups to other members.
+enum class RelayPolicy : std::uint8_t {
+  automatic = 1,     // it does, unless its uplink proves weak or it is the publisher
+  receive_only = 2,  // it does not; `canopyd --relay never`
+  always = 3,        // as automatic, and as a root it also makes plans for peers on its own machine
+};
+
 // Why a subscriber missed messages. The numbers are part of the control protocol.
 enum class LossCause : std::uint8_t {
   unknown = 0,

@@ -120,6 +120,8 @@ struct NodeOptions {
   // The UUID of a cluster to leave. The node refuses its peers, and forgets it if the data
   // directory belongs to it. Queues and created groups are kept.
   std::string leave_cluster = {};
+
+  RelayPolicy relay = RelayPolicy::automatic;
 };
 
 // A node or its gateway cannot start: what() says what is wrong and what to do.

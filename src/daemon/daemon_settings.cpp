@@ -350,12 +350,23 @@ void declare_flow(OptionTable& table, FlowOptions& flow) {
       .range(100ms, 24h);
 }
 
+void declare_relay(OptionTable& table, RelayPolicy& relay) {
+  table
+      .add("relay", relay,
+           "whether this peer passes on the messages of busy groups: auto does unless its uplink "
+           "is weak, never only receives, always also shares the sending within one machine")
+      .choice("auto", RelayPolicy::automatic)
+      .choice("never", RelayPolicy::receive_only)
+      .choice("always", RelayPolicy::always);
+}
+
 }  // namespace
 
 void declare_options(OptionTable& table, DaemonSettings& settings) {
   declare_place(table, settings);
   declare_peer_tls(table, settings.tls);
   declare_flow(table, settings.overlay.scribe.flow);
+  declare_relay(table, settings.overlay.scribe.relay);
   declare_gateway(table, settings.gateway);
   declare_access(table, settings);
   declare_cluster(table, settings);
@@ -420,6 +431,7 @@ NodeOptions to_node_options(const DaemonSettings& settings) {
   options.history_node_bytes_max = overlay.scribe.history_node_bytes_max;
   options.last_bytes_max = overlay.scribe.last_bytes_max;
   options.flow = overlay.scribe.flow;
+  options.relay = overlay.scribe.relay;
   options.payload_bytes_max = settings.payload_max;
   options.mailbox_bytes_max = settings.mailbox_max;
   options.departure_time_max =

@@ -218,19 +218,26 @@ void FrameStream::wait_writable() {
 }
 
 void FrameStream::write_turn() {
-  if (!batch_) {
-    batch_ = pool_->take();
-    gather(*batch_);
-    if (!open_) return;
-    if (batch_->empty()) return all_written();
-  }
+  if (!batch_) batch_ = pool_->take();
+  if (batch_->empty() && !gather_next()) return;
   if (!write_some()) return;
   // Another turn is needed only if there is more to write.
   batch_->clear();
+  if (gather_next()) post_write_turn();
+}
+
+// Returns whether there is something to write now. Otherwise the next step is arranged.
+bool FrameStream::gather_next() {
+  if (socket_is_full()) {
+    wait_writable();
+    return false;
+  }
+  write_blocked_since_ = never;
   gather(*batch_);
-  if (!open_) return;
-  if (batch_->empty()) return all_written();
-  post_write_turn();
+  if (!open_) return false;
+  if (!batch_->empty()) return true;
+  all_written();
+  return false;
 }
 
 // Whether the whole batch is in the socket; if not, the rest is arranged.
@@ -250,6 +257,7 @@ bool FrameStream::write_some() {
     write_blocked_since_ = never;
     ++stream_counters().writes;
     stream_counters().bytes_out += size;
+    bytes_written_ += size;
     batch_->consume(size);
   }
   stream_counters().frames_out += batch_->frames();

@@ -86,6 +86,9 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // The next frames to write, until batch.full(). None: there is nothing.
   virtual void gather(WriteBatch& batch) = 0;
 
+  // Whether to wait until the socket is writable before the next gather().
+  virtual bool socket_is_full() { return false; }
+
   // gather() had nothing more and everything gathered is in the socket.
   virtual void on_flushed() {}
 
@@ -111,6 +114,10 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
 
   // Since when the socket takes no more; `never` if it does.
   MonoTime write_blocked_since() const noexcept { return write_blocked_since_; }
+
+  std::uint64_t bytes_written() const noexcept { return bytes_written_; }
+  // Gathered, but not yet accepted by the socket.
+  std::size_t bytes_unwritten() const noexcept { return batch_ ? batch_->unwritten() : 0; }
 
   bool finished_writing() const noexcept { return write_state_ == WriteState::finished; }
 
@@ -138,6 +145,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void post_write_turn();
   void write_turn();
   void wait_writable();
+  bool gather_next();
   bool write_some();
   void write_failed(const boost::system::error_code& error);
   void all_written();
@@ -156,6 +164,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   bool read_pending_ = false;  // a wait or a posted turn is under way
   bool finishing_ = false;
   MonoTime write_blocked_since_ = never;
+  std::uint64_t bytes_written_ = 0;
   std::string write_error_;  // what broke the direction outwards
 };
 

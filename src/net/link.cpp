@@ -1,10 +1,13 @@
 #include "net/link.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
+#include "net/clock.hpp"
+#include "net/tcp_state.hpp"
 
 namespace canopy::net {
 
@@ -19,7 +22,10 @@ Link::Link(std::uint64_t number, Side side, boost::asio::ip::tcp::socket socket,
       side_(side),
       options_(options),
       host_(&host),
-      remote_(std::move(remote)) {}
+      remote_(std::move(remote)),
+      leaves_machine_(!is_within_machine(this->socket().native_handle())) {
+  apply_budget();
+}
 
 void Link::start(const wire::Hello* hello, std::shared_ptr<const TlsCredentials> credentials) {
   if (!credentials)
@@ -108,6 +114,7 @@ void Link::on_established_frame(const wire::Frame& frame) {
         send_own(wire::make_frame(wire::frame_kind::link_pong, 0));
       return;
     case wire::frame_kind::link_pong: return host_->link_alive(*this);
+    case wire::frame_kind::link_fragment: return on_fragment(frame);
     case wire::frame_kind::hello_reject: return on_reject(frame);
     case wire::frame_kind::hello:
       return fail({StreamEnd::Kind::malformed, "received a second handshake"});
@@ -116,6 +123,16 @@ void Link::on_established_frame(const wire::Frame& frame) {
         return fail({StreamEnd::Kind::malformed, "received a control socket frame on a peer link"});
       host_->link_frame(*this, frame);
   }
+}
+
+void Link::on_fragment(const wire::Frame& frame) {
+  const auto self = shared_from_this();
+  if (!reassembler_) reassembler_ = std::make_unique<Reassembler>(options_.frame_bytes_max);
+  const auto problem =
+      reassembler_->add(frame, [this](const wire::Frame& whole) { on_established_frame(whole); });
+  if (!problem) return;
+  ++stream_counters().malformed;
+  fail({StreamEnd::Kind::malformed, *problem});
 }
 
 void Link::on_reject(const wire::Frame& frame) {
@@ -128,7 +145,39 @@ void Link::on_reject(const wire::Frame& frame) {
 
 void Link::gather(WriteBatch& batch) {
   for (const auto& frame : std::exchange(own_frames_, {})) batch.add(frame);
-  if (state_ == State::established) host_->link_gather(*this, batch);
+  if (state_ == State::established) return host_->link_gather(*this, batch);
+  while (use.large_frame.bytes_left() != 0 && !batch.full())
+    batch.add(use.large_frame.next(SendBudget::bytes_max));
+}
+
+// A backlog stays in the outbox, where heartbeats, credit and other groups can overtake it. The
+// kernel reports the socket as writable while it holds less than half of this limit.
+void Link::apply_budget() {
+  set_unsent_limit(socket().native_handle(), std::min(2 * budget(), SendBudget::bytes_max / 2));
+}
+
+// The kernel would accept up to 64 KiB beyond its limit, so the unsent bytes are checked here.
+bool Link::socket_is_full() {
+  if (!leaves_machine_) return false;
+  if (budget_.update(bytes_written(), mono_now())) apply_budget();
+  if (unsent_when_checked_ + (bytes_written() - written_when_checked_) < budget()) return false;
+  written_when_checked_ = bytes_written();
+  unsent_when_checked_ = unsent_bytes(socket().native_handle());
+  if (unsent_when_checked_ < std::min(budget(), SendBudget::bytes_max / 4)) return false;
+  budget_.socket_full();
+  // A broken connection keeps its unsent bytes and is always writable; writing reveals the error.
+  return write_blocked_since() == never;
+}
+
+wire::LinkProgress Link::progress() {
+  const int descriptor = socket().native_handle();
+  // With TLS, the socket holds slightly more bytes than were written to it.
+  const std::uint64_t held =
+      std::min<std::uint64_t>(undelivered_bytes(descriptor), bytes_written());
+  delivered_ = std::max(delivered_, bytes_written() - held);
+  const auto silence = receive_silence(descriptor);
+  return {bytes_written() + bytes_unwritten(), delivered_,
+          silence ? mono_now() - *silence : MonoTime::min()};
 }
 
 void Link::on_flushed() {

@@ -23,9 +23,12 @@
 
 #include "base/peer.hpp"
 #include "base/time.hpp"
+#include "net/fragments.hpp"
 #include "net/frame_stream.hpp"
 #include "net/link_use.hpp"
 #include "net/options.hpp"
+#include "net/send_budget.hpp"
+#include "wire/env.hpp"
 #include "wire/hello.hpp"
 
 namespace canopy::net {
@@ -108,18 +111,26 @@ class Link final : public FrameStream {
   // Since when writing has made no progress; `never` if nothing is stuck.
   MonoTime stalled_since() const noexcept { return write_blocked_since(); }
 
+  bool leaves_machine() const noexcept { return leaves_machine_; }
+  // How many bytes to gather at a time.
+  std::size_t budget() const noexcept { return budget_.bytes(); }
+  wire::LinkProgress progress();
+
   LinkUse use;  // the host's
 
  private:
   void on_frame(const wire::Frame& frame) override;
   void gather(WriteBatch& batch) override;
   void on_flushed() override;
+  bool socket_is_full() override;
   void on_end(const StreamEnd& end) override;
 
   void on_handshake_frame(const wire::Frame& frame);
   void refuse_malformed(const std::string& reason);
   void on_established_frame(const wire::Frame& frame);
   void on_reject(const wire::Frame& frame);
+  void on_fragment(const wire::Frame& frame);
+  void apply_budget();
   void send_own(wire::EncodedFrame frame);
   void begin_leaving();
   void limit_time(Duration time_max);
@@ -133,6 +144,12 @@ class Link final : public FrameStream {
   const LinkOptions& options_;
   LinkHost* host_;  // null once gone or abandoned
   Endpoint remote_;
+  const bool leaves_machine_;
+  SendBudget budget_{leaves_machine_};
+  std::uint64_t written_when_checked_ = 0;  // by socket_is_full()
+  std::size_t unsent_when_checked_ = 0;
+  std::uint64_t delivered_ = 0;
+  std::unique_ptr<Reassembler> reassembler_;
   std::vector<wire::EncodedFrame> own_frames_;  // of the handshake and its like
   bool deliver_ = true;                         // while leaving
   bool input_ended_ = false;

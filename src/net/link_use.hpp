@@ -10,6 +10,7 @@
 #include "base/fifo.hpp"
 #include "base/peer.hpp"
 #include "base/time.hpp"
+#include "net/fragments.hpp"
 #include "wire/group_dictionary.hpp"
 #include "wire/hello.hpp"
 #include "wire/message.hpp"
@@ -39,13 +40,16 @@ struct LinkUse {
   bool handshake_counted = false;
   bool given_up = false;            // for want of progress
   std::weak_ptr<Link> successor;    // waits with reading until this link has been read to its end
-  bool flow_control = false;        // both ends support wire::feature::flow_control
-  Fifo<wire::Message> split_batch;  // the unsent part of a batch, for a peer that does not
+  std::uint64_t features = 0;       // the bits of wire::feature that both ends support
+  Fifo<wire::Message> split_batch;  // the unsent part of a batch, for a peer without flow control
+  Fragmenter large_frame;
   std::uint64_t bytes_sent = 0;
   wire::SendDictionary send_groups;
   wire::ReceiveDictionary receive_groups;
   MonoTime established_at{};
   MonoTime last_used{};
+
+  bool supports(std::uint64_t feature) const noexcept { return (features & feature) != 0; }
 };
 
 }  // namespace canopy::net

@@ -23,11 +23,20 @@ namespace {
 constexpr Duration sweep_interval_max = std::chrono::seconds(5);
 constexpr Duration idle_before_eviction = std::chrono::seconds(1);
 
+// Larger bulk messages are sent in fragments.
+std::size_t whole_bytes_max(const Link& link) {
+  const bool slow = link.budget() < SendBudget::bytes_max;
+  return slow && link.use.supports(wire::feature::fragments) ? 3 * link.budget() : SIZE_MAX;
+}
+
 // The next message for the link. Batches are split here if the peer does not support them.
-std::optional<wire::Message> next_message(LinkUse& use, Outbox& outbox) {
+std::optional<wire::Message> next_message(Link& link, Outbox& outbox) {
+  LinkUse& use = link.use;
+  if (use.large_frame.bytes_left() != 0)
+    return outbox.pop_beside(use.large_frame.lane(), whole_bytes_max(link));
   if (use.split_batch.empty()) {
     auto message = outbox.pop();
-    if (!message || use.flow_control) return message;
+    if (!message || use.supports(wire::feature::flow_control)) return message;
     for (wire::Message& part : wire::split_for_older_peer(*message))
       use.split_batch.push(std::move(part));
     if (use.split_batch.empty()) return message;
@@ -125,19 +134,34 @@ void Links::link_gather(Link& link, WriteBatch& batch) {
   // What is sent on a link that is about to give way could come too late.
   if (entry->greeting && own_dial_survives(self_.peer.id, entry->id)) return;
   Outbox& outbox = entry->outbox;
-  while (!batch.full()) {
-    const auto message = shutting_down_ ? outbox.pop_control() : next_message(link.use, outbox);
+  const auto has_room = [&] { return !batch.full() && batch.bytes() < link.budget(); };
+  Fragmenter& large = link.use.large_frame;
+  if (shutting_down_) large = {};
+  while (has_room()) {
+    const auto message = shutting_down_ ? outbox.pop_control() : next_message(link, outbox);
     if (!message) break;
-    auto frame = wire::encode(*message, peers_, link.use.send_groups, options_.frame_bytes_max);
-    if (frame)
-      batch.add(*frame);
-    else if (++counters_.not_encodable, log_.allow())
-      log::error("a {} for {} exceeds a limit of the protocol and is dropped",
-                 wire::type_name(*message), peers_[link.use.peer].name);
+    gather_message(link, *message, batch);
   }
+  if (large.bytes_left() != 0) batch.add(large.next(link.budget()));
   link.use.bytes_sent += batch.bytes();
   if (!batch.empty()) link.use.last_used = mono_now();
-  if (shutting_down_ && !batch.full()) link.leave();
+  if (shutting_down_ && has_room()) link.leave();
+}
+
+void Links::gather_message(Link& link, const wire::Message& message, WriteBatch& batch) {
+  const bool large = link.leaves_machine() &&
+                     wire::traffic_class(message) == wire::TrafficClass::bulk &&
+                     wire::size_estimate(message) > whole_bytes_max(link);
+  auto frame = large
+                   ? wire::encode(message, peers_, options_.frame_bytes_max)
+                   : wire::encode(message, peers_, link.use.send_groups, options_.frame_bytes_max);
+  if (frame && large)
+    link.use.large_frame.start(std::move(*frame), wire::lane_of(message));
+  else if (frame)
+    batch.add(*frame);
+  else if (++counters_.not_encodable, log_.allow())
+    log::error("a {} for {} exceeds a limit of the protocol and is dropped",
+               wire::type_name(message), peers_[link.use.peer].name);
 }
 
 // --- receiving ---
@@ -325,13 +349,29 @@ bool Links::has_link(PeerRef peer) {
 
 std::size_t Links::queued_bytes(PeerRef peer) {
   const PeerEntry* entry = book_.find(peer);
-  return entry ? entry->outbox.bytes() : 0;
+  if (!entry) return 0;
+  return entry->outbox.bytes() + (entry->link ? entry->link->use.large_frame.bytes_left() : 0);
+}
+
+std::size_t Links::queued_bytes(PeerRef peer, const Id& lane) {
+  const PeerEntry* entry = book_.find(peer);
+  if (!entry) return 0;
+  const Fragmenter* large = entry->link ? &entry->link->use.large_frame : nullptr;
+  return entry->outbox.lane_bytes(lane) +
+         (large && large->lane() == lane ? large->bytes_left() : 0);
 }
 
 wire::LinkStatus Links::status(PeerRef peer) {
   const PeerEntry* entry = book_.find(peer);
   if (!entry || !entry->link) return {};
-  return {entry->link->use.flow_control, entry->link->use.bytes_sent};
+  const LinkUse& use = entry->link->use;
+  return {use.supports(wire::feature::flow_control), use.bytes_sent,
+          use.supports(wire::feature::relay_plans), entry->link->leaves_machine()};
+}
+
+wire::LinkProgress Links::progress(PeerRef peer) {
+  const PeerEntry* entry = book_.find(peer);
+  return entry && entry->link ? entry->link->progress() : wire::LinkProgress{};
 }
 
 void Links::collect_refs(std::vector<PeerRef>& refs) const {

@@ -4,7 +4,7 @@
 //
 // Sending is best effort: messages wait in bounded outboxes, control before
 // bulk, and what is dropped is counted. Between two peers the order within a
-// class of traffic holds for as long as a link lives, also where the dials of
+// class of traffic and lane (outbox.hpp) holds for as long as a link lives, also where the dials of
 // two peers that know each other have crossed and one link gives way. A peer that does not
 // answer is dialled again, after growing pauses, while something waits for it.
 //
@@ -81,7 +81,9 @@ class Links final : private LinkHost {
   bool has_link(PeerRef peer);
   // What waits for the peer; beyond the limits of OutboxLimits the oldest goes.
   std::size_t queued_bytes(PeerRef peer);
+  std::size_t queued_bytes(PeerRef peer, const Id& lane);
   wire::LinkStatus status(PeerRef peer);
+  wire::LinkProgress progress(PeerRef peer);
 
   // Every PeerRef in use here, for PeerTable::sweep(). Duplicates are possible.
   void collect_refs(std::vector<PeerRef>& refs) const;
@@ -141,6 +143,7 @@ class Links final : private LinkHost {
   void drop(Link& link);
 
   // Established links (links.cpp)
+  void gather_message(Link& link, const wire::Message& message, WriteBatch& batch);
   void lose_link(PeerEntry& entry, Disconnect reason);
   std::shared_ptr<Link> another_link(const PeerEntry& entry, const Link& lost) const;
   void erase_if_unused(PeerEntry& entry);

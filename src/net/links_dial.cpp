@@ -31,8 +31,6 @@ using TcpOption = asio::detail::socket_option::integer<IPPROTO_TCP, Name>;
 void configure(Tcp::socket& socket) {
   error_code ignored;
   socket.set_option(Tcp::no_delay(true), ignored);
-  // A backlog stays in the outbox, where heartbeats and credit can overtake it.
-  socket.set_option(TcpOption<TCP_NOTSENT_LOWAT>(128 << 10), ignored);
   socket.set_option(asio::socket_base::keep_alive(true), ignored);
   socket.set_option(TcpOption<TCP_KEEPIDLE>(30), ignored);   // seconds
   socket.set_option(TcpOption<TCP_KEEPINTVL>(10), ignored);  // seconds

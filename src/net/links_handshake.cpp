@@ -49,7 +49,7 @@ void Links::link_hello(Link& link, wire::Hello hello) {
   if (hello.check != wire::Check::none && link.side() == Link::Side::accepted)
     return answer_check(link, std::move(hello));
   if (const auto reject = events_.screen(hello)) return refuse(link, *reject);
-  link.use.flow_control = (hello.features & self_.features & wire::feature::flow_control) != 0;
+  link.use.features = hello.features & self_.features;
   if (const auto reject = refusal_of(link, hello)) return refuse(link, *reject);
   if (hello.peer.id == self_.peer.id) return refuse_namesake(link, hello.peer);
   const PeerRef peer = peers_.intern(hello.peer);

@@ -113,6 +113,10 @@ class Overlay final : private wire::Env,
   void send(PeerRef to, wire::Message message) override;
   std::size_t backlog(PeerRef to) override { return links_.queued_bytes(to); }
   wire::LinkStatus link_status(PeerRef to) override { return links_.status(to); }
+  std::size_t group_backlog(PeerRef to, const Id& group) override {
+    return links_.queued_bytes(to, group);
+  }
+  wire::LinkProgress link_progress(PeerRef to) override { return links_.progress(to); }
   void wake_at(MonoTime deadline) override;
 
   // scribe::Events

@@ -51,6 +51,7 @@ scribe::OverlayConfig overlay_config(const NodeOptions& options) {
   config.scribe.history_node_bytes_max = options.history_node_bytes_max;
   config.scribe.last_bytes_max = options.last_bytes_max;
   config.scribe.flow = options.flow;
+  config.scribe.relay = options.relay;
   return config;
 }
 

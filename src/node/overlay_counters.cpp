@@ -66,6 +66,7 @@ void add_ring(Names& names, const pastry::Counters& ring) {
   names.add("ring.leaf_probes_sent", ring.leaf_probes_sent);
   names.add("ring.entry_probes", ring.entry_probes);
   names.add("ring.probes_delayed", ring.probes_delayed);
+  names.add("ring.probes_extended", ring.probes_extended);
   names.add("ring.probe_drops", ring.probe_drops);
   names.add("ring.suspicions", ring.suspicions);
   names.add("ring.evictions", ring.evictions);
@@ -147,6 +148,14 @@ void add_trees(Names& names, const scribe::Counters& trees) {
   names.add("flow.publishes_held", trees.publishes_held);
   names.add("flow.peers_lagging", trees.children_lagging);
   names.add("flow.congestion_drops", trees.congestion_drops);
+  names.add("plan.started", trees.plans_started);
+  names.add("plan.places_sent", trees.plan_places_sent);
+  names.add("plan.peers_lost", trees.plan_peers_lost);
+  names.add("plan.chunks_sent", trees.chunks_sent);
+  names.add("plan.bytes_sent", trees.chunk_bytes_sent);
+  names.add("plan.duplicate_chunks", trees.chunks_duplicate);
+  names.add("plan.requests_repeated", trees.chunk_requests_repeated);
+  names.add("plan.chunks_fetched", trees.chunks_fetched);
   names.add("tree.epochs_begun", trees.epochs_begun);
   names.add("tree.anycasts_handled", trees.anycasts_handled);
   names.add("tree.anycasts_cut_short", trees.anycasts_cut_short);

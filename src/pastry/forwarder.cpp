@@ -104,6 +104,7 @@ bool Forwarder::accept_hop(PeerRef from, const wire::Routed& message) {
 
 void Forwarder::retry_overdue() {
   for (HopAcks::Pending& overdue : acks_.take_overdue()) {
+    if (acks_.keep_waiting(overdue)) continue;
     if (!state_.has_left) prober_.probe(overdue.to, goal::life);
     send_again(std::move(overdue));
   }

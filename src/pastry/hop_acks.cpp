@@ -11,6 +11,7 @@ namespace canopy::pastry {
 namespace {
 
 constexpr std::size_t hop_burst_min = 16;  // fewer waiting messages cannot overload a peer
+constexpr std::size_t slow_message_bytes_min = 512;
 
 Duration burst_timeout(const Config& config) { return config.hop_patience / 5; }
 
@@ -32,7 +33,25 @@ Duration HopAcks::timeout(PeerRef to, unsigned tries) const {
   const Duration first =
       state_.proximity.tight_timeout(to, config.hop_ack_timeout_min, config.hop_ack_timeout_max);
   const unsigned doublings = std::min(tries - 1, 8U);
-  return std::min(first * (1 << doublings), config.hop_ack_timeout_max);
+  return std::min(first * (1 << doublings), config.hop_ack_timeout_max) *
+         (1 + state_.health.strain(state_.now()));
+}
+
+// Copies of a large message would queue behind it, and be passed on by the next hop as well.
+bool HopAcks::keep_waiting(Pending& overdue) {
+  if (wire::size_estimate(*overdue.message.body) < slow_message_bytes_min &&
+      state_.env.group_backlog(overdue.to, overdue.message.key) == 0)
+    return false;
+  const wire::LinkProgress link = state_.env.link_progress(overdue.to);
+  if (link.delivered == link.committed ||
+      std::exchange(overdue.bytes_delivered, link.delivered) == link.delivered)
+    return false;
+  overdue.deadline = state_.now() + state_.config.hop_ack_timeout_max;
+  overdue.tries = std::max<std::uint8_t>(overdue.tries, 2);  // its receipt measures no round trip
+  deadline_ = std::min(deadline_, overdue.deadline);
+  room_.take(wire::size_estimate(*overdue.message.body));
+  pending_.push_back(std::move(overdue));
+  return true;
 }
 
 void HopAcks::add(PeerRef to, PeerRef from, wire::Routed& message) {

@@ -27,7 +27,8 @@ class HopAcks {
     MonoTime begun;          // when this node tried for the first time
     MonoTime sent;
     MonoTime deadline;
-    wire::Routed message;  // with its hop_id
+    wire::Routed message;               // with its hop_id
+    std::uint64_t bytes_delivered = 0;  // on the link, when the message was last overdue
   };
 
   explicit HopAcks(NodeState& state)
@@ -46,6 +47,8 @@ class HopAcks {
 
   MonoTime deadline() const noexcept { return deadline_; }
   std::vector<Pending> take_overdue();
+  // Takes an overdue message back if it is probably still on its way over a slow link.
+  bool keep_waiting(Pending& overdue);
   // All that await this peer.
   std::vector<Pending> take(PeerRef to);
   // This process slept: every timeout starts anew.

@@ -11,6 +11,7 @@
 #include "pastry/counters.hpp"
 #include "pastry/departed.hpp"
 #include "pastry/leaf_set.hpp"
+#include "pastry/local_health.hpp"
 #include "pastry/neighborhood_set.hpp"
 #include "pastry/proximity.hpp"
 #include "pastry/relays.hpp"
@@ -75,6 +76,7 @@ struct NodeState {
   Departed departed;
   Relays relays;
   SelfTuning tuning;
+  LocalHealth health;
   Counters counters;
   bool active = false;
   bool has_left = false;

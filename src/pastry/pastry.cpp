@@ -217,6 +217,7 @@ void Pastry::collect_peers(std::vector<PeerRef>& in_use) const {
 // --- Time ---
 
 void Pastry::tick() {
+  if (wake_ != never) state_.health.woke(state_.now() - wake_, state_.config, state_.now());
   const Turn turn(*this);
   wake_ = never;
   // Messages that were in flight at the departure are still retried.

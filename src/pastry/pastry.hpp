@@ -86,6 +86,16 @@ class Pastry {
   wire::LinkStatus link_status(PeerRef to) {
     return state_.env.link_status(state_.relays.first_hop(to));
   }
+  std::size_t group_backlog(PeerRef to, const Id& group) {
+    return state_.env.group_backlog(state_.relays.first_hop(to), group);
+  }
+  wire::LinkProgress link_progress(PeerRef to) {
+    return state_.env.link_progress(state_.relays.first_hop(to));
+  }
+  // Whether bytes have arrived from the peer within a probe's timeout, if only part of a message.
+  bool link_is_alive(PeerRef peer) {
+    return state_.env.link_progress(peer).received_at > state_.now() - config().probe_timeout;
+  }
 
   // --- Services for people who look. The handler is called exactly once, from
   // receive, tick or depart; at once, with errc::limit, if too many are under

@@ -127,6 +127,9 @@ void Prober::send(Pending& pending) {
     pending.deadline = pending.sent + config.probe_timeout;
   }
   ++pending.tries;
+  const wire::LinkProgress link = state_.env.link_progress(pending.peer);
+  pending.bytes_ahead = link.committed;
+  pending.bytes_delivered = link.delivered;
   pending.others_at = by_others_too(pending)
                           ? pending.sent + (pending.deadline - pending.sent) / direct_part
                           : never;
@@ -289,6 +292,24 @@ unsigned Prober::tries_max(const Pending& pending) const {
   return entry ? std::min(all, sure_tries) : all;
 }
 
+// A full link delays the probe or its answer without saying anything about the peer. A starved
+// node cannot tell its own delays from the peer's, so it waits longer before its verdict.
+bool Prober::extend_deadline(Pending& pending) {
+  const MonoTime now = state_.now();
+  const wire::LinkProgress link = state_.env.link_progress(pending.peer);
+  const bool arriving = link.received_at > now - state_.config.probe_timeout && !pending.heard;
+  const bool queued = pending.bytes_delivered < std::min(link.delivered, pending.bytes_ahead) &&
+                      link.delivered <= pending.bytes_ahead;
+  pending.bytes_delivered = link.delivered;
+  const bool starved = pending.tries >= tries_max(pending) && !pending.heard &&
+                       pending.extensions < state_.health.strain(now);
+  if (!arriving && !queued && !starved) return false;
+  if (!arriving && !queued) ++pending.extensions;
+  ++state_.counters.probes_extended;
+  pending.deadline = now + state_.config.probe_timeout;
+  return true;
+}
+
 std::vector<PeerRef> Prober::expire() {
   std::vector<PeerRef> failed;
   const MonoTime now = state_.now();
@@ -296,7 +317,7 @@ std::vector<PeerRef> Prober::expire() {
   std::vector<PeerRef> unanswered;  // alive all the same
   for (Pending& pending : pending_) {
     if (pending.others_at <= now) send_by_others(pending);
-    if (pending.deadline > now) continue;
+    if (pending.deadline > now || extend_deadline(pending)) continue;
     const bool stranger = this->stranger(pending);
     const unsigned tries_max = this->tries_max(pending);
     if (pending.tries < tries_max) {

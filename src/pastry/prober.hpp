@@ -101,7 +101,11 @@ class Prober {
     MonoTime sent;
     MonoTime previous_sent;
     MonoTime deadline;
-    MonoTime others_at = never;  // when it goes by others, too
+    MonoTime others_at = never;   // when it goes by others, too
+    std::uint8_t extensions = 0;  // of the last try, because this node was starved
+    // On the link, as in wire::LinkProgress: what the latest try follows, and what had arrived.
+    std::uint64_t bytes_ahead = 0;
+    std::uint64_t bytes_delivered = 0;
   };
 
   Pending* find(PeerRef peer) noexcept;
@@ -115,6 +119,7 @@ class Prober {
   bool make_room_for(const Pending& added);
   void add(PeerRef peer, Goals goals, unsigned tries_spared = 0);
   void want(Pending& pending) noexcept;
+  bool extend_deadline(Pending& pending);
   void satisfied(Pending& pending, Goals goals);
   bool may_send() const noexcept;
   void send_waiting();

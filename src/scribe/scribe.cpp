@@ -10,6 +10,7 @@
 #include "scribe/members/member_counts.hpp"
 #include "scribe/members/tracking.hpp"
 #include "scribe/order/ordering.hpp"
+#include "scribe/plan/plans.hpp"
 #include "scribe/publish/dissemination.hpp"
 #include "scribe/publish/last_messages.hpp"
 #include "scribe/request/anycasts.hpp"
@@ -38,6 +39,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
         table(core),
         flow(core, table),
         losses(core, table, flow),
+        plans(core, table, flow, [this](PeerRef from, wire::Message& m) { handle(from, m); }),
         tracking(core, table, [this](const TrackedRound& round) { dissemination.report(round); }),
         tree(core, table, *this, tracking),
         ordering(core, table, tree, *this, tracking, flow,
@@ -77,7 +79,10 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   void child_joins(Group& group, const wire::GroupJoin& join) override {
     ordering.on_join(group, join.group, join);
   }
-  void child_acknowledged(Group& group, const Id& id) override { ordering.acknowledged(group, id); }
+  void child_acknowledged(Group& group, const Id& id, PeerRef child) override {
+    plans.child_acknowledged(id, child);
+    ordering.acknowledged(group, id);
+  }
   void child_removed(Group& group, PeerRef child) override { ordering.child_removed(group, child); }
   void attached(Group& group, const wire::JoinAck& ack) override {
     ordering.attached(group, ack.group, ack.position);
@@ -111,6 +116,9 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   bool age(std::uint32_t& within_ms, PeerRef origin, std::uint32_t waited_ms);
 
   // --- Direct ones ---
+  void handle(PeerRef from, wire::Message& message) {
+    std::visit([&](auto& m) { on(from, m); }, message);
+  }
   void on(PeerRef from, wire::Publish& m);
   void on(PeerRef from, wire::Multicast& m);
   void on(PeerRef, wire::Anycast& m) { anycasts.visit(std::move(m)); }
@@ -130,7 +138,10 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
     last.on_join(m, roots.record(m.group));
   }
   void on(PeerRef from, const wire::Relocation& m) { relocations.on_relocation(from, m); }
-  void on(PeerRef from, const wire::Leave& m) { tree.on_leave(from, m); }
+  void on(PeerRef from, const wire::Leave& m) {
+    if (m.reason == wire::LeaveReason::gone) plans.child_left(m.group, from);
+    tree.on_leave(from, m);
+  }
   void on(PeerRef from, const wire::Orphaned& m) { tree.on_orphaned(from, m); }
   void on(PeerRef from, const wire::RootPathUpdate& m) { tree.on_root_path(from, m); }
   void on(PeerRef from, const wire::TreeHeartbeat& m) { repair.on_heartbeat(from, m); }
@@ -190,6 +201,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   GroupTable table;
   FlowControl flow;
   LossReports losses;
+  Plans plans;
   Tracking tracking;
   Tree tree;
   Ordering ordering;
@@ -400,13 +412,14 @@ void Scribe::depart() {
 }
 
 bool Scribe::departed() const {
-  return parts_->core.departing && parts_->table.groups.empty() && !parts_->tracking.waiting();
+  return parts_->core.departing && parts_->table.groups.empty() && !parts_->tracking.waiting() &&
+         (parts_->departure_deadline == never || !parts_->plans.has_backlog());
 }
 
 // --- Input from the host ---
 
 void Scribe::receive(PeerRef from, wire::Message message) {
-  std::visit([&](auto& m) { parts_->on(from, m); }, message);
+  if (!parts_->plans.receive(from, message)) parts_->handle(from, message);
   flush();
 }
 
@@ -426,6 +439,7 @@ void Scribe::tick() {
   parts.tracking.tick();
   parts.flow.tick();
   parts.losses.tick();
+  parts.plans.tick();
   parts.dissemination.tick();
   parts.publisher.tick();
   parts.anycasts.tick();
@@ -448,6 +462,7 @@ void Scribe::tick() {
                                parts.publisher.next_deadline(),
                                parts.flow.next_deadline(),
                                parts.losses.next_deadline(),
+                               parts.plans.next_deadline(),
                                parts.anycasts.next_deadline(),
                                parts.asker.next_deadline(),
                                parts.replier.next_deadline(),
@@ -464,6 +479,7 @@ void Scribe::tick() {
 void Scribe::unreachable(PeerRef peer) {
   parts_->publisher.avoid(peer);
   parts_->asker.unreachable(peer);
+  parts_->plans.unreachable(peer);
   if (is_tree_neighbor(peer)) {
     parts_->losses.link_broken(peer);
     parts_->core.pastry.suspect(peer);
@@ -553,6 +569,7 @@ void Scribe::collect_peers(std::vector<PeerRef>& in_use) const {
   parts_->dissemination.collect_peers(in_use);
   parts_->publisher.collect_peers(in_use);
   parts_->flow.collect_peers(in_use);
+  parts_->plans.collect_peers(in_use);
   parts_->anycasts.collect_peers(in_use);
   parts_->asker.collect_peers(in_use);
   parts_->replier.collect_peers(in_use);
@@ -590,6 +607,7 @@ void Scribe::peer_failed(PeerRef peer) {
   parts.requests.peer_failed(peer);
   parts.asker.peer_failed(peer);
   parts.replier.peer_failed(peer);
+  parts.plans.unreachable(peer);
   if (parts.core.config.reacts_to_failures) {
     parts.tree.parent_lost(peer, Tree::Loss::failed, parts.core.config.heartbeat_interval / 20);
     parts.tree.child_lost(peer);
@@ -782,7 +800,7 @@ void Scribe::Parts::on(PeerRef from, wire::Publish& message) {
 
 void Scribe::Parts::on(PeerRef from, wire::Multicast& message) {
   message.asking.within_ms = core.left_of(message.asking.within_ms);
-  if (message.tracking.within_ms != 0) {
+  if (from && message.tracking.within_ms != 0) {
     message.tracking.within_ms =
         time_below(core.config, message.tracking.within_ms, core.round_trip_to(from));
   }

@@ -192,11 +192,9 @@ std::string_view decode_kind(std::uint8_t kind, std::string_view header, Reader&
   }
 }
 
-}  // namespace
-
-boost::system::result<EncodedFrame> encode(const Message& message, const PeerTable& peers,
-                                           SendDictionary& groups, std::size_t max_frame) {
-  Writer writer(peers, &groups);
+boost::system::result<EncodedFrame> encode_frame(const Message& message, const PeerTable& peers,
+                                                 SendDictionary* groups, std::size_t max_frame) {
+  Writer writer(peers, groups);
   EncodedFrame frame;
   std::visit(
       [&](const auto& m) {
@@ -209,8 +207,20 @@ boost::system::result<EncodedFrame> encode(const Message& message, const PeerTab
       message);
   writer.check(frame.size() <= max_frame);
   if (!writer.error()) return frame;
-  if (writer.defined()) groups.forget(*writer.defined());
+  if (writer.defined()) groups->forget(*writer.defined());
   return *writer.error();
+}
+
+}  // namespace
+
+boost::system::result<EncodedFrame> encode(const Message& message, const PeerTable& peers,
+                                           SendDictionary& groups, std::size_t max_frame) {
+  return encode_frame(message, peers, &groups, max_frame);
+}
+
+boost::system::result<EncodedFrame> encode(const Message& message, const PeerTable& peers,
+                                           std::size_t max_frame) {
+  return encode_frame(message, peers, nullptr, max_frame);
 }
 
 Decoded<std::optional<Message>> decode(const Frame& frame, PeerTable& peers,

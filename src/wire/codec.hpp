@@ -43,6 +43,9 @@ inline constexpr std::size_t key = 255;      // bytes of Multicast::key
 boost::system::result<EncodedFrame> encode(const Message& message, const PeerTable& peers,
                                            SendDictionary& groups,
                                            std::size_t max_frame = default_max_frame);
+// The same with whole group ids, for a frame that later ones may overtake.
+boost::system::result<EncodedFrame> encode(const Message& message, const PeerTable& peers,
+                                           std::size_t max_frame);
 
 // No message: well-formed, but of a kind or with a value that a later version
 // introduced; count it and go on. What an accepted message holds: every peer

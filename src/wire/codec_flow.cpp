@@ -21,11 +21,12 @@ overlay::Credit to_proto(Writer&, const Credit& from) {
   to.set_group(bytes_of(from.group));
   to.set_mark(from.mark);
   to.set_window(from.window);
+  to.set_slow(from.slow);
   return to;
 }
 
 Credit from_proto(Reader& reader, const overlay::Credit& from) {
-  return {reader.id(from.group(), "group"), from.mark(), from.window()};
+  return {reader.id(from.group(), "group"), from.mark(), from.window(), from.slow()};
 }
 
 overlay::PublishHeld to_proto(Writer&, const PublishHeld& from) {

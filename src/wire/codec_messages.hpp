@@ -80,6 +80,21 @@ CANOPY_WIRE_CONVERSION(CreditRequest)
 CANOPY_WIRE_CONVERSION(Credit)
 CANOPY_WIRE_CONVERSION(PublishHeld)
 CANOPY_WIRE_CONVERSION(StreamUpdate)
+CANOPY_WIRE_CONVERSION(PlanUpdate)
+CANOPY_WIRE_CONVERSION(PlanReport)
+CANOPY_WIRE_CONVERSION(Chunk)
+CANOPY_WIRE_CONVERSION(ChunkRequest)
+CANOPY_WIRE_CONVERSION(ChunkBarrier)
+
+namespace overlay {
+class ChunkRange;
+}
+namespace wire::detail {
+void put_chunks(overlay::ChunkRange* to, const ChunkRange& from);
+ChunkRange read_chunks(Reader& reader, const overlay::ChunkRange& from);
+// Everything but the body, whose batch is therefore not checked.
+Multicast multicast_head(Reader& reader, const overlay::Multicast& from);
+}  // namespace wire::detail
 }  // namespace canopy
 
 #undef CANOPY_WIRE_CONVERSION

@@ -310,9 +310,16 @@ overlay::Multicast to_proto(Writer& writer, const Multicast& from) {
   to.set_reply_within_ms(from.asking.within_ms);
   writer.body = from.body;
   writer.put_position(from.stored, [&] { return to.mutable_stored(); });
+  if (from.chunks) put_chunks(to.mutable_chunks(), from.chunks);
   return to;
 }
 Multicast from_proto(Reader& reader, const overlay::Multicast& from) {
+  Multicast to = multicast_head(reader, from);
+  to.count = reader.batch_count(from.preceding(), std::min(to.id.sequence, to.sequence));
+  to.body = reader.body;
+  return to;
+}
+Multicast multicast_head(Reader& reader, const overlay::Multicast& from) {
   Multicast to;
   to.group = reader.group(from);
   reader.get(to.id, from.id(), "id");
@@ -323,9 +330,9 @@ Multicast from_proto(Reader& reader, const overlay::Multicast& from) {
     reader.fail(fmt::format("key has {} bytes, more than {}", from.key().size(), limit::key));
   }
   to.key = Buffer::copy_of(from.key());
-  to.count = reader.batch_count(from.preceding(), std::min(to.id.sequence, to.sequence));
+  to.count = from.preceding() + 1;
   to.after_congestion = from.after_congestion();
-  to.body = reader.body;
+  to.chunks = read_chunks(reader, from.chunks());
   to.tracking = {from.ack_within_ms(), reader.position(from.round())};
   to.reign = from.reign();
   to.asking = {reader.optional_peer(from.asker(), from.has_asker(), "asker"),
@@ -493,6 +500,8 @@ overlay::TreeReply to_proto(Writer& writer, const TreeReply& from) {
   to.set_more_children(from.more_children);
   writer.put_list(to.mutable_slow_consumers(), from.slow_consumers, limit::slow_consumers);
   to.set_messages(from.messages);
+  to.set_plan_stream(from.plan_stream);
+  writer.put_list(to.mutable_plan_sources(), from.plan_sources, stripes_max);
   to.set_round_trip_us(from.round_trip_us);
   writer.put_position(from.position, [&] { return to.mutable_position(); });
   put_membership(to, from.below, &overlay::TreeReply::mutable_below);
@@ -513,6 +522,8 @@ TreeReply from_proto(Reader& reader, const overlay::TreeReply& from) {
   to.slow_consumers =
       reader.list<SlowConsumer>(from.slow_consumers(), limit::slow_consumers, "slow_consumers");
   to.messages = from.messages();
+  to.plan_stream = from.plan_stream();
+  to.plan_sources = reader.list<PeerRef>(from.plan_sources(), stripes_max, "plan_sources");
   to.round_trip_us = from.round_trip_us();
   to.position = reader.position(from.position());
   to.below = membership(from.below());

@@ -15,6 +15,15 @@ namespace canopy::wire {
 struct LinkStatus {
   bool flow_control = true;      // false once the peer is known not to support it
   std::uint64_t bytes_sent = 0;  // that have left the backlog; 0 if unknown
+  bool relay_plans = true;       // false once the peer is known not to support them
+  bool remote = false;           // the link is known to leave this machine
+};
+
+// What the transport knows below the level of messages. All zero if it knows nothing.
+struct LinkProgress {
+  std::uint64_t committed = 0;             // bytes that a control message sent now would follow
+  std::uint64_t delivered = 0;             // those of them that the other machine has acknowledged
+  MonoTime received_at = MonoTime::min();  // when bytes last arrived from the peer
 };
 
 class Env {
@@ -32,6 +41,12 @@ class Env {
   virtual std::size_t backlog(PeerRef /*to*/) { return 0; }
 
   virtual LinkStatus link_status(PeerRef /*to*/) { return {}; }
+
+  // The part of backlog() that belongs to one group.
+  virtual std::size_t group_backlog(PeerRef /*to*/, const Id& /*group*/) { return 0; }
+
+  // Costs system calls, so it is not for use with every message.
+  virtual LinkProgress link_progress(PeerRef /*to*/) { return {}; }
 
   // Asks for a tick() at this time at the latest. The earliest of all requests
   // since the last tick counts; the layer asks anew in every tick.

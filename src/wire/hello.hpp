@@ -27,6 +27,8 @@ inline constexpr std::uint16_t protocol_version_max = 1;
 // Bits of Hello::features.
 namespace feature {
 inline constexpr std::uint64_t flow_control = 1;  // batches and credit
+inline constexpr std::uint64_t fragments = 2;     // frame_kind::link_fragment
+inline constexpr std::uint64_t relay_plans = 4;
 inline constexpr std::uint64_t checks = 1U << 8;  // answers a Check
 }  // namespace feature
 

@@ -82,6 +82,11 @@ enum class Kind : std::uint8_t {
   credit = 0x6c,
   publish_held = 0x6d,
   stream_update = 0x6e,
+  plan_update = 0x6f,
+  plan_report = 0x70,
+  chunk = 0x71,
+  chunk_request = 0x72,
+  chunk_barrier = 0x73,
   gateway_data = 0x7d,  // handled by the gateway
 };
 
@@ -235,6 +240,17 @@ inline constexpr KindInfo kind_info<StreamUpdate>{Kind::stream_update, "StreamUp
 template <>
 inline constexpr KindInfo kind_info<GatewayData>{Kind::gateway_data, "GatewayData",
                                                  TrafficClass::bulk};
+template <>
+inline constexpr KindInfo kind_info<PlanUpdate>{Kind::plan_update, "PlanUpdate"};
+template <>
+inline constexpr KindInfo kind_info<PlanReport>{Kind::plan_report, "PlanReport"};
+template <>
+inline constexpr KindInfo kind_info<Chunk>{Kind::chunk, "Chunk", TrafficClass::bulk};
+template <>
+inline constexpr KindInfo kind_info<ChunkRequest>{Kind::chunk_request, "ChunkRequest"};
+template <>
+inline constexpr KindInfo kind_info<ChunkBarrier>{Kind::chunk_barrier, "ChunkBarrier",
+                                                  TrafficClass::bulk};
 // Carried under its own kind, whatever that is.
 template <>
 inline constexpr KindInfo kind_info<OpaqueBody>{Kind::none, "OpaqueBody"};

@@ -187,6 +187,22 @@ std::size_t content_size(const CreditRequest&) noexcept { return id_bytes + numb
 std::size_t content_size(const Credit&) noexcept { return id_bytes + 2 * number_bytes; }
 std::size_t content_size(const PublishHeld&) noexcept { return id_bytes + number_bytes; }
 std::size_t content_size(const StreamUpdate&) noexcept { return id_bytes + 4 * number_bytes; }
+std::size_t content_size(const PlanUpdate& m) noexcept {
+  std::size_t size = id_bytes + 3 * number_bytes;
+  for (const PlanPlace& place : m.places)
+    size += peer_bytes + 3 * number_bytes + size_of(place.sources) + size_of(place.sinks);
+  return size;
+}
+std::size_t content_size(const PlanReport& m) noexcept {
+  return id_bytes + 2 * number_bytes + m.entries.size() * (peer_bytes + 4 * number_bytes);
+}
+std::size_t content_size(const Chunk& m) noexcept {
+  return 3 * number_bytes + (m.head ? content_size(*m.head) : 0) + m.body.size();
+}
+std::size_t content_size(const ChunkRequest& m) noexcept {
+  return id_bytes + (3 + m.missing.size()) * number_bytes;
+}
+std::size_t content_size(const ChunkBarrier&) noexcept { return id_bytes + 4 * number_bytes; }
 std::size_t content_size(const Routed& m) noexcept {
   CANOPY_ASSERT(m.body);
   return id_bytes + 3 * number_bytes + size_of(m.leaving) +
@@ -220,6 +236,22 @@ TrafficClass traffic_class(const Message& message) noexcept {
   const auto* relay = std::get_if<Relay>(&message);
   if (relay != nullptr && relay->message) return traffic_class(*relay->message);
   return info_of(message).traffic;
+}
+
+Id lane_of(const Message& message) noexcept {
+  return std::visit(
+      [](const auto& m) -> Id {
+        if constexpr (requires { m.group; }) {
+          return m.group;
+        } else if constexpr (requires { m.key; }) {
+          return m.key;
+        } else if constexpr (requires { m.message; }) {
+          return m.message ? lane_of(*m.message) : Id{};
+        } else {
+          return {};
+        }
+      },
+      message);
 }
 
 std::string_view type_name(const Message& message) noexcept { return info_of(message).name; }

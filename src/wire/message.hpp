@@ -10,6 +10,7 @@
 
 #include "base/special_members.hpp"
 #include "wire/pastry_messages.hpp"
+#include "wire/plan_messages.hpp"
 #include "wire/scribe_messages.hpp"
 
 namespace canopy::wire {
@@ -81,7 +82,8 @@ struct Message
                    LatestPosition, RefillRequest, MulticastAck, AckRequest, ReplicaDigest,
                    AccessUpdate, AccessClaim, GroupChangeReply, MemberWords, PresenceUpdate,
                    LastRequest, LastReply, Reply, ReplyAck, RequestCheck, RequestCancel,
-                   CreditRequest, Credit, PublishHeld, StreamUpdate, GatewayData> {
+                   CreditRequest, Credit, PublishHeld, StreamUpdate, GatewayData, PlanUpdate,
+                   PlanReport, Chunk, ChunkRequest, ChunkBarrier> {
   using variant::variant;
   CANOPY_DECLARE_SPECIAL_MEMBERS(Message);
 };
@@ -92,6 +94,8 @@ bool for_pastry(const Message& message) noexcept;
 // Control traffic overtakes bulk data on a link and is dropped last.
 enum class TrafficClass : std::uint8_t { control, bulk };
 TrafficClass traffic_class(const Message& message) noexcept;
+// The group of a bulk message, or the zero id. Links keep the order within each lane.
+Id lane_of(const Message& message) noexcept;
 
 // The struct's name ("LeafProbe"); of a routed one, that of its body ("GroupJoin").
 std::string_view type_name(const Message& message) noexcept;

@@ -323,6 +323,16 @@ struct Asking {
   std::uint32_t within_ms = 0;  // so long it waits from here on; 0: no longer
 };
 
+// The chunks that carry a multicast through a relay plan (plan_messages.hpp).
+struct ChunkRange {
+  std::uint64_t stream = 0;  // 0 if no plan carries it
+  std::uint64_t first = 0;
+  std::uint32_t count = 0;
+
+  explicit operator bool() const noexcept { return stream != 0; }
+  std::uint64_t last() const noexcept { return first + count - 1; }
+};
+
 // Along the tree's edges. In a best-effort group the epoch is 0, and the sequence
 // a number by which members count what they miss (scribe/state/loss_meter.hpp).
 struct Multicast {
@@ -341,6 +351,7 @@ struct Multicast {
   std::uint32_t count = 1;  // messages in `body`; the other fields describe the last (batch.hpp)
   bool after_congestion = false;  // a congested link dropped the messages just before these
   Position stored = {};           // in a durable group's log
+  ChunkRange chunks = {};
 };
 
 enum class TrackState : std::uint8_t {
@@ -606,6 +617,8 @@ struct TreeReply {
   std::vector<SlowConsumer> slow_consumers = {};
   std::uint64_t messages = 0;  // the number of the latest message that the peer knows of
   bool durable = false;
+  std::uint64_t plan_stream = 0;  // of the relay plan that the peer is in, or 0
+  Peers plan_sources = {};        // by stripe; empty at the root
 };
 
 // The sender is to be relieved of the receiver, its child, which looks for the
@@ -639,6 +652,7 @@ struct Credit {
   Id group = {};
   std::uint64_t mark = 0;
   std::uint32_t window = 0;  // the most bytes in flight that the subtree has memory for
+  bool slow = false;         // the sender waits for chunks that arrive below the minimum rate
 };
 
 // The root holds the receiver's publishes, from sequence number `first`, until it has credit.

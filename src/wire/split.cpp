@@ -23,6 +23,7 @@ void adapt_header(Multicast& part, std::uint32_t before, std::uint32_t after) {
   part.id.sequence -= after;
   if (part.stored) part.stored.sequence -= after;
   part.sequence -= after;
+  part.chunks = {};
   if (before != 0) part.after_congestion = false;
   if (after != 0) part.tracking = {};
 }

@@ -88,6 +88,16 @@ struct Config {
   // Best-effort messages for a lagging child are dropped while this much waits for its link.
   std::size_t lagging_backlog_max = std::size_t{8} << 20;
 
+  // Relay plans (plan/README.md).
+  RelayPolicy relay = RelayPolicy::automatic;
+  std::uint32_t plan_stripes = 4;
+  std::size_t plan_chunk_bytes = std::size_t{8} << 10;    // up to eight times that at high rates
+  std::size_t plan_burst_bytes = std::size_t{256} << 10;  // see group_load.hpp
+  std::uint64_t plan_zone_rate = 16U << 10;               // bytes per second; the same
+  std::uint32_t plan_peers_max = 4096;                    // others are fed by their Scribe parents
+  std::uint32_t planned_groups_max = 256;                 // per node
+  std::size_t plan_bytes_max = std::size_t{96} << 20;     // stored chunks of all groups
+
   // Requests.
   Duration reply_timeout = 10s;         // unless the asker says another
   std::uint32_t requests_max = 16'384;  // of this node that wait; the same of others, had here

@@ -99,6 +99,16 @@ struct Counters {
   std::uint64_t children_paused = 0;    // as what was sent to them had not left
   std::uint64_t epochs_begun = 0;
 
+  // Relay plans
+  std::uint64_t plans_started = 0;
+  std::uint64_t plan_places_sent = 0;
+  std::uint64_t plan_peers_lost = 0;  // reported to this root as gone or suspect
+  std::uint64_t chunks_sent = 0;
+  std::uint64_t chunk_bytes_sent = 0;
+  std::uint64_t chunks_duplicate = 0;
+  std::uint64_t chunk_requests_repeated = 0;
+  std::uint64_t chunks_fetched = 0;  // by Scribe children, because their sources had not delivered
+
   // Roots
   std::uint64_t roots_founded = 0;
   std::uint64_t takeovers = 0;

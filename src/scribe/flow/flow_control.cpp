@@ -42,6 +42,11 @@ bool FlowControl::has_credit(const Id& id) const {
   return stream == streams_.end() || stream->second.in_flight < stream->second.window;
 }
 
+std::size_t FlowControl::in_flight(const Id& id) const {
+  const auto stream = streams_.find(id);
+  return stream == streams_.end() ? 0 : stream->second.in_flight;
+}
+
 void FlowControl::charge(Group& group, const wire::Multicast& message) {
   if (!core_.config.uses_windows) return;
   group.unmarked_bytes += static_cast<std::uint32_t>(credit_cost(message));
@@ -96,10 +101,11 @@ void FlowControl::add_mark(const Group& group, const Id& id, Stream& stream, Mar
       continue;
     if (!outstanding) {
       child.returned = mark.number - 1;
-      child.waiting_since = child.asked_at = now;
+      child.waiting_since = child.asked_at = child.advanced_at = now;
     }
     child.sent = mark.number;
-    core_.send(entry.peer, wire::CreditRequest{id, mark.number, group.ignore_subscribers});
+    table_.send_in_order(group, entry.peer,
+                         wire::CreditRequest{id, mark.number, group.ignore_subscribers});
   }
   release(group, id, stream);
 }
@@ -131,9 +137,17 @@ void FlowControl::on_credit(PeerRef from, const wire::Credit& credit) {
   if (!group || !find(credit.group, from)) return;
   Stream& stream = streams_.at(credit.group);
   ChildCredit& child = stream.children.at(from);
-  child.returned = std::max(child.returned, std::min(credit.mark, child.sent));
-  child.window = credit.window;
-  child.waiting_since = child.asked_at = links_[from].at = core_.now();
+  const MonoTime now = core_.now();
+  if (credit.slow) {
+    child.moved_at = now;
+    return;
+  }
+  if (const std::uint64_t mark = std::min(credit.mark, child.sent); mark > child.returned) {
+    child.returned = mark;
+    child.slow &= now >= std::exchange(child.advanced_at, now) + core_.config.flow.period / 2;
+  }
+  if (credit.mark != 0 || credit.window != 0) child.window = credit.window;
+  child.waiting_since = child.asked_at = links_[from].at = now;
   release(*group, credit.group, stream);
 }
 
@@ -181,6 +195,11 @@ bool FlowControl::is_paced(const Id& id, PeerRef child) const {
   return credit && !credit->lagging && !is_congested(child, true);
 }
 
+bool FlowControl::is_lagging(const Id& id, PeerRef child) const {
+  const ChildCredit* credit = find(id, child);
+  return credit && credit->lagging;
+}
+
 bool FlowControl::is_dropping(const Id& id, PeerRef child) const {
   const ChildCredit* credit = find(id, child);
   return credit && credit->dropped;
@@ -207,9 +226,10 @@ void FlowControl::forward(const Group& group, PeerRef child, const wire::Multica
     return;
   }
   if (credit && credit->dropped) {
-    core_.send(child, *std::exchange(streams_.at(message.group).children.at(child).dropped, {}));
+    table_.send_in_order(group, child,
+                         *std::exchange(streams_.at(message.group).children.at(child).dropped, {}));
   }
-  core_.send(child, message);
+  table_.send_in_order(group, child, message);
 }
 
 void FlowControl::set_lagging(const Group& group, PeerRef peer, ChildCredit& child, bool lagging) {
@@ -231,20 +251,49 @@ MonoTime FlowControl::progress_of(PeerRef child) {
   return link.at;
 }
 
-void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, ChildCredit& child) {
+// Notes whether a child that is below the minimum rate still receives anything.
+void FlowControl::watch_slow_child(PeerRef peer, ChildCredit& child) {
+  const MonoTime now = core_.now();
+  const Duration silence = now - std::max(child.waiting_since, progress_of(peer));
+  if (child.returned == child.sent || silence < core_.config.flow.period / 4) return;
+  const wire::LinkProgress link = core_.pastry.link_progress(peer);
+  const bool moved = std::exchange(child.delivered, link.delivered) < link.delivered;
+  // The repeated requests alone move an idle link.
+  if (moved && link.delivered < link.committed) child.moved_at = now;
+  child.slow |= silence >= core_.config.flow.period / 2 && is_moving(child);
+}
+
+bool FlowControl::is_moving(const ChildCredit& child) const {
+  return core_.now() < child.moved_at + core_.config.flow.period * 3 / 4;
+}
+
+// Lagging is relative. If most children are slow together, the limit is this node's uplink or
+// lies above it, and dropping them would help nobody. A forwarder's only child may be the one slow
+// peer of its group.
+bool FlowControl::is_bottleneck(const Group& group, const Id& id, const Stream& stream) const {
+  const auto slow = static_cast<std::size_t>(
+      std::ranges::count_if(stream.children, [](const auto& child) { return child.second.slow; }));
+  return (2 * slow > stream.children.size() && (slow > 1 || group.serves_as_root())) ||
+         (group.has_plans && table_.plans->receives_slowly(id));
+}
+
+void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, ChildCredit& child,
+                               bool bottleneck) {
   const MonoTime now = core_.now();
   const FlowOptions& flow = core_.config.flow;
   if (core_.clock.is_stale(now)) child.waiting_since = now;  // this process was the silent one
   if (child.dropped && !is_congested(peer, false))
-    core_.send(peer, *std::exchange(child.dropped, {}));
+    table_.send_in_order(group, peer, *std::exchange(child.dropped, {}));
   const bool behind = child.dropped || is_catching_up(group, peer);
   if (behind) child.behind_at = now;
   if (child.returned < child.sent || behind) {
-    if (now >= std::max(child.waiting_since, progress_of(peer)) + flow.period)
+    if (bottleneck && is_moving(child)) child.excused_at = now;
+    if (now >= std::max({child.waiting_since, progress_of(peer), child.excused_at}) + flow.period)
       set_lagging(group, peer, child, true);
     if (child.sent != 0 && now >= child.asked_at + flow.period / 5) {
       child.asked_at = now;
-      core_.send(peer, wire::CreditRequest{id, child.sent, group.ignore_subscribers});
+      table_.send_in_order(group, peer,
+                           wire::CreditRequest{id, child.sent, group.ignore_subscribers});
     }
   } else {
     child.waiting_since = now;
@@ -262,8 +311,10 @@ bool FlowControl::review(const Id& id, Stream& stream) {
   std::erase_if(stream.children,
                 [&](const auto& child) { return !group->children.contains(child.first); });
   bool any_lagging = false;
+  for (auto& [peer, child] : stream.children) watch_slow_child(peer, child);
+  const bool bottleneck = is_bottleneck(*group, id, stream);
   for (auto& [peer, child] : stream.children) {
-    review_child(*group, id, peer, child);
+    review_child(*group, id, peer, child, bottleneck);
     any_lagging |= child.lagging;
   }
   release(*group, id, stream);

@@ -10,7 +10,8 @@
 //
 // A waiting node answers the repeats, which tells its parent that the delay lies further down. A
 // child that neither answers nor drains its link at the minimum rate is lagging: nobody waits for
-// it, and it loses what its link cannot hold. An idle group has no state. Not thread-safe.
+// it, and it loses what its link cannot hold. If most children are slow together, they are waited
+// for as long as their links move. An idle group has no state. Not thread-safe.
 #pragma once
 
 #include <map>
@@ -35,6 +36,7 @@ class FlowControl {
   // --- At the root ---
 
   bool has_credit(const Id& id) const;
+  std::size_t in_flight(const Id& id) const;
   // Called after the message has been sent to the children.
   void charge(Group& group, const wire::Multicast& message);
 
@@ -45,6 +47,7 @@ class FlowControl {
   // Whether credit currently protects this child from being overrun.
   bool is_paced(const Id& id, PeerRef child) const;
   bool is_dropping(const Id& id, PeerRef child) const;
+  bool is_lagging(const Id& id, PeerRef child) const;
 
   void on_request(PeerRef from, const wire::CreditRequest& request);
   void on_credit(PeerRef from, const wire::Credit& credit);
@@ -74,6 +77,11 @@ class FlowControl {
     MonoTime waiting_since{};
     MonoTime behind_at{};  // when it was last silent or congested
     bool lagging = false;
+    bool slow = false;  // it receives below the minimum rate, and has not been faster since
+    std::uint64_t delivered = 0;  // as in wire::LinkProgress
+    MonoTime advanced_at{};       // when `returned` last grew
+    MonoTime moved_at{};          // when it was last seen to receive anything while it was slow
+    MonoTime excused_at{};        // when it was last slow because of this node
     // The newest dropped message. It is sent once the link has room, to reveal the loss.
     std::optional<wire::Multicast> dropped;
   };
@@ -105,7 +113,11 @@ class FlowControl {
   bool is_congested(PeerRef child, bool paced) const;
   MonoTime progress_of(PeerRef child);
   bool review(const Id& id, Stream& stream);
-  void review_child(const Group& group, const Id& id, PeerRef peer, ChildCredit& child);
+  void review_child(const Group& group, const Id& id, PeerRef peer, ChildCredit& child,
+                    bool bottleneck);
+  void watch_slow_child(PeerRef peer, ChildCredit& child);
+  bool is_moving(const ChildCredit& child) const;
+  bool is_bottleneck(const Group& group, const Id& id, const Stream& stream) const;
   void set_lagging(const Group& group, PeerRef peer, ChildCredit& child, bool lagging);
   const ChildCredit* find(const Id& id, PeerRef child) const;
   Duration review_interval() const { return core_.config.flow.period / 20; }

@@ -100,7 +100,7 @@ bool LossReports::announce(const Id& id) {
   for (const Child& child : group->children) {
     // A child whose messages are being dropped learns the count with its cause later.
     if (!group->may_get(child) || flow_.is_dropping(id, child.peer)) continue;
-    core_.send(child.peer, wire::StreamUpdate{id, state(*group)});
+    table_.send_in_order(*group, child.peer, wire::StreamUpdate{id, state(*group)});
   }
   return !group->children.empty();
 }

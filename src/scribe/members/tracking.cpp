@@ -138,7 +138,8 @@ void Tracking::ask_again(TrackedRound& round) {
   for (const PeerRef child : round.awaited()) {
     if (round.has_it(child)) {
       core_.send(child, wire::AckRequest{message.group, message.id, round.round()});
-    } else if (core_.pastry.backlog(child) < wire::batch_bytes_max) {
+    } else if (!table_.plan_carries(child, again) &&
+               core_.pastry.backlog(child) < wire::batch_bytes_max) {
       // Behind a backlog, the first copy has probably not left yet.
       ++core_.counters.tracked_repeated;
       table_.neighbors.sent_to(child, core_.now());

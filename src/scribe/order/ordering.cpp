@@ -136,7 +136,8 @@ void Ordering::on_item(PeerRef from, OrderItem item) {
   }
   const Id id = group_of(item);
   Group* group = table_.find(id);
-  if (!group || !acceptable(*group, id, from)) {
+  if (!from && (!group || !group->position())) return;
+  if (from && (!group || !acceptable(*group, id, from))) {
     ++core_.counters.strays_dropped;
     tree_.answer_stray(from, id);
     if (const auto* multicast = tracked(item)) tracking_.refuse(from, *multicast);
@@ -155,7 +156,7 @@ void Ordering::on_item(PeerRef from, OrderItem item) {
   GroupOrder& order = *group->order;
   std::vector<OrderStream::Step> steps;
   const auto verdict = order.stream.offer(item, core_.now(), steps);
-  tree_.on_multicast(*group, id, from, verdict != OrderStream::Verdict::old);
+  if (from) tree_.on_multicast(*group, id, from, verdict != OrderStream::Verdict::old);
   switch (verdict) {
     case OrderStream::Verdict::in_order:
       if (order.ask_at != never) ++core_.counters.order_refilled;
@@ -165,7 +166,7 @@ void Ordering::on_item(PeerRef from, OrderItem item) {
     case OrderStream::Verdict::no_room: ++core_.counters.order_held_drops; break;
     case OrderStream::Verdict::old:
       if (!relay(*group, item)) ++core_.counters.order_old;
-      answer_old(*group, item, from);
+      if (from) answer_old(*group, item, from);
       break;
   }
   review(*group, id);
@@ -268,6 +269,7 @@ void Ordering::forward(Group& group, const OrderItem& item, PeerRef except) {
       continue;
     }
     const auto* batch = std::get_if<wire::Multicast>(&item);
+    if (batch && table_.plan_carries(child.peer, *batch)) continue;
     if (batch && core_.pastry.backlog(child.peer) > core_.config.child_backlog_max &&
         !flow_.is_paced(batch->group, child.peer)) {
       rare<"ordering: a child is paused">();
@@ -277,7 +279,7 @@ void Ordering::forward(Group& group, const OrderItem& item, PeerRef except) {
     }
     core_.counters.multicasts_sent += batch ? batch->count : 1;
     table_.neighbors.sent_to(child.peer, core_.now());
-    core_.send(child.peer, to_message(item));
+    table_.send_in_order(group, child.peer, to_message(item));
   }
   if (group.children.empty()) return;
   order.sent_at = core_.now();
@@ -501,7 +503,7 @@ void Ordering::remind(Group& group, const Id& id) {
   }
   for (const Child& child : group.children) {
     if (!child.acknowledged || order.refills.catching_up(child.peer)) continue;
-    core_.send(child.peer, wire::LatestPosition{id, order.stream.position()});
+    table_.send_in_order(group, child.peer, wire::LatestPosition{id, order.stream.position()});
   }
   ++order.reminders;
   order.remind_at = order.reminders < reminders_max ? now + pause * (1 << order.reminders) : never;

@@ -68,6 +68,7 @@ class Ordering {
   void attached(Group& group, const Id& id, const wire::Position& position);
 
   // --- Messages ---
+  // `from` is empty for a multicast that a relay plan has delivered.
   void on_item(PeerRef from, OrderItem item);
   void on_latest(PeerRef from, const wire::LatestPosition& latest);
   void on_refill_request(PeerRef from, const wire::RefillRequest& request);

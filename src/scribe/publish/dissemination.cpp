@@ -68,7 +68,7 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
 bool Dissemination::can_admit(const Group& group, const wire::Publish& publish) const {
   return group.standing() == Standing::root && flow_.has_credit(publish.group) &&
          (publish.ack != wire::AckMode::members || tracking_.has_room_for(publish.body)) &&
-         host_is_ready(publish);
+         host_is_ready(publish) && table_.plans->admits(group, publish);
 }
 
 // Current publishers have asked their own host.
@@ -216,8 +216,9 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
     if (tracked) {
       message.tracking = {time_below(core_.config, publish.within_ms),
                           Tracking::next_round(*group)};
-      tracking_.begin(*group, message, {}, true, group->member);
     }
+    table_.plans->send_chunks(*group, message, publish.origin);
+    if (tracked) tracking_.begin(*group, message, {}, true, group->member);
     spread(message, *group, {}, fresh);
     flow_.charge(*group, message);
   }
@@ -315,14 +316,15 @@ void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
   const bool tracked = message.tracking.within_ms != 0;
   Group* group = table_.find(message.group);
   const SenderVerdict verdict = group ? group->judge(from, core_.now()) : SenderVerdict::stray;
-  if (verdict == SenderVerdict::stray) {
+  if (!from && (!group || group->order)) return;
+  if (from && verdict == SenderVerdict::stray) {
     ++core_.counters.strays_dropped;
     tree_.answer_stray(from, message.group);
     if (tracked) tracking_.refuse(from, message);
     return;
   }
   table_.neighbors.heard_from_parent(from, core_.now());
-  if (from == group->parent()) ordering_.drop(*group, message.group);
+  if (from && from == group->parent()) ordering_.drop(*group, message.group);
   if (group->has_seen_part(message.id, message.count)) {
     for (const wire::Multicast& single : wire::split(message)) on_multicast(from, single);
     return;
@@ -331,12 +333,12 @@ void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
   // that is unknown too, a late message from a former parent counts as a copy.
   const bool received = group->losses && group->losses->has_received(message.sequence);
   const bool awaited = group->losses && group->losses->awaits(message.sequence);
-  const bool late = !awaited && group->in_tree() && from != group->parent() &&
+  const bool late = !awaited && group->in_tree() && from && from != group->parent() &&
                     group->seen_since_attached() >= window_of(*group);
   const bool forgotten = (received || late) && !group->has_seen(message.id);
   if (!forgotten) losses_.received(*group, message);
   const bool fresh = !forgotten && group->first_sight(message.id, window_of(*group), message.count);
-  tree_.on_multicast(*group, message.group, from, fresh);
+  if (from) tree_.on_multicast(*group, message.group, from, fresh);
   if (!fresh) core_.counters.duplicates_dropped += message.count;
   const bool asks = tracked && !tracking_.repeated(from, message);
   if (forgotten) {
@@ -355,6 +357,7 @@ void Dissemination::spread(const wire::Multicast& message, Group& group, PeerRef
   if (message.stored) group.durable = true;
   for (const Child& child : group.children) {
     if (child.peer == except || !group.may_get(child)) continue;
+    if (table_.plan_carries(child.peer, message)) continue;
     core_.counters.multicasts_sent += message.count;
     table_.neighbors.sent_to(child.peer, core_.now());
     flow_.forward(group, child.peer, message);

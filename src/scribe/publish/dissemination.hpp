@@ -46,6 +46,7 @@ class Dissemination {
   void stalled() { admission_.clear(); }
 
   // --- At tree nodes ---
+  // `from` is empty for a multicast that a relay plan has delivered.
   void on_multicast(PeerRef from, const wire::Multicast& message);
 
   void tick();

@@ -363,9 +363,13 @@ bool Publisher::postpone_retry(PendingPublish& pending) {
   if (!pending.in_window || lines_.any(pending.message.group)) return false;
   const std::uint64_t sequence = pending.message.id.sequence;
   Lane& lane = lanes_.at(pending.message.group);
-  if (pending.sent_to && pending.link_seen_at < pending.leaves_link_at &&
-      core_.pastry.backlog(pending.sent_to) != 0) {
-    const std::uint64_t sent = core_.pastry.link_status(pending.sent_to).bytes_sent;
+  const Id& group = pending.message.group;
+  const PeerRef hop = pending.sent_to ? pending.sent_to : core_.pastry.next_hop(group);
+  // Other groups take turns on the link, so a publish may leave later than predicted.
+  if (hop && (core_.pastry.group_backlog(hop, group) != 0 ||
+              (pending.sent_to && pending.link_seen_at < pending.leaves_link_at &&
+               core_.pastry.backlog(hop) != 0))) {
+    const std::uint64_t sent = core_.pastry.link_status(hop).bytes_sent;
     if (std::exchange(pending.link_seen_at, sent) != sent) {
       lane.progress_at = core_.now();
       lane.progress_from = std::min(lane.progress_from, sequence);

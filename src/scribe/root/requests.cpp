@@ -219,6 +219,7 @@ wire::TreeReply Requests::place_in(const wire::TreeRequest& request) {
     reply.below = to_wire(tally_of(*group, core_.now()));
     if (request.brief) return reply;
     reply.slow_consumers = flow_.slow_consumers(request.group);
+    table_.plans->describe(reply);
     reply.messages =
         reply.position ? reply.position.sequence : count_of(LossReports::state(*group).latest);
     reply.root_path = group->root_path();

@@ -9,6 +9,7 @@
 #include "scribe/state/group.hpp"
 #include "scribe/state/last_store.hpp"
 #include "scribe/state/neighbors.hpp"
+#include "scribe/state/plan_hooks.hpp"
 
 namespace canopy::scribe {
 
@@ -24,6 +25,7 @@ class GroupTable {
   std::map<Id, Group> groups;
   Neighbors neighbors;
   LastStore last;
+  PlanHooks* plans = nullptr;
   bool overload_stays = false;  // this node has tried to get rid of children, in vain
   // Groups in which this node has got a child, a parent or a role, or lost it,
   // since PathCollapse looked last.
@@ -84,6 +86,16 @@ class GroupTable {
   void passed(const wire::Multicast& message) {
     last.passed(message, env_.config, env_.now(), env_.counters);
     env_.start_timer(last.settle_at());
+  }
+
+  // Whether the child gets the multicast through a relay plan instead of from this node.
+  bool plan_carries(PeerRef child, const wire::Multicast& message) const {
+    return message.chunks && plans->carries(child, message);
+  }
+  // Sends a child a message that must keep its place among the group's multicasts.
+  void send_in_order(const Group& group, PeerRef child, wire::Message message) const {
+    if (group.has_plans) plans->send_barriers(wire::lane_of(message), child);
+    env_.send(child, std::move(message));
   }
 
   void place_changed(const Id& id) {

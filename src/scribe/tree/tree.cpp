@@ -204,7 +204,7 @@ void Tree::acknowledge(Group& group, const Id& id, Child& child) {
                            group.list(), to_wire(child.below), table_.last.newest(id), group.life(),
                            LossReports::state(group), group.durable});
   if (child.below.watched && group.shown.known) core_.send(child.peer, presence_of(group, id));
-  listener_.child_acknowledged(group, id);
+  listener_.child_acknowledged(group, id, child.peer);
 }
 
 void Tree::forget_acknowledgement(const Group& group, const Id& id, Child& child) {

@@ -28,7 +28,7 @@ class Tree {
     virtual ~Listener() = default;
     virtual void membership_begins(Group& group) = 0;
     virtual void child_joins(Group& group, const wire::GroupJoin& join) = 0;
-    virtual void child_acknowledged(Group& group, const Id& id) = 0;
+    virtual void child_acknowledged(Group& group, const Id& id, PeerRef child) = 0;
     virtual void child_removed(Group& group, PeerRef child) = 0;
     virtual void attached(Group& group, const wire::JoinAck& ack) = 0;
     virtual void leaves_parent(const Id& id) = 0;

@@ -95,6 +95,7 @@ constexpr MetricRow metric_rows[] = {
     {"ring.leaf_probes_sent", "Leaf set probes sent."},
     {"ring.entry_probes", "Probes of idle routing table entries."},
     {"ring.probes_delayed", "Probes delayed by the rate limit."},
+    {"ring.probes_extended", "Probes given more time because of a full link or a busy processor."},
     {"ring.probe_drops", "Probes skipped because too many were waiting."},
     {"ring.suspicions", "Times a peer was suspected of having failed."},
     {"ring.evictions", "Peers declared dead."},
@@ -208,6 +209,15 @@ constexpr MetricRow metric_rows[] = {
     {"flow.peers_lagging", "Times a child peer was declared lagging."},
     {"flow.subscribers_lagging", "Times a local subscriber was declared lagging."},
     {"flow.congestion_drops", "Best-effort messages not sent to a congested child."},
+
+    {"plan.started", "Relay plans that this peer started as a root."},
+    {"plan.places_sent", "New or changed places that this root handed out."},
+    {"plan.peers_lost", "Reports to this root that a peer of a plan had left or failed."},
+    {"plan.chunks_sent", "Chunks sent to other peers of a relay plan."},
+    {"plan.bytes_sent", "Bytes of the chunks sent to other peers of a relay plan."},
+    {"plan.duplicate_chunks", "Chunks that arrived a second time."},
+    {"plan.requests_repeated", "Times a source was asked again for a missing chunk."},
+    {"plan.chunks_fetched", "Chunks served to tree children whose sources had not delivered."},
 
     {"pattern.announcements", "Requests that announced groups to pattern subscribers."},
     {"pattern.announcement_timeouts", "Announcements that were not answered in time."},

@@ -1,0 +1,21 @@
+// Reads and limits the kernel's queues of a connected TCP socket. Errors count as empty queues.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+
+#include "base/time.hpp"
+
+namespace canopy::net {
+
+// Whether both ends of the connection are on this machine.
+bool is_within_machine(int socket);
+
+void set_unsent_limit(int socket, std::size_t bytes);
+std::size_t unsent_bytes(int socket);
+// Unsent, or sent and not acknowledged.
+std::size_t undelivered_bytes(int socket);
+// The time since data last arrived. It is zero while data waits to be read.
+std::optional<Duration> receive_silence(int socket);
+
+}  // namespace canopy::net
