@@ -6,6 +6,7 @@
 
 #include "sim/experiments/churn_experiment.hpp"
 #include "sim/experiments/disaster_experiment.hpp"
+#include "sim/experiments/links_experiment.hpp"
 #include "sim/experiments/ring_experiment.hpp"
 #include "sim/experiments/scribe_experiment.hpp"
 
@@ -47,8 +48,14 @@ struct DisasterCommand {
   bool json = false;
 };
 
+struct LinksCommand {
+  sim::LinksOptions options;
+  bool json = false;
+};
+
 struct FuzzCommand {
   bool overload = false;
+  bool plans = false;
   std::string seeds;
   std::string trace;
   bool hard = false;
@@ -68,6 +75,7 @@ int run(const RingCommand& command);
 int run(const ScribeCommand& command);
 int run(const ChurnCommand& command);
 int run(const DisasterCommand& command);
+int run(const LinksCommand& command);
 int run(const FuzzCommand& command);
 int run(const TraceHashCommand& command);
 

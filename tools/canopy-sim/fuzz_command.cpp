@@ -39,9 +39,9 @@ bool parse_seeds(const std::string& text, SeedRange& range) {
 }
 
 std::string command_line(const FuzzCommand& command, std::uint64_t seed) {
-  return fmt::format("canopy-sim fuzz --seeds {0}..{0}{1}{2}{3}", seed,
+  return fmt::format("canopy-sim fuzz --seeds {0}..{0}{1}{2}{3}{4}", seed,
                      command.hard ? " --hard" : "", command.encode ? " --encode" : "",
-                     command.overload ? " --overload" : "");
+                     command.overload ? " --overload" : "", command.plans ? " --plans" : "");
 }
 
 // A failed assertion aborts: its seed is said first.
@@ -156,11 +156,11 @@ int run(const FuzzCommand& command) {
     const double of_all = static_cast<double>(range.last - range.first + 1);
     bar.show("fuzzing", static_cast<double>(seed - range.first) / of_all);
     prepare_for_abort(command, seed);
-    sim::FuzzOutcome outcome =
-        sim::run_fuzz({seed, command.hard, command.encode, trace.stream(), command.overload});
+    sim::FuzzOutcome outcome = sim::run_fuzz(
+        {seed, command.hard, command.encode, trace.stream(), command.overload, command.plans});
     if (command.twice && outcome.findings.empty()) {
-      const auto again =
-          sim::run_fuzz({seed, command.hard, command.encode, nullptr, command.overload});
+      const auto again = sim::run_fuzz(
+          {seed, command.hard, command.encode, nullptr, command.overload, command.plans});
       if (again.trace_hash != outcome.trace_hash) {
         outcome.findings.emplace_back("a second run has another trace hash");
       }

@@ -300,6 +300,35 @@ void add_disaster_command(cli::Command program, int& status) {
   parser.action([command, &status] { status = run(*command); });
 }
 
+void add_links_command(cli::Command program, int& status) {
+  const auto command = std::make_shared<LinksCommand>();
+  cli::Command parser = program.command(
+      "links",
+      "Stream to one group over links of limited rate, and measure the share of that rate");
+  sim::LinksOptions& options = command->options;
+  const auto add = [&]<class Number>(const std::string& name, Number& value,
+                                     Range<std::type_identity_t<Number>> range,
+                                     const std::string& help) {
+    add_number(parser, name, value, range, help).show_default(fmt::format("{}", value));
+  };
+  add("--members", options.members, {1, 20'000}, "Subscribed nodes; the publisher is one more");
+  add("--rate", options.rate_mbit, {0.1, 100'000}, "Mbit/s of each uplink and downlink");
+  add("--seconds", options.seconds, {0.01, 3600}, "Time that one link needs for the stream");
+  add("--message-bytes", options.message_bytes, {1, 1U << 20}, "Size of a message");
+  add("--zones", options.zones, {1, 1000}, "Zones, each two joined by a link of the same rate");
+  add("--weak", options.weak, {0, 20'000}, "Members with a tenth of the uplink");
+  add("--crashes", options.crashes, {0, 20'000}, "Relays that crash after 40 % of the stream");
+  add("--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run");
+  parser.flag("--ordered", options.ordered, "Use an ordered group");
+  parser.flag("--json", command->json, "Print one JSON object instead of text");
+  parser.footer(
+      "The share is the payload rate at the slowest member divided by the link rate.\n"
+      "Exit status: 0 if every member got the stream as it was sent and no live node was\n"
+      "evicted, 1 if not, 2 for wrong usage.\n\n"
+      "Example: canopy-sim links --members 100 --zones 3");
+  parser.action([command, &status] { status = run(*command); });
+}
+
 void add_fuzz_command(cli::Command program, int& status) {
   const auto command = std::make_shared<FuzzCommand>();
   cli::Command parser =
@@ -307,6 +336,7 @@ void add_fuzz_command(cli::Command program, int& status) {
   parser.option("--seeds", command->seeds, "Inclusive range of seeds, A..B; each is one schedule")
       .required();
   parser.flag("--overload", command->overload, "Run only the overload part of each seed");
+  parser.flag("--plans", command->plans, "Use relay plans for all traffic, however little");
   parser.flag("--hard", command->hard,
               "Add long partitions and hangs, repeated root failures, message streams, slow\n"
               "links and very small limits to half of the schedules");
@@ -350,6 +380,7 @@ int main(int argc, char** argv) {
   canopy::tools::add_scribe_command(program, status);
   canopy::tools::add_churn_command(program, status);
   canopy::tools::add_disaster_command(program, status);
+  canopy::tools::add_links_command(program, status);
   canopy::tools::add_fuzz_command(program, status);
   canopy::tools::add_trace_hash_command(program, status);
   if (const auto stop = program.parse_or_complain(argc, argv)) status = *stop;

@@ -85,6 +85,9 @@ void Simulation::crash(NodeIndex node) {
 }
 
 void Simulation::stop_process(VirtualNode& node) {
+  for (Flight& unsent : links_.clear(node.index_)) {
+    if (node.departing_) pass_to_network(std::move(unsent), {});
+  }
   node.state_ = NodeState::stopped;
   node.peer_.reset();
   if (node.inbox_) {
@@ -127,6 +130,7 @@ void Simulation::resume(NodeIndex index) {
   CANOPY_ASSERT(node.state_ == NodeState::hung);
   node.state_ = NodeState::running;
   trace_node(index, resume_event);
+  schedule_uplink(node);
   const bool timers_first = network_.random().chance(0.5);
   const auto inbox = std::exchange(node.inbox_, nullptr);
   if (node.woken_while_hung_ && timers_first) tick(node);  // may end a departure
@@ -187,10 +191,38 @@ void Simulation::send(VirtualNode& from, PeerRef to, wire::Message message) {
     }
     message = std::move(*decoded);
   }
-  const Network::Fate fate = network_.fate(from.index_, target, now_, bytes);
-  if (fate.copies == 0) return lose(type, from.index_, target, bytes);
-  if (fate.copies == 2) launch({message, from.self_, to}, fate.delay[1]);
-  launch({std::move(message), from.self_, to}, fate.delay[0]);
+  Flight flight{std::move(message), from.self_, to};
+  if (!links_.limits(from.index_, target)) return pass_to_network(std::move(flight), {});
+  links_.push(from.index_, target, std::move(flight));
+  schedule_uplink(from);
+}
+
+void Simulation::pass_to_network(Flight flight, Duration waited) {
+  const NodeIndex from = node_of(flight.from);
+  const NodeIndex to = node_of(flight.to);
+  const std::size_t bytes = wire::size_estimate(flight.message);
+  const Network::Fate fate = network_.fate(from, to, now_, bytes);
+  if (fate.copies == 0)
+    return lose(type_of(kind_of(flight.message), flight.message), from, to, bytes);
+  if (fate.copies == 2) launch(flight, waited + fate.delay[1]);
+  launch(std::move(flight), waited + fate.delay[0]);
+}
+
+void Simulation::schedule_uplink(VirtualNode& node) {
+  const MonoTime at = std::max(now_, links_.next_turn(node.index_));
+  if (at >= node.uplink_scheduled_) return;
+  node.uplink_scheduled_ = at;
+  wheel_.schedule({at, node.index_, 0, uplink_sends});
+}
+
+// What waits at a hung process stays there until it resumes.
+void Simulation::use_uplink(VirtualNode& node) {
+  if (now_ != node.uplink_scheduled_) return;
+  node.uplink_scheduled_ = never;
+  if (node.state_ != NodeState::running) return;
+  RatedLinks::Step step = links_.transmit(node.index_, now_);
+  if (step.sent) pass_to_network(std::move(*step.sent), step.delay);
+  schedule_uplink(node);
 }
 
 // What is relayed is said once, by the first to send it.
@@ -307,6 +339,7 @@ void Simulation::handle(const Event& event) {
   switch (event.kind) {
     case message_arrives: return arrive(event.detail);
     case node_wakes: return wake(node, event.detail);
+    case uplink_sends: return use_uplink(node);
     case refusal_arrives: {
       const Flight flight = flights_.take(event.detail);
       if (node.state_ != NodeState::running || node.self_ != flight.from) return;

@@ -23,6 +23,7 @@
 #include "sim/engine/message_kind.hpp"
 #include "sim/engine/network.hpp"
 #include "sim/engine/observer.hpp"
+#include "sim/engine/rated_links.hpp"
 #include "sim/engine/timing_wheel.hpp"
 #include "sim/engine/trace.hpp"
 #include "sim/engine/virtual_node.hpp"
@@ -95,6 +96,7 @@ class Simulation {
   MonoTime now() const { return now_; }
   PeerTable& peers() { return peers_; }
   Network& network() { return network_; }
+  RatedLinks& links() { return links_; }
   const Topology& topology() const { return topology_; }
   const scribe::OverlayConfig& overlay_config() const { return config_.overlay; }
 
@@ -118,12 +120,15 @@ class Simulation {
  private:
   friend class VirtualNode;
 
-  enum Kind : std::uint32_t { message_arrives, node_wakes, refusal_arrives };
+  enum Kind : std::uint32_t { message_arrives, node_wakes, refusal_arrives, uplink_sends };
 
   void start_process(VirtualNode& node);
   void stop_process(VirtualNode& node);
   void send(VirtualNode& from, PeerRef to, wire::Message message);
   void launch(Flight flight, Duration delay);
+  void pass_to_network(Flight flight, Duration waited);
+  void schedule_uplink(VirtualNode& node);
+  void use_uplink(VirtualNode& node);
   void request_wake(VirtualNode& node, MonoTime deadline);
   void schedule_wake(VirtualNode& node);
   void handle(const Event& event);
@@ -143,6 +148,7 @@ class Simulation {
   const Topology& topology_;
   Random seeds_;
   Network network_;
+  RatedLinks links_;
   PeerTable peers_;
   TimingWheel wheel_;
   FlightPool flights_;

@@ -18,7 +18,30 @@ void VirtualNode::send(PeerRef to, wire::Message message) {
 }
 
 std::size_t VirtualNode::backlog(PeerRef to) {
-  return simulation_.network().backlog(index_, simulation_.node_of(to), simulation_.now());
+  const NodeIndex target = simulation_.node_of(to);
+  return simulation_.network().backlog(index_, target, simulation_.now()) +
+         simulation_.links().backlog(index_, target);
+}
+
+std::size_t VirtualNode::group_backlog(PeerRef to, const Id& group) {
+  return simulation_.links().backlog(index_, simulation_.node_of(to), &group);
+}
+
+wire::LinkStatus VirtualNode::link_status(PeerRef to) {
+  const NodeIndex target = simulation_.node_of(to);
+  if (!simulation_.links().limits(index_, target)) return {};
+  return {.bytes_sent = simulation_.links().progress(index_, target).delivered, .remote = true};
+}
+
+wire::LinkProgress VirtualNode::link_progress(PeerRef to) {
+  const NodeIndex target = simulation_.node_of(to);
+  if (simulation_.network().cut(index_, target, simulation_.now()) ||
+      simulation_.network().cut(target, index_, simulation_.now()) || simulation_.ref(target) != to)
+    return {};
+  wire::LinkProgress progress = simulation_.links().progress(index_, target);
+  if (progress.received_at != MonoTime::min())
+    progress.received_at = now() - (simulation_.now() - progress.received_at);
+  return progress;
 }
 
 void VirtualNode::wake_at(MonoTime deadline) { simulation_.request_wake(*this, deadline); }

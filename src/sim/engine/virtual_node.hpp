@@ -35,6 +35,9 @@ class VirtualNode final : public wire::Env, public scribe::Events {
   PeerTable& peers() override;
   void send(PeerRef to, wire::Message message) override;
   std::size_t backlog(PeerRef to) override;
+  std::size_t group_backlog(PeerRef to, const Id& group) override;
+  wire::LinkStatus link_status(PeerRef to) override;
+  wire::LinkProgress link_progress(PeerRef to) override;
   void wake_at(MonoTime deadline) override;
 
   // scribe::Events
@@ -62,6 +65,7 @@ class VirtualNode final : public wire::Env, public scribe::Events {
   std::uint32_t wake_generation_ = 0;  // of the one wake event that counts
   MonoTime wake_requested_ = never;    // the earliest since the last tick
   MonoTime wake_scheduled_ = never;    // of the event that counts
+  MonoTime uplink_scheduled_ = never;
   Random random_;
   VirtualClock clock_;
   std::map<Id, wire::GroupState> disk_;  // SimulationConfig::disks

@@ -21,7 +21,9 @@ class OverloadRun final : public Observer {
   OverloadRun(const FuzzOptions& options, FuzzOutcome& outcome)
       : outcome_(outcome),
         random_(~options.seed),
-        fault_(static_cast<Fault>(options.seed % fault_names.size())) {
+        plans_(options.plans),
+        fault_(static_cast<Fault>(options.seed %
+                                  (plans_ ? fault_names.size() : faults_without_plans))) {
     const auto nodes = static_cast<NodeIndex>(10 + random_.below(14));
     for (NodeIndex node = 0; node < nodes; ++node)
       plane_.attach({random_.unit() * 100, random_.unit() * 100});
@@ -29,7 +31,9 @@ class OverloadRun final : public Observer {
     simulation_->observe(*this);
     for (NodeIndex node = 0; node < nodes; ++node) {
       const std::string name = fmt::format("node-{}@{}", node, options.seed);
-      simulation_->add_node(name, Id::hash_of(name));
+      const std::uint32_t zone = plans_ ? node % (1 + options.seed % 3) : 0;
+      simulation_->add_node(name, Id::hash_of(name), zone == 0 ? "" : std::to_string(zone));
+      if (plans_) simulation_->links().set_rates(node, {link_rate, link_rate, zone});
       node == 0 ? simulation_->found(node) : simulation_->join(node, {0});
       simulation_->run_for(500ms);
     }
@@ -43,6 +47,8 @@ class OverloadRun final : public Observer {
     load_for(Duration(random_.below(8'000'000)), true);
     if (simulation_->state(victim_) == NodeState::hung) simulation_->resume(victim_);
     simulation_->network().heal_all(simulation_->now());
+    simulation_->network().set_faults({});
+    if (plans_) simulation_->links().set_rates(victim_, {link_rate, link_rate});
     load_for(Duration(random_.below(2) * 2'000'000), true);
     load_for(20s, false);
     // Partitioned rings find each other again only after a while.
@@ -58,11 +64,22 @@ class OverloadRun final : public Observer {
     root_crashes,
     peer_crashes,
     peer_hangs,
-    partition
+    partition,
+    // Only with plans:
+    members_leave,
+    peer_leaves,
+    weak_uplink,
+    slow_network,
+    slow_downlink,
+    message_loss
   };
+  static constexpr std::size_t faults_without_plans = 7;
   static constexpr std::array fault_names{
-      "no failure",     "trees being reshaped", "a root that leaves", "a crashed root",
-      "a crashed peer", "a stopped peer",       "a partition"};
+      "no failure",         "trees being reshaped", "a root that leaves", "a crashed root",
+      "a crashed peer",     "a stopped peer",       "a partition",        "members that leave",
+      "a peer that leaves", "a weak uplink",        "a slow network",     "a slow downlink",
+      "lost messages"};
+  static constexpr std::uint64_t link_rate = 1'000'000;  // bytes per second
   static constexpr std::size_t window_bytes = std::size_t{32} << 10;
   static constexpr std::uint32_t queue_max = 100;  // messages
   static constexpr std::uint32_t batch_max = 40;
@@ -71,6 +88,8 @@ class OverloadRun final : public Observer {
   struct Reader {
     std::uint64_t per_step = 0;
     std::uint64_t queued = 0;
+    std::map<Id, std::uint64_t> latest = {};  // message id, by publisher
+    bool left = false;
   };
 
   struct Source {
@@ -97,10 +116,24 @@ class OverloadRun final : public Observer {
     scribe.window_min = window_bytes / 2;
     scribe.window_usual = scribe.window_max = window_bytes;
     if (fault_ == Fault::reshaping) scribe.children_entries_max = 4;
+    scribe.path_collapse = !plans_ || (fault_ != Fault::none && fault_ != Fault::weak_uplink);
+    if (plans_) {
+      scribe.plan_burst_bytes = 4096;
+      scribe.plan_chunk_bytes = 512;
+      scribe.plan_stripes = 1 + options.seed % 5;
+      scribe.flow.min_bytes = 16 << 10;
+    }
     return config;
   }
 
-  bool failure() const { return fault_ >= Fault::root_crashes; }
+  bool failure() const {
+    return (fault_ >= Fault::root_crashes && fault_ <= Fault::partition) ||
+           fault_ >= Fault::slow_downlink;
+  }
+  // A best-effort group keeps a publisher's order while its tree keeps its shape.
+  bool keeps_order(const wire::Multicast& message) const {
+    return message.epoch != 0 || fault_ == Fault::none || fault_ == Fault::weak_uplink;
+  }
   bool runs(NodeIndex node) const {
     return simulation_->state(node) == NodeState::running && node != gone_;
   }
@@ -139,6 +172,12 @@ class OverloadRun final : public Observer {
     });
   }
 
+  void remove_reader(const Id& id, Topic& topic) {
+    const auto reader = topic.readers.find(any_node());
+    if (reader == topic.readers.end() || std::exchange(reader->second.left, true)) return;
+    scribe_of(reader->first).leave(id);
+  }
+
   void strike() {
     auto& [id, topic] =
         *std::next(topics_.begin(), static_cast<std::ptrdiff_t>(random_.below(topics_.size())));
@@ -151,7 +190,20 @@ class OverloadRun final : public Observer {
     add_reader(topic);
     switch (fault_) {
       case Fault::none:
+      case Fault::members_leave:
       case Fault::reshaping: break;
+      case Fault::weak_uplink:
+        simulation_->links().set_rates(victim_, {link_rate / 10, link_rate});
+        break;
+      case Fault::slow_network:
+        for (NodeIndex node = 0; node < simulation_->size(); ++node)
+          simulation_->links().set_rates(node, {link_rate / 20, link_rate});
+        break;
+      case Fault::slow_downlink:
+        simulation_->links().set_rates(victim_, {link_rate, link_rate / 200});
+        break;
+      case Fault::message_loss: simulation_->network().set_faults({.loss = 0.02}); break;
+      case Fault::peer_leaves:
       case Fault::root_leaves: simulation_->depart(gone_ = victim_); break;
       case Fault::root_crashes:
       case Fault::peer_crashes: simulation_->crash(gone_ = victim_); break;
@@ -175,6 +227,7 @@ class OverloadRun final : public Observer {
         }
         if (!publishing) continue;
         if (random_.chance(0.02)) add_reader(topic);
+        if (fault_ == Fault::members_leave && random_.chance(0.02)) remove_reader(id, topic);
         for (Source& source : topic.sources) {
           while (runs(source.node) && source.in_flight < in_flight_max) publish(topic, source);
         }
@@ -188,7 +241,7 @@ class OverloadRun final : public Observer {
     const std::uint32_t first = topic.checker.publish(count);
     wire::BatchWriter writer;
     for (std::uint32_t i = 0; i < count; ++i) {
-      std::string payload(sizeof first, '\0');
+      std::string payload(sizeof first + (plans_ ? random_.below(100) : 0), '\0');
       wire::store_big_endian(payload.data(), first + i);
       writer.append({}, payload, *wire::encoded_size({}, payload, payload.size()));
     }
@@ -227,6 +280,11 @@ class OverloadRun final : public Observer {
     }
     outcome_.overload_deliveries += message.count;
     Reader& reader = topic.readers.at(node);
+    const std::uint64_t before =
+        std::exchange(reader.latest[message.id.publisher], message.id.sequence);
+    if (plans_ && keeps_order(message) && message.id.sequence < before)
+      find(fmt::format("{}: node {} got a publisher's messages out of order", topic.name.name,
+                       node));
     reader.queued += message.count;
     scribe_of(node).set_subscribers_full(message.group, reader.queued >= queue_max);
     if (fault_ == Fault::none &&
@@ -242,13 +300,21 @@ class OverloadRun final : public Observer {
 
   void lost(NodeIndex node, const Id& group, std::uint64_t count, LossCause cause) override {
     topics_.at(group).checker.told(node, count);
-    if (cause == LossCause::congestion)
+    if (cause == LossCause::congestion && !(plans_ && failure()))
       find("a loss was blamed on congestion, but no link was slow");
   }
 
   void judge() {
+    std::uint64_t evictions = 0;
+    for (NodeIndex node = 0; node < simulation_->size(); ++node) {
+      if (runs(node)) evictions += simulation_->peer(node).pastry().counters().evictions;
+    }
+    if (!failure() && gone_ == no_node && evictions != 0) find("a live node was evicted");
     for (auto& [id, topic] : topics_) {
       topic.checker.gone(gone_);
+      for (const auto& [node, reader] : topic.readers) {
+        if (reader.left) topic.checker.gone(node);
+      }
       for (const std::string& finding : topic.checker.judge(failure()))
         find(topic.name.name + ": " + finding);
       for (const Source& source : topic.sources) {
@@ -260,6 +326,7 @@ class OverloadRun final : public Observer {
 
   FuzzOutcome& outcome_;
   Random random_;
+  const bool plans_;
   const Fault fault_;
   Plane plane_;
   std::map<Id, Topic> topics_;

@@ -52,6 +52,12 @@ FuzzRunner::FuzzRunner(const FuzzOptions& options)
   SimulationConfig config;
   config.seed = options.seed;
   config.overlay = plan_.overlay;
+  if (options.plans) {
+    config.overlay.scribe.relay = RelayPolicy::always;
+    config.overlay.scribe.plan_burst_bytes = 0;
+    config.overlay.scribe.plan_chunk_bytes = 2;
+    config.overlay.scribe.plan_stripes = 1 + options.seed % 4;
+  }
   config.encode = options.encode;
   config.refusals = random_.chance(0.5);
   config.disks = plan_.disks;

@@ -25,6 +25,7 @@ struct FuzzOptions {
   bool encode = false;
   std::ostream* trace = nullptr;  // must outlive the run
   bool overload_only = false;     // skip the schedule of faults; see fuzz_overload.hpp
+  bool plans = false;  // every group gets a relay plan, and the overload part gets rated links
 };
 
 struct FuzzOutcome {
