@@ -14,7 +14,7 @@ from fanout_processes import Process
 from links_failures import (busiest_relays, count_live_evictions, longest_pause_s, recovery_s,
                             silence_root)
 from links_network import ByteCounters
-from links_rows import host_name, root_of
+from links_rows import COMPETITORS, host_name, root_of
 from links_systems import COMMAND_TIMEOUT_S, Deployment, control_socket
 from links_traffic import Traffic
 from local_ring import Failure
@@ -73,7 +73,7 @@ class Measurement:
         for number in range(self.row.busy_loops):
             run.spawn(0, f"busy-loop-{number}", ["sh", "-c", "while :; do :; done"])
         self.counters = ByteCounters(self.row)
-        self.traffic = Traffic(self.row, run.busy, run.quiet)
+        self.traffic = Traffic(self.row, run.busy, run.quiet, paced=run.system in COMPETITORS)
 
     def measure(self, drain_s: float) -> Figures:
         machine_s, own_s = machine_busy_s(), time.process_time()

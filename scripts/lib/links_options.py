@@ -32,7 +32,7 @@ FIGURES = """figures:
   replaced  time until all neighbours have evicted the silent peer and a route to one of its
             keys ends at another peer
 
-files in each run's directory under --logs:
+files in each run's directory under --logs, which is named after row, system, root and seed:
   host-N.log, host-N.status.json    each peer's log, and a daemon's final status and counters
   timeline.tsv                      for each second: bytes delivered so far to the slowest and
                                     the fastest subscriber, and bytes that each host sent

@@ -15,11 +15,13 @@ FAST_TICK_S = 0.004  # for links that would fill a pipe within a few ticks
 FAST_BYTES_PER_S = 20e6
 STALL_S = 15
 
-# The input stays ahead of the fastest subscriber by what that one received in the last AHEAD_S.
-# This bounds the backlog of a slow system. Following the slowest subscriber instead would give a
-# system flow control that it does not have, and so hide its losses.
+# The input stays ahead of one subscriber by what that one received in the last AHEAD_S, which
+# bounds the backlog of a slow system. For Canopy it is the fastest subscriber, so that Canopy's own
+# flow control is tested. A competitor is helped by pacing it to the slowest: NATS has no flow
+# control, and its subscribers would drift apart until the run is cut off.
 AHEAD_S = 2
 AHEAD_BYTES_MIN = 4 << 20
+PACED_AHEAD_BYTES_MIN = 256 << 10
 AHEAD_BYTES_MAX = 64 << 20
 
 
@@ -43,8 +45,9 @@ class Progress:
 
 
 class Traffic:
-    def __init__(self, row: Row, busy: list[Stream], quiet: Stream | None) -> None:
+    def __init__(self, row: Row, busy: list[Stream], quiet: Stream | None, paced: bool) -> None:
         self.row = row
+        self.paced = paced
         self.busy = busy
         self.quiet = quiet
         self.streams = [*busy, quiet] if quiet else busy
@@ -95,9 +98,12 @@ class Traffic:
         capacity = self.row.link_bytes_per_s() * self.row.seconds or float("inf")
         if now >= self.row.seconds or stream.published * size >= capacity:
             return stream.finish()
-        recent = self.fastest[stream.group].between(now - AHEAD_S, now)
-        ahead = min(max(recent, AHEAD_BYTES_MIN), AHEAD_BYTES_MAX)
-        front = max(subscriber.output.position for subscriber in stream.subscribers) * size
+        positions = [subscriber.output.position for subscriber in stream.subscribers]
+        if self.paced:
+            front, progress, least = min(positions) * size, self.slowest, PACED_AHEAD_BYTES_MIN
+        else:
+            front, progress, least = max(positions) * size, self.fastest, AHEAD_BYTES_MIN
+        ahead = min(max(progress[stream.group].between(now - AHEAD_S, now), least), AHEAD_BYTES_MAX)
         stream.feed(int(-(-min(front + ahead, capacity) // size)))
 
     def read(self, descriptor: int) -> None:
