@@ -82,6 +82,12 @@ void LossReports::report(Group& group, const Id& id) {
     core_.upcalls.call(
         [&events = core_.events, id, count, cause] { events.lost(id, count, cause); });
   };
+  // A parent's word can overtake the chunks, which are fetched if the plan fails to deliver them.
+  if (group.has_plans && table_.plans->awaits_chunks(id) &&
+      group.losses->awaits(state(group).latest)) {
+    core_.start_timer(reports_, id, core_.now() + patience() / 4);
+    return;
+  }
   const MonoTime due = core_.now() - patience();
   for (const LossCause cause : {LossCause::peer_failure, LossCause::congestion}) {
     if (const std::uint64_t count = group.losses->take_lost(due, cause)) tell(count, cause);

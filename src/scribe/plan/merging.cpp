@@ -17,6 +17,12 @@ std::uint64_t awaited_chunk(const wire::Message& message, const PlanStream& stre
   return multicast && multicast->chunks.stream == stream.id ? multicast->chunks.first - 1 : 0;
 }
 
+// A new parent may be ahead of the former one, which relies on the plan for what lies between.
+std::uint64_t first_to_deliver(const PlanStream& stream, const wire::ChunkBarrier& barrier) {
+  if (stream.place.version == 0) return barrier.first;
+  return std::min(barrier.first, std::max(stream.place.from, stream.sent_whole + 1));
+}
+
 std::size_t held_cost(const wire::Message& message) { return wire::size_estimate(message) + 512; }
 
 }  // namespace
@@ -132,7 +138,8 @@ bool Merging::release(GroupPlans& plans, PeerRef from) {
   const wire::Message& oldest = queue->second.front().message;
   for (PlanStream& stream : plans.streams) {
     const auto* barrier = std::get_if<wire::ChunkBarrier>(&oldest);
-    if (barrier && barrier->stream == stream.id && stream.next == 0) stream.next = barrier->first;
+    if (barrier && barrier->stream == stream.id && stream.next == 0)
+      stream.next = first_to_deliver(stream, *barrier);
     if (stream.next != 0 && stream.next <= awaited_chunk(oldest, stream)) return false;
   }
   plans.held_bytes -= held_cost(oldest);
@@ -145,8 +152,14 @@ bool Merging::release(GroupPlans& plans, PeerRef from) {
     pass_barrier(plans, from, *barrier, held_for);
   } else if (const auto* multicast = std::get_if<wire::Multicast>(&held.message)) {
     PlanStream* stream = plans.find(multicast->chunks.stream);
-    if (stream && stream->next != 0)
+    if (stream && stream->next != 0) {
       stream->next = std::max(stream->next, multicast->chunks.last() + 1);
+    } else if (stream &&
+               multicast->chunks.first <= std::max(stream->sent_whole + 1, stream->place.from)) {
+      stream->sent_whole = std::max(stream->sent_whole, multicast->chunks.last());
+    } else if (stream && stream->place.version == 0) {
+      stream->sent_whole = multicast->chunks.last();
+    }
     deliver(plans, from, to_message(*multicast, held_for));
   } else {
     deliver(plans, from, std::move(held.message));

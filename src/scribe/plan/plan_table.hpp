@@ -46,6 +46,7 @@ struct PlanStream {
     std::uint64_t wanted = 0;  // the stripe's first missing chunk
     MonoTime since = never;    // when that one was known to be missing
     MonoTime asked_at{};
+    std::uint64_t asked_from = 0;
     bool probing = false;   // Pastry checks whether the source is alive
     bool fetching = false;  // the Scribe parent stands in until the source delivers again
   };
@@ -65,6 +66,7 @@ struct PlanStream {
   // --- Merging ---
   std::uint64_t next = 0;  // the chunk to deliver next; 0 while the parent sends all multicasts
   std::uint64_t lost_below = 0;
+  std::uint64_t sent_whole = 0;  // before `next` is set: up to here, parents have sent multicasts
   std::uint64_t fetched_last = 0;
   MonoTime fetched_at{};
 

@@ -34,6 +34,13 @@ bool Plans::receives_slowly(const Id& group) {
   return plans && merging_.receives_slowly(*plans);
 }
 
+bool Plans::awaits_chunks(const Id& group) {
+  const GroupPlans* plans = table_.find(group);
+  return plans && std::ranges::any_of(plans->streams, [](const PlanStream& stream) {
+           return stream.next != 0 && stream.next <= stream.highest;
+         });
+}
+
 // --- Messages ---
 
 bool Plans::receive(PeerRef from, wire::Message& message) {
@@ -100,15 +107,16 @@ bool Plans::on_edge_message(PeerRef from, wire::Message& message) {
 
 // --- Peers that leave or fail ---
 
+// A child that leaves has no subtree any more, though it may not have reported that.
 void Plans::child_left(const Id& group, PeerRef child) {
   GroupPlans* plans = table_.find(group);
   if (!plans) return;
   for (PlanStream& stream : plans->streams) {
-    const auto route = stream.routes.find(child);
-    if (route == stream.routes.end() || route->second != child) continue;
-    stream.routes.erase(route);
     stream.feeds.erase(child);
-    signalling_.report(stream, {child, wire::PlanStatus::gone});
+    std::erase_if(stream.routes, [&](const auto& route) {
+      if (route.second == child) signalling_.report(stream, {route.first, wire::PlanStatus::gone});
+      return route.second == child;
+    });
   }
 }
 

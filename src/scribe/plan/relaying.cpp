@@ -14,9 +14,13 @@ bool is_sink(const PlanStream& stream, PeerRef peer, std::uint32_t stripe) {
   return index < sinks.size() && (stream.place.sink_stripes[index] >> stripe & 1U) != 0;
 }
 
+// A relay that has joined lately also gets the earlier chunks that its sinks need.
 std::uint64_t first_wanted(const PlanStream& stream, std::uint32_t stripe) {
-  std::uint64_t from =
-      std::max(stream.next != 0 ? stream.next : stream.place.from, stream.chunks.floor());
+  std::uint64_t from = stream.next != 0 ? stream.next : stream.place.from;
+  for (const PlanStream::Sink& sink : stream.sinks) {
+    if (sink.served && stream.stripe_of(sink.from) == stripe) from = std::min(from, sink.from);
+  }
+  from = std::max(from, stream.chunks.floor());
   from += (stripe + stream.stripes() - stream.stripe_of(from)) % stream.stripes();
   return stream.chunks.first_missing(from, stream.stripes());
 }
@@ -36,16 +40,25 @@ void Relaying::take_place(PlanStream& stream, const wire::PlanPlace& place) {
     send_stored(stream, sink);
   }
   for (std::uint32_t stripe = 0; !stream.own && stripe < stream.stripes(); ++stripe) {
-    if (!former.empty() && former[stripe] == place.sources[stripe]) continue;
-    stream.supplies[stripe].probing = false;
-    ask(stream, stripe);
+    if (!former.empty() && former[stripe] == place.sources[stripe]) {
+      ask_for_earlier(stream, stripe);
+    } else {
+      stream.supplies[stripe].probing = false;
+      ask(stream, stripe);
+    }
   }
 }
 
 void Relaying::ask(PlanStream& stream, std::uint32_t stripe) {
-  stream.supplies[stripe].asked_at = core_.now();
+  PlanStream::Supply& supply = stream.supplies[stripe];
+  supply.asked_at = core_.now();
+  supply.asked_from = first_wanted(stream, stripe);
   core_.send(stream.place.sources[stripe],
-             wire::ChunkRequest{stream.group, stream.id, first_wanted(stream, stripe)});
+             wire::ChunkRequest{stream.group, stream.id, supply.asked_from});
+}
+
+void Relaying::ask_for_earlier(PlanStream& stream, std::uint32_t stripe) {
+  if (first_wanted(stream, stripe) < stream.supplies[stripe].asked_from) ask(stream, stripe);
 }
 
 void Relaying::on_request(PlanStream& stream, PeerRef from, std::uint64_t first) {
@@ -58,17 +71,22 @@ void Relaying::on_request(PlanStream& stream, PeerRef from, std::uint64_t first)
       return;
     sink = stream.sinks.insert(sink, {from, first});
   }
-  // Behind a backlog, the chunks that the sink misses have probably not left yet.
-  const bool under_way =
-      sink->served && sink->from <= first && core_.pastry.group_backlog(from, stream.group) != 0;
-  sink->from = first;
-  sink->served = is_sink(stream, from, stripe);
-  if (sink->served && !under_way) send_stored(stream, *sink);
+  const bool was_served = std::exchange(sink->served, is_sink(stream, from, stripe));
+  const std::uint64_t sent_from = std::exchange(sink->from, first);
+  if (!sink->served) return;
+  if (was_served && first < sent_from) {
+    send_stored(stream, *sink, sent_from);
+  } else if (!was_served || core_.pastry.group_backlog(from, stream.group) == 0) {
+    // Behind a backlog, the chunks that the sink misses have probably not left yet.
+    send_stored(stream, *sink);
+  }
+  if (!stream.own) ask_for_earlier(stream, stripe);
 }
 
-void Relaying::send_stored(const PlanStream& stream, const PlanStream::Sink& sink) {
+void Relaying::send_stored(const PlanStream& stream, const PlanStream::Sink& sink,
+                           std::uint64_t end) {
   const ChunkStore::Chunks& all = stream.chunks.all();
-  for (auto at = all.lower_bound(sink.from); at != all.end(); ++at) {
+  for (auto at = all.lower_bound(sink.from); at != all.end() && at->first < end; ++at) {
     if (stream.stripe_of(at->first) == stream.stripe_of(sink.from))
       send(sink.peer, at->second.chunk);
   }

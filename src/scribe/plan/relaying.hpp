@@ -36,7 +36,9 @@ class Relaying {
   };
 
   void ask(PlanStream& stream, std::uint32_t stripe);
-  void send_stored(const PlanStream& stream, const PlanStream::Sink& sink);
+  void ask_for_earlier(PlanStream& stream, std::uint32_t stripe);
+  void send_stored(const PlanStream& stream, const PlanStream::Sink& sink,
+                   std::uint64_t end = UINT64_MAX);
   void send(PeerRef to, const wire::Chunk& chunk);
   void make_room(PlanStream& stream) const;
 

@@ -128,7 +128,11 @@ void Signalling::on_report(PeerRef from, const wire::PlanReport& received) {
   if (!child || !may_invite(group, *child)) return;
   for (const wire::PlanEntry& entry : received.entries) {
     if (entry.peer == core_.self) continue;
-    if (entry.status == wire::PlanStatus::gone) stream->routes.erase(entry.peer);
+    if (entry.status == wire::PlanStatus::gone) {
+      const auto route = stream->routes.find(entry.peer);
+      if (route == stream->routes.end() || route->second != from) continue;  // it has moved
+      stream->routes.erase(route);
+    }
     if (entry.status == wire::PlanStatus::present) {
       if (entry.peer == from && flow_.is_lagging(received.group, from)) continue;
       if (stream->routes.size() >= core_.config.plan_peers_max &&

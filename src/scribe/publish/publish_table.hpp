@@ -41,6 +41,7 @@ struct PendingPublish {
   // Values of LinkStatus::bytes_sent: when it will have left, and at its last review.
   std::uint64_t leaves_link_at = 0;
   std::uint64_t link_seen_at = 0;
+  MonoTime sent_at{};
   std::function<void()> on_wait = nullptr;
 };
 

@@ -285,6 +285,7 @@ void Publisher::launch(Lane& lane, PendingPublish publish) {
   }
 
   publish.sent_to = root;
+  publish.sent_at = now;
   publish.line_until = publish.deadline;
   publish.routed = !root || core_.pastry.suspected(root);
   if (root) {
@@ -365,8 +366,11 @@ bool Publisher::postpone_retry(PendingPublish& pending) {
   Lane& lane = lanes_.at(pending.message.group);
   const Id& group = pending.message.group;
   const PeerRef hop = pending.sent_to ? pending.sent_to : core_.pastry.next_hop(group);
-  // Other groups take turns on the link, so a publish may leave later than predicted.
-  if (hop && (core_.pastry.group_backlog(hop, group) != 0 ||
+  // Other groups take turns on the link, so a publish may leave later than predicted. But a backlog
+  // says nothing about it once it consists of retries.
+  const bool may_be_queued =
+      lane.retried_at < pending.sent_at + core_.config.request_retry_interval / 2;
+  if (hop && ((may_be_queued && core_.pastry.group_backlog(hop, group) != 0) ||
               (pending.sent_to && pending.link_seen_at < pending.leaves_link_at &&
                core_.pastry.backlog(hop) != 0))) {
     const std::uint64_t sent = core_.pastry.link_status(hop).bytes_sent;
@@ -422,6 +426,8 @@ void Publisher::send_again(std::uint64_t sequence) {
   const bool turn = lines_.waits(pending->message.group, sequence);
   pending->routed = !turn;
   pending->retried = true;
+  pending->sent_at = core_.now();
+  if (pending->in_window) lanes_.at(pending->message.group).retried_at = core_.now();
   if (turn) pending->deadline = core_.now() + pending->time;
   const bool polls = pending->placed.has_value();
   if (pending->sent_to && !polls) {

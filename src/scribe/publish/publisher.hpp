@@ -74,6 +74,7 @@ class Publisher {
     std::size_t batches_in_flight = 0;
     // At this time the root was working on the publishes from `progress_from` on.
     MonoTime progress_at{};
+    MonoTime retried_at{};
     std::uint64_t progress_from = 0;
     bool waits_for_host = false;
   };

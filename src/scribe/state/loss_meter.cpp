@@ -56,7 +56,7 @@ void LossMeter::note(std::uint64_t last, MonoTime now, std::uint32_t count, Loss
   const std::uint64_t before = last - count;
   Reign& reign = reign_of(before, now);
   extend(reign, count_of(before), now, cause);
-  fill(reign, count_of(before) + 1, count_of(last));
+  fill(reign, count_of(before) + 1, count_of(last), now);
   reign.highest = std::max(reign.highest, count_of(last));
 }
 
@@ -99,6 +99,12 @@ bool LossMeter::awaits(std::uint64_t number) const {
   return next != reign->missing.begin() && count <= std::prev(next)->second.last;
 }
 
+bool LossMeter::awaits_up_to(std::uint64_t number) const {
+  const Reign* reign = find(number);
+  return reign && (!reigns_.back().missing.empty() ||
+                   (!reign->missing.empty() && reign->missing.begin()->first <= count_of(number)));
+}
+
 void LossMeter::extend(Reign& reign, std::uint64_t count, MonoTime now, LossCause cause) {
   if (count <= reign.highest) return;
   while (reign.missing.size() >= stretches_max) {
@@ -111,7 +117,8 @@ void LossMeter::extend(Reign& reign, std::uint64_t count, MonoTime now, LossCaus
   reign.highest = count;
 }
 
-void LossMeter::fill(Reign& reign, std::uint64_t first, std::uint64_t last) {
+// The rest of a stretch that is being filled in order is still on its way, however slowly.
+void LossMeter::fill(Reign& reign, std::uint64_t first, std::uint64_t last, MonoTime now) {
   for (;;) {
     auto found = reign.missing.upper_bound(last);
     if (found == reign.missing.begin()) return;
@@ -119,7 +126,8 @@ void LossMeter::fill(Reign& reign, std::uint64_t first, std::uint64_t last) {
     if (stretch.last < first) return;
     reign.missing.erase(found);
     if (from < first) reign.missing.emplace(from, Stretch{first - 1, stretch.since, stretch.cause});
-    if (last < stretch.last) reign.missing.emplace(last + 1, stretch);
+    if (last < stretch.last)
+      reign.missing.emplace(last + 1, Stretch{stretch.last, now, stretch.cause});
   }
 }
 

@@ -40,6 +40,8 @@ class LossMeter {
   // Both are false for a number that the meter knows nothing about.
   bool has_received(std::uint64_t number) const;
   bool awaits(std::uint64_t number) const;
+  // Whether it still awaits this number or an earlier one, also of the previous root.
+  bool awaits_up_to(std::uint64_t number) const;
 
   // How many have been missing since then or longer. They count as lost.
   std::uint64_t take_lost(MonoTime missing_since, LossCause cause = LossCause::peer_failure);
@@ -67,7 +69,7 @@ class LossMeter {
   const Reign* find(std::uint64_t number) const;
   Reign& reign_of(std::uint64_t number, MonoTime now);
   void extend(Reign& reign, std::uint64_t count, MonoTime now, LossCause cause);
-  static void fill(Reign& reign, std::uint64_t first, std::uint64_t last);
+  static void fill(Reign& reign, std::uint64_t first, std::uint64_t last, MonoTime now);
 
   std::array<Reign, 2> reigns_;  // the latest first
   // Counted without waiting, for lack of room.

@@ -22,6 +22,8 @@ class PlanHooks {
   virtual void send_barriers(const Id& group, PeerRef child) = 0;
   // Whether this node has long been waiting for chunks that arrive below the minimum rate.
   virtual bool receives_slowly(const Id& group) = 0;
+  // Whether a plan has yet to deliver multicasts that are known to exist.
+  virtual bool awaits_chunks(const Id& group) = 0;
   // Adds the plan and this node's sources to the reply.
   virtual void describe(wire::TreeReply& reply) = 0;
 

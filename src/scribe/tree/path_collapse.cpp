@@ -51,8 +51,11 @@ void PathCollapse::schedule(const Id& id) {
 void PathCollapse::tick() {
   for (const Id& id : due_.take_due(core_.now())) {
     if (!superfluous(id) || core_.departing) continue;
-    collapse(id);
-    remember(id);
+    // A relay plan does not follow the tree, so the move would be a risk without a gain.
+    if (!table_.find(id)->has_plans) {
+      collapse(id);
+      remember(id);
+    }
     schedule(id);
   }
 }

@@ -30,6 +30,7 @@ void Repair::tick() {
   for (const PeerRef peer : due.mute_parents) leave_early(peer);
   for (const PeerRef peer : due.doubtful_parents) doubt(peer);
   for (const PeerRef peer : due.silent_parents) {
+    if (core_.pastry.link_is_alive(peer)) continue;  // its heartbeat waits behind other data
     tree_.parent_lost(peer, Tree::Loss::silent,
                       core_.config.heartbeat_interval / rejoin_spread_share);
   }
@@ -55,6 +56,9 @@ void Repair::ask(PeerRef parent) {
 
 void Repair::leave_early(PeerRef parent) {
   if (!core_.pastry.suspected(parent)) return;
+  // On a full link, the probe or its answer may take longer than this check allows.
+  const Duration for_answer = core_.config.heartbeat_interval / TrafficWatch::patience_share;
+  if (core_.pastry.link_progress(parent).received_at > core_.now() - for_answer) return;
   for (const Id& id : groups_below(parent)) {
     rare<"trees: a mute parent is left">();
     ++core_.counters.mute_parents_left;

@@ -368,6 +368,7 @@ void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
       refuse_pending_ancestors(*group, id);
       take_list(*group, id, ack.access, ack.life.value_or(group->life()));
       group->durable = ack.durable;
+      group->attached_number = ack.stream.latest;
       listener_.attached(*group, ack);
       settled(id, group->root_path() != path_before);
       table_.place_changed(id);
@@ -530,6 +531,16 @@ void Tree::plan_farewell(Group& group, const Id& id) {
   if (!core_.start_timer(farewells_, id, quiet)) say_farewell(group, id);
 }
 
+// Over full links, the former parent may be far behind the new one. Only it can send what lies
+// between them, so it is kept until that has arrived or has been reported as lost.
+void Tree::review_farewell(Group& group, const Id& id) {
+  const std::uint64_t number = group.serves_as_root() ? group.last_number : group.attached_number;
+  if (!group.losses || group.order || !group.losses->awaits_up_to(number))
+    return say_farewell(group, id);
+  group.welcome_former_until(core_.now() + core_.config.heartbeat_interval);
+  core_.start_timer(farewells_, id, core_.now() + core_.config.heartbeat_interval / farewell_share);
+}
+
 void Tree::say_farewell(Group& group, const Id& id) {
   farewells_.cancel(id);
   const PeerRef former = group.untold_parent();
@@ -616,7 +627,7 @@ void Tree::disclaim(PeerRef from, const Id& id) {
 
 void Tree::tick() {
   for (const Id& id : user_joins_.take_due(core_.now())) give_up_join(id);
-  for (const Id& id : farewells_.take_due(core_.now())) say_farewell(*table_.find(id), id);
+  for (const Id& id : farewells_.take_due(core_.now())) review_farewell(*table_.find(id), id);
   for (const Id& id : access_.take_due()) {
     if (access_.deny_silent_children(id)) prune(id);
   }

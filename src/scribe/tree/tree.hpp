@@ -152,6 +152,7 @@ class Tree {
   void send_leave(PeerRef to, const Id& id, std::uint32_t nonce);
   void send_leave(PeerRef to, const Id& id, std::uint32_t nonce, wire::LeaveReason reason);
   void plan_farewell(Group& group, const Id& id);
+  void review_farewell(Group& group, const Id& id);
   void say_farewell(Group& group, const Id& id);
   wire::Peers nearest(const wire::Peers& path) const;
   wire::Peers path_below(const Group& group) const;

@@ -29,6 +29,7 @@ class OverloadRun final : public Observer {
       plane_.attach({random_.unit() * 100, random_.unit() * 100});
     simulation_ = std::make_unique<Simulation>(make_config(options), plane_);
     simulation_->observe(*this);
+    if (options.overload_only && options.trace) simulation_->trace().write_to(*options.trace);
     for (NodeIndex node = 0; node < nodes; ++node) {
       const std::string name = fmt::format("node-{}@{}", node, options.seed);
       const std::uint32_t zone = plans_ ? node % (1 + options.seed % 3) : 0;
