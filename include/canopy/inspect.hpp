@@ -90,6 +90,13 @@ struct TreeNode {
   std::vector<SlowConsumer> slow_consumers = {};  // at most four
   // The number of the latest message that the peer knows of. It restarts when the root changes.
   std::uint64_t messages = 0;
+  // For each stripe of the relay plan, the index in Tree::nodes of the peer that sends it here. An
+  // entry is unset if that peer is not in the tree, or if the peers' answers form a cycle. The list
+  // is empty for the root, for a peer that did not answer, and for one that gets everything from
+  // its parent.
+  std::vector<std::optional<std::size_t>> sources = {};
+  // How many copies of the stream it sends to peers that answered. A stripe is a fraction of one.
+  double copies = 0;
 };
 
 struct Tree {
@@ -98,6 +105,7 @@ struct Tree {
   GroupMode mode = GroupMode::best_effort;
   std::vector<TreeNode> nodes;  // the root first, then level by level
   bool complete = false;        // every node answered and the limit was not met
+  std::size_t stripes = 0;      // of a busy group's relay plan; 0 if the data follows the tree
 };
 
 // As the group's root knows it; members are daemons, however many subscriptions each

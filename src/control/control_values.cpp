@@ -78,6 +78,9 @@ control::TreeNode to_answer(const TreeNode& node) {
   out.set_denied(node.denied);
   for (const auto& item : node.slow_consumers) *out.add_slow_consumers() = to_answer(item);
   if (node.round_trip) out.set_round_trip_us(static_cast<std::uint32_t>(node.round_trip->count()));
+  for (const auto& source : node.sources)
+    out.add_sources(source ? static_cast<std::int32_t>(*source) : -1);
+  out.set_copies(node.copies);
   return out;
 }
 
@@ -336,6 +339,7 @@ std::vector<control::AnswerEnvelope> to_answers(const Tree& tree) {
   out.set_group_id(to_answer(tree.group_id));
   out.set_complete(tree.complete);
   out.set_mode(static_cast<std::uint32_t>(tree.mode));
+  out.set_stripes(static_cast<std::uint32_t>(tree.stripes));
   return paged(tree.nodes, out, &control::Tree::add_nodes);
 }
 

@@ -50,7 +50,9 @@ void TreeWalk::ask_more() {
                    self->answered(index, error, reply);
                  });
   }
-  if (asked_ == 0) done_->complete({}, std::move(tree_));
+  if (asked_ != 0) return;
+  set_data_paths(tree_, sources_);
+  done_->complete({}, std::move(tree_));
 }
 
 void TreeWalk::answered(std::size_t index, boost::system::error_code error,
@@ -71,11 +73,22 @@ void TreeWalk::answered(std::size_t index, boost::system::error_code error,
     if (reply.round_trip_us != 0) node.round_trip = std::chrono::microseconds(reply.round_trip_us);
     if (is_root && reply.position) tree_.mode = GroupMode::ordered;
     if (is_root && reply.durable) tree_.mode = GroupMode::durable;
+    note_sources(index, reply);
     if (reply.more_children) tree_.complete = false;
     for (PeerRef child : reply.children)
       if (!add(child, index)) tree_.complete = false;
   }
   ask_more();
+}
+
+// Peers remember a plan for a while after its end, so only the root's current one counts.
+void TreeWalk::note_sources(std::size_t index, const wire::TreeReply& reply) {
+  if (index == 0) {
+    plan_stream_ = reply.plan_stream;
+  } else if (plan_stream_ != 0 && reply.plan_stream == plan_stream_) {
+    for (const PeerRef source : reply.plan_sources)
+      sources_[index].push_back(to_key(env_.peers().id(source)));
+  }
 }
 
 void TreeWalk::collect_peers(std::vector<PeerRef>& in_use) const {

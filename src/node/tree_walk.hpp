@@ -12,6 +12,7 @@
 
 #include <canopy/inspect.hpp>
 
+#include "node/data_paths.hpp"
 #include "runtime/operation.hpp"
 #include "scribe/scribe.hpp"
 #include "wire/env.hpp"
@@ -34,6 +35,7 @@ class TreeWalk : public std::enable_shared_from_this<TreeWalk> {
 
   void ask_more();
   void answered(std::size_t index, boost::system::error_code error, const wire::TreeReply& reply);
+  void note_sources(std::size_t index, const wire::TreeReply& reply);
   bool add(PeerRef peer, std::size_t parent);
 
   scribe::Scribe& scribe_;
@@ -45,6 +47,8 @@ class TreeWalk : public std::enable_shared_from_this<TreeWalk> {
   Tree tree_;
   std::vector<PeerRef> peers_;  // of tree_.nodes
   std::set<Id> seen_;
+  std::uint64_t plan_stream_ = 0;  // of the root's relay plan, or 0
+  ReportedSources sources_;
   std::size_t next_ = 0;   // to be asked
   std::size_t asked_ = 0;  // whose answers are awaited
 };

@@ -4,6 +4,7 @@
 
 #include <canopy/error.hpp>
 
+#include "wire/plan_messages.hpp"
 #include "wire/proto_frame.hpp"
 
 namespace canopy::control {
@@ -77,7 +78,7 @@ bool is_valid(const Answer& in, const Buffer& body) {
       return is_id(in.route().key()) && is_valid(in.route().self()) && all_valid(in.route().hops());
     case Answer::kTree:
       return is_id(in.tree().group_id()) && is_mode(in.tree().mode()) &&
-             all_valid(in.tree().nodes());
+             in.tree().stripes() <= wire::stripes_max && all_valid(in.tree().nodes());
     case Answer::kGroups: return all_valid(in.groups().groups());
     case Answer::kPublished: return is_valid(in.published());
     case Answer::kBatchOutcome: return is_valid(in.batch_outcome().published());
