@@ -201,7 +201,18 @@ class Parser {
     command.flag("--dot", tree_.dot, "Print in Graphviz DOT format");
     command.footer(
         "Shows each peer's depth, its measured round trips to its parent and from the root,\n"
-        "and whether it only forwards. Needs the same rights as `canopy members`.");
+        "and whether it only forwards. Needs the same rights as `canopy members`.\n"
+        "\n"
+        "A busy group has a relay plan: its data is cut into stripes, which travel over trees\n"
+        "of their own. These are shown below the multicast tree, with one line for each peer\n"
+        "that sends the stripe: \"a → b, c\" means that a sends it to b and c. A [zone] marks\n"
+        "where it enters another zone. Then follow the copies of the stream that each peer\n"
+        "sends, the zones, and the peers outside the plan, which get everything from their\n"
+        "parent in the multicast tree. A source shown as ? changed or could not be read.\n"
+        "\n"
+        "--json gives `stripes` (0 without a plan), and each peer's `copies` and `sources`: a\n"
+        "peer id or null for each stripe, or an empty list for the root and outside the plan.\n"
+        "--dot gives each stripe a colour, and then draws the multicast tree dotted.");
 
     command = add("members", "Count the members of a group", [this] {
       parse_group(members_.group);

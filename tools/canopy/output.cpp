@@ -45,16 +45,15 @@ void complain(const Failure& failure, bool json) {
   print_json(object);
 }
 
-namespace {
+std::string counted(std::size_t count, std::string_view what) {
+  return fmt::format("{} {}{}", count, what, count == 1 ? "" : "s");
+}
 
-// Characters, as wide as most of them are.
 std::size_t width_of(std::string_view text) {
   std::size_t width = 0;
   for (; !text.empty(); ++width) text.remove_prefix(std::max<std::size_t>(utf8_size(text), 1));
   return width;
 }
-
-}  // namespace
 
 std::string table(const std::vector<std::vector<std::string>>& rows) {
   std::vector<std::size_t> widths;

@@ -2,6 +2,7 @@
 // sees every message when it comes.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,6 +28,12 @@ void complain(std::string_view text);
 // A failure, and with --json an object {"error": {"code": C, "message": TEXT}} on
 // standard output as well; C, a number or AWS's name, only if a daemon gave it.
 void complain(const Failure& failure, bool json);
+
+// "1 peer" or "2 peers".
+std::string counted(std::size_t count, std::string_view what);
+
+// The columns that the text takes on a terminal, assuming one for each character.
+std::size_t width_of(std::string_view text);
 
 // Rows of cells as text, each column as wide as its widest cell. The first row
 // is the heading.

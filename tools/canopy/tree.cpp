@@ -11,6 +11,7 @@
 
 #include "canopy/commands.hpp"
 #include "canopy/output.hpp"
+#include "canopy/relay_plan_view.hpp"
 #include "canopy/values.hpp"
 
 namespace canopy::tools {
@@ -72,19 +73,21 @@ class TreeView {
     return out;
   }
 
-  std::string dot() const {
+  std::string dot(const RelayPlanView& plan) const {
     std::string out = "digraph tree {\n  rankdir=TB;\n  node [shape=box];\n";
     for (std::size_t i = 0; i < size(); ++i) {
       const control::TreeNode& node = node_at(i);
       out += fmt::format("  n{} [label=\"{}\\n{}\"{}];\n", i, dot_escaped(node.peer().name()),
                          short_id(node.peer().id()), node.member() ? " style=bold" : "");
     }
+    out += plan.dot_edges();
+    if (tree_.stripes() != 0) out += "  edge [style=dotted color=gray constraint=false];\n";
     for (std::size_t i = 0; i < size(); ++i)
       for (const std::size_t child : children_[i]) out += fmt::format("  n{} -> n{};\n", i, child);
     return out + "}\n";
   }
 
-  json::object to_json() const {
+  json::object to_json(const RelayPlanView& plan) const {
     json::array nodes;
     for (std::size_t i = 0; i < size(); ++i) {
       const control::TreeNode& node = node_at(i);
@@ -109,6 +112,8 @@ class TreeView {
       object["depth"] = depth_[i];
       object["round_trip_us"] = number_or_null(i == 0 ? std::nullopt : round_trip_us(i));
       object["root_round_trip_us"] = number_or_null(from_root_us_[i]);
+      object["sources"] = plan.sources_json(i);
+      object["copies"] = node.has_copies() ? json::value(node.copies()) : json::value(nullptr);
       nodes.push_back(std::move(object));
     }
     json::object object;
@@ -116,6 +121,7 @@ class TreeView {
     object["group_id"] = to_hex(tree_.group_id());
     object["mode"] = text_of(control::mode_of(tree_.mode()));
     object["complete"] = tree_.complete();
+    object["stripes"] = tree_.stripes();
     object["nodes"] = std::move(nodes);
     return object;
   }
@@ -135,10 +141,6 @@ class TreeView {
   bool is_forwarder(std::size_t index) const {
     const control::TreeNode& node = node_at(index);
     return index > 0 && node.answered() && !node.member();
-  }
-
-  static std::string counted(std::size_t count, std::string_view what) {
-    return fmt::format("{} {}{}", count, what, count == 1 ? "" : "s");
   }
 
   template <class Number>
@@ -245,15 +247,17 @@ int run(Context& context, const TreeCommand& command) {
   const std::string cluster = cluster_name(context);
   const control::Tree tree = ask_for_tree(context, command);
   const TreeView view(tree);
+  const RelayPlanView plan(tree);
   if (context.json) {
-    print_json(view.to_json());
+    print_json(view.to_json(plan));
   } else if (command.dot) {
-    print(view.dot());
+    print(view.dot(plan));
   } else {
     print_line(fmt::format("{}  {}  {}, {}", display_name(from_proto(tree.group()), cluster),
                            short_id(tree.group_id()), text_of(control::mode_of(tree.mode())),
                            view.summary()));
     print(view.drawing());
+    print(plan.text());
   }
   if (tree.complete()) return 0;
   for (const std::string& line : what_is_missing(tree)) complain(line);
