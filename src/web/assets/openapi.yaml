@@ -214,7 +214,7 @@ paths:
   /v1/groups/{name}/tree:
     get:
       operationId: getTree
-      summary: Read a group's tree
+      summary: Read a group's tree and the paths of its data
       x-right: read
       parameters: [*group, *groupToken]
       responses:
@@ -447,6 +447,9 @@ components:
       properties:
         group: {type: string}
         mode: *mode
+        stripes:
+          type: integer
+          description: The stripes of a busy group's relay plan, or 0 if the data follows the tree.
         complete: {type: boolean}
         nodes:
           type: array
@@ -462,6 +465,18 @@ components:
                   slow_consumers:
                     type: array
                     items: {properties: {name: {type: string}, lagging: {type: boolean}}}
+                  sources:
+                    type: array
+                    description: >-
+                      For each stripe, the peer that sends it to this one. Empty for the root, for a
+                      peer that did not answer, and for one that gets everything from its `parent`.
+                    items:
+                      type: integer
+                      nullable: true
+                      description: An index into `nodes`, or null if the source is unknown.
+                  copies:
+                    type: number
+                    description: The copies of the stream that it sends to peers that answered.
     Queues:
       type: object
       properties:

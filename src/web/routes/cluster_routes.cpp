@@ -86,9 +86,14 @@ Result tree_result(const Tree& tree, const std::string& cluster) {
     json::array& slow = item["slow_consumers"].emplace_array();
     for (const SlowConsumer& consumer : node.slow_consumers)
       slow.push_back(json::object{{"name", consumer.name}, {"lagging", consumer.lagging}});
+    json::array& sources = item["sources"].emplace_array();
+    for (const auto& source : node.sources)
+      sources.push_back(source ? json::value(*source) : json::value());
+    item["copies"] = node.copies;
   }
   return {json::object{{"group", tree.group.to_string(cluster)},
                        {"mode", to_string(tree.mode)},
+                       {"stripes", tree.stripes},
                        {"nodes", std::move(nodes)},
                        {"complete", tree.complete}}};
 }
