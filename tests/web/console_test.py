@@ -3,12 +3,14 @@
 
 import functools
 import http.server
+import json
 import shutil
 import threading
 import unittest
 import urllib.parse
 import urllib.request
 
+from busy_group import BusyGroup, copies_of, edges_of
 from web_case import GATEWAY, MARKUP, SOURCE, TOKENS, WebCase, require, until
 from postgres import Cluster
 
@@ -184,6 +186,106 @@ class Console(BrowserCase):
                 f"{origin}/pubsub.html?{peer.name}#url={peer.url}&token={TOKENS['admin']}")
             self.see(text, "#log")
         self.browser.get_log("browser")  # discards the expected CORS error
+
+
+class RelayPlan(BrowserCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.group = BusyGroup(cls)
+
+    def edges(self, selector="#tree"):
+        edges = self.select(f"{selector} [data-stripe]",
+                            "[e.dataset.from, e.dataset.to, e.dataset.stripe]")
+        return sorted((sender, receiver, stripe if stripe == "all" else int(stripe))
+                      for sender, receiver, stripe in edges)
+
+    def see_edges(self, expected, selector="#tree"):
+        """Waits until the page has caught up with the plan, and returns the plan's sources."""
+        def drawn():
+            sources = self.group.sources()
+            return sources and self.edges(selector) == expected(sources) and sources
+
+        return until(drawn, lambda: (self.edges(selector), self.group.sources()))
+
+    def pills(self):
+        return dict(self.select("[data-peer]", "[e.dataset.peer, e.lastChild.textContent]"))
+
+    def see_scribe_tree(self):
+        until(lambda: self.select("#tree [aria-label='The multicast tree']"))
+        self.assertEqual((len(self.select("#tree .edge")), self.edges()), (5, []))
+
+    def test_the_paths_are_drawn_while_the_group_is_busy(self):
+        self.visit(self.group.first, "groups", self.group.name)
+        self.see_scribe_tree()
+        self.assertEqual(self.select("#views button"), [])
+        with self.group.publishing():
+            sources = self.see_edges(edges_of)
+            self.assertEqual(self.pills(), {name: f"{copies:g}×"
+                                            for name, copies in copies_of(sources).items()})
+            self.assertCountEqual(self.select("#tree .zone"), ["east", "west"] * 3)
+            colours = self.select("#tree [data-stripe]",
+                                  "e.dataset.stripe + getComputedStyle(e).stroke")
+            legend = self.select(
+                "#tree .legend [class*=stripe]",
+                "e.textContent.at(-1) + getComputedStyle(e, ':before').borderColor")
+            self.assertEqual(set(colours), set(legend))
+            self.assertEqual(len({colour[1:] for colour in colours}), 4)
+
+            traced = next(name for name in sources if name[:4] != self.group.root.name[:4])
+            pill, = self.select(f"[data-peer={traced}]", "e")
+            webdriver.ActionChains(self.browser, duration=0).move_to_element(pill).perform()
+            self.see_edges(functools.partial(paths_through, traced), "#tree .lit")
+
+            self.press("Stripe 3")
+            self.see_edges(lambda sources: [edge for edge in edges_of(sources) if edge[2] == 3])
+            self.assertEqual(self.select("[aria-pressed=true]"), ["Stripe 3"])
+            self.press("Scribe tree")
+            self.see_scribe_tree()
+            self.assertEqual(self.select("#tree .busy"), [])
+            self.press("All stripes")
+            self.see_edges(edges_of)
+        self.see_scribe_tree()
+        self.assertEqual(self.select("#views button"), [])
+
+    def test_unknown_sources_and_peers_outside_the_plan(self):
+        """Real daemons are in this state only for moments, so the page gets a scripted answer."""
+        def node(name, parent, sources, copies=0, answered=True):
+            return {"name": name, "id": name, "zone": MARKUP, "parent": parent, "member": answered,
+                    "answered": answered, "messages": 0, "slow_consumers": [], "sources": sources,
+                    "copies": copies}
+
+        tree = {"mode": "ordered", "stripes": 2, "complete": False, "nodes": [
+            node("root", None, [], 0.5), node("a", 0, [0, None], 1.5), node("old", 1, []),
+            node("gone", 0, [], 0.5, answered=False), node(MARKUP, 0, [1, 3])]}
+        tree["nodes"][0]["slow_consumers"] = [{"name": "link to a", "lagging": False}]
+        self.visit(self.group.first, "groups", "scripted")
+        self.addCleanup(self.browser.get, "about:blank")
+        self.browser.execute_script("""
+            const [body, real] = [arguments[0], window.fetch];
+            window.fetch = async (request) => (
+                request.url.endsWith('/tree') ? new Response(body) : real(request));
+            """, json.dumps(tree))
+        self.see("through 1 relay. The busiest peer sends 1.5× the stream. Outside the plan: 1.")
+        pills = {"root": "0.5×", "a": "source?", "old": "0×", "gone": "silent", MARKUP: "0×"}
+        self.assertEqual(self.pills(), pills)
+        self.assertEqual(self.edges(), [("a", MARKUP, 1), ("a", "old", "all"), ("gone", MARKUP, 2),
+                                        ("root", "a", 1)])
+        self.press("Stripe 2")
+        self.assertEqual(self.edges(), [("a", "old", "all"), ("gone", MARKUP, 2)])
+        self.assertEqual(self.pills(), pills)
+        self.assertEqual(self.select("main img"), [])
+
+
+def paths_through(name, sources):
+    """The edges that lead from the root to this peer, and those on which it sends."""
+    edges = [edge for edge in edges_of(sources) if edge[0] == name]
+    for stripe in range(len(sources[name])):
+        receiver = name
+        while sources[receiver]:
+            edges.append((sources[receiver][stripe], receiver, stripe + 1))
+            receiver = sources[receiver][stripe]
+    return sorted(edges)
 
 
 if __name__ == "__main__":

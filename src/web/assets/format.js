@@ -5,6 +5,7 @@ export const compact = (value) => value.toLocaleString('en', { notation: 'compac
 export const plural = (value, noun) => `${count(value)} ${noun}${value === 1 ? '' : 's'}`;
 export const clock = (time) => new Date(time).toLocaleTimeString('en-GB');
 export const rate = (value) => (value === undefined ? '–' : `${compact(value)}/s`);
+export const copies = (value) => `${Number(value.toFixed(2))}×`;
 export const latency = (us) => (us === undefined ? '–' : `${(us / 1000).toFixed(1)} ms`);
 export const shorten = (text, max) => (text.length > max ? `${text.slice(0, max - 1)}…` : text);
 export const byName = (a, b) => a.name.localeCompare(b.name, 'en', { numeric: true });

@@ -3,10 +3,9 @@ import { call, groupPath } from './api.js';
 import { div, html, update } from './dom.js';
 import { count, plural, rate } from './format.js';
 import { tailCard } from './tail.js';
-import { treeView } from './tree_view.js';
+import { treeCard } from './tree_card.js';
 import {
-  badge, card, empty, field, form, heading, legend, loading, needsRight, notice, poll, stats,
-  submit, table,
+  badge, card, empty, field, form, heading, needsRight, poll, stats, submit, table,
 } from './widgets.js';
 
 const RATE_SAMPLES = 4;
@@ -66,14 +65,15 @@ function slowConsumerCard(consumers) {
 }
 
 export function groupPage({ name, status, signal }) {
-  const [summary, drawing, slowList] = [div(''), loading('tree'), div('')];
+  const [summary, drawing, slowList] = [div(''), treeCard(), div('')];
   const tokenInput = html('input', {
     type: 'password', placeholder: 'Group token, if needed', 'aria-label': 'Group token',
   });
   const groupToken = () => tokenInput.value.trim();
   const measureRates = rateMeter();
 
-  function showTree({ nodes, mode, complete }) {
+  function showTree(tree) {
+    const { nodes, mode } = tree;
     measureRates(nodes);
     const members = nodes.filter((node) => node.member).length;
     const slow = nodes.flatMap((node) => (
@@ -81,8 +81,7 @@ export function groupPage({ name, status, signal }) {
     update(summary, stats(['Messages', rate(nodes[0].rate)], ['Member peers', count(members)],
       ['Forwarding only', count(nodes.length - members)],
       ['Slow consumers', count(slow.length), slow.length && 'warn'], ['Mode', mode]));
-    update(drawing, treeView(nodes, drawing.clientWidth - 1),
-      !complete && div('padded', notice('Part of the tree did not answer.', 'warn')));
+    drawing.showTree(tree);
     update(slowList, slow.length > 0 && slowConsumerCard(slow));
   }
 
@@ -90,16 +89,15 @@ export function groupPage({ name, status, signal }) {
     if (error.code !== 'no_such_group' && error.code !== 'denied') throw error;
     update(summary);
     update(slowList);
-    update(drawing, error.code === 'denied'
+    drawing.showInstead(error.code === 'denied'
       ? empty('This group is restricted', 'Enter a token from its access list above.')
       : empty('This group has no tree', 'Nobody subscribes to it. Start the tail to join it.'));
   }
 
   const errors = poll(signal, 1000, () => (
     call(`${groupPath(name)}/tree`, { groupToken: groupToken() }).then(showTree, showRefusal)));
-  const key = legend({ root: 'info', member: 'good', forwarder: 'good hollow', slow: 'warn' });
   return [heading(name, 'Group', tokenInput), errors, summary, div('columns',
-    div('stack', card('Multicast tree', drawing, key), slowList),
+    div('stack', drawing.element, slowList),
     div('stack', tailCard(name, groupToken, signal), card('Publish',
       status.rights.includes('publish') ? publishForm(name, groupToken) : needsRight('publish'))))];
 }
