@@ -14,6 +14,7 @@
 #include "system/cluster.hpp"
 #include "system/figures.hpp"
 #include "system/members.hpp"
+#include "system/shaped_ring.hpp"
 
 namespace canopy::system_test {
 namespace {
@@ -21,8 +22,9 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr std::size_t daemons = 28;
-constexpr int groups_tried_max = 40;
 constexpr std::size_t member_count = 8;  // the first ones; the very first publishes
+// The next ones. Each has at least two children, so path collapse does not remove it.
+constexpr std::size_t forwarder_count = 3;
 // A parent is lost after two heartbeats of a second each.
 constexpr milliseconds repair_time_max{4000};
 
@@ -31,20 +33,11 @@ class FaultTest : public testing::Test {
   FaultTest() : cluster_({"--digit-bits", "2", "--leaf-set", "4"}) {}
 
   void SetUp() override {
-    cluster_.start(daemons);
-    ASSERT_TRUE(cluster_.becomes_one_ring(seconds(30) * slowness)) << cluster_.logs();
-    // What tree a group gets, hangs on how the ring came together.
-    for (int n = 0; n < groups_tried_max && forwarders().size() < 2; ++n) {
-      const std::string group = "group-" + std::to_string(n);
-      if (root_of(group) < member_count) continue;
-      group_ = group;
-      ASSERT_TRUE(everybody_joins()) << cluster_.logs();
-    }
-    ASSERT_GE(forwarders().size(), 2U) << "the tree has too few forwarders to test anything";
+    start_shaped_ring(cluster_, {group_, 2, member_count, daemons - member_count, forwarder_count});
+    ASSERT_TRUE(everybody_joins()) << cluster_.logs();
   }
 
   bool everybody_joins() {
-    if (members_) members_->leave();
     members_.emplace(cluster_, group_);
     for (std::size_t i = 0; i < member_count; ++i) members_->join(i);
     return cluster_.until(seconds(10) * slowness,
@@ -70,7 +63,6 @@ class FaultTest : public testing::Test {
   // Nodes of the tree that are neither its root nor members.
   std::vector<std::size_t> forwarders() {
     std::vector<std::size_t> found;
-    if (!members_) return found;
     for (const control::TreeNode& node : cluster_[0].tree(group_))
       if (node.has_parent() && !node.member()) found.push_back(index_of(node.peer().name()));
     return found;
@@ -115,28 +107,25 @@ class FaultTest : public testing::Test {
     cluster_[victim].client().close();
   }
 
+  void expect_repair_after_each_forwarder(int number, const std::string& what) {
+    for (std::size_t victim = member_count; victim < member_count + forwarder_count; ++victim) {
+      ASSERT_EQ(std::ranges::count(forwarders(), victim), 1) << cluster_[victim].name();
+      expect_repair_after(victim, number, what);
+    }
+  }
+
   Cluster cluster_;
-  std::string group_;
+  const std::string group_ = "orders";
   std::optional<Members> members_;
   std::vector<Clock::time_point> sent_;
 };
 
 TEST_F(FaultTest, MembersGetMessagesAgainAfterForwardersAreKilled) {
-  for (int round = 0; round < 3; ++round) {
-    const auto all = forwarders();
-    if (all.empty()) break;
-    expect_repair_after(all[static_cast<std::size_t>(round) % all.size()], SIGKILL,
-                        "killed forwarder");
-  }
+  expect_repair_after_each_forwarder(SIGKILL, "killed forwarder");
 }
 
 TEST_F(FaultTest, MembersGetMessagesAgainAfterForwardersHang) {
-  for (int round = 0; round < 3; ++round) {
-    const auto all = forwarders();
-    if (all.empty()) break;
-    expect_repair_after(all[static_cast<std::size_t>(round) % all.size()], SIGSTOP,
-                        "stopped forwarder");
-  }
+  expect_repair_after_each_forwarder(SIGSTOP, "stopped forwarder");
 }
 
 TEST_F(FaultTest, MembersGetMessagesAgainAfterTheRootIsKilled) {

@@ -19,6 +19,7 @@
 #include "system/cluster.hpp"
 #include "system/figures.hpp"
 #include "system/members.hpp"
+#include "system/shaped_ring.hpp"
 #include "system/told.hpp"
 
 namespace canopy::system_test {
@@ -28,6 +29,7 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::size_t ordered_members = 20;  // the first ones; the very first publishes
 constexpr std::size_t hops = 20;
+constexpr std::size_t shaped_forwarders = 5;
 constexpr std::size_t ordered_daemons = ordered_members + hops;
 constexpr unsigned digit_bits = 2;
 constexpr std::size_t rate = 1000 / slowness;  // messages a second
@@ -44,8 +46,7 @@ class OrderedTest : public testing::Test {
       : cluster_({"--digit-bits", "2", "--leaf-set", "4", "--scribe-path-collapse=false"}) {}
 
   void grow(wire::GroupMode mode) {
-    ASSERT_NO_FATAL_FAILURE(start());
-    ASSERT_TRUE(cluster_.becomes_one_ring(seconds(60) * slowness)) << cluster_.logs();
+    start();
     told_.assign(ordered_members, {});
     const auto joined = std::make_shared<std::size_t>(0);
     cluster_[0].client().ask<control::Done>(control::create_request({group_, ""}, mode));
@@ -59,18 +60,13 @@ class OrderedTest : public testing::Test {
     }
     ASSERT_TRUE(cluster_.until(seconds(20) * slowness, [&] { return *joined == ordered_members; }));
     look();
-    ASSERT_TRUE(cluster_.until(seconds(10) * slowness, [this] { return forwarders_.size() >= 2; }))
-        << "the tree has too few forwarders to test anything";
+    ASSERT_TRUE(cluster_.until(seconds(10) * slowness, [this] {
+      return forwarders_.size() >= shaped_forwarders;
+    })) << "the tree has too few forwarders to test anything";
   }
 
   void start() {
-    for (const std::string& name : names_around(group_id(), digit_bits, ordered_members, hops)) {
-      Daemon& daemon = cluster_.add(name);
-      if (cluster_.size() == 1) {
-        ASSERT_TRUE(daemon.up()) << cluster_.logs();
-      }
-    }
-    for (std::size_t i = 0; i < cluster_.size(); ++i) ASSERT_TRUE(cluster_[i].up());
+    start_shaped_ring(cluster_, {group_, digit_bits, ordered_members, hops, shaped_forwarders});
     for (std::size_t i = 0; i < cluster_.size(); ++i) ring_[Id::hash_of(cluster_[i].name())] = i;
   }
 

@@ -4,7 +4,6 @@ With CANOPY_TEST_FULL=1 the transfers have their full size, and the test prints 
 """
 
 import collections
-import itertools
 import pathlib
 import signal
 import sys
@@ -162,18 +161,20 @@ class DeepTreesTest(FlowCase):
         count = 500_000 if FULL else 30_000
         lines = self.lines(count)
         names = (f"deep-{number}" for number in range(200))
-        groups = list(itertools.islice(filter(self.is_deep, names), 8))
+        groups, readers = [], []
+        # Routes change with round-trip times, but a tree keeps its shape once it is built.
+        for group in filter(self.is_deep, names):
+            if len(groups) % 2 == 0:
+                self.canopy(self.first, "create", group, "--mode", "ordered")
+            joined = [self.subscribe(daemon, "--count", count, "--fail-on-loss", group=group,
+                                     pipe=True) for daemon in self.ring.daemons]
+            if max(node["depth"] for node in self.ask(self.first, "tree", group)["nodes"]) >= 3:
+                groups.append(group)
+                readers += joined
+            if len(groups) == 8:
+                break
         self.assertEqual(len(groups), 8)
-        for group in groups[::2]:
-            self.canopy(self.first, "create", group, "--mode", "ordered")
-        readers = [self.subscribe(daemon, "--count", count, "--fail-on-loss", group=group,
-                                  pipe=True)
-                   for group in groups for daemon in self.ring.daemons]
         checks = [self.spawn(["cmp", lines], stdin=reader.stdout) for reader in readers]
-        depths = [max(node["depth"] for node in self.ask(self.first, "tree", group)["nodes"])
-                  for group in groups]
-        print("tree depths:", depths)
-        self.assertGreaterEqual(min(depths), 3)
         for publisher in [self.publish(daemon, lines, group=group)
                           for daemon, group in zip(self.ring.daemons, groups)]:
             self.finish(publisher)
