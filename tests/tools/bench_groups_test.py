@@ -18,6 +18,7 @@ class GroupsTest(unittest.TestCase):
             [sys.executable, "-B", SOURCE / "scripts/bench-groups", "--bin", BIN, "--groups", "2",
              "--groups", "30", "--daemons", "3", "--idle", "1", "--settle", "1", "--json"],
             capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+        self.assertTrue(result.stdout, result.stderr)
         figures = json.loads(result.stdout)
         self.assertEqual(result.returncode, 1 if figures["misses"] else 0, result.stderr)
         self.assertEqual([ring["groups"] for ring in figures["results"]], [2, 30])
