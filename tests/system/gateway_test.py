@@ -476,6 +476,15 @@ class FullDisk(InFolder):
             self.skipTest("mounting is not allowed here")
         self.daemon_in_it = self.daemon("--queue", "q", prefix=prefix, data=self.mount / "data")
 
+    @staticmethod
+    def health_after_refusal(connection):
+        """The storage loop updates /health at the end of the turn in which it refused a request.
+
+        It answers a later request only in its next turn.
+        """
+        connection.call("GetQueueUrl", QueueName="q")
+        return connection.get("/health")
+
     def test_sends_are_refused_reads_served_and_it_recovers(self):
         daemon = self.daemon_in_it
         daemon.start()
@@ -492,7 +501,7 @@ class FullDisk(InFolder):
             self.assertEqual((raised.exception.status, raised.exception.code),
                              (503, "ServiceUnavailable"))
             self.assertTrue(daemon.says("No space left"))
-            status, text = connection.get("/health")
+            status, text = self.health_after_refusal(connection)
             self.assertEqual(status, 503)
             self.assertRegex(text, "No space left|almost full")
             # Reading goes on.
@@ -524,7 +533,7 @@ class FullDisk(InFolder):
             with (inside / "filler").open("wb") as filler:
                 filler.write(b"x" * (310 << 20))
             self.assertTrue(eventually(refused))
-            self.assertIn("almost full", connection.get("/health")[1])
+            self.assertIn("almost full", self.health_after_refusal(connection)[1])
             self.assertGreater(len(connection.take_all("q")), 0)
             (inside / "filler").unlink()
             self.assertTrue(eventually(lambda: not refused()))
