@@ -30,22 +30,18 @@ run_test_group() {
 # run_test_groups BUILD CTEST_ARGUMENT...
 run_test_groups() {
     local build=$1 cores realtime_jobs
-    # Real daemons form different trees in each run, and some lack the shape that a test needs. Such
-    # a test gets a second attempt, which the summary reports. A sanitizer's finding gets none.
-    local retry=(--repeat until-pass:2)
     shift
     cores=$(nproc)
     realtime_jobs=$((cores + 2))
     if grep -qs '^CANOPY_SANITIZE:STRING=.' "$build/CMakeCache.txt"; then
         realtime_jobs=$cores
-        retry=()
     fi
     # Listing the tests writes GoogleTest's discovery files, which both groups then only read.
     ctest --test-dir "$build" --show-only >/dev/null
     # Unlike background jobs, both sides of a pipeline receive Ctrl-C.
     {
         run_test_group "$build" compute 15 -LE realtime -j "$cores" "$@" >&3 |
-            run_test_group "$build" realtime 0 -L realtime "${retry[@]}" \
+            run_test_group "$build" realtime 0 -L realtime \
                 -j "${CANOPY_TEST_JOBS:-$realtime_jobs}" "$@"
     } 3>&1
 }
@@ -59,11 +55,6 @@ summarize_tests() {
             else if (/\*\*\*Skipped/) { skipped++; print "skipped: " $4 }
             else if (/\(Disabled\)/) { skipped++; print "skipped: " $4 " (needs --full)" }
             else { failed++; has_failure[FILENAME] = 1; print "FAILED: " $4 " (" FILENAME ")" }
-        }
-        /^ +Test +#[0-9]+: .* Passed +[0-9.]+ sec$/ {
-            failed--
-            passed++
-            print "FLAKY: " $3 " passed on its second attempt"
         }
         /^ctest exited with status/ && !has_failure[FILENAME] {
             failed++

@@ -19,9 +19,10 @@ add_test(good.disabled false)
 add_test(bad.compute false)
 add_test(bad.realtime sh -c "kill -KILL $$")
 add_test(bad.missing ./missing)
+add_test(once sh -c "test -e failed || ! touch failed")
 add_test(interrupted sh -c "kill -KILL $PPID")
 add_test(unnoticed sh -c "./overflow 2>/dev/null || true")
-set_tests_properties(good.realtime bad.realtime PROPERTIES LABELS realtime)
+set_tests_properties(good.realtime bad.realtime once PROPERTIES LABELS realtime)
 set_tests_properties(good.skipped PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(good.disabled PROPERTIES DISABLED ON)
 """
@@ -40,6 +41,7 @@ class Summary(unittest.TestCase):
                                              ("unnoticed", 1, "1 passed, 1 failed, 0 skipped"),
                                              ("good", 0, "2 passed, 0 failed, 2 skipped"),
                                              ("good.compute", 0, "1 passed, 0 failed, 0 skipped"),
+                                             ("once", 1, "0 passed, 1 failed, 0 skipped"),
                                              ("interrupted", 1, "0 passed, 1 failed, 0 skipped"),
                                              ("nothing", 1, "0 passed, 0 failed, 0 skipped")):
                 with self.subTest(pattern):
