@@ -67,17 +67,31 @@ TEST(Daemon, SaysWhereItListensWhoItIsAndWhatItDoes) {
   EXPECT_TRUE(daemon.status().founded());
 }
 
+// How long a process's main thread has waited for a processor; 0 if the kernel does not count it.
+std::chrono::nanoseconds run_queue_time(const std::string& process) {
+  std::int64_t running_ns = 0;
+  std::int64_t waiting_ns = 0;
+  std::ifstream("/proc/" + process + "/schedstat") >> running_ns >> waiting_ns;
+  return std::chrono::nanoseconds(waiting_ns);
+}
+
+// Time that other programs take from the daemon and the test does not count.
 TEST(Daemon, IsUpWithinATenthOfASecond) {
   if (sanitized) GTEST_SKIP() << "not for a sanitizer's build";
   std::vector<double> times;
   for (int i = 0; i < 15; ++i) {
     Cluster cluster;
     const auto begin = Clock::now();
+    const auto waited_before = run_queue_time("self");
     Daemon& daemon = cluster.add("quick", {"--data", cluster.directory() + "/data"});
     ASSERT_TRUE(cluster.until(seconds(5), [&] { return !daemon.address().empty(); }));
     ASSERT_TRUE(daemon.client().connect());
     daemon.client().ask<control::Version>(control::request(&control::Request::mutable_version));
-    times.push_back(std::chrono::duration<double, std::milli>(Clock::now() - begin).count());
+    // The two waits overlap, so only the longer one is subtracted.
+    const auto waited = std::max(run_queue_time("self") - waited_before,
+                                 run_queue_time(std::to_string(daemon.process().pid())));
+    const auto end = Clock::now() - waited;
+    times.push_back(std::chrono::duration<double, std::milli>(end - begin).count());
   }
   std::sort(times.begin(), times.end());
   std::cout << "up and answering: fastest " << times.front() << " ms, median "
