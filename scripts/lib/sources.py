@@ -16,7 +16,8 @@ LAYERS = ["base", "wire", "pastry", "scribe", "pattern", "durable", "files", "st
 # The subfolders of a layer, in order: each may include only those before it. The files directly in
 # the layer's folder come last.
 SUBFOLDERS = {
-    "scribe": ["common", "state", "flow", "members", "tree", "order", "root", "publish", "request"],
+    "scribe": ["common", "state", "flow", "plan", "members", "tree", "order", "root", "publish",
+               "request"],
     "queue": ["text", "api", "policy", "validation", "format", "state", "handlers"],
     "topic": ["api", "policy", "message", "state", "delivery", "handlers"],
     "web": ["transport", "access", "pubsub", "queues", "metrics", "routes"],

@@ -107,6 +107,40 @@ class Sampler {
   void fill(AnycastPhase& to) { fill_enum(to, AnycastPhase::search, AnycastPhase::compare); }
   void fill(Claim& to) { fill_enum(to, Claim::none, Claim::member); }
   void fill(ChangeKind& to) { fill_enum(to, ChangeKind::look, ChangeKind::offer); }
+  void fill(PlanStatus& to) { fill_enum(to, PlanStatus::present, PlanStatus::gone); }
+  void fill(BarrierKind& to) { fill_enum(to, BarrierKind::passed, BarrierKind::overflowed); }
+  void fill(std::shared_ptr<const Multicast>& to) { fill_shared(to); }
+
+  void fill(ChunkRange& to) {
+    if (random_.chance(0.5)) to = {random_.next() | 1, 1 + random_.below(1U << 30), 3};
+  }
+
+  // Makes the fields of the messages of relay plans fit each other and their limits.
+  template <class T>
+  void constrain(T& to) {
+    if constexpr (requires { to.from >> 2; }) to.from >>= 2;
+    if constexpr (std::is_same_v<T, ChunkRequest>) {
+      for (std::uint64_t& number : to.missing) number >>= 2;
+    } else if constexpr (std::is_same_v<T, ChunkBarrier>) {
+      for (std::uint64_t* number : {&to.first, &to.last, &to.tracked}) *number >>= 2;
+    } else if constexpr (std::is_same_v<T, PlanUpdate>) {
+      to.stripes = 1 + to.stripes % stripes_max;
+      for (PlanPlace& place : to.places) {
+        place.sources.resize(to.stripes, place.peer);
+        place.sink_stripes.resize(place.sinks.size());
+      }
+    } else if constexpr (std::is_same_v<T, Chunk>) {
+      to.stream |= 1;
+      to.number = 1 + (to.number >> 3);
+      to.floor %= to.number;
+      if (!to.head) return;
+      Multicast head = *to.head;
+      head.group = to.group;
+      head.body = {};
+      head.chunks = {to.stream, to.number, 2};
+      to.head = std::make_shared<const Multicast>(std::move(head));
+    }
+  }
 
   template <std::size_t size>
   void fill(std::array<std::uint8_t, size>& to) {
@@ -147,7 +181,7 @@ class Sampler {
   }
 
   void fill(OpaqueBody& to) {
-    to.kind = static_cast<std::uint8_t>(0x70 + random_.below(16));
+    to.kind = static_cast<std::uint8_t>(0x74 + random_.below(12));
     fill(to.header);
     fill(to.body);
   }
@@ -180,6 +214,7 @@ class Sampler {
   requires std::is_aggregate_v<T>
   void fill(T& to) {
     boost::pfr::for_each_field(to, [this](auto& field) { fill(field); });
+    constrain(to);
     if constexpr (std::is_same_v<T, TreeReply>)
       to.slow_consumers.resize(to.slow_consumers.size() / 2);
     if constexpr (std::is_same_v<T, Publish> || std::is_same_v<T, Multicast>) {
@@ -242,6 +277,9 @@ class Describer {
   }
   std::string describe(const AccessRef& list) const { return list ? describe(*list) : "none"; }
   std::string describe(const ProofRef& proof) const { return proof ? describe(*proof) : "none"; }
+  std::string describe(const std::shared_ptr<const Multicast>& head) const {
+    return head ? describe(*head) : "none";
+  }
   template <class T>
   requires std::is_aggregate_v<T> std::string describe(const T& from)
   const {

@@ -336,9 +336,13 @@ void FlowControl::tick() {
 
 std::vector<SlowConsumer> FlowControl::slow_consumers(const Id& id) const {
   std::vector<SlowConsumer> slow = core_.events.slow_subscribers(id);
+  const Group* group = table_.find(id);
+  const bool planned = group && group->has_plans;
   if (const auto stream = streams_.find(id); stream != streams_.end()) {
     for (const auto& [peer, child] : stream->second.children) {
-      const bool limiting = child.returned < child.sent && core_.pastry.backlog(peer) != 0;
+      // In a plan, the links to a few children carry the whole group's data.
+      const bool limiting =
+          !planned && child.returned < child.sent && core_.pastry.backlog(peer) != 0;
       if (!child.lagging && !limiting) continue;
       std::string name = "link to " + core_.env.peers()[peer].name;
       if (name.size() > wire::limit::name) name = core_.env.peers()[peer].name;

@@ -47,7 +47,8 @@ struct PlanStream {
     MonoTime since = never;    // when that one was known to be missing
     MonoTime asked_at{};
     std::uint64_t asked_from = 0;
-    bool probing = false;   // Pastry checks whether the source is alive
+    std::pair<std::uint64_t, std::uint64_t> stored;  // a range without a missing chunk
+    bool probing = false;                            // Pastry checks whether the source is alive
     bool fetching = false;  // the Scribe parent stands in until the source delivers again
   };
   struct Sink {

@@ -8,12 +8,17 @@
 namespace canopy::scribe {
 namespace {
 
-// A chunk takes about this long at the stream's rate. Smaller ones cost processor time, and larger
-// ones delay each hop.
-constexpr std::uint64_t chunks_per_second = 250;
 // In a larger plan, peers report only every few rounds.
 constexpr std::size_t reports_per_round = 256;
 constexpr int missed_reports_max = 4;
+
+// Small chunks cost processor time, and large ones delay each hop. A chunk takes about 4 ms at the
+// stream's rate, or up to 10 ms on an uplink that the stream shares with others.
+std::size_t chunk_bytes_for(const Config& config, std::uint64_t stream_rate, std::uint64_t uplink) {
+  const std::size_t smallest = config.plan_chunk_bytes;
+  const std::size_t for_uplink = std::min<std::size_t>(uplink / 100, smallest * 11 / 4);
+  return std::clamp(std::max<std::size_t>(stream_rate / 250, for_uplink), smallest, 8 * smallest);
+}
 
 std::uint64_t access_mark_of(const Group& group) { return mark_of(group.list()) + group.life(); }
 
@@ -142,8 +147,7 @@ void Planner::send_chunks(const Group& group, wire::Multicast& message, PeerRef 
   stream.chunks.keep_newest(2 * (flow_.in_flight(message.group) + group.unmarked_bytes) +
                             2 * config.window_min);
   const std::size_t chunk_bytes =
-      std::clamp<std::size_t>(load->second.rate() / chunks_per_second, config.plan_chunk_bytes,
-                              8 * config.plan_chunk_bytes);
+      chunk_bytes_for(config, load->second.rate(), table_.uplink.estimate(core_.now()).rate);
   std::vector<wire::Chunk> chunks = plan->chunker.cut(message, chunk_bytes);
   chunks.front().floor = stream.chunks.floor();
   for (const wire::Chunk& chunk : chunks) relaying_.on_chunk(stream, core_.self, chunk);

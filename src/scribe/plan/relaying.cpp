@@ -15,14 +15,16 @@ bool is_sink(const PlanStream& stream, PeerRef peer, std::uint32_t stripe) {
 }
 
 // A relay that has joined lately also gets the earlier chunks that its sinks need.
-std::uint64_t first_wanted(const PlanStream& stream, std::uint32_t stripe) {
+std::uint64_t first_wanted(PlanStream& stream, std::uint32_t stripe) {
   std::uint64_t from = stream.next != 0 ? stream.next : stream.place.from;
   for (const PlanStream::Sink& sink : stream.sinks) {
     if (sink.served && stream.stripe_of(sink.from) == stripe) from = std::min(from, sink.from);
   }
   from = std::max(from, stream.chunks.floor());
   from += (stripe + stream.stripes() - stream.stripe_of(from)) % stream.stripes();
-  return stream.chunks.first_missing(from, stream.stripes());
+  auto& [begin, end] = stream.supplies[stripe].stored;
+  if (from < begin || from > end) begin = end = from;
+  return end = stream.chunks.first_missing(end, stream.stripes());
 }
 
 }  // namespace
