@@ -159,10 +159,15 @@ void Link::apply_budget() {
 // The kernel would accept up to 64 KiB beyond its limit, so the unsent bytes are checked here.
 bool Link::socket_is_full() {
   if (!leaves_machine_) return false;
-  if (budget_.update(bytes_written(), mono_now())) apply_budget();
+  const int descriptor = socket().native_handle();
+  const MonoTime now = mono_now();
+  if (budget_.update(bytes_written(), now)) apply_budget();
+  if (flight_.is_due(now) &&
+      flight_.update(smoothed_round_trip(descriptor), undelivered_bytes(descriptor), now))
+    set_undelivered_limit(descriptor, flight_.bytes());
   if (unsent_when_checked_ + (bytes_written() - written_when_checked_) < budget()) return false;
   written_when_checked_ = bytes_written();
-  unsent_when_checked_ = unsent_bytes(socket().native_handle());
+  unsent_when_checked_ = unsent_bytes(descriptor);
   if (unsent_when_checked_ < std::min(budget(), SendBudget::bytes_max / 4)) return false;
   budget_.socket_full();
   // A broken connection keeps its unsent bytes and is always writable; writing reveals the error.

@@ -23,6 +23,7 @@
 
 #include "base/peer.hpp"
 #include "base/time.hpp"
+#include "net/flight_limit.hpp"
 #include "net/fragments.hpp"
 #include "net/frame_stream.hpp"
 #include "net/link_use.hpp"
@@ -146,6 +147,7 @@ class Link final : public FrameStream {
   Endpoint remote_;
   const bool leaves_machine_;
   SendBudget budget_{leaves_machine_};
+  FlightLimit flight_;
   std::uint64_t written_when_checked_ = 0;  // by socket_is_full()
   std::size_t unsent_when_checked_ = 0;
   std::uint64_t delivered_ = 0;

@@ -15,6 +15,13 @@ std::size_t queue_length(int socket, unsigned long request) {
   return ioctl(socket, request, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;
 }
 
+std::optional<tcp_info> info_of(int socket) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return std::nullopt;
+  return info;
+}
+
 boost::asio::ip::address end_address(int socket, int (*query)(int, sockaddr*, socklen_t*)) {
   namespace ip = boost::asio::ip;
   ip::tcp::endpoint end;
@@ -41,12 +48,23 @@ std::size_t unsent_bytes(int socket) { return queue_length(socket, SIOCOUTQNSD);
 
 std::size_t undelivered_bytes(int socket) { return queue_length(socket, SIOCOUTQ); }
 
+// Setting a send buffer turns the kernel's own sizing off, and the kernel doubles the value.
+void set_undelivered_limit(int socket, std::size_t bytes) {
+  const int unlocked = 0;
+  const auto half = static_cast<int>(bytes / 2);
+  if (setsockopt(socket, SOL_SOCKET, SO_BUF_LOCK, &unlocked, sizeof unlocked) == 0 && bytes != 0)
+    setsockopt(socket, SOL_SOCKET, SO_SNDBUF, &half, sizeof half);
+}
+
+Duration smoothed_round_trip(int socket) {
+  return std::chrono::microseconds(info_of(socket).value_or(tcp_info{}).tcpi_rtt);
+}
+
 std::optional<Duration> receive_silence(int socket) {
   if (queue_length(socket, SIOCINQ) != 0) return Duration::zero();
-  tcp_info info{};
-  socklen_t size = sizeof info;
-  if (getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return std::nullopt;
-  return std::chrono::milliseconds(info.tcpi_last_data_recv);
+  const auto info = info_of(socket);
+  if (!info) return std::nullopt;
+  return std::chrono::milliseconds(info->tcpi_last_data_recv);
 }
 
 }  // namespace canopy::net

@@ -15,6 +15,9 @@ void set_unsent_limit(int socket, std::size_t bytes);
 std::size_t unsent_bytes(int socket);
 // Unsent, or sent and not acknowledged.
 std::size_t undelivered_bytes(int socket);
+// 0 lets the kernel choose again. Linux before 5.14 cannot do that, so there this has no effect.
+void set_undelivered_limit(int socket, std::size_t bytes);
+Duration smoothed_round_trip(int socket);
 // The time since data last arrived. It is zero while data waits to be read.
 std::optional<Duration> receive_silence(int socket);
 
