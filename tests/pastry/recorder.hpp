@@ -20,6 +20,7 @@ class Recorder final : public wire::Env {
   PeerTable& peers() override { return peers_; }
   void send(PeerRef to, wire::Message message) override { sent.emplace_back(to, message); }
   void wake_at(MonoTime deadline) override { wake = std::min(wake, deadline); }
+  wire::LinkProgress link_progress(PeerRef) override { return progress; }
 
   PeerRef peer(std::string_view hex, std::uint64_t incarnation = 1) {
     return peers_.intern({*Id::from_hex(hex), incarnation, std::string(hex), {}, 0, ""});
@@ -45,6 +46,7 @@ class Recorder final : public wire::Env {
 
   MonoTime time{10s};
   MonoTime wake = never;
+  wire::LinkProgress progress;
   std::vector<std::pair<PeerRef, wire::Message>> sent;
 
  private:

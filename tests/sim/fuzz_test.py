@@ -40,6 +40,21 @@ class Fuzz(unittest.TestCase):
         encoded = fuzz("--seeds", "1..5" if FULL else "1..2", "--hashes", "--encode")
         self.assertEqual(plain.stdout, encoded.stdout)
 
+    def test_relay_plans_keep_the_guarantees(self):
+        for options in (["--seeds", "1..100" if FULL and not SANITIZED else "1..3"],
+                        ["--overload", "--encode", "--seeds", "1..1000" if FULL else "1..39"]):
+            result = fuzz("--plans", *options)
+            self.assertEqual(result.returncode, 0, result.stderr)
+
+    def test_seeds_that_once_failed_with_plans(self):
+        for seed, fault in [(88, "a slow former parent was left before its messages had arrived"),
+                            (345, "a new parent's barrier skipped the former parent's chunks"),
+                            (352, "chunks that were only late were reported as lost"),
+                            (431, "a new relay lacked the earlier chunks that its sinks needed"),
+                            (941, "retries postponed each other, to one a second")]:
+            result = fuzz("--plans", "--overload", "--seeds", str(seed))
+            self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")
+
     def test_a_seed_that_once_failed_stays_mended(self):
         for seed in (
                 "290",  # an old root that was adopted as a child and never joined

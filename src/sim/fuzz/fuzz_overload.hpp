@@ -5,6 +5,9 @@
 // It checks the rules of delivery_checker.hpp and the reported causes. Without a failure it also
 // checks that queues stay within a window of their bounds, that no publish fails, and that each
 // anycast is taken once.
+//
+// With FuzzOptions::plans, links have rates, so that the groups get relay plans. Further seeds then
+// let members leave, slow links down or lose messages, and each publisher's order is checked too.
 #pragma once
 
 #include "sim/fuzz/fuzz_run.hpp"

@@ -595,7 +595,10 @@ void FuzzRunner::end_faults() {
 
 FuzzOutcome run_fuzz(const FuzzOptions& options) {
   FuzzOutcome outcome = options.overload_only ? FuzzOutcome{} : FuzzRunner(options).run();
-  if (outcome.findings.empty()) run_overload(options, outcome);
+  FuzzOptions planned = options;
+  planned.plans = true;
+  if (outcome.findings.empty() && !options.plans) run_overload(options, outcome);
+  if (outcome.findings.empty()) run_overload(planned, outcome);
   return outcome;
 }
 

@@ -25,7 +25,7 @@ struct FuzzOptions {
   bool encode = false;
   std::ostream* trace = nullptr;  // must outlive the run
   bool overload_only = false;     // skip the schedule of faults; see fuzz_overload.hpp
-  bool plans = false;  // every group gets a relay plan, and the overload part gets rated links
+  bool plans = false;             // relay plans for all traffic; the overload part has them anyway
 };
 
 struct FuzzOutcome {
