@@ -121,9 +121,9 @@ TEST(SendBudget, FollowsTheRateOfAFullLinkInBothDirections) {
 
 class FlightLimitTest : public ::testing::Test {
  protected:
-  std::size_t after(Duration span, Duration round_trip) {
+  std::size_t after(Duration span, Duration round_trip, std::size_t in_flight = 200'000) {
     for (const MonoTime end = now + span; now < end; now += 1ms) {
-      if (limit.is_due(now)) limit.update(round_trip, 200'000, now);
+      if (limit.is_due(now)) limit.update(round_trip, in_flight, now);
     }
     return limit.bytes();
   }
@@ -134,8 +134,15 @@ class FlightLimitTest : public ::testing::Test {
 
 TEST_F(FlightLimitTest, AppliesOnlyWhileTheRoundTripIsAboveItsMinimum) {
   EXPECT_EQ(after(1s, 1ms), 0U);
-  EXPECT_EQ(after(600ms, 50ms), FlightLimit::bytes_min);
+  EXPECT_EQ(after(600ms, 50ms), 16U << 10);
   EXPECT_EQ(after(1s, 2ms), 0U);
+}
+
+TEST_F(FlightLimitTest, StartsSmallAfterAPauseAndDoublesEachStep) {
+  after(1s, 1ms);
+  EXPECT_EQ(after(2s, 1ms, 100), 16U << 10);
+  EXPECT_EQ(after(40ms, 1ms), 64U << 10);
+  EXPECT_EQ(after(60ms, 1ms), 0U);
 }
 
 TEST_F(FlightLimitTest, ToleratesJitterOnALongPathAndOtherTrafficsQueue) {

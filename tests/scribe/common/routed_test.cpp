@@ -11,10 +11,10 @@ class RoutedTest : public testing::Test {
  protected:
   bool fits(const wire::Routed& message) const { return consistent(message, peers_, 160, 10); }
 
-  wire::Routed publish(const Id& publisher) const {
+  wire::Routed publish(const Id& sender) const {
     wire::Publish publish;
     publish.group = Id::hash_of("prices");
-    publish.id = {publisher, 1, 1};
+    publish.id = {sender, 1, 1};
     publish.origin = ann_;
     publish.body = Buffer::copy_of("0123456789");
     return {.key = publish.group, .body = std::make_shared<const wire::RoutedBody>(publish)};
