@@ -29,7 +29,7 @@ struct ReplayStart {
 
 // What a durable group has stored. It is empty if `first` exceeds `last`.
 struct GroupHistory {
-  std::uint64_t epoch = 0;
+  std::uint64_t epoch = 0;  // of the message at `last`
   std::uint64_t first = 0;
   std::uint64_t last = 0;
   std::uint64_t bytes = 0;

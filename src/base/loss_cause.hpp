@@ -13,6 +13,7 @@ constexpr const char* cause_name(LossCause cause) noexcept {
     case LossCause::root_change: return "root_change";
     case LossCause::not_subscribed: return "not_subscribed";
     case LossCause::expired: return "expired";
+    case LossCause::restored: return "restored";
     case LossCause::unknown: break;
   }
   return "unknown";

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "durable/calls.hpp"
+#include "durable/epochs.hpp"
 #include "wire/split.hpp"
 
 namespace canopy::durable {
@@ -99,7 +100,7 @@ void Appender::answered(const Id& group, std::uint64_t attempt, bool overlapped,
   lane.window = grows ? std::min(lane.window + 1, appends_in_flight_max) : 1;
   if (error != errc{} && !overlapped) return fail(group, lane, error);
   append->state = error == errc{} ? Append::State::stored : Append::State::failed;
-  append->before = {answer.head().epoch(), answer.position() - 1};
+  append->before = {position_in(answer.head(), answer.position()).epoch, answer.position() - 1};
   finish_stored(group, lane);
 }
 

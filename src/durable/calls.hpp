@@ -19,7 +19,7 @@ wire::MessageId first_id(const Chunk& chunk);
 // A log remembers this many appends of each publisher, in order to recognise retries.
 constexpr std::size_t appends_in_flight_max = 8;
 
-// A log's epoch derives from its creation time in seconds. Those of ordered groups are larger.
+// A log's epochs derive from the time (see epochs.hpp). Those of ordered groups are larger.
 constexpr std::uint64_t epoch_min = std::uint64_t{1} << 30;
 constexpr bool is_log_epoch(std::uint64_t epoch) { return epoch >= epoch_min && epoch >> 40 == 0; }
 

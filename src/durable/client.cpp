@@ -1,6 +1,7 @@
 #include "durable/client.hpp"
 
 #include "durable/calls.hpp"
+#include "durable/epochs.hpp"
 
 namespace canopy::durable {
 
@@ -24,6 +25,20 @@ void Client::call_once(Call call, OnAnswer done) {
   if (home == homes_.end())
     return after({}, [done = std::move(done)] { done(failure(errc::no_storage)); });
   transport_.call(home->second, std::move(call), attempt_timeout, std::move(done));
+}
+
+void Client::commit(const Call& request, OnAnswer done) {
+  call(request, [this, request, done = std::move(done)](Answer&& refusal) {
+    if (error_of(refusal) != errc::bad_position) return done(std::move(refusal));
+    const Call describe = make_call(Call::DESCRIBE, name_of(request), proof_of(request));
+    call(describe, [this, again = request, done](Answer&& answer) mutable {
+      if (answer.error() != 0) return done(std::move(answer));
+      if (!contains(answer.head(), {again.epoch(), again.position()}))
+        return done(failure(errc::bad_position));
+      again.set_epoch(answer.head().epoch());
+      call(std::move(again), done);
+    });
+  });
 }
 
 void Client::attempt(const ExchangePtr& exchange) {

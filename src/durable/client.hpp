@@ -21,6 +21,10 @@ class Client final : public LogCaller {
   MonoTime now() const override { return host_.env.now(); }
   void after(Duration delay, Host::Task task) override { host_.after(delay, std::move(task)); }
 
+  // Makes a COMMIT or FORGET call. A gateway of an earlier version accepts only the log's original
+  // epoch.
+  void commit(const Call& request, OnAnswer done);
+
   // Defines the group only once a gateway is known to be able to store it. Repeating an
   // interrupted creation completes it.
   void create(Call call, Define define, scribe::CreateCompletion done);

@@ -77,8 +77,9 @@ void Logs::load(Lane& lane, queue::Result& /*result*/) {
 void Logs::on_loaded(Lane& lane, queue::Result& result) {
   auto& loaded = std::get<queue::Records>(result);
   lane.number = loaded.number;
-  const Transaction& transaction =
-      lane.batches.front().transaction.emplace(std::move(loaded.records), partition_.now());
+  // A log that has been moved away and back has a new number, and so starts a new epoch too.
+  const Transaction& transaction = lane.batches.front().transaction.emplace(
+      std::move(loaded.records), partition_.now(), partition_.opening + lane.number);
   if (!transaction.exceeds_retention()) return apply(lane);
   queue::ReadRecords read = transaction.oldest_extents();
   read.queue = lane.name;

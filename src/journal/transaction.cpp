@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "durable/calls.hpp"
+#include "durable/epochs.hpp"
 
 namespace canopy::journal {
 
@@ -59,7 +60,9 @@ queue::ReadRecords Transaction::records_for(const std::vector<Call>& calls) {
   return read;
 }
 
-Transaction::Transaction(std::vector<queue::Record> records, std::uint64_t now) : now_(now) {
+Transaction::Transaction(std::vector<queue::Record> records, std::uint64_t now,
+                         std::uint64_t writer)
+    : now_(now), writer_(writer) {
   for (queue::Record& record : records) records_[record.key] = std::move(record.value);
   get(head_key, head_);
 }
@@ -110,8 +113,7 @@ errc Transaction::execute(Call& call, Answer& answer) {
     case Call::APPEND: return append(call, answer);
     case Call::OPEN: return open(call, answer);
     case Call::COMMIT:
-      if (call.epoch() != head_.epoch() || call.position() > head_.last())
-        return errc::bad_position;
+      if (!durable::contains(head_, {call.epoch(), call.position()})) return errc::bad_position;
       return commit(call.consumer(), call.position());
     case Call::FORGET:
       records_.erase(consumer_key(call.consumer()));
@@ -138,6 +140,7 @@ void Transaction::create(const Call& call) {
   head_.set_age_ms_max(call.age_ms_max());
   head_.set_bytes_max(call.bytes_max());
   head_.set_receipt_table_time(now_);
+  durable::begin_epoch(head_, writer_, now_);
   put(definition_key, call.definition());
 }
 
@@ -155,6 +158,7 @@ errc Transaction::append(Call& call, Answer& answer) {
   }
   if (call.after() != 0 && call.after() != receipt.sequence()) return errc::conflict;
   expire_receipts();
+  durable::begin_epoch(head_, writer_, now_);
   answer.set_position(head_.last() + 1);
   add_receipt(receipt, first.sequence(), answer.position(), call.after() != 0);
   put(receipt_key(head_.receipt_table(), first), receipt.SerializeAsString());

@@ -15,8 +15,8 @@ class Transaction {
   // The records that the constructor needs.
   static queue::ReadRecords records_for(const std::vector<durable::Call>& calls);
 
-  // `now` is in Unix milliseconds.
-  Transaction(std::vector<queue::Record> records, std::uint64_t now);
+  // `now` is in Unix milliseconds. For `writer`, see durable::begin_epoch().
+  Transaction(std::vector<queue::Record> records, std::uint64_t now, std::uint64_t writer);
 
   // Retention comes first: if it is exceeded, read oldest_extents() and pass them to trim().
   bool exceeds_retention() const;
@@ -44,6 +44,7 @@ class Transaction {
   void put(const std::string& key, const std::string& value);
 
   const std::uint64_t now_;
+  const std::uint64_t writer_;
   std::map<std::string, std::string> records_;
   durable::Head head_;  // its epoch is 0 if there is no log
   std::vector<queue::RecordChange> changes_;

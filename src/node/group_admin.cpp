@@ -7,6 +7,7 @@
 #include "base/text.hpp"
 #include "durable/calls.hpp"
 #include "durable/client.hpp"
+#include "durable/epochs.hpp"
 #include "node/convert/access_text.hpp"
 #include "node/convert/values.hpp"
 
@@ -121,7 +122,7 @@ void GroupAdmin::commit(const GroupName& group, const std::string& consumer,
     call.set_epoch(position->epoch);
     call.set_position(position->sequence);
   }
-  logs_.call(std::move(call), [done](durable::Answer&& answer) {
+  logs_.commit(call, [done](durable::Answer&& answer) {
     if (answer.error() != 0) return done->fail(error_of(answer));
     done->complete({});
   });
@@ -136,7 +137,8 @@ void GroupAdmin::history(const GroupName& group, const std::string& secret,
     if (answer.error() != 0) return done->fail(error_of(answer));
     const durable::Head& head = answer.head();
     const Retention retention{std::chrono::milliseconds(head.age_ms_max()), head.bytes_max()};
-    GroupHistory found{head.epoch(), head.first(), head.last(), head.bytes(), retention, {}};
+    const std::uint64_t epoch = durable::position_in(head, head.last()).epoch;
+    GroupHistory found{epoch, head.first(), head.last(), head.bytes(), retention, {}};
     for (const auto& consumer : answer.consumers())
       found.consumers[consumer.name()] = consumer.position();
     done->complete({}, std::move(found));

@@ -1,11 +1,14 @@
 #include "service/durable_storage.hpp"
 
+#include <random>
+
 #include "durable/peer.hpp"
 #include "journal/logs.hpp"
 #include "node/node_core.hpp"
 #include "routing/definition_copies.hpp"
 #include "routing/request.hpp"
 #include "service/blocking_call.hpp"
+#include "service/command_clock.hpp"
 #include "wire/state_codec.hpp"
 
 namespace canopy::node {
@@ -102,9 +105,13 @@ journal::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
   journal::Partition partition;
   partition.call = std::bind_front(&ServiceLink::call, link);
   partition.has_room = std::bind_front(&ServiceLink::is_healthy, link);
-  partition.now = [] {
-    return static_cast<std::uint64_t>(net::wall_now().time_since_epoch().count());
+  // Retention must not erase a log because the machine's clock has jumped.
+  partition.now = [clock = CommandClock({}, net::mono_now(), net::wall_now())]() mutable {
+    const WallTime now = clock.at(net::mono_now(), net::wall_now());
+    return static_cast<std::uint64_t>(now.time_since_epoch().count());
   };
+  std::random_device entropy;
+  partition.opening = std::uniform_int_distribution<std::uint64_t>()(entropy);
   if (copies)
     partition.copy_definition = std::bind_front(&ServiceLink::copy_definition, link, copies);
   return partition;

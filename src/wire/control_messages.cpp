@@ -63,7 +63,7 @@ wire::GroupMode mode_of(std::uint32_t mode) {
 }
 
 LossCause cause_of(std::uint32_t cause) {
-  const bool known = cause <= static_cast<std::uint32_t>(LossCause::expired);
+  const bool known = cause <= static_cast<std::uint32_t>(LossCause::restored);
   return known ? static_cast<LossCause>(cause) : LossCause::unknown;
 }
 

@@ -20,7 +20,7 @@ struct MemoryJournal {
   }
 
   Answer run(const Call& call) {
-    Transaction transaction(read(Transaction::records_for({call})), now);
+    Transaction transaction(read(Transaction::records_for({call})), now, writer);
     if (transaction.exceeds_retention()) transaction.trim(read(transaction.oldest_extents()));
     Answer answer = transaction.apply(call);
     for (const queue::RecordChange& change : transaction.take_changes()) {
@@ -39,6 +39,7 @@ struct MemoryJournal {
 
   std::map<std::string, std::string> records;
   std::uint64_t now = 1'800'000'000'000;
+  std::uint64_t writer = 1;
 };
 
 }  // namespace canopy::journal

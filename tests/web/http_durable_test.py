@@ -31,6 +31,26 @@ class Durable(WebCase):
         self.a.ok(group_path("g", "forget") + "?consumer=c", "")
         self.assertEqual(self.a.ok(group_path("g", "history"))["consumers"], {})
 
+    def test_event_streams_are_told_of_a_restore_and_continue_with_the_new_messages(self):
+        peer = self.start("restored", *GATEWAY, "--data", self.folder / "data")
+        peer.canopy("create", "g", "--mode", "durable")
+        stream = self.events(peer, "g")
+        peer.publish("g", "kept")
+        peer.canopy("backup", self.folder / "backup")
+        peer.publish("g", "lost")
+        self.assertEqual([stream.next()["payload"] for _ in range(2)], ["kept", "lost"])
+        peer.kill()
+        peer = self.start("restored", *GATEWAY, "--data", self.folder / "backup")
+        self.assertEqual([peer.publish("g", text)["position"] for text in "ab"], [2, 3])
+        resumed = self.events(peer, "g", headers={"Last-Event-ID": stream.last_id})
+        self.assertEqual(resumed.last_id, stream.last_id)
+        self.assertEqual(resumed.next(), {"event": "lost", "count": 1, "cause": "restored"})
+        again = self.events(peer, "g", headers={"Last-Event-ID": resumed.last_id})
+        for events in (resumed, again):
+            self.assertEqual([events.next()["payload"] for _ in range(2)], ["a", "b"])
+        commit = group_path("g", "commit") + "?consumer=c&position="
+        self.assert_refused(peer.call(commit + stream.last_id, ""), 400, "position")
+
     def test_clients_do_not_inherit_the_rights_of_the_daemon(self):
         self.a.canopy("create", "closed", "--mode", "durable", "--allow-join", "peer:a")
         for route, body in [("events?from=1", None), ("history", None),

@@ -2,6 +2,7 @@
 
 #include "durable/calls.hpp"
 #include "durable/client.hpp"
+#include "durable/read_progress.hpp"
 #include "node/convert/access_text.hpp"
 #include "node/convert/values.hpp"
 #include "node/subscriptions/message_run.hpp"
@@ -29,8 +30,11 @@ LogReader::LogReader(durable::Client& client, const wire::GroupName& group, Join
       subscription_(std::move(subscription)),
       failed_(std::move(failed)) {}
 
+LogReader::~LogReader() = default;
+
 void LogReader::ask(durable::Call call, Step then) {
-  call.set_epoch(options_.resume_after ? options_.resume_after->epoch : epoch_);
+  if (options_.resume_after) call.set_epoch(options_.resume_after->epoch);
+  if (progress_) call.set_epoch(progress_->head().epoch());
   client_.call(std::move(call), [weak = weak_from_this(), then](durable::Answer&& answer) {
     const auto self = weak.lock();
     if (!self) return;
@@ -72,58 +76,78 @@ void LogReader::open() {
 
 void LogReader::on_opened(const durable::Answer& answer) {
   const durable::Head& head = answer.head();
-  epoch_ = head.epoch();
-  next_ = answer.position();
-  if (const auto after = std::exchange(options_.resume_after, std::nullopt)) {
-    // The group may have been created again, or restored from a backup.
-    next_ = after->epoch == epoch_ ? std::min(after->sequence, head.last()) + 1 : 1;
-    if (*after != StreamPosition{epoch_, next_ - 1})
-      subscription_->push(Lost{0, true, LossCause::not_subscribed});
-  }
-  if (options_.last && next_ == head.last()) marked_last_ = next_;
+  const auto after = std::exchange(options_.resume_after, std::nullopt);
+  const std::uint64_t next = after ? resume(answer, *after) : answer.position();
+  progress_ = std::make_unique<durable::ReadProgress>(head, next);
+  if (multicast_while_opening_) progress_->poll();
+  if (options_.last && next == head.last()) marked_last_ = next;
   if (options_.last && marked_last_ == 0) subscription_->push(NoLast{});
-  subscription_->set_position({epoch_, std::max(next_ - 1, marked_last_)});
+  // A client that is cut off before it has been told of a loss must be told when it resumes.
+  const bool rewinds = after && durable::is_of_log(head, after->epoch) && after->sequence >= next;
+  subscription_->set_position(
+      rewinds ? *after : durable::position_in(head, std::max(next - 1, marked_last_)));
+  access_version_ = client_.host().scribe.access_version(group_);
   std::exchange(join_, nullptr)->complete({}, Subscription(subscription_));
-  behind_ |= next_ <= head.last();
   read();
-  poll_later();
+  tick_later();
+}
+
+// Returns the next position.
+std::uint64_t LogReader::resume(const durable::Answer& answer, const StreamPosition& after) {
+  const durable::Head& head = answer.head();
+  const std::uint64_t kept = durable::resumable_length(head, after);
+  if (!durable::is_of_log(head, after.epoch))  // the group has been created again
+    subscription_->push(Lost{0, true, LossCause::not_subscribed});
+  else if (kept < after.sequence)
+    subscription_->push(Lost{after.sequence - kept, true, LossCause::restored},
+                        durable::position_in(head, kept));
+  return kept + 1;
 }
 
 void LogReader::on_multicast(const wire::Multicast& multicast, Message run) {
-  if (!multicast.stored) {
-    // Requests are not stored. A peer of an earlier version forwards messages without positions.
-    if (multicast.asking.asker) subscription_->offer(std::move(run), multicast.count);
-    behind_ = true;
+  if (!multicast.stored && multicast.asking.asker) {  // requests are not stored
+    subscription_->offer(std::move(run), multicast.count);
+  } else if (!progress_) {
+    multicast_while_opening_ = true;
+  } else if (!multicast.stored) {  // a peer of an earlier version has forwarded it
+    progress_->poll();
   } else {
+    const StreamPosition first{run.epoch, run.position};
     Run live{std::move(run), multicast.count};
-    behind_ |= live.message.epoch != epoch_ || live.message.position > next_ || !deliver(live);
+    const bool used = progress_->continues(first) && deliver(live);
+    progress_->on_multicast({first.epoch, first.sequence + multicast.count - 1}, used);
   }
   read();
 }
 
 void LogReader::read() {
-  if (epoch_ == 0 || !behind_ || reading_ || !page_.empty()) return;
+  if (!progress_ || reading_ || !page_.empty() || !progress_->begin_fetch()) return;
   reading_ = true;
-  behind_ = false;
   durable::Call call = durable::make_call(durable::Call::READ, name_, proof_);
-  call.set_position(next_);
+  call.set_position(progress_->next());
   ask(std::move(call), &LogReader::on_page);
 }
 
 void LogReader::on_page(const durable::Answer& answer) {
   const durable::Head& head = answer.head();
-  if (head.epoch() != epoch_) return fail(errc::no_such_group);
-  if (next_ < head.first()) {
-    if (!subscription_->has_room()) return;  // the next poll tries again
-    subscription_->push(Gap{epoch_, next_, head.first() - 1, LossCause::expired});
-    next_ = head.first();
+  if (head.life() != progress_->head().life()) return fail(errc::no_such_group);
+  if (const std::uint64_t lost = progress_->on_fetched(head, !answer.chunks().empty())) {
+    marked_last_ = 0;
+    subscription_->push(Lost{lost, true, LossCause::restored},
+                        durable::position_in(head, progress_->next() - 1));
+    return read();
   }
-  std::uint64_t end = next_;
+  if (progress_->next() < head.first()) {
+    if (!subscription_->has_room()) return;  // on_drained() tries again
+    const StreamPosition last = durable::position_in(head, head.first() - 1);
+    subscription_->push(Gap{last.epoch, progress_->next(), last.sequence, LossCause::expired});
+    progress_->advance_to(head.first());
+  }
+  std::uint64_t end = progress_->next();
   for (const std::string& bytes : answer.chunks()) {
     if (!add_chunk(bytes) || page_.back().message.position > end) return fail(errc::protocol);
     end = std::max(end, page_.back().message.position + page_.back().count);
   }
-  behind_ |= !page_.empty() && end <= head.last();
   on_drained();
 }
 
@@ -133,7 +157,7 @@ bool LogReader::add_chunk(const std::string& bytes) {
   Message message;
   message.group = to_group_name(name_);
   message.id = to_message_id(durable::first_id(*chunk));
-  message.epoch = epoch_;
+  message.epoch = durable::position_in(progress_->head(), chunk->position()).epoch;
   message.position = chunk->position();
   std::string_view payload = chunk->batch();
   if (chunk->count() == 1) payload = wire::BatchReader(payload, 1).next_payload(message.headers);
@@ -148,26 +172,36 @@ void LogReader::on_drained() {
   read();
 }
 
-// The run must not start after `next_`. Returns false if the queue is full.
+// The run must not start after the next position. Returns false if the queue is full.
 bool LogReader::deliver(Run& run) {
-  const std::uint64_t known = next_ - run.message.position;
+  const std::uint64_t next = progress_->next();
+  const std::uint64_t known = next - run.message.position;
   if (known >= run.count) return true;
   if (known != 0) take_from_run(run.message, run.count, static_cast<std::uint32_t>(known), nullptr);
   run.count -= static_cast<std::uint32_t>(known);
-  run.message.last = next_ == marked_last_;
+  run.message.last = next == marked_last_;
   if (!subscription_->offer(run.message, run.count)) return false;
-  next_ += run.count;
+  progress_->advance_to(next + run.count);
   return true;
 }
 
-void LogReader::poll_later() {
+void LogReader::tick_later() {
   client_.host().after(std::chrono::seconds(1), [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    self->behind_ = true;
-    self->read();
-    self->poll_later();
+    if (const auto self = weak.lock()) self->tick();
   });
+}
+
+void LogReader::tick() {
+  // Only the gateway checks this subscription's own token, and it follows a change within 2 s.
+  const std::uint64_t version = client_.host().scribe.access_version(group_);
+  if (std::exchange(access_version_, version) != version) access_checks_left_ = 4;
+  if (access_checks_left_ > 0) {
+    --access_checks_left_;
+    progress_->poll();
+  }
+  progress_->tick();
+  read();
+  tick_later();
 }
 
 void LogReader::stop(boost::system::error_code reason) {

@@ -2,7 +2,7 @@
 //
 // A multicast is used only if it is the next message and the queue has room. Everything else is
 // read from the log, one page at a time, so a slow subscriber costs no memory and never delays
-// publishers. A poll each second finds messages whose multicast was lost. On the overlay's thread.
+// publishers. durable::ReadProgress decides when to read. On the overlay's thread.
 #pragma once
 
 #include <deque>
@@ -14,6 +14,7 @@ namespace canopy::durable {
 class Answer;
 class Call;
 class Client;
+class ReadProgress;
 }  // namespace canopy::durable
 
 namespace canopy::node {
@@ -28,6 +29,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   // `failed` is called if the reader ends the subscription.
   LogReader(durable::Client& client, const wire::GroupName& group, JoinOptions options,
             std::shared_ptr<detail::SubscriptionState> subscription, std::function<void()> failed);
+  ~LogReader();
 
   // Completes `join` once the starting position is known.
   void start(std::shared_ptr<Operation<Subscription>> join);
@@ -46,11 +48,13 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   void on_time_found(const durable::Answer& answer);
   void open();
   void on_opened(const durable::Answer& answer);
+  std::uint64_t resume(const durable::Answer& answer, const StreamPosition& after);
   void read();
   void on_page(const durable::Answer& answer);
   bool add_chunk(const std::string& bytes);
   bool deliver(Run& run);
-  void poll_later();
+  void tick_later();
+  void tick();
   void fail(errc error);
 
   durable::Client& client_;
@@ -61,11 +65,12 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   const std::shared_ptr<detail::SubscriptionState> subscription_;
   const std::function<void()> failed_;
   std::shared_ptr<Operation<Subscription>> join_;
-  std::uint64_t epoch_ = 0;  // 0 until the log is open
-  std::uint64_t next_ = 0;
-  std::uint64_t marked_last_ = 0;  // the position that JoinOptions::last asks for
+  std::unique_ptr<durable::ReadProgress> progress_;  // null until the log is open
+  std::uint64_t marked_last_ = 0;                    // the position that JoinOptions::last asks for
   std::deque<Run> page_;
-  bool behind_ = false;
+  bool multicast_while_opening_ = false;
+  std::uint64_t access_version_ = 0;
+  int access_checks_left_ = 0;
   bool reading_ = false;
 };
 

@@ -135,7 +135,7 @@ void SubscriptionState::push(Message message, std::uint32_t count, std::uint64_t
   if (over_) return;
   copy_if_it_waits(message);
   const std::size_t bytes = bytes_of(message);
-  enqueue(queue_, std::move(message), bytes, count, loss_number);
+  enqueue(queue_, std::move(message), bytes, count, {0, loss_number});
   shed();
   hand_over(lock);
 }
@@ -214,10 +214,10 @@ void SubscriptionState::push(const Gap& gap) {
   hand_over(lock);
 }
 
-void SubscriptionState::push(const Lost& lost) {
+void SubscriptionState::push(const Lost& lost, const StreamPosition& rewound_to) {
   std::unique_lock lock(mutex_);
   if (over_) return;
-  enqueue(queue_, lost, sizeof(Event));
+  enqueue(queue_, lost, sizeof(Event), 1, rewound_to);
   shed();
   hand_over(lock);
 }
@@ -250,11 +250,11 @@ void SubscriptionState::push(const RequestEnded& ended) {
 }
 
 void SubscriptionState::enqueue(Fifo<Queued>& queue, Event event, std::size_t bytes,
-                                std::uint32_t count, std::uint64_t loss_number) {
+                                std::uint32_t count, const StreamPosition& position) {
   occupy(bytes);
   events_ += count;
   if (client_ && std::holds_alternative<Message>(event)) client_->messages += count;
-  queue.push({std::move(event), bytes, ++arrivals_, count, loss_number});
+  queue.push({std::move(event), bytes, ++arrivals_, count, position});
 }
 
 SubscriptionState::Queued SubscriptionState::dequeue(Fifo<Queued>& queue) {
@@ -284,9 +284,12 @@ void SubscriptionState::advance_position(const Queued& queued, std::uint32_t cou
   if (const auto* message = std::get_if<Message>(&queued.event)) {
     if (message->epoch != 0 && !message->last)
       position_ = {message->epoch, message->position + count - 1};
-    if (queued.loss_number != 0) position_ = {0, queued.loss_number - (queued.count - count)};
+    if (queued.position.sequence != 0)
+      position_ = {0, queued.position.sequence - (queued.count - count)};
   } else if (const auto* gap = std::get_if<Gap>(&queued.event); gap && gap->last != 0) {
     position_ = {gap->epoch, gap->last};
+  } else if (queued.position != StreamPosition{}) {
+    position_ = queued.position;
   }
 }
 

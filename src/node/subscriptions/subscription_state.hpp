@@ -106,7 +106,8 @@ class SubscriptionState {
   // Makes room.
   void push(Message message, std::uint32_t count = 1, std::uint64_t loss_number = 0);
   void push(const Gap& gap);
-  void push(const Lost& lost);
+  // Once the event has been taken, position() is `rewound_to`, if that is given.
+  void push(const Lost& lost, const StreamPosition& rewound_to = {});
   void push(const NoLast& none);
   // Becomes one with that which was not taken yet.
   void push(Presence presence);
@@ -124,7 +125,8 @@ class SubscriptionState {
     std::size_t bytes = 0;
     std::uint64_t number = 0;  // in the order of coming
     std::uint32_t count = 1;
-    std::uint64_t loss_number = 0;  // of its last message, in a best-effort group
+    // The loss number of a best-effort run's last message, or where a Lost event rewinds to.
+    StreamPosition position = {};
   };
   static bool is_idle(const Event& event);
   std::size_t size() const noexcept { return events_; }
@@ -139,7 +141,7 @@ class SubscriptionState {
   void copy_if_it_waits(Message& message) const;
   bool deliverable();
   void enqueue(Fifo<Queued>& queue, Event event, std::size_t bytes, std::uint32_t count = 1,
-               std::uint64_t loss_number = 0);
+               const StreamPosition& position = {});
   Queued dequeue(Fifo<Queued>& queue);
   void take_part(std::uint32_t count, std::vector<Event>* events);
   void advance_position(const Queued& queued, std::uint32_t count) noexcept;

@@ -50,7 +50,9 @@ class EventStream final : public Feed, public Protocol {
   }
 
   void on_notice(const Event& event) override {
-    write_notice(notice_json(event), std::holds_alternative<Gap>(event));
+    const auto* lost = std::get_if<Lost>(&event);
+    const bool rewinds = lost && lost->cause == LossCause::restored;
+    write_notice(notice_json(event), rewinds || std::holds_alternative<Gap>(event));
     if (std::holds_alternative<Detached>(event)) finish();
   }
 

@@ -1,0 +1,133 @@
+#!/usr/bin/env python3
+"""Durable groups whose storage goes back in time, or whose gateway's clock jumps."""
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
+from cluster_case import PostgresCase, RingCase  # noqa: E402
+from durable_case import Follower, Peers, command, numbers, publish, take  # noqa: E402
+from gateway_daemon import DEADLINE_S  # noqa: E402
+from postgres import program, run  # noqa: E402
+
+OLD, NEW = numbers(1, 6), numbers(101, 108)
+
+
+class Restoring(Peers):
+    def check_restore(self, back_up, restore):
+        """Five of six messages are lost, and eight follow before one of the readers looks again."""
+        plain, paused = self.peer("plain"), self.peer("paused")
+        plain.cli("create", "g", "--mode", "durable")
+        live, resumed = Follower(self, plain, "live", "g"), Follower(self, paused, "resumed", "g")
+        publish(plain, OLD[:1])
+        back_up()
+        publish(plain, OLD[1:])
+        self.assertEqual(take(plain, 6, "--from", 1, "--consumer", "c"), OLD)
+        self.wait(lambda: live.payloads() == resumed.payloads() == OLD)
+        paused.stop()
+        restore()
+        publish(plain, NEW)
+        self.restart(paused)
+        for follower in (live, resumed):
+            self.wait(lambda: NEW[-1] in follower.payloads())
+            self.assertEqual(follower.payloads(), [*OLD, "lost", *NEW])
+            loss, = (event for event in follower.events() if event["event"] == "lost")
+            self.assertEqual([loss["count"], loss["cause"]], [5, "restored"])
+        self.assertEqual(take(plain, 9, "--from", 1, "--consumer", "c"), OLD[:1] + NEW)
+
+
+class Embedded(Restoring, RingCase):
+    def setUp(self):
+        super().setUp()
+        self.store = self.peer("store", gateway=True, data=True)
+        self.copy = self.folder / "copy"
+
+    def back_up(self):
+        self.store.cli("backup", self.copy)
+
+    def restore(self):
+        self.store.stop()
+        shutil.rmtree(self.store.data)
+        shutil.copytree(self.copy, self.store.data)
+        self.restart(self.store)
+
+    def test_readers_are_told_of_a_restored_backup(self):
+        self.check_restore(self.back_up, self.restore)
+
+    def test_readers_are_told_of_a_restored_plain_copy(self):
+        def copy():
+            self.store.stop()
+            shutil.copytree(self.store.data, self.copy)
+            self.restart(self.store)
+
+        self.check_restore(copy, self.restore)
+
+    def test_a_bridge_counts_the_loss_and_a_strict_subscriber_fails(self):
+        self.store.cli("create", "g", "--mode", "durable")
+        self.back_up()
+        other = self.peer("other", gateway=True, data=True)
+        other.create("copy.fifo")
+        other.cli("bridge", "add", "g", "copy.fifo")
+        strict = self.spawn(command(other, "join", "g", "--fail-on-loss"),
+                            stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+        self.assertIn("joined", strict.stderr.readline())
+        publish(other, numbers(1, 20))
+        self.wait(lambda: other.depth("copy.fifo") == 20)
+        self.restore()
+        publish(other, numbers(21, 50))
+        self.assertEqual(strict.wait(DEADLINE_S), 1)
+        self.assertIn("20 messages lost, because the group's storage", strict.stderr.read())
+        self.wait(lambda: other.depth("copy.fifo") == 50)
+        self.assertEqual(other.take_all("copy.fifo"), numbers(1, 50))
+        self.assertIn('"lost":20', other.cli("--json", "bridge", "ls"))
+
+    def test_a_restart_reports_nothing(self):
+        plain = self.peer("plain")
+        plain.cli("create", "g", "--mode", "durable")
+        followers = [Follower(self, peer, f"on-{peer.out_path.stem}", "g")
+                     for peer in (plain, self.store)]
+        publish(plain, OLD)
+        self.restart(self.store)
+        publish(plain, NEW)
+        for follower in followers:
+            self.wait(lambda: NEW[-1] in follower.payloads())
+            self.assertEqual(follower.payloads(), OLD + NEW)
+
+    def test_a_jump_of_the_clock_expires_nothing(self):
+        library, trigger = self.folder / "clock_jump.so", self.folder / "jump"
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library,
+                        pathlib.Path(__file__).parent / "lib/clock_jump.c"], check=True)
+        self.store.environment = {
+            "LD_PRELOAD": str(library), "CLOCK_JUMP_TRIGGER": str(trigger),
+            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        self.restart(self.store)
+        self.store.cli("create", "g", "--mode", "durable", "--max-age", "30min")
+        publish(self.store, OLD)
+        trigger.touch()
+        publish(self.store, NEW)
+        history = self.store.query("history", "g")
+        self.assertEqual([history["first"], history["last"]], [1, len(OLD + NEW)])
+
+
+class OnPostgres(Restoring, PostgresCase):
+    def test_readers_are_told_of_a_restored_dump(self):
+        gateway = self.peer("a", *self.arguments, gateway=True)
+        connection = f"{self.cluster.primary.admin_connection} dbname={self.database}"
+        dump = self.folder / "dump"
+
+        def restore():
+            gateway.stop()
+            run(program("pg_restore"), "--clean", "--dbname", connection, dump)
+            self.restart(gateway)
+
+        self.check_restore(
+            lambda: run(program("pg_dump"), "-Fc", "--schema=canopy", "-f", dump, connection),
+            restore)
+
+
+if __name__ == "__main__":
+    unittest.main()
