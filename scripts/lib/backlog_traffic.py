@@ -18,6 +18,10 @@ STALL_TIMEOUT_S = 120
 SAMPLE_INTERVAL_S = 2
 
 
+def random_body(size: int) -> str:
+    return base64.b64encode(os.urandom(size * 3 // 4 + 3))[:size].decode()
+
+
 class QueueTraffic:
     """The client of one queue. It moves to a random gateway when a request fails."""
 
@@ -43,10 +47,6 @@ class QueueTraffic:
             self.use(random.choice(self.urls))
             time.sleep(0.1)
 
-    def _body(self) -> str:
-        noise = os.urandom(self.message_size * 3 // 4 + 3)
-        return base64.b64encode(noise)[:self.message_size].decode()
-
     def _take(self) -> int:
         messages = self.client.receive(self.name, self.batch)
         self.counts["uncertain_deletes"] += len(messages)
@@ -57,7 +57,8 @@ class QueueTraffic:
     # Each step handles one batch and returns whether there is more to do.
 
     def fill(self) -> bool:
-        if entries := [{"MessageBody": self._body()} for _ in range(min(self.batch, self.owed))]:
+        if entries := [{"MessageBody": random_body(self.message_size)}
+                       for _ in range(min(self.batch, self.owed))]:
             with self._attempt():
                 sent = len(self.client.batch("SendMessageBatch", self.name, entries))
                 self.counts["sent"] += sent

@@ -9,6 +9,7 @@ import math
 import re
 
 import postgres
+from backlog_traffic import random_body
 from local_ring import Failure
 
 BACKLOG = 1000  # keeps consumers from finding the queue empty
@@ -33,13 +34,14 @@ def measure(cluster: postgres.Cluster, batch: int, size: int, clients: int,
     """Returns the messages per second that were sent, received and deleted."""
     # A plan that was made for a small table must keep using the index as dead rows accumulate.
     connection = f"{cluster.url()}?target_session_attrs=read-write&options=-cenable_seqscan%3Doff"
+    body = random_body(size)
     postgres.psql(connection, f"{SCHEMA} insert into message(body) "
-                              f"select repeat('x', {size}) from generate_series(1, {BACKLOG})")
+                              f"select '{body}' from generate_series(1, {BACKLOG})")
     script = (SEND + RECEIVE_AND_DELETE).format(bodies=", ".join([":body"] * batch), batch=batch)
     output = postgres.run(
         postgres.program("pgbench"), "--no-vacuum", "--protocol=prepared", "--file=-",
         f"--client={clients}", f"--time={math.ceil(seconds) + CONNECT_S}",
-        f"--define=body={'x' * size}", connection, stdin=script,
+        f"--define=body={body}", connection, stdin=script,
         timeout_s=seconds + postgres.TIMEOUT_S)
     counts = postgres.psql(connection, "select max(id), count(*) from message; drop table message")
     inserted, left = map(int, counts.split("|"))

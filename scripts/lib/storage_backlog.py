@@ -23,11 +23,16 @@ LIMITS = {"wal_per_payload_byte": 6, "steady_wal_per_payload_byte": 6, "lease_lo
           "peak_memory_mib": 1024, "resume_s": 5, "missing_messages": 0}
 
 
-def peak_memory_mib(daemon: Daemon) -> int:
+def memory_mib(daemon: Daemon, field: str) -> int:
+    """Returns a field of the process's status, such as VmRSS."""
     if not daemon.is_running():
         raise Failure(f"{daemon.name} exited unexpectedly:\n{daemon.log_tail()}")
     status = Path(f"/proc/{daemon.process.pid}/status").read_text()
-    return int(status.partition("VmHWM:")[2].split()[0]) // 1024
+    return int(status.partition(f"{field}:")[2].split()[0]) // 1024
+
+
+def database_mb(cluster: Cluster) -> int:
+    return int(cluster.sql("select pg_database_size(current_database())")) // MB
 
 
 def wait_for_service(url: str, queue: str) -> None:
@@ -122,9 +127,9 @@ class Backlog:
         self._connect_to_owners()
 
     def _sample(self) -> bool:
-        size_mb = int(self.cluster.sql("select pg_database_size(current_database())")) // MB
+        size_mb = database_mb(self.cluster)
         self.sizes_mb.setdefault(self.current_phase, []).append(size_mb)
-        self.peak_mib = max(self.peak_mib, *map(peak_memory_mib, self.ring.daemons))
+        self.peak_mib = max(self.peak_mib, *(memory_mib(one, "VmHWM") for one in self.ring.daemons))
         say(f"{self.current_phase}: {self.traffic.total('sent')} sent, "
             f"{self.traffic.total('deleted')} deleted, database {size_mb} MB")
         return True
@@ -170,15 +175,22 @@ class Backlog:
         return {"phases": self.phases, "summary": summary, "missed": missed, "passed": not missed}
 
 
-def run(options: argparse.Namespace, cluster: Cluster, folder: Path) -> Json:
+@contextlib.contextmanager
+def balanced_ring(options: argparse.Namespace, cluster: Cluster,
+                  folder: Path) -> Iterator[GatewayRing]:
     ring = GatewayRing(options.bin, folder)
     try:
         for _ in range(GATEWAYS):
             ring.add_gateway([*cluster.storage_arguments(), *options.canopyd])
         ring.wait_until_balanced()
-        return Backlog(options, cluster, ring).run()
+        yield ring
     finally:
         ring.stop()
+
+
+def run(options: argparse.Namespace, cluster: Cluster, folder: Path) -> Json:
+    with balanced_ring(options, cluster, folder) as ring:
+        return Backlog(options, cluster, ring).run()
 
 
 def print_report(report: Json) -> None:

@@ -3,13 +3,14 @@
 import argparse
 import contextlib
 import statistics
+import subprocess
 from collections import defaultdict
 from pathlib import Path
 from typing import NamedTuple
 
 import skip_locked_queue
 from gateway_ring import GatewayRing
-from postgres import Cluster
+from postgres import DATABASE, Cluster
 from sqs_client import Json
 from sqs_servers import print_columns, run_bench, say
 
@@ -30,8 +31,15 @@ WORKLOADS = {
     "cycle": Workload("mixed", 1, None),
     "cycle-10": Workload("mixed", 10, None),
 }
-TARGETS = {"forwarded/direct": 0.6, "embedded/baseline": 0.95, "direct/sql": 2.0}
+TARGETS = {"forwarded/direct": 0.6, "direct/sql": 2.0, "embedded/baseline": 0.95,
+           "direct/baseline-direct": 0.95, "forwarded/baseline-forwarded": 0.95}
 WARM_UP_S = 0.3
+
+
+def supports_postgres(programs: Path) -> bool:
+    usage = subprocess.run([programs / "canopyd", "--help"], capture_output=True, text=True,
+                           check=False)
+    return "--storage-forward-only" in usage.stdout
 
 
 def start_gateways(options: argparse.Namespace, cluster: Cluster, folder: Path,
@@ -45,10 +53,15 @@ def start_gateways(options: argparse.Namespace, cluster: Cluster, folder: Path,
 
     daemons = {name: new_ring(name, programs).add_gateway([]) for name, programs
                in (("baseline", options.baseline), ("embedded", options.bin)) if programs}
-    ring = new_ring("postgres", options.bin)
-    arguments = [*cluster.storage_arguments(), *options.canopyd]
-    daemons["direct"] = ring.add_gateway(arguments)
-    daemons["forwarded"] = ring.add_gateway([*arguments, "--storage-forward-only"])
+    builds = [("", options.bin, DATABASE)]
+    if options.baseline and supports_postgres(options.baseline):
+        cluster.create_database("baseline")
+        builds.append(("baseline-", options.baseline, "baseline"))
+    for prefix, programs, database in builds:
+        ring = new_ring(f"{prefix}postgres", programs)
+        arguments = [*cluster.storage_arguments(database), *options.canopyd]
+        daemons[f"{prefix}direct"] = ring.add_gateway(arguments)
+        daemons[f"{prefix}forwarded"] = ring.add_gateway([*arguments, "--storage-forward-only"])
     return {name: daemon.queues_url() for name, daemon in daemons.items()}
 
 

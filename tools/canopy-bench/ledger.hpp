@@ -1,7 +1,8 @@
 // What was sent and what came back, so that a server which loses, repeats or
 // invents messages does not look fast. Safe from any thread.
 //
-// Every body starts with a number of its own and the number of its sender.
+// Every body starts with a number of its own and the number of its sender. The
+// rest is random text that follows from the first number.
 #pragma once
 
 #include <atomic>
@@ -19,9 +20,12 @@ inline constexpr std::size_t sender_digits = 5;
 inline constexpr std::size_t body_size_min = number_digits + sender_digits;
 // A sender that no connection is: what comes back from it is foreign.
 inline constexpr unsigned nobody = 99'999;
-inline constexpr char body_filler = 'x';
 
 void put_digits(char* to, std::size_t digits, std::uint64_t value) noexcept;
+
+// The rest of a message's body: `size` random characters, at most 1 MiB, that need no escaping.
+// The text repeats only after 8 MiB, so that a server cannot compress it.
+std::string_view body_filler(std::uint64_t number, std::size_t size);
 
 enum class Arrival {
   fresh,

@@ -22,7 +22,7 @@ class SendBody {
     add(R"("MessageBody":")");
     add_number();
     add_sender();
-    text_.append(plan.size - body_size_min, body_filler);
+    add_digits(fillers, plan.size - body_size_min);
     if (plan.fifo) {
       add(R"(","MessageDeduplicationId":")");
       add_number();
@@ -36,6 +36,7 @@ class SendBody {
 
   std::vector<std::size_t> numbers;
   std::vector<std::size_t> senders;
+  std::vector<std::size_t> fillers;
 
  private:
   void add_digits(std::vector<std::size_t>& places, std::size_t digits) {
@@ -70,7 +71,7 @@ QueueRequests::Send QueueRequests::make_send(unsigned count, bool batch) const {
     body.add("}");
   }
   Send send{SqsRequest(plan_.target, signer_, batch ? "SendMessageBatch" : "SendMessage"),
-            body.numbers, body.senders};
+            body.numbers, body.senders, body.fillers};
   send.request.set_body(body.text());
   return send;
 }
@@ -84,6 +85,9 @@ std::string_view QueueRequests::send(std::uint64_t first, unsigned sender, unsig
     put_digits(send->request.body() + send->numbers[i], number_digits, first + i / numbers_each);
   for (const std::size_t place : send->senders)
     put_digits(send->request.body() + place, sender_digits, sender);
+  const std::size_t filler_size = plan_.size - body_size_min;
+  for (std::size_t i = 0; i < count; ++i)
+    body_filler(first + i, filler_size).copy(send->request.body() + send->fillers[i], filler_size);
   return send->request.bytes();
 }
 

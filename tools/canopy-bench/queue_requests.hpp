@@ -31,6 +31,7 @@ class QueueRequests {
     // Offsets in the body.
     std::vector<std::size_t> numbers;
     std::vector<std::size_t> senders;
+    std::vector<std::size_t> fillers;
   };
   using Sends = std::array<std::optional<Send>, batch_size_max>;
 
