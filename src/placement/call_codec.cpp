@@ -49,7 +49,12 @@ Forwarded decode_forwarded(const Buffer& message) {
     case Kind::cancel: decoded.content.emplace<Cancel>(); break;
     case Kind::give_back: read(decoded.content.emplace<GiveBack>()); break;
   }
-  if (!read.ok()) decoded.content.emplace<std::monostate>();
+  if (read.ok()) return decoded;
+  if (kind != Kind::result && kind != Kind::error) return {};
+  // Repeating the call would bring the same answer, so this is not service_unavailable.
+  decoded.content.emplace<queue::Outcome>(queue::Error{
+      queue::ErrorCode::internal_failure,
+      "The queue's owner runs a newer release, whose answer this gateway cannot read."});
   return decoded;
 }
 

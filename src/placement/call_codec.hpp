@@ -31,7 +31,7 @@ std::string encode_answer(std::uint64_t id, const queue::Outcome& outcome);
 std::string encode_cancel(std::uint64_t id);
 std::string encode_give_back(const GiveBack& back);
 
-// The content is empty if the message is malformed.
+// The content is empty if the message is malformed. An answer that cannot be read becomes an error.
 Forwarded decode_forwarded(const Buffer& message);
 
 }  // namespace canopy::placement

@@ -97,7 +97,7 @@ void Channel::send_batch(GatewayId id, Remote& remote, MonoTime now) {
   } while (offset < batch.size());
 }
 
-void Channel::receive(const PeerDescriptor& from, const Buffer& frame, MonoTime now) {
+void Channel::receive(const Buffer& frame, MonoTime now) {
   const auto content = without_mac(secret_, frame);
   if (!content) {
     ++rejected_;
@@ -110,8 +110,7 @@ void Channel::receive(const PeerDescriptor& from, const Buffer& frame, MonoTime 
   const std::uint64_t clock = in.u64();
   const MonoTime echo{Duration(in.u64())};
   const std::uint8_t flags = in.u8();
-  if (!in.ok() || to != self_ || sender == self_ || sender == 0) return;
-  if (!remotes_.contains(sender)) watch({sender, from}, now);
+  if (!in.ok() || to != self_ || !remotes_.contains(sender)) return;
   Remote& remote = remotes_.at(sender);
   if (sequence <= remote.sequence_in) return;
   const bool consecutive = std::exchange(remote.sequence_in, sequence) + 1 == sequence;

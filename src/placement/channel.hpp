@@ -46,7 +46,8 @@ class Channel {
   void flush(MonoTime now);
   // Call about ten times a second.
   void tick(MonoTime now);
-  void receive(const PeerDescriptor& from, const Buffer& frame, MonoTime now);
+  // Frames of gateways that are not watched are dropped, even if they have the secret.
+  void receive(const Buffer& frame, MonoTime now);
 
   std::uint64_t rejected() const { return rejected_; }
 

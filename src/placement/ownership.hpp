@@ -10,6 +10,7 @@
 
 #include "base/peer.hpp"
 #include "base/time.hpp"
+#include "queue/format/format_version.hpp"
 
 namespace canopy::placement {
 
@@ -19,6 +20,7 @@ using GatewayId = std::uint64_t;
 struct GatewayAddress {
   GatewayId id = 0;
   PeerDescriptor peer;
+  queue::FormatVersion format = queue::oldest_format;  // the newest that it can read
 };
 
 struct PartitionState {

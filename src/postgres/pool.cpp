@@ -106,8 +106,25 @@ void Pool::connect() {
   connection_ = database_.connect();
   if (check_schema(*connection_, options_.allow_unreplicated).uuid != options_.uuid)
     throw Error("the database has been replaced by another one: check the hosts in its URL");
+  wait_for_admission();
   connection_->run("DELETE FROM canopy.gateway WHERE expires < now() - interval '1 minute'");
   ownership_.restart_timers();
+}
+
+// Gateways that start together need a few polls to recognise each other.
+void Pool::wait_for_admission() {
+  for (const MonoTime deadline = net::mono_now() + std::chrono::seconds(2); !admitted_;) {
+    const Rows rows = connection_->run("SELECT id FROM canopy.gateway WHERE expires > now()");
+    std::vector<placement::GatewayId> users;
+    for (int row = 0; row < rows.size(); ++row) users.push_back(rows.number(row, 0));
+    admitted_ = events_.may_join(users);
+    if (admitted_) return;
+    if (leaving_ || net::mono_now() >= deadline)
+      throw Error(
+          "its gateways do not use this gateway's first database, which may be a copy: if so, "
+          "restore this pool too and change its URL in the copy's table canopy.pool");
+    wait_until(net::mono_now() + poll_interval);
+  }
 }
 
 void Pool::fail(const Error& error) {
@@ -132,7 +149,8 @@ std::vector<placement::GatewayAddress> Pool::exchange_presence() {
       INSERT INTO canopy.gateway VALUES ($1, $2, $3, $4, now() + $5::int * interval '1ms')
       ON CONFLICT (id) DO UPDATE SET eligible = excluded.eligible, expires = excluded.expires
       RETURNING *)
-    SELECT address, eligible, has_store, (extract(epoch FROM now()) * 1000)::bigint
+    SELECT address, eligible, has_store, (extract(epoch FROM now()) * 1000)::bigint,
+           (extract(epoch FROM expires) * 1000)::bigint
     FROM (TABLE own UNION ALL SELECT * FROM canopy.gateway WHERE id <> $1 AND expires > now()) live
     ORDER BY expires)",
       {options_.self.id, Bytes{address}, !options_.forward_only && !leaving_ && clock_is_right_,
@@ -142,9 +160,11 @@ std::vector<placement::GatewayAddress> Pool::exchange_presence() {
 
   std::vector<placement::GatewayAddress> candidates;
   view_.gateways.clear();
+  view_.renewals.clear();
   view_.gateways_with_store.clear();
   for (int row = 0; row < rows.size(); ++row) {
     const auto& gateway = view_.gateways.emplace_back(address_from(rows.view(row, 0)));
+    view_.renewals[gateway.id] = rows.number(row, 4);
     if (rows.number(row, 1) != 0) candidates.push_back(gateway);
     if (rows.number(row, 2) != 0) view_.gateways_with_store.push_back(gateway);
   }

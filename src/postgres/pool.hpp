@@ -14,7 +14,8 @@ struct PoolView {
   std::vector<placement::PartitionState> partitions;
   std::vector<placement::GatewayAddress> gateways;
   std::vector<placement::GatewayAddress> gateways_with_store;
-  std::string problem;  // if set, the rest may be outdated
+  std::map<placement::GatewayId, std::uint64_t> renewals;  // changes whenever a gateway polls
+  std::string problem;                                     // if set, the rest may be outdated
 };
 
 class Pool {
@@ -25,6 +26,9 @@ class Pool {
     // Called on a thread of its own. It serves the partition while the tenure is serving, and
     // the partition is released when it returns.
     std::function<void(const std::shared_ptr<Tenure>& tenure)> serve;
+    // Called on the pool's thread with the gateways that use the pool. Nothing is written to the
+    // database until it has returned true.
+    std::function<bool(const std::vector<placement::GatewayId>& users)> may_join;
   };
 
   Pool(PoolOptions options, PoolCounters& counters, Events events);
@@ -42,6 +46,7 @@ class Pool {
  private:
   void run();
   void connect();
+  void wait_for_admission();
   void poll();
   std::vector<placement::GatewayAddress> exchange_presence();
   void read_partitions();
@@ -67,6 +72,7 @@ class Pool {
   placement::Ownership ownership_;
   PoolView view_;
   bool clock_is_right_ = true;
+  bool admitted_ = false;
   std::list<std::future<void>> servers_;
 
   std::future<void> thread_;

@@ -1,6 +1,7 @@
 #include "routing/catalogue.hpp"
 
 #include "net/log.hpp"
+#include "postgres/connection.hpp"
 
 namespace canopy::routing {
 
@@ -14,15 +15,20 @@ queue::Error catalogue_is_away() {
 
 }  // namespace
 
-Catalogue::Catalogue(Loop& loop, Dispatcher& dispatcher, postgres::CatalogueTables& tables,
+Catalogue::Catalogue(Loop& loop, Dispatcher& dispatcher, std::unique_ptr<CatalogueStore> store,
                      PartitionId embedded, Loop::Task refreshed)
     : loop_(loop),
       dispatcher_(dispatcher),
-      tables_(tables),
+      store_(std::move(store)),
       embedded_(std::move(embedded)),
       refreshed_(std::move(refreshed)),
-      pools_(tables.pools()) {
+      pools_(store_->pools()) {
   refresh();
+  loop_.every(std::chrono::seconds(1), [this] {
+    for (const QueueName& twin : twins())
+      find_twin(
+          twin, [](const Lookup&) {}, [] {});
+  });
 }
 
 void Catalogue::set_pools(placement::Pools pools) {
@@ -31,13 +37,13 @@ void Catalogue::set_pools(placement::Pools pools) {
 }
 
 placement::Pools Catalogue::read_pools() {
-  placement::Pools pools = tables_.pools();
+  placement::Pools pools = store_->pools();
   loop_.post([this, pools] { set_pools(pools); });
   return pools;
 }
 
 void Catalogue::refresh() {
-  worker_.post([this] {
+  store_->post([this] {
     try {
       read_pools();
       away_ = false;
@@ -50,13 +56,13 @@ void Catalogue::refresh() {
 
 void Catalogue::query(std::function<Lookup()> statements, Found found) {
   if (away_) return found(catalogue_is_away());
-  worker_.post([this, statements = std::move(statements), found = std::move(found)]() mutable {
+  store_->post([this, statements = std::move(statements), found = std::move(found)]() mutable {
     Lookup result = catalogue_is_away();
     try {
       if (!away_) result = statements();
     } catch (const postgres::Error& error) {
       log::warn("the catalogue is unavailable: {}", error.what());
-      tables_.database().suspect_host();
+      store_->suspect_host();
       away_ = true;
     }
     loop_.post([result = std::move(result), found = std::move(found)] { found(result); });
@@ -68,40 +74,43 @@ PartitionId Catalogue::fallback(const QueueName& name) const {
                                  pools_.by_name.at(placement::first_pool).partitions, name);
 }
 
+// Once this gateway's twin is deleted, the name belongs to the other one.
+void Catalogue::find_twin(const QueueName& name, Found found, Loop::Task gone) {
+  dispatcher_.send(
+      embedded_, operation(name, op::Describe{}),
+      [this, name, found = std::move(found), gone = std::move(gone)](const Outcome& own) {
+        if (!failed_with(own, ErrorCode::queue_does_not_exist) && !redirect_of(own))
+          return found(own ? Lookup(std::optional(Home{embedded_})) : own.error());
+        twins_.erase(name);
+        gone();
+      });
+}
+
 void Catalogue::find(const QueueName& name, Found found) {
-  if (twins_.contains(name)) return found(std::optional(Home{embedded_}));
-  query([this, name] { return Lookup(tables_.find(name)); }, std::move(found));
+  if (twins_.contains(name)) return find_twin(name, found, [=, this] { find(name, found); });
+  query([this, name] { return Lookup(store_->find(name)); }, std::move(found));
 }
 
 void Catalogue::record(const QueueName& name, const Home& home) {
-  if (twins_.contains(name)) {
-    if (home.partition != embedded_) twins_.erase(name);
-    return;
-  }
-  query([this, name, home] { return Lookup(std::optional(tables_.propose(name, home))); },
+  if (twins_.contains(name) && home.partition == embedded_) return;
+  query([this, name, home] { return Lookup(std::optional(store_->propose(name, home))); },
         [](const Lookup&) {});
 }
 
 void Catalogue::reserve(const QueueName& name, const placement::Penalties& penalties, Found found) {
-  if (twins_.contains(name)) {
-    // Once this gateway's twin is deleted, the name belongs to the other one.
-    return search(dispatcher_, {embedded_}, name, [=, this](const Lookup& own) {
-      if (!own || *own) return found(own);
-      twins_.erase(name);
-      reserve(name, penalties, found);
-    });
-  }
+  if (twins_.contains(name))
+    return find_twin(name, found, [=, this] { reserve(name, penalties, found); });
   const auto statements = [this, name, penalties]() -> Lookup {
     placement::Pools pools = read_pools();
     const auto chosen = pools.choose(name, penalties);
     if (!chosen) {
-      if (auto entry = tables_.find(name)) return entry;
+      if (auto entry = store_->find(name)) return entry;
       return queue::unavailable_because("every pool has weight 0, so none accepts new queues");
     }
-    const Home entry = tables_.propose(name, {*chosen});
+    const Home entry = store_->propose(name, {*chosen});
     if (!pools.by_name[entry.partition.pool].removed) return std::optional(entry);
-    tables_.erase(name, entry.partition.pool);
-    return std::optional(tables_.propose(name, {*chosen}));
+    store_->erase(name, entry.partition.pool);
+    return std::optional(store_->propose(name, {*chosen}));
   };
   query(statements, [this, name, penalties, found = std::move(found)](const Lookup& entry) {
     if (!entry || pools_.accepts((*entry)->partition.pool, name.account)) return found(entry);

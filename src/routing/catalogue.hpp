@@ -1,8 +1,8 @@
-// The directory of a cluster on PostgreSQL. Its statements run on a worker thread. While the
-// first pool is away, lookups fail at once and the last known pools stay in force.
+// The directory of a cluster on PostgreSQL. While the first pool is away, lookups fail at once and
+// the last known pools stay in force.
 #pragma once
 
-#include "postgres/catalogue_tables.hpp"
+#include "routing/catalogue_store.hpp"
 #include "routing/directory.hpp"
 
 namespace canopy::routing {
@@ -10,8 +10,9 @@ namespace canopy::routing {
 class Catalogue final : public Directory {
  public:
   // `refreshed` is called on the loop twice a second. Throws postgres::Error.
-  Catalogue(Loop& loop, Dispatcher& dispatcher, postgres::CatalogueTables& tables,
+  Catalogue(Loop& loop, Dispatcher& dispatcher, std::unique_ptr<CatalogueStore> store,
             PartitionId embedded, Loop::Task refreshed);
+  ~Catalogue() override { store_->stop(); }
 
   const placement::Pools& pools() const override { return pools_; }
   PartitionId fallback(const QueueName& name) const override;
@@ -25,24 +26,25 @@ class Catalogue final : public Directory {
   std::set<QueueName> twins() const override { return twins_; }
 
   void set_pools(placement::Pools pools);
+  // This gateway serves its own queues of these names for as long as they exist.
   void set_twins(std::set<QueueName> twins) { twins_ = std::move(twins); }
 
  private:
   void query(std::function<Lookup()> statements, Found found);
   placement::Pools read_pools();
   void refresh();
+  void find_twin(const QueueName& name, Found found, Loop::Task gone);
   void reconsider(const QueueName& name, const Home& entry, const placement::Penalties& penalties,
                   Found found);
 
   Loop& loop_;
   Dispatcher& dispatcher_;
-  postgres::CatalogueTables& tables_;
+  const std::unique_ptr<CatalogueStore> store_;
   const PartitionId embedded_;
   const Loop::Task refreshed_;
   placement::Pools pools_;
   std::set<QueueName> twins_;
   std::atomic<bool> away_ = false;
-  Worker worker_{"canopy-catalog"};
 };
 
 }  // namespace canopy::routing

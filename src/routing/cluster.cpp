@@ -8,6 +8,7 @@
 #include "postgres/schema.hpp"
 #include "routing/courier.hpp"
 #include "routing/definition_copies.hpp"
+#include "routing/postgres_catalogue_store.hpp"
 #include "routing/router.hpp"
 #include "routing/storage_commands.hpp"
 #include "runtime/entropy.hpp"
@@ -65,6 +66,7 @@ class Cluster::Assembly : ClusterParts {
   void stop();
   std::vector<Counter> counters() const;
 
+  using ClusterParts::formats;
   std::optional<Router> router;
   std::optional<StorageCommands> commands;
   std::unique_ptr<DefinitionCopies> definition_copies;
@@ -96,6 +98,7 @@ Cluster::Assembly::Assembly(const std::shared_ptr<detail::NodeCore>& node,
                             std::string secret)
     : node_(node), memory_(options.storage_memory_bytes) {
   self.id = node::system_entropy() >> 1 | 1;
+  self.format = queue::current_format;
   if (!on_overlay(*node_, [this](node::Overlay& overlay) { self.peer = overlay.self(); }))
     throw StartError("the node has been closed");
   const StorageOptions& storage = options.storage;
@@ -112,14 +115,14 @@ Cluster::Assembly::Assembly(const std::shared_ptr<detail::NodeCore>& node,
                       core->mailbox().post_always(
                           [core, to, frame] { core->overlay().send_to_gateway(to, frame); });
                     });
-  dispatcher.emplace(loop, local, *forwarder, options.limits.wait_max);
+  dispatcher.emplace(loop, local, *forwarder, formats, options.limits.wait_max);
   if (tables) {
-    pools.emplace(loop, *forwarder, *dispatcher,
+    pools.emplace(loop, *forwarder, *dispatcher, formats,
                   postgres::PoolOptions{placement::first_pool, storage.url, identity.uuid, self,
                                         storage.lease, storage.allow_unreplicated,
                                         storage.forward_only, !node_->data_directory().empty()},
                   [this](const PartitionId& id, const auto& tenure) { serve(id, tenure); });
-    catalogue.emplace(loop, *dispatcher, *tables, own(),
+    catalogue.emplace(loop, *dispatcher, std::make_unique<PostgresCatalogueStore>(*tables), own(),
                       [this] { pools->follow(catalogue->pools()); });
   } else {
     ring.emplace(loop, local, *dispatcher, own(), node_->data_directory());
@@ -132,11 +135,12 @@ Cluster::Assembly::Assembly(const std::shared_ptr<detail::NodeCore>& node,
         announce();
         if (ring) loop.after(1200ms, [this] { ring->settle(); });
       });
-  migrator.emplace(loop, *dispatcher, *locator, [this](const QueueName& name, const Home& home) {
-    directory().record(name, home);
-    group->publish(MoveNotice{name, home});
-    hooks_.migrated(name);
-  });
+  migrator.emplace(loop, *dispatcher, *locator, self.id,
+                   [this](const QueueName& name, const Home& home) {
+                     directory().record(name, home);
+                     group->publish(MoveNotice{name, home});
+                     hooks_.migrated(name);
+                   });
   // Parked long polls must not use up the room for other calls.
   const std::size_t request_bytes_max =
       options.waiting_bytes_max + options.receives_waiting_max * sizeof(Request);
@@ -150,10 +154,9 @@ void Cluster::Assembly::start(ClusterHooks hooks) {
   hooks_ = std::move(hooks);
   on_overlay(*node_, [this](node::Overlay& overlay) {
     overlay.set_gateway_receiver(
-        [this, mailbox = loop.mailbox()](const PeerDescriptor& from, const Buffer& frame) {
-          mailbox->post(
-              [this, from, frame] { forwarder->channel().receive(from, frame, net::mono_now()); },
-              frame.size());
+        [this, mailbox = loop.mailbox()](const PeerDescriptor& /*from*/, const Buffer& frame) {
+          mailbox->post([this, frame] { forwarder->channel().receive(frame, loop.now()); },
+                        frame.size());
         });
   });
   if (hooks_.embedded != nullptr) {
@@ -178,7 +181,7 @@ void Cluster::Assembly::stop() {
   if (started) commands->stop();
   if (started && pools) pools->close();
   // Gives the last answers time to reach the link.
-  if (started) loop.run([this] { forwarder->channel().flush(net::mono_now()); });
+  if (started) loop.run([this] { forwarder->channel().flush(loop.now()); });
   loop.stop();
 }
 
@@ -209,7 +212,7 @@ void Cluster::Assembly::attach(const PartitionId& id, gateway::Service& service,
 void Cluster::Assembly::serve(const PartitionId& id,
                               const std::shared_ptr<postgres::Tenure>& tenure) {
   try {
-    const MonoTime claimed = net::mono_now();
+    const MonoTime claimed = loop.now();
     postgres::PartitionStore files(*tenure, memory_);
     const auto service = hooks_.open_partition(
         tenure->claim().epoch, std::bind_front(&postgres::PartitionStore::open, &files));
@@ -219,8 +222,7 @@ void Cluster::Assembly::serve(const PartitionId& id,
       attached_[id] = tenure.get();
       attach(id, *service, [tenure] { return tenure->has_lease(); });
     });
-    log::info("serving {}, which took {} ms to open", to_string(id),
-              (net::mono_now() - claimed) / 1ms);
+    log::info("serving {}, which took {} ms to open", to_string(id), (loop.now() - claimed) / 1ms);
     // A store that has failed is opened afresh by the next claim.
     bool failing = false;
     while (!tenure->wait_while_serving(2s) &&
@@ -248,7 +250,10 @@ void Cluster::Assembly::heard(const Notice& notice) {
   if (!ring) return;
   if (const auto* removal = std::get_if<RemovalNotice>(&notice)) ring->remove(removal->pool);
   const auto* other = std::get_if<GatewayNotice>(&notice);
-  if (other != nullptr && ring->announced(other->gateway, other->version)) announce();
+  if (other == nullptr) return;
+  forwarder->channel().watch(other->gateway, loop.now());
+  formats.saw({&other->gateway, 1}, loop.now());
+  if (ring->announced(other->gateway, other->version)) announce();
 }
 
 // A gateway is ready while it can serve at least one pool completely. Otherwise the loss of one
@@ -329,6 +334,9 @@ void Cluster::give_back(QueueName queue, std::vector<std::string> receipt_handle
 
 std::string Cluster::problem() const { return assembly_->router->problem(); }
 std::vector<Counter> Cluster::counters() const { return assembly_->counters(); }
+const std::atomic<queue::FormatVersion>& Cluster::format() const {
+  return assembly_->formats.format();
+}
 DefinitionCopies* Cluster::definition_copies() const { return assembly_->definition_copies.get(); }
 
 }  // namespace canopy::routing

@@ -3,6 +3,7 @@
 // Thread-safe, except for the constructor, start(), stop() and the destructor.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 
@@ -10,6 +11,7 @@
 
 #include "gateway/service.hpp"
 #include "queue/api/limits.hpp"
+#include "queue/format/format_version.hpp"
 #include "store/recovery.hpp"
 
 namespace canopy::routing {
@@ -55,6 +57,8 @@ class Cluster final : public gateway::Service {
   std::string problem() const override;
 
   std::vector<Counter> counters() const;
+  // The newest format that all gateways can read.
+  const std::atomic<queue::FormatVersion>& format() const;
   // Null without PostgreSQL.
   DefinitionCopies* definition_copies() const;
 

@@ -1,11 +1,13 @@
 // The objects that make up routing in one gateway, for those that coordinate them.
 #pragma once
 
+#include "postgres/catalogue_tables.hpp"
 #include "routing/catalogue.hpp"
 #include "routing/migrator.hpp"
 #include "routing/placement_group.hpp"
 #include "routing/pool_set.hpp"
 #include "routing/ring_directory.hpp"
+#include "routing/thread_loop.hpp"
 
 namespace canopy::routing {
 
@@ -13,7 +15,8 @@ struct ClusterParts {
   Directory& directory() { return catalogue ? static_cast<Directory&>(*catalogue) : *ring; }
 
   GatewayAddress self;
-  Loop loop;
+  placement::FormatAgreement formats;
+  ThreadLoop loop;
   LocalPartitions local{loop};
   std::optional<Forwarder> forwarder;
   std::optional<Dispatcher> dispatcher;

@@ -23,18 +23,24 @@ void Courier::after_pause(Loop::Task task) {
   });
 }
 
-// This bypasses the lease check, which could drop an answer that is given only once.
+// This bypasses the dispatcher, whose lease check could drop an answer that is given only once.
+// Its retries could also reach a later owner. The database may have gone back in between, and no
+// longer contain what another partition has confirmed to this one.
+void Courier::call_own(const QueueName& name, const op::Any& what, Reply reply) {
+  service_.call(queue::Caller::local_root(name.account), op::call(name, what),
+                make_call([mailbox = loop_.mailbox(),
+                           answered = while_alive(std::move(reply))](const Outcome& outcome) {
+                  mailbox->post_always([answered, outcome] { answered(outcome); });
+                }));
+}
+
 void Courier::poll() {
-  const Reply answered = while_alive([this](const Outcome& outcome) {
+  call_own({}, op::Poll{}, [this](const Outcome& outcome) {
     const auto work = op::result<op::Work>(outcome);
     if (!work) return after_pause([this] { poll(); });
     take(*work);
     poll();
   });
-  service_.call(queue::Caller::local_root({}), op::call({}, op::Poll{}),
-                make_call([mailbox = loop_.mailbox(), answered](const Outcome& outcome) {
-                  mailbox->post_always([answered, outcome] { answered(outcome); });
-                }));
 }
 
 void Courier::take(const op::Work& work) {
@@ -50,14 +56,12 @@ void Courier::take(const op::Work& work) {
                           ignore_outcome);
                   }));
   for (const op::StalledArrival& arrival : work.arrivals)
-    dispatcher_.send(arrival.source, operation(arrival.name, op::Resolve{arrival.session}),
-                     while_alive([this, arrival](const Outcome& outcome) {
-                       if (const auto committed = op::result<bool>(outcome))
-                         dispatcher_.send(
-                             partition_,
-                             operation(arrival.name, op::EndArrival{arrival.session, *committed}),
-                             ignore_outcome);
-                     }));
+    dispatcher_.send(
+        arrival.source, operation(arrival.name, op::Resolve{arrival.session}),
+        while_alive([this, arrival](const Outcome& outcome) {
+          if (const auto committed = op::result<bool>(outcome))
+            call_own(arrival.name, op::EndArrival{arrival.session, *committed}, ignore_outcome);
+        }));
 }
 
 void Courier::carry(const QueueName& target) {
@@ -66,23 +70,26 @@ void Courier::carry(const QueueName& target) {
                    while_alive([this, target](const Outcome& outcome) {
                      const auto window = op::result<op::Import>(outcome);
                      if (!window) return after_pause([this, target] { carry(target); });
-                     if (!window->messages.empty()) return deliver(target, *window);
+                     if (!window->messages.empty())
+                       return deliver(target, *window, relay(target, op::Import{}, outcome));
                      if (carrying_[target]) return carry(target);
                      carrying_.erase(target);
                    }));
 }
 
-void Courier::deliver(const QueueName& target, const op::Import& window) {
+void Courier::deliver(const QueueName& target, const op::Import& window, RequestPtr import) {
   op::AcknowledgeExports done;
   for (const op::ExportedMessage& message : window.messages)
     done.sequences.push_back(message.sequence);
-  locator_.send(target, operation(target, window),
+  locator_.send(target, std::move(import),
                 while_alive([this, target, done](const Outcome& outcome) mutable {
                   done.undeliverable = failed_with(outcome, ErrorCode::queue_does_not_exist);
                   if (!outcome && !done.undeliverable)
                     return after_pause([this, target] { carry(target); });
-                  dispatcher_.send(partition_, operation(target, done),
-                                   while_alive([this, target](const Outcome&) { carry(target); }));
+                  call_own(target, done, [this, target](const Outcome& acknowledged) {
+                    if (!acknowledged) return after_pause([this, target] { carry(target); });
+                    carry(target);
+                  });
                 }));
 }
 

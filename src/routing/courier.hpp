@@ -1,5 +1,5 @@
 // Does for one local partition what its machine cannot: it carries exported messages to their
-// targets, fetches facts about other queues, and settles migrations that lost their driver.
+// targets, fetches facts about other queues, and ends the migrations that arrive there.
 #pragma once
 
 #include "routing/locator.hpp"
@@ -22,9 +22,10 @@ class Courier : public std::enable_shared_from_this<Courier> {
  private:
   Reply while_alive(Reply reply);
   void after_pause(Loop::Task task);
+  void call_own(const QueueName& name, const op::Any& what, Reply reply);
   void take(const op::Work& work);
   void carry(const QueueName& target);
-  void deliver(const QueueName& target, const op::Import& window);
+  void deliver(const QueueName& target, const op::Import& window, RequestPtr import);
 
   Loop& loop_;
   Dispatcher& dispatcher_;

@@ -6,7 +6,7 @@
 
 #include "gateway/service.hpp"
 #include "postgres/catalogue_tables.hpp"
-#include "routing/loop.hpp"
+#include "routing/thread_loop.hpp"
 
 namespace canopy::routing {
 

@@ -13,16 +13,19 @@ constexpr Duration late_answer_wait = 2s;
 }  // namespace
 
 Dispatcher::Dispatcher(Loop& loop, LocalPartitions& local, Forwarder& forwarder,
-                       Duration long_poll_max)
-    : loop_(loop), local_(local), forwarder_(forwarder), long_poll_max_(long_poll_max) {
+                       const placement::FormatAgreement& formats, Duration long_poll_max)
+    : loop_(loop),
+      local_(local),
+      forwarder_(forwarder),
+      formats_(formats),
+      long_poll_max_(long_poll_max) {
   forwarder_.on_answer([this](CallId id, Outcome outcome) { answered(id, std::move(outcome)); });
   loop_.every(200ms, [this] { expire(); });
 }
 
 void Dispatcher::set_owner(const PartitionId& partition, const GatewayAddress& owner,
                            std::string problem) {
-  const MonoTime now = net::mono_now();
-  forwarder_.channel().watch(owner, now);
+  const MonoTime now = loop_.now();
   if (std::exchange(owners_[partition], {owner, std::move(problem)}).address.id == owner.id) return;
   for (auto& [id, attempt] : attempts_)
     if (attempt.partition == partition && attempt.server != owner.id)
@@ -38,7 +41,7 @@ GatewayId Dispatcher::server_of(const PartitionId& partition) const {
   if (local_.serves(partition)) return forwarder_.self();
   const auto found = owners_.find(partition);
   const GatewayId id = found == owners_.end() ? 0 : found->second.address.id;
-  return forwarder_.channel().is_reachable(id, net::mono_now()) ? id : 0;
+  return forwarder_.channel().is_reachable(id, loop_.now()) ? id : 0;
 }
 
 // Clients see this text, so it leaves out what the database said.
@@ -55,6 +58,9 @@ std::string Dispatcher::why_unavailable(const PartitionId& partition) const {
 }
 
 void Dispatcher::send(const PartitionId& partition, RequestPtr request, Reply reply) {
+  if (queue::format_of(request->action) > formats_.format())
+    return reply(queue::Error{ErrorCode::unsupported_operation,
+                              "This call needs a newer release on all gateways."});
   start({partition, std::move(request), std::move(reply)});
 }
 
@@ -76,7 +82,7 @@ void Dispatcher::start(Attempt attempt) {
     return retry(std::move(attempt), std::move(error));
   }
   const CallId id = ++last_id_;
-  attempt.sent = net::mono_now();
+  attempt.sent = loop_.now();
   attempt.deadline = attempt.sent + answer_time_max;
   std::optional<queue::Action> resumed;
   if (const auto* receive = std::get_if<queue::ReceiveMessage>(&request.action)) {
@@ -107,8 +113,8 @@ void Dispatcher::answered(CallId id, Outcome outcome) {
   if (failed_with(outcome, ErrorCode::service_unavailable)) {
     queue::Error error = outcome.error();
     const bool was_parked = std::holds_alternative<queue::ReceiveMessage>(request.action) &&
-                            net::mono_now() - attempt.sent > 1s &&
-                            net::mono_now() - request.started < long_poll_max_;
+                            loop_.now() - attempt.sent > 1s &&
+                            loop_.now() - request.started < long_poll_max_;
     if (was_parked) attempt.retry_until = never;
     if (error.redirect.empty() && (error.not_executed || request.repeatable))
       return retry(std::move(attempt), std::move(error));
@@ -117,7 +123,7 @@ void Dispatcher::answered(CallId id, Outcome outcome) {
 }
 
 void Dispatcher::retry(Attempt attempt, queue::Error error) {
-  const MonoTime now = net::mono_now();
+  const MonoTime now = loop_.now();
   attempt.retry_until = std::min(attempt.retry_until, now + owner_wait_max);
   if (now >= attempt.retry_until) {
     error.not_executed = false;
@@ -145,7 +151,7 @@ void Dispatcher::abandon(CallId id, std::string_view reason) {
                never,
                attempt.server,
                attempt.sent,
-               net::mono_now() + late_answer_wait};
+               loop_.now() + late_answer_wait};
   if (receive != nullptr) forwarder_.cancel(attempt.server, id);
   answered(id, queue::unavailable_because(reason));
   if (gives_back) attempts_.emplace(id, std::move(late));
@@ -160,7 +166,7 @@ void Dispatcher::cancel(const gateway::Call* client) {
 }
 
 void Dispatcher::expire() {
-  const MonoTime now = net::mono_now();
+  const MonoTime now = loop_.now();
   const std::set<GatewayId> reachable = forwarder_.channel().reachable(now);
   std::vector<CallId> overdue;
   for (const auto& [id, attempt] : attempts_)

@@ -1,10 +1,11 @@
 // Gets a request executed by a given partition, whoever owns it. A request waits up to five
 // seconds for an owner. It is sent again if it had no effect, or if its outcome is unknown and it
-// is repeatable.
+// is repeatable. A request that some gateway could not read is refused as unsupported_operation.
 #pragma once
 
 #include <unordered_map>
 
+#include "placement/format_agreement.hpp"
 #include "routing/forwarder.hpp"
 
 namespace canopy::routing {
@@ -15,9 +16,11 @@ inline constexpr Duration retry_interval = std::chrono::milliseconds(25);
 class Dispatcher {
  public:
   // `long_poll_max` is the longest wait of a receive.
-  Dispatcher(Loop& loop, LocalPartitions& local, Forwarder& forwarder, Duration long_poll_max);
+  Dispatcher(Loop& loop, LocalPartitions& local, Forwarder& forwarder,
+             const placement::FormatAgreement& formats, Duration long_poll_max);
 
-  // `problem` explains why the partition's pool is away, if it is.
+  // `problem` explains why the partition's pool is away, if it is. Calls go to the owner only if
+  // the channel watches it.
   void set_owner(const PartitionId& partition, const GatewayAddress& owner,
                  std::string problem = {});
   GatewayAddress owner(const PartitionId& partition) const;
@@ -58,6 +61,7 @@ class Dispatcher {
   Loop& loop_;
   LocalPartitions& local_;
   Forwarder& forwarder_;
+  const placement::FormatAgreement& formats_;
   const Duration long_poll_max_;
   std::map<PartitionId, Owner> owners_;
   CallId last_id_ = 0;

@@ -13,16 +13,16 @@ Forwarder::Forwarder(Loop& loop, LocalPartitions& local, GatewayId self, std::st
       self_(self),
       channel_(self, std::move(secret), std::move(send),
                [this](GatewayId from, const Buffer& message) { deliver(from, message); }) {
-  loop_.every(100ms, [this] { channel_.tick(net::mono_now()); });
+  loop_.every(100ms, [this] { channel_.tick(loop_.now()); });
   loop_.every(1s, [this] { cancel_orphans(); });
 }
 
 void Forwarder::post(GatewayId to, const std::string& message) {
-  channel_.post(to, message, net::mono_now());
+  channel_.post(to, message, loop_.now());
   if (std::exchange(flush_due_, true)) return;
   loop_.defer([this] {
     flush_due_ = false;
-    channel_.flush(net::mono_now());
+    channel_.flush(loop_.now());
   });
 }
 
@@ -75,7 +75,7 @@ void Forwarder::serve(GatewayId from, CallId id, const PartitionId& partition, q
   auto call =
       local_.submit(partition, std::move(caller), std::move(action), client,
                     [this, from, id](Outcome outcome) { answer(from, id, std::move(outcome)); });
-  if (client) receives_[{from, id}] = {partition, client, std::move(call), net::mono_now()};
+  if (client) receives_[{from, id}] = {partition, client, std::move(call), loop_.now()};
 }
 
 void Forwarder::cancel_receive(GatewayId from, CallId id) {
@@ -87,7 +87,7 @@ void Forwarder::cancel_receive(GatewayId from, CallId id) {
 
 void Forwarder::cancel_orphans() {
   constexpr Duration longer_than_any_wait = 2h;
-  const MonoTime now = net::mono_now();
+  const MonoTime now = loop_.now();
   for (auto next = receives_.begin(); next != receives_.end();) {
     const auto [from, id] = next->first;
     const bool forgotten = now - next++->second.started > longer_than_any_wait;

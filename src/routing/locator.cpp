@@ -7,7 +7,6 @@ namespace canopy::routing {
 namespace {
 
 constexpr std::size_t cached_homes_max = 200'000;
-constexpr unsigned hops_max = 32;
 
 // Other names never reach the directory.
 bool is_plausible(const QueueName& name) {
@@ -28,9 +27,12 @@ std::optional<Home> Locator::cached(const QueueName& name) const {
   return found == homes_.end() ? std::nullopt : std::optional(found->second);
 }
 
+// A queue in an embedded store may be the twin of the one that has moved. If it has moved itself,
+// its store answers with a redirect.
 void Locator::moved(const QueueName& name, const Home& home) {
   const auto found = homes_.find(name);
-  if (found != homes_.end() && found->second.generation < home.generation) found->second = home;
+  if (found == homes_.end() || placement::is_embedded(found->second.partition.pool)) return;
+  if (found->second.generation < home.generation) found->second = home;
 }
 
 void Locator::send(const QueueName& name, RequestPtr request, Reply reply) {
@@ -54,7 +56,7 @@ void Locator::give_back(const QueueName& name, std::vector<std::string> handles)
 }
 
 void Locator::look_up(const TripPtr& trip) {
-  trip->deadline = std::min(trip->deadline, net::mono_now() + owner_wait_max);
+  trip->deadline = std::min(trip->deadline, loop_.now() + owner_wait_max);
   trip->is_news = false;
   const auto fall_back = [this, trip] {
     visit(trip, {directory_.fallback(trip->name)}, Source::final);
@@ -82,7 +84,7 @@ void Locator::search_or(const TripPtr& trip, Loop::Task otherwise) {
 }
 
 void Locator::retry(const TripPtr& trip, const queue::Error& error) {
-  if (!error.not_executed || net::mono_now() >= trip->deadline) return trip->reply(error);
+  if (!error.not_executed || loop_.now() >= trip->deadline) return trip->reply(error);
   loop_.after(8 * retry_interval, [this, trip] { look_up(trip); });
 }
 

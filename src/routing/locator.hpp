@@ -7,6 +7,9 @@
 
 namespace canopy::routing {
 
+// Of one request, through redirects.
+inline constexpr unsigned hops_max = 32;
+
 class Locator {
  public:
   Locator(Loop& loop, Dispatcher& dispatcher, Directory& directory)
@@ -22,6 +25,7 @@ class Locator {
   std::optional<Home> cached(const QueueName& name) const;
   // Another gateway has announced a move.
   void moved(const QueueName& name, const Home& home);
+  void forget(const QueueName& name) { homes_.erase(name); }
 
  private:
   // Where the home that is being tried came from.

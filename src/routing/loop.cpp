@@ -2,20 +2,11 @@
 
 #include <boost/asio/post.hpp>
 
-#include "net/thread.hpp"
-
 namespace canopy::routing {
 
-Loop::Loop()
-    : mailbox_(std::make_shared<node::Mailbox>(thread_.context(), node::Mailbox::Limits())),
-      timers_(thread_.context()) {
-  post([] { net::begin_serving_thread("canopy-router"); });
-}
-
-void Loop::stop() {
-  thread_.stop();
-  mailbox_->close();
-}
+Loop::Loop(boost::asio::io_context& context)
+    : context_(context),
+      mailbox_(std::make_shared<node::Mailbox>(context, node::Mailbox::Limits())) {}
 
 void Loop::every(Duration interval, Task task) {
   after(interval, [this, interval, task = std::move(task)] {
@@ -24,7 +15,7 @@ void Loop::every(Duration interval, Task task) {
   });
 }
 
-void Loop::defer(Task task) { boost::asio::post(thread_.context(), std::move(task)); }
+void Loop::defer(Task task) { boost::asio::post(context_, std::move(task)); }
 
 void Loop::run(const Task& task) {
   const auto done = std::make_shared<std::promise<void>>();
@@ -33,13 +24,12 @@ void Loop::run(const Task& task) {
     task();
     done->set_value();
   });
-  future.wait();
+  while (!wait_briefly(future)) {
+  }
 }
 
 void Loop::pause(Duration time) {
   await<bool>([this, time](const auto& done) { after(time, [done] { done(true); }); });
 }
-
-void Worker::post(Loop::Task task) { boost::asio::post(thread_.context(), std::move(task)); }
 
 }  // namespace canopy::routing

@@ -1,16 +1,19 @@
-// The thread on which all of routing runs. Classes of this layer belong to it unless they say
-// otherwise. Their owner stops the loop before it destroys them, so callbacks may hold references.
+// The event loop on which all of routing runs, and its only source of time. Classes of this layer
+// belong to it unless they say otherwise. Their owner stops the loop before it destroys them, so
+// callbacks may hold references.
+//
+// A gateway uses thread_loop.hpp. Tests use a loop in virtual time.
 #pragma once
 
 #include <atomic>
 #include <functional>
 #include <future>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 
-#include "runtime/event_loop.hpp"
+#include "base/time.hpp"
 #include "runtime/mailbox.hpp"
-#include "runtime/timer_queue.hpp"
 
 namespace canopy::routing {
 
@@ -23,18 +26,16 @@ class Loop {
  public:
   using Task = std::function<void()>;
 
-  Loop();
-  ~Loop() { stop(); }
-  void start() { thread_.start(); }
-  void stop();
+  virtual ~Loop() = default;
 
   // --- On the loop ---
-  void after(Duration delay, Task task) { timers_.after(delay, std::move(task)); }
+  virtual void after(Duration delay, Task task) = 0;
   void every(Duration interval, Task task);
   // Runs after the tasks that are ready, so that their output can be batched.
   void defer(Task task);
 
   // --- On any thread ---
+  virtual MonoTime now() const = 0;
   void post(Task task) { mailbox_->post_always(std::move(task)); }
   // For callers that may outlive the loop.
   const std::shared_ptr<node::Mailbox>& mailbox() const { return mailbox_; }
@@ -45,36 +46,38 @@ class Loop {
   // operation goes on: it must not refer to the caller's variables.
   template <class Result>
   Result await(std::function<void(std::function<void(Result)>)> start) {
-    const auto promise = std::make_shared<std::promise<Result>>();
-    std::future<Result> future = promise->get_future();
+    struct Shared {
+      std::optional<Result> result;
+      std::promise<void> done;
+    };
+    const auto shared = std::make_shared<Shared>();
+    const std::future<void> done = shared->done.get_future();
     if (interrupted_) throw Interrupted();
-    post([promise, start = std::move(start)] {
-      start([promise](Result result) { promise->set_value(std::move(result)); });
+    post([shared, start = std::move(start)] {
+      start([shared](Result result) {
+        shared->result.emplace(std::move(result));
+        shared->done.set_value();
+      });
     });
-    while (future.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready)
+    while (!wait_briefly(done))
       if (interrupted_) throw Interrupted();
-    return future.get();
+    return *std::move(shared->result);
   }
   // Throws Interrupted.
   void pause(Duration time);
   void interrupt() { interrupted_ = true; }
 
+ protected:
+  // The derived class runs the context, and closes the mailbox before the context goes.
+  explicit Loop(boost::asio::io_context& context);
+
  private:
-  node::EventLoop thread_{"canopy-router"};
+  // Lets the loop make progress. Returns whether `done` is ready.
+  virtual bool wait_briefly(const std::future<void>& done) = 0;
+
+  boost::asio::io_context& context_;
   const std::shared_ptr<node::Mailbox> mailbox_;
-  node::TimerQueue timers_;
   std::atomic<bool> interrupted_ = false;
-};
-
-// A thread for calls that block. Destroying it drops the tasks that have not started.
-class Worker {
- public:
-  explicit Worker(const char* name) : thread_(name) { thread_.start(); }
-  void post(Loop::Task task);
-  void stop() { thread_.stop(); }
-
- private:
-  node::EventLoop thread_;
 };
 
 }  // namespace canopy::routing

@@ -4,6 +4,7 @@
 // committed; either way the target asks it for the decision (courier.hpp).
 #pragma once
 
+#include "base/random.hpp"
 #include "queue/format/definition.hpp"
 #include "routing/locator.hpp"
 
@@ -27,15 +28,21 @@ class Migrator {
     queue::Definition definition;
   };
 
-  // `moved` is called on the loop.
-  Migrator(Loop& loop, Dispatcher& dispatcher, Locator& locator,
+  // `seed` must differ between gateways. `moved` is called on the loop.
+  Migrator(Loop& loop, Dispatcher& dispatcher, Locator& locator, std::uint64_t seed,
            std::function<void(const QueueName&, const Home&)> moved)
-      : loop_(loop), dispatcher_(dispatcher), locator_(locator), moved_(std::move(moved)) {}
+      : loop_(loop),
+        dispatcher_(dispatcher),
+        locator_(locator),
+        sessions_(seed),
+        moved_(std::move(moved)) {}
 
   Located locate(const QueueName& name);
+  // The partition that has the queue, after the redirects from `first`. Nothing if none has it.
+  std::optional<PartitionId> follow(const QueueName& name, PartitionId first);
   op::NamePage list(const PartitionId& partition);
   Outcome perform(const PartitionId& partition, const QueueName& name, const op::Any& what);
-  // Returns for how long calls were held back.
+  // Returns for how long calls were held back. One at a time.
   Duration migrate(const QueueName& name, const PartitionId& source, const PartitionId& target,
                    const Progress& progress);
 
@@ -48,11 +55,15 @@ class Migrator {
     MonoTime frozen = never;
   };
 
+  Outcome attempt(const PartitionId& partition, const RequestPtr& request);
+  Outcome perform(const PartitionId& partition, const RequestPtr& request);
   void copy_and_commit(Move& move, const Progress& progress);
+  void conclude(const Move& move);
 
   Loop& loop_;
   Dispatcher& dispatcher_;
   Locator& locator_;
+  Random sessions_;
   const std::function<void(const QueueName&, const Home&)> moved_;
 };
 

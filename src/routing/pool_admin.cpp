@@ -25,6 +25,15 @@ void check_pool_name(const std::string& name) {
         "A pool's name has 1 to 64 letters, digits, dots, hyphens and underscores.");
 }
 
+queue::Error twin_refusal(const std::vector<QueueName>& twins, const std::string& pool) {
+  const std::string more =
+      twins.size() > 1 ? fmt::format(" (and {} more)", twins.size() - 1) : std::string();
+  return {ErrorCode::queue_name_exists,
+          fmt::format("'{}'{} stays in {}, because another queue has the same name. Empty it "
+                      "through the gateway that stores it, and delete it there.",
+                      twins.front().name, more, pool)};
+}
+
 }  // namespace
 
 postgres::CatalogueTables& PoolAdmin::tables() {
@@ -91,6 +100,14 @@ bool PoolAdmin::is_available(const PartitionId& partition) {
 bool PoolAdmin::is_unused_store(const std::string& pool) {
   return parts_.tables && placement::is_embedded(pool) && !current_pools().by_name.contains(pool) &&
          is_available({pool, 0}) && parts_.migrator->list({pool, 0}).names.empty();
+}
+
+// Whether the catalogue leads to another queue of this name. Moving this one would hide that.
+bool PoolAdmin::is_hidden_twin(const QueueName& name, const PartitionId& partition) {
+  if (!parts_.tables || !placement::is_embedded(partition.pool)) return false;
+  const auto entry = tables().find(name);
+  if (!entry || entry->partition == partition) return false;
+  return parts_.migrator->follow(name, entry->partition).value_or(partition) != partition;
 }
 
 void PoolAdmin::seal(const std::string& pool, bool sealed) {
@@ -200,6 +217,7 @@ PoolAdmin::Moved PoolAdmin::migrate(const QueueName& name, const std::string& po
         source.pool == pool ? source : placement::partition_in(pool, partitions, part, taken);
     ++taken[target];
     if (source == target) continue;
+    if (is_hidden_twin(part, source)) throw CommandFailed(twin_refusal({part}, source.pool));
     moved = {moved.queues + 1, std::max(moved.longest_pause,
                                         parts_.migrator->migrate(part, source, target, progress))};
   }
@@ -221,20 +239,27 @@ PoolAdmin::Moved PoolAdmin::drain(const std::string& pool, const Migrator::Progr
     for (const op::NameInfo& info : parts_.migrator->list({pool, index}).names)
       queues.emplace_back(info.name, PartitionId{pool, index});
   Moved moved;
+  std::vector<QueueName> twins;
   for (const auto& [name, source] : queues) {
     progress(moved.queues, queues.size());
     try {
+      if (is_hidden_twin(name, source)) throw CommandFailed(twin_refusal({name}, pool));
       const Duration paused =
           parts_.migrator->migrate(name, source, others.choose(name).value(), no_progress);
       moved = {moved.queues + 1, std::max(moved.longest_pause, paused)};
     } catch (const CommandFailed& failure) {
-      if (failure.code == ErrorCode::queue_does_not_exist) continue;
-      throw CommandFailed(
-          {failure.code, fmt::format("Moved {} of {}, and stopped at '{}': {}", moved.queues,
-                                     queues.size(), name.name, failure.what())});
+      if (failure.code == ErrorCode::queue_name_exists)
+        twins.push_back(name);
+      else if (failure.code != ErrorCode::queue_does_not_exist)
+        throw CommandFailed(
+            {failure.code, fmt::format("Moved {} of {}, and stopped at '{}': {}", moved.queues,
+                                       queues.size(), name.name, failure.what())});
     }
   }
-  return moved;
+  if (twins.empty()) return moved;
+  queue::Error refusal = twin_refusal(twins, pool);
+  refusal.message.insert(0, fmt::format("Moved {} of {}. ", moved.queues, queues.size()));
+  throw CommandFailed(refusal);
 }
 
 void PoolAdmin::enter(const PartitionId& partition, Registered& result) {
@@ -268,7 +293,10 @@ void PoolAdmin::register_embedded_store() {
         "the queue {} exists both in this gateway's embedded store and elsewhere: this gateway "
         "serves its own until you empty and delete it",
         twin.name);
-  parts_.loop.run([&] { parts_.catalogue->set_twins(result.conflicts); });
+  parts_.loop.run([&] {
+    parts_.catalogue->set_twins(result.conflicts);
+    for (const QueueName& twin : result.conflicts) parts_.locator->forget(twin);
+  });
 }
 
 }  // namespace canopy::routing

@@ -28,6 +28,7 @@ class PoolAdmin {
   void remove(const std::string& pool);
 
   Moved migrate(const QueueName& name, const std::string& pool, const Migrator::Progress& progress);
+  // Moves what it can before it reports twins, which must stay.
   Moved drain(const std::string& pool, const Migrator::Progress& progress);
 
   // Enters the queues of all pools in the catalogue.
@@ -44,6 +45,7 @@ class PoolAdmin {
   void require_empty(const std::string& pool);
   bool is_available(const PartitionId& partition);
   bool is_unused_store(const std::string& pool);
+  bool is_hidden_twin(const QueueName& name, const PartitionId& partition);
   void seal(const std::string& pool, bool sealed);
   void enter(const PartitionId& partition, Registered& result);
   void let_gateways_catch_up();

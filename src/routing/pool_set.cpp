@@ -1,5 +1,7 @@
 #include "routing/pool_set.hpp"
 
+#include <algorithm>
+
 namespace canopy::routing {
 
 void PoolSet::follow(const placement::Pools& pools) {
@@ -28,31 +30,37 @@ void PoolSet::connect(const std::string& name, const placement::PoolInfo& info) 
     options.url = info.url;
     options.uuid = info.uuid;
   }
-  postgres::Pool::Events events{[this, name](const postgres::PoolView& view) {
-                                  loop_.post([this, name, view] { updated(name, view); });
-                                },
-                                [this, name](const auto& tenure) {
-                                  serve_({name, tenure->claim().partition}, tenure);
-                                }};
+  postgres::Pool::Events events{
+      [this, name](const postgres::PoolView& view) {
+        loop_.post([this, name, view] { updated(name, view); });
+      },
+      [this, name](const auto& tenure) {
+        serve_({name, tenure->claim().partition}, tenure);
+      },
+      [this, name](const auto& users) { return name == first_.name || may_join(users); }};
   members_[name] = {
-      std::make_shared<postgres::Pool>(options, counters_, std::move(events)), options.uuid, {}};
+      std::make_shared<postgres::Pool>(options, counters_, std::move(events)),
+      options.uuid,
+      {},
+      std::make_shared<PoolWatcher>(loop_, forwarder_.channel(), dispatcher_, formats_, name)};
+}
+
+bool PoolSet::may_join(const std::vector<GatewayId>& users) const {
+  const std::lock_guard lock(mutex_);
+  return users.empty() ||
+         std::ranges::any_of(users, [this](GatewayId id) { return alive_in_first_.contains(id); });
 }
 
 void PoolSet::updated(const std::string& name, const postgres::PoolView& view) {
-  const auto member = members_.find(name);
-  if (member == members_.end()) return;
-  member->second.view = view;
-  for (const placement::PartitionState& partition : view.partitions) {
-    const char* problem = view.problem.empty() ? "" : "is unavailable, because its database is";
-    dispatcher_.set_owner({name, partition.index}, partition.owner,
-                          partition.halted.empty() ? problem : "is halted after a loss of data");
-  }
-  const MonoTime now = net::mono_now();
-  for (const GatewayAddress& gateway : view.gateways) forwarder_.channel().watch(gateway, now);
-  if (view.problem.empty())
-    for (const GatewayAddress& gateway : view.gateways_with_store)
-      dispatcher_.set_owner(placement::embedded_partition(gateway.peer.name), gateway);
-  member->second.pool->set_reachable(forwarder_.channel().reachable(now));
+  const auto found = members_.find(name);
+  if (found == members_.end()) return;
+  Member& member = found->second;
+  member.view = view;
+  member.watcher->update(view);
+  member.pool->set_reachable(forwarder_.channel().reachable(loop_.now()));
+  if (name != first_.name) return;
+  const std::lock_guard lock(mutex_);
+  alive_in_first_ = member.watcher->alive();
 }
 
 void PoolSet::close() {

@@ -1,9 +1,12 @@
-// Keeps this gateway connected to every pool in the catalogue, and tells the dispatcher who owns
-// their partitions.
+// Keeps this gateway connected to every pool in the catalogue.
+//
+// A copy of the first database lists the original's further pools. A gateway therefore joins a
+// further pool only if nobody uses it, or a gateway that is alive in its own first database does.
 #pragma once
 
-#include "postgres/pool.hpp"
-#include "routing/dispatcher.hpp"
+#include <mutex>
+
+#include "routing/pool_watcher.hpp"
 
 namespace canopy::routing {
 
@@ -15,15 +18,17 @@ class PoolSet {
     std::shared_ptr<postgres::Pool> pool;  // must not be destroyed on the loop
     std::string uuid;
     postgres::PoolView view;
+    std::shared_ptr<PoolWatcher> watcher;
   };
   using Members = std::map<std::string, Member>;
 
   // `first` describes the first pool. The others differ in name, URL and UUID.
-  PoolSet(Loop& loop, Forwarder& forwarder, Dispatcher& dispatcher, postgres::PoolOptions first,
-          Serve serve)
+  PoolSet(Loop& loop, Forwarder& forwarder, Dispatcher& dispatcher,
+          placement::FormatAgreement& formats, postgres::PoolOptions first, Serve serve)
       : loop_(loop),
         forwarder_(forwarder),
         dispatcher_(dispatcher),
+        formats_(formats),
         first_(std::move(first)),
         serve_(std::move(serve)) {}
 
@@ -39,13 +44,17 @@ class PoolSet {
  private:
   void connect(const std::string& name, const placement::PoolInfo& info);
   void updated(const std::string& name, const postgres::PoolView& view);
+  bool may_join(const std::vector<GatewayId>& users) const;
 
   Loop& loop_;
   Forwarder& forwarder_;
   Dispatcher& dispatcher_;
+  placement::FormatAgreement& formats_;
   const postgres::PoolOptions first_;
   const Serve serve_;
   postgres::PoolCounters counters_;
+  mutable std::mutex mutex_;
+  std::set<GatewayId> alive_in_first_;  // guarded by the mutex
   Members members_;
   std::vector<std::future<void>> closing_;
   bool closed_ = false;

@@ -21,14 +21,26 @@ bool is_any_of(const op::Any& what) {
   return (std::holds_alternative<T>(what) || ...);
 }
 
+RequestPtr operation_request(const QueueName& queue, const op::Any& kind, queue::Action call) {
+  const bool once =
+      is_any_of<op::BeginCopy, op::ReadCopy, op::Freeze, op::Commit, op::BeginArrival, op::Copy>(
+          kind);
+  return std::make_shared<Request>(
+      Request{queue::Caller::local_root(queue.account), std::move(call), nullptr, !once});
+}
+
 }  // namespace
 
 RequestPtr operation(const QueueName& queue, const op::Any& what) {
-  const bool once =
-      is_any_of<op::BeginCopy, op::ReadCopy, op::Freeze, op::Commit, op::BeginArrival, op::Copy>(
-          what);
-  return std::make_shared<Request>(
-      Request{queue::Caller::local_root(queue.account), op::call(queue, what), nullptr, !once});
+  return operation_request(queue, what, op::call(queue, what));
+}
+
+RequestPtr relay(const QueueName& queue, const op::Any& kind, const Outcome& result) {
+  std::string body = queue::pack(kind.index());
+  body += std::get<queue::ExtensionResult>(*result).bodies.at(0).view();
+  return operation_request(
+      queue, kind,
+      queue::ExtensionCall{std::string(op::extension), queue, queue::buffer_from(std::move(body))});
 }
 
 QueueName* queue_of(queue::Action& action) {

@@ -1,6 +1,7 @@
 // A call on its way to a partition, and helpers for its outcome.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -35,6 +36,9 @@ using RequestPtr = std::shared_ptr<const Request>;
 using Reply = std::function<void(Outcome)>;
 
 RequestPtr operation(const QueueName& queue, const op::Any& what);
+// An operation of the same kind as `kind`, whose content is one partition's successful `result`.
+// The bytes pass unchanged, so they keep the fields that only later versions know.
+RequestPtr relay(const QueueName& queue, const op::Any& kind, const Outcome& result);
 
 // The queue that an action is about. It is null for listings and move tasks.
 const QueueName* queue_of(const queue::Action& action);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <limits>
 
 #include "base/user_file.hpp"
 #include "net/log.hpp"
@@ -18,12 +19,19 @@ constexpr std::size_t homes_bytes_max = std::size_t{256} << 20;
 constexpr const char* reserve_extension = "reserve";
 // Longer than a creation can take.
 constexpr Duration reservation_time = 30s;
+constexpr queue::Millis unknown_creation = std::numeric_limits<queue::Millis>::max();
 
 RequestPtr reservation_of(const QueueName& name, const PartitionId& home) {
   return std::make_shared<Request>(
       Request{queue::Caller::local_root(name.account),
               queue::ExtensionCall{reserve_extension, name, queue::buffer_from(queue::pack(home))},
               nullptr, true});
+}
+
+// A queue that has just migrated is on two lists for a moment, with one time of creation.
+bool are_twins(const op::NameInfo& one, const op::NameInfo& other) {
+  return one.generation == other.generation ||
+         (one.created != other.created && std::max(one.created, other.created) != unknown_creation);
 }
 
 queue::Error unsettled() {
@@ -34,16 +42,18 @@ queue::Error unsettled() {
 
 RingDirectory::RingDirectory(Loop& loop, LocalPartitions& local, Dispatcher& dispatcher,
                              PartitionId own, std::string data_directory)
-    : dispatcher_(dispatcher), own_(std::move(own)), data_directory_(std::move(data_directory)) {
+    : loop_(loop),
+      dispatcher_(dispatcher),
+      own_(std::move(own)),
+      data_directory_(std::move(data_directory)) {
   load();
   stores_[own_.pool].removed = false;
   for (const auto& [pool, store] : stores_) pools_.by_name[pool].removed = store.removed;
   local.intercept(reserve_extension,
                   [this](const queue::ExtensionCall& call) { return grant(call); });
   loop.every(250ms, [this] {
-    std::erase_if(reservations_, [now = net::mono_now()](const auto& entry) {
-      return entry.second.expires < now;
-    });
+    std::erase_if(reservations_,
+                  [now = loop_.now()](const auto& entry) { return entry.second.expires < now; });
     save();
   });
 }
@@ -138,7 +148,7 @@ void RingDirectory::find(const QueueName& name, Found found) {
 void RingDirectory::record(const QueueName& name, const Home& home) {
   const auto store = stores_.find(home.partition.pool);
   if (store == stores_.end() || store->second.removed) return;
-  const op::NameInfo info{name, home.generation, net::wall_now().time_since_epoch().count()};
+  const op::NameInfo info{name, home.generation, unknown_creation};
   if (!store->second.queues.emplace(name, info).second) return;
   fetches_[store->first].version = 0;
   unsaved_ = true;
@@ -181,7 +191,7 @@ Outcome RingDirectory::grant(const queue::ExtensionCall& call) {
   const PartitionId proposed = queue::unpack<PartitionId>(call.body).value_or(own_);
   Reservation& reservation =
       reservations_.try_emplace(call.queue, Reservation{proposed, {}}).first->second;
-  reservation.expires = net::mono_now() + reservation_time;
+  reservation.expires = loop_.now() + reservation_time;
   record(call.queue, {reservation.home});
   return op::reply(reservation.home);
 }
@@ -197,9 +207,7 @@ std::set<QueueName> RingDirectory::twins() const {
   for (const auto& [name, own] : stores_.at(own_.pool).queues) {
     for (const auto& [pool, store] : stores_) {
       const auto other = store.queues.find(name);
-      // A queue that has just migrated is on two lists for a moment.
-      if (pool != own_.pool && other != store.queues.end() &&
-          other->second.generation == own.generation)
+      if (pool != own_.pool && other != store.queues.end() && are_twins(own, other->second))
         twins.insert(name);
     }
   }

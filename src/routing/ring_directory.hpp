@@ -6,6 +6,7 @@
 #pragma once
 
 #include "routing/directory.hpp"
+#include "routing/thread_loop.hpp"
 
 namespace canopy::routing {
 
@@ -53,6 +54,7 @@ class RingDirectory final : public Directory {
   void arbitrate(const QueueName& name, const Found& found);
   Outcome grant(const queue::ExtensionCall& call);
 
+  Loop& loop_;
   Dispatcher& dispatcher_;
   const PartitionId own_;
   const std::string data_directory_;

@@ -78,7 +78,7 @@ void Router::call(queue::Caller caller, queue::Action action, std::shared_ptr<ga
         queue::Error{ErrorCode::service_unavailable, "The service is overloaded. Try again."});
   }
   auto request = std::make_shared<Request>(
-      Request{std::move(caller), std::move(action), std::move(call), false, {}, net::mono_now()});
+      Request{std::move(caller), std::move(action), std::move(call), false, {}, loop_.now()});
   loop_.post([this, bytes, request = std::move(request)] {
     route_when_open(request, [this, bytes, client = request->client](Outcome outcome) {
       request_bytes_ -= bytes;
@@ -112,7 +112,7 @@ void Router::set_problem(std::string problem) {
 
 void Router::route_when_open(const std::shared_ptr<Request>& request, Reply reply) {
   if (open_) return route(request, std::move(reply));
-  if (net::mono_now() - request->started > owner_wait_max)
+  if (loop_.now() - request->started > owner_wait_max)
     return reply(queue::unavailable_because(problem()));
   loop_.after(retry_interval,
               [this, request, reply = std::move(reply)] { route_when_open(request, reply); });

@@ -8,9 +8,9 @@ using namespace std::chrono_literals;
 
 ShardLayouts::ShardLayouts(Loop& loop, Dispatcher& dispatcher, Directory& directory,
                            Locator& locator)
-    : dispatcher_(dispatcher), directory_(directory), locator_(locator) {
+    : loop_(loop), dispatcher_(dispatcher), directory_(directory), locator_(locator) {
   loop.every(10s, [this] {
-    std::erase_if(entries_, [now = net::mono_now()](const auto& entry) {
+    std::erase_if(entries_, [now = loop_.now()](const auto& entry) {
       return now - entry.second.loaded > 1min;
     });
   });
@@ -19,7 +19,7 @@ ShardLayouts::ShardLayouts(Loop& loop, Dispatcher& dispatcher, Directory& direct
 ShardLayout* ShardLayouts::find(const QueueName& name) {
   const auto found = entries_.find(name);
   if (found == entries_.end()) return nullptr;
-  const Duration age = net::mono_now() - found->second.loaded;
+  const Duration age = loop_.now() - found->second.loaded;
   if (age > 2s) return nullptr;
   if (age > 1s && !std::exchange(found->second.refreshing, true)) load(name, [](const Outcome&) {});
   return &found->second.layout;
@@ -46,7 +46,7 @@ void ShardLayouts::load(const QueueName& name, Reply done) {
                     .first->second;
             entry = {{write, read, entry.layout.sends, entry.layout.receives},
                      read > 1 ? bytes : "",
-                     net::mono_now()};
+                     loop_.now()};
           }
           done(outcome);
         });

@@ -59,6 +59,7 @@ class ShardLayouts {
               std::uint64_t count, const Reply& done);
   placement::Penalties penalties(const QueueName& name, std::uint64_t shard) const;
 
+  Loop& loop_;
   Dispatcher& dispatcher_;
   Directory& directory_;
   Locator& locator_;

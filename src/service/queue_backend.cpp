@@ -136,6 +136,7 @@ std::shared_ptr<gateway::Service> QueueBackend::open_partition(std::uint64_t epo
   options.directory.clear();
   options.open_remote = std::move(open);
   options.host.flush_bytes = remote_flush_bytes;
+  options.host.shared_format = &cluster_->format();
   options.host.machine.limits.load_bytes_max = remote_load_bytes_max;
   options.host.machine.origin.incarnation = epoch << incarnation_shift;
   auto partition = std::make_unique<Partition>(options);

@@ -20,6 +20,7 @@
 // One thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -32,6 +33,7 @@
 #include "base/buffer.hpp"
 #include "base/time.hpp"
 #include "gateway/service.hpp"
+#include "queue/format/format_version.hpp"
 #include "queue/machine.hpp"
 #include "store/backoff.hpp"
 #include "store/recovery.hpp"
@@ -48,6 +50,8 @@ struct QueueHostOptions {
   // The store is asked to write what it holds in memory after this much of the
   // log, so that the log can be cut.
   std::uint64_t flush_bytes = std::uint64_t{128} << 20;
+  // For a log that other gateways may replay: commands of a newer format are refused.
+  const std::atomic<queue::FormatVersion>* shared_format = nullptr;
 };
 
 struct QueueCounters {

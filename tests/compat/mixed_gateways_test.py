@@ -60,6 +60,9 @@ class MixedGatewaysTest(unittest.TestCase):
         owner = self.start(owning, "owner")
         forwarder = self.start(forwarding, "forwarder", "--storage-forward-only")
         self.wait_for_owner(forwarder, "owner")
+        current = owner if owning == CURRENT else forwarder
+        self.ring.wait_for(lambda: current.json("storage", "ls")["format"] == 1, TIMEOUT_S,
+                           "the gateways to agree on the oldest format")
         self.use_everything(forwarder)
 
         # The queue moves to the other version's embedded store and back, with a message in flight.

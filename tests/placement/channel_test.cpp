@@ -17,12 +17,13 @@ class ChannelTest : public testing::Test {
  protected:
   ChannelTest() {
     a.watch({2, {}}, now);
+    b.watch({1, {}}, now);
     a.tick(now);
     carry();
   }
 
   void carry() {
-    for (; !to_b.empty(); to_b.pop_front()) b.receive({}, to_b.front(), now);
+    for (; !to_b.empty(); to_b.pop_front()) b.receive(to_b.front(), now);
   }
   void send(const std::string& message) {
     a.post(2, message, now);
@@ -33,13 +34,24 @@ class ChannelTest : public testing::Test {
   std::deque<Buffer> to_b;
   Messages delivered;
   Channel a{1, "secret", [this](const auto&, const Buffer& frame) { to_b.push_back(frame); }, {}};
-  Channel b{2, "secret", [this](const auto&, const Buffer& frame) { a.receive({}, frame, now); },
+  Channel b{2, "secret", [this](const auto&, const Buffer& frame) { a.receive(frame, now); },
             [this](GatewayId, const Buffer& message) { delivered.emplace_back(message.view()); }};
 };
 
 TEST_F(ChannelTest, ReachabilityEndsWithSilence) {
   EXPECT_TRUE(a.is_reachable(2, now) && b.is_reachable(1, now));
   EXPECT_FALSE(a.is_reachable(2, now + 2s));
+}
+
+TEST_F(ChannelTest, IgnoresAGatewayThatItDoesNotWatch) {
+  unsigned replies = 0;
+  Channel stranger{3, "secret", [&](const auto&, const auto&) { ++replies; }, {}};
+  a.watch({3, {}}, now);
+  a.tick(now);
+  ASSERT_EQ(to_b.size(), 1U);
+  stranger.receive(to_b.front(), now);
+  stranger.tick(now + 1s);
+  EXPECT_EQ(replies, 0U);
 }
 
 TEST_F(ChannelTest, DropsReplayedAlteredAndLateFrames) {
@@ -91,6 +103,14 @@ TEST(CallCodec, ReadsAKnownMessageWithMissingAndUnknownFields) {
   EXPECT_FALSE(call.caller.local);
   EXPECT_EQ(std::get<queue::DeleteMessage>(call.action).queue, (queue::QueueName{"r", "a", "q"}));
   EXPECT_EQ(std::get<queue::DeleteMessage>(call.action).receipt_handle, "h");
+}
+
+TEST(CallCodec, AnAnswerOfAnUnknownKindBecomesAnErrorThatIsNotRetried) {
+  const Forwarded decoded = decode_forwarded(Buffer::copy_of("\2\7\177later"));
+  EXPECT_EQ(decoded.id, 7U);
+  const queue::Error error = std::get<queue::Outcome>(decoded.content).error();
+  EXPECT_EQ(error.code, queue::ErrorCode::internal_failure);
+  EXPECT_NE(error.message.find("newer release"), std::string::npos);
 }
 
 TEST(CallCodec, WhateverDecodesSurvivesARoundTrip) {

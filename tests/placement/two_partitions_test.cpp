@@ -70,6 +70,15 @@ class TwoPartitions : public testing::Test {
   std::uint64_t session = 0;
 };
 
+TEST_F(TwoPartitions, ATargetThatWasReopenedTakesNoFurtherSteps) {
+  ASSERT_TRUE(perform(b, op::BeginArrival{1, {}}));
+  op::Copy step;
+  step.session = 1;
+  ASSERT_TRUE(perform(b, step));
+  b.restart();
+  EXPECT_EQ(perform(b, step).error().code, ErrorCode::service_unavailable);
+}
+
 TEST_F(TwoPartitions, MigrationKeepsFlightsDelaysAndHandles) {
   b.create("other");
   b.restart();

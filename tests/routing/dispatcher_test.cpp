@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "routing/virtual_time.hpp"
+
 namespace canopy::routing {
 namespace {
 
@@ -9,9 +11,7 @@ class DispatcherTest : public testing::Test, gateway::Service {
  protected:
   DispatcherTest() {
     local_.attach(partition_, *this, [this] { return has_lease; });
-    loop_.start();
   }
-  ~DispatcherTest() override { loop_.stop(); }
 
   Outcome send(queue::Action action, bool repeatable) {
     const auto request =
@@ -35,10 +35,12 @@ class DispatcherTest : public testing::Test, gateway::Service {
   }
 
   const PartitionId partition_{"default", 0};
-  Loop loop_;
+  placement::FormatAgreement formats_;
+  VirtualTime time_;
+  VirtualLoop loop_{time_};
   LocalPartitions local_{loop_};
   Forwarder forwarder_{loop_, local_, 1, "", {}};
-  Dispatcher dispatcher_{loop_, local_, forwarder_, std::chrono::seconds(20)};
+  Dispatcher dispatcher_{loop_, local_, forwarder_, formats_, std::chrono::seconds(20)};
 };
 
 TEST_F(DispatcherTest, RepeatsACallWithAnUnknownOutcomeOnlyIfThatIsSafe) {

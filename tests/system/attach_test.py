@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from cluster_case import PostgresCase, redrive_to  # noqa: E402
+from cluster_case import PostgresCase, arn_of, redrive_to  # noqa: E402
 from gateway_daemon import url_of  # noqa: E402
 
 
@@ -99,6 +99,40 @@ class Attach(PostgresCase):
         self.assertEqual(a.take_all("held"), [])
         self.assertEqual(sorted(a.take_all("copies")), ["after", "before", "topic"])
         self.assertEqual(a.cli("join", "g", "--from", 1, "--count", 2).split(), ["before", "after"])
+
+    def attach_twins(self):
+        a = self.embedded("--queue", "jobs")
+        b = self.embedded("--queue", "jobs", "--queue", "other", name="b")
+        a.send("jobs", "of a")
+        b.send("jobs", "of b")
+        self.attach(a)
+        self.attach(b)
+        self.wait(lambda: b.depth("jobs") == 1 and a.where("other")["pool"] == "peer:b")
+        return a, b
+
+    def test_a_gateway_keeps_its_twin_however_the_other_one_moves(self):
+        a, b = self.attach_twins()
+        for driver, words in [(a, ["storage", "drain", "peer:a"]),
+                              (a, ["queue", "migrate", "jobs", "--to", "peer:a"]),
+                              (b, ["storage", "drain", "peer:a"])]:
+            self.assertEqual(driver.query(*words)["moved"], 1)
+            self.assertEqual(b.where("jobs")["pool"], "peer:b")
+            self.assertEqual(b.query("storage", "ls")["twins"], [arn_of("jobs")])
+        self.assertEqual(b.take_all("jobs"), ["of b"])
+        b.call("DeleteQueue", "jobs")
+        self.wait(lambda: not b.query("storage", "ls")["twins"])
+        self.assertEqual(b.take_all("jobs"), ["of a"])
+
+    def test_a_drain_leaves_only_the_twin_behind(self):
+        a, b = self.attach_twins()
+        self.assertRegex(b.cli("storage", "drain", "peer:b", status=1),
+                         "Moved 1 of 2. 'jobs' stays in peer:b.* delete it there")
+        self.assertEqual(a.where("other")["pool"], "default")
+        self.assertIn("'jobs' stays in peer:b",
+                      b.cli("queue", "migrate", "jobs", "--to", "default", status=1))
+        a.cli("storage", "drain", "peer:a")
+        self.assertIn("Moved 0 of 1. 'jobs' stays", a.cli("storage", "drain", "peer:b", status=1))
+        self.assertEqual((a.take_all("jobs"), b.take_all("jobs")), (["of a"], ["of b"]))
 
     def test_the_database_is_remembered_by_restarts_and_backups(self):
         a = self.embedded()

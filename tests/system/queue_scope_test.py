@@ -60,9 +60,14 @@ class QueueScope(RingCase):
         b.stop()
         b = self.start("b", data=True)
         self.wait(lambda: b.query("storage", "ls")["twins"] == [arn_of("q")])
-        self.assertEqual((a.take_all("q"), b.take_all("q")), ([], ["of b"]))
+        self.assertEqual((a.depth("q"), b.depth("q")), (0, 1))
+        c = self.start("c", data=True)
+        self.wait(lambda: not any(row["problem"] for row in a.query("storage", "ls")["partitions"]))
+        a.cli("queue", "migrate", "q", "--to", "peer:c")
+        self.assertEqual((c.take_all("q"), b.take_all("q")), ([], ["of b"]))
+        self.wait(lambda: b.query("storage", "ls")["twins"] == [arn_of("q")])
         b.call("DeleteQueue", "q")
-        self.assertEqual(b.where("q")["owner"], "a")
+        self.assertEqual(b.where("q")["owner"], "c")
 
     def test_only_gateways_with_the_same_secret_share_queues(self):
         for name, secret in (("a", "k" * 20), ("b", f"\ufeff {'k' * 20}\r\n\r\n"), ("c", "x" * 20)):

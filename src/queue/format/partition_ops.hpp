@@ -150,6 +150,11 @@ struct EndArrival {
   std::uint64_t session = 0;
   bool committed = false;
 };
+// Makes the target ask the source for its decision now. It fails as not_executed until the arrival
+// has ended. Result: whether the queue is there.
+struct Conclude {
+  std::uint64_t session = 0;
+};
 
 // --- Placement ---
 
@@ -169,7 +174,7 @@ struct Seal {
 struct Any
     : std::variant<Describe, DescribeSources, Learn, LearnSources, ListNames, Poll, ReadExports,
                    Import, AcknowledgeExports, Mirror, BeginCopy, ReadCopy, Freeze, Commit, Resolve,
-                   BeginArrival, Copy, EndArrival, Vacate, Forget, Seal> {
+                   BeginArrival, Copy, EndArrival, Vacate, Forget, Seal, Conclude> {
   using variant::variant;
   CANOPY_DECLARE_SPECIAL_MEMBERS(Any);
 };

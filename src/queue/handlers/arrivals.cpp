@@ -29,7 +29,8 @@ void renumber(store::Batch::Write& write, QueueNumber number) {
 void Arrivals::start() {
   const std::string first = keys::of(keys::arrival);
   const auto cursor = state_.reader.range(first, keys::after(first));
-  for (; cursor->valid(); cursor->next()) stalled_from_[keys::queue_name_of(cursor->key())] = 0;
+  for (; cursor->valid(); cursor->next())
+    open_[keys::queue_name_of(cursor->key())] = {.inherited = true};
   check(*cursor);
 }
 
@@ -41,7 +42,7 @@ Outcome Arrivals::apply(const QueueName& name, const op::BeginArrival& begin) {
     return unavailable_because("the pool is being removed");
   if (state_.tx.get(key)) return unavailable_because("an earlier migration is being cleaned up");
   state_.tx.put(key, pack(ArrivalRecord{begin.session, begin.source, ++state_.service.queues, {}}));
-  stalled_from_[name] = state_.now + arrival_idle_max;
+  open_[name] = {state_.now + arrival_idle_max};
   return Done{};
 }
 
@@ -59,7 +60,7 @@ Outcome Arrivals::apply(const QueueName& name, op::Copy& copy) {
       case Kind::erase_range: state_.tx.erase_range(std::move(write.key), std::move(write.value));
     }
   }
-  stalled_from_[name] = state_.now + (copy.handover ? decision_wait_max : arrival_idle_max);
+  open_[name].stalled_from = state_.now + (copy.handover ? decision_wait_max : arrival_idle_max);
   if (copy.handover) {
     arrival->handover = buffer_from(pack(*copy.handover));
     state_.tx.put(key, pack(*arrival));
@@ -80,7 +81,7 @@ Outcome Arrivals::apply(const QueueName& name, const op::EndArrival& end, const 
     state_.catalogue.erase_tables(arrival->number);
   }
   state_.tx.erase(key);
-  stalled_from_.erase(name);
+  open_.erase(name);
   return Done{};
 }
 
@@ -103,11 +104,23 @@ void Arrivals::activate(QueueNumber number, op::Handover handover, const Command
     queue.standard_messages->restore_flights(handover.flights);
 }
 
+bool Arrivals::is_inherited(const QueueName& name) const {
+  const auto found = open_.find(name);
+  return found != open_.end() && found->second.inherited;
+}
+
+bool Arrivals::hurry(const QueueName& name, std::uint64_t session) {
+  const auto arrival = read_record<ArrivalRecord>(state_.tx, keys::of(keys::arrival, name));
+  if (!arrival || arrival->session != session) return false;
+  if (Open& open = open_[name]; !std::exchange(open.hurried, true)) open.stalled_from = 0;
+  return true;
+}
+
 std::vector<op::StalledArrival> Arrivals::take_stalled() {
   std::vector<op::StalledArrival> stalled;
-  for (auto& [name, from] : stalled_from_) {
-    if (from > state_.now) continue;
-    from = state_.now + decision_wait_max;
+  for (auto& [name, open] : open_) {
+    if (open.stalled_from > state_.now) continue;
+    open.stalled_from = state_.now + decision_wait_max;
     if (const auto arrival = read_record<ArrivalRecord>(state_.tx, keys::of(keys::arrival, name)))
       stalled.push_back({name, arrival->session, arrival->source});
   }

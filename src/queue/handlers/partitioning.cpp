@@ -96,7 +96,14 @@ struct Partitioning::Preparer {
     self.departures_.abort(resolve.session);
     return std::nullopt;
   }
+  Answer operator()(const op::Conclude& conclude) const {
+    if (!self.arrivals_.hurry(name, conclude.session)) return op::reply(open().has_value());
+    self.next_check_ = 0;
+    return Outcome(being_migrated());
+  }
   Answer operator()(const op::Copy& copy) const {
+    // Earlier steps may have been lost in a failover.
+    if (self.arrivals_.is_inherited(name)) return Outcome(migration_interrupted());
     // New messages would be skipped if they were older than the queue's head.
     if (copy.handover) state.advance(copy.handover->time);
     return std::nullopt;
@@ -201,6 +208,7 @@ Prepared Partitioning::prepare(ExtensionCall call, const Caller& caller, Token t
               "This gateway does not support that call of the service '" + call.extension + "'."});
   if (std::holds_alternative<op::Poll>(*operation)) {
     poll_ = token;
+    next_check_ = 0;
     return Waiting{};
   }
   if (auto answer = std::visit(Preparer{*this, call.queue}, *operation)) return *std::move(answer);
