@@ -155,8 +155,9 @@ TEST_F(TwoPartitions, ACrashOfEitherSideAtAnyStepLeavesOneHome) {
     for (const auto& [key, value] : (committed ? from : to).store->entries) EXPECT_NE(key[0], 'f');
     commits += committed ? 1 : 0;
   }
-  EXPECT_EQ(commits,
-            15);  // all but the seven crashes of the source between its first step and its commit
+  // Seven crashes of the source come between its first step and its commit, and five of the target
+  // between its first step and its last copy.
+  EXPECT_EQ(commits, 22 - 7 - 5);
 }
 
 TEST_F(TwoPartitions, RandomTrafficDuringACopyIsNeitherLostNorReordered) {
