@@ -10,6 +10,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 
 #include "base/time.hpp"
 
@@ -21,11 +22,16 @@ class FlightLimit {
   std::size_t bytes() const noexcept { return bytes_; }
   bool is_due(MonoTime now) const noexcept { return now >= due_at_; }
 
-  // `in_flight` is what the socket holds. Returns whether bytes() has changed.
-  bool update(Duration round_trip, std::size_t in_flight, MonoTime now) noexcept;
+  // `in_flight` is what the socket holds, of the `written` bytes. Returns whether bytes() has
+  // changed.
+  bool update(Duration round_trip, std::size_t in_flight, std::uint64_t written,
+              MonoTime now) noexcept;
 
  private:
   std::size_t bytes_ = 0;
+  std::size_t floor_ = 0;
+  std::uint64_t written_ = 0;
+  MonoTime updated_at_{};
   bool starting_ = true;  // like slow start
   Duration base_ = std::chrono::hours(1);
   MonoTime due_at_ = MonoTime::min();

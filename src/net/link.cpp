@@ -162,8 +162,8 @@ bool Link::socket_is_full() {
   const int descriptor = socket().native_handle();
   const MonoTime now = mono_now();
   if (budget_.update(bytes_written(), now)) apply_budget();
-  if (flight_.is_due(now) &&
-      flight_.update(smoothed_round_trip(descriptor), undelivered_bytes(descriptor), now))
+  if (flight_.is_due(now) && flight_.update(smoothed_round_trip(descriptor),
+                                            undelivered_bytes(descriptor), bytes_written(), now))
     set_undelivered_limit(descriptor, flight_.bytes());
   if (unsent_when_checked_ + (bytes_written() - written_when_checked_) < budget()) return false;
   written_when_checked_ = bytes_written();

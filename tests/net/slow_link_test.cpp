@@ -123,12 +123,15 @@ class FlightLimitTest : public ::testing::Test {
  protected:
   std::size_t after(Duration span, Duration round_trip, std::size_t in_flight = 200'000) {
     for (const MonoTime end = now + span; now < end; now += 1ms) {
-      if (limit.is_due(now)) limit.update(round_trip, in_flight, now);
+      if (limit.is_due(now)) limit.update(round_trip, in_flight, written, now);
+      written += bytes_per_ms;
     }
     return limit.bytes();
   }
 
   FlightLimit limit;
+  std::uint64_t written = 0;
+  std::uint64_t bytes_per_ms = 0;
   MonoTime now{1h};
 };
 
@@ -143,6 +146,12 @@ TEST_F(FlightLimitTest, StartsSmallAfterAPauseAndDoublesEachStep) {
   EXPECT_EQ(after(2s, 1ms, 100), 16U << 10);
   EXPECT_EQ(after(40ms, 1ms), 64U << 10);
   EXPECT_EQ(after(60ms, 1ms), 0U);
+}
+
+TEST_F(FlightLimitTest, DoesNotThrottleAFastConnectionForAShortQueue) {
+  bytes_per_ms = 4000;
+  after(1s, 1ms);
+  EXPECT_NEAR(static_cast<double>(after(5s, 20ms)), 100'000, 1000);
 }
 
 TEST_F(FlightLimitTest, ToleratesJitterOnALongPathAndOtherTrafficsQueue) {
