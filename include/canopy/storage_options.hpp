@@ -29,6 +29,8 @@ struct StorageOptions {
   QueueScope scope = QueueScope::automatic;
   // Authenticates calls between gateways that have no database.
   std::string secret_file = {};
+  // Accepts a server without synchronous standbys, because its disk is replicated. It needs fsync.
+  bool replicated_disk = false;
 
   bool is_postgres() const { return url != "embedded"; }
 };

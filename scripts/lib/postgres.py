@@ -227,8 +227,9 @@ class Cluster:
             run(*unprivileged(), initdb, "--no-sync", "--no-locale", "--encoding=UTF8",
                 "--auth=reject", "--username", SUPERUSER, self.primary.data)
             (self.primary.data / "pg_hba.conf").write_text(ACCESS_RULES)
+            names = ", ".join(f"pg{number + 1}" for number in range(standbys + 1))
             self.primary.configure({
-                **SETTINGS, "synchronous_standby_names": "ANY 1 (*)" if standbys else "",
+                **SETTINGS, "synchronous_standby_names": f"ANY 1 ({names})" if standbys else "",
                 **(settings or {})})
             for _ in range(standbys):
                 standby = self._add_server()
@@ -301,6 +302,17 @@ class Cluster:
             standby.follow(self.primary)
         self.wait_for_standbys()
         return self.primary
+
+    def promote_alone(self, standby: Server) -> None:
+        """Kills all other servers and promotes this standby, however far it lags.
+
+        Nothing commits until another server has rejoined.
+        """
+        for server in self.servers:
+            if server is not standby:
+                server.kill()
+        standby.start()
+        self.promote()
 
     def rejoin(self, server: Server) -> None:
         """Rebuilds a former primary, or a standby that missed a promotion, as a standby."""

@@ -75,6 +75,8 @@ void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done
   request_bytes_ += bytes;
   const OnAnswer release = [this, bytes, done](Answer&& answer) {
     request_bytes_ -= bytes;
+    // A gateway that still waits for its database can neither rule a log out nor create one.
+    if (store_ == 0 && error_of(answer) == errc::no_such_group) answer = failure(errc::unavailable);
     answer.set_store(store_);
     done(std::move(answer));
   };

@@ -95,6 +95,13 @@ class Overlay final : private wire::Env,
     if (state_ == NodeState::active) send(peers_.intern(to), wire::GatewayData{std::move(data)});
   }
 
+  // What diagnose() reports about the gateway's databases.
+  void set_storage_findings(std::vector<Finding> findings) {
+    doctor_.set_storage_findings(std::move(findings));
+  }
+  // Ends the node with this error, as a failed start does.
+  void give_up(boost::system::error_code error, const std::string& text) override;
+
   // --- The operations of the public interface ---
   void start(std::shared_ptr<Operation<>> done);
   void stop(std::shared_ptr<Operation<>> done);
@@ -162,7 +169,6 @@ class Overlay final : private wire::Env,
 
   // PeerHost
   void after_input() override;
-  void give_up(boost::system::error_code error, const std::string& text) override;
 
   PeerRef advertise();
   void tick();

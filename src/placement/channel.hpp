@@ -36,6 +36,9 @@ class Channel {
         send_(std::move(send)),
         deliver_(std::move(deliver)) {}
 
+  // For a secret that is in a database which was away at first.
+  void set_secret(std::string secret) { secret_ = std::move(secret); }
+
   // Starts heartbeats. A silent gateway is forgotten a minute after the last such call.
   void watch(const GatewayAddress& gateway, MonoTime now);
   // Whether it has been heard in the last two seconds.
@@ -68,7 +71,7 @@ class Channel {
   void deliver_batch(GatewayId from, const Buffer& batch);
 
   const GatewayId self_;
-  const std::string secret_;
+  std::string secret_;
   const Send send_;
   const Deliver deliver_;
   std::map<GatewayId, Remote> remotes_;

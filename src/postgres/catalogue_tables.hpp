@@ -15,7 +15,8 @@ namespace canopy::postgres {
 
 class CatalogueTables {
  public:
-  CatalogueTables(const std::string& url, const std::string& client) : database_(url, client) {}
+  CatalogueTables(const std::string& url, const std::string& client)
+      : database_(std::make_shared<Servers>(url), client) {}
 
   Database& database() { return database_; }
 

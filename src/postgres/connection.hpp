@@ -1,33 +1,29 @@
 // One libpq connection with prepared statements, bound parameters and a deadline in the client,
-// because no server setting limits the wait for a synchronous standby. Calls block.
+// because no server setting limits the wait for a synchronous standby. Calls block and throw Error.
 //
-// After an Error the statement may or may not have committed, and the connection must be
-// discarded. A warning counts as an error: that is how the server reports a commit whose wait for
-// replication was cut short.
+// A commit whose wait for replication was cut short is an error too, although the server only
+// warns.
 #pragma once
 
 #include <atomic>
 #include <concepts>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
-#include <stdexcept>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/time.hpp"
-#include "postgres/url.hpp"
+#include "postgres/login.hpp"
 
-struct pg_conn;
 struct pg_result;
 
 namespace canopy::postgres {
 
-class Error : public std::runtime_error {
- public:
-  using runtime_error::runtime_error;
-};
+inline constexpr std::chrono::seconds statement_time_max{10};
 
 // A bytea value. The bytes must outlive the statement.
 struct Bytes {
@@ -64,6 +60,10 @@ class Rows {
 
 class Connection {
  public:
+  using Attempt = std::function<void()>;
+  // May make room and repeat a statement that has met a full disk. `bytes` is its parameters' size.
+  using OnDiskFull = std::function<void(Connection&, std::size_t bytes, const Attempt& attempt)>;
+
   // Statements fail soon after `closed` becomes true.
   Connection(const Settings& settings, const std::atomic<bool>& closed);
   Connection(const Connection&) = delete;
@@ -71,21 +71,30 @@ class Connection {
 
   // Runs one autocommitted statement. `sql` must be a literal.
   Rows run(std::string_view sql, const Parameters& parameters = {});
-  // Runs several statements without parameters.
-  void run_script(const char* sql);
+  // Runs `query` after the statement has committed, in the same round trip. Returns both results.
+  std::pair<Rows, Rows> run_then(std::string_view sql, const Parameters& parameters,
+                                 std::string_view query);
+  // Runs several statements without parameters. Returns the last one's rows, as text.
+  Rows run_script(const char* sql);
 
-  std::string host() const;
-  std::string port() const;
+  void set_time_max(std::chrono::seconds time_max) { time_max_ = time_max; }
+  void on_disk_full(OnDiskFull handler) { on_disk_full_ = std::move(handler); }
 
  private:
-  Rows finish(int sent);
+  const char* prepare(std::string_view sql);
+  void send(const char* statement, const Parameters& parameters);
+  void attempt_with_room(const Parameters& parameters, const Attempt& attempt);
+  std::vector<Rows> finish(int pipeline_syncs = 0);
   void wait_until_ready(MonoTime deadline);
-  [[noreturn]] void fail() const;
+  void check(int succeeded) const;
 
   const std::atomic<bool>& closed_;
-  std::string warning_;
-  std::unique_ptr<pg_conn, void (*)(pg_conn*)> connection_;
+  std::chrono::seconds time_max_ = statement_time_max;
+  std::string cancelled_wait_;
+  Handle connection_;
   std::map<std::string_view, std::string> prepared_;
+  OnDiskFull on_disk_full_;
+  bool making_room_ = false;
 };
 
 }  // namespace canopy::postgres

@@ -1,16 +1,18 @@
 #include "postgres/database.hpp"
 
-#include <algorithm>
-#include <exception>
+#include "net/clock.hpp"
+#include "postgres/reserve.hpp"
 
 namespace canopy::postgres {
 
 namespace {
 
 constexpr unsigned shared_connections_max = 4;
+constexpr Duration refusal_lifetime = std::chrono::seconds(3);
 
 // Plans are made while tables may still be empty, so sequential scans are ruled out. Abandoned
-// commits wait for a standby for ever, and would use up the server's connections.
+// commits wait for a standby for ever, and would use up the server's connections, as would the
+// sessions of a lost machine.
 constexpr const char* session_setup = R"(
   SET synchronous_commit = on;
   SET client_min_messages = warning;
@@ -21,54 +23,50 @@ constexpr const char* session_setup = R"(
   SET jit = off;
   SET lock_timeout = '5s';
   SET idle_in_transaction_session_timeout = '10s';
+  SET tcp_keepalives_idle = 5;
+  SET tcp_keepalives_interval = 2;
+  SET tcp_keepalives_count = 5;
+  SET tcp_user_timeout = 15000;
   SELECT pg_terminate_backend(pid) FROM pg_stat_activity
   WHERE application_name = current_setting('application_name') AND wait_event = 'SyncRep'
-    AND query_start < now() - interval '9s')";
-
-std::string first_item(const std::string& list) { return list.substr(0, list.find(',')); }
+    AND query_start < now() - interval '9s';
+  SHOW transaction_read_only)";
 
 }  // namespace
 
-Database::Database(const std::string& url, const std::string& client) : settings_(parse_url(url)) {
-  settings_.insert({{"connect_timeout", "2"},
-                    {"tcp_user_timeout", "3000"},
-                    {"keepalives_idle", "1"},
-                    {"keepalives_interval", "1"}});
-  settings_["target_session_attrs"] = "read-write";
-  settings_["application_name"] = client;
-}
-
-void Database::rotate_hosts() {
-  for (const char* keyword : {"host", "hostaddr", "port"}) {
-    std::string& list = settings_[keyword];
-    if (const std::size_t comma = list.find(','); comma != std::string::npos)
-      list = list.substr(comma + 1) + ',' + list.substr(0, comma);
-  }
-}
-
-std::unique_ptr<Connection> Database::connect() {
-  if (closed_) throw Error("the gateway is shutting down");
-  std::unique_lock lock(mutex_);
-  const Settings settings = settings_;
-  lock.unlock();
-  auto connection = std::make_unique<Connection>(settings, closed_);
-  connection->run_script(session_setup);
-  lock.lock();
-  // The next connection starts with the host that answered.
-  for (auto left = std::ranges::count(settings_["host"], ',') + 1; left > 0; --left) {
-    const std::string port = first_item(settings_["port"]);
-    if (first_item(settings_["host"]) == connection->host() &&
-        (port.empty() || port == connection->port()))
-      break;
-    rotate_hosts();
-  }
+std::unique_ptr<Connection> Database::open(Settings server) {
+  if (closed_) throw NotConnected("the gateway is shutting down");
+  server["application_name"] = client_;
+  auto connection = std::make_unique<Connection>(server, closed_);
+  if (connection->run_script(session_setup).view(0, 0) == "on") return nullptr;
+  connection->on_disk_full(std::bind_front(retry_with_reserves, std::ref(room_)));
   return connection;
 }
 
-Rows Database::run(std::string_view sql, const Parameters& parameters) {
+std::unique_ptr<Connection> Database::find_primary(const Servers::Accept& accept) {
+  drop_connections();
+  return servers_->choose(std::bind_front(&Database::open, this), accept, attempts_);
+}
+
+std::unique_ptr<Connection> Database::open_shared() {
+  try {
+    const Servers::Choice choice = servers_->chosen();
+    if (choice.number == 0) throw Error("no server has been found yet");
+    if (auto connection = open(choice.settings)) return connection;
+    throw Error("the server has become read-only");
+  } catch (const Error& error) {
+    throw NotConnected(error.what());
+  }
+}
+
+void Database::use(const std::function<void(Connection&)>& statements) {
   std::unique_lock lock(mutex_);
   released_.wait(lock, [this] { return busy_ < shared_connections_max; });
   ++busy_;
+  if (const std::uint64_t choice = servers_->choices(); std::exchange(choice_, choice) != choice) {
+    idle_.clear();
+    ++generation_;
+  }
   const std::uint64_t generation = generation_;
   std::unique_ptr<Connection> connection;
   if (!idle_.empty()) {
@@ -76,33 +74,49 @@ Rows Database::run(std::string_view sql, const Parameters& parameters) {
     idle_.pop_back();
   }
   lock.unlock();
-  const auto release = [&] {
+  const auto release = [&](bool is_usable) {
     lock.lock();
     --busy_;
     released_.notify_one();
+    if (!is_usable) return;
+    refusal_.clear();
+    if (generation == generation_) idle_.push_back(std::move(connection));
   };
   try {
-    if (!connection) connection = connect();
-    Rows rows = connection->run(sql, parameters);
-    release();
-    if (generation == generation_) idle_.push_back(std::move(connection));
-    return rows;
+    if (!connection) connection = open_shared();
+    statements(*connection);
+    release(true);
+  } catch (const DiskFull&) {
+    release(true);
+    throw;
+  } catch (const NotConnected& error) {
+    release(false);
+    if (busy_ == 0 && idle_.empty()) refusal_ = error.what();
+    refused_ = net::mono_now();
+    throw;
   } catch (const Error&) {
-    release();
+    release(false);
     idle_.clear();
     throw;
   }
+}
+
+Rows Database::run(std::string_view sql, const Parameters& parameters) {
+  Rows rows(nullptr);
+  use([&](Connection& connection) { rows = connection.run(sql, parameters); });
+  return rows;
+}
+
+std::string Database::refusal() const {
+  const std::lock_guard lock(mutex_);
+  return net::mono_now() < refused_ + refusal_lifetime ? refusal_ : std::string();
 }
 
 void Database::drop_connections() {
   const std::lock_guard lock(mutex_);
   idle_.clear();
   ++generation_;
-}
-
-void Database::suspect_host() {
-  const std::lock_guard lock(mutex_);
-  rotate_hosts();
+  refusal_.clear();
 }
 
 }  // namespace canopy::postgres

@@ -1,6 +1,6 @@
 // The files of a partition's store, kept in the database as immutable chunks. Only the owner
 // writes them, so their names and sizes are cached. Calls block while the database is away, and
-// fail once the tenure has ended. Thread-safe; each file has one writer.
+// fail if it is full or the tenure has ended. Thread-safe; each file has one writer.
 #pragma once
 
 #include "postgres/tenure.hpp"

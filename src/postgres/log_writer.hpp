@@ -6,31 +6,10 @@
 #include <map>
 #include <memory>
 
-#include "placement/ownership.hpp"
+#include "postgres/auditor.hpp"
 #include "postgres/tenure.hpp"
 
 namespace canopy::postgres {
-
-struct PoolOptions {
-  std::string name;
-  std::string url;
-  std::string uuid;  // that the database must have
-  placement::GatewayAddress self;
-  Duration lease{};
-  bool allow_unreplicated = false;
-  bool forward_only = false;
-  bool has_store = false;  // the gateway also has an embedded store
-};
-
-// Shared by the pools of a gateway.
-struct PoolCounters {
-  std::atomic<std::uint64_t> commits = 0;
-  std::atomic<std::uint64_t> slow_commits = 0;
-  std::atomic<std::uint64_t> log_bytes = 0;
-  std::atomic<std::uint64_t> claims = 0;
-  std::atomic<std::uint64_t> partitions_lost = 0;
-  std::atomic<std::uint64_t> errors = 0;
-};
 
 // The application_name of a gateway's connections.
 std::string client_name(placement::GatewayId gateway);
@@ -39,10 +18,19 @@ class LogWriter {
  public:
   using Tenures = std::map<std::uint32_t, std::shared_ptr<Tenure>>;
 
-  LogWriter(const PoolOptions& options, Database& database, PoolCounters& counters,
-            std::function<void()> wake)
-      : options_(options), database_(database), counters_(counters), wake_(std::move(wake)) {}
+  LogWriter(const PoolOptions& options, Database& database, Auditor& auditor,
+            PoolCounters& counters, std::function<void()> wake)
+      : options_(options),
+        database_(database),
+        auditor_(auditor),
+        counters_(counters),
+        wake_(std::move(wake)),
+        guard_(options.durability) {}
 
+  // Proves that the server can commit. A new connection needs this first.
+  void prove(Connection& connection);
+  // See CommitGuard::warning().
+  const std::string& warning() const { return guard_.warning(); }
   // Claims those that are still as they were seen.
   Tenures claim(Connection& connection, const std::vector<placement::PartitionState>& seen);
   // Writes what is due. Returns false if there was nothing.
@@ -56,17 +44,25 @@ class LogWriter {
  private:
   bool append(Connection& connection);
   void resolve_doubts(Connection& connection);
-  void release(Connection& connection, Tenure& tenure, const std::string& halted);
+  void end_unsound_tenures(Connection& connection);
+  void claim_again(Connection& connection);
+  void release(Connection& connection, Tenure& tenure);
+  void lose(Tenure& tenure);
+  bool confirm(Tenure& tenure, const Mark& row, MonoTime sent, std::uint64_t file_changes = 0);
+  bool needs_no_standby() const { return options_.durability != Durability::standby; }
   // A fifteenth of the lease is left for clocks that run at different rates.
   MonoTime lease_from(MonoTime sent) const { return sent + options_.lease * 14 / 15; }
 
   const PoolOptions& options_;
   Database& database_;
+  Auditor& auditor_;
   PoolCounters& counters_;
   const std::function<void()> wake_;
+  CommitGuard guard_;
   Tenures tenures_;
   MonoTime next_renewal_;
   MonoTime next_resolution_;
+  MonoTime next_proof_;
 };
 
 }  // namespace canopy::postgres

@@ -30,12 +30,19 @@ void append_log_row(const std::vector<Buffer>& records, std::string& out) {
 
 PartitionLog::PartitionLog(Tenure& tenure, store::LogEvents& events, store::Post post)
     : tenure_(tenure) {
-  tenure_.on_persisted([&events, post = std::move(post)](std::uint64_t index) {
+  const auto persisted = [&events, post](std::uint64_t index) {
     post([&events, index] { events.persisted(index); });
-  });
+  };
+  const auto dropped = [&events, &tenure, post = std::move(post)](std::uint64_t first) {
+    post([&events, &tenure, first] {
+      events.failed(first, make_error_code(boost::system::errc::no_space_on_device));
+      tenure.resume();
+    });
+  };
+  tenure_.listen({persisted, dropped});
 }
 
-PartitionLog::~PartitionLog() { tenure_.on_persisted(nullptr); }
+PartitionLog::~PartitionLog() { tenure_.listen({}); }
 
 void PartitionLog::replay(std::uint64_t from,
                           const std::function<void(std::uint64_t, std::string_view)>& use) {
@@ -43,10 +50,10 @@ void PartitionLog::replay(std::uint64_t from,
     return store::Damage("canopy.log", fmt::format("record {} {}", from, problem));
   };
   while (from <= last()) {
-    const auto rows = tenure_.run(R"(
+    const auto rows = tenure_.read(R"(
       SELECT first, data FROM canopy.log
       WHERE canopy.verify($1, $2, $3) AND part = $1 AND last >= $4 ORDER BY last LIMIT 2000)",
-                                  {from});
+                                   {from});
     if (!rows) throw damage("cannot be read: the partition has another owner");
     const std::uint64_t before = from;
     for (int row = 0; row < rows->size(); ++row) {
@@ -61,12 +68,26 @@ void PartitionLog::replay(std::uint64_t from,
   }
 }
 
-// A cut that is skipped is included in the next one.
+// The host asks only once, and on a full disk there may be no later cut to include this one.
 void PartitionLog::cut_before(std::uint64_t index) {
-  if (cutting_.valid() && cutting_.wait_for(Duration()) != std::future_status::ready) return;
-  cutting_ = std::async(std::launch::async, [this, index, previous = std::exchange(first_, index)] {
-    tenure_.run("SELECT canopy.cut_log($1, $2, $3, $4, $5)", {previous, index});
-  });
+  const std::lock_guard lock(mutex_);
+  first_ = index;
+  if (!std::exchange(is_cutting_, true))
+    cutting_ = std::async(std::launch::async, [this] { cut(); });
+}
+
+void PartitionLog::cut() {
+  std::unique_lock lock(mutex_);
+  for (bool done = true; done && cut_ < first_;) {
+    const std::uint64_t index = first_;
+    lock.unlock();
+    done = tenure_.write(R"(
+      SELECT canopy.cut_log($1, $2, $3, $5, $6) FROM canopy.part WHERE id = $1 AND beat >= $4)",
+                         {cut_, index});
+    lock.lock();
+    if (done) cut_ = index;
+  }
+  is_cutting_ = false;
 }
 
 }  // namespace canopy::postgres

@@ -1,5 +1,5 @@
-// The command log of a partition, with one row for each commit. It never reports a record as
-// failed, because a record with an unknown outcome may exist: the tenure ends instead.
+// The command log of a partition, with one row for each commit. It reports records as failed only
+// if the database is full. A record with an unknown outcome may exist, so the tenure ends instead.
 #pragma once
 
 #include <future>
@@ -22,14 +22,19 @@ class PartitionLog final : public store::Log {
   }
   boost::system::error_code fault() const override { return {}; }
   std::uint64_t first() const override { return first_; }
-  std::uint64_t last() const override { return tenure_.unwritten(0).previous; }
+  std::uint64_t last() const override { return tenure_.unwritten(0).previous.last; }
   void replay(std::uint64_t from,
               const std::function<void(std::uint64_t, std::string_view)>& use) override;
   void cut_before(std::uint64_t index) override;
 
  private:
+  void cut();
+
   Tenure& tenure_;
-  std::uint64_t first_ = 1;
+  std::mutex mutex_;
+  std::uint64_t first_ = 1;  // only the storage loop changes it
+  std::uint64_t cut_ = 1;    // the rows before it are gone
+  bool is_cutting_ = false;
   std::future<void> cutting_;
 };
 

@@ -77,6 +77,10 @@ store::Opened PartitionStore::open(store::RocksOptions options, store::LogEvents
                                    store::Post post) {
   if (tenure_.claim().last > 0 && !files_.find("CURRENT"))
     throw store::Damage("canopy.file", "lacks the file CURRENT");
+  // A store that cannot flush to a full database keeps trying. It must take deletes meanwhile.
+  options.on_problem = [&room = tenure_.room(), report = options.on_problem](const auto& problem) {
+    report(room.is_short() ? std::string() : problem);
+  };
   options.use_remote_files = [this](rocksdb::Options& rocks) { configure(rocks); };
   return {std::make_unique<store::RocksStore>("canopy.file", options),
           std::make_unique<PartitionLog>(tenure_, events, std::move(post))};

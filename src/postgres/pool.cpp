@@ -17,19 +17,15 @@ constexpr Duration handover_time_max = std::chrono::seconds(5);
 constexpr Duration outage_max = std::chrono::minutes(2);  // then partitions are closed
 constexpr milliseconds clock_error_max{2000};
 
-placement::GatewayAddress address_from(std::string_view bytes) {
-  return queue::unpack<placement::GatewayAddress>(Buffer::copy_of(bytes))
-      .value_or(placement::GatewayAddress());
-}
-
 }  // namespace
 
 Pool::Pool(PoolOptions options, PoolCounters& counters, Events events)
     : options_(std::move(options)),
       counters_(counters),
       events_(std::move(events)),
-      database_(options_.url, client_name(options_.self.id)),
-      writer_(options_, database_, counters, [this] { wake(); }),
+      database_(options_.servers ? options_.servers : std::make_shared<Servers>(options_.url),
+                client_name(options_.self.id)),
+      writer_(options_, database_, auditor_, counters, [this] { wake(); }),
       ownership_(options_.self.id),
       thread_(std::async(std::launch::async, [this] { run(); })) {}
 
@@ -102,11 +98,18 @@ void Pool::run() {
   servers_.clear();
 }
 
-void Pool::connect() {
-  connection_ = database_.connect();
-  if (check_schema(*connection_, options_.allow_unreplicated).uuid != options_.uuid)
+void Pool::examine(Connection& connection) {
+  if (check_schema(connection, options_.durability).uuid != options_.uuid)
     throw Error("the database has been replaced by another one: check the hosts in its URL");
+  writer_.prove(connection);
+}
+
+void Pool::connect() {
+  connection_ = database_.find_primary(std::bind_front(&Pool::examine, this));
   wait_for_admission();
+  if (const std::string why = add_safeguards(*connection_); !why.empty())
+    log::warn("pool {}: cannot add the tables that guard against a full disk and lost data: {}",
+              options_.name, why);
   connection_->run("DELETE FROM canopy.gateway WHERE expires < now() - interval '1 minute'");
   ownership_.restart_timers();
 }
@@ -129,7 +132,6 @@ void Pool::wait_for_admission() {
 
 void Pool::fail(const Error& error) {
   ++counters_.errors;
-  if (connection_) database_.suspect_host();
   connection_.reset();
   writer_.doubt_all("the connection failed");
   writer_.abandon(net::mono_now() - outage_max);
@@ -172,13 +174,9 @@ std::vector<placement::GatewayAddress> Pool::exchange_presence() {
 }
 
 void Pool::read_partitions() {
-  const Rows rows = connection_->run(
-      "SELECT id, epoch, beat, lease_ms, address, halted FROM canopy.part ORDER BY id");
+  const auto rows = auditor_.read(*connection_);
   view_.partitions.clear();
-  for (int row = 0; row < rows.size(); ++row)
-    view_.partitions.push_back(
-        {static_cast<std::uint32_t>(rows.number(row, 0)), rows.number(row, 1), rows.number(row, 2),
-         milliseconds(rows.number(row, 3)), address_from(rows.view(row, 4)), rows.text(row, 5)});
+  for (const auto& [index, row] : rows) view_.partitions.push_back(row.state);
 }
 
 void Pool::poll() {
@@ -203,10 +201,21 @@ void Pool::poll() {
       }));
     read_partitions();
   }
+  report();
+}
 
-  const std::string problem = clock_is_right_ ? ""
-                                              : "this gateway's clock differs from the database's "
-                                                "by more than 2 s, so it claims no partitions";
+void Pool::report() {
+  if (std::exchange(view_.warning, writer_.warning()) != writer_.warning() &&
+      !view_.warning.empty())
+    log::warn("pool {}: {}. {}", options_.name, view_.warning, standby_names_remedy);
+  std::string problem = database_.refusal();
+  view_.lacks_connections = !problem.empty();
+  if (view_.lacks_connections)
+    problem = "the database refuses the connections that its partitions need: " + problem;
+  else if (!clock_is_right_)
+    problem =
+        "this gateway's clock differs from the database's by more than 2 s, so it claims no "
+        "partitions";
   if (std::exchange(view_.problem, problem) != problem)
     log::warn("pool {}: {}", options_.name, problem.empty() ? "available again" : problem);
   events_.updated(view_);

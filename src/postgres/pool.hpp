@@ -7,6 +7,7 @@
 #include <set>
 
 #include "postgres/log_writer.hpp"
+#include "postgres/space_keeper.hpp"
 
 namespace canopy::postgres {
 
@@ -16,6 +17,8 @@ struct PoolView {
   std::vector<placement::GatewayAddress> gateways_with_store;
   std::map<placement::GatewayId, std::uint64_t> renewals;  // changes whenever a gateway polls
   std::string problem;                                     // if set, the rest may be outdated
+  bool lacks_connections = false;  // the problem also stops partitions that are open
+  std::string warning;             // a risk in the server's settings
 };
 
 class Pool {
@@ -46,10 +49,12 @@ class Pool {
  private:
   void run();
   void connect();
+  void examine(Connection& connection);
   void wait_for_admission();
   void poll();
   std::vector<placement::GatewayAddress> exchange_presence();
   void read_partitions();
+  void report();
   void fail(const Error& error);
   void wake();
   void wait_until(MonoTime time);
@@ -58,6 +63,7 @@ class Pool {
   PoolCounters& counters_;
   const Events events_;
   Database database_;
+  SpaceKeeper space_keeper_{options_.name, database_};
   std::atomic<bool> leaving_ = false;
 
   std::mutex mutex_;
@@ -68,6 +74,7 @@ class Pool {
 
   // Of the pool's thread.
   std::unique_ptr<Connection> connection_;
+  Auditor auditor_{options_.name};
   LogWriter writer_;
   placement::Ownership ownership_;
   PoolView view_;

@@ -16,8 +16,8 @@ std::string base_name(const std::string& path) { return path.substr(path.rfind('
 
 IOStatus status_of(bool done, const std::string& name) {
   if (done) return IOStatus::OK();
-  IOStatus status =
-      IOStatus::IOError(name, "the partition has another owner, or a chunk is missing");
+  IOStatus status = IOStatus::IOError(
+      name, "the partition has another owner, the database is full, or a chunk is missing");
   status.SetRetryable(true);
   return status;
 }

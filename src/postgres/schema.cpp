@@ -113,6 +113,34 @@ END $$)";
 constexpr const char* definition_table_script =
     R"(CREATE TABLE canopy.definition (id text COLLATE "C" PRIMARY KEY, data bytea NOT NULL))";
 
+// A trigger also records the claims of older gateways. See Auditor.
+constexpr const char* epoch_table_script = R"(
+CREATE TABLE canopy.epoch (
+  part int, epoch bigint, tenure bigint, last bigint NOT NULL, halted boolean NOT NULL,
+  PRIMARY KEY (part, epoch));
+GRANT SELECT ON canopy.epoch TO PUBLIC;
+CREATE OR REPLACE FUNCTION canopy.record_epoch() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  INSERT INTO canopy.epoch VALUES (old.id, old.epoch, old.tenure, old.last, old.halted IS NOT NULL)
+  ON CONFLICT DO NOTHING;
+  DELETE FROM canopy.epoch WHERE part = old.id AND epoch < old.epoch - 1000;
+  RETURN NULL;
+END $$;
+CREATE TRIGGER epoch_ended AFTER UPDATE OF epoch, halted ON canopy.part FOR EACH ROW
+WHEN (old.epoch <> new.epoch OR old.halted IS NOT NULL) EXECUTE FUNCTION canopy.record_epoch())";
+
+// A row of this width fills a page, and needs no TOAST table, whose index would keep TRUNCATE from
+// working on a full disk. See reserve.hpp.
+constexpr const char* reserve_tables_script = R"(
+CREATE TABLE IF NOT EXISTS canopy.file_reserve (filler char(400))
+  WITH (fillfactor = 10, autovacuum_enabled = false, vacuum_truncate = false);
+CREATE TABLE IF NOT EXISTS canopy.log_reserve (filler char(400))
+  WITH (fillfactor = 10, autovacuum_enabled = false, vacuum_truncate = false))";
+
+constexpr const char* begin_schema_change =
+    "BEGIN; SELECT pg_advisory_xact_lock(hashtext('canopy schema'))";
+
 bool has_table(Connection& connection, const std::string& name) {
   return connection
              .run("SELECT FROM pg_tables WHERE schemaname = 'canopy' AND tablename = $1", {name})
@@ -121,25 +149,11 @@ bool has_table(Connection& connection, const std::string& name) {
 
 }  // namespace
 
-void check_durability(Connection& connection, bool allow_unreplicated) {
-  if (allow_unreplicated) return;
-  const Rows settings = connection.run(
-      "SELECT current_setting('synchronous_standby_names'), current_setting('fsync')");
-  if (settings.view(0, 0).empty())
-    throw Error(
-        "the server has no synchronous replication, so losing it would lose messages: set "
-        "synchronous_standby_names, or accept the risk with --storage-allow-unreplicated");
-  if (settings.view(0, 1) != "on")
-    throw Error(
-        "the server runs with fsync = off, so a power cut would lose messages: turn it on, or "
-        "accept the risk with --storage-allow-unreplicated");
-}
-
-PoolIdentity check_schema(Connection& connection, bool allow_unreplicated) {
-  check_durability(connection, allow_unreplicated);
+PoolIdentity check_schema(Connection& connection, Durability durability) {
+  check_durability(connection, durability);
   if (const std::uint64_t found = connection.run("SELECT format FROM canopy.meta").number(0, 0);
       found != schema_version)
-    throw Error(fmt::format(
+    throw SetupError(fmt::format(
         "the database has schema version {}, but this release supports version {}: upgrade Canopy",
         found, schema_version));
   const Rows missing = connection.run(R"(
@@ -149,26 +163,29 @@ PoolIdentity check_schema(Connection& connection, bool allow_unreplicated) {
          unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) privilege
     WHERE NOT has_table_privilege(to_regclass('canopy.' || name), privilege))");
   if (missing.size() > 0)
-    throw Error(fmt::format("permission denied: the role {} lacks the {} privilege on canopy.{}",
-                            missing.view(0, 0), missing.view(0, 1), missing.view(0, 2)));
+    throw SetupError(
+        fmt::format("permission denied: the role {} lacks the {} privilege on canopy.{}",
+                    missing.view(0, 0), missing.view(0, 1), missing.view(0, 2)));
   const Rows meta =
       connection.run("SELECT uuid, secret, (SELECT count(*) FROM canopy.part) FROM canopy.meta");
   return {meta.text(0, 0), meta.text(0, 1), static_cast<std::uint32_t>(meta.number(0, 2))};
 }
 
+namespace {
+
 PoolIdentity create_schema(Connection& connection, std::uint32_t partitions,
-                           bool allow_unreplicated) {
-  check_durability(connection, allow_unreplicated);
-  connection.run_script("BEGIN; SELECT pg_advisory_xact_lock(hashtext('canopy schema'))");
+                           Durability durability) {
+  check_durability(connection, durability);
+  connection.run_script(begin_schema_change);
   try {
     if (!has_table(connection, "meta")) connection.run_script(schema_script);
     if (!has_table(connection, "definition")) connection.run_script(definition_table_script);
-  } catch (const Error& error) {
-    throw Error(fmt::format(
+  } catch (const SetupError& error) {
+    throw SetupError(fmt::format(
         "cannot create the schema canopy, which needs the CREATE privilege on the database: {}",
         error.what()));
   }
-  PoolIdentity identity = check_schema(connection, allow_unreplicated);
+  PoolIdentity identity = check_schema(connection, durability);
   if (partitions == 0 && identity.partitions == 0) partitions = default_partitions;
   if (partitions > identity.partitions) {
     connection.run("INSERT INTO canopy.part (id) SELECT generate_series($1::int, $2::int - 1)",
@@ -177,6 +194,37 @@ PoolIdentity create_schema(Connection& connection, std::uint32_t partitions,
   }
   connection.run_script("COMMIT");
   return identity;
+}
+
+}  // namespace
+
+PoolIdentity prepare_database(Database& database, std::uint32_t partitions, Durability durability) {
+  PoolIdentity identity;
+  database.find_primary([&](Connection& connection) {
+    identity = create_schema(connection, partitions, durability);
+  });
+  return identity;
+}
+
+std::string add_safeguards(Connection& connection) {
+  const auto lacks_reserves = [&] {
+    return !has_table(connection, "file_reserve") || !has_table(connection, "log_reserve");
+  };
+  if (has_table(connection, "epoch") && !lacks_reserves()) return {};
+  const Rows allowed = connection.run(R"(
+    SELECT has_schema_privilege('canopy', 'CREATE') AND pg_has_role(relowner, 'USAGE')
+    FROM pg_class WHERE oid = 'canopy.part'::regclass)");
+  if (allowed.number(0, 0) == 0) return "this role does not own the schema canopy";
+  try {
+    connection.run_script(begin_schema_change);
+    if (!has_table(connection, "epoch")) connection.run_script(epoch_table_script);
+    if (lacks_reserves()) connection.run_script(reserve_tables_script);
+    connection.run_script("COMMIT");
+  } catch (const DiskFull& error) {
+    connection.run_script("ROLLBACK");
+    return error.what();
+  }
+  return {};
 }
 
 }  // namespace canopy::postgres

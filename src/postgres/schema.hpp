@@ -1,7 +1,8 @@
 // The tables of a pool, in the schema "canopy". Functions throw Error.
 #pragma once
 
-#include "postgres/connection.hpp"
+#include "postgres/database.hpp"
+#include "postgres/durability.hpp"
 
 namespace canopy::postgres {
 
@@ -11,13 +12,15 @@ struct PoolIdentity {
   std::uint32_t partitions = 0;
 };
 
-// Creates what is missing. Partitions are only ever added; 0 keeps those that exist, or makes 8.
-PoolIdentity create_schema(Connection& connection, std::uint32_t partitions,
-                           bool allow_unreplicated);
+// Finds the primary and creates what is missing there. Partitions are only ever added; 0 keeps
+// those that exist, or makes 8.
+PoolIdentity prepare_database(Database& database, std::uint32_t partitions, Durability durability);
 
 // Checks the schema's version, the role's privileges and the server's durability settings.
-PoolIdentity check_schema(Connection& connection, bool allow_unreplicated);
+PoolIdentity check_schema(Connection& connection, Durability durability);
 
-void check_durability(Connection& connection, bool allow_unreplicated);
+// Adds the reserves and the record of epochs, which earlier releases neither create nor use.
+// Returns why the role cannot; a pool works without them.
+std::string add_safeguards(Connection& connection);
 
 }  // namespace canopy::postgres

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <boost/algorithm/string/split.hpp>
 #include <libpq-fe.h>
 
 namespace canopy::postgres {
@@ -14,6 +15,26 @@ Settings parse_url(const std::string& url) {
     if (option->val != nullptr) settings[option->keyword] = option->val;
   PQconninfoFree(options);
   return settings;
+}
+
+std::vector<Settings> split_hosts(const Settings& settings) {
+  std::map<std::string, std::vector<std::string>> lists;
+  std::size_t count = 1;
+  for (const char* keyword : {"host", "hostaddr", "port"}) {
+    const auto found = settings.find(keyword);
+    if (found == settings.end() || found->second.empty()) continue;
+    boost::split(lists[keyword], found->second, [](char c) { return c == ','; });
+    if (found->first != "port") count = std::max(count, lists[keyword].size());
+  }
+  std::vector<Settings> servers(count, settings);
+  for (const auto& [keyword, items] : lists) {
+    if (keyword == "port" && items.size() == 1) continue;
+    if (items.size() != count) return {settings};
+    // In a list, an empty port means the standard one and not PGPORT.
+    for (std::size_t i = 0; i < count; ++i)
+      servers[i][keyword] = keyword == "port" && items[i].empty() ? "5432" : items[i];
+  }
+  return servers;
 }
 
 std::optional<std::string> problem_with_url(const std::string& url) {

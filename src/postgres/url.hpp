@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace canopy::postgres {
 
@@ -14,6 +15,8 @@ using Settings = std::map<std::string, std::string>;
 std::optional<std::string> problem_with_url(const std::string& url);
 // Empty if the URL is malformed.
 Settings parse_url(const std::string& url);
+// One entry for each listed host. Lists of unequal length stay whole, for libpq to refuse.
+std::vector<Settings> split_hosts(const Settings& settings);
 // Hides anything that could be a password, even in a malformed URL.
 std::string redact_url(const std::string& url);
 

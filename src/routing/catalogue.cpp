@@ -21,8 +21,15 @@ Catalogue::Catalogue(Loop& loop, Dispatcher& dispatcher, std::unique_ptr<Catalog
       dispatcher_(dispatcher),
       store_(std::move(store)),
       embedded_(std::move(embedded)),
-      refreshed_(std::move(refreshed)),
-      pools_(store_->pools()) {
+      refreshed_(std::move(refreshed)) {
+  try {
+    pools_ = store_->pools();
+  } catch (const postgres::SetupError&) {
+    throw;
+  } catch (const postgres::Error&) {
+    pools_.by_name[placement::first_pool].weight = 1;
+    away_ = true;
+  }
   refresh();
   loop_.every(std::chrono::seconds(1), [this] {
     for (const QueueName& twin : twins())
@@ -62,7 +69,6 @@ void Catalogue::query(std::function<Lookup()> statements, Found found) {
       if (!away_) result = statements();
     } catch (const postgres::Error& error) {
       log::warn("the catalogue is unavailable: {}", error.what());
-      store_->suspect_host();
       away_ = true;
     }
     loop_.post([result = std::move(result), found = std::move(found)] { found(result); });

@@ -9,7 +9,7 @@ namespace canopy::routing {
 
 class Catalogue final : public Directory {
  public:
-  // `refreshed` is called on the loop twice a second. Throws postgres::Error.
+  // `refreshed` is called on the loop twice a second. Throws postgres::SetupError.
   Catalogue(Loop& loop, Dispatcher& dispatcher, std::unique_ptr<CatalogueStore> store,
             PartitionId embedded, Loop::Task refreshed);
   ~Catalogue() override { store_->stop(); }
@@ -23,11 +23,20 @@ class Catalogue final : public Directory {
       const PartitionId& /*partition*/) const override {
     return nullptr;
   }
-  std::set<QueueName> twins() const override { return twins_; }
+  std::set<QueueName> twins() const override {
+    return is_registered_ ? twins_ : std::set<QueueName>();
+  }
 
   void set_pools(placement::Pools pools);
   // This gateway serves its own queues of these names for as long as they exist.
-  void set_twins(std::set<QueueName> twins) { twins_ = std::move(twins); }
+  void set_twins(std::set<QueueName> twins) {
+    twins_ = std::move(twins);
+    is_registered_ = true;
+  }
+  // Until set_twins(), any of this gateway's queues may be a twin.
+  void set_unregistered(std::set<QueueName> names) {
+    if (!is_registered_) twins_ = std::move(names);
+  }
 
  private:
   void query(std::function<Lookup()> statements, Found found);
@@ -44,6 +53,7 @@ class Catalogue final : public Directory {
   const Loop::Task refreshed_;
   placement::Pools pools_;
   std::set<QueueName> twins_;
+  bool is_registered_ = false;
   std::atomic<bool> away_ = false;
 };
 

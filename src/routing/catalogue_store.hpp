@@ -20,8 +20,6 @@ class CatalogueStore {
   virtual std::optional<queue::Home> find(const queue::QueueName& name) = 0;
   virtual queue::Home propose(const queue::QueueName& name, const queue::Home& home) = 0;
   virtual void erase(const queue::QueueName& name, const std::string& pool) = 0;
-  // A statement has failed, so the next one should try the other servers first.
-  virtual void suspect_host() = 0;
 };
 
 }  // namespace canopy::routing

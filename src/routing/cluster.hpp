@@ -21,17 +21,26 @@ inline constexpr const char* storage_extension = "storage";
 
 using OpenStore = std::function<store::Opened(store::RocksOptions, store::LogEvents&, store::Post)>;
 
+// Why a partition's database takes no new messages; empty if it does. Thread-safe.
+using RoomProblem = std::function<std::string()>;
+
+// What a starting gateway does if its database cannot be reached.
+enum class IfAway : std::uint8_t { fail, wait };
+
 class DefinitionCopies;
 
 struct ClusterHooks {
   // Opens a partition in PostgreSQL, on a thread that also releases the result. May throw.
-  std::function<std::shared_ptr<gateway::Service>(std::uint64_t epoch, OpenStore open)>
+  std::function<std::shared_ptr<gateway::Service>(std::uint64_t epoch, OpenStore open,
+                                                  RoomProblem room)>
       open_partition;
   // The embedded store, if there is one, and a number that changes with its list of queues.
   gateway::Service* embedded = nullptr;
   std::function<std::uint64_t()> embedded_version;
   // Creates what the configuration declares. It is repeated while it throws, and clients wait.
   std::function<void(gateway::Service& service)> declare;
+  // A database that was away at first has been found, so definition_copies() now exists.
+  std::function<void()> found_database = [] {};
   // A migration that this gateway drove has ended. Must not block.
   std::function<void(const queue::QueueName& name)> migrated;
   // Called once a second. Must not block.
@@ -40,10 +49,11 @@ struct ClusterHooks {
 
 class Cluster final : public gateway::Service {
  public:
-  // Creates or checks the database's schema. Throws StartError.
+  // Creates or checks the database's schema. Throws StartError. If the gateway waits for its
+  // database and that turns out to be unusable, it ends the node with the cause.
   Cluster(const std::shared_ptr<detail::NodeCore>& node,
           const boost::asio::any_io_executor& executor, const GatewayOptions& options,
-          const queue::Limits& limits, const std::string& secret);
+          const queue::Limits& limits, const std::string& secret, IfAway if_away);
   ~Cluster() override;
 
   void start(ClusterHooks hooks);
@@ -59,7 +69,8 @@ class Cluster final : public gateway::Service {
   std::vector<Counter> counters() const;
   // The newest format that all gateways can read.
   const std::atomic<queue::FormatVersion>& format() const;
-  // Null without PostgreSQL.
+  bool awaits_database() const;
+  // Null without PostgreSQL, and until the database has been found.
   DefinitionCopies* definition_copies() const;
 
  private:

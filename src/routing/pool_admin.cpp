@@ -131,10 +131,11 @@ void PoolAdmin::add(const std::string& name, placement::PoolInfo pool) {
     throw CommandFailed(fmt::format("The pool {} already exists, with another URL.", name));
   if (known.by_name.size() >= pools_max)
     throw CommandFailed(fmt::format("There can be at most {} pools.", pools_max));
-  postgres::Database database(pool.url, postgres::client_name(parts_.self.id) + " setup");
-  const auto identity = postgres::create_schema(*database.connect(),
-                                                known.by_name.contains(name) ? 0 : pool.partitions,
-                                                parts_.pools->first().allow_unreplicated);
+  postgres::Database database(std::make_shared<postgres::Servers>(pool.url),
+                              postgres::client_name(parts_.self.id) + " setup");
+  const auto identity =
+      postgres::prepare_database(database, known.by_name.contains(name) ? 0 : pool.partitions,
+                                 parts_.pools->first().durability);
   for (const auto& [other, info] : known.by_name)
     if (other != name && info.uuid == identity.uuid)
       throw CommandFailed(fmt::format("That database is the pool {}, or a copy of it.", other));

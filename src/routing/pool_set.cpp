@@ -29,6 +29,7 @@ void PoolSet::connect(const std::string& name, const placement::PoolInfo& info) 
     options.name = name;
     options.url = info.url;
     options.uuid = info.uuid;
+    options.servers = nullptr;
   }
   postgres::Pool::Events events{
       [this, name](const postgres::PoolView& view) {

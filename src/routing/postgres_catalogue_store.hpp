@@ -24,7 +24,6 @@ class PostgresCatalogueStore final : public CatalogueStore {
   void erase(const queue::QueueName& name, const std::string& pool) override {
     tables_.erase(name, pool);
   }
-  void suspect_host() override { tables_.database().suspect_host(); }
 
  private:
   postgres::CatalogueTables& tables_;

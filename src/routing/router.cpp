@@ -111,7 +111,8 @@ void Router::set_problem(std::string problem) {
 }
 
 void Router::route_when_open(const std::shared_ptr<Request>& request, Reply reply) {
-  if (open_) return route(request, std::move(reply));
+  if (open_ || admitted_.contains(subject_of(request->action)))
+    return route(request, std::move(reply));
   if (loop_.now() - request->started > owner_wait_max)
     return reply(queue::unavailable_because(problem()));
   loop_.after(retry_interval,

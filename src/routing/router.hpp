@@ -32,6 +32,8 @@ class Router final : public gateway::Service {
   void set_problem(std::string problem);
   // Until then, calls wait: the queues that they name may not be declared or registered yet.
   void open() { open_ = true; }
+  // Lets the calls on these queues pass before open().
+  void admit(std::set<QueueName> names) { admitted_ = std::move(names); }
   bool is_open() const { return open_; }
   // Does not wait for open().
   void route(const std::shared_ptr<Request>& request, Reply reply);
@@ -51,6 +53,7 @@ class Router final : public gateway::Service {
   const RouterOptions options_;
   Shards shards_;
   bool open_ = false;
+  std::set<QueueName> admitted_;
   std::uint64_t attempts_ = 0;
 
   std::atomic<std::size_t> request_bytes_ = 0;

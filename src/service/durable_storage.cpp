@@ -178,6 +178,7 @@ std::map<std::string, std::string> stored_definitions(const QueueBackend& queues
 }
 
 std::uint64_t store_identity(const detail::NodeCore& node, const QueueBackend& queues) {
+  if (queues.awaits_database()) return 0;
   const routing::DefinitionCopies* copies = queues.definition_copies();
   const std::string uuid = copies ? copies->cluster_uuid() : node.identity().store.to_string();
   return Id::hash_of(uuid, Id::bits).high64() | 1;

@@ -63,6 +63,7 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
                                                     node::to_front_options(options_), *queues_);
     server_->set_credentials(std::move(credentials));
     topics_->start_deliveries(default_place().origin);
+    const std::lock_guard before_a_late_database(attach_mutex_);
     if (queues_->is_clustered())
       start_cluster();
     else
@@ -133,6 +134,10 @@ void GatewayCore::start_cluster() {
     if (!problem.empty()) throw StartError(problem);
   cluster_bridges_ = make_cluster_bridges();
   routing::ClusterHooks hooks = cluster_hooks();
+  hooks.found_database = [this] {
+    const std::lock_guard attaching(attach_mutex_);
+    if (!stopping_ && durable_groups_) durable_groups_->announce();
+  };
   hooks.declare = std::bind_front(&GatewayCore::declare, this);
   queues_->start(std::bind_front(&GatewayCore::make_extensions, this), std::move(hooks));
 }
@@ -177,8 +182,8 @@ void GatewayCore::attach_storage(const node::AttachRequest& request) {
   options.storage.allow_unreplicated |= request.allow_unreplicated;
   if (request.partitions != 0) options.storage.partitions = request.partitions;
   const auto bridges = make_cluster_bridges();
-  auto cluster = std::make_unique<routing::Cluster>(node_, executor_, options,
-                                                    node::to_limits(options), std::string());
+  auto cluster = std::make_unique<routing::Cluster>(
+      node_, executor_, options, node::to_limits(options), std::string(), routing::IfAway::fail);
   node::save_attached_storage(node_->data_directory(), options.storage);
 
   node::Partition& embedded = *queues_->embedded();

@@ -62,7 +62,8 @@ QueueBackend::QueueBackend(const std::shared_ptr<detail::NodeCore>& node,
   const queue::MachineConfig& machine = options_.host.machine;
   if (machine.clustered)
     cluster_ = std::make_unique<routing::Cluster>(node, executor, options, machine.limits,
-                                                  read_gateway_secret(options.storage));
+                                                  read_gateway_secret(options.storage),
+                                                  routing::IfAway::wait);
   router_ = cluster_.get();
   if (!options.storage.is_postgres() || !options_.directory.empty())
     embedded_ = std::make_unique<Partition>(with_fresh_secrets(options_));
@@ -131,10 +132,12 @@ std::string QueueBackend::problem() const {
 }
 
 std::shared_ptr<gateway::Service> QueueBackend::open_partition(std::uint64_t epoch,
-                                                               routing::OpenStore open) {
+                                                               routing::OpenStore open,
+                                                               routing::RoomProblem room) {
   QueueServiceOptions options = with_fresh_secrets(options_);
   options.directory.clear();
   options.open_remote = std::move(open);
+  options.remote_room_problem = std::move(room);
   options.host.flush_bytes = remote_flush_bytes;
   options.host.shared_format = &cluster_->format();
   options.host.machine.limits.load_bytes_max = remote_load_bytes_max;

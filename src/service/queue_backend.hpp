@@ -39,7 +39,8 @@ class QueueBackend final : public gateway::Service {
   bool is_clustered() const { return router_ != nullptr; }
   // Null on a gateway that has PostgreSQL and no data directory.
   Partition* embedded() const { return embedded_.get(); }
-  // Null without PostgreSQL.
+  bool awaits_database() const { return is_clustered() && cluster_->awaits_database(); }
+  // Null without PostgreSQL, and while the gateway waits for it.
   routing::DefinitionCopies* definition_copies() const {
     return is_clustered() ? cluster_->definition_copies() : nullptr;
   }
@@ -54,7 +55,8 @@ class QueueBackend final : public gateway::Service {
   template <class Use>
   void route(const Use& use);
   void start_cluster(routing::ClusterHooks hooks);
-  std::shared_ptr<gateway::Service> open_partition(std::uint64_t epoch, routing::OpenStore open);
+  std::shared_ptr<gateway::Service> open_partition(std::uint64_t epoch, routing::OpenStore open,
+                                                   routing::RoomProblem room);
 
   QueueServiceOptions options_;
   MakeExtensions make_extensions_;

@@ -39,6 +39,7 @@ constexpr std::uint64_t room_ample = std::uint64_t{16} << 30;
 
 QueueService::QueueService(const QueueServiceOptions& options)
     : directory_(options.directory),
+      remote_room_problem_(options.remote_room_problem),
       stored_bytes_max_(options.stored_bytes_max),
       requests_max_(options.requests_max),
       request_bytes_max_(options.request_bytes_max),
@@ -205,7 +206,8 @@ void QueueService::wait() {
   const std::optional<WallTime> next = host_.next_turn();
   Duration left = next ? clock_->when(*next) - net::mono_now() : Duration::max();
   std::unique_lock lock(mutex_);
-  if (!has_room_) left = std::min(left, look_interval);
+  // An idle partition of a full database must flush too, so that its log can be cut.
+  if (!has_room_ || remote_room_problem_) left = std::min(left, look_interval);
   if (stopping_) left = std::min(left, farewell_pause);
   if (incoming_.empty() && left > Duration()) {
     asleep_ = true;
@@ -240,7 +242,7 @@ void QueueService::look_at_room() {
   if (has_room_) bytes_since_room_seen_ += batch_.request_bytes;
   const bool due = bytes_since_room_seen_ >= look_interval_bytes ||
                    net::mono_now() - room_seen_ >= look_interval;
-  if (!in_memory_ && !due) return;
+  if (!in_memory_ && !remote_room_problem_ && !due) return;
   bytes_since_room_seen_ = 0;
   room_seen_ = net::mono_now();
   std::string problem = room_problem();
@@ -249,6 +251,7 @@ void QueueService::look_at_room() {
 }
 
 std::string QueueService::room_problem() const {
+  if (remote_room_problem_) return remote_room_problem_();
   if (in_memory_) {
     if (in_memory_->bytes() < stored_bytes_max_) return {};
     return "queues in memory are full (--limit-queues-in-memory): new messages are refused until "

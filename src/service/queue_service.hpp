@@ -39,6 +39,8 @@ struct QueueServiceOptions {
   // Opens a log and a store that are not on this machine, in place of the directory's.
   std::function<store::Opened(store::RocksOptions, store::LogEvents&, store::Post)> open_remote =
       {};
+  // Why that place takes no new messages; empty if it does. It is called often.
+  std::function<std::string()> remote_room_problem = {};
 };
 
 class QueueService final : public gateway::Service {
@@ -107,6 +109,7 @@ class QueueService final : public gateway::Service {
   WallTime now();
 
   const std::string directory_;
+  const std::function<std::string()> remote_room_problem_;
   const std::uint64_t stored_bytes_max_;
   const store::MemoryStore* in_memory_ = nullptr;  // the host's
   const std::size_t requests_max_;

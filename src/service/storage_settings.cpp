@@ -22,6 +22,8 @@ void declare_storage(OptionTable& table, StorageOptions& storage) {
       });
   table.add("storage-allow-unreplicated", storage.allow_unreplicated,
             "accept a PostgreSQL server without synchronous replication or fsync");
+  table.add("storage-replicated-disk", storage.replicated_disk,
+            "accept a PostgreSQL server whose disk is replicated in place of synchronous standbys");
   table
       .add("storage-partitions", storage.partitions,
            "number of partitions in the database, which can only grow; 0 keeps them, or creates 8")

@@ -102,7 +102,8 @@ void Doctor::add_to_run(const PeerDescriptor& peer, const std::string& label, bo
 void Doctor::finish_if_complete() {
   if (pending_ > 0) return;
   std::ranges::sort(facts_.peers, {}, &PeerFacts::label);
-  const std::vector<Finding> findings = assess(facts_);
+  std::vector<Finding> findings = assess(facts_);
+  findings.insert(findings.end(), storage_.begin(), storage_.end());
   for (const Done& done : std::exchange(waiting_, {})) done->complete({}, findings);
 }
 

@@ -34,6 +34,9 @@ class Doctor {
   // A call during a run shares the result of that run.
   void diagnose(const Subjects& subjects, Done done);
 
+  // Each diagnosis ends with these.
+  void set_storage_findings(std::vector<Finding> findings) { storage_ = std::move(findings); }
+
   void answer(const wire::Hello& request, const net::LinkEvents::CheckReply& reply);
 
   // Warns, once, if other peers cannot use the addresses that this node advertises.
@@ -54,6 +57,7 @@ class Doctor {
   const NodeOptions& options_;
   net::Links& links_;
   NodeFacts facts_;
+  std::vector<Finding> storage_;
   std::set<std::string> addresses_;  // that the run checks
   std::set<std::string> answered_;   // names
   std::vector<Done> waiting_;

@@ -1,0 +1,85 @@
+"""Programs that stand between a gateway and a PostgreSQL server, on the loopback interface."""
+
+import contextlib
+import pathlib
+import select
+import shutil
+import socket
+import ssl
+import subprocess
+import threading
+import unittest
+
+from postgres import ROLE, run, server_directory, unprivileged, unused_port, wait_until
+
+PGBOUNCERS = ["/usr/sbin/pgbouncer", pathlib.Path(__file__).resolve().parents[3]
+              / "build/deps/pgbouncer/usr/sbin/pgbouncer"]
+READY_FOR_QUERY = b"Z\0\0\0\5"
+
+
+def relay(client, context, port):
+    with contextlib.suppress(OSError), client:
+        client.recv(8)  # the request for TLS
+        client.sendall(b"S")
+        with (context.wrap_socket(client, server_side=True) as tls,
+              socket.create_connection(("127.0.0.1", port)) as server):
+            for end in (tls, server):
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            response = b""
+            while True:
+                source = select.select([tls, server], [], [])[0][0]
+                if not (data := source.recv(1 << 20)):
+                    return
+                if source is tls:
+                    server.sendall(data)
+                elif (response := response + data)[-6:-1] == READY_FOR_QUERY:
+                    tls.sendall(response)
+                    response = b""
+
+
+@contextlib.contextmanager
+def tls_proxy(folder, port):
+    """Ends TLS, and writes each of the server's responses at once. Yields its port."""
+    pem = folder / "proxy.pem"
+    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+        "-nodes", "-subj", "/CN=proxy", "-keyout", pem, "-out", pem)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(pem)
+
+    def accept():
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=relay, args=(listener.accept()[0], context, port),
+                                 daemon=True).start()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=accept, daemon=True).start()
+        yield listener.getsockname()[1]
+        listener.shutdown(socket.SHUT_RDWR)
+
+
+@contextlib.contextmanager
+def pgbouncer(port, mode):
+    """Yields its port."""
+    program = next((path for path in PGBOUNCERS if pathlib.Path(path).exists()), None)
+    if program is None:
+        raise unittest.SkipTest("PgBouncer is not installed: run scripts/setup")
+    folder, own_port = server_directory(), unused_port()
+    copy = shutil.copy(program, folder)  # the server's account may not reach the build tree
+    (folder / "users").write_text(f'"{ROLE}" ""\n')
+    (folder / "ini").write_text(
+        f"[databases]\n* = host=127.0.0.1 port={port}\n"
+        f"[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {own_port}\nunix_socket_dir =\n"
+        f"auth_type = trust\nauth_file = {folder}/users\npool_mode = {mode}\n")
+
+    def is_listening():
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", own_port)) == 0
+
+    with subprocess.Popen([*unprivileged(), copy, "-q", folder / "ini"], cwd="/") as process:
+        try:
+            wait_until(is_listening, "PgBouncer to start")
+            yield own_port
+        finally:
+            process.kill()
+            shutil.rmtree(folder)

@@ -1,0 +1,113 @@
+#!/usr/bin/env python3
+"""A database whose disk fills up. It is in a tablespace on a small, private tmpfs."""
+import ctypes
+import os
+import pathlib
+import shutil
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
+from cluster_case import PostgresCase  # noqa: E402
+from gateway_daemon import Failed, eventually  # noqa: E402
+from postgres import ROLE, SUPERUSER, run  # noqa: E402
+
+CLONE_NEWNS = 0x20000
+RESUME_S = 30
+
+
+def random_body(size=200_000):
+    return os.urandom(size // 2).hex()
+
+
+class FullDatabase(PostgresCase):
+    @classmethod
+    def setUpClass(cls):
+        if os.geteuid() != 0 or ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
+            raise unittest.SkipTest("mounting a file system for the server needs root")
+        run("mount", "--make-rprivate", "/")
+        super().setUpClass()
+
+    def new_database(self):
+        name = f"small{next(self.numbers)}"
+        self.disk = self.cluster.folder / name
+        self.disk.mkdir()
+        run("mount", "-t", "tmpfs", "-o", "size=80m,mode=700", "tmpfs", self.disk)
+        self.addCleanup(run, "umount", "--lazy", self.disk)
+        shutil.chown(self.disk, SUPERUSER, SUPERUSER)
+        self.cluster.sql(f"create tablespace {name} location '{self.disk}';"
+                         f"create database {name} owner {ROLE} tablespace {name}")
+        self.addCleanup(self.cluster.sql, f"drop database {name} with (force)")
+        return name
+
+    def fill(self, gateway, *queues):
+        """Sends until that has failed for four seconds. Returns the acknowledged bodies."""
+        sent = []
+
+        def send():
+            body = random_body()
+            try:
+                gateway.send(queues[len(sent) % len(queues)], body)
+            except Failed as failure:
+                self.assertEqual(failure.code, "ServiceUnavailable")
+                return False
+            sent.append(body)
+            return True
+
+        while eventually(send, 4):
+            pass
+        self.assertGreater(len(sent), 100)
+        with self.assertRaisesRegex(Failed, "disk is full"):
+            gateway.send(queues[0], "x")
+        self.assertFalse(gateway.is_ready())
+        return sent
+
+    def assert_sends_resume(self, gateway, queue):
+        self.assertTrue(eventually(
+            lambda: gateway.error_of("SendMessage", queue, MessageBody=random_body()) is None,
+            RESUME_S), gateway.errors()[-3000:])
+
+    def test_a_backlog_can_be_purged_deleted_and_received(self):
+        a = self.start("a", "--queue", "q", "--queue", "other", "--queue", "doomed")
+        a.send("other", "waiting")
+        self.fill(a, "q")
+        self.assertEqual(a.take_all("other"), ["waiting"])
+        a.call("PurgeQueue", "q")
+        self.assert_sends_resume(a, "doomed")
+
+        self.fill(a, "doomed")
+        a.restart()
+        self.wait(lambda: a.error_of("ReceiveMessage", "doomed") is None)
+        a.call("DeleteQueue", "doomed")
+        self.assert_sends_resume(a, "other")
+
+        sent = self.fill(a, "q")
+        self.assertTrue(a.take_all("q") == sent)
+        self.assert_sends_resume(a, "q")
+        self.assertNotIn("lost data", a.errors())
+
+    def test_two_gateways_work_on_a_disk_that_another_program_has_filled(self):
+        a, b = self.start_pair()
+        queues = [self.queue_of("a"), self.queue_of("b")]
+        bodies = [random_body(2_000) for _ in range(300)]
+        for queue in queues:
+            for body in bodies:
+                a.send(queue, body)
+        self.wait(lambda: self.sql("select pg_relation_size('canopy.file_reserve') > 0") == "t")
+        with self.assertRaisesRegex(OSError, "No space"):
+            (self.disk / "filler").write_bytes(bytes(80 << 20))
+        for gateway, queue in zip((a, b), queues):
+            self.wait(lambda: gateway.error_of("SendMessage", queue, MessageBody=random_body()))
+        for queue in queues:
+            for body in bodies:
+                (message,) = b.receive(queue)
+                self.assertTrue(message["Body"] == body)
+                b.call("DeleteMessage", queue, ReceiptHandle=message["ReceiptHandle"])
+        (self.disk / "filler").unlink()
+        for queue in queues:
+            self.assert_sends_resume(a, queue)
+
+
+if __name__ == "__main__":
+    unittest.main()
