@@ -95,7 +95,7 @@ class Daemon {
   }
 
   int run() {
-    wait_for_hangup();  // before anybody is told where to send it
+    signals_.add(SIGHUP);  // before anybody is told where to send it
     announce();
     wait_for_signal();
     node_.async_wait([this](error_code error) { ended(error); });
@@ -137,34 +137,19 @@ class Daemon {
       log::warn("the gateway accepts unauthenticated requests (--allow-anonymous)");
   }
 
-  // With a file of secrets SIGHUP reads it anew, as with other daemons. Without one
-  // it is that of a terminal that closes, which may come more than once; nohup has
-  // it ignored.
-  void wait_for_hangup() {
-    struct sigaction inherited {};
-    if (reloads())
-      signals_.add(SIGHUP);
-    else if (::sigaction(SIGHUP, nullptr, &inherited) == 0 && inherited.sa_handler != SIG_IGN)
-      signals_.add(SIGHUP);
-  }
-
   void wait_for_signal() {
     signals_.async_wait([this](error_code error, int signal) {
       if (error) return;
-      if (signal == SIGHUP && reloads()) {
+      if (signal == SIGHUP) {
         reload();
         return wait_for_signal();
       }
-      if (signal == SIGHUP && notifier_.enabled()) {  // from the service manager, not a terminal
-        log::info("there are no credentials or certificates to reload");
-        return wait_for_signal();
-      }
-      if (stopping_ && signal != SIGHUP) {
+      if (stopping_) {
         log::warn("received {} again: stopping immediately", ::strsignal(signal));
         at_once_ = true;
         return finish(1);
       }
-      if (!stopping_) log::info("{}: departing", ::strsignal(signal));
+      log::info("{}: departing", ::strsignal(signal));
       stop();
       wait_for_signal();
     });
@@ -182,6 +167,7 @@ class Daemon {
 
   void reload() {
     if (stopping_) return;
+    if (!reloads()) return log::info("there are no credentials or certificates to reload");
     if (web_) web_->reload();
     try {
       node_.reload_certificates();

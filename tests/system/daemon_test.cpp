@@ -112,14 +112,12 @@ TEST(Daemon, TakesAtMostFifteenMegabytesWhenIdle) {
   }
 }
 
-TEST(Daemon, DepartsOnSigtermSigintAndTheEndOfItsTerminal) {
-  const InheritedSignal hangup(SIGHUP, SIG_DFL);
-  for (const int number : {SIGTERM, SIGINT, SIGHUP}) {
+TEST(Daemon, DepartsOnSigtermAndSigint) {
+  for (const int number : {SIGTERM, SIGINT}) {
     Cluster cluster;
     cluster.start(2);
     ASSERT_TRUE(cluster.becomes_one_ring(seconds(15) * slowness));
     cluster[1].process().signal(number);
-    if (number == SIGHUP) cluster[1].process().signal(number);  // as some shells do
     EXPECT_TRUE(cluster.until(seconds(6), [&] { return !cluster[1].process().running(); }));
     EXPECT_EQ(cluster[1].process().wait(seconds(0)), 0) << cluster[1].process().err();
     struct stat info {};

@@ -373,12 +373,15 @@ class Signals(InFolder):
         self.assertEqual(self.ask_by(daemon, "AKIDTWO"), "SignatureDoesNotMatch")
         self.assertEqual(daemon.stop(), 0)
 
-    def test_without_credentials_sighup_ends_it_as_the_end_of_its_terminal(self):
+    def test_without_credentials_sighup_is_logged_and_the_daemon_continues(self):
         before = signal.signal(signal.SIGHUP, signal.SIG_DFL)
         self.addCleanup(signal.signal, signal.SIGHUP, before)
         daemon = self.started()
         daemon.signal(signal.SIGHUP)
-        self.assertEqual(daemon.wait(), 0)
+        self.assertTrue(daemon.says("no credentials or certificates to reload"))
+        with daemon.connect() as connection:
+            self.assertEqual(connection.get("/health")[0], 200)
+        self.assertEqual(daemon.stop(), 0)
 
     def test_sigterm_answers_waiting_receives_and_closes_the_port(self):
         daemon = self.started("--queue", "q")
