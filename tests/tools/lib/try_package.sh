@@ -21,7 +21,18 @@ ip link set lo up
 dpkg --install --no-triggers "$1"
 sed -i 's/^#gateway =/gateway =/' /etc/canopy/canopyd.toml
 dpkg --install --no-triggers "$1"  # an upgrade keeps the configuration
-canopyd --config /etc/canopy/canopyd.toml --check-config >/dev/null
+
+# The check that the configuration recommends fails on a key that only root can read.
+read -ra check < <(sed -n 's/^# *sudo \(.*--check-config\)$/\1/p' /etc/canopy/canopyd.toml)
+"${check[@]}" >/dev/null
+printf '[default]\naws_access_key_id = key\naws_secret_access_key = secret\n' >credentials
+install -m 600 credentials /etc/canopy/
+refusal=$("${check[@]}" --credentials /etc/canopy/credentials 2>&1) && exit 1
+[[ $refusal == *"Permission denied"* ]]
+install -g canopy -m 640 credentials /etc/canopy/
+"${check[@]}" --credentials /etc/canopy/credentials >/dev/null
+rm /etc/canopy/credentials
+
 if command -v systemd-analyze >/dev/null; then
     systemd-analyze verify --man=no canopyd.service
 fi
