@@ -95,7 +95,8 @@ std::string find_gateway_problem(const DaemonSettings& settings) {
   std::error_code ignored;
   const bool has_store =
       !settings.data.empty() && fs::exists(store::store_directory(settings.data), ignored);
-  if (std::string problem = problem_with_declared_topics(options, has_store); !problem.empty())
+  if (std::string problem = problem_with_declared_topics(options, has_store, true);
+      !problem.empty())
     return problem;
   return problem_with_declared_queues(options, has_store);
 }

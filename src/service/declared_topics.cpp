@@ -1,10 +1,14 @@
 #include "service/declared_topics.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "base/text_reader.hpp"
+#include "net/log.hpp"
 #include "service/blocking_call.hpp"
 #include "service/declared_queues.hpp"
+#include "service/gateway_options.hpp"
 #include "service/topic_runtime.hpp"
 #include "topic/api/call.hpp"
 
@@ -19,18 +23,47 @@ std::string take_word(std::string_view& text) {
   return word;
 }
 
-void declare_one(gateway::Service& service, const GatewayOptions& options,
-                 const std::string& action, boost::json::object members,
-                 const std::string& description) {
+boost::json::object declare_one(gateway::Service& service, const GatewayOptions& options,
+                                const std::string& action, boost::json::object members,
+                                const std::string& description) {
   const std::string& account = options.default_account;
   members["Update"] = "true";
   try {
     const topic::Request request{
         queue::Caller::local_root(account), action, options.default_region, {}, std::move(members)};
-    topic::decode_response(action, call_and_wait(service, account, topic::encode_request(request)));
+    return topic::decode_response(action,
+                                  call_and_wait(service, account, topic::encode_request(request)));
   } catch (const topic::Rejection& rejection) {
     throw StartError(fmt::format("{} cannot be created: {}", description, rejection.what()));
   }
+}
+
+void create_topics(gateway::Service& service, const GatewayOptions& options) {
+  for (GatewayTopic declared : options.sns.topics) {
+    if (declared.name.ends_with(".fifo")) declared.attributes.emplace("FifoTopic", "true");
+    declare_one(service, options, "CreateTopic",
+                {{"Name", declared.name}, {"Attributes", topic::to_json(declared.attributes)}},
+                fmt::format("the topic '{}'", declared.name));
+  }
+}
+
+void create_subscription(gateway::Service& service, const GatewayOptions& options,
+                         const GatewaySubscription& declared, bool warns) {
+  const std::string description =
+      fmt::format("the {} subscription to '{}'", declared.protocol, declared.topic);
+  const auto response = declare_one(service, options, "Subscribe",
+                                    {{"TopicArn", declared.topic},
+                                     {"Protocol", declared.protocol},
+                                     {"Endpoint", declared.endpoint},
+                                     {"Attributes", topic::to_json(declared.attributes)}},
+                                    description);
+  if (const auto* warning = response.if_contains("Warning"); warning && warns)
+    log::warn("{}: {}", description, warning->as_string().c_str());
+}
+
+bool is_declared_queue(const GatewayOptions& options, const std::string& name_or_arn) {
+  const std::string name = name_or_arn.substr(name_or_arn.rfind(':') + 1);
+  return std::ranges::find(options.queues, name, &GatewayQueue::name) != options.queues.end();
 }
 
 }  // namespace
@@ -50,30 +83,29 @@ std::optional<GatewaySubscription> parse_subscription(std::string_view text) {
 }
 
 void declare_topics(gateway::Service& service, const GatewayOptions& options) {
-  for (GatewayTopic declared : options.sns.topics) {
-    if (declared.name.ends_with(".fifo")) declared.attributes.emplace("FifoTopic", "true");
-    declare_one(service, options, "CreateTopic",
-                {{"Name", declared.name}, {"Attributes", topic::to_json(declared.attributes)}},
-                fmt::format("the topic '{}'", declared.name));
-  }
+  create_topics(service, options);
   for (const GatewaySubscription& declared : options.sns.subscriptions)
-    declare_one(service, options, "Subscribe",
-                {{"TopicArn", declared.topic},
-                 {"Protocol", declared.protocol},
-                 {"Endpoint", declared.endpoint},
-                 {"Attributes", topic::to_json(declared.attributes)}},
-                fmt::format("the {} subscription to '{}'", declared.protocol, declared.topic));
+    create_subscription(service, options, declared, true);
 }
 
-std::string problem_with_declared_topics(GatewayOptions options, bool has_stored_topics) {
+std::string problem_with_declared_topics(GatewayOptions options, bool has_stored_topics,
+                                         bool warns) {
   if (has_stored_topics)
     for (const GatewaySubscription& declared : options.sns.subscriptions)
       options.sns.topics.push_back({declared.topic});
   try {
-    Partition partition{QueueServiceOptions()};
+    QueueServiceOptions in_memory;
+    in_memory.host.machine.limits = to_limits(options);
+    Partition partition(in_memory);
     const TopicRuntime runtime(options, partition, std::nullopt, {});
     partition.start(runtime.extensions());
-    declare_topics(partition, options);
+    for (GatewayQueue& declared : options.queues) declared.attributes.erase("RedrivePolicy");
+    declare_queues(partition, options);
+    create_topics(partition, options);
+    for (const GatewaySubscription& declared : options.sns.subscriptions)
+      create_subscription(
+          partition, options, declared,
+          warns && (!has_stored_topics || is_declared_queue(options, declared.endpoint)));
     return {};
   } catch (const std::runtime_error& error) {
     return error.what();

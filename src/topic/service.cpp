@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "topic/delivery/queue_delivery.hpp"
 #include "topic/delivery/scanner.hpp"
 #include "topic/handlers/access.hpp"
 #include "topic/handlers/exchange.hpp"
@@ -76,6 +77,22 @@ const Action& find_action(const std::array<Action, size>& actions, const std::st
   return *found;
 }
 
+// A subscription is valid before its queue exists or admits the topic, as in AWS. The operator is
+// warned of that. Other callers must not learn about queues that they cannot access.
+void subscribe_and_check(ActiveTopic& topic, const std::shared_ptr<Exchange>& exchange) {
+  const json::object response = subscribe(topic, exchange->request);
+  const Subscription* made =
+      topic.subscriptions().find_by_arn(std::string(response.at("SubscriptionArn").as_string()));
+  if (made == nullptr || !made->target_queue) return exchange->respond(response);
+  topic.journal.confirm([&topic, target = *made->target_queue, exchange, response] {
+    check_queue(topic, target, [exchange, checked = response](const std::string& problem) mutable {
+      if (!problem.empty())
+        checked["Warning"] = "messages will not be delivered, because " + problem;
+      exchange->finish(encode_response(checked));
+    });
+  });
+}
+
 void run_action(const TopicAction& action, ActiveTopic& topic, Registry& registry,
                 const std::shared_ptr<Exchange>& exchange) {
   const Request& request = exchange->request;
@@ -90,6 +107,7 @@ void run_action(const TopicAction& action, ActiveTopic& topic, Registry& registr
   if (action.run == nullptr)
     return publish(topic, request,
                    [exchange](const json::object& response) { exchange->respond(response); });
+  if (action.run == subscribe && request.caller.local) return subscribe_and_check(topic, exchange);
   if (!action.has(waits_for_jobs)) return exchange->respond(action.run(topic, request));
   topic.fan_out.after_current_jobs([&action, &topic, exchange] {
     exchange->attempt([&] { exchange->respond(action.run(topic, exchange->request)); });

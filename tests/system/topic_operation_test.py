@@ -7,7 +7,8 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
 from topic_case import FIFO, TOPIC, TOPICS, TopicCase, attribute  # noqa: E402
-from gateway_daemon import ACCOUNT, eventually  # noqa: E402
+from gateway_case import statement  # noqa: E402
+from gateway_daemon import ACCOUNT, Daemon, eventually  # noqa: E402
 
 
 class Operation(TopicCase):
@@ -33,6 +34,23 @@ class Operation(TopicCase):
         self.assertEqual(self.topic("rm", "t"), {"removed": "t"})
         with self.assertRaisesRegex(AssertionError, "Topic does not exist.*canopy topic ls"):
             self.topic("rm", "t")
+
+    def test_the_operator_is_warned_of_a_subscription_that_cannot_deliver(self):
+        refusal = "the policy of the queue 'q' does not admit the topic"
+        declared = ["--credentials", self.keys, "--subscription", "t sqs q"]
+        check = Daemon(self.folder, "--queue", "q", "--topic", "t", *declared, "--check-config",
+                       data=False, name="check")
+        self.assertEqual(check.run(), 0)
+        self.assertIn(refusal, check.errors())
+        self.start(*declared)
+        self.assert_logged(refusal)
+        self.assertIn(refusal, self.topic("subscribe", "t", "sqs", "q")["warning"])
+        self.assertIn("'none' does not exist",
+                      self.topic("subscribe", FIFO, "sqs", "none")["warning"])
+        self.set_policy(statement("Allow", Principal={"Service": "sns.amazonaws.com"}))
+        self.assertNotIn("warning", self.topic("subscribe", "t", "sqs", "q"))
+        self.topic("publish", "t", "m")
+        self.wait_for_count("delivered", 1)
 
     def test_declarations_are_checked_and_updated(self):
         config = self.folder / "canopy.toml"

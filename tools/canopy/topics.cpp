@@ -120,8 +120,12 @@ class TopicCommands {
     const bool pending =
         ask("GetSubscriptionAttributes", subscription).at("Attributes").at("PendingConfirmation") ==
         "true";
-    report({{"subscribed", arn}, {"pending", pending}},
-           fmt::format("subscribed {}{}\n", arn, pending ? " (pending confirmation)" : ""));
+    json::object result{{"subscribed", arn}, {"pending", pending}};
+    if (const std::string warning = text_of(subscription, "Warning"); !warning.empty()) {
+      complain("warning: " + warning);
+      result["warning"] = warning;
+    }
+    report(result, fmt::format("subscribed {}{}\n", arn, pending ? " (pending confirmation)" : ""));
   }
 
   void unsubscribe() {

@@ -1,5 +1,7 @@
 #include "topic/delivery/queue_delivery.hpp"
 
+#include <fmt/format.h>
+
 namespace canopy::topic {
 
 namespace {
@@ -19,7 +21,31 @@ std::vector<Attempt> attempts_of(const queue::Outcome& outcome, std::size_t coun
   return attempts;
 }
 
+queue::Caller caller_of(const Topic& topic) {
+  queue::Caller caller{{}, "sns.amazonaws.com"};
+  caller.secure_transport = true;
+  caller.source_arn = topic.arn;
+  return caller;
+}
+
 }  // namespace
+
+void check_queue(const Topic& topic, const queue::QueueName& target,
+                 std::function<void(const std::string&)> done) {
+  // Reading no records needs the right to send, and has no effect.
+  topic.host.call_gateway(
+      caller_of(topic), queue::ReadRecords{.queue = target},
+      [name = target.name, arn = topic.arn, done = std::move(done)](const queue::Outcome& outcome) {
+        if (!outcome && outcome.error().code == queue::ErrorCode::queue_does_not_exist)
+          return done(fmt::format("the queue '{}' does not exist", name));
+        if (!outcome && outcome.error().code == queue::ErrorCode::access_denied)
+          return done(fmt::format(
+              "the policy of the queue '{}' does not admit the topic: its Policy attribute must "
+              "allow sqs:SendMessage to the service sns.amazonaws.com for the aws:SourceArn {}",
+              name, arn));
+        done({});
+      });
+}
 
 void send_to_queue(Topic& topic, const queue::QueueName& target,
                    std::vector<queue::SendEntry> entries, OnAttempts done) {
@@ -29,10 +55,7 @@ void send_to_queue(Topic& topic, const queue::QueueName& target,
     if (topic.fifo && !is_fifo(target))
       entries[i].group_id = entries[i].deduplication_id = std::nullopt;
   }
-  queue::Caller caller{{}, "sns.amazonaws.com"};
-  caller.secure_transport = true;
-  caller.source_arn = topic.arn;
-  topic.host.call_gateway(std::move(caller), queue::SendMessageBatch{target, std::move(entries)},
+  topic.host.call_gateway(caller_of(topic), queue::SendMessageBatch{target, std::move(entries)},
                           [count, done = std::move(done)](const queue::Outcome& outcome) {
                             done(attempts_of(outcome, count));
                           });
