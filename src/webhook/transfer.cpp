@@ -38,10 +38,12 @@ Transfer::Transfer(const ClientOptions& options, const topic::HttpPost& request,
   for (const CURLoption data : {CURLOPT_OPENSOCKETDATA, CURLOPT_WRITEDATA, CURLOPT_HEADERDATA})
     set(data, this);
   set(CURLOPT_SSLVERSION, long{CURL_SSLVERSION_TLSv1_2});
-  if (!options.ca_file.empty()) {
-    set(CURLOPT_CAINFO, options.ca_file.c_str());
+  if (!options.ca_file.empty()) set(CURLOPT_CAINFO, options.ca_file.c_str());
+  // With a directory of certificates, libcurl would parse the bundle again for each connection.
+  const char* bundle = nullptr;
+  curl_easy_getinfo(handle(), CURLINFO_CAINFO, &bundle);
+  if (!options.ca_file.empty() || bundle != nullptr)
     set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
-  }
 }
 
 curl_socket_t Transfer::open_socket(void* self, curlsocktype, curl_sockaddr* address) {

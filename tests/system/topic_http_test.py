@@ -9,6 +9,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
 from topic_case import TOPIC, TopicCase, redrive  # noqa: E402
+from gateway_daemon import eventually  # noqa: E402
 from sns_endpoint import ENDLESS_BODY, HANG, Endpoint  # noqa: E402
 
 
@@ -149,6 +150,22 @@ class Http(TopicCase):
         self.assertEqual(secure.take("/a").headers["authorization"], "Basic dXNlcjpzZWNyZXQ=")
         self.assertIn("//user:****@", self.attributes(arn)["Endpoint"])
         self.assert_refused_at_start("--sns-http-ca", "--sns-http-ca", self.keys)
+
+    def test_the_trusted_certificates_are_read_once_for_all_connections(self):
+        self.make_certificate()
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(self.certificate, self.tls_key)
+        secure = self.enterContext(Endpoint(context))
+        self.start()
+        counters = pathlib.Path(f"/proc/{self.daemon.process.pid}/io")
+        read_bytes = []
+        for attempts in (1, 11):
+            for number in range(len(read_bytes), attempts):
+                self.request_subscription(f"{secure.url}/{number}")
+            self.assertTrue(eventually(lambda: self.stats()["retried"] >= attempts))
+            read_bytes.append(int(counters.read_text().split()[1]))
+        bundle = pathlib.Path("/etc/ssl/certs/ca-certificates.crt")
+        self.assertLess(read_bytes[1] - read_bytes[0], bundle.stat().st_size)
 
     def test_address_rules_apply_to_the_resolved_address(self):
         deny = ("--sns-http-deny=127.0.0.0/8", "--sns-http-deny=::1")

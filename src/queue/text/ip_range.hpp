@@ -22,6 +22,8 @@ class IpRange {
   bool contains(const IpAddress& address) const noexcept;
 
   const IpAddress& base() const noexcept { return base_; }
+  // Of the IPv6 form, so an IPv4 range has 96 more than its notation says.
+  unsigned prefix_bits() const noexcept { return prefix_bits_; }
 
  private:
   IpRange(const IpAddress& base, unsigned prefix_bits) : base_(base), prefix_bits_(prefix_bits) {}
