@@ -195,6 +195,7 @@ void QueueHost::give_back(const queue::QueueName& queue, const std::vector<std::
 void QueueHost::refuse(const CallPtr& call) {
   if (!call) return;
   ++counters_.refused;
+  if (on_refusal_) on_refusal_();
   call->done(unavailable());
 }
 

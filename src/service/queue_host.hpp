@@ -103,6 +103,8 @@ class QueueHost final : public store::LogEvents, private queue::Host {
   store::KeyValueStore* open_store() const { return disk_.store.get(); }
   // Why not everything is served; empty: all is well.
   std::string problem() const;
+  // `listener` is called before a request is refused, so that problem() can be published first.
+  void on_refusal(std::function<void()> listener) { on_refusal_ = std::move(listener); }
 
   // No command is on its way.
   bool idle() const { return pending_.empty() && !batch_waits_; }
@@ -188,6 +190,7 @@ class QueueHost final : public store::LogEvents, private queue::Host {
   std::vector<gateway::Ask> again_;  // their queue has been made
 
   boost::system::error_code log_fault_;
+  std::function<void()> on_refusal_;
   std::string room_problem_;
   std::string store_problem_;  // of its background work
   std::string problem_;        // nothing is served because of it

@@ -60,6 +60,7 @@ QueueService::QueueService(const QueueServiceOptions& options)
   }
   clock_.emplace(host_.time(), net::mono_now(), net::wall_now());
   host_.begin(now());
+  host_.on_refusal([this] { publish_problem(); });
   thread_ = std::thread([this] { run(); });
 }
 
@@ -224,7 +225,9 @@ void QueueService::wait() {
 void QueueService::turn() {
   look_at_room();
   for (const auto& call : batch_.posted) call();
+  publish_problem();
   host_.apply(now());
+  publish_problem();
   for (gateway::Ask& request : batch_.requests) host_.take(std::move(request));
   for (const auto& call : batch_.cancelled) host_.cancel(call.get());
   for (const GivenBack& given : batch_.given_back) host_.give_back(given.queue, given.handles);
@@ -269,10 +272,17 @@ std::string QueueService::room_problem() const {
          "outside the reserve for deletes)";
 }
 
-void QueueService::publish_state() {
+// Runs before calls are answered, so that /health agrees with an answer that a client already has.
+void QueueService::publish_problem() {
   std::string problem = host_.problem();
+  if (problem == problem_) return;  // only this thread writes it
   const std::lock_guard lock(state_mutex_);
   problem_ = std::move(problem);
+}
+
+void QueueService::publish_state() {
+  publish_problem();
+  const std::lock_guard lock(state_mutex_);
   counters_ = {host_.counters(), host_.statistics(), 0};
 }
 

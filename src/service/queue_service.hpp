@@ -103,6 +103,7 @@ class QueueService final : public gateway::Service {
   bool is_over(MonoTime& deadline);
   void wait();
   void turn();
+  void publish_problem();
   void publish_state();
   void look_at_room();
   std::string room_problem() const;

@@ -26,6 +26,7 @@ class WaitingCall final : public gateway::Call {
  public:
   bool cancelled() const noexcept override { return gone; }
   void done(queue::Outcome given) override {
+    if (on_done) on_done();
     const std::lock_guard lock(mutex_);
     outcome_ = std::move(given);
     arrived_.notify_one();
@@ -40,6 +41,7 @@ class WaitingCall final : public gateway::Call {
   }
 
   std::atomic<bool> gone = false;
+  std::function<void()> on_done;
 
  private:
   std::mutex mutex_;
@@ -148,6 +150,17 @@ TEST_F(QueueServiceTest, HoldsAsMuchInMemoryAsItMay) {
                   .has_value());
   EXPECT_TRUE(ask(queue::PurgeQueue{named("q")})->outcome().has_value());
   EXPECT_TRUE(send("q", body)->outcome().has_value());
+}
+
+TEST_F(QueueServiceTest, ReportsAProblemBeforeItRefusesACallBecauseOfIt) {
+  options_.stored_bytes_max = 0;
+  start();
+  std::string problem;
+  const auto call = std::make_shared<WaitingCall>();
+  call->on_done = [&] { problem = service_->problem(); };
+  service_->call(owner, queue::CreateQueue{named("q"), {}, {}}, call);
+  ASSERT_TRUE(call->outcome().has_error());
+  EXPECT_TRUE(problem.starts_with("queues in memory are full")) << problem;
 }
 
 TEST_F(QueueServiceTest, WakesALongPollAndForgetsACancelledOne) {
