@@ -18,7 +18,7 @@ namespace {
 constexpr std::size_t region_bytes_max = 64;
 
 bool is_region(std::string_view text) {
-  return text.size() <= region_bytes_max &&
+  return text.size() <= region_bytes_max && !queue::is_hidden_region(text) &&
          std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c <= '~'; });
 }
 

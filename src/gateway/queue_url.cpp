@@ -99,7 +99,9 @@ std::optional<queue::QueueName> parse_queue_url(std::string_view url, const Plac
     constexpr std::size_t region_bytes_max = 64;
     std::string region;
     percent_decode(steps[1], false, region);
-    if (region.size() > region_bytes_max || !is_valid_name(region)) return std::nullopt;
+    if (region.size() > region_bytes_max || !is_valid_name(region) ||
+        queue::is_hidden_region(region))
+      return std::nullopt;
     return named(region, steps[2], steps[3]);
   }
   if (count != 2) return std::nullopt;

@@ -24,13 +24,19 @@ struct OperationContext {
   scribe::Scribe& scribe() const { return peer.scribe(); }
   void after_input() const { host.after_input(); }
 
+  // A group's id is the hash of its name and creator without a separator, so any split of an
+  // internal group's name would take that group's id.
+  static bool is_reserved(const wire::GroupName& group) {
+    return (group.name + group.creator).ends_with(scribe::internal_group({}).creator);
+  }
+
   bool is_stopping() const { return state == NodeState::departing || state == NodeState::stopped; }
   errc refusal(const wire::GroupName* group) const {
     if (is_stopping()) return errc::shutting_down;
     if (state != NodeState::active) return errc::not_active;
     if (group && !(is_valid_name(group->name) && is_valid_name(group->creator)))
       return errc::bad_name;
-    if (group && scribe::is_internal(*group)) return errc::bad_name;
+    if (group && is_reserved(*group)) return errc::bad_name;
     return {};
   }
   // Returns true if the operation was cancelled, or has now been failed.

@@ -3,12 +3,14 @@
 
 import re
 import signal
+import socket
 import ssl
 import subprocess
 import time
 import unittest
 
-from web_case import BIN, DEADLINE_S, GATEWAY, SOURCE, TOKENS, WebCase, require, until
+from web_case import (BIN, DEADLINE_S, GATEWAY, SOURCE, TOKENS, WebCase, group_path, require,
+                      until)
 
 yaml = require("yaml")
 
@@ -32,7 +34,7 @@ class Access(WebCase):
                         path.format(name="g") + "?unknown", method=method, token=token) as response:
                     if token not in TOKENS:
                         self.assertEqual(response.status, 401)
-                    elif right and token not in (right, "admin"):
+                    elif right and token not in (right, "admin", {"subscribe": "read"}.get(right)):
                         self.assertEqual(response.status, 403)
                     else:
                         self.assertIn(response.status, (400, 404))
@@ -139,6 +141,51 @@ class Access(WebCase):
         for listener in ("http", "gateway"):
             expiry = peer.metrics()[f"canopy_{listener}_certificate_expiry_timestamp_seconds"]
             self.assertAlmostEqual(expiry, time.time() + 9 * 86400, delta=600)
+
+    def test_an_orderly_close_ends_tls(self):
+        certificate, key = self.certificate(days=2)
+        peer = self.start("notify", "--http-certificate", certificate, "--http-key", key,
+                          ready=False)
+        peer.tls = ssl.create_default_context(cafile=certificate)
+        peer.tls.options &= ~ssl.OP_IGNORE_UNEXPECTED_EOF
+        until(lambda: peer.call("/readyz")[0] == 200)
+
+        def send(request):
+            client = self.enterContext(peer.tls.wrap_socket(
+                socket.create_connection(("127.0.0.1", peer.port), DEADLINE_S),
+                server_hostname="127.0.0.1", suppress_ragged_eofs=False))
+            client.sendall(request.encode())
+            return self.enterContext(client.makefile("rb"))
+
+        head = " HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+        self.assertIn(b" 200 ", send(f"GET /healthz{head}Connection: close\r\n\r\n").read())
+        self.assertIn(b" 400 ", send("nonsense\r\n\r\n" + "x" * 100_000).read())
+        idle = send(f"GET /healthz{head}\r\n")
+        stream = send(f"GET /v1/groups/g/events?access_token={TOKENS['read']}{head}\r\n")
+        for response in (idle, stream):
+            self.assertIn(b" 200 ", response.readline())
+        peer.process.terminate()
+        self.assertIn(b"shutting_down", stream.read())
+        self.assertIn(b"Content-Length", idle.read())
+
+    def test_a_resuming_event_source_is_not_turned_away_for_good(self):
+        seed = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        joining = self.start("joining", "--join", f"127.0.0.1:{seed.getsockname()[1]}", ready=False)
+        full = self.start("full", "--limit-http-streams", "1")
+        self.events(full, "g")
+        path, resume = "/v1/groups/g/events", {"Last-Event-ID": "0-1"}
+        for peer, status, error in [(joining, 503, "not_active"), (full, 429, "limit")]:
+            self.assertEqual(peer.call(path)[0], status)
+            self.assertRegex(peer.ok(path, headers=resume),
+                             f'^retry: 1000\nevent: ended\ndata: {{"error":"{error}".*}}\n\n$')
+            self.assertEqual(peer.call(path, headers=resume, token="publish")[0], 403)
+
+    def test_names_that_share_an_id_with_an_internal_group_are_refused(self):
+        for name in ("x@$canopy-internal", "x$@canopy-internal", "x$canopy-interna@l",
+                     "x@y$canopy-internal"):
+            self.assertEqual(self.a.call(group_path(name, "events"), token="read")[0], 400, name)
+            self.assertEqual(self.a.call(group_path(name, "messages"), "m")[0], 400, name)
+        self.a.publish("x@canopy-internal", "m", "?allow_empty=true")
 
     def test_check_config_finds_mistakes(self):
         for arguments, text in [

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 """Durable groups through the HTTP API."""
+import shutil
+import subprocess
 import sys
 import unittest
 
@@ -32,7 +34,7 @@ class Durable(WebCase):
         self.assertEqual(self.a.ok(group_path("g", "history"))["consumers"], {})
 
     def test_event_streams_are_told_of_a_restore_and_continue_with_the_new_messages(self):
-        peer = self.start("restored", *GATEWAY, "--data", self.folder / "data")
+        peer = self.start("restored", *GATEWAY)
         peer.canopy("create", "g", "--mode", "durable")
         stream = self.events(peer, "g")
         peer.publish("g", "kept")
@@ -40,7 +42,9 @@ class Durable(WebCase):
         peer.publish("g", "lost")
         self.assertEqual([stream.next()["payload"] for _ in range(2)], ["kept", "lost"])
         peer.kill()
-        peer = self.start("restored", *GATEWAY, "--data", self.folder / "backup")
+        shutil.rmtree(self.folder / "restored")
+        (self.folder / "backup").rename(self.folder / "restored")
+        peer = self.start("restored", *GATEWAY)
         self.assertEqual([peer.publish("g", text)["position"] for text in "ab"], [2, 3])
         resumed = self.events(peer, "g", headers={"Last-Event-ID": stream.last_id})
         self.assertEqual(resumed.last_id, stream.last_id)
@@ -50,6 +54,28 @@ class Durable(WebCase):
             self.assertEqual([events.next()["payload"] for _ in range(2)], ["a", "b"])
         commit = group_path("g", "commit") + "?consumer=c&position="
         self.assert_refused(peer.call(commit + stream.last_id, ""), 400, "position")
+
+    def test_a_token_that_may_only_subscribe_cannot_touch_consumers(self):
+        self.a.canopy("create", "watched", "--mode", "durable")
+        self.a.publish("watched", "a")
+        stream = self.events(self.a, "watched", "?from=1", token="subscribe")
+        self.assertEqual(stream.next()["payload"], "a")
+        for route, body in [("events?consumer=c", None),
+                            (f"commit?consumer=c&position={stream.last_id}", "")]:
+            self.assert_refused(self.a.call(group_path("watched", route), body, token="subscribe"),
+                                403, "read right")
+        self.assertEqual(self.a.ok(group_path("watched", "history"))["consumers"], {})
+
+    def test_the_hidden_queue_of_a_log_cannot_be_addressed(self):
+        self.a.canopy("create", "hidden", "--mode", "durable")
+        name = "0" * 40
+        self.assert_refused(self.a.call("/v1/gateway/PurgeQueue?region=durable%2Fgroups",
+                                        {"QueueUrl": name}), 400, "region")
+        url = f"http://localhost/queue/durable%2Fgroups/000000000000/{name}"
+        self.assertIn("InvalidAddress",
+                      str(self.a.call("/v1/gateway/PurgeQueue", {"QueueUrl": url})))
+        with self.assertRaises(subprocess.CalledProcessError):
+            self.a.canopy("queue", "ls", "--region", "durable/groups")
 
     def test_clients_do_not_inherit_the_rights_of_the_daemon(self):
         self.a.canopy("create", "closed", "--mode", "durable", "--allow-join", "peer:a")

@@ -18,7 +18,8 @@ SOURCE = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"])
 BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 DEADLINE_S = 60
-TOKENS = {right: f"{right}-0123456789abcdef" for right in ("read", "publish", "admin")}
+TOKENS = {right: f"{right}-0123456789abcdef"
+          for right in ("subscribe", "read", "publish", "admin")}
 GATEWAY = ("--gateway", "127.0.0.1:0", "--allow-anonymous")
 MARKUP = '<img src=x onerror="document.title=1">'
 

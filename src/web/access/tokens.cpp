@@ -48,8 +48,9 @@ std::optional<Rights> parse_rights(std::string_view text) {
 void Client::require(Rights wanted) const {
   for (const auto& [name, right] : right_names)
     if (right == wanted && !may(right))
-      throw InvalidRequest(fmt::format("this needs a token with the {} right", name), 403,
-                           "forbidden");
+      throw InvalidRequest(fmt::format("this needs a token with the {} right",
+                                       right == Rights::subscribe ? "subscribe or the read" : name),
+                           403, "forbidden");
 }
 
 Tokens Tokens::anonymous() {
@@ -73,7 +74,8 @@ Tokens Tokens::parse(std::string_view text) {
           "expected TOKEN RIGHTS, where the token has at least 16 letters, digits or characters of "
           "-._~+/= (canopy token prints one)");
     const auto rights = parse_rights(rest.substr(0, rest.find('#')));
-    if (!rights) throw problem("the token must be followed by its rights: read, publish or admin");
+    if (!rights)
+      throw problem("the token must be followed by its rights: subscribe, read, publish or admin");
     if (!tokens.rights_.emplace(sha256(token), *rights).second)
       throw problem("this token is listed twice");
   }

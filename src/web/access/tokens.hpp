@@ -13,11 +13,14 @@
 
 namespace canopy::web {
 
-// A bit set. `admin` includes the others.
-enum class Rights : std::uint8_t { none = 0, read = 1, publish = 2, admin = 7 };
+// A bit set. `read` includes `subscribe`, and `admin` includes all others.
+enum class Rights : std::uint8_t { none = 0, subscribe = 1, read = 3, publish = 4, admin = 15 };
 
 inline constexpr std::pair<std::string_view, Rights> right_names[] = {
-    {"read", Rights::read}, {"publish", Rights::publish}, {"admin", Rights::admin}};
+    {"subscribe", Rights::subscribe},
+    {"read", Rights::read},
+    {"publish", Rights::publish},
+    {"admin", Rights::admin}};
 
 struct Client {
   Sha256 digest{};

@@ -86,7 +86,7 @@ paths:
     get:
       operationId: subscribe
       summary: Subscribe with server-sent events
-      x-right: read
+      x-right: subscribe
       security: &streamSecurity [{bearer: []}, {query: []}]
       parameters:
         - *group

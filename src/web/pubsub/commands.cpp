@@ -134,6 +134,7 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
   if (!options.name.empty() && !is_valid_name(options.name))
     fields.refuse("name", "must be at most 255 bytes of printable text");
   options.consumer = fields.text("consumer").value_or("");
+  if (!options.consumer.empty()) client.require(Rights::read);  // a new name is stored
   if (const auto from = fields.text("from")) {
     options.from = ReplayStart::parse(*from);
     if (!options.from) fields.refuse("from", fmt::format("must be {}", node::replay_start_forms));

@@ -26,7 +26,7 @@ class EventStream final : public Feed, public Protocol {
   void on_started(error_code error) override {
     const auto session = std::exchange(session_, {}).lock();
     session->keep(nullptr);
-    if (error) return session->respond(failure(error));
+    if (error) return refuse_event_stream(*session, failure(error));
     if (chunked_) session->add_header("Transfer-Encoding", "chunked");
     session->add_header("Connection", "close");
     session->add_header("X-Accel-Buffering", "no");  // keeps nginx from holding events back
@@ -111,6 +111,16 @@ void serve_event_stream(Hub& hub, const std::shared_ptr<HttpSession>& session, c
       std::make_shared<EventStream>(hub, session, client, std::move(group), std::move(options));
   session->keep(stream);
   stream->start();
+}
+
+void refuse_event_stream(HttpSession& session, const Result& refusal) {
+  const bool temporary = refusal.status == 429 || refusal.status >= 500;
+  if (!temporary || session.request().field("last-event-id").empty())
+    return session.respond(refusal);
+  json::object notice = refusal.body;
+  notice["event"] = "ended";
+  session.respond(Response{200, "text/event-stream; charset=utf-8",
+                           "retry: 1000\nevent: ended\ndata: " + json::serialize(notice) + "\n\n"});
 }
 
 }  // namespace canopy::web

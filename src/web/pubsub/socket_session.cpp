@@ -97,7 +97,7 @@ class SocketSession final : public Protocol, public std::enable_shared_from_this
   }
 
   void on_subscribe(Command& command) {
-    client_.require(Rights::read);
+    client_.require(Rights::subscribe);
     Fields& fields = command.fields;
     const std::string name = fields.required_text("group");
     const GroupName group = read_group_name(name);

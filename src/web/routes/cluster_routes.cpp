@@ -29,8 +29,9 @@ Result status_result(const Backend& backend, const Client& client, const NodeSta
   body["groups"] = status.groups;
   body["subscriptions"] = status.subscriptions;
   json::array& rights = body["rights"].emplace_array();
+  // This route needs `read`, which implies `subscribe`.
   for (const auto& [name, right] : right_names)
-    if (client.may(right)) rights.emplace_back(name);
+    if (right != Rights::subscribe && client.may(right)) rights.emplace_back(name);
   if (backend.gateway) {
     const auto& defaults = backend.gateway->shared().options.access;
     body["gateway"] = {{"url", backend.gateway->target().url()},

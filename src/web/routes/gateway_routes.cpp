@@ -98,7 +98,8 @@ void post_gateway_action(Exchange& exchange) {
   const std::string account = exchange.query.text("account").value_or(defaults.default_account);
   const std::string region = exchange.query.text("region").value_or(defaults.default_region);
   if (!gateway::is_account(account)) exchange.query.refuse("account", "must be twelve digits");
-  if (!is_valid_name(region)) exchange.query.refuse("region", "must be a name such as us-east-1");
+  if (!is_valid_name(region) || queue::is_hidden_region(region))
+    exchange.query.refuse("region", "must be a name such as us-east-1");
   exchange.query.refuse_unknown();
   client.call(
       exchange.name, exchange.session->request().body, {queue::Caller::local_root(account), region},

@@ -6,6 +6,7 @@
 #include "gateway/http_text.hpp"
 #include "gateway/percent.hpp"
 #include "net/log.hpp"
+#include "web/pubsub/event_stream.hpp"
 
 namespace canopy::web {
 
@@ -31,7 +32,7 @@ constexpr HttpRoute http_routes[] = {
     {"GET", "/v1/ring", RouteKind::api, Rights::read, get_ring},
     {"GET", "/v1/groups", RouteKind::api, Rights::read, get_groups},
     {"GET", "/v1/groups/{name}/tree", RouteKind::api, Rights::read, get_tree},
-    {"GET", "/v1/groups/{name}/events", RouteKind::stream, Rights::read, get_events},
+    {"GET", "/v1/groups/{name}/events", RouteKind::stream, Rights::subscribe, get_events},
     {"POST", "/v1/groups/{name}/messages", RouteKind::api, Rights::publish, post_message},
     {"POST", "/v1/groups/{name}/batch", RouteKind::api, Rights::publish, post_batch},
     {"POST", "/v1/groups/{name}/requests", RouteKind::api, Rights::publish, post_request},
@@ -110,7 +111,9 @@ void Router::handle(const std::shared_ptr<HttpSession>& session) {
     Exchange exchange{backend_, session, {}, std::move(name), Fields::from_query(request.query())};
     authorize_and_call(*route, exchange);
   } catch (const InvalidRequest& invalid) {
-    refuse(*session, invalid.result());
+    if (route->handler != get_events) return refuse(*session, invalid.result());
+    log_refusal(*session, invalid.result());
+    refuse_event_stream(*session, invalid.result());
   }
 }
 
@@ -143,14 +146,18 @@ void Router::observe(HttpSession& session, const HttpRoute* route) {
   });
 }
 
-// The query is not logged, because it may hold tokens.
 void Router::refuse(HttpSession& session, const Result& refusal) {
+  log_refusal(session, refusal);
+  session.respond(refusal);
+}
+
+// The query is not logged, because it may hold tokens.
+void Router::log_refusal(HttpSession& session, const Result& refusal) {
   const bool notable = refusal.status == 401 || refusal.status == 403 || refusal.status == 429;
   if (notable && log_limit_.allow())
     log::warn("refused an HTTP request from {} for {}: {}", session.connection()->client_address(),
               gateway::printable_excerpt(session.request().path(), max_name_size),
               refusal.body.at("message").as_string().c_str());
-  session.respond(refusal);
 }
 
 }  // namespace canopy::web

@@ -24,6 +24,7 @@ class Router {
   void observe(HttpSession& session, const HttpRoute* route);
   void authorize_and_call(const HttpRoute& route, Exchange& exchange);
   void refuse(HttpSession& session, const Result& refusal);
+  void log_refusal(HttpSession& session, const Result& refusal);
 
   Backend& backend_;
   const SitePolicy sites_;

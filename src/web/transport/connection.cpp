@@ -125,8 +125,24 @@ void Connection::finish() {
   if (!writing_ && !is_closed()) linger();
 }
 
+// Sends close_notify, without waiting for the client's. It tells the end of the output from a cut.
+void Connection::end_tls() {
+  SSL* const ssl = tls_->native_handle();
+  writing_ = true;
+  deadline_ = net::mono_now() + linger_time;
+  const int received = SSL_get_shutdown(ssl) & SSL_RECEIVED_SHUTDOWN;
+  SSL_set_shutdown(ssl, SSL_RECEIVED_SHUTDOWN);
+  tls_->async_shutdown([self = shared_from_this()](error_code) {
+    self->writing_ = false;
+    if (!self->is_closed()) self->linger();
+  });
+  SSL_set_shutdown(ssl, SSL_SENT_SHUTDOWN | received);  // lingering still reads
+}
+
 // Closing with unread input would reset the connection and could discard the response.
 void Connection::linger() {
+  if (tls_ && !std::exchange(tls_ended_, true) && SSL_is_init_finished(tls_->native_handle()) != 0)
+    return end_tls();
   if (!may_linger_) return close();
   state_ = State::lingering;
   deadline_ = net::mono_now() + linger_time;

@@ -85,6 +85,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void schedule_write();
   void write_some();
   void written(std::size_t bytes);
+  void end_tls();
   void linger();
 
   boost::asio::ip::tcp::socket socket_;
@@ -101,6 +102,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   State state_ = State::open;
   bool reading_ = false;
   bool writing_ = false;
+  bool tls_ended_ = false;
   bool may_linger_ = true;
 };
 

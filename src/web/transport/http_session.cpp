@@ -54,7 +54,7 @@ void HttpSession::wait_for_more() {
 
 void HttpSession::on_tick(MonoTime now) {
   if (now < deadline_ || connection_->unsent() != 0) return;
-  if (!receiving_) return connection_->close();
+  if (!receiving_) return connection_->finish();
   refuse(408, "timed_out", "the request did not arrive within the limit of 30 seconds");
 }
 
