@@ -131,12 +131,13 @@ CREATE TRIGGER epoch_ended AFTER UPDATE OF epoch, halted ON canopy.part FOR EACH
 WHEN (old.epoch <> new.epoch OR old.halted IS NOT NULL) EXECUTE FUNCTION canopy.record_epoch())";
 
 // A row of this width fills a page, and needs no TOAST table, whose index would keep TRUNCATE from
-// working on a full disk. See reserve.hpp.
+// working on a full disk. See reserve.hpp. The grant keeps an existing role's pg_dump working.
 constexpr const char* reserve_tables_script = R"(
 CREATE TABLE IF NOT EXISTS canopy.file_reserve (filler char(400))
   WITH (fillfactor = 10, autovacuum_enabled = false, vacuum_truncate = false);
 CREATE TABLE IF NOT EXISTS canopy.log_reserve (filler char(400))
-  WITH (fillfactor = 10, autovacuum_enabled = false, vacuum_truncate = false))";
+  WITH (fillfactor = 10, autovacuum_enabled = false, vacuum_truncate = false);
+GRANT SELECT ON canopy.file_reserve, canopy.log_reserve TO PUBLIC)";
 
 constexpr const char* begin_schema_change =
     "BEGIN; SELECT pg_advisory_xact_lock(hashtext('canopy schema'))";

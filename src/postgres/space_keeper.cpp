@@ -13,6 +13,7 @@ namespace {
 constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20;
 constexpr std::uint64_t unflushed_bytes_per_partition = 8 * mebibyte;
 constexpr std::uint64_t log_reserve_bytes_max = 16 * mebibyte;
+constexpr std::uint64_t resumption_bytes_max = 64 * mebibyte;
 constexpr Duration keeper_interval = std::chrono::seconds(1);
 constexpr Duration measurement_interval = std::chrono::seconds(5);
 // Gives the stores time to flush, and keeps a wrong estimate from wearing the log reserve down.
@@ -79,11 +80,13 @@ std::int64_t SpaceKeeper::find_allowance(Connection& connection) {
   vacuum_tables(connection);
   if (net::mono_now() >= next_measurement_ && regain_file_reserve(connection)) {
     log::info("pool {}: the database's disk has room again", pool_);
-    is_short_ = false;
+    is_short_ = is_refusing_ = false;
     next_measurement_ = {};
     return Room::unlimited;
   }
-  return net::mono_now() < refuse_until_ ? 0 : spare_bytes(connection);
+  const std::int64_t allowance = net::mono_now() < refuse_until_ ? 0 : spare_bytes(connection);
+  is_refusing_ = allowance == 0;
+  return allowance;
 }
 
 // The file reserve must take what the stores have not flushed, all of which is in the log.
@@ -135,8 +138,12 @@ std::int64_t SpaceKeeper::spare_bytes(Connection& connection) const {
     SELECT ((SELECT coalesce(sum(size), 0) FROM canopy.file) +
             (SELECT coalesce(sum(length(data)), 0) FROM canopy.log))::bigint)");
   const std::uint64_t with_row_overhead = live.number(0, 0) + live.number(0, 0) / 20;
-  const std::uint64_t needed = sizes.log + with_row_overhead + sizes.file_reserve_wanted / 2;
-  return capacity_ > needed ? static_cast<std::int64_t>(capacity_ - needed) / 2 : 0;
+  const std::uint64_t for_files =
+      capacity_ - std::min(capacity_, sizes.log + sizes.file_reserve_wanted / 2);
+  const std::uint64_t spare = for_files - std::min(for_files, with_row_overhead);
+  // Messages that are accepted again should not be refused a moment later.
+  if (is_refusing_ && spare < std::min(for_files / 3, resumption_bytes_max)) return 0;
+  return static_cast<std::int64_t>(spare / 2);
 }
 
 }  // namespace canopy::postgres

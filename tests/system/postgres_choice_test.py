@@ -13,7 +13,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
 from cluster_case import Gateway, PostgresCase  # noqa: E402
 from gateway_daemon import BIN  # noqa: E402
-from postgres import ROLE, program  # noqa: E402
+from postgres import ROLE, program, run  # noqa: E402
 from postgres_proxies import pgbouncer, tls_proxy  # noqa: E402
 
 WAITING_COMMITS = "select count(*) from pg_stat_activity where wait_event = 'SyncRep'"
@@ -286,6 +286,9 @@ class OneServer(ServersCase):
         b.stop()
         self.assertEqual(self.start("c").take_all("q"), ["x"])
         self.assertEqual(self.sql("select count(*) > 0 from canopy.epoch"), "t")
+        dump = run(program("pg_dump"), "--schema=canopy",
+                   self.cluster.url(self.database, "worker:w"))
+        self.assertIn("CREATE TABLE canopy.log_reserve", dump)
 
 
 if __name__ == "__main__":

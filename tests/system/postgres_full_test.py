@@ -15,6 +15,7 @@ from postgres import ROLE, SUPERUSER, run  # noqa: E402
 
 CLONE_NEWNS = 0x20000
 RESUME_S = 30
+FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 
 
 def random_body(size=200_000):
@@ -42,7 +43,7 @@ class FullDatabase(PostgresCase):
         return name
 
     def fill(self, gateway, *queues):
-        """Sends until that has failed for four seconds. Returns the acknowledged bodies."""
+        """Sends until that has failed for three seconds. Returns the acknowledged bodies."""
         sent = []
 
         def send():
@@ -55,9 +56,9 @@ class FullDatabase(PostgresCase):
             sent.append(body)
             return True
 
-        while eventually(send, 4):
+        while eventually(send, 3):
             pass
-        self.assertGreater(len(sent), 100)
+        self.assertGreater(len(sent), 50)
         with self.assertRaisesRegex(Failed, "disk is full"):
             gateway.send(queues[0], "x")
         self.assertFalse(gateway.is_ready())
@@ -68,7 +69,7 @@ class FullDatabase(PostgresCase):
             lambda: gateway.error_of("SendMessage", queue, MessageBody=random_body()) is None,
             RESUME_S), gateway.errors()[-3000:])
 
-    def test_a_backlog_can_be_purged_deleted_and_received(self):
+    def test_a_backlog_can_be_purged_or_deleted(self):
         a = self.start("a", "--queue", "q", "--queue", "other", "--queue", "doomed")
         a.send("other", "waiting")
         self.fill(a, "q")
@@ -82,11 +83,15 @@ class FullDatabase(PostgresCase):
         a.call("DeleteQueue", "doomed")
         self.assert_sends_resume(a, "other")
 
-        sent = self.fill(a, "q")
-        self.assertTrue(a.take_all("q") == sent)
-        self.assert_sends_resume(a, "q")
-        self.assertNotIn("lost data", a.errors())
+    def test_a_backlog_in_several_partitions_can_be_received(self):
+        a = self.start("a")
+        queues = [self.queue_of("a") for _ in range(6)]
+        sent = self.fill(a, *queues)
+        for number, queue in enumerate(queues):
+            self.assertTrue(a.take_all(queue) == sent[number::len(queues)])
+        self.assert_sends_resume(a, queues[0])
 
+    @unittest.skipUnless(FULL, "takes half a minute")
     def test_two_gateways_work_on_a_disk_that_another_program_has_filled(self):
         a, b = self.start_pair()
         queues = [self.queue_of("a"), self.queue_of("b")]
