@@ -37,6 +37,9 @@ class HistoryCase(PostgresCase):
         finally:
             self.gateways = everyone | self.gateways
 
+    def session(self, database):
+        return Session(self.cluster.url(database) + "?target_session_attrs=read-write")
+
     def accept_loss(self, database, gateway):
         self.wait(lambda: LOSS in gateway.errors())
         self.wait(lambda: self.cluster.sql("select halted from canopy.part", database))
@@ -57,7 +60,7 @@ class LaggingStandby(HistoryCase):
     def missing_files(self, database):
         a = self.start_on(database, "a")
         bodies = bodies_of(90)
-        with Session(self.cluster.url(database)) as lock:
+        with self.session(database) as lock:
             lock.value("begin; lock canopy.chunk in exclusive mode; select 1")
             for body in bodies[:45]:
                 a.send("q", body)
@@ -174,7 +177,7 @@ class RandomCuts(HistoryCase):
         # After a burst, the standby has all messages but only part of the flush or compaction.
         after_burst = self.random.random() < 0.5
         cut = threading.Timer(self.random.uniform(0, 0.03 if after_burst else 0.6), standby.kill)
-        with Session(self.cluster.url(self.database)) as session:
+        with self.session(self.database) as session:
             states = [(0, queued)]
 
             def change():
@@ -271,7 +274,7 @@ class Restore(HistoryCase):
     def test_a_restore_that_lacks_only_files_loses_nothing(self):
         a = self.start_on(self.database, "a")
         bodies = bodies_of(90)
-        with Session(self.cluster.url(self.database)) as lock:
+        with self.session(self.database) as lock:
             lock.value("begin; lock canopy.chunk in exclusive mode; select 1")
             for body in bodies[:45]:
                 a.send("q", body)
