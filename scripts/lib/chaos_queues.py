@@ -1,8 +1,10 @@
 """Injects faults into three gateways and their PostgreSQL servers, and checks the queues.
 
-Producers and consumers use standard, FIFO and dead-letter queues while gateways are killed, paused
-and cut off, and Patroni replaces the primary. No acknowledged message may be lost, no deleted
-message may return, FIFO order and deduplication must hold, and only owners may write.
+Clients use standard, FIFO, sharded and dead-letter queues, topics and a durable group. Meanwhile
+gateways are killed, paused and cut off, queues migrate, Patroni replaces the primary, and the
+database fills up or goes back in time. Only what the surviving database lacks may be lost, and that
+must be reported. No deleted message may return, FIFO order and deduplication must hold, and only
+owners may write.
 
 The exit status is 0 if all checks pass, 1 if not, and 77 without root or network namespaces.
 """
@@ -15,19 +17,24 @@ import os
 import sys
 import time
 from collections import Counter
+from collections.abc import Callable
 from pathlib import Path
 
 import chaos_network
 import chaos_overlay
+from group_load import DurableGroup
 from local_ring import Failure
 from postgres import wait_until
-from queue_faults import FAILOVERS, GATEWAY_FAULTS, Faults
+from queue_faults import FAILOVERS, GATEWAY_FAULTS
 from queue_history import Violation, check
-from queue_load import QUEUES, SOURCES, Load, create_queues
+from queue_load import QUEUES, SOURCES, Load, create_queues, create_topics
 from queue_testbed import GATEWAYS, Testbed
+from sns_client import Client
 from sqs_client import Json, SqsClient, Unavailable
 from sqs_servers import say
+from storage_faults import STORAGE_FAULTS, StorageFaults
 
+FAULTS: dict[str, Callable[[StorageFaults, int], None]] = {**GATEWAY_FAULTS, **STORAGE_FAULTS}
 CALM_S = 3
 EXAMPLES_PER_KIND = 5
 CLONE_NEWIPC = 0x08000000
@@ -38,8 +45,10 @@ class Experiment:
         self.options = options
         self.testbed = testbed
         create_queues(SqsClient(testbed.urls[0]))
-        self.load = Load(testbed.urls, options.rate, options.seed)
-        self.faults = Faults(testbed, self.load, options.seed)
+        create_topics(Client(testbed.urls[0]))
+        self.group = DurableGroup(testbed.ring)
+        self.load = Load(testbed.urls, options.rate, options.seed, self.group.publish)
+        self.faults = StorageFaults(testbed, self.load, options.seed)
         self.injected: list[Json] = []
 
     def run(self) -> Json:
@@ -53,15 +62,17 @@ class Experiment:
         history = self.load.history
         history.claims = [at - self.load.epoch for at in self.testbed.claim_times()]
         if self.options.keep:
-            (self.options.folder / "history.json").write_text(json.dumps(vars(history)))
+            (self.options.folder / "history.json").write_text(
+                json.dumps(vars(history), default=list))
         # Unless the queues were emptied, a missing message may still be in one of them.
-        found = [each for each in check(history) if not (failures and each.kind == "lost")]
+        found = [each for each in check(history) + self.group.check(history)
+                 if not (failures and each.kind in ("lost", "skipped"))]
         return self._report(failures + found + self.load.errors + self.testbed.unfenced_writes())
 
     def _inject_faults(self) -> None:
-        """Spreads the failovers evenly, and fills the time between them with gateway faults."""
-        names = self.options.fault or list(GATEWAY_FAULTS)
-        gateway_faults = itertools.cycle(self.faults.random.sample(names, len(names)))
+        """Spreads the failovers evenly, and fills the time between them with the other faults."""
+        names = self.options.fault or list(FAULTS)
+        others = itertools.cycle(self.faults.random.sample(names, len(names)))
         failovers = itertools.cycle(FAILOVERS)
         database = self.testbed.database
         periods = self.options.failovers + 1
@@ -69,7 +80,7 @@ class Experiment:
         for period in range(1, periods + 1):
             while self.load.now() < self.options.seconds * period / periods:
                 host = self.faults.random.choice(GATEWAYS)
-                self._inject(next(gateway_faults), host, self.testbed.ring.daemons[host].name)
+                self._inject(next(others), host, self.testbed.ring.daemons[host].name)
             if period < periods:
                 database.wait_until_healthy()
                 host = database.primary()
@@ -81,7 +92,7 @@ class Experiment:
         self.injected.append({"at_s": round(start, 1), "fault": fault, "target": target})
         say("")
         print(f"{start:4.0f} s of {self.options.seconds}: {fault} {target}", file=sys.stderr)
-        (GATEWAY_FAULTS | FAILOVERS)[fault](self.faults, host)
+        {**FAULTS, **FAILOVERS}[fault](self.faults, host)
         self._wait_for_service()
         self.injected[-1]["recovered_at_s"] = round(self.load.now(), 1)
 
@@ -122,6 +133,7 @@ class Experiment:
                 "seconds": round(self.load.now()),
                 "faults": len(self.injected),
                 "promotions": self.testbed.database.timeline() - 1,
+                "rollbacks": len(history.rollbacks),
                 "partition_claims": sum(at > 0 for at in history.claims),
                 "acknowledged_sends": sum(bool(send.identity) for send in history.sends),
                 "sends_with_unknown_outcome": sum(not send.identity for send in history.sends),
@@ -147,8 +159,8 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--failovers", type=int, default=3, help="failovers of the primary (3)")
     parser.add_argument("--rate", type=int, default=50, help="maximum sends per second (50)")
     parser.add_argument("--seed", type=int, default=1, help="seed for the order of faults (1)")
-    parser.add_argument("--fault", action="append", choices=list(GATEWAY_FAULTS),
-                        help="inject only this gateway fault (repeatable)")
+    parser.add_argument("--fault", action="append", choices=list(FAULTS),
+                        help="inject only this fault besides failovers (repeatable)")
     parser.add_argument("--remove-fencing", action="store_true",
                         help="let former owners append to the log; the run should then fail")
     parser.add_argument("--canopyd", action="append", default=[], metavar="OPTION",

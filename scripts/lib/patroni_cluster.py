@@ -3,10 +3,13 @@
 Must run as root in a PID namespace whose first process reaps orphans. The servers end with it.
 """
 
+import contextlib
+import http.client
 import json
 import shutil
 import signal
 import subprocess
+from collections.abc import Iterator
 from pathlib import Path
 
 import postgres
@@ -34,8 +37,14 @@ class PatroniCluster:
         self.etcd_host = etcd_host
         self.etcd_address = f"{Network.address(etcd_host)}:2379"
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
+
+    def url(self, database: str = DATABASE, first: int | None = None) -> str:
+        hosts = sorted(self.hosts, key=lambda host: host != first)
         addresses = ",".join(f"{Network.address(host)}:5432" for host in hosts)
-        self.url = f"postgresql://{ROLE}@{addresses}/{DATABASE}"
+        return f"postgresql://{ROLE}@{addresses}/{database}"
+
+    def data(self, host: int) -> Path:
+        return self.folder / self.name(host)
 
     def start(self) -> None:
         etcd = shutil.which("etcd") or shutil.which(str(PRIVATE_ETCD))
@@ -76,7 +85,7 @@ class PatroniCluster:
             "etcd": {"host": self.etcd_address}, "watchdog": {"mode": "off"},
             "bootstrap": {"dcs": SHARED_SETTINGS, "initdb": [{"encoding": "UTF8"}]},
             "postgresql": {
-                **endpoint(5432), "data_dir": str(self.folder / name),
+                **endpoint(5432), "data_dir": str(self.data(host)),
                 "bin_dir": str(postgres.program("postgres").parent),
                 "pgpass": str(self.folder / f"{name}.pgpass"),
                 "authentication": {"superuser": {"username": SUPERUSER},
@@ -88,10 +97,64 @@ class PatroniCluster:
                                "dynamic_shared_memory_type": "mmap"}}}
 
     def kill_member(self, host: int) -> None:
-        postmaster = (self.folder / self.name(host) / "postmaster.pid").read_text().split()[0]
+        postmaster = (self.data(host) / "postmaster.pid").read_text().split()[0]
         self.processes[host].kill()
         postgres.signal_server(int(postmaster), signal.SIGKILL)
         self.processes[host].wait()
+
+    def kill_all_members(self) -> None:
+        for host in self.hosts:
+            self.kill_member(host)
+
+    def restart_from(self, host: int) -> None:
+        """Makes a member the primary whatever it lacks, and rebuilds the others. None may run."""
+        for key in ("leader", "sync", "status", "optime", "members"):
+            with contextlib.closing(http.client.HTTPConnection(self.etcd_address)) as etcd:
+                etcd.request("DELETE", f"/v2/keys/service/canopy/{key}?recursive=true")
+                etcd.getresponse().read()
+        self.start_member(host)
+        self.primary()
+        for other in self.hosts:
+            if other != host:
+                shutil.rmtree(self.data(other))
+                self.start_member(other)
+        self.wait_until_healthy()
+
+    def back_up(self) -> Path:
+        backup = self.folder / "backup"
+        postgres.run(*postgres.unprivileged(), postgres.program("pg_basebackup"), "--no-sync",
+                     "--checkpoint=fast", "--username", SUPERUSER, "--pgdata", backup,
+                     "--host", Network.address(self.primary()))
+        return backup
+
+    def restore(self, backup: Path) -> None:
+        """No member may run."""
+        shutil.rmtree(self.data(self.hosts[0]))
+        backup.rename(self.data(self.hosts[0]))
+        self.restart_from(self.hosts[0])
+
+    @contextlib.contextmanager
+    def unmanaged_server(self, host: int) -> Iterator[None]:
+        """Runs a killed member's server without Patroni, as Debian does at boot."""
+        def answers() -> bool:
+            with contextlib.suppress(Failure):
+                return bool(self.sql("select 1", host=host))
+            return False
+
+        command = [str(postgres.program("postgres")), "-D", str(self.data(host))]
+        self._spawn(host, self.name(host), [*postgres.unprivileged(), *command])
+        wait_until(answers, f"{self.name(host)} to start")
+        yield
+        self.processes[host].send_signal(signal.SIGQUIT)
+        self.processes[host].wait()
+
+    def asynchronous_standby(self) -> int:
+        """Returns its host once it has everything that was committed before the call."""
+        host = next(host for host in self.hosts if self.has_role(host, "asynchronous"))
+        end = self.sql("select pg_current_wal_lsn()")
+        replayed = f"select pg_last_wal_replay_lsn() >= '{end}'"
+        wait_until(lambda: self.sql(replayed, host=host) == "t", f"{self.name(host)} to catch up")
+        return host
 
     def has_role(self, host: int, role: str) -> bool:
         return http_get(f"{Network.address(host)}:{API_PORT}", f"/{role}") is not None

@@ -7,6 +7,8 @@ any time after its start, or never. The checker relies on these properties of th
 - A FIFO group's messages are numbered from 0, and each is acknowledged before the next is sent.
 - The visibility of a message is not changed in a queue from which the message is to be deleted.
 - At the end, consumers empty all queues.
+
+A rollback of the database may undo any call that overlaps it, and no other.
 """
 
 import bisect
@@ -18,6 +20,8 @@ from typing import NamedTuple
 
 # Covers the conversion between the clocks of the clients, the gateways and the database.
 CLOCK_ERROR_S = 0.02
+# The identity of an acknowledged message that reaches its queue through a topic or a bridge.
+PUBLISHED = "published"
 
 
 class Message(NamedTuple):
@@ -30,6 +34,7 @@ class Send(NamedTuple):
     message: Message
     end: float
     identity: str | None  # the sequence number (FIFO) or message id; None unless acknowledged
+    duration: float = 0
 
 
 class Receive(NamedTuple):
@@ -61,10 +66,28 @@ class History:
     receives: list[Receive] = field(default_factory=list)
     deletes: list[Delete] = field(default_factory=list)
     claims: list[float] = field(default_factory=list)  # when partitions were claimed, ascending
+    rollbacks: list[tuple[float, float]] = field(default_factory=list)  # starts and ends
+    unaudited: list[tuple[float, float]] = field(default_factory=list)  # when claims are unknown
+    at_least_once: set[str] = field(default_factory=set)  # queues that standard topics feed
+
+    def may_be_undone(self, start: float, end: float) -> bool:
+        return overlaps(self.rollbacks, start, end)
+
+    def is_durable(self, send: Send) -> bool:
+        return bool(send.identity) and not self.may_be_undone(send.end - send.duration, send.end)
+
+    def disturbed(self) -> set[Message]:
+        """Returns the messages of the calls that a rollback may have undone."""
+        messages = {send.message for send in self.sends
+                    if self.may_be_undone(send.end - send.duration, send.end)}
+        messages.update(delete.message for delete in self.deletes
+                        if self.may_be_undone(delete.start, delete.end))
+        return messages.union(*(receive.messages for receive in self.receives
+                                if self.may_be_undone(receive.start, receive.end)))
 
     def outstanding(self) -> set[Message]:
         """Returns the acknowledged messages that no consumer has tried to delete."""
-        return ({send.message for send in self.sends if send.identity}
+        return ({send.message for send in self.sends if self.is_durable(send)}
                 - {delete.message for delete in self.deletes})
 
     def is_final(self, delete: Delete) -> bool:
@@ -75,9 +98,16 @@ class History:
         also after a change of owner.
         """
         start, end = delete.receive.start - CLOCK_ERROR_S, delete.end + CLOCK_ERROR_S
-        same_owner = bisect.bisect(self.claims, start) == bisect.bisect(self.claims, end)
+        same_owner = (bisect.bisect(self.claims, start) == bisect.bisect(self.claims, end)
+                      and not overlaps(self.unaudited, start, end))
         return (delete.acknowledged and end - start < self.visibility_s
+                and not self.may_be_undone(start, end)
+                and delete.message.queue not in self.at_least_once
                 and (same_owner or is_fifo(delete.receive.queue)))
+
+
+def overlaps(periods: list[tuple[float, float]], start: float, end: float) -> bool:
+    return any(start <= last and first <= end for first, last in periods)
 
 
 def is_fifo(queue: str) -> bool:
@@ -111,15 +141,17 @@ def find_unexpected(history: History) -> Iterator[Violation]:
 def find_duplicated(history: History) -> Iterator[Violation]:
     copies: dict[tuple[str, Message], set[str]] = defaultdict(set)
     for send in history.sends:
-        if send.identity:
+        if send.identity and send.identity != PUBLISHED:
             copies[send.message.queue, send.message].add(send.identity)
     for receive in history.receives:
-        if len(set(receive.messages)) < len(receive.messages):
+        if (len(set(receive.messages)) < len(receive.messages)
+                and receive.queue not in history.at_least_once):
             yield Violation("duplicated", f"one response repeats a message: {receive}")
         for message, identity in zip(receive.messages, receive.identities):
             copies[receive.queue, message].add(identity)
+    disturbed = history.disturbed()
     for (queue, message), identities in copies.items():
-        if len(identities) > 1:
+        if len(identities) > 1 and message not in disturbed and queue not in history.at_least_once:
             yield Violation("duplicated", f"{message} is in {queue} as {sorted(identities)}")
 
 
@@ -138,8 +170,11 @@ def find_reordered(history: History,
     deleted_at: dict[Message, float] = defaultdict(lambda: math.inf)
     for delete in history.deletes:
         deleted_at[delete.message] = min(deleted_at[delete.message], delete.start)
+    disturbed = history.disturbed()
 
     def may_have_left(message: Message, receive: Receive) -> bool:
+        if message in disturbed:
+            return True
         others = deliveries[message]
         if any(other is receive or other.queue == receive.queue and other.start > receive.end
                for other in others):

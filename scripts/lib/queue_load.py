@@ -8,13 +8,18 @@ import time
 from collections.abc import Callable, Iterator
 
 from local_ring import ACCOUNT
-from queue_history import Delete, History, Message, Receive, Send, Violation, is_fifo
+from queue_history import PUBLISHED, Delete, History, Message, Receive, Send, Violation, is_fifo
+from sns_client import ARN_SCOPE, Client, Refused, queue_arn
 from sqs_client import Json, Rejected, SqsClient, Unavailable
 
 DEAD_LETTER_QUEUES = {"jobs": "dead", "jobs.fifo": "dead.fifo"}
 # These are read only at the end, so their messages have to survive every later fault.
 ARCHIVES = ["archive-1", "archive-2", "archive-3", "archive.fifo"]
-SOURCES = [*DEAD_LETTER_QUEUES, "events", "events.fifo", *ARCHIVES]
+SHARDED = ["sharded", "sharded.fifo"]
+# These get their messages from the topic, or the durable group, of the same name.
+SUBSCRIBED = ["news", "news.fifo"]
+BRIDGED = "orders"
+SOURCES = [*DEAD_LETTER_QUEUES, "events", "events.fifo", *ARCHIVES, *SHARDED, *SUBSCRIBED, BRIDGED]
 QUEUES = [*DEAD_LETTER_QUEUES.values(), *SOURCES]
 GROUPS = ("a", "b")  # each source has one producer per group
 VISIBILITY_S = 8
@@ -43,6 +48,10 @@ def create_queues(client: SqsClient) -> None:
         attributes = {"VisibilityTimeout": str(VISIBILITY_S)}
         if is_fifo(queue):
             attributes["FifoQueue"] = "true"
+        if queue in SHARDED:
+            attributes["NumberOfShards"] = "3"
+            if is_fifo(queue):
+                attributes["DeduplicationScope"] = "messageGroup"
         if target := DEAD_LETTER_QUEUES.get(queue):
             attributes["RedrivePolicy"] = json.dumps({
                 "deadLetterTargetArn": f"arn:aws:sqs:us-east-1:{ACCOUNT}:{target}",
@@ -50,11 +59,34 @@ def create_queues(client: SqsClient) -> None:
         client.call("CreateQueue", QueueName=queue, Attributes=attributes)
 
 
-class Load:
-    """Each call goes to a random gateway. `rate` limits the sends per second of all producers."""
+def create_topics(client: Client) -> None:
+    for name in SUBSCRIBED:
+        client.sns("Subscribe", TopicArn=client.create_topic(name), Protocol="sqs",
+                   Endpoint=queue_arn(name), Attributes={"RawMessageDelivery": "true"})
 
-    def __init__(self, urls: list[str], rate: float, seed: int) -> None:
-        self.history = History(VISIBILITY_S, DEAD_LETTER_QUEUES)
+
+def publish_to_topic(url: str, name: str, **members: str) -> None:
+    """Fails like SqsClient.call()."""
+    with contextlib.closing(Client(url)) as client:
+        client.http.timeout = CALL_TIMEOUT_S
+        try:
+            client.sns("Publish", TopicArn=f"arn:aws:sns:{ARN_SCOPE}:{name}", **members)
+        except (ConnectionError, Refused) as error:
+            rejected = isinstance(error, Refused) and error.status != 503
+            raise (Rejected if rejected else Unavailable)(f"Publish {name}: {error}") from error
+
+
+class Load:
+    """Each call goes to a random gateway. `rate` limits the sends per second of all producers.
+
+    `publish` sends a body to the durable group through the gateway with the given index.
+    """
+
+    def __init__(self, urls: list[str], rate: float, seed: int,
+                 publish: Callable[[int, str], bool]) -> None:
+        self.history = History(VISIBILITY_S, DEAD_LETTER_QUEUES, at_least_once={
+            queue for queue in SUBSCRIBED if not is_fifo(queue)})
+        self._publish = publish
         self.errors: list[Violation] = []
         self.epoch = time.time()
         self._started = time.monotonic()
@@ -119,15 +151,24 @@ class Load:
                 number += 1
 
     def _send(self, clients: list[SqsClient], message: Message) -> bool:
-        members: Json = {"DelaySeconds": self._random.choice((0, 0, 3))}
+        members: Json = {}
         if is_fifo(message.queue):
             members = {"MessageGroupId": message.group,
                        "MessageDeduplicationId": f"{message.group}-{message.number}"}
-        identity = None
+        identity, body, start = None, encode(message), self.now()
         with self._attempt(clients) as client:
-            sent = client.call("SendMessage", message.queue, MessageBody=encode(message), **members)
-            identity = sent.get("SequenceNumber", sent["MessageId"])
-        self.history.sends.append(Send(message, self.now(), identity))
+            gateway = clients.index(client)
+            if message.queue == BRIDGED:
+                identity = PUBLISHED if self._publish(gateway, body) else None
+            elif message.queue in SUBSCRIBED:
+                publish_to_topic(self._urls[gateway], message.queue, Message=body, **members)
+                identity = PUBLISHED
+            else:
+                members = members or {"DelaySeconds": self._random.choice((0, 0, 3))}
+                sent = client.call("SendMessage", message.queue, MessageBody=body, **members)
+                identity = sent.get("SequenceNumber", sent["MessageId"])
+        end = self.now()
+        self.history.sends.append(Send(message, end, identity, end - start))
         return identity is not None
 
     def _consume(self, clients: list[SqsClient], queue: str) -> None:

@@ -10,11 +10,12 @@ from chaos_network import Network
 from gateway_ring import GatewayRing
 from local_ring import Daemon, Failure
 from patroni_cluster import PatroniCluster
-from postgres import ROLE, wait_until
+from postgres import DATABASE, ROLE, SUPERUSER, wait_until
 from queue_history import Violation
 from sqs_client import http_get
 
 GATEWAYS, SERVERS, ETCD, CLIENT = [0, 1, 2], [3, 4, 5], 6, 7
+POOLS = {"default": DATABASE, "spare": "spare"}  # with their databases
 
 # Records which gateways wrote to a partition in each epoch, and when they first did.
 AUDIT = f"""
@@ -65,6 +66,7 @@ class Testbed:
         self.urls = [f"{Network.address(host)}:9324" for host in GATEWAYS]
         self._arguments = daemon_arguments
         self._commands: list[list[str]] = []
+        self._small_disk = Path()
 
     def start(self, remove_fencing: bool) -> None:
         self.database.start()
@@ -72,14 +74,24 @@ class Testbed:
             seed = ["--join", peer_address(0)] if host else []
             daemon = Daemon(
                 f"gateway-{host + 1}", self.ring.folder, self.ring.programs / "canopyd",
-                ["--gateway", self.urls[host], "--allow-anonymous", "--storage", self.database.url,
-                 "--sqs-deduplication", "24h", *self._arguments, *seed],
+                ["--gateway", self.urls[host], "--allow-anonymous", "--storage",
+                 self.database.url(), "--sqs-deduplication", "24h", *self._arguments, *seed],
                 peer_address(host), Network.before(host))
             self.ring.daemons.append(daemon)
             self._commands.append(daemon.command[:len(daemon.command) - len(seed)])
             self._wait_until_ready(host)
+        self.database.sql(f"create database {POOLS['spare']} owner {ROLE}")
+        self.ring.query("storage", "add", "spare", self.database.url(POOLS["spare"]),
+                        "--partitions", "3")
+        self.pool_sql("spare", AUDIT)
         self.database.sql(AUDIT + DELAY + (REMOVE_FENCING if remove_fencing else ""))
         self.wait_until_recovered()
+
+    def pool_sql(self, pool: str, statements: str, host: int | None = None) -> str:
+        return self.database.sql(statements, POOLS[pool], host)
+
+    def is_serving(self) -> bool:
+        return all(http_get(url, "/health") is not None for url in self.urls)
 
     def _require_running(self, host: int) -> None:
         daemon = self.ring.daemons[host]
@@ -108,14 +120,40 @@ class Testbed:
         daemon.process.wait()
         shutil.rmtree(self.ring.folder / daemon.name)
 
-    def restart_gateway(self, host: int) -> None:
+    def launch_gateway(self, host: int, first_server: int | None = None) -> None:
         daemon = self.ring.daemons[host]
         daemon.command = list(self._commands[host])
+        url = self.database.url(first=first_server)
+        daemon.command[daemon.command.index("--storage") + 1] = url
         for other in GATEWAYS:
             if self.ring.daemons[other].is_running():
                 daemon.command += ["--join", peer_address(other)]
         daemon.start()
+
+    def restart_gateway(self, host: int) -> None:
+        self.launch_gateway(host)
         self._wait_until_ready(host)
+
+    @contextlib.contextmanager
+    def small_database(self, size_mib: int) -> Iterator[str]:
+        """Yields the URL of a database that has a file system of its own on the primary."""
+        self.database.wait_until_healthy()
+        number = self.database.sql(
+            "set allow_in_place_tablespaces = on; create tablespace small location '';"
+            "select oid from pg_tablespace where spcname = 'small'")
+        self._small_disk, = (self.database.data(self.database.primary())
+                             / "pg_tblspc" / number).iterdir()
+        chaos_network.run("mount", "-t", "tmpfs", "-o", f"size={size_mib}m,mode=700", "tmpfs",
+                          str(self._small_disk))
+        shutil.chown(self._small_disk, SUPERUSER, SUPERUSER)
+        self.database.sql(f"create database small owner {ROLE} tablespace small")
+        yield self.database.url("small")
+        self.database.sql("drop database small with (force)")
+        chaos_network.run("umount", "--lazy", str(self._small_disk))
+        self.database.sql("drop tablespace small")
+
+    def enlarge_small_database(self) -> None:
+        chaos_network.run("mount", "-o", "remount,size=1g", str(self._small_disk))
 
     def disconnect(self, host: int, others: list[int]) -> None:
         self.network.severed += [(host, other) for other in others if other != host]
@@ -149,15 +187,18 @@ class Testbed:
             lambda: Network.address(host) not in self.database.sql(owners, host=primary).split(),
             f"a takeover from {self.ring.daemons[host].name}", 60)
 
-    def claim_times(self) -> list[float]:
-        """Returns Unix times in ascending order."""
+    def _claims_in(self, database: str) -> list[float]:
         rows = self.database.sql("select extract(epoch from min(since)) from chaos.writer "
-                                 "group by part, epoch order by 1")
+                                 "group by part, epoch", database)
         return [float(row) for row in rows.split()]
 
+    def claim_times(self) -> list[float]:
+        """Returns Unix times in ascending order."""
+        return sorted(at for database in POOLS.values() for at in self._claims_in(database))
+
     def unfenced_writes(self) -> list[Violation]:
-        rows = self.database.sql(
-            "select format('%s wrote to partition %s in epoch %s', "
-            "string_agg(host(client), ' and ' order by since), part, epoch) "
-            "from chaos.writer group by part, epoch having count(*) > 1")
-        return [Violation("unfenced write", row) for row in rows.splitlines()]
+        query = ("select format('%s wrote to partition %s in epoch %s', "
+                 "string_agg(host(client), ' and ' order by since), part, epoch) "
+                 "from chaos.writer group by part, epoch having count(*) > 1")
+        return [Violation("unfenced write", row)
+                for pool in POOLS for row in self.pool_sql(pool, query).splitlines()]

@@ -7,7 +7,8 @@ import unittest
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts/lib"))
-from queue_history import Delete, History, Message, Receive, Send, check  # noqa: E402
+from group_history import Delivery, check_subscriber, find_reused_positions  # noqa: E402
+from queue_history import PUBLISHED, Delete, History, Message, Receive, Send, check  # noqa: E402
 from queue_load import decode, encode  # noqa: E402
 
 VISIBILITY_S = 8
@@ -49,6 +50,32 @@ class Script:
         self.history.claims.append(self.now)
         return self.wait(1)
 
+    def rollback(self, start):
+        self.history.rollbacks.append((start, self.now))
+        return self.wait(1)
+
+
+class GroupRules(unittest.TestCase):
+    def kinds(self, script, *events):
+        """Each event is the number and the position of a message, or None for a reported loss."""
+        events = [event and Delivery(Message("q", "g", event[0]), 1, event[1]) for event in events]
+        return [each.kind for each in check_subscriber("s", events, script.history, "q")]
+
+    def test_a_subscriber_gets_what_was_acknowledged_after_a_rollback_and_is_told(self):
+        script = Script("q", 2).rollback(0).send(2, PUBLISHED).send(3, PUBLISHED)
+        self.assertEqual(self.kinds(script, (0, 1), None, (2, 1), (3, 2)), [])
+        self.assertEqual(self.kinds(script, (0, 1), (3, 2)), ["skipped"])
+        self.assertEqual(self.kinds(script, (0, 1), (2, 1), (3, 2)), ["unreported loss"])
+
+    def test_nothing_is_reported_without_a_rollback(self):
+        self.assertEqual(self.kinds(Script("q"), None, (0, 1)), ["false loss"])
+
+    def test_an_epoch_and_a_position_name_one_message(self):
+        first, second = Message("q", "g", 0), Message("q", "g", 1)
+        for epoch, violations in ((1, 1), (2, 0)):
+            found = find_reused_positions([Delivery(first, 1, 1), Delivery(second, epoch, 1)])
+            self.assertEqual(len(list(found)), violations)
+
 
 class Rules(unittest.TestCase):
     def expect(self, script, *kinds):
@@ -63,6 +90,20 @@ class Rules(unittest.TestCase):
         self.expect(Script("q", 0).send(0, None).send(1, None).take(1))
         self.expect(Script("q").receive(0).delete(False))
         self.expect(Script("q").receive(0).delete(False).take(0))
+
+    def test_a_rollback_excuses_only_the_calls_that_it_overlaps(self):
+        self.expect(Script("q").rollback(0))
+        self.expect(Script("q").wait(1).rollback(1), "lost")
+        self.expect(Script("q", 0).rollback(0).send(0, "0"), "lost")
+        self.expect(Script("q").wait(1).take(0).rollback(1).take(0))
+        self.expect(Script("q").take(0).wait(1).rollback(3).take(0), "resurrected")
+        self.expect(Script("q.fifo").rollback(0).send(1, "1").take(1))
+
+    def test_a_standard_topic_may_repeat_a_message_but_not_lose_it(self):
+        script = Script("q", 0).send(0, PUBLISHED)
+        script.history.at_least_once.add("q")
+        self.expect(script, "lost")
+        self.expect(script.take(0).take(0))
 
     def test_a_deleted_message_must_not_return(self):
         self.expect(Script("q").take(0).takeover().take(0), "resurrected")
