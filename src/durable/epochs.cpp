@@ -52,6 +52,8 @@ std::uint64_t shared_length(const Head& head, const StreamPosition& end) {
   const auto later =
       std::ranges::find_if(epochs, [&](const Epoch& epoch) { return epoch.epoch() > end.epoch; });
   if (later != epochs.end() && later->first() <= end.sequence) return later->first() - 1;
+  // The log has gone back to before its first epoch, and has grown again without starting one.
+  if (epochs.empty() && end.epoch != head.epoch() && end.sequence <= head.last()) return 0;
   if (later == epochs.begin() || std::prev(later)->epoch() == end.epoch) return length;
   // The epoch is not listed, so it is lost. If the log has not yet reached `end`, nothing may have
   // been appended since. Otherwise the restored gateway's clock was behind, and the latest epoch

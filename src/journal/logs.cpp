@@ -79,7 +79,8 @@ void Logs::on_loaded(Lane& lane, queue::Result& result) {
   lane.number = loaded.number;
   // A log that has been moved away and back has a new number, and so starts a new epoch too.
   const Transaction& transaction = lane.batches.front().transaction.emplace(
-      std::move(loaded.records), partition_.now(), partition_.opening + lane.number);
+      std::move(loaded.records), partition_.now(), partition_.opening + lane.number,
+      partition_.epochs_readable());
   if (!transaction.exceeds_retention()) return apply(lane);
   queue::ReadRecords read = transaction.oldest_extents();
   read.queue = lane.name;

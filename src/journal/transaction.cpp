@@ -61,8 +61,8 @@ queue::ReadRecords Transaction::records_for(const std::vector<Call>& calls) {
 }
 
 Transaction::Transaction(std::vector<queue::Record> records, std::uint64_t now,
-                         std::uint64_t writer)
-    : now_(now), writer_(writer) {
+                         std::uint64_t writer, bool epochs_readable)
+    : now_(now), writer_(writer), epochs_readable_(epochs_readable) {
   for (queue::Record& record : records) records_[record.key] = std::move(record.value);
   get(head_key, head_);
 }
@@ -140,7 +140,7 @@ void Transaction::create(const Call& call) {
   head_.set_age_ms_max(call.age_ms_max());
   head_.set_bytes_max(call.bytes_max());
   head_.set_receipt_table_time(now_);
-  durable::begin_epoch(head_, writer_, now_);
+  begin_epoch();
   put(definition_key, call.definition());
 }
 
@@ -158,12 +158,18 @@ errc Transaction::append(Call& call, Answer& answer) {
   }
   if (call.after() != 0 && call.after() != receipt.sequence()) return errc::conflict;
   expire_receipts();
-  durable::begin_epoch(head_, writer_, now_);
+  begin_epoch();
   answer.set_position(head_.last() + 1);
   add_receipt(receipt, first.sequence(), answer.position(), call.after() != 0);
   put(receipt_key(head_.receipt_table(), first), receipt.SerializeAsString());
   for (durable::Chunk& chunk : *call.mutable_chunks()) add_chunk(chunk);
   return {};
+}
+
+// A gateway of format 1 that takes over a bridge would not recognise the epoch of its position, and
+// would start again from the oldest message.
+void Transaction::begin_epoch() {
+  if (epochs_readable_ || !head_.epochs().empty()) durable::begin_epoch(head_, writer_, now_);
 }
 
 void Transaction::add_chunk(durable::Chunk& chunk) {

@@ -15,8 +15,10 @@ class Transaction {
   // The records that the constructor needs.
   static queue::ReadRecords records_for(const std::vector<durable::Call>& calls);
 
-  // `now` is in Unix milliseconds. For `writer`, see durable::begin_epoch().
-  Transaction(std::vector<queue::Record> records, std::uint64_t now, std::uint64_t writer);
+  // `now` is in Unix milliseconds. For `writer`, see durable::begin_epoch(). Unless
+  // `epochs_readable`, a log that has only its original epoch keeps that one.
+  Transaction(std::vector<queue::Record> records, std::uint64_t now, std::uint64_t writer,
+              bool epochs_readable);
 
   // Retention comes first: if it is exceeded, read oldest_extents() and pass them to trim().
   bool exceeds_retention() const;
@@ -35,6 +37,7 @@ class Transaction {
  private:
   void create(const durable::Call& call);
   errc append(durable::Call& call, durable::Answer& answer);
+  void begin_epoch();
   void add_chunk(durable::Chunk& chunk);
   void expire_receipts();
   errc open(const durable::Call& call, durable::Answer& answer);
@@ -45,6 +48,7 @@ class Transaction {
 
   const std::uint64_t now_;
   const std::uint64_t writer_;
+  const bool epochs_readable_;
   std::map<std::string, std::string> records_;
   durable::Head head_;  // its epoch is 0 if there is no log
   std::vector<queue::RecordChange> changes_;

@@ -44,6 +44,13 @@ class ServiceLink : public std::enable_shared_from_this<ServiceLink> {
     if (service_) copies->save(group, definition, reply);
   }
 
+  // `queues` must outlive the service.
+  bool are_epochs_readable(const QueueBackend* queues) {
+    constexpr queue::FormatVersion epochs_format = 2;
+    const std::lock_guard lock(mutex_);
+    return service_ && queues->format() >= epochs_format;
+  }
+
   bool is_healthy() {
     const std::lock_guard lock(mutex_);
     return service_ && service_->problem().empty();
@@ -101,10 +108,13 @@ void sweep_logs(durable::Peer& peer, const std::weak_ptr<ServiceLink>& partition
 }
 
 journal::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
-                                    routing::DefinitionCopies* copies) {
+                                    const QueueBackend& queues, routing::DefinitionCopies* copies) {
   journal::Partition partition;
   partition.call = std::bind_front(&ServiceLink::call, link);
   partition.has_room = std::bind_front(&ServiceLink::is_healthy, link);
+  partition.epochs_readable = [] { return true; };
+  if (copies)
+    partition.epochs_readable = std::bind_front(&ServiceLink::are_epochs_readable, link, &queues);
   // Retention must not erase a log because the machine's clock has jumped.
   partition.now = [clock = CommandClock({}, net::mono_now(), net::wall_now())]() mutable {
     const WallTime now = clock.at(net::mono_now(), net::wall_now());
@@ -119,10 +129,10 @@ journal::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
 
 class DurableExtension final : public Extension {
  public:
-  DurableExtension(detail::NodeCore& node, gateway::Service& local,
+  DurableExtension(detail::NodeCore& node, const QueueBackend& queues, gateway::Service& local,
                    routing::DefinitionCopies* copies)
       : link_(std::make_shared<ServiceLink>(node, local)),
-        logs_(std::make_shared<journal::Logs>(to_log_partition(link_, copies))) {
+        logs_(std::make_shared<journal::Logs>(to_log_partition(link_, queues, copies))) {
     link_->post([link = link_](durable::Peer& peer) { sweep_logs(peer, link, {}); });
   }
   ~DurableExtension() override { link_->close(); }
@@ -190,7 +200,7 @@ std::unique_ptr<Extension> DurableStorage::make_extension(detail::NodeCore& node
                                                           const QueueBackend& queues,
                                                           gateway::Service& local) {
   return std::make_unique<DurableExtension>(
-      node, local, &local == queues.embedded() ? nullptr : queues.definition_copies());
+      node, queues, local, &local == queues.embedded() ? nullptr : queues.definition_copies());
 }
 
 DurableStorage::DurableStorage(detail::NodeCore& node, QueueBackend& queues)

@@ -44,6 +44,10 @@ class QueueBackend final : public gateway::Service {
   routing::DefinitionCopies* definition_copies() const {
     return is_clustered() ? cluster_->definition_copies() : nullptr;
   }
+  // The newest format that all gateways can read.
+  queue::FormatVersion format() const {
+    return is_clustered() ? cluster_->format().load() : queue::current_format;
+  }
 
   // Summed over the partitions that this gateway has served.
   QueueService::Counters queue_counters() const;

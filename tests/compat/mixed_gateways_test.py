@@ -83,6 +83,28 @@ class MixedGatewaysTest(unittest.TestCase):
         self.assertEqual(forwarder.run("join", "ledger", "--from", "earliest", "--count", "1"),
                          "from the group\n")
 
+    def test_a_released_gateway_continues_the_bridge_of_a_current_one(self):
+        owner = self.start(CURRENT, "owner")
+        released = self.start(self.released, "released", "--storage-forward-only")
+        self.wait_for_owner(released, "owner")
+        self.ring.wait_for(lambda: owner.json("storage", "ls")["format"] == 1, TIMEOUT_S,
+                           "the gateways to agree on the oldest format")
+        owner.run("queue", "create", "feed")
+        owner.run("create", "ledger", "--mode", "durable")
+        owner.run("publish", "ledger", "before the bridge")
+        owner.run("bridge", "add", "ledger", "feed")
+        released.run("publish", "ledger", "first")
+        wait_for_message(self.ring, owner, "feed", "first")
+        self.start(self.released, "successor")
+        owner.daemon.process.kill()
+        owner.daemon.process.wait()
+        self.ring.daemons.remove(owner.daemon)
+        self.wait_for_owner(released, "successor")
+        released.run("publish", "ledger", "second")
+        wait_for_message(self.ring, released, "feed", "second")
+        self.assertCountEqual([message["Body"] for message in receive_all(released, "feed")],
+                              ["first", "second"])
+
     def test_released_owner(self):
         self.check(self.released, CURRENT)
 

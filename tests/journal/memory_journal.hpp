@@ -20,7 +20,7 @@ struct MemoryJournal {
   }
 
   Answer run(const Call& call) {
-    Transaction transaction(read(Transaction::records_for({call})), now, writer);
+    Transaction transaction(read(Transaction::records_for({call})), now, writer, true);
     if (transaction.exceeds_retention()) transaction.trim(read(transaction.oldest_extents()));
     Answer answer = transaction.apply(call);
     for (const queue::RecordChange& change : transaction.take_changes()) {

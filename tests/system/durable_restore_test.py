@@ -97,6 +97,21 @@ class Embedded(Restoring, RingCase):
             self.wait(lambda: NEW[-1] in follower.payloads())
             self.assertEqual(follower.payloads(), OLD + NEW)
 
+    @unittest.skipUnless(os.environ.get("CANOPY_TEST_FULL") == "1", "needs a full run")
+    def test_a_subscriber_that_resumes_waits_for_the_storage(self):
+        plain = self.peer("plain", data=True)
+        self.peer("seed")
+        plain.cli("create", "g", "--mode", "durable")
+        follower = self.spawn(command(plain, "join", "g", "--count", 1),
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.assertIn("joined", follower.stderr.readline())
+        self.store.stop()
+        self.restart(plain)
+        self.assertTrue(any("trying again" in line for line in follower.stderr))
+        self.restart(self.store)
+        publish(plain, ["1"])
+        self.assertEqual(follower.communicate(timeout=DEADLINE_S)[0], "1\n")
+
     def test_a_jump_of_the_clock_expires_nothing(self):
         library, trigger = self.folder / "clock_jump.so", self.folder / "jump"
         subprocess.run(["cc", "-shared", "-fPIC", "-o", library,

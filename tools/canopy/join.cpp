@@ -16,6 +16,7 @@
 #include "canopy/presence.hpp"
 #include "canopy/subscriber_output.hpp"
 #include "canopy/values.hpp"
+#include "durable/calls.hpp"
 
 namespace canopy::tools {
 
@@ -342,6 +343,14 @@ class Joining {
   void on(Membership& member, const control::Failure& failure) {
     --active_;
     const Failure cause(failure.text(), failure.error());
+    // A subscription to a durable group outlasts an outage of the storage, and so must a
+    // resumption.
+    const auto error = static_cast<errc>(failure.error());
+    if (member.joined && member.position && durable::is_log_epoch(member.position->epoch()) &&
+        (error == errc::no_storage || error == errc::timed_out)) {
+      complain(fmt::format("{}: {}; trying again", member.label, failure.text()));
+      return subscribe(member);
+    }
     if (!is_outage(cause) || !context_.reconnector.enabled()) return end(member, failure);
     member.suspended = failure;
     outage_ = cause;

@@ -4,7 +4,7 @@
 // (placement/format_agreement.hpp).
 //
 //   1  release 8ee1399, whose gateways publish no version
-//   2  op::Conclude
+//   2  op::Conclude, and the epochs of durable groups in the positions of bridges
 #pragma once
 
 #include <cstdint>
