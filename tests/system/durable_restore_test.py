@@ -144,5 +144,27 @@ class OnPostgres(Restoring, PostgresCase):
             restore)
 
 
+class WithStandbys(Restoring, PostgresCase):
+    standbys = 2
+
+    def test_readers_are_told_of_a_promoted_lagging_standby(self):
+        gateway = self.peer("a", *self.arguments, gateway=True)
+        lagging, other = self.cluster.standbys
+
+        def cut_off():
+            sent = self.sql("select pg_current_wal_lsn()")
+            self.wait(lambda: lagging.sql(f"select pg_last_wal_replay_lsn() >= '{sent}'") == "t")
+            lagging.stop(immediate=True)
+
+        def promote():
+            self.cluster.promote_alone(lagging)
+            self.cluster.rejoin(other)
+            self.wait(lambda: self.sql("select id from canopy.part where halted is not null"))
+            self.sql("update canopy.part set halted = null")
+            self.wait(gateway.is_ready)
+
+        self.check_restore(cut_off, promote)
+
+
 if __name__ == "__main__":
     unittest.main()

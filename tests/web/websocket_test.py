@@ -3,11 +3,12 @@
 
 import asyncio
 import json
+import shutil
 import signal
 import ssl
 import unittest
 
-from web_case import DEADLINE_S, TOKENS, WebCase, require, until
+from web_case import DEADLINE_S, GATEWAY, TOKENS, WebCase, require, until
 
 websockets = require("websockets")
 
@@ -69,6 +70,21 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         await reader.socket.close()
         self.assertEqual(await reader.closed(), 1000)
         until(lambda: self.b.ok("/v1/status")["subscriptions"] == 0)
+
+    async def test_a_resumed_subscription_is_told_of_a_restored_durable_group(self):
+        peer = self.start("restored", *GATEWAY)
+        peer.canopy("create", "g", "--mode", "durable")
+        peer.canopy("backup", self.folder / "backup")
+        lost = peer.publish("g", "lost")
+        peer.kill()
+        shutil.rmtree(self.folder / "restored")
+        (self.folder / "backup").rename(self.folder / "restored")
+        peer = self.start("restored", *GATEWAY)
+        self.assertEqual(peer.publish("g", "new")["position"], lost["position"])
+        reader = await self.connect(peer, "subscribe")
+        await reader.ok("subscribe", group="g", after=f"{lost['epoch']}-{lost['position']}")
+        self.assertEqual((await reader.next())["cause"], "restored")
+        self.assertEqual((await reader.next())["payload"], "new")
 
     async def test_a_batch_reaches_each_subscriber_in_its_own_form(self):
         forms = [("s", False), ("s", False), ("t", False), ("s", True)]
