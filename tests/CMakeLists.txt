@@ -44,6 +44,10 @@ if(TEST system.gateway_postgres_test)
   # A full run repeats most gateway tests.
   set_tests_properties(system.gateway_postgres_test PROPERTIES TIMEOUT 1800)
 endif()
+if(TEST system.postgres_history_test)
+  # A full run promotes 26 standbys.
+  set_tests_properties(system.postgres_history_test PROPERTIES TIMEOUT 1800)
+endif()
 if(TEST tools.manual_test)
   # The test runs the program that the manual shows.
   set(page ${PROJECT_SOURCE_DIR}/docs/embedding.md)

@@ -119,6 +119,7 @@ void Pool::wait_for_admission() {
   for (const MonoTime deadline = net::mono_now() + std::chrono::seconds(2); !admitted_;) {
     const Rows rows = connection_->run("SELECT id FROM canopy.gateway WHERE expires > now()");
     std::vector<placement::GatewayId> users;
+    users.reserve(static_cast<std::size_t>(rows.size()));
     for (int row = 0; row < rows.size(); ++row) users.push_back(rows.number(row, 0));
     admitted_ = events_.may_join(users);
     if (admitted_) return;

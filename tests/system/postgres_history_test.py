@@ -271,6 +271,7 @@ class Restore(HistoryCase):
         self.accept_loss(self.database, a)
         self.assertEqual(a.take_all("q"), ["kept"])
 
+    @unittest.skipUnless(FULL, "the lagging standby covers missing files")
     def test_a_restore_that_lacks_only_files_loses_nothing(self):
         a = self.start_on(self.database, "a")
         bodies = bodies_of(90)
