@@ -242,9 +242,11 @@ class OneServer(ServersCase):
         a.send("q", "x")
 
         # The partitions stay open, but cannot write their files.
-        self.sql(f"alter database {self.database} connection limit 2;"
-                 "select pg_terminate_backend(pid) from pg_stat_activity"
-                 " where query like '%relation_size%' and pid <> pg_backend_pid()")
+        self.sql(f"alter database {self.database} connection limit 2")
+        # Once the stores are quiet, their connection only measures the tables.
+        self.wait(lambda: self.sql(
+            "select pg_terminate_backend(pid) from pg_stat_activity where query ~ 'relation_size'"
+            " and state = 'idle' and state_change < now() - interval '0.3 s'"))
         self.wait(lambda: not a.is_ready())
         self.assertIn("too many connections", self.storage_findings(a)[-1])
         self.assertEqual(self.sql("select max(epoch) from canopy.part"), "1")
