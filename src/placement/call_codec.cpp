@@ -1,14 +1,21 @@
 #include "placement/call_codec.hpp"
 
+#include <algorithm>
+
 namespace canopy::placement {
 
 namespace {
 enum class Kind : std::uint8_t { call = 1, result, error, cancel, give_back };
+constexpr Duration basis_age_max = std::chrono::hours(24 * 365);
 }  // namespace
 
 std::string encode_call(std::uint64_t id, const queue::PartitionId& partition,
-                        const queue::Caller& caller, const queue::Action& action) {
-  return queue::pack(Kind::call, id, partition, caller, action);
+                        const queue::Caller& caller, const queue::Action& action,
+                        std::optional<Duration> basis_age) {
+  std::string bytes = queue::pack(Kind::call, id, partition, caller, action);
+  // Gateways of format 1 ignore what follows the action.
+  if (basis_age) bytes += queue::pack(static_cast<std::uint64_t>(basis_age->count()));
+  return bytes;
 }
 
 std::string encode_answer(std::uint64_t id, const queue::Outcome& outcome) {
@@ -34,6 +41,11 @@ Forwarded decode_forwarded(const Buffer& message) {
       read(call.partition);
       read(call.caller);
       read(call.action);
+      if (read.ok() && !read.finished()) {
+        std::uint64_t age = 0;
+        read(age);
+        call.basis_age = Duration(std::min<std::uint64_t>(age, basis_age_max.count()));
+      }
       if (!read.ok()) decoded.content.emplace<UnknownCall>();
       return decoded;
     }

@@ -2,6 +2,7 @@
 // (queue/format/archive.hpp). Pure functions.
 #pragma once
 
+#include "base/time.hpp"
 #include "queue/format/partition_ops.hpp"
 
 namespace canopy::placement {
@@ -10,6 +11,7 @@ struct ForwardedCall {
   queue::PartitionId partition;
   queue::Caller caller;
   queue::Action action;
+  std::optional<Duration> basis_age = {};  // see routing::Request::basis
 };
 struct GiveBack {
   queue::PartitionId partition;
@@ -26,7 +28,8 @@ struct Forwarded {
 };
 
 std::string encode_call(std::uint64_t id, const queue::PartitionId& partition,
-                        const queue::Caller& caller, const queue::Action& action);
+                        const queue::Caller& caller, const queue::Action& action,
+                        std::optional<Duration> basis_age = {});
 std::string encode_answer(std::uint64_t id, const queue::Outcome& outcome);
 std::string encode_cancel(std::uint64_t id);
 std::string encode_give_back(const GiveBack& back);

@@ -126,17 +126,18 @@ void Channel::receive(const Buffer& frame, MonoTime now) {
   // Copying keeps queued messages from pinning the link's receive buffers.
   remote.partial.append(in.rest());
   if ((flags & last_frame) != 0)
-    deliver_batch(sender, queue::buffer_from(std::exchange(remote.partial, {})));
+    deliver_batch(sender, queue::buffer_from(std::exchange(remote.partial, {})), echo);
   else if (remote.partial.size() > batch_bytes_max)
     remote.partial = std::string();
 }
 
-void Channel::deliver_batch(GatewayId from, const Buffer& batch) {
+void Channel::deliver_batch(GatewayId from, const Buffer& batch, MonoTime sent_after) {
   queue::ByteReader in(batch.view());
   while (!in.rest().empty()) {
     const std::string_view message = in.text();
     if (!in.ok()) return;
-    deliver_(from, batch.slice(batch.size() - in.rest().size() - message.size(), message.size()));
+    deliver_(from, batch.slice(batch.size() - in.rest().size() - message.size(), message.size()),
+             sent_after);
   }
 }
 

@@ -28,7 +28,8 @@ std::optional<Buffer> without_mac(std::string_view secret, const Buffer& bytes);
 class Channel {
  public:
   using Send = std::function<void(const PeerDescriptor& to, Buffer frame)>;
-  using Deliver = std::function<void(GatewayId from, const Buffer& message)>;
+  // The message was sent no earlier than `sent_after`, by this gateway's clock.
+  using Deliver = std::function<void(GatewayId from, const Buffer& message, MonoTime sent_after)>;
 
   Channel(GatewayId self, std::string secret, Send send, Deliver deliver)
       : self_(self),
@@ -68,7 +69,7 @@ class Channel {
   };
 
   void send_batch(GatewayId id, Remote& remote, MonoTime now);
-  void deliver_batch(GatewayId from, const Buffer& batch);
+  void deliver_batch(GatewayId from, const Buffer& batch, MonoTime sent_after);
 
   const GatewayId self_;
   std::string secret_;

@@ -45,7 +45,7 @@ void Courier::poll() {
 
 void Courier::take(const op::Work& work) {
   for (const QueueName& target : work.export_targets)
-    if (carrying_.insert_or_assign(target, true).second) carry(target);
+    if (carrying_.insert_or_assign(target, true).second) acknowledge(target, {});
   for (const QueueName& name : work.wanted_facts)
     locator_.send(name, operation(name, op::Describe{}),
                   while_alive([this, name](const Outcome& outcome) {
@@ -64,17 +64,30 @@ void Courier::take(const op::Work& work) {
         }));
 }
 
-void Courier::carry(const QueueName& target) {
+// A target drops messages that are older than those it has. A window must therefore not reach it
+// if a failover has undone the delivery of the one before. Each window rests on a commit of this
+// partition, if need be that of an empty acknowledgement.
+void Courier::acknowledge(const QueueName& target, const op::AcknowledgeExports& done) {
+  call_own(target, done, [this, target, basis = loop_.now()](const Outcome& outcome) {
+    if (!outcome) return start_again(target);
+    carry(target, basis);
+  });
+}
+
+void Courier::start_again(const QueueName& target) {
+  after_pause([this, target] { acknowledge(target, {}); });
+}
+
+void Courier::carry(const QueueName& target, MonoTime basis) {
   carrying_[target] = false;
-  dispatcher_.send(partition_, operation(target, op::ReadExports{}),
-                   while_alive([this, target](const Outcome& outcome) {
-                     const auto window = op::result<op::Import>(outcome);
-                     if (!window) return after_pause([this, target] { carry(target); });
-                     if (!window->messages.empty())
-                       return deliver(target, *window, relay(target, op::Import{}, outcome));
-                     if (carrying_[target]) return carry(target);
-                     carrying_.erase(target);
-                   }));
+  call_own(target, op::ReadExports{}, [this, target, basis](const Outcome& outcome) {
+    const auto window = op::result<op::Import>(outcome);
+    if (!window) return start_again(target);
+    if (!window->messages.empty())
+      return deliver(target, *window, based_on(basis, *relay(target, op::Import{}, outcome)));
+    if (carrying_[target]) return carry(target, basis);
+    carrying_.erase(target);
+  });
 }
 
 void Courier::deliver(const QueueName& target, const op::Import& window, RequestPtr import) {
@@ -84,12 +97,8 @@ void Courier::deliver(const QueueName& target, const op::Import& window, Request
   locator_.send(target, std::move(import),
                 while_alive([this, target, done](const Outcome& outcome) mutable {
                   done.undeliverable = failed_with(outcome, ErrorCode::queue_does_not_exist);
-                  if (!outcome && !done.undeliverable)
-                    return after_pause([this, target] { carry(target); });
-                  call_own(target, done, [this, target](const Outcome& acknowledged) {
-                    if (!acknowledged) return after_pause([this, target] { carry(target); });
-                    carry(target);
-                  });
+                  if (!outcome && !done.undeliverable) return start_again(target);
+                  acknowledge(target, done);
                 }));
 }
 

@@ -24,7 +24,9 @@ class Courier : public std::enable_shared_from_this<Courier> {
   void after_pause(Loop::Task task);
   void call_own(const QueueName& name, const op::Any& what, Reply reply);
   void take(const op::Work& work);
-  void carry(const QueueName& target);
+  void acknowledge(const QueueName& target, const op::AcknowledgeExports& done);
+  void start_again(const QueueName& target);
+  void carry(const QueueName& target, MonoTime basis);
   void deliver(const QueueName& target, const op::Import& window, RequestPtr import);
 
   Loop& loop_;

@@ -98,7 +98,7 @@ void Dispatcher::start(Attempt attempt) {
   for (const queue::Action& facts : request.prelude)
     forwarder_.call(attempt.server, 0, attempt.partition, queue::Caller::local_root({}), facts);
   forwarder_.call(attempt.server, id, attempt.partition, request.caller,
-                  resumed ? *resumed : request.action);
+                  resumed ? *resumed : request.action, request.basis);
   attempts_.emplace(id, std::move(attempt));
 }
 
@@ -123,6 +123,7 @@ void Dispatcher::answered(CallId id, Outcome outcome) {
 }
 
 void Dispatcher::retry(Attempt attempt, queue::Error error) {
+  if (attempt.request->basis) return attempt.reply(std::move(error));
   const MonoTime now = loop_.now();
   attempt.retry_until = std::min(attempt.retry_until, now + owner_wait_max);
   if (now >= attempt.retry_until) {

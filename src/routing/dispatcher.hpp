@@ -1,6 +1,7 @@
 // Gets a request executed by a given partition, whoever owns it. A request waits up to five
 // seconds for an owner. It is sent again if it had no effect, or if its outcome is unknown and it
-// is repeatable. A request that some gateway could not read is refused as unsupported_operation.
+// is repeatable. A request with a basis is tried only once. A request that some gateway could not
+// read is refused as unsupported_operation.
 #pragma once
 
 #include <unordered_map>

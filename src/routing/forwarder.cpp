@@ -12,7 +12,7 @@ Forwarder::Forwarder(Loop& loop, LocalPartitions& local, GatewayId self, std::st
       local_(local),
       self_(self),
       channel_(self, std::move(secret), std::move(send),
-               [this](GatewayId from, const Buffer& message) { deliver(from, message); }) {
+               std::bind_front(&Forwarder::deliver, this)) {
   loop_.every(100ms, [this] { channel_.tick(loop_.now()); });
   loop_.every(1s, [this] { cancel_orphans(); });
 }
@@ -27,10 +27,12 @@ void Forwarder::post(GatewayId to, const std::string& message) {
 }
 
 void Forwarder::call(GatewayId to, CallId id, const PartitionId& partition,
-                     const queue::Caller& caller, const queue::Action& action) {
-  if (to == self_) return serve(self_, id, partition, caller, action);
+                     const queue::Caller& caller, const queue::Action& action,
+                     std::optional<MonoTime> basis) {
+  if (to == self_) return serve(self_, id, partition, caller, action, basis);
   ++forwarded_;
-  post(to, placement::encode_call(id, partition, caller, action));
+  post(to, placement::encode_call(id, partition, caller, action,
+                                  basis ? std::optional(loop_.now() - *basis) : std::nullopt));
 }
 
 void Forwarder::cancel(GatewayId to, CallId id) {
@@ -51,10 +53,11 @@ void Forwarder::answer(GatewayId to, CallId id, Outcome outcome) {
   post(to, placement::encode_answer(id, outcome));
 }
 
-void Forwarder::deliver(GatewayId from, const Buffer& message) {
+void Forwarder::deliver(GatewayId from, const Buffer& message, MonoTime sent_after) {
   auto [id, content] = placement::decode_forwarded(message);
   if (auto* call = std::get_if<placement::ForwardedCall>(&content))
-    serve(from, id, call->partition, std::move(call->caller), std::move(call->action));
+    serve(from, id, call->partition, std::move(call->caller), std::move(call->action),
+          call->basis_age ? std::optional(sent_after - *call->basis_age) : std::nullopt);
   else if (auto* outcome = std::get_if<Outcome>(&content))
     answered_(id, std::move(*outcome));
   else if (auto* back = std::get_if<placement::GiveBack>(&content))
@@ -68,7 +71,11 @@ void Forwarder::deliver(GatewayId from, const Buffer& message) {
 }
 
 void Forwarder::serve(GatewayId from, CallId id, const PartitionId& partition, queue::Caller caller,
-                      queue::Action action) {
+                      queue::Action action, std::optional<MonoTime> basis) {
+  if (basis && local_.was_attached_after(partition, *basis))
+    return loop_.defer([this, from, id, partition] {
+      answer(from, id, queue::not_executed_because(to_string(partition) + " has just been opened"));
+    });
   const auto client = std::holds_alternative<queue::ReceiveMessage>(action)
                           ? std::make_shared<Cancellation>()
                           : nullptr;

@@ -22,7 +22,7 @@ class Forwarder {
 
   // The answer never comes within the call, and may not come at all.
   void call(GatewayId to, CallId id, const PartitionId& partition, const queue::Caller& caller,
-            const queue::Action& action);
+            const queue::Action& action, std::optional<MonoTime> basis = {});
   void cancel(GatewayId to, CallId id);
   void give_back(GatewayId to, const PartitionId& partition, const QueueName& queue,
                  std::vector<std::string> handles);
@@ -38,9 +38,9 @@ class Forwarder {
   };
 
   void post(GatewayId to, const std::string& message);
-  void deliver(GatewayId from, const Buffer& message);
+  void deliver(GatewayId from, const Buffer& message, MonoTime sent_after);
   void serve(GatewayId from, CallId id, const PartitionId& partition, queue::Caller caller,
-             queue::Action action);
+             queue::Action action, std::optional<MonoTime> basis);
   void answer(GatewayId to, CallId id, Outcome outcome);
   void cancel_receive(GatewayId from, CallId id);
   void cancel_orphans();

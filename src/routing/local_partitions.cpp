@@ -35,7 +35,7 @@ class LocalPartitions::LeasedCall final : public gateway::Call,
 
 void LocalPartitions::attach(const PartitionId& id, gateway::Service& service, HasLease has_lease) {
   flush();
-  served_[id] = {&service, std::make_shared<const HasLease>(std::move(has_lease)), {}};
+  served_[id] = {&service, std::make_shared<const HasLease>(std::move(has_lease)), {}, loop_.now()};
 }
 
 void LocalPartitions::detach(const PartitionId& id) {
@@ -46,6 +46,11 @@ void LocalPartitions::detach(const PartitionId& id) {
 bool LocalPartitions::serves(const PartitionId& id) const {
   const auto found = served_.find(id);
   return found != served_.end() && (*found->second.has_lease)();
+}
+
+bool LocalPartitions::was_attached_after(const PartitionId& id, MonoTime time) const {
+  const auto found = served_.find(id);
+  return found != served_.end() && found->second.attached > time;
 }
 
 std::string LocalPartitions::problem() const {

@@ -21,6 +21,7 @@ class LocalPartitions {
   // The service is not used after this call.
   void detach(const PartitionId& id);
   bool serves(const PartitionId& id) const;
+  bool was_attached_after(const PartitionId& id, MonoTime time) const;
   // Of the first partition that has one.
   std::string problem() const;
 
@@ -42,6 +43,7 @@ class LocalPartitions {
     gateway::Service* service = nullptr;
     std::shared_ptr<const HasLease> has_lease;
     std::vector<gateway::Ask> asks;
+    MonoTime attached;
   };
 
   void flush();

@@ -58,6 +58,8 @@ void Locator::give_back(const QueueName& name, std::vector<std::string> handles)
 void Locator::look_up(const TripPtr& trip) {
   trip->deadline = std::min(trip->deadline, loop_.now() + owner_wait_max);
   trip->is_news = false;
+  // If a failover loses the entry, creating the queue at that home would make a second one.
+  if (trip->creation) trip->request = based_on(loop_.now(), *trip->request);
   const auto fall_back = [this, trip] {
     visit(trip, {directory_.fallback(trip->name)}, Source::final);
   };
@@ -65,6 +67,7 @@ void Locator::look_up(const TripPtr& trip) {
   const auto found = [this, trip, fall_back](const Lookup& entry) {
     if (!entry) return search_or(trip, [this, trip, entry] { retry(trip, entry.error()); });
     if (!*entry || directory_.is_removed((*entry)->partition)) return search_or(trip, fall_back);
+    if (trip->creation && (*entry)->generation > 0) return create_at_new_home(trip, **entry);
     visit(trip, **entry, Source::directory);
   };
   if (trip->creation)
@@ -83,9 +86,45 @@ void Locator::search_or(const TripPtr& trip, Loop::Task otherwise) {
          });
 }
 
+// A move can be entered in the directory after a failover has undone it. Any partition of the pool
+// may then have the queue, so all of them must answer.
+void Locator::confirm_absence(const TripPtr& trip, const Home& home, Loop::Task confirmed) {
+  for (const PartitionId& partition : directory_.partitions()) {
+    if (home.generation == 0 || partition.pool != home.partition.pool ||
+        dispatcher_.is_available(partition))
+      continue;
+    return search_or(trip, [this, trip, why = dispatcher_.why_unavailable(partition)] {
+      retry(trip, queue::not_executed_because(why));
+    });
+  }
+  search_or(trip, std::move(confirmed));
+}
+
+void Locator::create_at_new_home(const TripPtr& trip, const Home& home) {
+  const auto create = [this, trip, home] { visit(trip, home, Source::directory); };
+  dispatcher_.send(home.partition, operation(trip->name, op::Describe{}),
+                   [this, trip, home, create](const Outcome& described) {
+                     if (described || redirect_of(described)) return create();
+                     if (!reports_absence(described)) return trip->reply(described);
+                     confirm_absence(trip, home, create);
+                   });
+}
+
 void Locator::retry(const TripPtr& trip, const queue::Error& error) {
   if (!error.not_executed || loop_.now() >= trip->deadline) return trip->reply(error);
+  trip->hops = 0;
   loop_.after(8 * retry_interval, [this, trip] { look_up(trip); });
+}
+
+// Unlike the dispatcher's retries, each of these asks the directory again.
+void Locator::create_again(const TripPtr& trip, queue::Error error) {
+  trip->create_until = std::min(trip->create_until, loop_.now() + owner_wait_max);
+  if (loop_.now() >= trip->create_until) {
+    error.not_executed = false;
+    return trip->reply(std::move(error));
+  }
+  trip->hops = 0;
+  loop_.after(4 * retry_interval, [this, trip] { look_up(trip); });
 }
 
 void Locator::visit(const TripPtr& trip, const Home& home, Source source) {
@@ -103,10 +142,13 @@ void Locator::answered(const TripPtr& trip, Outcome outcome) {
     trip->is_news = true;
     return visit(trip, *redirect, trip->source);
   }
+  if (trip->creation && failed_with(outcome, ErrorCode::service_unavailable) &&
+      (outcome.error().not_executed || trip->request->repeatable))
+    return create_again(trip, outcome.error());
   if (reports_absence(outcome) && trip->source != Source::final) {
     homes_.erase(trip->name);
     if (trip->source == Source::cache) return look_up(trip);
-    return search_or(trip, [trip, outcome] { trip->reply(outcome); });
+    return confirm_absence(trip, trip->home, [trip, outcome] { trip->reply(outcome); });
   }
   const bool is_fallback = trip->source == Source::final && !trip->is_news;
   if (is_fallback && !trip->request->caller.local &&

@@ -40,12 +40,16 @@ class Locator {
     bool is_news = false;  // the directory does not have this home
     unsigned hops = 0;
     MonoTime deadline = never;
+    MonoTime create_until = never;
   };
   using TripPtr = std::shared_ptr<Trip>;
 
   void look_up(const TripPtr& trip);
   void search_or(const TripPtr& trip, Loop::Task otherwise);
+  void confirm_absence(const TripPtr& trip, const Home& home, Loop::Task confirmed);
+  void create_at_new_home(const TripPtr& trip, const Home& home);
   void retry(const TripPtr& trip, const queue::Error& error);
+  void create_again(const TripPtr& trip, queue::Error error);
   void visit(const TripPtr& trip, const Home& home, Source source);
   void answered(const TripPtr& trip, Outcome outcome);
   void report_missing(const TripPtr& trip, queue::Error error);

@@ -43,6 +43,11 @@ RequestPtr relay(const QueueName& queue, const op::Any& kind, const Outcome& res
       queue::ExtensionCall{std::string(op::extension), queue, queue::buffer_from(std::move(body))});
 }
 
+RequestPtr based_on(MonoTime basis, Request request) {
+  request.basis = basis;
+  return std::make_shared<const Request>(std::move(request));
+}
+
 QueueName* queue_of(queue::Action& action) {
   return std::visit(
       [](auto& typed) -> QueueName* {

@@ -29,6 +29,9 @@ struct Request {
   bool repeatable = false;                     // after an unknown outcome
   std::vector<queue::Action> prelude = {};     // facts that the partition needs for it
   MonoTime started = {};
+  // If set, the request rests on what the database had at this time. A partition that was opened
+  // later refuses it, because a failover may have lost that. Nobody repeats it but its author.
+  std::optional<MonoTime> basis = {};
 };
 using RequestPtr = std::shared_ptr<const Request>;
 
@@ -39,6 +42,7 @@ RequestPtr operation(const QueueName& queue, const op::Any& what);
 // An operation of the same kind as `kind`, whose content is one partition's successful `result`.
 // The bytes pass unchanged, so they keep the fields that only later versions know.
 RequestPtr relay(const QueueName& queue, const op::Any& kind, const Outcome& result);
+RequestPtr based_on(MonoTime basis, Request request);
 
 // The queue that an action is about. It is null for listings and move tasks.
 const QueueName* queue_of(const queue::Action& action);

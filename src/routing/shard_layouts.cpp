@@ -29,6 +29,7 @@ void ShardLayouts::load(const QueueName& name, Reply done) {
   locator_.send(
       name, operation(name, op::Describe{}),
       [this, name, done = std::move(done)](const Outcome& described) {
+        const MonoTime read_at = loop_.now();
         const std::string bytes = op::result<std::string>(described).value_or("");
         const auto definition = queue::decode_definition(bytes);
         if (!definition) return done(described.error());
@@ -46,7 +47,9 @@ void ShardLayouts::load(const QueueName& name, Reply done) {
                     .first->second;
             entry = {{write, read, entry.layout.sends, entry.layout.receives},
                      read > 1 ? bytes : "",
-                     loop_.now()};
+                     read_at};
+            // The queue may have changed or gone while a shard was away.
+            if (loop_.now() - read_at > 1s) return load(name, done);
           }
           done(outcome);
         });

@@ -35,7 +35,9 @@ class ChannelTest : public testing::Test {
   Messages delivered;
   Channel a{1, "secret", [this](const auto&, const Buffer& frame) { to_b.push_back(frame); }, {}};
   Channel b{2, "secret", [this](const auto&, const Buffer& frame) { a.receive(frame, now); },
-            [this](GatewayId, const Buffer& message) { delivered.emplace_back(message.view()); }};
+            [this](GatewayId, const Buffer& message, MonoTime) {
+              delivered.emplace_back(message.view());
+            }};
 };
 
 TEST_F(ChannelTest, ReachabilityEndsWithSilence) {
@@ -121,7 +123,8 @@ TEST(CallCodec, WhateverDecodesSurvivesARoundTrip) {
   const auto recode = [](const std::string& bytes) {
     const Forwarded decoded = decode_forwarded(Buffer::copy_of(bytes));
     const auto* call = std::get_if<ForwardedCall>(&decoded.content);
-    return call != nullptr ? encode_call(decoded.id, call->partition, call->caller, call->action)
+    return call != nullptr ? encode_call(decoded.id, call->partition, call->caller, call->action,
+                                         call->basis_age)
                            : "";
   };
   EXPECT_EQ(recode(valid), valid);

@@ -13,12 +13,14 @@ class DispatcherTest : public testing::Test, gateway::Service {
     local_.attach(partition_, *this, [this] { return has_lease; });
   }
 
-  Outcome send(queue::Action action, bool repeatable) {
-    const auto request =
-        std::make_shared<Request>(Request{{}, std::move(action), nullptr, repeatable});
+  Outcome send(queue::Action action, bool repeatable, std::optional<MonoTime> basis = {}) {
+    const auto request = std::make_shared<Request>(
+        Request{{}, std::move(action), nullptr, repeatable, {}, {}, basis});
     return loop_.await<Outcome>(
         [this, request](const Reply& done) { dispatcher_.send(partition_, request, done); });
   }
+
+  MonoTime now() const { return time_.now(); }
 
   std::function<Outcome()> first_answer;
   bool has_lease = true;
@@ -55,6 +57,13 @@ TEST_F(DispatcherTest, RepeatsAnyCallThatHadNoEffect) {
   first_answer = [] { return queue::not_executed_because("test"); };
   EXPECT_TRUE(send(queue::SendMessage{}, false));
   EXPECT_EQ(calls, 2);
+}
+
+TEST_F(DispatcherTest, RefusesACallThatRestsOnFactsFromBeforeThePartitionWasOpened) {
+  first_answer = [] { return queue::Done{}; };
+  EXPECT_TRUE(send(queue::CreateQueue{}, true, now() - Duration(1)).error().not_executed);
+  EXPECT_EQ(calls, 0);
+  EXPECT_TRUE(send(queue::CreateQueue{}, true, now()));
 }
 
 TEST_F(DispatcherTest, WithholdsAnAnswerThatComesAfterTheLease) {

@@ -95,6 +95,7 @@ class RelayTest : public testing::Test, public gateway::Service {
 TEST_F(RelayTest, TheCourierPassesMessagesOnUnchanged) {
   const std::string window = with_later_field(op::Import{5, {{6, Buffer::copy_of("record")}}});
   answer_once<op::Poll>(op::reply(op::Work{{name}, {}, {}}));
+  answer_once<op::AcknowledgeExports>(queue::Done{});
   answer_once<op::ReadExports>(op::packed_reply(window));
   const auto courier = std::make_shared<Courier>(loop, dispatcher, locator, directory.id, *this);
   courier->poll();

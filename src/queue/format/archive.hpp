@@ -136,6 +136,7 @@ class Unpacker {
   }
 
   bool ok() const { return ok_ && in_.ok(); }
+  bool finished() const { return in_.rest().empty(); }
 
  private:
   // Narrows the reader to one struct. Returns the reader for what follows it.
