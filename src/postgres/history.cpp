@@ -11,10 +11,10 @@ bool has_lost_records(const Mark& proven, const Mark& row, const std::optional<M
 }
 
 Recovery choose_recovery(const Mark& proven, std::uint64_t files_beat, const Mark& row,
-                         const std::optional<Mark>& epoch_end) {
+                         const std::optional<Mark>& epoch_end, bool on_another_server) {
   if (has_lost_records(proven, row, epoch_end)) return Recovery::halt;
   if (row.tenure != proven.tenure) return Recovery::give_up;
-  return row.beat < files_beat ? Recovery::reopen : Recovery::resume;
+  return on_another_server || row.beat < files_beat ? Recovery::reopen : Recovery::resume;
 }
 
 void Witness::observe(const Mark& row) {

@@ -25,15 +25,19 @@ bool has_lost_records(const Mark& proven, const Mark& row, const std::optional<M
 
 enum class Recovery : std::uint8_t {
   resume,   // the database has everything: send the unconfirmed records again
-  reopen,   // the log is whole, but the files are older than the open store believes
+  reopen,   // the log is whole, but the database may lack something else that the owner knows
   give_up,  // another gateway has taken over, and nothing was lost
   halt,     // acknowledged records are gone: report it, and wait for the operator
 };
 
 // What an owner does after an error. `proven` is its last confirmed commit, and `files_beat` is the
 // beat of the commit that confirmed its last change of a file.
+//
+// Another server than that of the claim may lack commits of other partitions. The owner's
+// unconfirmed records and its work in progress may rest on those, as when it drops messages that
+// another partition has taken over. It must then start again from what the database has.
 Recovery choose_recovery(const Mark& proven, std::uint64_t files_beat, const Mark& row,
-                         const std::optional<Mark>& epoch_end);
+                         const std::optional<Mark>& epoch_end, bool on_another_server);
 
 // What one gateway knows to have been replicated of one partition, whoever owned it. It outlasts
 // tenures and outages.

@@ -27,7 +27,8 @@ constexpr std::string_view claim_statement = R"(
     JOIN unnest($1::int[], $2::bigint[], $3::bigint[]) seen (id, epoch, beat)
     USING (id, epoch, beat) WHERE canopy.is_durable($7) FOR UPDATE OF part SKIP LOCKED)
   UPDATE canopy.part SET epoch = epoch + 1, tenure = $4, address = $5, lease_ms = $6
-  FROM free WHERE part.id = free.id RETURNING part.id, epoch, last, beat)";
+  FROM free WHERE part.id = free.id
+  RETURNING part.id, epoch, last, beat, extract(epoch FROM pg_postmaster_start_time())::text)";
 
 constexpr std::string_view append_statement = R"(
   WITH renewed AS (
@@ -93,8 +94,12 @@ LogWriter::Tenures LogWriter::claim(Connection& connection,
                      options_.lease / std::chrono::milliseconds(1), needs_no_standby()});
   Tenures claimed;
   for (int row = 0; row < rows.size(); ++row) {
-    const Tenure::Claim claim{static_cast<std::uint32_t>(rows.number(row, 0)), token,
-                              rows.number(row, 1), rows.number(row, 2), rows.number(row, 3)};
+    const Tenure::Claim claim{static_cast<std::uint32_t>(rows.number(row, 0)),
+                              token,
+                              rows.number(row, 1),
+                              rows.number(row, 2),
+                              rows.number(row, 3),
+                              rows.text(row, 4)};
     const auto tenure = std::make_shared<Tenure>(claim, database_, wake_);
     confirm(*tenure, {claim.epoch, token, claim.beat, claim.last}, sent);
     tenures_[claim.partition] = claimed[claim.partition] = tenure;
@@ -190,17 +195,23 @@ void LogWriter::resolve_doubts(Connection& connection) {
 // The auditor has already halted the partitions that lost records, which ends their tenures.
 void LogWriter::end_unsound_tenures(Connection& connection) {
   const auto rows = auditor_.read(connection);
+  const std::string server =
+      connection.run("SELECT extract(epoch FROM pg_postmaster_start_time())::text").text(0, 0);
   for (const auto& [index, tenure] : tenures_) {
     const auto row = rows.find(index);
-    const Recovery recovery = row == rows.end() || !row->second.state.halted.empty()
-                                  ? Recovery::halt
-                                  : choose_recovery(tenure->unwritten(0).previous,
-                                                    tenure->files_beat(), row->second.mark, {});
+    const bool on_another_server = server != tenure->claim().server;
+    const Recovery recovery =
+        row == rows.end() || !row->second.state.halted.empty()
+            ? Recovery::halt
+            : choose_recovery(tenure->unwritten(0).previous, tenure->files_beat(), row->second.mark,
+                              {}, on_another_server);
     if (recovery == Recovery::give_up) lose(*tenure);
     if (recovery == Recovery::halt) tenure->advance(Tenure::Stage::ended);
     if (recovery != Recovery::reopen) continue;
-    log::warn("pool {}: reopening partition {}, whose log is whole but whose files have gone back",
-              options_.name, index);
+    log::warn("pool {}: reopening partition {}, whose log is whole, because {}", options_.name,
+              index,
+              row->second.mark.beat < tenure->files_beat() ? "its files have gone back"
+                                                           : "the server has changed or restarted");
     release(connection, *tenure);
   }
   std::erase_if(tenures_,

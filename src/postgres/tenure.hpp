@@ -34,6 +34,7 @@ class Tenure {
     std::uint64_t epoch = 0;
     std::uint64_t last = 0;  // index of the log's last record
     std::uint64_t beat = 0;
+    std::string server = {};  // when the server started, which identifies it
   };
   enum class Stage : std::uint8_t { serving, handing_over, released, ended };
 

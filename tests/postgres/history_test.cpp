@@ -11,7 +11,7 @@ constexpr Mark proven{.epoch = 5, .tenure = own, .beat = 100, .last = 40};
 constexpr std::uint64_t files_beat = 90;
 
 Recovery recovery(const Mark& row, const std::optional<Mark>& epoch_end = {}) {
-  return choose_recovery(proven, files_beat, row, epoch_end);
+  return choose_recovery(proven, files_beat, row, epoch_end, false);
 }
 
 TEST(History, AnOwnerResumesIfAtMostLeaseRenewalsAreMissing) {
@@ -23,6 +23,11 @@ TEST(History, AnOwnerResumesIfAtMostLeaseRenewalsAreMissing) {
 
 TEST(History, AnOwnerReopensAStoreWhoseFilesWentBack) {
   EXPECT_EQ(recovery({5, own, 89, 40}), Recovery::reopen);
+}
+
+TEST(History, AnOwnerNeverResumesOnAnotherServer) {
+  EXPECT_EQ(choose_recovery(proven, files_beat, proven, {}, true), Recovery::reopen);
+  EXPECT_EQ(choose_recovery(proven, files_beat, {5, own, 99, 39}, {}, true), Recovery::halt);
 }
 
 TEST(History, AShorterLogHaltsWhoeverOwnsTheRow) {
