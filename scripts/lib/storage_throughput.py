@@ -37,7 +37,7 @@ WARM_UP_S = 0.3
 
 
 def supports_postgres(programs: Path) -> bool:
-    usage = subprocess.run([programs / "canopyd", "--help"], capture_output=True, text=True,
+    usage = subprocess.run([programs / "canopyd", "--help-all"], capture_output=True, text=True,
                            check=False)
     return "--storage-forward-only" in usage.stdout
 
