@@ -2,11 +2,17 @@
 
 namespace canopy::durable {
 
+namespace {
+constexpr Duration transfer_time_max = std::chrono::seconds(30);
+constexpr Duration transfer_extension = std::chrono::seconds(1);
+constexpr Duration transfer_pause_max = std::chrono::milliseconds(300);
+}  // namespace
+
 void Transport::call(const PeerDescriptor& to, Call call, Duration timeout, OnAnswer done) {
   Frame frame;
   frame.set_id(++last_id_);
   *frame.mutable_call() = std::move(call);
-  pending_[last_id_] = {to.id, host_.env.now() + timeout, std::move(done)};
+  pending_[last_id_] = {to, host_.env.now(), host_.env.now() + timeout, std::move(done)};
   send(to, std::move(frame));
   watch_deadlines();
 }
@@ -36,8 +42,19 @@ void Transport::handle(const PeerDescriptor& from, Frame&& frame) {
     });
   }
   const auto found = pending_.find(id);
-  if (frame.has_answer() && found != pending_.end() && found->second.gateway == from.id)
+  if (frame.has_answer() && found != pending_.end() && found->second.gateway.id == from.id)
     pending_.extract(found).mapped().done(std::move(*frame.mutable_answer()));
+}
+
+// A large call or answer may need more than its timeout on the link. A retry would queue behind it.
+bool Transport::is_transferring(Pending& pending) {
+  const MonoTime now = host_.env.now();
+  if (host_.is_stopping() || now >= pending.started + transfer_time_max) return false;
+  const PeerRef peer = host_.env.peers().intern(pending.gateway);
+  if (!host_.env.link_status(peer).remote) return false;
+  const wire::LinkProgress link = host_.env.link_progress(peer);
+  const bool moved = std::exchange(pending.delivered, link.delivered) != link.delivered;
+  return (moved && host_.env.backlog(peer) != 0) || link.received_at > now - transfer_pause_max;
 }
 
 void Transport::watch_deadlines() {
@@ -46,8 +63,14 @@ void Transport::watch_deadlines() {
     watching_ = false;
     const MonoTime now = host_.is_stopping() ? never : host_.env.now();
     std::vector<std::uint64_t> overdue;
-    for (const auto& [id, pending] : pending_)
-      if (pending.deadline <= now) overdue.push_back(id);
+    for (auto& [id, pending] : pending_) {
+      if (pending.deadline > now) continue;
+      if (is_transferring(pending)) {
+        pending.deadline = now + transfer_extension;
+      } else {
+        overdue.push_back(id);
+      }
+    }
     for (const std::uint64_t id : overdue)
       pending_.extract(id).mapped().done(failure(errc::timed_out));
     watch_deadlines();

@@ -14,19 +14,23 @@ class Transport {
 
   Transport(Host& host, Serve serve) : host_(host), serve_(std::move(serve)) {}
 
-  // Completes once, never within the call, and with errc::timed_out if no answer comes.
+  // Completes once, never within the call, and with errc::timed_out if no answer comes. The timeout
+  // is extended while a slow link to the gateway is moving data.
   void call(const PeerDescriptor& to, Call call, Duration timeout, OnAnswer done);
   void receive(PeerRef from, const Buffer& bytes);
 
  private:
   struct Pending {
-    Id gateway;
+    PeerDescriptor gateway;
+    MonoTime started;
     MonoTime deadline;
     OnAnswer done;
+    std::uint64_t delivered = 0;  // by the link, when the deadline was last extended
   };
 
   void send(const PeerDescriptor& to, Frame&& frame);
   void handle(const PeerDescriptor& from, Frame&& frame);
+  bool is_transferring(Pending& pending);
   void watch_deadlines();
 
   Host& host_;

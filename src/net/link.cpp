@@ -10,6 +10,24 @@
 #include "net/tcp_state.hpp"
 
 namespace canopy::net {
+namespace {
+
+constexpr Duration congestion_allowance = std::chrono::seconds(3);
+constexpr Duration congested_silence_max = std::chrono::seconds(20);
+
+// A queue that overflows drops packets, and the peer's TCP then waits ever longer before it sends
+// its data again. Acknowledgements have no such backoff, so on a congested path they count too. A
+// stopped process still acknowledges, which is why that ends after a while.
+MonoTime last_sign_of_life(int descriptor, const FlightLimit& flight) {
+  const auto path = path_state(descriptor);
+  if (!path) return MonoTime::min();
+  if (!flight.is_congested(path->round_trip) || path->data_silence >= congested_silence_max)
+    return mono_now() - path->data_silence;
+  const Duration silence = std::min(path->data_silence, path->acknowledgement_silence);
+  return mono_now() - std::max(silence - congestion_allowance, Duration::zero());
+}
+
+}  // namespace
 
 namespace {
 constexpr std::size_t own_frames_max = 8;  // more pings than this go unanswered
@@ -162,9 +180,15 @@ bool Link::socket_is_full() {
   const int descriptor = socket().native_handle();
   const MonoTime now = mono_now();
   if (budget_.update(bytes_written(), now)) apply_budget();
-  if (flight_.is_due(now) && flight_.update(smoothed_round_trip(descriptor),
-                                            undelivered_bytes(descriptor), bytes_written(), now))
-    set_undelivered_limit(descriptor, flight_.bytes());
+  if (flight_.is_due(now)) {
+    const PathState path = path_state(descriptor).value_or(PathState{});
+    if (flight_.update(
+            {path.round_trip, undelivered_bytes(descriptor), bytes_written(), path.retransmissions},
+            now)) {
+      set_undelivered_limit(descriptor, flight_.bytes());
+      apply_budget();
+    }
+  }
   if (unsent_when_checked_ + (bytes_written() - written_when_checked_) < budget()) return false;
   written_when_checked_ = bytes_written();
   unsent_when_checked_ = unsent_bytes(descriptor);
@@ -180,9 +204,7 @@ wire::LinkProgress Link::progress() {
   const std::uint64_t held =
       std::min<std::uint64_t>(undelivered_bytes(descriptor), bytes_written());
   delivered_ = std::max(delivered_, bytes_written() - held);
-  const auto silence = receive_silence(descriptor);
-  return {bytes_written() + bytes_unwritten(), delivered_,
-          silence ? mono_now() - *silence : MonoTime::min()};
+  return {bytes_written() + bytes_unwritten(), delivered_, last_sign_of_life(descriptor, flight_)};
 }
 
 void Link::on_flushed() {

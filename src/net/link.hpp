@@ -114,7 +114,9 @@ class Link final : public FrameStream {
 
   bool leaves_machine() const noexcept { return leaves_machine_; }
   // How many bytes to gather at a time.
-  std::size_t budget() const noexcept { return budget_.bytes(); }
+  std::size_t budget() const noexcept {
+    return std::min(budget_.bytes(), flight_.write_bytes_max());
+  }
   wire::LinkProgress progress();
 
   LinkUse use;  // the host's

@@ -15,13 +15,6 @@ std::size_t queue_length(int socket, unsigned long request) {
   return ioctl(socket, request, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;
 }
 
-std::optional<tcp_info> info_of(int socket) {
-  tcp_info info{};
-  socklen_t size = sizeof info;
-  if (getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return std::nullopt;
-  return info;
-}
-
 boost::asio::ip::address end_address(int socket, int (*query)(int, sockaddr*, socklen_t*)) {
   namespace ip = boost::asio::ip;
   ip::tcp::endpoint end;
@@ -56,15 +49,15 @@ void set_undelivered_limit(int socket, std::size_t bytes) {
     setsockopt(socket, SOL_SOCKET, SO_SNDBUF, &half, sizeof half);
 }
 
-Duration smoothed_round_trip(int socket) {
-  return std::chrono::microseconds(info_of(socket).value_or(tcp_info{}).tcpi_rtt);
-}
-
-std::optional<Duration> receive_silence(int socket) {
-  if (queue_length(socket, SIOCINQ) != 0) return Duration::zero();
-  const auto info = info_of(socket);
-  if (!info) return std::nullopt;
-  return std::chrono::milliseconds(info->tcpi_last_data_recv);
+std::optional<PathState> path_state(int socket) {
+  using std::chrono::milliseconds;
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return std::nullopt;
+  const bool unread = queue_length(socket, SIOCINQ) != 0;
+  return PathState{std::chrono::microseconds(info.tcpi_rtt), info.tcpi_total_retrans,
+                   milliseconds(unread ? 0 : info.tcpi_last_data_recv),
+                   milliseconds(info.tcpi_last_ack_recv)};
 }
 
 }  // namespace canopy::net

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 
 #include "base/time.hpp"
@@ -17,8 +18,13 @@ std::size_t unsent_bytes(int socket);
 std::size_t undelivered_bytes(int socket);
 // 0 lets the kernel choose again. Linux before 5.14 cannot do that, so there this has no effect.
 void set_undelivered_limit(int socket, std::size_t bytes);
-Duration smoothed_round_trip(int socket);
-// The time since data last arrived. It is zero while data waits to be read.
-std::optional<Duration> receive_silence(int socket);
+
+struct PathState {
+  Duration round_trip{};  // smoothed
+  std::uint32_t retransmissions = 0;
+  Duration data_silence{};  // since data last arrived; zero while data waits to be read
+  Duration acknowledgement_silence{};
+};
+std::optional<PathState> path_state(int socket);
 
 }  // namespace canopy::net

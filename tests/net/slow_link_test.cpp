@@ -123,7 +123,9 @@ class FlightLimitTest : public ::testing::Test {
  protected:
   std::size_t after(Duration span, Duration round_trip, std::size_t in_flight = 200'000) {
     for (const MonoTime end = now + span; now < end; now += 1ms) {
-      if (limit.is_due(now)) limit.update(round_trip, in_flight, written, now);
+      if (limit.is_due(now))
+        limit.update({round_trip, in_flight, written, losing ? ++retransmissions : retransmissions},
+                     now);
       written += bytes_per_ms;
     }
     return limit.bytes();
@@ -132,6 +134,8 @@ class FlightLimitTest : public ::testing::Test {
   FlightLimit limit;
   std::uint64_t written = 0;
   std::uint64_t bytes_per_ms = 0;
+  std::uint32_t retransmissions = 0;
+  bool losing = false;
   MonoTime now{1h};
 };
 
@@ -154,10 +158,20 @@ TEST_F(FlightLimitTest, DoesNotThrottleAFastConnectionForAShortQueue) {
   EXPECT_NEAR(static_cast<double>(after(5s, 20ms)), 100'000, 1000);
 }
 
+TEST_F(FlightLimitTest, ShrinksFurtherOnlyForLossesInALongQueue) {
+  after(1s, 1ms);
+  losing = true;
+  EXPECT_EQ(after(1s, 2ms), 0U);
+  EXPECT_EQ(after(5s, 200ms), 5U << 10);
+  EXPECT_LT(limit.write_bytes_max(), limit.bytes());
+  losing = false;
+  EXPECT_EQ(after(1s, 2ms), 0U);
+}
+
 TEST_F(FlightLimitTest, ToleratesJitterOnALongPathAndOtherTrafficsQueue) {
   after(1s, 100ms);
   EXPECT_EQ(after(2s, 160ms), 0U);
-  EXPECT_EQ(after(15s, 300ms), 0U);
+  EXPECT_EQ(after(30s, 300ms), 0U);
 }
 
 }  // namespace

@@ -33,6 +33,15 @@ class Links(unittest.TestCase):
                     result = self.clean_run(f"{options} --seed {seed}")
                     self.assertGreaterEqual(result["share"], share)
 
+    def test_publishers_do_not_retry_what_is_still_on_a_slow_link(self):
+        for options in ("--message-bytes 1000000 --seconds 40", "--publishers 3 --ordered --seconds 20",
+                        "--publishers 4 --message-bytes 1000000 --seconds 60",
+                        "--publishers 5 --message-bytes 12 --seconds 20"):
+            with self.subTest(options=options):
+                result = self.clean_run(f"--members 5 --rate 2 {options}")
+                self.assertLessEqual(result["publish_retries"], 2)
+                self.assertGreaterEqual(result["share"], 0.5)
+
     def test_weak_members_stop_relaying(self):
         for seed in range(1, 6):
             result = self.clean_run(f"--members 15 --rate 50 --weak 2 --seed {seed}")

@@ -11,8 +11,11 @@ namespace canopy::tools {
 
 int run(const LinksCommand& command) {
   const sim::LinksOptions& options = command.options;
-  if (options.weak >= options.members || options.crashes >= options.members) {
-    fmt::print(stderr, "canopy-sim: --weak and --crashes must be less than --members\n");
+  if (options.weak >= options.members || options.crashes >= options.members ||
+      options.publishers > options.members + 1) {
+    fmt::print(stderr,
+               "canopy-sim: --weak and --crashes must be less than --members, and --publishers at "
+               "most one more\n");
     return 2;
   }
   ProgressBar bar;
@@ -29,6 +32,7 @@ int run(const LinksCommand& command) {
         .add("zone_entries", result.zone_entries, 3)
         .add("longest_pause_seconds", pause, 3)
         .add("evictions", result.evictions)
+        .add("publish_retries", result.retries)
         .add("clean", clean);
     fmt::print("{}\n", line.text());
   } else {

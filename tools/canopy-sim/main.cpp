@@ -318,6 +318,8 @@ void add_links_command(cli::Command program, int& status) {
   add("--zones", options.zones, {1, 1000}, "Zones, each two joined by a link of the same rate");
   add("--weak", options.weak, {0, 20'000}, "Members with a tenth of the uplink");
   add("--crashes", options.crashes, {0, 20'000}, "Relays that crash after 40 % of the stream");
+  add("--publishers", options.publishers, {1, 1000},
+      "Nodes that publish equal parts of the stream");
   add("--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run");
   parser.flag("--ordered", options.ordered, "Use an ordered group");
   parser.flag("--json", command->json, "Print one JSON object instead of text");

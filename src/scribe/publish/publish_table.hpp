@@ -37,11 +37,9 @@ struct PendingPublish {
   std::uint32_t offset = 0;  // of its first message in the batch that was submitted
   bool in_window = false;    // it counts against its group's window
   bool routed = false;
-  bool retried = false;
-  // Values of LinkStatus::bytes_sent: when it will have left, and at its last review.
-  std::uint64_t leaves_link_at = 0;
-  std::uint64_t link_seen_at = 0;
-  MonoTime sent_at{};
+  std::uint32_t retries = 0;
+  std::uint64_t transmission = 0;  // the latest one, as numbered by its lane's LinkTransit
+  std::uint64_t link_seen_at = 0;  // LinkStatus::bytes_sent at its last review
   std::function<void()> on_wait = nullptr;
 };
 

@@ -17,6 +17,9 @@ constexpr int poll_share = 2;  // of the time that a request has
 // Unacknowledged publishes of one group. Both are well below what a root remembers of a publisher.
 constexpr std::size_t batches_in_flight_max = 256;
 constexpr std::size_t routed_in_flight_max = 32;
+// After this many retries, time on the link counts towards the timeout, or a root that never
+// answers would be waited for as long as retries keep the link busy.
+constexpr std::uint32_t patient_retries_max = 3;
 constexpr std::size_t unconfirmed_bytes_max = std::size_t{128} << 10;
 // A distant root gets a window that sustains this rate (1 Gbit/s).
 constexpr std::size_t bytes_per_microsecond = 125;
@@ -285,14 +288,9 @@ void Publisher::launch(Lane& lane, PendingPublish publish) {
   }
 
   publish.sent_to = root;
-  publish.sent_at = now;
   publish.line_until = publish.deadline;
   publish.routed = !root || core_.pastry.suspected(root);
-  if (root) {
-    publish.link_seen_at = core_.pastry.link_status(root).bytes_sent;
-    publish.leaves_link_at =
-        publish.link_seen_at + core_.pastry.backlog(root) + message.body.size();
-  }
+  note_transmission(lane, publish);
   publish.in_window = true;
   lane.bytes_in_flight += credit_cost(message);
   ++lane.batches_in_flight;
@@ -359,25 +357,36 @@ void Publisher::on_held(const wire::PublishHeld& held) {
   }
 }
 
+PeerRef Publisher::first_hop(const PendingPublish& pending) const {
+  return pending.sent_to ? pending.sent_to : core_.pastry.next_hop(pending.message.group);
+}
+
+void Publisher::note_transmission(Lane& lane, PendingPublish& pending) {
+  pending.transmission = lane.transit.send();
+  if (const PeerRef hop = first_hop(pending))
+    pending.link_seen_at = core_.pastry.link_status(hop).bytes_sent;
+}
+
+// On a congested path, TCP may send nothing for seconds although the peer is alive.
+bool Publisher::is_on_working_link(Lane& lane, PendingPublish& pending) {
+  const PeerRef hop = first_hop(pending);
+  if (!hop || lane.transit.has_arrived(pending.transmission)) return false;
+  const bool queued = core_.pastry.group_backlog(hop, pending.message.group) != 0;
+  lane.transit.observe(core_.pastry.link_progress(hop), queued);
+  if (lane.transit.has_arrived(pending.transmission)) return false;
+  const std::uint64_t sent = core_.pastry.link_status(hop).bytes_sent;
+  const bool moved = std::exchange(pending.link_seen_at, sent) != sent;
+  return (queued && moved) || core_.pastry.link_is_alive(hop);
+}
+
 // A publish needs no retry while it waits its turn, at the root or on the link.
 bool Publisher::postpone_retry(PendingPublish& pending) {
   if (!pending.in_window || lines_.any(pending.message.group)) return false;
   const std::uint64_t sequence = pending.message.id.sequence;
   Lane& lane = lanes_.at(pending.message.group);
-  const Id& group = pending.message.group;
-  const PeerRef hop = pending.sent_to ? pending.sent_to : core_.pastry.next_hop(group);
-  // Other groups take turns on the link, so a publish may leave later than predicted. But a backlog
-  // says nothing about it once it consists of retries.
-  const bool may_be_queued =
-      lane.retried_at < pending.sent_at + core_.config.request_retry_interval / 2;
-  if (hop && ((may_be_queued && core_.pastry.group_backlog(hop, group) != 0) ||
-              (pending.sent_to && pending.link_seen_at < pending.leaves_link_at &&
-               core_.pastry.backlog(hop) != 0))) {
-    const std::uint64_t sent = core_.pastry.link_status(hop).bytes_sent;
-    if (std::exchange(pending.link_seen_at, sent) != sent) {
-      lane.progress_at = core_.now();
-      lane.progress_from = std::min(lane.progress_from, sequence);
-    }
+  if (pending.retries < patient_retries_max && is_on_working_link(lane, pending)) {
+    lane.progress_at = core_.now();
+    lane.progress_from = std::min(lane.progress_from, sequence);
   }
   const MonoTime retry_at = lane.progress_at + core_.config.request_retry_interval;
   if (sequence < lane.progress_from || core_.now() >= retry_at) return false;
@@ -425,15 +434,14 @@ void Publisher::send_again(std::uint64_t sequence) {
   ++core_.counters.publish_retries;
   const bool turn = lines_.waits(pending->message.group, sequence);
   pending->routed = !turn;
-  pending->retried = true;
-  pending->sent_at = core_.now();
-  if (pending->in_window) lanes_.at(pending->message.group).retried_at = core_.now();
+  ++pending->retries;
   if (turn) pending->deadline = core_.now() + pending->time;
   const bool polls = pending->placed.has_value();
   if (pending->sent_to && !polls) {
     roots_known_.forget(pending->message.group, pending->sent_to);
     pending->sent_to = {};
   }
+  if (pending->in_window) note_transmission(lanes_.at(pending->message.group), *pending);
   // What has its place gets no other from a root that has taken over since and does
   // not know it: it is to come after itself.
   const bool has_place = pending->overtaken || (polls && pending->placed->ordered);
@@ -529,7 +537,8 @@ void Publisher::take_answer(const wire::PublishAck& ack) {
     Lane& lane = lanes_.at(pending->message.group);
     lane.progress_at = core_.now();
     // If this one had to be sent again, the later ones may be lost as well.
-    lane.progress_from = pending->retried ? UINT64_MAX : ack.id.sequence + 1;
+    lane.progress_from = pending->retries != 0 ? UINT64_MAX : ack.id.sequence + 1;
+    if (pending->retries == 0) lane.transit.acknowledged(pending->transmission);
   }
   if (ack.ordered && ack.error == 0) mark_overtaken(pending->message.after);
   if (ack.retry_after_ms != 0 && back_off(*pending, ack)) return;

@@ -26,6 +26,7 @@
 #include <canopy/error.hpp>
 
 #include "scribe/common/operations.hpp"
+#include "scribe/publish/link_transit.hpp"
 #include "scribe/publish/publish_chains.hpp"
 #include "scribe/publish/publish_lines.hpp"
 #include "scribe/publish/publish_table.hpp"
@@ -74,8 +75,8 @@ class Publisher {
     std::size_t batches_in_flight = 0;
     // At this time the root was working on the publishes from `progress_from` on.
     MonoTime progress_at{};
-    MonoTime retried_at{};
     std::uint64_t progress_from = 0;
+    LinkTransit transit;
     bool waits_for_host = false;
   };
 
@@ -89,6 +90,9 @@ class Publisher {
   void fail_queued(const Id& group, const wire::PublishAck& ack,
                    const std::function<bool(const PendingPublish&)>& selects);
   void expire_queued();
+  PeerRef first_hop(const PendingPublish& pending) const;
+  void note_transmission(Lane& lane, PendingPublish& pending);
+  bool is_on_working_link(Lane& lane, PendingPublish& pending);
   bool postpone_retry(PendingPublish& pending);
 
   void store(PendingPublish publish);

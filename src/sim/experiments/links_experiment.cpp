@@ -1,6 +1,7 @@
 #include "sim/experiments/links_experiment.hpp"
 
 #include <algorithm>
+#include <map>
 
 #include <fmt/format.h>
 
@@ -46,7 +47,7 @@ class LinksRun final : public Observer {
  private:
   struct Reader {
     std::uint64_t received = 0;
-    std::uint64_t next_id = 0;
+    std::map<Id, std::uint64_t> next_ids;  // by publisher
     MonoTime delivered_at{};
     bool faulty = false;
   };
@@ -100,7 +101,8 @@ class LinksRun final : public Observer {
     began_ = delivered_at_ = simulation_->now();
     bool crashed = false;
     while (slowest() < messages_ && simulation_->now() < delivered_at_ + stream_silence_max) {
-      while (published_ < messages_ && unacknowledged_ * size < unacknowledged_bytes_max)
+      while (published_ < messages_ &&
+             unacknowledged_ * size < options_.publishers * unacknowledged_bytes_max)
         publish(batch);
       const double done = static_cast<double>(slowest()) / static_cast<double>(messages_);
       progress_("streaming", done);
@@ -110,6 +112,7 @@ class LinksRun final : public Observer {
   }
 
   void publish(const wire::Batch& batch) {
+    const auto publisher = static_cast<NodeIndex>(published_ / batch.count % options_.publishers);
     published_ += batch.count;
     unacknowledged_ += batch.count;
     const auto done = [this](const scribe::PublishOutcome& outcome) {
@@ -117,15 +120,14 @@ class LinksRun final : public Observer {
       if (outcome.error && result_.findings.empty())
         result_.findings.push_back("a publish failed: " + outcome.error.message());
     };
-    simulation_->peer(stream_publisher)
-        .scribe()
-        .publish(name_, wire::AckMode::root, batch.body, done, {.count = batch.count});
+    simulation_->peer(publisher).scribe().publish(name_, wire::AckMode::root, batch.body, done,
+                                                  {.count = batch.count});
   }
 
   void crash_relays() {
     std::vector<NodeIndex> relays;
     for (NodeIndex node = 0; node < readers_.size(); ++node) {
-      if (is_reader(node) && !is_root(node)) relays.push_back(node);
+      if (node >= options_.publishers && !is_root(node)) relays.push_back(node);
     }
     std::ranges::stable_sort(relays, std::greater(), [this](NodeIndex node) {
       return simulation_->links().bytes_sent(node);
@@ -146,10 +148,11 @@ class LinksRun final : public Observer {
     Reader& reader = readers_[node];
     delivered_at_ = simulation_->now();
     if (reader.received != 0) {
-      reader.faulty |= wire::first_id(message).sequence != reader.next_id;
       result_.pause_max = std::max(result_.pause_max, delivered_at_ - reader.delivered_at);
     }
-    reader.next_id = message.id.sequence + 1;
+    const std::uint64_t expected =
+        std::exchange(reader.next_ids[message.id.publisher], message.id.sequence + 1);
+    reader.faulty |= expected != 0 && wire::first_id(message).sequence != expected;
     reader.received += message.count;
     reader.delivered_at = delivered_at_;
   }
@@ -164,6 +167,7 @@ class LinksRun final : public Observer {
     for (NodeIndex node = 0; node < readers_.size(); ++node) {
       result_.copies =
           std::max(result_.copies, static_cast<double>(links.bytes_sent(node)) / payload);
+      result_.retries += simulation_->peer(node).scribe().counters().publish_retries;
       if (options_.crashes == 0)
         result_.evictions += simulation_->peer(node).pastry().counters().evictions;
       if (is_reader(node) && (readers_[node].faulty || readers_[node].received != messages_))

@@ -1,4 +1,4 @@
-// One publisher streams to a group at full speed over links of limited rate, as in
+// Publishers stream to a group at full speed over links of limited rate, as in
 // scripts/bench-links, but with the protocol code in virtual time.
 #pragma once
 
@@ -12,7 +12,8 @@ namespace canopy::sim {
 
 struct LinksOptions {
   std::uint64_t seed = 1;
-  std::uint32_t members = 1000;  // the publisher is one more node
+  std::uint32_t members = 1000;  // the first publisher is one more node
+  std::uint32_t publishers = 1;  // the others are members
   double rate_mbit = 20;
   double seconds = 10;  // that one link needs for the stream
   std::uint32_t message_bytes = 1000;
@@ -28,6 +29,7 @@ struct LinksResult {
   double zone_entries = 0;      // the same for the zone that most bytes have entered
   Duration pause_max{};         // the longest time without a delivery at any member
   std::uint64_t evictions = 0;  // counted only without crashes
+  std::uint64_t retries = 0;    // of publishes
   Findings findings;            // messages that were lost, repeated or reordered
 };
 
