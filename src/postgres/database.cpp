@@ -9,6 +9,9 @@ namespace {
 
 constexpr unsigned shared_connections_max = 4;
 constexpr Duration refusal_lifetime = std::chrono::seconds(3);
+constexpr Duration look_interval = std::chrono::seconds(2);
+// A server that has returned may be unable to commit, and each new search interrupts the service.
+constexpr Duration return_interval = std::chrono::seconds(30);
 
 // Plans are made while tables may still be empty, so sequential scans are ruled out. Abandoned
 // commits wait for a standby for ever, and would use up the server's connections, as would the
@@ -46,6 +49,20 @@ std::unique_ptr<Connection> Database::open(Settings server) {
 std::unique_ptr<Connection> Database::find_primary(const Servers::Accept& accept) {
   drop_connections();
   return servers_->choose(std::bind_front(&Database::open, this), accept, attempts_);
+}
+
+bool Database::newer_server_is_back() {
+  const MonoTime now = net::mono_now();
+  if (look_.valid()) {
+    if (look_.wait_for(Duration()) != std::future_status::ready) return false;
+    const bool is_back = look_.get() && servers_->newer_server();
+    next_look_ = now + (is_back ? return_interval : look_interval);
+    return is_back;
+  }
+  if (const auto newer = servers_->newer_server(); newer && now >= next_look_)
+    look_ = std::async(std::launch::async, &Servers::is_back, *newer,
+                       std::bind_front(&Database::open, this));
+  return false;
 }
 
 std::unique_ptr<Connection> Database::open_shared() {

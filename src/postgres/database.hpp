@@ -1,5 +1,5 @@
 // The primary of one PostgreSQL group, with up to four shared connections. Thread-safe, except for
-// find_primary(); calls block and throw Error.
+// find_primary() and newer_server_is_back(); calls block and throw Error.
 #pragma once
 
 #include <condition_variable>
@@ -21,6 +21,8 @@ class Database {
   // Chooses the server for all further statements. The connection is for the caller alone, and must
   // not outlive this object.
   std::unique_ptr<Connection> find_primary(const Servers::Accept& accept);
+  // Whether a server that was given up for one with a lower timeline has returned. Does not block.
+  bool newer_server_is_back();
 
   // Lends a shared connection. Throws NotConnected if `statements` has not been called.
   void use(const std::function<void(Connection&)>& statements);
@@ -54,6 +56,8 @@ class Database {
   MonoTime refused_;
 
   Servers::Attempts attempts_;
+  MonoTime next_look_;
+  std::future<bool> look_;
 };
 
 }  // namespace canopy::postgres

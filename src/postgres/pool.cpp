@@ -181,6 +181,8 @@ void Pool::read_partitions() {
 }
 
 void Pool::poll() {
+  if (database_.newer_server_is_back())
+    throw Error("the server with the higher timeline has returned");
   const auto candidates = exchange_presence();
   read_partitions();
   std::unique_lock lock(mutex_);

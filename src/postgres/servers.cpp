@@ -20,6 +20,8 @@ constexpr Duration straggler_wait = std::chrono::milliseconds(300);
 constexpr Duration straggler_wait_max = std::chrono::seconds(3);
 // For each statement of a server's examination, while further candidates wait.
 constexpr std::chrono::seconds examination_time_max{3};
+// Longer than an ordinary restart of the primary.
+constexpr std::chrono::seconds newer_server_wait{20};
 
 struct Candidate {
   Settings settings;
@@ -168,6 +170,11 @@ std::unique_ptr<Connection> Servers::choose(const Open& open, const Accept& acce
     if (!survey->candidates.empty()) candidate.connection->set_time_max(examination_time_max);
     lock.unlock();
     try {
+      if (waits_for_newer(candidate.settings, candidate.timeline))
+        throw Error(fmt::format(
+            "the server at \"{}\", port {} may be a former primary, and is used only if no other "
+            "one returns within {} s",
+            candidate.settings["host"], candidate.settings["port"], newer_server_wait.count()));
       accept(*candidate.connection);
     } catch (const Error& error) {
       lock.lock();
@@ -177,9 +184,35 @@ std::unique_ptr<Connection> Servers::choose(const Open& open, const Accept& acce
     candidate.connection->set_time_max(statement_time_max);
     const std::lock_guard choosing(mutex_);
     chosen_ = {std::move(candidate.settings), candidate.timeline, chosen_.number + 1};
+    if (chosen_.timeline >= newest_.timeline || chosen_.settings == newest_.settings)
+      newest_ = chosen_;
+    waiting_since_ = never;
     return std::move(candidate.connection);
   }
   survey->refusals.raise();
+}
+
+// A lower timeline at the same address is a restore.
+bool Servers::waits_for_newer(const Settings& server, std::uint64_t timeline) {
+  const std::lock_guard lock(mutex_);
+  if (timeline >= chosen_.timeline || server == chosen_.settings) return false;
+  waiting_since_ = std::min(waiting_since_, net::mono_now());
+  return net::mono_now() < waiting_since_ + newer_server_wait;
+}
+
+std::optional<Servers::Choice> Servers::newer_server() const {
+  const std::lock_guard lock(mutex_);
+  if (newest_.timeline <= chosen_.timeline) return std::nullopt;
+  return newest_;
+}
+
+bool Servers::is_back(const Choice& server, const Open& open) {
+  try {
+    const auto connection = open(server.settings);
+    return connection && timeline_of(*connection) >= server.timeline;
+  } catch (const Error&) {
+    return false;
+  }
 }
 
 Servers::Choice Servers::chosen() const {

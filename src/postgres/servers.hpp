@@ -2,11 +2,14 @@
 //
 // libpq's own search stops at the first server that refuses, and takes any that accepts writes,
 // even a deposed primary. This one asks all of them at once and prefers the highest timeline.
+// While the server with the highest timeline is away, a lower one is taken only after a delay,
+// because it is more likely a deposed primary than a replacement.
 #pragma once
 
 #include <future>
 #include <list>
 #include <mutex>
+#include <optional>
 
 #include "postgres/connection.hpp"
 
@@ -34,11 +37,19 @@ class Servers {
   std::unique_ptr<Connection> choose(const Open& open, const Accept& accept, Attempts& attempts);
   Choice chosen() const;
   std::uint64_t choices() const;
+  // An earlier choice that had a higher timeline than the current one, if there is any.
+  std::optional<Choice> newer_server() const;
+  // Whether the server is writable and still has that timeline.
+  static bool is_back(const Choice& server, const Open& open);
 
  private:
+  bool waits_for_newer(const Settings& server, std::uint64_t timeline);
+
   std::vector<Settings> listed_;
   mutable std::mutex mutex_;
   Choice chosen_;
+  Choice newest_;
+  MonoTime waiting_since_ = never;
 };
 
 }  // namespace canopy::postgres

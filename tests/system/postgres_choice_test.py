@@ -152,6 +152,28 @@ class Choice(ServersCase):
         self.assertEqual((b.take_all("q"), b.take_all("new")), (["1"], ["2"]))
         self.assertNotIn("lost data", a.errors() + forwarder.errors())
 
+    def test_gateways_wait_for_the_primary_and_return_to_it(self):
+        old = self.cluster.primary
+        url = self.url_at(old.port, *(standby.port for standby in self.cluster.standbys))
+        self.start("first", "--queue", "q", arguments=["--storage", url]).stop()
+        self.cluster.promote()
+        self.addCleanup(self.cluster.rejoin, old)
+        self.configure(old, "synchronous_standby_names", "")
+        a = self.start("a", "--queue", "q",
+                       arguments=["--storage", url, "--storage-allow-unreplicated"])
+        a.send("q", "1")
+        primary = self.cluster.primary
+        primary.stop()
+        self.wait(lambda: "may be a former primary" in a.errors())
+        self.wait(lambda: not a.is_ready())
+        self.wait(lambda: old.sql("select count(*) from pg_stat_activity "
+                                  "where application_name like 'canopy %' "
+                                  "and backend_start < now() - interval '2s'") != "0")
+        primary.start()
+        self.wait(lambda: "higher timeline has returned" in a.errors())
+        self.wait(a.is_ready)
+        self.assertEqual(a.take_all("q"), ["1"])
+
 
 class OneServer(ServersCase):
     LAX = "--storage-allow-unreplicated"
