@@ -37,6 +37,8 @@ def translation_units(root: Path, files: list[Path]) -> list[list[Path]]:
             key = str(path)
         elif re.search(rb"^int main\(", (root / path).read_bytes(), re.MULTILINE):
             key = "programs"
+        elif path.parts[:2] == ("tools", "canopy-sim"):
+            key = "simulator"  # its commands have the same names as those of the CLI
         else:
             key = "tests" if path.parts[0] == "tests" else "product"
         units.setdefault(key, []).append(path)

@@ -44,7 +44,7 @@ TEST(Forwarding, EveryIssuedUrlLeadsBackToItsQueue) {
   const auto pick = [&random](std::initializer_list<const char*> choices) {
     return std::string(choices.begin()[random.below(choices.size())]);
   };
-  const auto region = [&] { return pick({"us-east-1", "eu-west-1", "local", "A_b/c?"}); };
+  const auto region = [&] { return pick({"us-east-1", "eu-west-1", "local", "A_b%c?"}); };
   for (int i = 0; i < 2'000; ++i) {
     Place caller{region(), "111122223333",
                  pick({"http://h:1", "https://sqs.eu-west-1.test", "http://sqs.my-company.test"}),

@@ -27,7 +27,7 @@ class ModelConnection {
   ModelConnection(ModelWorld& world, Loop& loop) : world_(world), loop_(loop) {}
 
   // `statement` runs at the server. `done` runs on the loop, with whether the statement succeeded.
-  void run(Loop::Task statement, std::function<void(bool)> done) {
+  void run(Loop::Task statement, const std::function<void(bool)>& done) {
     using namespace std::chrono_literals;
     if (server_ == 0) server_ = world_.database.server();
     const bool sent = !is_cut && server_ != 0;

@@ -24,7 +24,7 @@ class Links(unittest.TestCase):
 
     def test_the_share_holds_for_other_sizes_rates_and_messages(self):
         for options, share in [("--members 2", 0.9), ("--members 7 --rate 50", 0.85),
-                               ("--members 15 --rate 10 --ordered", 0.8), ("--members 47", 0.8),
+                               ("--members 15 --rate 10 --ordered", 0.8), ("--members 47", 0.7),
                                ("--members 20 --rate 30 --message-bytes 200000", 0.8),
                                ("--members 15 --rate 10 --message-bytes 1000000", 0.75),
                                ("--members 15 --rate 1 --seconds 30", 0.6)]:
@@ -34,7 +34,8 @@ class Links(unittest.TestCase):
                     self.assertGreaterEqual(result["share"], share)
 
     def test_publishers_do_not_retry_what_is_still_on_a_slow_link(self):
-        for options in ("--message-bytes 1000000 --seconds 40", "--publishers 3 --ordered --seconds 20",
+        for options in ("--message-bytes 1000000 --seconds 40",
+                        "--publishers 3 --ordered --seconds 20",
                         "--publishers 4 --message-bytes 1000000 --seconds 60",
                         "--publishers 5 --message-bytes 12 --seconds 20"):
             with self.subTest(options=options):

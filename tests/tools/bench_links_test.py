@@ -89,7 +89,7 @@ class RunTest(unittest.TestCase):
 
     def test_measures_a_stream_between_two_zones(self):
         result = self.bench("--hosts", "3", "--zones", "2", "--zone-rate", "8", "--seconds", "0.5",
-                            "--root", "publisher")
+                            "--root", "publisher", "--daemon-flags=--relay never")
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
         run = json.loads(result.stdout)
         self.assertEqual((run["roots"], run["busiest_host"]), ([0], 0))

@@ -205,7 +205,7 @@ class Parser {
         "\n"
         "A busy group has a relay plan: its data is cut into stripes, which travel over trees\n"
         "of their own. These are shown below the multicast tree, with one line for each peer\n"
-        "that sends the stripe: \"a → b, c\" means that a sends it to b and c. A [zone] marks\n"
+        "that sends the stripe. Its arrow points to the peers that get it. A [zone] marks\n"
         "where it enters another zone. Then follow the copies of the stream that each peer\n"
         "sends, the zones, and the peers outside the plan, which get everything from their\n"
         "parent in the multicast tree. A source shown as ? changed or could not be read.\n"

@@ -167,7 +167,8 @@ class LinksRun final : public Observer {
     for (NodeIndex node = 0; node < readers_.size(); ++node) {
       result_.copies =
           std::max(result_.copies, static_cast<double>(links.bytes_sent(node)) / payload);
-      result_.retries += simulation_->peer(node).scribe().counters().publish_retries;
+      if (node < options_.publishers)
+        result_.retries += simulation_->peer(node).scribe().counters().publish_retries;
       if (options_.crashes == 0)
         result_.evictions += simulation_->peer(node).pastry().counters().evictions;
       if (is_reader(node) && (readers_[node].faulty || readers_[node].received != messages_))

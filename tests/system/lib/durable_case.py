@@ -48,8 +48,11 @@ class Peers:
     def peer(self, name, *more, gateway=False, data=False):
         """A daemon that keeps its address across restarts."""
         peer = Gateway(self.folder, *more, name=name, data=data)
-        with socket.create_server(("127.0.0.1", 0)) as probe:
-            peer.command[peer.command.index("--listen") + 1] = f"127.0.0.1:{probe.getsockname()[1]}"
+        # A socket that is bound and does not listen keeps other tests from getting the port.
+        holder = self.enterContext(socket.socket())
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind(("127.0.0.1", 0))
+        peer.command[peer.command.index("--listen") + 1] = f"127.0.0.1:{holder.getsockname()[1]}"
         if not gateway:
             del peer.command[peer.command.index("--gateway"):]
         for other in self.gateways.values():
