@@ -1,5 +1,7 @@
 #include "durable/transport.hpp"
 
+#include <utility>
+
 namespace canopy::durable {
 
 namespace {

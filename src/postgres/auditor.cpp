@@ -1,6 +1,7 @@
 #include "postgres/auditor.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 

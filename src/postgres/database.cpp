@@ -1,5 +1,7 @@
 #include "postgres/database.hpp"
 
+#include <utility>
+
 #include "net/clock.hpp"
 #include "postgres/reserve.hpp"
 

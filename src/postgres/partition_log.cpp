@@ -1,5 +1,7 @@
 #include "postgres/partition_log.hpp"
 
+#include <utility>
+
 #include <fmt/format.h>
 #include <libdeflate.h>
 

@@ -1,5 +1,7 @@
 #include "postgres/pool.hpp"
 
+#include <utility>
+
 #include "net/clock.hpp"
 #include "net/log.hpp"
 #include "net/thread.hpp"

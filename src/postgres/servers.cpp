@@ -4,6 +4,7 @@
 #include <array>
 #include <condition_variable>
 #include <set>
+#include <utility>
 
 #include <fmt/format.h>
 #include <netdb.h>

@@ -1,6 +1,7 @@
 #include "postgres/space_keeper.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "net/clock.hpp"
 #include "net/log.hpp"

@@ -1,5 +1,7 @@
 #include "postgres/tenure.hpp"
 
+#include <utility>
+
 #include <canopy/error.hpp>
 
 #include "net/clock.hpp"
