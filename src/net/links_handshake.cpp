@@ -176,9 +176,14 @@ void Links::take_beside(Link& link, PeerRef peer, PeerEntry& entry, Verdict verd
   ++counters_.duplicates;
   PeerEntry* wanted = establish(link, entry, peer);
   const auto old_link = entry.link;
+  // A peer that still uses its old link has only dialled its seed again, and will close the new
+  // one. What was sent there meanwhile would overtake the data on the old link.
+  const bool old_is_in_use =
+      verdict == Verdict::keep_both &&
+      old_link->progress().received_at > mono_now() - std::chrono::seconds(1);
   if (verdict == Verdict::keep)
     link.leave();
-  else
+  else if (!old_is_in_use)
     entry.link = links_.at(link.number());
   if (verdict == Verdict::replace) {
     // What the other side wrote before it changed over comes first.

@@ -137,6 +137,30 @@ TEST(Links, SeedDialsOfALinkedPeerKeepTheLink) {
   EXPECT_EQ(a.connections.size(), 1u);
 }
 
+TEST(Links, ASeedsStreamKeepsItsOrderWhileTheSeedIsDialledAgain) {
+  asio::io_context io;
+  TestPeer seed(io, {.name = "seed"});
+  TestPeer b(io, {.name = "b"});
+  const Buffer body = Buffer::copy_of(std::string(32'000, 'x'));
+  std::uint64_t sent = 0;
+  for (std::uint32_t round = 1; round <= 20; ++round) {
+    b.links->send(b.ref_of(seed), probe(round));
+    ASSERT_TRUE(run_until(io, [&] { return seed.inbox.size() == round; }));
+    bool answered = false;
+    b.links->dial_seed(seed.endpoint, [&](auto, PeerRef, std::string_view) { answered = true; });
+    b.inbox.clear();
+    const std::uint64_t before = sent;
+    ASSERT_TRUE(run_until(io, [&] {
+      while (!answered && sent < before + b.inbox.size() + 100)
+        seed.links->send(seed.ref_of(b), multicast(++sent, body));
+      return answered && before + b.inbox.size() == sent;
+    }));
+    std::uint64_t expected = before;
+    for (const auto& received : b.inbox)
+      ASSERT_EQ(std::get<wire::Multicast>(received.message).id.sequence, ++expected);
+  }
+}
+
 TEST(Links, ARestartOnTheSamePortReplacesTheOldLinkAtOnce) {
   asio::io_context io;
   TestPeer a(io, {.name = "a"});
