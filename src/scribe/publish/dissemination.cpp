@@ -336,6 +336,10 @@ void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
   const bool late = !awaited && group->in_tree() && from && from != group->parent() &&
                     group->seen_since_attached() >= window_of(*group);
   const bool forgotten = (received || late) && !group->has_seen(message.id);
+  // The member's count of losses stays exact if it does not get what was reported as lost. The
+  // children may still be waiting for it.
+  const bool overdue =
+      !tracked && group->losses && group->losses->has_accounted_for(message.sequence);
   if (!forgotten) losses_.received(*group, message);
   const bool fresh = !forgotten && group->first_sight(message.id, window_of(*group), message.count);
   if (from) tree_.on_multicast(*group, message.group, from, fresh);
@@ -348,7 +352,7 @@ void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
   if (asks) tracking_.begin(*group, message, from, false, group->member);
   // A retry that another root has numbered again goes on, or the subtree would miss that number.
   const bool renumbered = !fresh && !received && group->losses->has_received(message.sequence);
-  if (fresh || asks || renumbered) spread(message, *group, from, fresh);
+  if (fresh || asks || renumbered) spread(message, *group, from, fresh && !overdue);
 }
 
 // A later round goes the same way; who was a member then has had the message.

@@ -44,7 +44,7 @@ LossMeter::Reign& LossMeter::reign_of(std::uint64_t number, MonoTime now) {
   root_changed_early_ |= oldest.unexplained_since != never;
   oldest = std::exchange(latest, Reign{mark, 0, {}});
   if (oldest.mark == 0) {
-    latest.floor = latest.highest = count_of(number);
+    latest.start = latest.floor = latest.highest = count_of(number);
   } else {
     latest.unexplained_since = now;
   }
@@ -74,7 +74,7 @@ void LossMeter::expect(const wire::StreamState& stream, MonoTime now) {
   }
   if (stream.previous == 0 || std::exchange(latest.previous, stream.previous) != 0) return;
   const std::uint64_t end = count_of(stream.previous);
-  if (oldest.mark == 0) oldest = {stream.previous >> count_bits, end, {}, end};
+  if (oldest.mark == 0) oldest = {stream.previous >> count_bits, end, {}, end, 0, never, end};
   if (oldest.mark != stream.previous >> count_bits) return;
   extend(oldest, end, now, LossCause::peer_failure);
   latest.unexplained_since = never;
@@ -97,6 +97,11 @@ bool LossMeter::awaits(std::uint64_t number) const {
   if (count > reign->highest) return true;
   const auto next = reign->missing.upper_bound(count);
   return next != reign->missing.begin() && count <= std::prev(next)->second.last;
+}
+
+bool LossMeter::has_accounted_for(std::uint64_t number) const {
+  const Reign* reign = find(number);
+  return reign && count_of(number) > reign->start && !awaits(number);
 }
 
 bool LossMeter::awaits_up_to(std::uint64_t number) const {

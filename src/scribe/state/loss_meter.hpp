@@ -37,9 +37,11 @@ class LossMeter {
   void expect(const wire::StreamState& stream, MonoTime now);
   wire::StreamState state() const noexcept;
 
-  // Both are false for a number that the meter knows nothing about.
+  // All three are false for a number that the meter knows nothing about.
   bool has_received(std::uint64_t number) const;
   bool awaits(std::uint64_t number) const;
+  // Whether it has arrived before or has been counted as lost.
+  bool has_accounted_for(std::uint64_t number) const;
   // Whether it still awaits this number or an earlier one, also of the previous root.
   bool awaits_up_to(std::uint64_t number) const;
 
@@ -65,6 +67,7 @@ class LossMeter {
     std::uint64_t floor = 0;                   // nothing is known about counts up to this one
     std::uint64_t previous = 0;                // as in StreamState
     MonoTime unexplained_since = never;        // when it replaced a root that did not hand over
+    std::uint64_t start = 0;                   // counting began after this one
   };
   const Reign* find(std::uint64_t number) const;
   Reign& reign_of(std::uint64_t number, MonoTime now);

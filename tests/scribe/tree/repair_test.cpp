@@ -88,6 +88,28 @@ TEST_F(RepairTest, AnEntryThatTheChildDoesNotKnowIsStruck) {
   EXPECT_TRUE(net.run_until([&] { return !has_child(parent, child); }, 6s));
 }
 
+TEST_F(RepairTest, AMessageThatWasReportedAsLostIsNotDeliveredAfterwards) {
+  build(30);
+  everybody_joins(prices);
+  const auto [parent, child] = some_edge();
+  net.publish(parent, prices, "first");
+  net.run_for(1s);
+  std::optional<wire::Multicast> delayed;
+  net.lost = [&, member = child](PeerRef, PeerRef to, const wire::Message& message) {
+    const auto* multicast = std::get_if<wire::Multicast>(&message);
+    if (to != member || multicast == nullptr || delayed) return false;
+    delayed = *multicast;
+    return true;
+  };
+  net.publish(parent, prices, "delayed");
+  net.publish(parent, prices, "last");
+  net.run_for(3s);
+  net[child].peer->receive(parent, delayed.value());
+  net.run_for(3s);
+  for (Box* box : net.live()) EXPECT_EQ(box->delivered.size() + box->told_lost, 3U);
+  EXPECT_EQ(net[child].told_lost, 1U);
+}
+
 TEST_F(RepairTest, AStaleParentIsToldByTheFirstStrayMulticast) {
   build(30);
   everybody_joins(prices);
