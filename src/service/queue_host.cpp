@@ -284,7 +284,8 @@ void QueueHost::apply(WallTime now) {
   const bool stopped = !disk_.store || disk_.store->needs_reopening();
   if (stopped && reopen_ && now_ >= next_reopening_) reopen_disk();
   if (!disk_.store) return;
-  if (log_fault_ || !room_problem_.empty()) tidy_disk();  // there may be no batch to trigger it
+  // There may be no batch to trigger it.
+  if (cut_ < flush_end_ || log_fault_ || !room_problem_.empty()) tidy_disk();
   if (log_fault_) look_at_log();
   if (batch_waits_ && now_ >= retry_) write_batch();
   if (batch_waits_ && now_ >= batch_deadline_) refuse_outstanding();
@@ -357,6 +358,7 @@ void QueueHost::tidy_disk() {
   cut_ = std::max(cut_, kept);
   if (unflushed_bytes_ < options_.flush_bytes) return;
   unflushed_bytes_ = 0;
+  flush_end_ = disk_.store->applied();
   disk_.store->flush();
 }
 
@@ -377,12 +379,12 @@ void QueueHost::finish_turn() {
 
 std::optional<WallTime> QueueHost::next_turn() const {
   if (!ready()) return std::max(retry_, now_ + retry_pause);
-  const bool troubled = log_fault_.failed() || !store_problem_.empty();
+  const bool polls = log_fault_.failed() || !store_problem_.empty() || cut_ < flush_end_;
   auto next = machine_->next_deadline();
   if (!again_.empty()) next = now_;
   // Else what is refused would be tried all the time.
   if (next) next = std::max(*next, retry_);
-  if (troubled) next = std::min(next.value_or(now_ + retry_pause), now_ + retry_pause);
+  if (polls) next = std::min(next.value_or(now_ + retry_pause), now_ + retry_pause);
   return next;
 }
 
@@ -474,7 +476,7 @@ void QueueHost::close_disk() {
   pending_.clear();  // the replay applies those that reached the log
   batch_waits_ = false;
   log_fault_ = {};
-  cut_ = 0;
+  cut_ = flush_end_ = 0;
   disk_.log.reset();
   disk_.store.reset();
 }

@@ -183,6 +183,7 @@ class QueueHost final : public store::LogEvents, private queue::Host {
   WallTime batch_deadline_;               // for the calls that wait meanwhile
   std::uint64_t unflushed_bytes_ = 0;
   std::uint64_t cut_ = 0;
+  std::uint64_t flush_end_ = 0;  // the log can be cut up to here once the last flush has ended
 
   queue::Token last_token_ = 0;
   std::unordered_map<queue::Token, CallPtr> waiting_;

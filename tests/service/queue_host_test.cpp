@@ -377,5 +377,20 @@ TEST(QueueHost, CutsTheLogWhenTheStoreHasFlushed) {
             "400");
 }
 
+TEST(QueueHost, CutsTheLogWhenAFlushEndsAfterTheLastRequest) {
+  QueueHostOptions options;
+  options.flush_bytes = 100'000;
+  HostLoop loop(1, options);
+  loop.create_queue("q");
+  for (int i = 0; i < 400; ++i) {
+    loop.send("q", std::string(1'000, 'x'));
+    loop.settle(2);
+  }
+  EXPECT_LT(loop.host->next_turn().value(), loop.now() + milliseconds(1'000));
+  loop.store.persist();
+  loop.settle(1);
+  EXPECT_GT(loop.log_first(), 100U);
+}
+
 }  // namespace
 }  // namespace canopy::node
