@@ -113,6 +113,7 @@ class LaggingStandby(HistoryCase):
             newcomer.send("q", body)
         survivor.signal(signal.SIGCONT)
         self.wait(lambda: LOSS in survivor.errors())
+        self.wait(lambda: self.cluster.sql("select halted from canopy.part", database))
         survivor.kill()
         self.accept_loss(database, newcomer)
         self.assertEqual(newcomer.take_all("q"), list("12345"))
