@@ -35,6 +35,7 @@ class PoolWatcher {
   const std::string pool_;
   std::map<GatewayId, std::uint64_t> renewals_;
   std::set<GatewayId> alive_;
+  std::set<GatewayId> readers_;  // those that counted for the format at the last update
 };
 
 }  // namespace canopy::routing

@@ -68,5 +68,11 @@ TEST_F(PoolWatcherTest, TheFormatIsThatOfTheOldestGateway) {
   EXPECT_EQ(formats.format(), queue::oldest_format);
 }
 
+TEST_F(PoolWatcherTest, TheOwnerInARestoredDumpDoesNotLowerTheFormat) {
+  view.gateways.pop_back();
+  poll_for(250ms);
+  EXPECT_EQ(formats.format(), queue::current_format);
+}
+
 }  // namespace
 }  // namespace canopy::routing
