@@ -119,16 +119,18 @@ void Pool::connect() {
 // Gateways that start together need a few polls to recognise each other.
 void Pool::wait_for_admission() {
   for (const MonoTime deadline = net::mono_now() + std::chrono::seconds(2); !admitted_;) {
-    const Rows rows = connection_->run("SELECT id FROM canopy.gateway WHERE expires > now()");
-    std::vector<placement::GatewayId> users;
-    users.reserve(static_cast<std::size_t>(rows.size()));
-    for (int row = 0; row < rows.size(); ++row) users.push_back(rows.number(row, 0));
+    const Rows rows = connection_->run(R"(
+      SELECT id, (extract(epoch FROM expires) * 1000)::bigint FROM canopy.gateway
+      WHERE expires > now())");
+    placement::Renewals users;
+    for (int row = 0; row < rows.size(); ++row) users[rows.number(row, 0)] = rows.number(row, 1);
     admitted_ = events_.may_join(users);
     if (admitted_) return;
     if (leaving_ || net::mono_now() >= deadline)
       throw Error(
           "its gateways do not use this gateway's first database, which may be a copy: if so, "
-          "restore this pool too and change its URL in the copy's table canopy.pool");
+          "restore this pool too and change its URL in the copy's table canopy.pool. To take it "
+          "over, stop its gateways and restart this one");
     wait_until(net::mono_now() + poll_interval);
   }
 }

@@ -6,6 +6,7 @@
 #include <list>
 #include <set>
 
+#include "placement/pool_admission.hpp"
 #include "postgres/log_writer.hpp"
 #include "postgres/space_keeper.hpp"
 
@@ -15,8 +16,8 @@ struct PoolView {
   std::vector<placement::PartitionState> partitions;
   std::vector<placement::GatewayAddress> gateways;
   std::vector<placement::GatewayAddress> gateways_with_store;
-  std::map<placement::GatewayId, std::uint64_t> renewals;  // changes whenever a gateway polls
-  std::string problem;                                     // if set, the rest may be outdated
+  placement::Renewals renewals;
+  std::string problem;             // if set, the rest may be outdated
   bool lacks_connections = false;  // the problem also stops partitions that are open
   std::string warning;             // a risk in the server's settings
 };
@@ -29,9 +30,8 @@ class Pool {
     // Called on a thread of its own. It serves the partition while the tenure is serving, and
     // the partition is released when it returns.
     std::function<void(const std::shared_ptr<Tenure>& tenure)> serve;
-    // Called on the pool's thread with the gateways that use the pool. Nothing is written to the
-    // database until it has returned true.
-    std::function<bool(const std::vector<placement::GatewayId>& users)> may_join;
+    // Called on the pool's thread. Nothing is written to the database until it has returned true.
+    std::function<bool(const placement::Renewals& users)> may_join;
   };
 
   Pool(PoolOptions options, PoolCounters& counters, Events events);

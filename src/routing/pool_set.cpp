@@ -1,7 +1,5 @@
 #include "routing/pool_set.hpp"
 
-#include <algorithm>
-
 namespace canopy::routing {
 
 void PoolSet::follow(const placement::Pools& pools) {
@@ -38,18 +36,15 @@ void PoolSet::connect(const std::string& name, const placement::PoolInfo& info) 
       [this, name](const auto& tenure) {
         serve_({name, tenure->claim().partition}, tenure);
       },
-      [this, name](const auto& users) { return name == first_.name || may_join(users); }};
+      [this, name, admission = placement::PoolAdmission()](const auto& users) mutable {
+        const std::lock_guard lock(mutex_);
+        return name == first_.name || admission.admits(users, alive_in_first_);
+      }};
   members_[name] = {
       std::make_shared<postgres::Pool>(options, counters_, std::move(events)),
       options.uuid,
       {},
       std::make_shared<PoolWatcher>(loop_, forwarder_.channel(), dispatcher_, formats_, name)};
-}
-
-bool PoolSet::may_join(const std::vector<GatewayId>& users) const {
-  const std::lock_guard lock(mutex_);
-  return users.empty() ||
-         std::ranges::any_of(users, [this](GatewayId id) { return alive_in_first_.contains(id); });
 }
 
 void PoolSet::updated(const std::string& name, const postgres::PoolView& view) {
@@ -61,7 +56,7 @@ void PoolSet::updated(const std::string& name, const postgres::PoolView& view) {
   member.pool->set_reachable(forwarder_.channel().reachable(loop_.now()));
   if (name != first_.name) return;
   const std::lock_guard lock(mutex_);
-  alive_in_first_ = member.watcher->alive();
+  alive_in_first_ = view.problem.empty() ? std::optional(member.watcher->alive()) : std::nullopt;
 }
 
 void PoolSet::close() {

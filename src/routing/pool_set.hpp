@@ -1,7 +1,4 @@
 // Keeps this gateway connected to every pool in the catalogue.
-//
-// A copy of the first database lists the original's further pools. A gateway therefore joins a
-// further pool only if nobody uses it, or a gateway that is alive in its own first database does.
 #pragma once
 
 #include <mutex>
@@ -44,7 +41,6 @@ class PoolSet {
  private:
   void connect(const std::string& name, const placement::PoolInfo& info);
   void updated(const std::string& name, const postgres::PoolView& view);
-  bool may_join(const std::vector<GatewayId>& users) const;
 
   Loop& loop_;
   Forwarder& forwarder_;
@@ -53,8 +49,8 @@ class PoolSet {
   const postgres::PoolOptions first_;
   const Serve serve_;
   postgres::PoolCounters counters_;
-  mutable std::mutex mutex_;
-  std::set<GatewayId> alive_in_first_;  // guarded by the mutex
+  std::mutex mutex_;
+  std::optional<std::set<GatewayId>> alive_in_first_;  // guarded by the mutex
   Members members_;
   std::vector<std::future<void>> closing_;
   bool closed_ = false;

@@ -61,6 +61,12 @@ class DatabaseCopy(PostgresCase):
         self.assertEqual({pool for pool in problems if problems[pool]}, {"second", "peer:a"})
         self.assertEqual(trial.error_of("PurgeQueue", "pooled"), "ServiceUnavailable")
         self.assertEqual(self.cluster.sql("select count(*) from canopy.gateway", second), "1")
+        original.stop()
+        self.wait(lambda: self.cluster.sql(
+            "select max(expires) < now() - interval '2s' from canopy.gateway", second) == "t")
+        original.start()
+        self.wait(lambda: not any(row["problem"]
+                                  for row in original.query("storage", "ls")["partitions"]))
         for queue in ("pooled", "embedded"):
             self.assertEqual(original.take_all(queue), [queue])
 
