@@ -57,11 +57,50 @@ void Definitions::reconcile(const wire::GroupState& stored, const wire::GroupSta
   if (current.life == stored.life &&
       scribe::mark_of(current.access) == scribe::mark_of(stored.access))
     return finish(stored.group, {}, current);
+  if (current.log_removed.life > stored.life && current.log_removed.store == store_)
+    return reinstate(stored, current);
   Call call = make_call(Call::SET_DEFINITION, stored.name);
   call.set_definition(wire::encode_state(current));
   call.set_life(current.life);
-  storage_(stored.group, call, [this, group = stored.group, current](Answer&& answer) {
-    finish(group, error_of(answer), current);
+  storage_(stored.group, call,
+           [this, removes = current.life > stored.life, current](Answer&& answer) {
+             if (removes && error_of(answer) == errc::no_such_group) return record_removal(current);
+             finish(current.group, error_of(answer), current);
+           });
+}
+
+// If this fails, a restore of the log is taken for a deletion that is still to be carried out.
+void Definitions::record_removal(wire::GroupState current) {
+  current.log_removed = {current.life, store_};
+  host_.scribe.offer(current, [this, group = current.group](error_code, const wire::GroupState&) {
+    finish(group, errc::no_such_group);
+  });
+}
+
+// The log changes first, so every gateway and every retry arrives at the same life. A group that
+// has been created again is never replaced, because its messages may be in another store.
+void Definitions::reinstate(const wire::GroupState& stored, const wire::GroupState& current) {
+  if (!current.deleted()) {
+    if (set_aside_.insert(stored.group).second)
+      host_.warn(
+          "a restore has brought back the durable group '" + stored.name.name +
+          "', but another group has that name now: "
+          "`canopy delete` returns to the restored one, and `canopy create --mode durable` may "
+          "overwrite it");
+    return finish(stored.group, errc::no_such_group);
+  }
+  set_aside_.erase(stored.group);
+  wire::GroupState next = stored;
+  next.life = current.life + 1;
+  next.epoch = std::max(stored.epoch, current.epoch) + 1;
+  Call call = make_call(Call::REINSTATE, stored.name);
+  call.set_life(stored.life);
+  call.set_position(next.life);
+  call.set_definition(wire::encode_state(next));
+  storage_(stored.group, call, [this, next](Answer&& answer) {
+    if (answer.error() != 0) return finish(next.group, errc::unavailable);
+    host_.warn("a restore has brought back the deleted durable group '" + next.name.name + "'");
+    ask_root(next);
   });
 }
 

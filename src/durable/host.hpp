@@ -17,6 +17,7 @@ struct Host {
   // Never runs the task within the call.
   std::function<void(Duration, Task)> after;
   std::function<bool()> is_stopping;
+  std::function<void(const std::string&)> warn;
 };
 
 // The gateways that can store logs are members of this group.

@@ -32,7 +32,7 @@ errc check_call(const Call& call) {
 }  // namespace
 
 Server::Server(Host& host)
-    : host_(host), definitions_(host, std::bind_front(&Server::store, this)) {}
+    : host_(host), definitions_(host, std::bind_front(&Server::store, this), store_) {}
 
 void Server::set_storage(Storage storage, std::uint64_t store) {
   store_ = store;

@@ -125,6 +125,10 @@ errc Transaction::execute(Call& call, Answer& answer) {
       return {};
     case Call::GET_DEFINITION: answer.set_definition(records_[definition_key]); return {};
     case Call::SET_DEFINITION: put(definition_key, call.definition()); return {};
+    case Call::REINSTATE:
+      head_.set_life(static_cast<std::uint32_t>(call.position()));
+      put(definition_key, call.definition());
+      return {};
     default: return errc::version;
   }
 }

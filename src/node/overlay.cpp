@@ -110,8 +110,9 @@ std::shared_ptr<durable::Peer> Overlay::make_durable_peer() {
     timers_.after(delay, std::move(run));
   };
   const auto is_stopping = [this] { return context_.is_stopping(); };
+  const auto warn = [](const std::string& text) { log::warn("{}", text); };
   return std::make_shared<durable::Peer>(
-      durable::Host{peer_.scribe(), *this, self_, after, is_stopping});
+      durable::Host{peer_.scribe(), *this, self_, after, is_stopping, warn});
 }
 
 // --- The operations of the public interface ---
@@ -124,6 +125,18 @@ void Overlay::start(std::shared_ptr<Operation<>> done) {
                           : errc::shutting_down);
   state_ = NodeState::joining;
   start_done_ = std::move(done);
+  if (start_held_)
+    return log::warn(
+        "{}: joining the ring once the database has been found, which defines the durable groups. "
+        "With --data, groups would work meanwhile",
+        options_.name);
+  bootstrap_.start();
+  after_input();
+}
+
+void Overlay::hold_start(bool held) {
+  if (held && state_ != NodeState::created) return;
+  if (!std::exchange(start_held_, held) || held || state_ != NodeState::joining) return;
   bootstrap_.start();
   after_input();
 }

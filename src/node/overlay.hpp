@@ -80,6 +80,8 @@ class Overlay final : private wire::Env,
   void restore(const std::vector<wire::GroupState>& states);
   // The disk tells of an earlier life in the ring, and of peers from then; before start().
   void returned(const KnownPeers& peers);
+  // While this is set, start() waits before it joins the ring.
+  void hold_start(bool held);
 
   const PeerDescriptor& self() const { return peers_[self_]; }
   FoundingStep first_step() const noexcept { return bootstrap_.first_step(); }
@@ -215,6 +217,7 @@ class Overlay final : private wire::Env,
   MonoTime started_at_{};
   TimerQueue::Entry wake_timer_ = TimerQueue::none;
   std::shared_ptr<Operation<>> start_done_;
+  bool start_held_ = false;
   std::vector<std::shared_ptr<Operation<>>> stop_done_;
   std::vector<std::shared_ptr<Operation<>>> wait_done_;
   boost::system::error_code ended_by_;  // once stopped; none: by stop()

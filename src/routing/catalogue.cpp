@@ -80,6 +80,11 @@ PartitionId Catalogue::fallback(const QueueName& name) const {
                                  pools_.by_name.at(placement::first_pool).partitions, name);
 }
 
+// A durable group has one history, so its twin is the outdated content of a restored backup.
+bool Catalogue::serves_twin(const QueueName& name) const {
+  return twins_.contains(name) && !is_durable_log(name);
+}
+
 // Once this gateway's twin is deleted, the name belongs to the other one.
 void Catalogue::find_twin(const QueueName& name, Found found, Loop::Task gone) {
   dispatcher_.send(
@@ -93,7 +98,7 @@ void Catalogue::find_twin(const QueueName& name, Found found, Loop::Task gone) {
 }
 
 void Catalogue::find(const QueueName& name, Found found) {
-  if (twins_.contains(name)) return find_twin(name, found, [=, this] { find(name, found); });
+  if (serves_twin(name)) return find_twin(name, found, [=, this] { find(name, found); });
   query([this, name] { return Lookup(store_->find(name)); }, std::move(found));
 }
 
@@ -104,7 +109,7 @@ void Catalogue::record(const QueueName& name, const Home& home) {
 }
 
 void Catalogue::reserve(const QueueName& name, const placement::Penalties& penalties, Found found) {
-  if (twins_.contains(name))
+  if (serves_twin(name))
     return find_twin(name, found, [=, this] { reserve(name, penalties, found); });
   const auto statements = [this, name, penalties]() -> Lookup {
     placement::Pools pools = read_pools();

@@ -55,6 +55,11 @@ Outcome Migrator::perform(const PartitionId& partition, const QueueName& name,
   return perform(partition, operation(name, what));
 }
 
+void Migrator::remove(const PartitionId& partition, const QueueName& name) {
+  perform(partition, std::make_shared<Request>(Request{queue::Caller::local_root(name.account),
+                                                       queue::DeleteQueue{name}}));
+}
+
 Duration Migrator::migrate(const QueueName& name, const PartitionId& source,
                            const PartitionId& target, const Progress& progress) {
   Move move{name, source, {target}, sessions_.next() | 1};

@@ -42,6 +42,8 @@ class Migrator {
   std::optional<PartitionId> follow(const QueueName& name, PartitionId first);
   op::NamePage list(const PartitionId& partition);
   Outcome perform(const PartitionId& partition, const QueueName& name, const op::Any& what);
+  // Deletes the queue in this partition, wherever its name leads.
+  void remove(const PartitionId& partition, const QueueName& name);
   // Returns for how long calls were held back. One at a time.
   Duration migrate(const QueueName& name, const PartitionId& source, const PartitionId& target,
                    const Progress& progress);

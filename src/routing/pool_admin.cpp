@@ -25,13 +25,21 @@ void check_pool_name(const std::string& name) {
         "A pool's name has 1 to 64 letters, digits, dots, hyphens and underscores.");
 }
 
+std::string describe_queue(const QueueName& name) {
+  return is_durable_log(name) ? "the durable group with the id " + name.name
+                              : "'" + name.name + "'";
+}
+
 queue::Error twin_refusal(const std::vector<QueueName>& twins, const std::string& pool) {
   const std::string more =
       twins.size() > 1 ? fmt::format(" (and {} more)", twins.size() - 1) : std::string();
   return {ErrorCode::queue_name_exists,
-          fmt::format("'{}'{} stays in {}, because another queue has the same name. Empty it "
-                      "through the gateway that stores it, and delete it there.",
-                      twins.front().name, more, pool)};
+          fmt::format("{0}{1} stays in {2}, because another one has the same name. {3}`canopy "
+                      "storage drain {2} --delete-duplicates` deletes it with its messages.",
+                      describe_queue(twins.front()), more, pool,
+                      is_durable_log(twins.front())
+                          ? ""
+                          : "Empty it through the gateway that stores it, and delete it there. ")};
 }
 
 }  // namespace
@@ -225,7 +233,8 @@ PoolAdmin::Moved PoolAdmin::migrate(const QueueName& name, const std::string& po
   return moved;
 }
 
-PoolAdmin::Moved PoolAdmin::drain(const std::string& pool, const Migrator::Progress& progress) {
+PoolAdmin::Moved PoolAdmin::drain(const std::string& pool, bool delete_twins,
+                                  const Migrator::Progress& progress) {
   if (is_unused_store(pool)) return {};
   const std::uint32_t partitions = require(pool).partitions;
   require_unpinned(pool);
@@ -244,7 +253,12 @@ PoolAdmin::Moved PoolAdmin::drain(const std::string& pool, const Migrator::Progr
   for (const auto& [name, source] : queues) {
     progress(moved.queues, queues.size());
     try {
-      if (is_hidden_twin(name, source)) throw CommandFailed(twin_refusal({name}, pool));
+      if (is_hidden_twin(name, source)) {
+        if (!delete_twins) throw CommandFailed(twin_refusal({name}, pool));
+        parts_.migrator->remove(source, name);
+        log::info("deleted the duplicate of {} in {}", describe_queue(name), pool);
+        continue;
+      }
       const Duration paused =
           parts_.migrator->migrate(name, source, others.choose(name).value(), no_progress);
       moved = {moved.queues + 1, std::max(moved.longest_pause, paused)};
@@ -291,9 +305,10 @@ void PoolAdmin::register_embedded_store() {
   enter(own, result);
   for (const QueueName& twin : result.conflicts)
     log::warn(
-        "the queue {} exists both in this gateway's embedded store and elsewhere: this gateway "
-        "serves its own until you empty and delete it",
-        twin.name);
+        "{} exists both in this gateway's embedded store and elsewhere, and this gateway serves "
+        "{}. "
+        "`canopy storage drain {} --delete-duplicates` deletes its own copy",
+        describe_queue(twin), is_durable_log(twin) ? "the other copy" : "its own copy", own.pool);
   parts_.loop.run([&] {
     parts_.catalogue->set_twins(result.conflicts);
     for (const QueueName& twin : result.conflicts) parts_.locator->forget(twin);

@@ -28,8 +28,8 @@ class PoolAdmin {
   void remove(const std::string& pool);
 
   Moved migrate(const QueueName& name, const std::string& pool, const Migrator::Progress& progress);
-  // Moves what it can before it reports twins, which must stay.
-  Moved drain(const std::string& pool, const Migrator::Progress& progress);
+  // Moves what it can before it reports twins, which must stay unless they are deleted.
+  Moved drain(const std::string& pool, bool delete_twins, const Migrator::Progress& progress);
 
   // Enters the queues of all pools in the catalogue.
   Registered rebuild(const Migrator::Progress& progress);

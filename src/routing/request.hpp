@@ -48,6 +48,9 @@ RequestPtr based_on(MonoTime basis, Request request);
 const QueueName* queue_of(const queue::Action& action);
 QueueName* queue_of(queue::Action& action);
 
+// The hidden queue of a durable group, whose name is the group's id.
+inline bool is_durable_log(const QueueName& name) { return name.region == "durable/groups"; }
+
 bool failed_with(const Outcome& outcome, ErrorCode code);
 std::vector<std::string> receipt_handles(const Outcome& outcome);
 std::string to_string(const PartitionId& partition);

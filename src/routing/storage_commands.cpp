@@ -110,8 +110,9 @@ StorageCommands::Work StorageCommands::plan(const std::string& command, const Qu
         [this, pool, zone = text_member(parameters, "zone")] { admin_.set_zone(pool, zone); });
   if (command == "rm") return simply([this, pool] { admin_.remove(pool); });
   if (command == "drain")
-    return [this, pool](const Migrator::Progress& progress) {
-      return describe_move(pool, admin_.drain(pool, progress));
+    return [this, pool, delete_twins = flag_member(parameters, "delete_duplicates")](
+               const Migrator::Progress& progress) {
+      return describe_move(pool, admin_.drain(pool, delete_twins, progress));
     };
   if (command == "migrate")
     return [this, name, pool](const Migrator::Progress& progress) {

@@ -223,11 +223,18 @@ void DurableStorage::announce() {
       if (const auto state = wire::decode_state(definition)) peer.host.scribe.restore(*state);
     peer.server.set_storage(storage, store);
   });
+  // A ring of such gateways would take a durable group for a new, open and best-effort one.
+  hold_start(queues_.awaits_database() && node_.data_directory().empty());
+}
+
+void DurableStorage::hold_start(bool held) {
+  link_->post([&node = node_, held](durable::Peer&) { node.overlay().hold_start(held); });
 }
 
 DurableStorage::~DurableStorage() {
   link_->close();
   link_->post([](durable::Peer& peer) { peer.server.set_storage(nullptr); });
+  hold_start(false);
 }
 
 }  // namespace canopy::node

@@ -31,7 +31,9 @@ class DurableStorage {
   void announce();
 
  private:
-  const detail::NodeCore& node_;
+  void hold_start(bool held);
+
+  detail::NodeCore& node_;
   const QueueBackend& queues_;
   const std::shared_ptr<ServiceLink> link_;
 };

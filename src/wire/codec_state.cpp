@@ -76,6 +76,8 @@ void Writer::put(overlay::GroupState* to, const GroupState& from) {
   to->set_life(from.life);
   to->set_deleted_for_ms(from.deleted_for_ms);
   to->set_first_store(from.first_store);
+  to->set_log_removed_life(from.log_removed.life);
+  to->set_log_removed_store(from.log_removed.store);
   to->set_ignore_subscribers(from.ignore_subscribers);
   to->set_last_number(from.last_number);
 }
@@ -172,6 +174,7 @@ void Reader::get(GroupState& to, const overlay::GroupState& from, std::string_vi
   to.life = from.life();
   to.deleted_for_ms = from.deleted_for_ms();
   to.first_store = from.first_store();
+  to.log_removed = {from.log_removed_life(), from.log_removed_store()};
   to.ignore_subscribers = from.ignore_subscribers();
   to.last_number = from.last_number();
 }

@@ -52,6 +52,14 @@ struct Position {
 enum class GroupMode : std::uint8_t { best_effort = 1, ordered = 2, durable = 3 };
 enum class AckMode : std::uint8_t { none = 0, root = 1, members = 2 };
 
+// A store has removed the log of a durable group, because the group had reached this life. If the
+// store has an earlier log nevertheless, a restore has brought it back.
+struct LogRemoval {
+  std::uint32_t life = 0;
+  std::uint64_t store = 0;
+  friend auto operator<=>(const LogRemoval&, const LogRemoval&) = default;
+};
+
 // What the root knows of a group and its replicas keep. (life, epoch, version) only
 // grows; the larger one wins a merge, access lists apart.
 struct GroupState {
@@ -69,6 +77,7 @@ struct GroupState {
   bool ignore_subscribers = false;   // subscribers never slow the group's publishers
   std::uint64_t last_number = 0;     // best-effort handover: the old root's last loss number
   std::uint64_t first_store = 0;     // of a durable group: the only store that may create its log
+  LogRemoval log_removed = {};       // the latest one, of any life
 
   bool deleted() const noexcept { return life % 2 == 1; }
 };

@@ -39,6 +39,33 @@ class Restoring(Peers):
             self.assertEqual([loss["count"], loss["cause"]], [5, "restored"])
         self.assertEqual(take(plain, 9, "--from", 1, "--consumer", "c"), OLD[:1] + NEW)
 
+    def check_deletions(self, back_up, restore):
+        """The peers that keep running remember the deletions."""
+        plain = self.peer("plain", data=True)
+        self.peer("other")
+        groups = ("g", "g2", "g3", "replaced", "gone")
+        for group in groups:
+            plain.cli("create", group, "--mode", "durable")
+            publish(plain, OLD, group=group)
+        take(plain, 2, "--from", 1, "--consumer", "c")
+        plain.cli("delete", "gone")
+        back_up()
+        for group in groups[:-1]:
+            plain.cli("delete", group)
+        plain.cli("create", "replaced", "--mode", "ordered")
+        gateway = restore()
+        self.assertTrue(gateway.says("'replaced', but another group has that name now"))
+        plain.cli("delete", "replaced")
+        for group in groups[:-1]:
+            self.assertEqual(plain.query("history", group)["last"], len(OLD))
+            publish(plain, NEW, group=group)
+            self.assertEqual(take(plain, 14, "--from", 1, group=group), OLD + NEW)
+        self.assertEqual(take(plain, 1, "--consumer", "c"), ["3"])
+        plain.cli("delete", "g")
+        for group in ("g", "gone"):
+            self.assertFalse(plain.query("create", group, "--mode", "durable")["existed"])
+            self.assertEqual(plain.query("history", group)["last"], 0)
+
 
 class Embedded(Restoring, RingCase):
     def setUp(self):
@@ -54,9 +81,24 @@ class Embedded(Restoring, RingCase):
         shutil.rmtree(self.store.data)
         shutil.copytree(self.copy, self.store.data)
         self.restart(self.store)
+        return self.store
 
     def test_readers_are_told_of_a_restored_backup(self):
         self.check_restore(self.back_up, self.restore)
+
+    def test_a_restored_backup_undoes_deletions(self):
+        self.check_deletions(self.back_up, self.restore)
+
+    def test_a_deletion_while_the_gateway_is_away_is_carried_out(self):
+        plain = self.peer("plain", data=True)
+        self.peer("other")
+        plain.cli("create", "g", "--mode", "durable")
+        publish(plain, OLD)
+        self.store.stop()
+        plain.cli("delete", "g")
+        self.restart(self.store)
+        self.assertFalse(plain.query("create", "g", "--mode", "durable")["existed"])
+        self.assertEqual(plain.query("history", "g")["last"], 0)
 
     def test_readers_are_told_of_a_restored_plain_copy(self):
         def copy():
@@ -129,19 +171,67 @@ class Embedded(Restoring, RingCase):
 
 
 class OnPostgres(Restoring, PostgresCase):
+    def setUp(self):
+        super().setUp()
+        self.connection = f"{self.cluster.primary.admin_connection} dbname={self.database}"
+        self.dump = self.folder / "dump"
+
+    def back_up(self):
+        run(program("pg_dump"), "-Fc", "--schema=canopy", "-f", self.dump, self.connection)
+
+    def restore(self):
+        gateway = self.gateways["a"]
+        gateway.stop()
+        run(program("pg_restore"), "--clean", "--dbname", self.connection, self.dump)
+        self.restart(gateway)
+        return gateway
+
     def test_readers_are_told_of_a_restored_dump(self):
-        gateway = self.peer("a", *self.arguments, gateway=True)
-        connection = f"{self.cluster.primary.admin_connection} dbname={self.database}"
-        dump = self.folder / "dump"
+        self.peer("a", *self.arguments, gateway=True)
+        self.check_restore(self.back_up, self.restore)
 
-        def restore():
-            gateway.stop()
-            run(program("pg_restore"), "--clean", "--dbname", connection, dump)
-            self.restart(gateway)
+    def test_a_restored_dump_undoes_deletions(self):
+        self.peer("a", *self.arguments, gateway=True)
+        self.check_deletions(self.back_up, self.restore)
 
-        self.check_restore(
-            lambda: run(program("pg_dump"), "-Fc", "--schema=canopy", "-f", dump, connection),
-            restore)
+    def test_a_backup_from_before_a_drain_does_not_hide_the_log(self):
+        a = self.peer("a", "--queue", "q", gateway=True, data=True)
+        attach = ("storage", "attach", self.cluster.url(self.database),
+                  "--storage-allow-unreplicated")
+        a.cli("create", "g", "--mode", "durable")
+        a.cli(*attach)
+        publish(a, OLD)
+        a.cli("backup", self.folder / "copy")
+        a.cli("storage", "drain", "peer:a")
+        publish(a, NEW)
+        a.send("q", "moved")
+        a.stop()
+        shutil.rmtree(a.data)
+        shutil.copytree(self.folder / "copy", a.data)
+        self.restart(a)
+        self.assertTrue(a.says("the durable group with the id"))
+        self.wait(a.is_ready)
+        self.assertEqual(take(a, 14, "--from", 1), OLD + NEW)
+        self.assertIn("--delete-duplicates", a.cli("storage", "drain", "peer:a", status=1))
+        a.cli("storage", "drain", "peer:a", "--delete-duplicates")
+        self.wait(lambda: not a.query("storage", "ls")["twins"])
+        self.assertEqual((take(a, 14, "--from", 1), a.take_all("q")), (OLD + NEW, ["moved"]))
+
+    def test_gateways_without_data_form_no_ring_before_their_database_is_back(self):
+        peers = [self.peer(name, *self.arguments, gateway=True) for name in "ab"]
+        peers.append(self.peer("plain"))
+        self.create_definitions(peers[0])
+        for peer in peers:
+            peer.kill()
+        self.cluster.primary.stop()
+        for peer in peers:
+            peer.launch()
+        waited = [peer.says("joining the ring once the database") for peer in peers[:2]]
+        joined = [self.succeeds(peer, "--timeout", "1s", "create", "news") for peer in peers]
+        self.cluster.primary.start()
+        self.assertEqual((waited, joined), ([True] * 2, [False] * 3))
+        self.wait(lambda: self.succeeds(peers[2], "history", "g"))
+        self.check_definitions(peers[2])
 
 
 class WithStandbys(Restoring, PostgresCase):

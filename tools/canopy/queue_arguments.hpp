@@ -83,6 +83,7 @@ struct StorageAction {
   std::optional<std::uint64_t> weight;
   std::optional<std::uint64_t> partitions;
   bool allow_unreplicated = false;
+  bool delete_duplicates = false;
 };
 
 struct QueueCommand {

@@ -96,6 +96,7 @@ int run(QueueClient& queues, const StorageAction& action) {
   set("weight", action.weight);
   set("partitions", action.partitions);
   if (action.allow_unreplicated) parameters["allow_unreplicated"] = true;
+  if (action.delete_duplicates) parameters["delete_duplicates"] = true;
   json::object result = queues.ask("Storage." + action.command, parameters);
   if (result.contains("job")) result = await_job(queues, result, action.command);
 

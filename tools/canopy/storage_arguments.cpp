@@ -53,7 +53,10 @@ void declare_storage_commands(cli::Command storage, StorageAction& action) {
       .value_name("ZONE");
   with_pool(with_account(add("pin", "Create an account's new queues in one pool")));
   with_account(add("unpin", "Place an account's new queues by weight again"));
-  with_pool(add("drain", "Set a pool's weight to 0 and migrate everything out of it"));
+  with_pool(add("drain", "Set a pool's weight to 0 and migrate everything out of it"))
+      .flag("--delete-duplicates", action.delete_duplicates,
+            "Delete the embedded queues, topics and durable groups that also exist elsewhere, with "
+            "their messages");
   with_pool(add("rm", "Remove an empty pool, or the store of a gateway that is gone"))
       .also_called("remove");
   add("rebuild", "Restore the catalogue's entries from the pools");

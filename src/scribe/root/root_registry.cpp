@@ -140,6 +140,7 @@ wire::GroupState merged(const wire::GroupState& a, const wire::GroupState& b) {
   wire::GroupState state = supersedes(b, a) ? b : a;
   if (a.name != b.name) return state;
   state.epoch = std::max(a.epoch, b.epoch);
+  state.log_removed = std::max(a.log_removed, b.log_removed);
   if (a.life != b.life) return state;
   state.mode = std::max(a.mode, b.mode);
   state.created = a.created || b.created;

@@ -41,6 +41,13 @@ void RootStates::replicate(const Id& id, RootRecord& record) {
   if (added) core_.wake_at(core_.now());
 }
 
+void RootStates::send_to_closest(const Id& id) {
+  for (const PeerRef peer : core_.pastry.closest(id, core_.config.root_replicas))
+    if (peer != core_.self && !is_leaving(peer))
+      transfers_.enqueue(peer, Purpose::replica, id, core_.now());
+  core_.wake_at(core_.now());
+}
+
 void RootStates::send_transfers() {
   for (const StateTransfers::Batch& batch : transfers_.take_due(core_.now())) {
     wire::RootStates message;

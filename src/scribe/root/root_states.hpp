@@ -29,6 +29,8 @@ class RootStates {
 
   bool is_replicated(const Id& id, const RootRecord& record) const;
   void replicate(const Id& id, RootRecord& record);
+  // Also for a deleted group, which no root serves.
+  void send_to_closest(const Id& id);
   void send_transfers();
   void send_digests();
   void on_digest(PeerRef from, const wire::ReplicaDigest& digest);

@@ -599,9 +599,12 @@ void Roots::adopt(const wire::GroupState& state) {
     ++core_.counters.malformed;
     return;
   }
+  const RootRecord* before = registry_.find(state.group);
+  const bool removes_log = before && before->state.log_removed < state.log_removed;
   if (!keep(state)) return;
   RootRecord& record = *registry_.find(state.group);
   record.offered = true;
+  if (removes_log) states_.send_to_closest(state.group);
   if (!record.own && core_.pastry.is_root(state.group)) {
     serve(state.group, record, Start::takeover);
   }
