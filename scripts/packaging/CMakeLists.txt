@@ -40,7 +40,7 @@ if(NOT CMAKE_CROSSCOMPILING)
   set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
   install(CODE "
     file(REMOVE_RECURSE [[${generated}]])
-    execute_process(COMMAND [[${PROJECT_SOURCE_DIR}/scripts/generate-manuals]]
+    execute_process(COMMAND python3 -B [[${PROJECT_SOURCE_DIR}/scripts/generate-manuals]]
       [[$<TARGET_FILE_DIR:canopy>]] [[${generated}]] COMMAND_ERROR_IS_FATAL ANY)")
   install(DIRECTORY ${generated}/man/ TYPE MAN)
   install(DIRECTORY ${generated}/bash-completion TYPE DATA)

@@ -4,14 +4,13 @@ import json
 import os
 import re
 import subprocess
-import sys
 import tempfile
 from contextlib import contextmanager
 from pathlib import Path
 
+from harness.demo.local_ring import Daemon, Ring
+
 SOURCE_DIR = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(SOURCE_DIR / "scripts/lib"))
-from local_ring import Daemon, Ring  # noqa: E402
 
 # The first release has no topics, durable groups, patterns, PostgreSQL storage or HTTP API.
 FIRST_RELEASE = "93d299f"

@@ -3,7 +3,7 @@
 import re
 
 from compat_support import TIMEOUT_S
-from postgres import ROLE, Cluster, program, run
+from harness.cluster.postgres import ROLE, Cluster, program, run
 
 
 class Databases(Cluster):

@@ -4,17 +4,15 @@ import http.client
 import itertools
 import json
 import subprocess
-import sys
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from compat_support import FIRST_RELEASE, RELEASES, SOURCE_DIR
+from compat_support import FIRST_RELEASE, RELEASES
+from harness.demo.local_ring import Failure, ask_queues
+from harness.paths import BIN
+from lib.peer_case import FULL, PeerCase, joins
 from released_build import released_programs
-
-sys.path.insert(0, str(SOURCE_DIR / "tests/system/lib"))
-from local_ring import Failure, ask_queues  # noqa: E402
-from peer_case import BIN, FULL, PeerCase, joins  # noqa: E402
 
 BATCH = 50
 

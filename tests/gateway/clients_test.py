@@ -1,17 +1,13 @@
 #!/usr/bin/env python3
 """boto3 against the gateway: its JSON, the query protocol of its predecessors, its signatures."""
 import base64
-import pathlib
-import sys
 import unittest
 import urllib.error
 import urllib.request
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-import sdk  # noqa: E402
-from gateway_server import DEADLINE_S, Server  # noqa: E402
-from sdk import ACCOUNT, BODIES, KEY, SECRET, botocore, client_of, error_of  # noqa: E402
+from lib import sdk
+from lib.gateway_server import DEADLINE_S, Server
+from lib.sdk import ACCOUNT, BODIES, KEY, SECRET, botocore, client_of, error_of
 
 
 class Signed(sdk.Signed):

@@ -2,18 +2,14 @@
 """The gateway's HTTP server, where client libraries hide what matters."""
 import contextlib
 import json
-import pathlib
 import ssl
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 import urllib.request
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from gateway_server import DEADLINE_S, Server, queue_url, request  # noqa: E402
+from lib.gateway_server import DEADLINE_S, Server, queue_url, request
 
 
 def create(name):

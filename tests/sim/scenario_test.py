@@ -4,12 +4,10 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-import scenario_oracle  # noqa: E402
+import scenario_oracle
 
 BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
 SOURCE = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"])

@@ -1,16 +1,12 @@
 #!/usr/bin/env python3
 """A gateway with embedded queues attaches PostgreSQL while it runs."""
-import pathlib
 import socket
-import sys
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from cluster_case import PostgresCase, arn_of, redrive_to  # noqa: E402
-from gateway_daemon import url_of  # noqa: E402
+from lib.cluster_case import PostgresCase, arn_of, redrive_to
+from lib.gateway_daemon import url_of
 
 
 class Attach(PostgresCase):

@@ -2,11 +2,9 @@
 
 import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent / "lib"))
-from peer_case import PeerCase, joins, run  # noqa: E402
-import chaos_network  # noqa: E402
+from harness.cluster import network as chaos_network
+from lib.peer_case import PeerCase, joins, run
 
 
 class NetworkTest(PeerCase):

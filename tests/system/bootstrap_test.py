@@ -4,14 +4,11 @@ import itertools
 import random
 import re
 import signal
-import sys
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent / "lib"))
-from peer_case import FULL, PeerCase, joins  # noqa: E402
+from lib.peer_case import FULL, PeerCase, joins
 
 
 class BootstrapTest(PeerCase):

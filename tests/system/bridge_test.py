@@ -7,14 +7,12 @@ import json
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from gateway_daemon import BIN, DEADLINE_S, Daemon, eventually  # noqa: E402
+from harness.paths import BIN
+from lib.gateway_daemon import DEADLINE_S, Daemon, eventually
 
 MESSAGES_A_ROUND = 200
 

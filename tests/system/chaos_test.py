@@ -11,13 +11,12 @@ import time
 import unittest
 from unittest import mock
 
-SOURCE = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"])
-BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
-sys.path.insert(0, str(SOURCE / "scripts/lib"))
+from harness.chaos.overlay import scenario as chaos_overlay
+from harness.chaos.overlay.load import Event
+from harness.chaos.overlay.verdict import covers
+from harness.paths import BIN, SOURCE
 
-import chaos_overlay  # noqa: E402
-from chaos_load import Event  # noqa: E402
-from chaos_verdict import covers  # noqa: E402
+
 
 NOT_ALLOWED = 77
 MARK = b"CANOPY_CHAOS_INSIDE="

@@ -10,7 +10,6 @@ are remembered, queues are as they were made. What got no answer may have happen
 
 import argparse
 import os
-import pathlib
 import random
 import signal
 import subprocess
@@ -19,14 +18,10 @@ import tempfile
 import time
 import unittest
 
-sys.dont_write_bytecode = True
-ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-os.environ.setdefault("CANOPY_BIN_DIR", str(ROOT / "build" / "release" / "bin"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-import crash_load  # noqa: E402
-from crash_disk import DISKS, Unavailable  # noqa: E402
-from crash_ledger import Definitions, Problems, QueueLedger  # noqa: E402
-from gateway_daemon import Daemon, Failed, check_store, url_of  # noqa: E402
+from lib import crash_load
+from lib.crash_disk import DISKS, Unavailable
+from lib.crash_ledger import Definitions, Problems, QueueLedger
+from lib.gateway_daemon import Daemon, Failed, check_store, url_of
 
 QUEUES = ("standard", "ordered.fifo")
 ROUND_S_MAX = 1.2

@@ -1,15 +1,11 @@
 #!/usr/bin/env python3
 """A gateway on a copy of the database never acts on the original."""
-import pathlib
 import re
 import subprocess
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from cluster_case import Gateway, PostgresCase  # noqa: E402
-from postgres import program  # noqa: E402
+from harness.cluster.postgres import program
+from lib.cluster_case import Gateway, PostgresCase
 
 
 class DatabaseCopy(PostgresCase):

@@ -4,15 +4,13 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from cluster_case import PostgresCase, RingCase  # noqa: E402
-from durable_case import Follower, Peers, command, numbers, publish, take  # noqa: E402
-from gateway_daemon import DEADLINE_S  # noqa: E402
-from postgres import program, run  # noqa: E402
+from harness.cluster.postgres import program, run
+from lib.cluster_case import PostgresCase, RingCase
+from lib.durable_case import Follower, Peers, command, numbers, publish, take
+from lib.gateway_daemon import DEADLINE_S
+
 
 OLD, NEW = numbers(1, 6), numbers(101, 108)
 

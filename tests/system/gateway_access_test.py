@@ -1,17 +1,12 @@
 #!/usr/bin/env python3
 """What signatures and queue policies allow, checked with boto3 against canopyd."""
 import json
-import pathlib
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE / "lib"), str(HERE.parent / "gateway" / "lib")]
-from gateway_case import OTHER_ACCOUNT, QUEUE_PATH, GatewayCase, outcome, statement  # noqa: E402
-from gateway_daemon import ACCOUNT, eventually  # noqa: E402
-from protocols import ARN  # noqa: E402
-from sdk import botocore, error_of  # noqa: E402
+from lib.gateway_case import OTHER_ACCOUNT, QUEUE_PATH, GatewayCase, outcome, statement
+from lib.gateway_daemon import ACCOUNT, eventually
+from lib.protocols import ARN
+from lib.sdk import botocore, error_of
 
 ALLOW = statement("Allow")
 DENY_PLAIN_HTTP = statement("Deny", Condition={"Bool": {"aws:SecureTransport": False}})

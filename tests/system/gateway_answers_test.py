@@ -5,20 +5,17 @@ import concurrent.futures
 import contextlib
 import hashlib
 import json
-import pathlib
 import re
-import sys
 import tempfile
 import threading
 import time
 import unittest
 import urllib.parse
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from gateway_daemon import ACCOUNT, Daemon, url_of  # noqa: E402
-from protocols import (ARN, NAMESPACE, Json, Query, exchange, flattened,  # noqa: E402
-                       in_namespace, parsed, text)
+from lib.gateway_daemon import ACCOUNT, Daemon, url_of
+from lib.protocols import (ARN, NAMESPACE, Json, Query, exchange, flattened, in_namespace, parsed,
+                           text)
+
 
 UUID = r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}"
 BODIES = ["zażółć 🎈", "\r", "\r\n\t", "&quot;", "]]>", "<a>&amp;'\"", " ", "{\"a\":\"\\u0000\"}"]

@@ -1,15 +1,11 @@
 #!/usr/bin/env python3
 """The AWS CLI on the PATH against canopyd's gateway."""
 import os
-import pathlib
 import shutil
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-import skipping  # noqa: E402
-from cli_cases import CliCases  # noqa: E402
+from lib import skipping
+from lib.cli_cases import CliCases
 
 PROGRAM = shutil.which("aws")
 DEBIANS = "/usr/bin/aws"

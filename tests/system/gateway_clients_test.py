@@ -1,18 +1,13 @@
 #!/usr/bin/env python3
 """boto3 against canopyd's gateway, in both protocols, with signatures."""
 import json
-import pathlib
-import sys
 import threading
 import time
 import unittest
 
-sys.dont_write_bytecode = True
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE / "lib"), str(HERE.parent / "gateway" / "lib")]
-import sdk  # noqa: E402
-from gateway_daemon import Daemon  # noqa: E402
-from sdk import ACCOUNT, BODIES, OTHER_ACCOUNT, OTHER_KEY, REGION, error_of  # noqa: E402
+from lib import sdk
+from lib.gateway_daemon import Daemon
+from lib.sdk import ACCOUNT, BODIES, OTHER_ACCOUNT, OTHER_KEY, REGION, error_of
 
 
 class Signed(sdk.Signed):

@@ -1,13 +1,10 @@
 #!/usr/bin/env python3
 """Debian's awscli, of which Debian 12's speaks the query protocol, against canopyd's gateway."""
 import pathlib
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-import skipping  # noqa: E402
-from cli_cases import CliCases  # noqa: E402
+from lib import skipping
+from lib.cli_cases import CliCases
 
 PROGRAM = "/usr/bin/aws"
 

@@ -2,16 +2,12 @@
 """What canopyd's gateway refuses, in AWS's codes and words, by both protocols."""
 import base64
 import json
-import pathlib
-import sys
 import tempfile
 import unittest
 import uuid
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from gateway_daemon import ACCOUNT, Daemon, url_of  # noqa: E402
-from protocols import ARN, Json, Query, text  # noqa: E402
+from lib.gateway_daemon import ACCOUNT, Daemon, url_of
+from lib.protocols import ARN, Json, Query, text
 
 QUERY = "AWS.SimpleQueueService."
 INVALID = ("InvalidParameterValue", "InvalidParameterValueException")

@@ -4,15 +4,13 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
+from lib import skipping
+from lib.gateway_daemon import DEADLINE_S, Daemon
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE / "lib"))
-import skipping  # noqa: E402
-from gateway_daemon import DEADLINE_S, Daemon  # noqa: E402
 
 SCRIPTS = HERE / "lib" / "node"
 MODULES = pathlib.Path(os.environ.get("CANOPY_NODE_MODULES") or

@@ -1,20 +1,14 @@
 #!/usr/bin/env python3
 """The gateway's request limits, emulator features, TLS, reloading and file limit."""
 import json
-import pathlib
 import signal
 import socket
 import ssl
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE / "lib"), str(HERE.parent / "gateway" / "lib")]
-from gateway_case import OTHER_ACCOUNT, QUEUE_PATH, GatewayCase  # noqa: E402
-from gateway_case import outcome, policy, statement  # noqa: E402
-from gateway_daemon import ACCOUNT, DEADLINE_S, Daemon  # noqa: E402
-from protocols import ARN, Json, Query, text  # noqa: E402
+from lib.gateway_case import OTHER_ACCOUNT, QUEUE_PATH, GatewayCase, outcome, policy, statement
+from lib.gateway_daemon import ACCOUNT, DEADLINE_S, Daemon
+from lib.protocols import ARN, Json, Query, text
 
 
 def redrive(target):

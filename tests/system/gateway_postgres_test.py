@@ -9,10 +9,9 @@ import pathlib
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
+from harness.cluster.postgres import Cluster
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / "scripts/lib"))
-from postgres import Cluster  # noqa: E402
 
 SKIPPED = 77
 MAIN = [

@@ -7,17 +7,15 @@ import shutil
 import socket
 import ssl
 import subprocess
-import sys
 import unittest
 import urllib.request
 
-sys.dont_write_bytecode = True
+from lib.gateway_case import QUEUE_PATH, GatewayCase, outcome, statement
+from lib.gateway_daemon import ACCOUNT, DEADLINE_S, end_with_parent, eventually
+from lib.protocols import Json, Query
+from lib.sdk import error_of
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE / "lib"), str(HERE.parent / "gateway" / "lib")]
-from gateway_case import QUEUE_PATH, GatewayCase, outcome, statement  # noqa: E402
-from gateway_daemon import ACCOUNT, DEADLINE_S, end_with_parent, eventually  # noqa: E402
-from protocols import Json, Query  # noqa: E402
-from sdk import error_of  # noqa: E402
 
 NGINX = shutil.which("nginx", path=os.environ["PATH"] + ":/usr/sbin")
 DOCUMENTED_HEADERS = "".join(re.findall(

@@ -10,16 +10,12 @@ import signal
 import socket
 import ssl
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from gateway_daemon import (DEADLINE_S, Daemon, Failed, check_store, eventually,  # noqa: E402
-                            url_of)
+from lib.gateway_daemon import DEADLINE_S, Daemon, Failed, check_store, eventually, url_of
 
 
 class InFolder(unittest.TestCase):

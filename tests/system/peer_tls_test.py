@@ -4,13 +4,10 @@ import json
 import signal
 import socket
 import ssl
-import sys
 import time
 import unittest
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent / "lib"))
-from peer_case import DEADLINE_S, PeerCase, joins, run, tls_arguments  # noqa: E402
+from lib.peer_case import DEADLINE_S, PeerCase, joins, run, tls_arguments
 
 OPENSSL_CA = """[ca]
 default_ca = test

@@ -2,18 +2,14 @@
 """Several pools: placement, migration, the catalogue and shards."""
 import contextlib
 import os
-import pathlib
 import random
-import sys
 import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from cluster_case import PostgresCase, arn_of, redrive_to  # noqa: E402
-from gateway_daemon import ACCOUNT  # noqa: E402
+from lib.cluster_case import PostgresCase, arn_of, redrive_to
+from lib.gateway_daemon import ACCOUNT
 
 
 class Pools(PostgresCase):

@@ -2,19 +2,15 @@
 """Which server a gateway uses, when it acknowledges a send, and how it meets a late database."""
 import json
 import os
-import pathlib
 import socket
 import subprocess
-import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from cluster_case import Gateway, PostgresCase  # noqa: E402
-from gateway_daemon import BIN  # noqa: E402
-from postgres import ROLE, program, run  # noqa: E402
-from postgres_proxies import pgbouncer, tls_proxy  # noqa: E402
+from harness.cluster.postgres import ROLE, program, run
+from harness.paths import BIN
+from lib.cluster_case import Gateway, PostgresCase
+from lib.postgres_proxies import pgbouncer, tls_proxy
 
 WAITING_COMMITS = "select count(*) from pg_stat_activity where wait_event = 'SyncRep'"
 

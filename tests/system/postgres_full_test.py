@@ -2,16 +2,12 @@
 """A database whose disk fills up. It is in a tablespace on a small, private tmpfs."""
 import ctypes
 import os
-import pathlib
 import shutil
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from cluster_case import PostgresCase  # noqa: E402
-from gateway_daemon import Failed, eventually  # noqa: E402
-from postgres import ROLE, SUPERUSER, run  # noqa: E402
+from harness.cluster.postgres import ROLE, SUPERUSER, run
+from lib.cluster_case import PostgresCase
+from lib.gateway_daemon import Failed, eventually
 
 CLONE_NEWNS = 0x20000
 RESUME_S = 30

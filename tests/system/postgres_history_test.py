@@ -1,20 +1,16 @@
 #!/usr/bin/env python3
 """Storage that has gone back: lagging standbys that are promoted, and restores."""
 import os
-import pathlib
 import random
 import signal
 import subprocess
-import sys
 import threading
 import time
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from cluster_case import PostgresCase  # noqa: E402
-from postgres import program  # noqa: E402
-from postgres_session import Session  # noqa: E402
+from harness.cluster.postgres import program
+from lib.cluster_case import PostgresCase
+from lib.postgres_session import Session
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 LOSS = "has lost data and is halted"

@@ -1,18 +1,14 @@
 #!/usr/bin/env python3
 """Gateways on PostgreSQL: start-up errors, forwarding, takeovers and database failures."""
 import os
-import pathlib
 import signal
 import subprocess
-import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from cluster_case import Gateway, PostgresCase, arn_of, redrive_to  # noqa: E402
-from gateway_daemon import BIN  # noqa: E402
-from postgres import program  # noqa: E402
+from harness.cluster.postgres import program
+from harness.paths import BIN
+from lib.cluster_case import Gateway, PostgresCase, arn_of, redrive_to
 
 
 class Serving(PostgresCase):

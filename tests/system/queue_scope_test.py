@@ -1,13 +1,9 @@
 #!/usr/bin/env python3
 """--queue-scope ring: embedded queues that every gateway serves."""
-import pathlib
-import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from cluster_case import RingCase, arn_of, redrive_to  # noqa: E402
+from lib.cluster_case import RingCase, arn_of, redrive_to
 
 
 class QueueScope(RingCase):

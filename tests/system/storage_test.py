@@ -7,16 +7,14 @@ import pathlib
 import random
 import stat
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 
-sys.dont_write_bytecode = True
+from lib import skipping
+from lib.gateway_daemon import Daemon, Failed, check_store, eventually, url_of
+
 LIB = pathlib.Path(__file__).resolve().parent / "lib"
-sys.path.insert(0, str(LIB))
-import skipping  # noqa: E402
-from gateway_daemon import Daemon, Failed, check_store, eventually, url_of  # noqa: E402
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 NOISE = base64.b64encode(random.Random(1).randbytes(150_000)).decode()  # does not compress

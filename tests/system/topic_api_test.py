@@ -2,15 +2,12 @@
 """The responses, limits and error messages of the SNS actions, checked with boto3."""
 import base64
 import json
-import pathlib
-import sys
 import unittest
 import uuid
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from topic_case import FIFO, TOPIC, TOPICS, TopicCase, attribute, redrive  # noqa: E402
-from gateway_daemon import ACCOUNT  # noqa: E402
-from sns_client import Refused, queue_arn  # noqa: E402
+from harness.clients.sns import Refused, queue_arn
+from lib.gateway_daemon import ACCOUNT
+from lib.topic_case import FIFO, TOPIC, TOPICS, TopicCase, attribute, redrive
 
 RETRIES = {"minDelayTarget": 20, "maxDelayTarget": 20, "numRetries": 3, "numMaxDelayRetries": 0,
            "numNoDelayRetries": 0, "numMinDelayRetries": 0, "backoffFunction": "linear"}

@@ -1,14 +1,11 @@
 #!/usr/bin/env python3
 """Topics on several gateways that share PostgreSQL."""
 import json
-import pathlib
-import sys
 import unittest
 import urllib.parse
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from cluster_case import PostgresCase  # noqa: E402
-from gateway_daemon import ACCOUNT  # noqa: E402
+from lib.cluster_case import PostgresCase
+from lib.gateway_daemon import ACCOUNT
 
 
 def manage(gateway, task):

@@ -1,18 +1,14 @@
 #!/usr/bin/env python3
 """Kills the daemon during fan-out to 100 queues and 10 HTTP subscribers."""
 import os
-import pathlib
 import random
-import sys
 import tempfile
 import threading
 import unittest
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE / "lib"), str(HERE.parents[1] / "scripts/lib")]
-from gateway_daemon import Daemon, eventually  # noqa: E402
-from sns_client import Client, Refused  # noqa: E402
-from sns_endpoint import Endpoint  # noqa: E402
+from harness.clients.sns import Client, Refused
+from harness.clients.sns_endpoint import Endpoint
+from lib.gateway_daemon import Daemon, eventually
 
 KILLS = 50 if os.environ.get("CANOPY_TEST_FULL") == "1" else 3
 QUEUES_PER_TOPIC = 50

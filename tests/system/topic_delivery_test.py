@@ -2,14 +2,11 @@
 """What topics deliver to queues, and what policies allow."""
 import hashlib
 import json
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from topic_case import FIFO, TOPIC, TopicCase, attribute, redrive  # noqa: E402
-from gateway_case import OTHER_ACCOUNT, policy, statement  # noqa: E402
-from sns_client import form_of, queue_arn  # noqa: E402
+from harness.clients.sns import form_of, queue_arn
+from lib.gateway_case import OTHER_ACCOUNT, policy, statement
+from lib.topic_case import FIFO, TOPIC, TopicCase, attribute, redrive
 
 RAW = {"RawMessageDelivery": "true"}
 DENIED = (403, "AuthorizationError")

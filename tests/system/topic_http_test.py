@@ -3,14 +3,12 @@
 import json
 import pathlib
 import ssl
-import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from topic_case import TOPIC, TopicCase, redrive  # noqa: E402
-from gateway_daemon import eventually  # noqa: E402
-from sns_endpoint import ENDLESS_BODY, HANG, Endpoint  # noqa: E402
+from harness.clients.sns_endpoint import ENDLESS_BODY, HANG, Endpoint
+from lib.gateway_daemon import eventually
+from lib.topic_case import TOPIC, TopicCase, redrive
 
 
 def immediate_retries(count):

@@ -1,14 +1,11 @@
 #!/usr/bin/env python3
 """`canopy topic`, declared topics, statistics, and topics that are connected to groups."""
 import json
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from topic_case import FIFO, TOPIC, TOPICS, TopicCase, attribute  # noqa: E402
-from gateway_case import statement  # noqa: E402
-from gateway_daemon import ACCOUNT, Daemon, eventually  # noqa: E402
+from lib.gateway_case import statement
+from lib.gateway_daemon import ACCOUNT, Daemon, eventually
+from lib.topic_case import FIFO, TOPIC, TOPICS, TopicCase, attribute
 
 
 class Operation(TopicCase):

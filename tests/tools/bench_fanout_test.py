@@ -1,12 +1,9 @@
 """The arithmetic and the verdicts of scripts/bench-fanout, on made-up rounds."""
 
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts/lib"))
-from fanout_report import FAULTS, MEDIANS, format_summary, summarize  # noqa: E402
-from fanout_rows import ROWS  # noqa: E402
+from harness.bench.fanout.report import FAULTS, MEDIANS, format_summary, summarize
+from harness.bench.fanout.rows import ROWS
 
 
 def run(rate=1, **figures):

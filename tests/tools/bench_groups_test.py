@@ -1,14 +1,12 @@
 #!/usr/bin/env python3
 """scripts/bench-groups. It mostly waits, so unlike the other benchmarks it can share a machine."""
 import json
-import os
-import pathlib
 import subprocess
 import sys
 import unittest
 
-SOURCE = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"])
-BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
+from harness.paths import BIN, SOURCE
+
 TIMEOUT_S = 180
 
 

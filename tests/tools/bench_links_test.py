@@ -9,14 +9,14 @@ import sys
 import unittest
 from pathlib import Path
 
+from harness.bench.links.failures import busiest_relays, longest_pause_s, recovery_s
+from harness.bench.links.lines import Comparison, Lines
+from harness.bench.links.report import FAULTS, check_targets, fails_benchmark
+from harness.bench.links.rows import ROWS
+from harness.bench.links.traffic import Progress
+from harness.cluster.network import NOT_ALLOWED
+
 SCRIPTS = Path(__file__).resolve().parents[2] / "scripts"
-sys.path.insert(0, str(SCRIPTS / "lib"))
-from chaos_network import NOT_ALLOWED  # noqa: E402
-from links_failures import busiest_relays, longest_pause_s, recovery_s  # noqa: E402
-from links_lines import Comparison, Lines  # noqa: E402
-from links_report import FAULTS, check_targets, fails_benchmark  # noqa: E402
-from links_rows import ROWS  # noqa: E402
-from links_traffic import Progress  # noqa: E402
 
 
 class ComparisonTest(unittest.TestCase):

@@ -1,16 +1,12 @@
 """`canopy backup`, and daemons that start from its copies."""
 
-import pathlib
 import random
 import subprocess
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from daemon_case import add_daemon, eventually, start  # noqa: E402
-from flow_case import FlowCase  # noqa: E402
-from programs import BIN  # noqa: E402
+from harness.paths import BIN
+from lib.daemon_case import add_daemon, eventually, start
+from lib.flow_case import FlowCase
 
 GATEWAY = ("--gateway", "127.0.0.1:0")
 

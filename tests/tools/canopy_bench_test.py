@@ -11,12 +11,8 @@ import tempfile
 import threading
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from programs import BIN, SOURCE  # noqa: E402
-
-sys.path.insert(0, str(SOURCE / "tests/gateway/lib"))
-from gateway_server import Server  # noqa: E402
+from harness.paths import BIN, SOURCE
+from lib.gateway_server import Server
 
 TIMEOUT_S = 60
 KEYS = {"messages", "errors", "messages_per_second", "requests_per_second", "p50_ms", "p95_ms",

@@ -5,14 +5,10 @@ import json
 import pathlib
 import signal
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from daemon_case import (BIN, DEADLINE_S, DaemonCase, add_daemon, eventually,  # noqa: E402
-                         start)
+from lib.daemon_case import BIN, DEADLINE_S, DaemonCase, add_daemon, eventually, start
 
 ACCOUNT = "000000000000"
 NOTHING = {"duplicates": 0, "late": 0, "unseen": 0, "lost": 0, "refused": 0, "encoded": 0,

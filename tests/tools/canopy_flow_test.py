@@ -4,16 +4,12 @@ With CANOPY_TEST_FULL=1 the transfers have their full size, and the test prints 
 """
 
 import collections
-import pathlib
 import signal
-import sys
 import time
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from daemon_case import DEADLINE_S, add_daemon, eventually  # noqa: E402
-from flow_case import FULL, FlowCase, peak_mib  # noqa: E402
+from lib.daemon_case import DEADLINE_S, add_daemon, eventually
+from lib.flow_case import FULL, FlowCase, peak_mib
 
 
 class BurstTest(FlowCase):

@@ -4,14 +4,11 @@ import json
 import os
 import pathlib
 import signal
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from canopy_case import CanopyCase  # noqa: E402
-from daemon_case import eventually  # noqa: E402
+from lib.canopy_case import CanopyCase
+from lib.daemon_case import eventually
 
 
 class MembersTest(CanopyCase):

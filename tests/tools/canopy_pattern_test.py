@@ -1,14 +1,10 @@
 """`canopy join --pattern` through real daemons."""
 
-import pathlib
 import signal
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from daemon_case import DEADLINE_S, eventually  # noqa: E402
-from flow_case import FlowCase  # noqa: E402
+from lib.daemon_case import DEADLINE_S, eventually
+from lib.flow_case import FlowCase
 
 
 class PatternCase(FlowCase):

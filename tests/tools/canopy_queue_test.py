@@ -2,21 +2,17 @@
 
 import json
 import os
-import pathlib
 import pty
 import re
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 import urllib.error
 import urllib.request
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from daemon_case import DEADLINE_S, DaemonCase, eventually, start  # noqa: E402
+from lib.daemon_case import DEADLINE_S, DaemonCase, eventually, start
 
 
 class QueueTest(DaemonCase):

@@ -1,16 +1,12 @@
 """canopy publish through a root that takes only so much: nothing is left out, or it is told."""
 
 import json
-import pathlib
 import select
 import subprocess
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from daemon_case import DEADLINE_S, RingCase  # noqa: E402
-from local_ring import UP_TIMEOUT_S  # noqa: E402
+from harness.demo.local_ring import UP_TIMEOUT_S
+from lib.daemon_case import DEADLINE_S, RingCase
 
 LINES = [f"line {number}" for number in range(1, 61)]
 RATE = 6  # messages a second: what a window of lines waits for is more than a publish may take

@@ -4,17 +4,13 @@ import fcntl
 import itertools
 import json
 import os
-import pathlib
 import signal
 import subprocess
-import sys
 import termios
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from daemon_case import DEADLINE_S, eventually  # noqa: E402
-from restart_case import RestartCase  # noqa: E402
+from lib.daemon_case import DEADLINE_S, eventually
+from lib.restart_case import RestartCase
 
 PATIENT = ("--reconnect", "forever")
 

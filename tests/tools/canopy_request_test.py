@@ -9,13 +9,10 @@ import pathlib
 import select
 import signal
 import subprocess
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from canopy_case import CanopyCase  # noqa: E402
-from daemon_case import DEADLINE_S, eventually  # noqa: E402
+from lib.canopy_case import CanopyCase
+from lib.daemon_case import DEADLINE_S, eventually
 
 PEERS = 3
 

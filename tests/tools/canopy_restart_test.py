@@ -1,13 +1,9 @@
 """What subscribers and bridges get, and are told, when daemons restart or crash."""
 
-import pathlib
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from daemon_case import eventually  # noqa: E402
-from restart_case import RestartCase  # noqa: E402
+from lib.daemon_case import eventually
+from lib.restart_case import RestartCase
 
 
 class RestartTest(RestartCase):

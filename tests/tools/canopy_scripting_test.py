@@ -2,18 +2,14 @@
 
 import json
 import os
-import pathlib
 import random
 import shutil
 import subprocess
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from daemon_case import DEADLINE_S, add_daemon, eventually  # noqa: E402
-from flow_case import FlowCase  # noqa: E402
-from programs import BIN  # noqa: E402
+from harness.paths import BIN
+from lib.daemon_case import DEADLINE_S, add_daemon, eventually
+from lib.flow_case import FlowCase
 
 SOCKET_GROUP = 4242 if os.geteuid() == 0 else os.getegid()
 

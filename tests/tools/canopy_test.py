@@ -10,14 +10,11 @@ import signal
 import socket
 import struct
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from canopy_case import PEERS, CanopyCase  # noqa: E402
-from daemon_case import BIN, DEADLINE_S, Ring, eventually  # noqa: E402
+from lib.canopy_case import PEERS, CanopyCase
+from lib.daemon_case import BIN, DEADLINE_S, Ring, eventually
 
 ID_BITS = 160
 

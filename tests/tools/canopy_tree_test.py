@@ -8,14 +8,11 @@ import pathlib
 import socket
 import struct
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from daemon_case import DEADLINE_S  # noqa: E402
-from programs import BIN  # noqa: E402
+from harness.paths import BIN
+from lib.daemon_case import DEADLINE_S
 
 UNKNOWN = -1
 

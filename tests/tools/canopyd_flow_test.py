@@ -1,15 +1,12 @@
 """canopyd --flow and its thresholds. Each case would fail with the option's default value."""
 
-import pathlib
-import sys
 import tempfile
 import time
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from daemon_case import eventually, start  # noqa: E402
-from flow_case import FlowCase  # noqa: E402
+from lib.daemon_case import eventually, start
+from lib.flow_case import FlowCase
+
 
 COUNT, WIDTH = 4000, 4095  # more than a subscriber's queue and the group's window hold
 

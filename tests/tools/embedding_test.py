@@ -3,13 +3,10 @@
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from programs import SOURCE  # noqa: E402
+from harness.paths import SOURCE
 
 DEADLINE_S = 300
 

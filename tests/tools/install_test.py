@@ -6,14 +6,12 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 import urllib.request
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from programs import BIN, SOURCE  # noqa: E402
+from harness.paths import BIN, SOURCE
+
 
 full_only = unittest.skipUnless(os.environ.get("CANOPY_TEST_FULL") == "1", "needs a full run")
 PROJECT = "cmake_minimum_required(VERSION 3.25)\nproject(app LANGUAGES CXX)\n"

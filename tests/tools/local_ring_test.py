@@ -10,11 +10,7 @@ import tempfile
 import time
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from programs import BIN, SOURCE  # noqa: E402
-
-LOCAL_RING = SOURCE / "scripts" / "lib" / "local_ring.py"
+from harness.paths import BIN, SOURCE
 
 TIMEOUT_S = 120
 
@@ -30,9 +26,9 @@ class LocalRingTest(unittest.TestCase):
 
     def start(self, *arguments, programs=BIN):
         process = subprocess.Popen(
-            [sys.executable, "-B", LOCAL_RING, "--bin", programs, *arguments],
+            [sys.executable, "-B", "-m", "harness.demo.local_ring", "--bin", programs, *arguments],
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-            env={**os.environ, "TMPDIR": str(self.rings)})
+            env={**os.environ, "TMPDIR": str(self.rings), "PYTHONPATH": str(SOURCE / "scripts")})
         self.addCleanup(self.end, process)
         return process
 

@@ -2,18 +2,14 @@
 """The examples in the README and the manual work, and their links and option list are current."""
 import contextlib
 import os
-import pathlib
 import re
 import socket
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from programs import BIN, SOURCE  # noqa: E402
-from terminal import DEADLINE_S, Terminal  # noqa: E402
+from harness.paths import BIN, SOURCE
+from lib.terminal import DEADLINE_S, Terminal
 
 ADDRESS = re.compile(r"127\.0\.0\.1:\d+")
 

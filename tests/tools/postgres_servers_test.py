@@ -1,11 +1,8 @@
 """The private PostgreSQL servers that tests and scripts use."""
-import pathlib
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts/lib"))
-from postgres import Cluster, Failure, psql  # noqa: E402
+from harness.cluster.postgres import Cluster, psql
+from harness.demo.local_ring import Failure
 
 
 class Servers(unittest.TestCase):

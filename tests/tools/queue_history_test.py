@@ -1,15 +1,11 @@
 """The checker of `scripts/chaos queues` finds each violation and accepts every legal history."""
 import heapq
-import pathlib
 import random
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts/lib"))
-from group_history import Delivery, check_subscriber, find_reused_positions  # noqa: E402
-from queue_history import PUBLISHED, Delete, History, Message, Receive, Send, check  # noqa: E402
-from queue_load import decode, encode  # noqa: E402
+from harness.chaos.queues.group_history import Delivery, check_subscriber, find_reused_positions
+from harness.chaos.queues.history import PUBLISHED, Delete, History, Message, Receive, Send, check
+from harness.chaos.queues.load import decode, encode
 
 VISIBILITY_S = 8
 

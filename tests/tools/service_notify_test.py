@@ -1,17 +1,13 @@
 """What canopyd tells a service manager, whose socket the test provides."""
 
 import os
-import pathlib
 import signal
 import socket
-import sys
 import tempfile
 import unittest
 from unittest import mock
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from daemon_case import DEADLINE_S, eventually, start  # noqa: E402
+from lib.daemon_case import DEADLINE_S, eventually, start
 
 
 class NotifyTest(unittest.TestCase):

@@ -5,15 +5,12 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 import tomllib
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
-from daemon_case import DEADLINE_S, DaemonCase, start  # noqa: E402
-from programs import BIN  # noqa: E402
+from harness.paths import BIN
+from lib.daemon_case import DEADLINE_S, DaemonCase, start
 
 BOM = b"\xef\xbb\xbf"
 KEY = b"aws_access_key_id = A\naws_secret_access_key = s\n"

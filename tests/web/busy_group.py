@@ -4,7 +4,8 @@ import contextlib
 import subprocess
 import threading
 
-from web_case import BIN, DEADLINE_S, group_path, until
+from harness.paths import BIN
+from web_case import DEADLINE_S, group_path, until
 
 STRIPES = 4
 

@@ -11,8 +11,9 @@ import urllib.parse
 import urllib.request
 
 from busy_group import BusyGroup, copies_of, edges_of
-from web_case import GATEWAY, MARKUP, SOURCE, TOKENS, WebCase, require, until
-from postgres import Cluster
+from harness.cluster.postgres import Cluster
+from harness.paths import SOURCE
+from web_case import GATEWAY, MARKUP, TOKENS, WebCase, require, until
 
 webdriver = require("selenium.webdriver")
 Keys = webdriver.Keys

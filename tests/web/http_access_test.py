@@ -9,8 +9,8 @@ import subprocess
 import time
 import unittest
 
-from web_case import (BIN, DEADLINE_S, GATEWAY, SOURCE, TOKENS, WebCase, group_path, require,
-                      until)
+from harness.paths import BIN, SOURCE
+from web_case import DEADLINE_S, GATEWAY, TOKENS, WebCase, group_path, require, until
 
 yaml = require("yaml")
 

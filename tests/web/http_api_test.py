@@ -9,7 +9,8 @@ import subprocess
 import sys
 import unittest
 
-from web_case import DEADLINE_S, MARKUP, SOURCE, TOKENS, WebCase, until
+from harness.paths import SOURCE
+from web_case import DEADLINE_S, MARKUP, TOKENS, WebCase, until
 
 
 def batch(payloads):

@@ -10,7 +10,8 @@ import time
 import unittest
 import urllib.request
 
-from web_case import FULL, GATEWAY, SOURCE, WebCase, free_port, until
+from harness.paths import SOURCE
+from web_case import FULL, GATEWAY, WebCase, free_port, until
 
 RULES = SOURCE / "docs/examples/prometheus/alerts.yml"
 needs_prometheus = unittest.skipUnless(shutil.which("promtool"), "prometheus is not installed")

@@ -14,17 +14,15 @@ import time
 import unittest
 import urllib.parse
 
-SOURCE = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"])
-BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
+from harness.demo import local_ring
+from harness.paths import BIN
+
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 DEADLINE_S = 60
 TOKENS = {right: f"{right}-0123456789abcdef"
           for right in ("subscribe", "read", "publish", "admin")}
 GATEWAY = ("--gateway", "127.0.0.1:0", "--allow-anonymous")
 MARKUP = '<img src=x onerror="document.title=1">'
-
-sys.path.insert(0, str(SOURCE / "scripts/lib"))
-import local_ring  # noqa: E402
 
 
 def require(name):

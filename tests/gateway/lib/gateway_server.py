@@ -1,13 +1,13 @@
 """Starts gateway_test_server, and talks to it in raw HTTP."""
 
 import contextlib
-import os
 import pathlib
 import select
 import socket
 import subprocess
 
-BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
+from harness.paths import BIN
+
 DEADLINE_S = 60
 
 

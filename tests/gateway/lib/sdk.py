@@ -14,7 +14,8 @@ import types
 import unittest
 from unittest import mock
 
-from gateway_server import DEADLINE_S
+from lib.gateway_server import DEADLINE_S
+
 
 try:
     import boto3

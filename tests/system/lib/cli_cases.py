@@ -7,7 +7,7 @@ import re
 import subprocess
 import tempfile
 
-from gateway_daemon import ACCOUNT, DEADLINE_S, Daemon
+from lib.gateway_daemon import ACCOUNT, DEADLINE_S, Daemon
 
 MANUAL = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"]) / "docs/queues.md"
 MANUAL_PORT = "9324"

@@ -5,14 +5,12 @@ import json
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 import unittest
 
-from gateway_daemon import ACCOUNT, BIN, DEADLINE_S, Daemon, Failed, eventually, url_of
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "scripts/lib"))
-from postgres import Cluster  # noqa: E402
+from harness.cluster.postgres import Cluster
+from harness.paths import BIN
+from lib.gateway_daemon import ACCOUNT, DEADLINE_S, Daemon, Failed, eventually, url_of
 
 
 def arn_of(queue):

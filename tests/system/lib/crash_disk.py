@@ -9,7 +9,7 @@ import signal
 import struct
 import subprocess
 
-from gateway_daemon import DEADLINE_S, eventually
+from lib.gateway_daemon import DEADLINE_S, eventually
 
 SOURCE = pathlib.Path(__file__).resolve().parent / "lost_writes.c"
 CLONE_NEWNS = 0x20000

@@ -7,7 +7,7 @@ import random
 import threading
 import time
 
-from gateway_daemon import Failed, url_of
+from lib.gateway_daemon import Failed, url_of
 
 BATCH_MAX = 10
 HIDDEN_S = 900  # longer than any round

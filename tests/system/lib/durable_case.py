@@ -5,8 +5,9 @@ import re
 import socket
 import subprocess
 
-from cluster_case import Gateway
-from gateway_daemon import BIN, DEADLINE_S
+from harness.paths import BIN
+from lib.cluster_case import Gateway
+from lib.gateway_daemon import DEADLINE_S
 
 
 def command(peer, *words):

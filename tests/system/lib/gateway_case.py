@@ -7,9 +7,10 @@ import tempfile
 import unittest
 import urllib.parse
 
-import sdk
-from gateway_daemon import ACCOUNT, BIN, DEADLINE_S, Daemon
-from protocols import exchange
+from harness.paths import BIN
+from lib import sdk
+from lib.gateway_daemon import ACCOUNT, DEADLINE_S, Daemon
+from lib.protocols import exchange
 
 OTHER_ACCOUNT = "444455556666"
 SECRET = "test-secret"

@@ -10,7 +10,8 @@ import signal
 import subprocess
 import time
 
-BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
+from harness.paths import BIN
+
 DEADLINE_S = 60
 ACCOUNT = "000000000000"
 PR_SET_PDEATHSIG = 1
@@ -183,7 +184,7 @@ class Daemon:
 
 
 if os.environ.get("CANOPY_TEST_POSTGRES"):
-    from postgres_owner import with_separate_owner
+    from lib.postgres_owner import with_separate_owner
     Daemon = with_separate_owner(Daemon)
 
 

@@ -5,17 +5,15 @@ import os
 import random
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
-SOURCE = Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(SOURCE / "scripts/lib"))
-from local_ring import stop_with_parent  # noqa: E402
+from harness.demo.local_ring import stop_with_parent
+from harness.paths import BIN
 
-BIN = Path(os.environ.get("CANOPY_BIN_DIR", SOURCE / "build/release/bin")).resolve()
+
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 DEADLINE_S = 60
 

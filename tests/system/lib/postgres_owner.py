@@ -3,14 +3,11 @@
 import contextlib
 import http.client
 import os
-import pathlib
 import re
 import ssl
-import sys
 import uuid
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[3] / "scripts/lib"))
-from postgres import psql, wait_until  # noqa: E402
+from harness.cluster.postgres import psql, wait_until
 
 # The URL of a database on a server where the tests may create more databases.
 SERVER_URL = os.environ.get("CANOPY_TEST_POSTGRES")

@@ -10,7 +10,9 @@ import subprocess
 import threading
 import unittest
 
-from postgres import ROLE, run, server_directory, unprivileged, unused_port, wait_until
+from harness.cluster.postgres import (ROLE, run, server_directory, unprivileged, unused_port,
+                                      wait_until)
+
 
 PGBOUNCERS = ["/usr/sbin/pgbouncer", pathlib.Path(__file__).resolve().parents[3]
               / "build/deps/pgbouncer/usr/sbin/pgbouncer"]

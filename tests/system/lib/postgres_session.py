@@ -2,7 +2,7 @@
 
 import subprocess
 
-from postgres import environment, program
+from harness.cluster.postgres import environment, program
 
 
 class Session:

@@ -10,7 +10,7 @@ import json
 import urllib.parse
 import xml.etree.ElementTree as ElementTree
 
-from gateway_daemon import ACCOUNT, DEADLINE_S
+from lib.gateway_daemon import ACCOUNT, DEADLINE_S
 
 NAMESPACE = "http://queue.amazonaws.com/doc/2012-11-05/"
 TARGET = "AmazonSQS."

@@ -2,15 +2,11 @@
 
 import base64
 import json
-import pathlib
-import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-sys.path += [str(ROOT / "tests/gateway/lib"), str(ROOT / "scripts/lib")]
-import sdk  # noqa: E402
-from gateway_case import SECRET, GatewayCase  # noqa: E402
-from gateway_daemon import ACCOUNT, eventually  # noqa: E402
-from sns_client import Client, queue_arn  # noqa: E402
+from harness.clients.sns import Client, queue_arn
+from lib import sdk
+from lib.gateway_case import SECRET, GatewayCase
+from lib.gateway_daemon import ACCOUNT, eventually
 
 TOPICS = f"arn:aws:sns:us-east-1:{ACCOUNT}:"
 TOPIC = TOPICS + "t"

@@ -4,7 +4,7 @@ import json
 import select
 import subprocess
 
-from daemon_case import DEADLINE_S, RingCase
+from lib.daemon_case import DEADLINE_S, RingCase
 
 PEERS = 4
 

@@ -3,15 +3,12 @@
 import json
 import pathlib
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 
-from programs import BIN, SOURCE
-
-sys.path.insert(0, str(SOURCE / "scripts/lib"))
-from local_ring import UP_TIMEOUT_S, Ring  # noqa: E402
+from harness.demo.local_ring import UP_TIMEOUT_S, Ring
+from harness.paths import BIN
 
 DEADLINE_S = 60
 

@@ -6,8 +6,8 @@ import pathlib
 import re
 import subprocess
 
-from canopy_case import CanopyCase
-from daemon_case import eventually
+from lib.canopy_case import CanopyCase
+from lib.daemon_case import eventually
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1" and not os.environ.get("CANOPY_SANITIZE")
 TRANSFER_S = 300

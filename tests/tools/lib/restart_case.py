@@ -2,8 +2,8 @@
 
 import signal
 
-from daemon_case import DEADLINE_S, add_daemon
-from flow_case import FlowCase
+from lib.daemon_case import DEADLINE_S, add_daemon
+from lib.flow_case import FlowCase
 
 
 class RestartCase(FlowCase):

@@ -1,0 +1,55 @@
+"""Runs one workload on a deployed system and computes its figures."""
+
+from collections import Counter
+from typing import Any
+
+from harness.bench.fanout.processes import TIMEOUT_S, ask_all, wait_until
+from harness.bench.fanout.systems import Deployment
+from harness.demo.local_ring import Failure
+
+
+def connect(run: Deployment) -> None:
+    """Returns when every subscriber has received a probe from every publisher."""
+    def probe() -> bool:
+        ask_all(run.publishers, "probe")
+        return all(ask_all(run.subscribers, "connected"))
+
+    ask_all(run.publishers, "prepare")
+    ask_all(run.subscribers, "prepare")
+    wait_until(probe, "a probe to reach every subscriber")
+
+
+def measure(run: Deployment) -> dict[str, Any]:
+    connect(run)
+    cpu_before = Counter({process.name: process.cpu_ns() for process in run.processes})
+    sent = ask_all(run.publishers, "publish", run.seconds + TIMEOUT_S)
+    published = sum(result["published"] for result in sent)
+    ask_all(run.subscribers, f"wait {published}")
+    cpu_ns = Counter({process.name: process.cpu_ns() for process in run.processes}) - cpu_before
+    memory = [process.peak_memory_mib() for process in run.processes]
+    reports = ask_all(run.subscribers, "report")
+
+    deliveries = sum(report["received"] for report in reports)
+    if not deliveries or not published:
+        raise Failure("no message was both published and delivered")
+    seconds = (max(report["end_ns"] for report in reports)
+               - min(result["start_ns"] for result in sent)) / 1e9
+    figures = {
+        "published": published,
+        "seconds": seconds,
+        "deliveries_per_s": deliveries / seconds,
+        "cpu_ns_per_delivery": cpu_ns.total() / deliveries,
+        "cores": cpu_ns.total() / 1e9 / seconds,
+        "cpu_ns_by_process": cpu_ns,
+        "memory_max_mib": max(memory),
+        "memory_total_mib": sum(memory),
+        "shares": [result["published"] / published for result in sent],
+        "failed": sum(result["failed"] for result in sent),
+        "lost": sum(max(0, published - report["received"]) for report in reports),
+    }
+    for fault in ("duplicates", "reordered", "malformed"):
+        figures[fault] = sum(report[fault] for report in reports)
+    if latencies := sorted(value for report in reports for value in report["latencies_ns"]):
+        for percent in (50, 99):
+            figures[f"p{percent}_ms"] = latencies[len(latencies) * percent // 100] / 1e6
+    return figures

@@ -1,0 +1,194 @@
+"""Runs one workload on a deployed system, computes its figures and writes its logs."""
+
+import json
+import os
+import subprocess
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from statistics import mean
+from typing import Any
+
+from harness.bench.fanout.processes import Process
+from harness.bench.links.failures import (busiest_relays, count_live_evictions, longest_pause_s,
+                                          recovery_s, silence_root)
+from harness.bench.links.network import ByteCounters
+from harness.bench.links.rows import COMPETITORS, host_name, root_of
+from harness.bench.links.systems import COMMAND_TIMEOUT_S, Deployment, control_socket
+from harness.bench.links.traffic import Traffic
+from harness.demo.local_ring import Failure
+
+
+Figures = dict[str, Any]
+
+KILL_AT = 0.4  # of the feeding time
+COMMANDS_AT = 0.5
+
+
+def find_roots(run: Deployment) -> list[int]:
+    if run.daemons:
+        names = [run.ask(run.daemons[0], "route", "--group", stream.group)["root"]["name"]
+                 for stream in run.busy]
+        return [int(name.removeprefix("host-")) for name in names]
+    return [root_of(stream.group, run.row.hosts) for stream in run.busy if run.peers]
+
+
+def machine_busy_s() -> float:
+    user, nice, system, _, _, irq, softirq = Path("/proc/stat").read_text().split()[1:8]
+    return sum(map(int, (user, nice, system, irq, softirq))) / os.sysconf("SC_CLK_TCK")
+
+
+def inspect_peers(run: Deployment) -> Figures:
+    """Saves the daemons' counters. One that does not answer must not cost the run its figures."""
+    statuses, failures = {}, []
+    for host in sorted(set(run.daemons) - set(run.dead)):
+        try:
+            statuses[host] = run.ask(host, "status", "--counters")
+        except Failure as failure:
+            failures.append(str(failure))
+        else:
+            path = run.logs / f"{host_name(host)}.status.json"
+            path.write_text(json.dumps(statuses[host], indent=1))
+    evictions = count_live_evictions(run, statuses) if run.peers else None
+    return {"evictions": evictions, "failures": failures}
+
+
+def measure_idle_ring(run: Deployment) -> Figures:
+    roots = find_roots(run)
+    return {"roots": roots, **silence_root(run, roots[0], run.busy[0].group), **inspect_peers(run)}
+
+
+class Measurement:
+    """One run of the streams, with what happens in the middle of it."""
+
+    def __init__(self, run: Deployment, commands: list[str], report: Callable[[str], None]) -> None:
+        self.run = run
+        self.row = run.row
+        self.report = report
+        self.due_commands = commands
+        self.commands: list[Process] = []
+        self.killed_at: float | None = None
+        self.sent_by_second: list[list[int]] = []
+        self.roots = find_roots(run)
+        for number in range(self.row.busy_loops):
+            run.spawn(0, f"busy-loop-{number}", ["sh", "-c", "while :; do :; done"])
+        self.counters = ByteCounters(self.row)
+        self.traffic = Traffic(self.row, run.busy, run.quiet, paced=run.system in COMPETITORS)
+
+    def measure(self, drain_s: float) -> Figures:
+        machine_s, own_s = machine_busy_s(), time.process_time()
+        self.traffic.run(drain_s, self.on_tick)
+        elapsed = self.traffic.now()
+        figures: Figures = {
+            "groups": [stream.group for stream in self.run.busy], "roots": self.roots,
+            "cores": (machine_busy_s() - machine_s) / elapsed,
+            "harness_cores": (time.process_time() - own_s) / elapsed,
+            **self.rates(), **self.faults(), **self.latencies(), **self.recovery()}
+        self.write_timeline()
+        for command in self.commands:
+            with suppress(subprocess.TimeoutExpired):
+                command.child.wait(COMMAND_TIMEOUT_S)
+        figures |= inspect_peers(self.run)
+        figures["failures"] += self.failed_processes()
+        return figures
+
+    def on_tick(self, now: float) -> None:
+        if now >= len(self.sent_by_second):
+            self.sent_by_second.append(self.counters.sent_by_hosts())
+            delivered = sum(each.at(now) for each in self.traffic.slowest.values())
+            self.report(f"{now:.0f} s, {delivered / 1e6:.1f} MB at the slowest subscriber")
+        if self.row.kill and self.killed_at is None and now >= KILL_AT * self.row.seconds:
+            self.killed_at = now
+            spared = {*self.roots, *range(self.row.groups), *self.row.gateway_hosts()}
+            for host in busiest_relays(self.counters.sent_by_hosts(), spared, self.row.kill):
+                self.run.kill(host)
+                self.traffic.forget_host(host)
+        if self.due_commands and now >= COMMANDS_AT * self.row.seconds:
+            self.start_commands()
+
+    def start_commands(self) -> None:
+        environment = {**os.environ, "PATH": f"{self.run.programs}:{os.environ['PATH']}",
+                       "CANOPY_CONTROL": str(control_socket(0)), "GROUP": self.run.busy[0].group}
+        self.commands = [self.run.spawn(0, f"during-{number}", ["sh", "-c", command],
+                                        env=environment, cwd=self.run.logs)
+                         for number, command in enumerate(self.due_commands, 1)]
+        self.due_commands = []
+
+    def rates(self) -> Figures:
+        delivered = [stream.delivered_bytes() for stream in self.run.busy]
+        if not (stream_bytes := sum(mean(each) for each in delivered)):
+            return {}
+        seconds = self.traffic.last_delivery(self.run.busy)
+        bytes_per_s = sum(min(each) for each in delivered) / seconds
+        sent = self.counters.sent_by_hosts()
+        figures = {"seconds": seconds, "mbit_per_s": bytes_per_s * 8 / 1e6,
+                   "published": sum(stream.published for stream in self.run.busy),
+                   "sent_bytes": sent, "busiest_host": sent.index(max(sent)),
+                   "copies": max(sent) / stream_bytes}
+        if link := self.row.link_bytes_per_s():
+            figures["share"] = bytes_per_s / link
+        if self.row.zones > 1:
+            entries = [count / stream_bytes for count in self.counters.entered_zones()]
+            figures |= {"zone_entries": entries, "zone_entries_max": max(entries)}
+        if self.row.groups > 1:
+            # Only the feeding time counts: afterwards a starved group would catch up.
+            period = min(self.row.seconds, seconds)
+            rates = [each.at(self.row.seconds) / period for each in self.traffic.slowest.values()]
+            figures["share_spread"] = max(rates) / min(rates) if min(rates) else None
+            if link:
+                figures["group_shares"] = [rate / link for rate in rates]
+        return figures
+
+    def faults(self) -> Figures:
+        outputs = [(stream, subscriber.output) for stream in self.run.streams
+                   for subscriber in stream.subscribers]
+        skipped = sum(len(output.skipped) for _, output in outputs)
+        tail = sum(stream.published - output.position for stream, output in outputs)
+        pending = tail if self.traffic.cut_off else 0
+        return {"deliveries_expected": sum(stream.published for stream, _ in outputs),
+                "lost": skipped + tail - pending, "pending": pending,
+                **{fault: sum(getattr(output, fault) for _, output in outputs)
+                   for fault in ("duplicates", "reordered", "malformed")}}
+
+    def latencies(self) -> Figures:
+        values = sorted(self.traffic.latencies_s)
+        return {f"quiet_p{percent}_ms": values[len(values) * percent // 100] * 1000
+                for percent in (50, 99) if values}
+
+    def recovery(self) -> Figures:
+        if self.killed_at is None:
+            return {}
+        figures: Figures = {"killed": self.run.dead, "killed_at_s": self.killed_at}
+        for name, function in (("recovery_s", recovery_s), ("pause_s", longest_pause_s)):
+            times = [function(each, self.killed_at) for each in self.traffic.slowest.values()]
+            figures[name] = None if None in times else max(each or 0 for each in times)
+        return figures
+
+    def failed_processes(self) -> list[str]:
+        failures = []
+        if all(stream.is_complete() for stream in self.run.streams):
+            for publisher in self.run.publishers:
+                try:
+                    publisher.child.wait(COMMAND_TIMEOUT_S)
+                except subprocess.TimeoutExpired:
+                    failures.append(f"{publisher.name} did not exit")
+        for process in self.run.processes:
+            expected = process in self.commands or self.run.hosts[process.name] in self.run.dead
+            if process.child.poll() and not expected:
+                failures.append(str(process.failure(
+                    f"exited with status {process.child.returncode}")))
+        return failures
+
+    def write_timeline(self) -> None:
+        """One line for each second: the bytes delivered so far, and those sent in that second."""
+        progress = {f"{group}.{kind}": by_group[group] for group in self.traffic.slowest
+                    for kind, by_group in (("min", self.traffic.slowest),
+                                           ("max", self.traffic.fastest))}
+        sent = [*self.sent_by_second, self.counters.sent_by_hosts()]
+        table: list[list[Any]] = [["second", *progress, *map(host_name, range(self.row.hosts))]]
+        table += [[second, *(each.at(second) for each in progress.values()),
+                   *(after - before for before, after in zip(sent[second - 1], sent[second]))]
+                  for second in range(1, len(sent))]
+        (self.run.logs / "timeline.tsv").write_text(
+            "".join("\t".join(map(str, line)) + "\n" for line in table))

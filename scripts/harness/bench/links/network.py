@@ -1,0 +1,130 @@
+"""The test bed of scripts/bench-links: hosts with rate-limited links, on one bridge per zone.
+
+It must be used inside chaos_network.enter(). Its names and files are then invisible to other
+processes, and the kernel removes everything when the benchmark ends, however it ends.
+"""
+
+import ctypes
+import itertools
+import os
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from harness.bench.links.rows import WEAK_UPLINK, Row, host_name
+from harness.cluster.network import Network, NotAllowed, run
+
+CLONE_NEWNET = 0x40000000
+SCRATCH = Path("/run")  # a private tmpfs during a run
+
+
+def batch(*command: str, lines: Iterable[str]) -> None:
+    run(*command, "-batch", "-", text="".join(line + "\n" for line in lines))
+
+
+def mac_address(host: int) -> str:
+    return f"02:00:00:00:{host // 256:02x}:{host % 256:02x}"
+
+
+def trunk(zone: int, other: int) -> str:
+    """The port of a zone's bridge that leads to another zone."""
+    return f"trunk-{zone}-{other}"
+
+
+def shaping(device: str, mbit_per_s: float, delay_ms: float = 0) -> Iterator[str]:
+    parent = "root"
+    if delay_ms:
+        yield f"qdisc add dev {device} root handle 1: netem delay {delay_ms}ms limit 100000"
+        parent = "parent 1:1"
+    if mbit_per_s:
+        yield (f"qdisc add dev {device} {parent} tbf rate {mbit_per_s * 1e6:.0f}bit "
+               "burst 32kb latency 50ms")
+
+
+def add_bridges(row: Row) -> Iterator[str]:
+    for zone in range(row.zones):
+        yield f"link add zone-{zone} up type bridge"
+    for one, other in itertools.combinations(range(row.zones), 2):
+        yield f"link add {trunk(one, other)} type veth peer name {trunk(other, one)}"
+    for one, other in itertools.permutations(range(row.zones), 2):
+        yield f"link set {trunk(one, other)} master zone-{one}"
+        # A bridge does not forward between isolated ports, so the full mesh has no loop.
+        yield f"link set {trunk(one, other)} type bridge_slave isolated on"
+        yield f"link set {trunk(one, other)} up"
+    for host in range(row.hosts):
+        yield f"netns add {host_name(host)}"
+        yield (f"link add {Network.port(host)} type veth peer name eth0 "
+               f"address {mac_address(host)} netns {host_name(host)}")
+        yield f"link set {Network.port(host)} master zone-{row.zone_of(host)} up"
+
+
+def configure_host(row: Row, host: int, congestion: str | None) -> Iterator[str]:
+    yield "link set lo up"
+    yield "link set eth0 addrgenmode none"
+    yield f"address add {Network.address(host)}/16 dev eth0 noprefixroute"
+    yield "link set eth0 up"
+    yield "route add 10.77.0.0/16 dev eth0" + (f" congctl {congestion}" if congestion else "")
+    # All namespaces share one ARP table, which by default holds only 1,024 learned entries.
+    for other in range(row.hosts):
+        if other != host:
+            yield f"neighbour add {Network.address(other)} lladdr {mac_address(other)} dev eth0"
+
+
+def shape_ports(row: Row, delay_ms: float) -> Iterator[str]:
+    for host in range(row.hosts):
+        yield from shaping(Network.port(host), row.rate, delay_ms)
+    for one, other in itertools.permutations(range(row.zones), 2):
+        yield from shaping(trunk(one, other), row.zone_rate)
+
+
+@contextmanager
+def test_bed(row: Row, congestion: str | None, delay_ms: float) -> Iterator[None]:
+    """Moves this process into a new network namespace, which holds the bridges."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
+        raise NotAllowed(f"cannot create a network namespace: {os.strerror(ctypes.get_errno())}")
+    run("mount", "-t", "tmpfs", "tmpfs", str(SCRATCH))
+    try:
+        batch("ip", lines=add_bridges(row))
+        try:
+            batch("tc", lines=shape_ports(row, delay_ms))
+        except NotAllowed as error:
+            needs = "sch_tbf, and sch_netem for --delay" if delay_ms else "sch_tbf"
+            raise NotAllowed(f"the kernel needs {needs}: {error}") from error
+        for host in range(row.hosts):
+            batch("ip", "-n", host_name(host), lines=configure_host(row, host, congestion))
+            uplink = row.rate * (WEAK_UPLINK if row.is_weak(host) else 1)
+            batch("tc", "-n", host_name(host), lines=shaping("eth0", uplink))
+        yield
+    finally:
+        run("umount", "--lazy", str(SCRATCH))
+
+
+def unplug(host: int) -> None:
+    # Removing the port from its bridge keeps the carrier, so neither side is told.
+    run("ip", "link", "set", Network.port(host), "nomaster")
+
+
+class ByteCounters:
+    """The bytes, with headers, that have crossed each link since this object was created."""
+
+    def __init__(self, row: Row) -> None:
+        self.row = row
+        self.start = self.read()
+
+    @staticmethod
+    def read() -> dict[str, int]:
+        lines = Path("/proc/net/dev").read_text().splitlines()[2:]
+        return {name.strip(): int(values.split()[0])
+                for name, values in (line.split(":") for line in lines)}
+
+    def received(self) -> dict[str, int]:
+        return {port: count - self.start[port] for port, count in self.read().items()}
+
+    def sent_by_hosts(self) -> list[int]:
+        received = self.received()
+        return [received[Network.port(host)] for host in range(self.row.hosts)]
+
+    def entered_zones(self) -> list[int]:
+        received, zones = self.received(), range(self.row.zones)
+        return [sum(received[trunk(zone, other)] for other in zones if other != zone)
+                for zone in zones]

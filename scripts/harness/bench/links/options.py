@@ -1,0 +1,145 @@
+"""The command line of scripts/bench-links."""
+
+import argparse
+import dataclasses
+import re
+import shlex
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from harness.bench.fanout.command import list_of
+from harness.bench.links.rows import COMPETITORS, ROOTS, ROWS, SYSTEMS, Row, root_candidates
+
+HOSTS_MAX = 250
+
+FIGURES = """figures:
+  root      the host that is the group's root; host 0 publishes
+  share     payload rate at the slowest subscriber, from the first byte published to the last
+            delivered, divided by the rate of the slowest kind of link (weak uplinks aside);
+            with several groups, their sum
+  copies    bytes sent by the busiest host, with headers, per byte of the stream; the copies
+            entering a zone are counted in the same way
+  lost      deliveries that were skipped, or had not come after 15 s without any delivery
+  pending   deliveries that were outstanding when --drain ended
+  evicted   how often a live peer was declared dead, from the peers' counters and logs
+  p50, p99  latency of a quiet group of 100-byte messages from host 0 to all other hosts
+  cores     processor use of the whole machine; near the number of cores, it limits the share
+  clean run every output equals the input, no process fails and no live peer is evicted
+  back at speed
+            time from the kill to the first delivery after which the slowest survivor receives,
+            in each of the next two seconds, 75 % of its rate in the two seconds before the kill
+  replaced  time until all neighbours have evicted the silent peer and a route to one of its
+            keys ends at another peer
+
+files in each run's directory under --logs, which is named after row, system, root and seed:
+  host-N.log, host-N.status.json    each peer's log, and a daemon's final status and counters
+  timeline.tsv                      for each second: bytes delivered so far to the slowest and
+                                    the fastest subscriber, and bytes that each host sent
+  result.json, during-N.log         all figures, and the output of each --during
+"""
+
+
+def between(kind: type, low: float, high: float) -> Callable[[str], Any]:
+    def number(text: str) -> Any:
+        if not low <= (value := kind(text)) <= high:
+            raise argparse.ArgumentTypeError(f"must be between {low} and {high}")
+        return value
+
+    return number
+
+
+def host_numbers(text: str) -> tuple[int, ...]:
+    return tuple(dict.fromkeys(map(between(int, 0, HOSTS_MAX - 1), text.split(","))))
+
+
+def plain_name(text: str) -> str:
+    if not re.fullmatch(r"\w[\w.-]{0,63}", text, re.ASCII) or text == "quiet":
+        raise argparse.ArgumentTypeError("needs up to 64 letters, digits, '.', '_' or '-', "
+                                         "and cannot be 'quiet'")
+    return text
+
+
+def add_row_options(parser: argparse.ArgumentParser) -> None:
+    """Each of these replaces the field of Row that has the same name."""
+    add = parser.add_argument_group("changes to the selected rows").add_argument
+    for option, kind, low, high, text in [
+        ("--hosts", int, 2, HOSTS_MAX, "hosts, including the publishers"),
+        ("--rate", float, 0, 100_000, "Mbit/s of each host's link; 0 leaves it unshaped"),
+        ("--message-bytes", int, 16, 1_000_000, "size of a message"),
+        ("--seconds", float, 0.1, 3600, "feeding time; feeding ends sooner once a link would "
+         "need this long for the stream"),
+        ("--groups", int, 1, 32, "busy groups; host N publishes to group N, and all others join"),
+        ("--quiet-rate", float, 0, 50, "messages a second in the quiet group; 0 omits it"),
+        ("--zones", int, 1, 8, "zones of consecutive hosts, with a link between each pair"),
+        ("--zone-rate", float, 0.1, 100_000, "Mbit/s of a link between zones"),
+        ("--weak", int, 0, HOSTS_MAX, "give the last N hosts a tenth of the uplink"),
+        ("--kill", int, 0, HOSTS_MAX, "after 40 %% of the feeding time, send SIGKILL to the N "
+         "peers that have sent the most, except publishers, roots and gateways"),
+        ("--busy-loops", int, 0, 64, "run all hosts on one core, beside N busy loops"),
+    ]:
+        add(option, type=between(kind, low, high), metavar="N", help=text)
+    add("--mode", choices=("best-effort", "ordered", "durable"), help="mode of Canopy's groups")
+    add("--gateways", type=host_numbers, metavar="N,N",
+        help="in durable mode, the hosts whose daemons store groups, on tmpfs (default: 1)")
+
+
+def make_parser(description: str) -> argparse.ArgumentParser:
+    rows = "".join(f"  {row.name:<11}{row.title}\n" for row in ROWS.values())
+    parser = argparse.ArgumentParser(description=description, epilog=f"rows:\n{rows}\n{FIGURES}",
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    add = parser.add_argument
+    add("--rows", type=list_of([*ROWS, "all"]), default=["16-hosts"], metavar="A,B",
+        help="rows from the list below, or all (default: 16-hosts)")
+    add("--systems", type=list_of(SYSTEMS), default=["canopy", *COMPETITORS], metavar="A,B",
+        help="any of canopy (daemons), embedded (nodes in one process per host; no quiet group), "
+        "nats (server on host 0) and zenoh (default: all but embedded)")
+    add("--root", type=lambda text: text.split(","), default=["subscriber"], metavar="A,B",
+        help="where the root is, with one run for each: subscriber (not a weak one; the default), "
+        "publisher, weak, remote (in another zone than the publisher), any, or a host number")
+    add("--seed", type=int, default=1, metavar="N",
+        help="chooses among the hosts that --root allows; each round adds 1 (default: 1)")
+    add("--group", type=plain_name, metavar="NAME",
+        help="name of the first busy group, which then decides its root")
+    add("--rounds", type=between(int, 1, 1000), default=1, metavar="N",
+        help="repetitions of each run (default: 1)")
+    add("--drain", type=between(float, 0, 3600), default=30, metavar="S",
+        help="cut a run off this long after the feeding time (default: 30)")
+    add("--daemon-flags", type=shlex.split, default=[], metavar="TEXT",
+        help="further options for canopyd, as in --daemon-flags='--log-level debug'")
+    add("--congestion", type=plain_name, metavar="NAME",
+        help="TCP congestion control, such as cubic or bbr (default: the machine's)")
+    add("--delay", type=between(float, 0, 1000), default=0, metavar="MS",
+        help="one-way delay between any two hosts; needs the kernel's sch_netem")
+    add("--during", action="append", default=[], metavar="COMMAND",
+        help="shell command to run on host 0 after half of the feeding time, such as "
+        "'canopy tree $GROUP'; host N's control socket is /run/host-N.sock; needs --logs; "
+        "repeatable")
+    add("--bin", type=Path, metavar="DIR", help="use canopyd, canopy and the fanout-* workers in "
+        "DIR instead of building the release preset")
+    add("--logs", type=Path, metavar="DIR", help="keep logs, counters and timelines in DIR")
+    add("--json", action="store_true", help="print one JSON object per run")
+    add_row_options(parser)
+    return parser
+
+
+def parse_arguments(description: str) -> argparse.Namespace:
+    """In the result, `rows` holds the Row objects with all changes applied."""
+    parser = make_parser(description)
+    args = parser.parse_args()
+    changes = {field.name: value for field in dataclasses.fields(Row) if field.name != "systems"
+               and (value := getattr(args, field.name, None)) is not None}
+    args.rows = [dataclasses.replace(ROWS[name], **changes)
+                 for name in (ROWS if "all" in args.rows else args.rows)]
+    for row in args.rows:
+        if problem := row.problem():
+            parser.error(f"row {row.name}: {problem}")
+        for root in args.root:
+            if not all(root_candidates(row, root, host) for host in range(row.groups)):
+                parser.error(f"row {row.name}: no host fits --root {root}; it takes a host number "
+                             f"or one of {', '.join(ROOTS)}")
+    if args.during and not args.logs:
+        parser.error("--during needs --logs")
+    if args.bin and not args.bin.is_dir():
+        parser.error(f"--bin: {args.bin} is not a directory")
+    return args

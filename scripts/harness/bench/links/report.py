@@ -1,0 +1,90 @@
+"""Checks the runs of scripts/bench-links against their targets, and formats them."""
+
+from typing import Any
+
+from harness.bench.links.rows import CANOPY, Row
+
+
+Figures = dict[str, Any]
+
+FAULTS = ("lost", "pending", "duplicates", "reordered", "malformed")
+COLUMNS = "  {:<9}{:>5}{:>7}{:>8}{:>7}{:>8}{:>8}{:>9}{:>8}{:>8}{:>7}".format
+INDENT = " " * 6
+
+
+def is_faulty(run: Figures) -> bool:
+    """Whether an output differs from the input, or a process failed."""
+    return any(run.get(key) for key in (*FAULTS, "failures", "error"))
+
+
+def fails_benchmark(run: Figures) -> bool:
+    return is_faulty(run) if run["system"] in CANOPY else "error" in run
+
+
+def check_targets(row: Row, run: Figures) -> list[Figures]:
+    """A target counts as met only in a clean run, which has no faults and no evictions."""
+    if run["system"] not in CANOPY or "error" in run:
+        return []
+    clean = not is_faulty(run) and not run["evictions"]
+    targets = []
+    for relation, bounds in ((">=", row.at_least), ("<=", row.at_most)):
+        for name, bound in bounds.items():
+            if name in run:
+                value = run[name]
+                met = value is not None and (value >= bound if relation == ">=" else value <= bound)
+                targets.append({"name": name, "value": value, "relation": relation,
+                                "bound": bound, "met": met and clean})
+    return targets
+
+
+def format_heading(row: Row) -> str:
+    parts = [f"{row.hosts} hosts", f"{row.rate:g} Mbit/s" if row.rate else "unshaped"]
+    optional = {f"{row.message_bytes:,} B, {row.mode}": not row.silence,
+                f"{row.groups} groups": row.groups > 1, f"{row.weak} weak": row.weak,
+                f"{row.zones} zones joined at {row.zone_rate:g} Mbit/s": row.zones > 1,
+                f"one core with {row.busy_loops} busy loops": row.busy_loops}
+    parts += [text for text, applies in optional.items() if applies]
+    return f"{row.name}: {', '.join(parts)}\n" + COLUMNS(
+        "", "root", "share", "Mbit/s", "time", "copies", "lost", "evicted", "p50 ms", "p99 ms",
+        "cores")
+
+
+def number(value: float | None, form: str = ".2f") -> str:
+    return "-" if value is None else format(value, form)
+
+
+def notes(run: Figures) -> list[str]:
+    def numbers(key: str) -> str:
+        return " ".join(map(number, run[key]))
+
+    lines = [f"{run[fault]:,} {fault}" for fault in FAULTS[2:] if run.get(fault)]
+    if run.get("pending"):
+        lines.append(f"cut off with {run['pending']:,} of {run['deliveries_expected']:,} "
+                     "deliveries pending")
+    if "zone_entries" in run:
+        lines.append(f"copies entering each zone: {numbers('zone_entries')}")
+    if "group_shares" in run:
+        lines.append(f"shares of the groups: {numbers('group_shares')}; "
+                     f"largest/smallest {number(run['share_spread'])}")
+    if "killed" in run:
+        recovery = ("never back at speed" if run["recovery_s"] is None
+                    else f"back at speed after {run['recovery_s']:.2f} s")
+        lines.append(f"killed hosts {', '.join(map(str, run['killed']))}: {recovery}; "
+                     f"longest pause {number(run['pause_s'])} s")
+    if "replaced_s" in run:
+        lines.append(f"evicted after {run['evicted_s']:.2f} s, "
+                     f"replaced after {run['replaced_s']:.2f} s")
+    lines += ["target {name} {relation} {bound} in a clean run: ".format(**target)
+              + ("met" if target["met"] else "MISSED") for target in run["targets"]]
+    return lines + run.get("failures", [])
+
+
+def format_run(run: Figures) -> str:
+    for outcome in ("skipped", "error"):
+        if outcome in run:
+            return f"  {run['system']:<9} {outcome}: {run[outcome]}"
+    forms = {"share": ".2f", "mbit_per_s": ".1f", "seconds": ".1f", "copies": ".2f", "lost": ",",
+             "evictions": ",", "quiet_p50_ms": ".1f", "quiet_p99_ms": ".1f", "cores": ".2f"}
+    line = COLUMNS(run["system"], run["roots"][0] if len(run["roots"]) == 1 else "-",
+                   *(number(run.get(key), form) for key, form in forms.items()))
+    return "\n".join([line, *(INDENT + note for note in notes(run))])

@@ -1,0 +1,230 @@
+"""Deploys each system of scripts/bench-links on the test bed, and connects it to the streams."""
+
+import json
+import os
+import subprocess
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from harness.bench.fanout.processes import Process, ask_all, wait_until
+from harness.bench.fanout.systems import NATS_CONFIG, nats_server
+from harness.bench.links.network import SCRATCH
+from harness.bench.links.rows import Row, host_name
+from harness.bench.links.streams import PROBE, START, Stream
+from harness.cluster.network import Network
+from harness.demo.local_ring import Failure
+
+PORT = 7400
+COMMAND_TIMEOUT_S = 20
+SETTLE_S = 2  # lets a new ring finish measuring round trips and filling its tables
+PROBE_INTERVAL_S = 0.1
+WORKERS = {"embedded": "fanout-canopy", "nats": "fanout-nats", "zenoh": "fanout-zenoh"}
+
+
+def reason_to_skip(row: Row, system: str, programs: Path) -> str | None:
+    if system == "embedded" and row.groups > 1:
+        return "an embedded worker takes part in only one group"
+    if system == "nats" and not nats_server():
+        return "nats-server is not available; see docs/benchmarks.md"
+    if system in ("nats", "zenoh") and not (programs / WORKERS[system]).exists():
+        return f"{WORKERS[system]} is not available; see docs/benchmarks.md"
+    return None
+
+
+def endpoint(host: int, port: int = PORT) -> str:
+    return f"{Network.address(host)}:{port}"
+
+
+def control_socket(host: int) -> Path:
+    return SCRATCH / f"{host_name(host)}.sock"
+
+
+@dataclass
+class Deployment:
+    """The processes of one system in one run. The caller stops `processes`."""
+
+    row: Row
+    system: str
+    programs: Path
+    logs: Path
+    daemon_flags: list[str]
+    busy: list[Stream]
+    quiet: Stream | None
+    processes: list[Process] = field(default_factory=list)
+    hosts: dict[str, int] = field(default_factory=dict)  # of the processes, by name
+    peers: dict[int, Process] = field(default_factory=dict)  # daemons and embedded nodes
+    daemons: list[int] = field(default_factory=list)
+    publishers: list[Process] = field(default_factory=list)
+    publishing_workers: list[Process] = field(default_factory=list)
+    dead: list[int] = field(default_factory=list)
+
+    @property
+    def streams(self) -> list[Stream]:
+        return [*self.busy, self.quiet] if self.quiet else self.busy
+
+    def start(self) -> None:
+        """Returns when every subscriber has received a probe from its publisher."""
+        {"canopy": start_canopy, "embedded": start_embedded, "nats": start_nats,
+         "zenoh": start_zenoh}[self.system](self)
+        for worker in self.publishing_workers:
+            worker.send("publish")
+        for stream in self.streams:
+            stream.close_child_ends()
+
+        def probe() -> bool:
+            for process in self.processes:
+                process.check_running()
+            waiting = [stream for stream in self.streams if not stream.all_have_seen(PROBE)]
+            for stream in waiting:
+                stream.write_marker(PROBE)
+            time.sleep(PROBE_INTERVAL_S)
+            return not waiting
+
+        wait_until(probe, "a probe to reach every subscriber")
+        for stream in self.streams:
+            stream.write_marker(START)
+        wait_until(lambda: all(stream.all_have_seen(START) for stream in self.streams),
+                   "the last probe to reach every subscriber")
+
+    def spawn(self, host: int, name: str, command: Sequence[str | Path], **options: Any) -> Process:
+        core = str(max(os.sched_getaffinity(0)))
+        pin = ["taskset", "--cpu-list", core] if self.row.busy_loops else []
+        self.processes.append(Process(self.logs / f"{name}.log",
+                                      [*pin, *Network.before(host), *command], **options))
+        self.hosts[name] = host
+        return self.processes[-1]
+
+    def kill(self, host: int) -> None:
+        self.dead.append(host)
+        for process in self.processes:  # a daemon precedes its clients, so they cannot leave first
+            if self.hosts[process.name] == host:
+                process.child.kill()
+
+    def client(self, host: int, *words: str) -> list[str | Path]:
+        return [self.programs / "canopy", "--control", control_socket(host), *words]
+
+    def ask(self, host: int, *words: str) -> Any:
+        """The JSON that `canopy` prints."""
+        command = self.client(host, *words, "--json", "--timeout", str(COMMAND_TIMEOUT_S))
+        result = subprocess.run(command, capture_output=True, text=True, check=False)
+        if result.returncode != 0:
+            raise self.peers[host].failure(f"failed `canopy {words[0]}`: {result.stderr.strip()}")
+        return json.loads(result.stdout)
+
+    def statuses(self) -> dict[int, Any]:
+        return {host: self.ask(host, "status", "--counters") for host in self.daemons}
+
+    def add_worker(self, stream: Stream, host: int, settings: list[str]) -> Process:
+        """Starts the stream's publisher or subscriber on a host."""
+        is_publisher = host == stream.publisher
+        pipe = (stream.child_end if is_publisher else
+                next(each.child_end for each in stream.subscribers if each.host == host)).fileno()
+        numbers = {"is_publisher": is_publisher, "index": host, "publishers": 1, "duration_ms": 0,
+                   "message_bytes": stream.lines.message_bytes, "rate": stream is self.quiet,
+                   "ordered": self.row.mode == "ordered", "lines": pipe}
+        command = [str(self.programs / WORKERS[self.system]), f"group={stream.group}", *settings,
+                   *(f"{key}={int(value)}" for key, value in numbers.items())]
+        name = host_name(host) if self.system == "embedded" else client_name(stream, host)
+        worker = self.spawn(host, name, command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                            pass_fds=[pipe])
+        worker.answer()
+        try:
+            ask_all([worker], "lines")
+        except Failure as error:
+            raise Failure(f"{command[0]} cannot pass lines on: rebuild fanout-workers") from error
+        if is_publisher:
+            self.publishing_workers.append(worker)
+        return worker
+
+
+def client_name(stream: Stream, host: int) -> str:
+    return f"{host_name(host)}.{'publish' if host == stream.publisher else 'join'}.{stream.group}"
+
+
+def zone_name(row: Row, host: int) -> str:
+    return f"zone-{row.zone_of(host)}" if row.zones > 1 else ""
+
+
+def start_daemons(run: Deployment, hosts: Sequence[int]) -> None:
+    for host in hosts:
+        flags: list[str | Path] = ["--name", host_name(host), "--listen", endpoint(host),
+                                   "--control", control_socket(host)]
+        if host != hosts[0]:
+            flags += ["--join", endpoint(hosts[0])]
+        if zone := zone_name(run.row, host):
+            flags += ["--zone", zone]
+        if host in run.row.gateway_hosts():
+            flags += ["--gateway", "127.0.0.1:0", "--data", SCRATCH / host_name(host)]
+        run.peers[host] = run.spawn(host, host_name(host),
+                                    [run.programs / "canopyd", *flags, *run.daemon_flags])
+        run.daemons.append(host)
+        run.peers[host].wait_for_log("control socket")
+    wait_until(lambda: all(status["state"] == "active" for status in run.statuses().values()),
+               "every daemon to enter the ring")
+    wait_until(lambda: len(run.ask(hosts[0], "ring")["peers"]) == len(hosts), "a complete ring")
+
+
+def attach_clients(run: Deployment) -> None:
+    """Creates the groups, and starts `canopy join` and `canopy publish` where daemons run."""
+    creators = run.row.gateway_hosts() or run.daemons
+    for number, stream in enumerate(run.streams):
+        run.ask(creators[number % len(creators)], "create", stream.group, "--mode", run.row.mode)
+        joins = [run.spawn(each.host, client_name(stream, each.host),
+                           run.client(each.host, "join", stream.group), stdout=each.child_end)
+                 for each in stream.subscribers if each.host in run.daemons]
+        for join in joins:
+            join.wait_for_log("joined")
+        if (host := stream.publisher) in run.daemons:
+            run.publishers.append(run.spawn(
+                host, client_name(stream, host),
+                run.client(host, "publish", stream.group, "--lines"), stdin=stream.child_end))
+
+
+def start_canopy(run: Deployment) -> None:
+    start_daemons(run, range(run.row.hosts))
+    time.sleep(SETTLE_S)
+    attach_clients(run)
+
+
+def start_embedded(run: Deployment) -> None:
+    """Gateways still run as daemons, and create the group."""
+    (stream,) = run.streams
+    if gateways := run.row.gateway_hosts():
+        start_daemons(run, gateways)
+    workers = []
+    for host in range(run.row.hosts):
+        if host not in gateways:
+            seeds = [f"endpoint={endpoint(seed)}" for seed in list(run.peers)[:1]]
+            workers.append(run.add_worker(stream, host, [
+                f"name={host_name(host)}", f"listen={endpoint(host)}",
+                f"zone={zone_name(run.row, host)}", *seeds]))
+            run.peers[host] = workers[-1]
+    time.sleep(SETTLE_S)
+    if gateways:
+        attach_clients(run)
+    else:
+        ask_all(run.publishing_workers, "prepare")
+    ask_all([worker for worker in workers if worker not in run.publishing_workers], "prepare")
+
+
+def start_clients(run: Deployment, stream: Stream, address: str) -> None:
+    for host in (stream.publisher, *(subscriber.host for subscriber in stream.subscribers)):
+        ask_all([run.add_worker(stream, host, [f"endpoint={address}"])], "prepare")
+
+
+def start_nats(run: Deployment) -> None:
+    """The server shares the first publisher's host, which saves that stream one link."""
+    config = SCRATCH / "nats.conf"
+    config.write_text(NATS_CONFIG)
+    run.spawn(0, "nats-server", [str(nats_server()), "--config", config, "--addr",
+                                 Network.address(0), "--port", str(PORT)]).wait_for_log("is ready")
+    for stream in run.streams:
+        start_clients(run, stream, f"nats://{endpoint(0)}")
+
+
+def start_zenoh(run: Deployment) -> None:
+    for number, stream in enumerate(run.streams):
+        start_clients(run, stream, f"tcp/{endpoint(stream.publisher, PORT + number)}")

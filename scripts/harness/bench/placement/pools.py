@@ -1,0 +1,140 @@
+"""Measures placement by weight, the catalogue and shards."""
+
+import argparse
+import contextlib
+import json
+import os
+import subprocess
+import tempfile
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from statistics import median
+
+from harness.bench.sqs_servers import run_bench, say
+from harness.clients.sqs import Json, SqsClient
+from harness.cluster.gateway_ring import GatewayRing
+from harness.cluster.postgres import Cluster, wait_until
+from harness.demo.local_ring import Daemon, Failure
+
+
+class Bench:
+    """The servers and gateways of one measurement."""
+
+    def __init__(self, options: argparse.Namespace, stack: contextlib.ExitStack) -> None:
+        self.options = options
+        self.stack = stack
+        self._servers = stack.enter_context(contextlib.ExitStack())  # these outlive the gateways
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="canopy-bench-"))
+        self.ring = GatewayRing(options.bin.resolve(), Path(folder))
+        stack.callback(self.ring.stop)
+
+    def server(self, **settings: str) -> Cluster:
+        return self._servers.enter_context(Cluster(settings=settings))
+
+    def command(self, *words: str, at: Daemon | None = None) -> Json:
+        result = subprocess.run(self.ring.client(at or self.ring.daemons[0], *words, "--json"),
+                                capture_output=True, text=True, timeout=600, check=False)
+        if result.returncode:
+            raise Failure(result.stderr)
+        return json.loads(result.stdout)
+
+    def counter(self, daemon: Daemon, name: str) -> int:
+        return self.command("status", "--counters", at=daemon)["counters"][name]
+
+    def load(self, daemon: Daemon, *arguments: object) -> Json:
+        (result,), _ = run_bench(self.options, "queue", "--endpoint", daemon.queues_url(),
+                                 "--seconds", self.options.seconds, "--batch", 10,
+                                 "--mode", "mixed", *arguments)
+        if result["errors"] or not result["right"]:
+            raise Failure(f"the load failed: {result}")
+        return result
+
+
+def measure_weights(bench: Bench) -> Json:
+    weights = {"default": 1, "two": 2, "five": 5}
+    first = bench.server()
+    url = bench.ring.add_gateway(first.storage_arguments()).queues_url()
+    for name in ("two", "five"):
+        bench.command("storage", "add", name, bench.server().url(), "--weight", str(weights[name]))
+
+    def create(start: int) -> None:
+        client = SqsClient(url)
+        for number in range(start, bench.options.queues, 16):
+            say(f"creating queue {number}")
+            client.call("CreateQueue", QueueName=f"queue-{number}")
+
+    with ThreadPoolExecutor(16) as threads:
+        list(threads.map(create, range(16)))
+    counts: Counter[str] = Counter()
+    for partition in bench.ring.partitions():
+        counts[partition["pool"]] += partition["queues"]
+    deviation = max(abs(100 * counts[name] / bench.options.queues - 100 * weight / 8)
+                    for name, weight in weights.items())
+    entries = "select * from canopy.entry order by name"
+    original = first.sql(entries)
+    first.sql("truncate canopy.entry")
+    bench.command("storage", "rebuild")
+    equal = first.sql(entries) == original
+    return {"queues": dict(counts), "deviation_points": round(deviation, 2),
+            "rebuilt_catalogue_is_equal": equal, "passed": deviation <= 2 and equal}
+
+
+def measure_catalogue(bench: Bench) -> Json:
+    first = bench.server()
+    gateway = bench.ring.add_gateway(first.storage_arguments())
+    bench.command("storage", "add", "other", bench.server().url())
+    bench.command("storage", "weight", "default", "0")
+    rates: dict[str, list[float]] = {"running": [], "stopped": []}
+    for state in ["running", "stopped"] * 3:
+        say(f"the catalogue is {state}")
+        with ThreadPoolExecutor() as threads:
+            # The load creates its queue first, and the server stops during the warm-up.
+            calls = bench.counter(gateway, "gateway.calls")
+            load = threads.submit(bench.load, gateway, "--warm-up", 1)
+            wait_until(lambda: bench.counter(gateway, "gateway.calls") > calls + 100, "the load")
+            if state == "stopped":
+                first.primary.stop(immediate=True)
+            rates[state].append(load.result()["messages_per_second"])
+        first.primary.start()
+        wait_until(lambda: not any(row["problem"] for row in bench.ring.partitions()), "the pool")
+    ratio = median(rates["stopped"]) / median(rates["running"])
+    return {"messages_per_second": rates, "ratio": round(ratio, 2), "passed": ratio >= 0.9}
+
+
+def cpu_seconds(daemon: Daemon) -> float:
+    fields = Path(f"/proc/{daemon.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def machine_cpu_seconds() -> float:
+    user, nice, system, _, _, irq, soft = map(int, Path("/proc/stat").read_text().split()[1:8])
+    return (user + nice + system + irq + soft) / os.sysconf("SC_CLK_TCK")
+
+
+def measure_shards(bench: Bench) -> Json:
+    """Clients use a fifth gateway, so that every call is forwarded once in both cases."""
+    arguments = bench.server().storage_arguments()
+    owners = [bench.ring.add_gateway(arguments) for _ in range(4)]
+    bench.ring.wait_until_balanced()
+    entry = bench.ring.add_gateway([*arguments, "--storage-forward-only"])
+
+    def sample(shards: int) -> Json:
+        say(f"{shards} shards")
+        before = [bench.counter(owner, "storage.log_bytes") for owner in owners]
+        gateways, machine = sum(map(cpu_seconds, bench.ring.daemons)), machine_cpu_seconds()
+        result = bench.load(entry, "--shards", shards, "--warm-up", 0,
+                            "--connections", bench.options.connections)
+        millions = result["messages_per_second"] * bench.options.seconds / 1e6
+        costs = {"gateways_us": (sum(map(cpu_seconds, bench.ring.daemons)) - gateways) / millions,
+                 "machine_us": (machine_cpu_seconds() - machine) / millions}
+        work = [bench.counter(owner, "storage.log_bytes") - start
+                for owner, start in zip(owners, before)]
+        return {"largest_share": max(work) / sum(work), **costs}
+
+    rounds = [(sample(1), sample(4)) for _ in range(3)]
+    one, four = ({name: round(median(run[name] for run in runs), 2) for name in runs[0]}
+                 for runs in zip(*rounds))
+    ratio = four["machine_us"] / one["machine_us"]
+    return {"one_shard": one, "four_shards": four, "cpu_ratio": round(ratio, 2),
+            "passed": ratio <= 1.3 and four["largest_share"] <= 0.3}

@@ -1,0 +1,203 @@
+"""Measures what a large backlog costs on PostgreSQL, and how fast another gateway takes it over."""
+
+import argparse
+import contextlib
+import json
+import math
+import sys
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from harness.bench.sqs_servers import print_columns, say
+from harness.bench.storage.traffic import SAMPLE_INTERVAL_S, QueueTraffic, Traffic
+from harness.clients.sqs import Json, SqsClient, Unavailable
+from harness.cluster.gateway_ring import GatewayRing
+from harness.cluster.postgres import Cluster, wait_until
+from harness.demo.local_ring import Daemon, Failure
+
+GATEWAYS = 3
+MB = 1_000_000
+LIMITS = {"wal_per_payload_byte": 6, "steady_wal_per_payload_byte": 6, "lease_losses": 0,
+          "peak_memory_mib": 1024, "resume_s": 5, "missing_messages": 0}
+
+
+def memory_mib(daemon: Daemon, field: str) -> int:
+    """Returns a field of the process's status, such as VmRSS."""
+    if not daemon.is_running():
+        raise Failure(f"{daemon.name} exited unexpectedly:\n{daemon.log_tail()}")
+    status = Path(f"/proc/{daemon.process.pid}/status").read_text()
+    return int(status.partition(f"{field}:")[2].split()[0]) // 1024
+
+
+def database_mb(cluster: Cluster) -> int:
+    return int(cluster.sql("select pg_database_size(current_database())")) // MB
+
+
+def wait_for_service(url: str, queue: str) -> None:
+    """Waits until the queue delivers a message of its backlog and commits a change."""
+    client = SqsClient(url)
+
+    def is_served() -> bool:
+        try:
+            client.call("TagQueue", queue, Tags={"probe": str(time.time())})
+            return bool(client.receive(queue, 1, VisibilityTimeout=0))
+        except Unavailable:
+            return False
+
+    wait_until(is_served, f"{queue} to be served again")
+
+
+class Backlog:
+    def __init__(self, options: argparse.Namespace, cluster: Cluster, ring: GatewayRing) -> None:
+        self.options = options
+        self.cluster = cluster
+        self.ring = ring
+        self.messages = math.ceil(options.gigabytes * 1e9 / options.message_size)
+        self.urls = [daemon.queues_url() for daemon in ring.daemons]
+        self.traffic = Traffic(
+            [QueueTraffic(f"backlog-{number}", self.urls[0], self.urls, options.message_size)
+             for number in range(options.queues)], options.connections)
+        self.phases: dict[str, Json] = {}
+        self.sizes_mb: dict[str, list[int]] = {}
+        self.current_phase = ""
+        self.peak_mib = 0
+        self.resume_s = 0.0
+
+    def run(self) -> Json:
+        for queue in self.traffic.queues:
+            queue.client.call("CreateQueue", QueueName=queue.name)
+        self._connect_to_owners()
+        with self._phase("fill"):
+            self._fill(1)
+        with self._phase("steady"):
+            goal = self.messages * self.options.turnover
+            self.traffic.run(QueueTraffic.turn_over,
+                             lambda: self._sample() and self.traffic.total("deleted") < goal)
+        with self._phase("takeover"):
+            self._take_over()
+        with self._phase("drain"):
+            self.traffic.run(QueueTraffic.drain, self._sample)
+        total = self.traffic.total
+        missing = max(0, total("sent") - total("deleted") - total("uncertain_deletes"))
+        with self._phase("idle"):
+            deadline = time.monotonic() + self.options.idle
+            while time.monotonic() < deadline and self._sample():
+                time.sleep(SAMPLE_INTERVAL_S)
+        self._connect_to_owners()
+        with self._phase("refill"):
+            self._fill(self.options.refill)
+        return self._report(missing)
+
+    def _connect_to_owners(self) -> None:
+        for queue in self.traffic.queues:
+            queue.use(self.ring.owner_of(queue.name).queues_url())
+
+    def _fill(self, share: float) -> None:
+        for queue in self.traffic.queues:
+            queue.owed = math.ceil(share * self.messages / self.options.queues)
+        self.traffic.run(QueueTraffic.fill, self._sample)
+
+    def _take_over(self) -> None:
+        """Kills an owner under load, and probes one queue in each of its partitions."""
+        victim = self.ring.owner_of(self.traffic.queues[0].name)
+        survivor = next(daemon for daemon in self.ring.daemons if daemon is not victim)
+        probes = {}
+        for queue in self.traffic.queues:
+            place = self.ring.query("queue", "where", queue.name)
+            if place["owner"] == victim.name:
+                probes[place["partition"]] = queue.name
+
+        def kill() -> bool:
+            self._sample()
+            self.urls.remove(victim.queues_url())
+            killed_at = time.monotonic()
+            victim.process.kill()
+            with ThreadPoolExecutor(len(probes)) as pool:
+                list(pool.map(wait_for_service, [survivor.queues_url()] * len(probes),
+                              probes.values()))
+            self.resume_s = round(time.monotonic() - killed_at, 2)
+            return False
+
+        self.traffic.run(QueueTraffic.turn_over, kill)
+        victim.process.wait()
+        self.ring.daemons.remove(victim)
+        self.ring.wait_until_balanced()
+        self._connect_to_owners()
+
+    def _sample(self) -> bool:
+        size_mb = database_mb(self.cluster)
+        self.sizes_mb.setdefault(self.current_phase, []).append(size_mb)
+        self.peak_mib = max(self.peak_mib, *(memory_mib(one, "VmHWM") for one in self.ring.daemons))
+        say(f"{self.current_phase}: {self.traffic.total('sent')} sent, "
+            f"{self.traffic.total('deleted')} deleted, database {size_mb} MB")
+        return True
+
+    def _counters(self) -> dict[str, float]:
+        return {"seconds": time.monotonic(),
+                "sent_mb": self.traffic.total("sent") * self.options.message_size / MB,
+                "wal_mb": int(self.cluster.sql("select pg_current_wal_lsn() - '0/0'")) / MB,
+                "epoch_changes": sum(int(each["epoch"]) for each in self.ring.partitions()),
+                "failed_calls": self.traffic.total("failures")}
+
+    @contextlib.contextmanager
+    def _phase(self, name: str) -> Iterator[None]:
+        self.current_phase = name
+        before = self._counters()
+        yield
+        self._sample()
+        row = {key: round(value - before[key], 2) for key, value in self._counters().items()}
+        self.phases[name] = row | {
+            "live_mb": sum(int(each["bytes"]) for each in self.ring.partitions()) // MB,
+            "database_mb": self.sizes_mb[name][-1], "peak_memory_mib": self.peak_mib}
+        say("")
+        print(f"{name}: {json.dumps(self.phases[name])}", file=sys.stderr)
+
+    def _report(self, missing: int) -> Json:
+        def amplification(*rows: Json) -> float:
+            sent_mb = max(0.01, sum(row["sent_mb"] for row in rows))
+            return round(sum(row["wal_mb"] for row in rows) / sent_mb, 2)
+
+        steady = self.sizes_mb["steady"]
+        summary: Json = {
+            "wal_per_payload_byte": amplification(*self.phases.values()),
+            "steady_wal_per_payload_byte": amplification(self.phases["steady"]),
+            "steady_database_mb": [steady[(len(steady) - 1) * step // 8] for step in range(9)],
+            "lease_losses": sum(row["epoch_changes"] for name, row in self.phases.items()
+                                if name != "takeover"),
+            "peak_memory_mib": self.peak_mib, "resume_s": self.resume_s,
+            "missing_messages": missing}
+        missed = [f"{name} > {limit}" for name, limit in LIMITS.items() if summary[name] > limit]
+        growth_mb = self.phases["refill"]["database_mb"] - max(self.sizes_mb["drain"])
+        if growth_mb > max(1, self.phases["refill"]["sent_mb"] / 2):
+            missed.append(f"the refill grew the database by {growth_mb} MB")
+        return {"phases": self.phases, "summary": summary, "missed": missed, "passed": not missed}
+
+
+@contextlib.contextmanager
+def balanced_ring(options: argparse.Namespace, cluster: Cluster,
+                  folder: Path) -> Iterator[GatewayRing]:
+    ring = GatewayRing(options.bin, folder)
+    try:
+        for _ in range(GATEWAYS):
+            ring.add_gateway([*cluster.storage_arguments(), *options.canopyd])
+        ring.wait_until_balanced()
+        yield ring
+    finally:
+        ring.stop()
+
+
+def run(options: argparse.Namespace, cluster: Cluster, folder: Path) -> Json:
+    with balanced_ring(options, cluster, folder) as ring:
+        return Backlog(options, cluster, ring).run()
+
+
+def print_report(report: Json) -> None:
+    phases = report["phases"]
+    print_columns([["phase", *phases["fill"], ""],
+                   *([name, *map(str, row.values()), ""] for name, row in phases.items())])
+    print()
+    for name, value in report["summary"].items():
+        print(f"{name:29}{value}")
+    print("missed targets:", "; ".join(report["missed"]) or "none")

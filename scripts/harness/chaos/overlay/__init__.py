@@ -1,0 +1,1 @@
+"""`scripts/chaos overlay`: faults in the ring and its groups."""

@@ -1,0 +1,1 @@
+"""`scripts/chaos queues`: faults in the gateways and their database."""

@@ -1,0 +1,223 @@
+"""Injects faults into three gateways and their PostgreSQL servers, and checks the queues.
+
+Clients use standard, FIFO, sharded and dead-letter queues, topics and a durable group. Meanwhile
+gateways are killed, paused and cut off, queues migrate, Patroni replaces the primary, and the
+database fills up or goes back in time. Only what the surviving database lacks may be lost, and that
+must be reported. No deleted message may return, FIFO order and deduplication must hold, and only
+owners may write.
+
+The exit status is 0 if all checks pass, 1 if not, and 77 without root or network namespaces.
+"""
+
+import argparse
+import contextlib
+import itertools
+import json
+import os
+import sys
+import time
+from collections import Counter
+from collections.abc import Callable
+from pathlib import Path
+
+from harness.bench.sqs_servers import say
+from harness.chaos.overlay import scenario as chaos_overlay
+from harness.chaos.queues.faults import FAILOVERS, GATEWAY_FAULTS
+from harness.chaos.queues.group_load import DurableGroup
+from harness.chaos.queues.history import Violation, check
+from harness.chaos.queues.load import QUEUES, SOURCES, Load, create_queues, create_topics
+from harness.chaos.queues.storage_faults import STORAGE_FAULTS, StorageFaults
+from harness.chaos.queues.testbed import GATEWAYS, Testbed
+from harness.clients.sns import Client
+from harness.clients.sqs import Json, SqsClient, Unavailable
+from harness.cluster import network as chaos_network
+from harness.cluster.postgres import wait_until
+from harness.demo.local_ring import Failure
+
+
+FAULTS: dict[str, Callable[[StorageFaults, int], None]] = {**GATEWAY_FAULTS, **STORAGE_FAULTS}
+CALM_S = 3
+EXAMPLES_PER_KIND = 5
+CLONE_NEWIPC = 0x08000000
+
+
+class Experiment:
+    def __init__(self, options: argparse.Namespace, testbed: Testbed) -> None:
+        self.options = options
+        self.testbed = testbed
+        create_queues(SqsClient(testbed.urls[0]))
+        create_topics(Client(testbed.urls[0]))
+        self.group = DurableGroup(testbed.ring)
+        self.load = Load(testbed.urls, options.rate, options.seed, self.group.publish)
+        self.faults = StorageFaults(testbed, self.load, options.seed)
+        self.injected: list[Json] = []
+
+    def run(self) -> Json:
+        failures = []
+        try:
+            self._inject_faults()
+            self._drain()
+        except Failure as failure:
+            failures.append(Violation("no recovery", str(failure)))
+        self.load.stop()
+        history = self.load.history
+        history.claims = [at - self.load.epoch for at in self.testbed.claim_times()]
+        if self.options.keep:
+            (self.options.folder / "history.json").write_text(
+                json.dumps(vars(history), default=list))
+        # Unless the queues were emptied, a missing message may still be in one of them.
+        found = [each for each in check(history) + self.group.check(history)
+                 if not (failures and each.kind in ("lost", "skipped"))]
+        return self._report(failures + found + self.load.errors + self.testbed.unfenced_writes())
+
+    def _inject_faults(self) -> None:
+        """Spreads the failovers evenly, and fills the time between them with the other faults."""
+        names = self.options.fault or list(FAULTS)
+        others = itertools.cycle(self.faults.random.sample(names, len(names)))
+        failovers = itertools.cycle(FAILOVERS)
+        database = self.testbed.database
+        periods = self.options.failovers + 1
+        self._wait_for_service()
+        for period in range(1, periods + 1):
+            while self.load.now() < self.options.seconds * period / periods:
+                host = self.faults.random.choice(GATEWAYS)
+                self._inject(next(others), host, self.testbed.ring.daemons[host].name)
+            if period < periods:
+                database.wait_until_healthy()
+                host = database.primary()
+                self._inject(next(failovers), host, database.name(host))
+
+    def _inject(self, fault: str, host: int, target: str) -> None:
+        time.sleep(CALM_S)
+        start = self.load.now()
+        self.injected.append({"at_s": round(start, 1), "fault": fault, "target": target})
+        say("")
+        print(f"{start:4.0f} s of {self.options.seconds}: {fault} {target}", file=sys.stderr)
+        {**FAULTS, **FAILOVERS}[fault](self.faults, host)
+        self._wait_for_service()
+        self.injected[-1]["recovered_at_s"] = round(self.load.now(), 1)
+
+    def _wait_for_service(self) -> None:
+        self.testbed.wait_until_recovered()
+        sends = self.load.history.sends
+        first = len(sends)
+        wait_until(lambda: {send.message.queue for send in sends[first:] if send.identity}
+                   == set(SOURCES), "every queue to accept a message")
+
+    def _drain(self) -> None:
+        say("replacing all gateways and emptying the queues")
+        self.faults.kill_all()
+        self._wait_for_service()
+        self.load.drain()
+        client = SqsClient(self.testbed.urls[0])
+
+        def is_empty() -> bool:
+            try:
+                return not any(client.depth(queue) for queue in reversed(QUEUES))
+            except Unavailable:
+                return False
+
+        wait_until(is_empty, "the queues to become empty", 120 + self.options.seconds)
+        # Dead letters that are between two partitions are counted in neither queue.
+        with contextlib.suppress(Failure):
+            wait_until(lambda: not self.load.history.outstanding(), "the last messages", 30)
+        self.testbed.wait_until_recovered()
+
+    def _report(self, violations: list[Violation]) -> Json:
+        history = self.load.history
+        counts = Counter(violation.kind for violation in violations)
+        return {
+            "passed": not violations, "faults": self.injected, "violations": counts,
+            "examples": {kind: [each.detail for each in violations
+                                if each.kind == kind][:EXAMPLES_PER_KIND] for kind in counts},
+            "totals": {
+                "seconds": round(self.load.now()),
+                "faults": len(self.injected),
+                "promotions": self.testbed.database.timeline() - 1,
+                "rollbacks": len(history.rollbacks),
+                "partition_claims": sum(at > 0 for at in history.claims),
+                "acknowledged_sends": sum(bool(send.identity) for send in history.sends),
+                "sends_with_unknown_outcome": sum(not send.identity for send in history.sends),
+                "deletes": len(history.deletes),
+                "deletes_known_to_be_final": sum(map(history.is_final, history.deletes)),
+                "dead_letters": len({delete.message for delete in history.deletes
+                                     if delete.receive.queue != delete.message.queue})}}
+
+
+def print_report(report: Json) -> None:
+    for name, value in report["totals"].items():
+        print(f"{name.replace('_', ' '):28}{value:8}")
+    for kind, count in report["violations"].items():
+        print(f"{kind}: {count}", *report["examples"][kind], sep="\n  ")
+    print("passed" if report["passed"] else "FAILED")
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="scripts/chaos queues", description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--bin", type=Path, required=True, help="directory of canopyd and canopy")
+    parser.add_argument("--seconds", type=int, default=600, help="duration of the faults (600)")
+    parser.add_argument("--failovers", type=int, default=3, help="failovers of the primary (3)")
+    parser.add_argument("--rate", type=int, default=50, help="maximum sends per second (50)")
+    parser.add_argument("--seed", type=int, default=1, help="seed for the order of faults (1)")
+    parser.add_argument("--fault", action="append", choices=list(FAULTS),
+                        help="inject only this fault besides failovers (repeatable)")
+    parser.add_argument("--remove-fencing", action="store_true",
+                        help="let former owners append to the log; the run should then fail")
+    parser.add_argument("--canopyd", action="append", default=[], metavar="OPTION",
+                        help="extra daemon argument, as in --canopyd=--log-level=debug")
+    parser.add_argument("--json", action="store_true", help="print one JSON object")
+    parser.add_argument("--keep", action="store_true", help="keep the logs, data and history")
+    parser.add_argument("--folder", type=Path, help=argparse.SUPPRESS)
+    options = parser.parse_args()
+    if not 0 <= options.seconds <= 36_000 or options.failovers < 0 or options.rate < 1:
+        parser.error("--seconds must be 0 to 36000, --failovers at least 0 and --rate at least 1")
+    if not all((options.bin / name).exists() for name in ("canopyd", "canopy")):
+        parser.error(f"--bin: {options.bin} must contain canopyd and canopy")
+    return options
+
+
+def fork_below_init() -> None:
+    """Returns in a child. The parent reaps orphans, because Patroni takes zombies for servers."""
+    if child := os.fork():
+        while (exited := os.wait())[0] != child:
+            pass
+        sys.exit(os.waitstatus_to_exitcode(exited[1]))
+
+
+def run_in_namespaces(options: argparse.Namespace) -> Json:
+    chaos_network.LIBC.unshare(CLONE_NEWIPC)  # frees the shared memory of killed servers on exit
+    fork_below_init()
+    options.folder.chmod(0o711)
+    say("starting etcd, Patroni and the gateways")
+    try:
+        testbed = Testbed(options.bin.resolve(), options.folder, options.canopyd)
+        testbed.start(options.remove_fencing)
+        return Experiment(options, testbed).run()
+    finally:
+        say("")
+
+
+def main() -> int:
+    options = parse_arguments()
+    try:
+        if os.geteuid() != 0:
+            raise chaos_network.NotAllowed("the queue scenario must run as root")
+        if not chaos_network.is_inside():
+            return chaos_overlay.outside(options)
+        report = run_in_namespaces(options)
+    except chaos_network.NotAllowed as problem:
+        print(f"chaos: skipped: {problem}", file=sys.stderr)
+        return chaos_network.NOT_ALLOWED
+    except Failure as failure:
+        print(f"chaos: {failure}", file=sys.stderr)
+        return 1
+    if options.json:
+        print(json.dumps(report))
+    else:
+        print_report(report)
+    return 0 if report["passed"] else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

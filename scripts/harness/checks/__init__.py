@@ -1,0 +1,1 @@
+"""What scripts/lint and the scripts/check-* commands share."""

@@ -1,0 +1,70 @@
+"""Runs clang-tidy on many files per translation unit.
+
+Nearly all of clang-tidy's time goes into library headers, so a unit of twenty files costs little
+more than a unit of one. Files that do not compile together are split into smaller units.
+"""
+
+import json
+import re
+import shlex
+import subprocess
+import tempfile
+from pathlib import Path
+
+from harness.checks.sources import CPP_FOLDERS
+
+DIAGNOSTIC_START = re.compile(r"^(?=(?:\S.*:\d+:\d+: )?(?:warning|error): )", re.MULTILINE)
+COMPILE_ERROR = "[clang-diagnostic-error]"
+# Only the benchmark needs this library, and scripts/setup does not install it.
+OPTIONAL_HEADER = "zenoh.h"
+
+
+def compiler_flags(root: Path, build: Path) -> list[str]:
+    """The definitions and include directories of all targets, without GCC's own options."""
+    flags = [f"-I{root / folder}" for folder in CPP_FOLDERS]
+    for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
+        words = shlex.split(entry["command"].replace(" -isystem ", " -isystem"))
+        flags += [word for word in words if word.startswith(("-D", "-I", "-isystem"))]
+    # Templates that nothing instantiates are not parsed, which leaves out most of the libraries.
+    return ["-std=c++20", "-w", "-fdelayed-template-parsing", *dict.fromkeys(flags)]
+
+
+def translation_units(root: Path, files: list[Path]) -> list[list[Path]]:
+    """One unit each for the tests, the programs' main files and the rest of the product."""
+    units: dict[str, list[Path]] = {}
+    for path in files:
+        if f"<{OPTIONAL_HEADER}>".encode() in (root / path).read_bytes():
+            key = str(path)
+        elif re.search(rb"^int main\(", (root / path).read_bytes(), re.MULTILINE):
+            key = "programs"
+        elif path.parts[:2] == ("tools", "canopy-sim"):
+            key = "simulator"  # its commands have the same names as those of the CLI
+        else:
+            key = "tests" if path.parts[0] == "tests" else "product"
+        units.setdefault(key, []).append(path)
+    return sorted(units.values(), key=len, reverse=True)
+
+
+def run_clang_tidy(root: Path, flags: list[str], files: list[Path]) -> tuple[bool, str]:
+    """Whether the files pass, and the diagnostics that are located in them."""
+    with tempfile.NamedTemporaryFile("w", suffix=".cpp", encoding="utf-8") as unit:
+        # Programs and fuzz targets define the same functions, which would force a split.
+        unit.writelines(f'#define main main_{index}\n#define LLVMFuzzerTestOneInput fuzz_{index}\n'
+                        f'#include "{root / path}"\n#undef main\n#undef LLVMFuzzerTestOneInput\n'
+                        for index, path in enumerate(files))
+        unit.flush()
+        result = subprocess.run(
+            ["clang-tidy", "--quiet", f"--config-file={root / '.clang-tidy'}", "--header-filter=.*",
+             unit.name, "--", *flags], capture_output=True, text=True, check=False)
+    if COMPILE_ERROR in result.stdout and len(files) > 1:
+        middle = len(files) // 2
+        halves = [run_clang_tidy(root, flags, half) for half in (files[:middle], files[middle:])]
+        return all(passed for passed, _ in halves), "".join(output for _, output in halves)
+    if f"'{OPTIONAL_HEADER}' file not found" in result.stdout:
+        return True, f"{files[0]}: skipped because {OPTIONAL_HEADER} is not installed\n"
+    locations = tuple(f"{root / path}:" for path in files)
+    output = "".join(diagnostic for diagnostic in DIAGNOSTIC_START.split(result.stdout)
+                     if diagnostic.startswith(locations) or COMPILE_ERROR in diagnostic)
+    if result.returncode != 0:
+        return False, output or result.stderr
+    return not output, output

@@ -1,0 +1,1 @@
+"""Small clients for the protocols that the tests and benchmarks speak."""

@@ -1,0 +1,1 @@
+"""Starts daemons, database servers and private networks."""
