@@ -7,22 +7,15 @@ include(GoogleTest)
 # Test files reuse many local names, which would clash in larger batches.
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
 
-get_property(layers GLOBAL PROPERTY CANOPY_LAYERS)
-
 # tests/support: helpers that tests of several layers share, included as "support/<name>.hpp".
 file(GLOB support CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.cpp)
-if(support)
-  list(TRANSFORM layers PREPEND canopy_ OUTPUT_VARIABLE layer_targets)
-  canopy_existing(below ${layer_targets})
-  add_library(canopy_test_support STATIC ${support})
-  target_include_directories(canopy_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-  target_link_libraries(canopy_test_support
-    PUBLIC canopy_options ${below} GTest::gtest
-    PRIVATE canopy_warnings)
-endif()
+add_library(canopy_test_support STATIC ${support})
+target_include_directories(canopy_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(canopy_test_support PRIVATE canopy_store canopy_warnings)
 
-foreach(layer IN LISTS layers)
-  canopy_tests(${layer} DEPENDS ${layer})
+get_property(libraries GLOBAL PROPERTY CANOPY_LIBRARIES)
+foreach(library IN LISTS libraries)
+  canopy_tests(${library} DEPENDS ${library})
 endforeach()
 add_subdirectory(sim)
 add_subdirectory(gateway)
@@ -80,10 +73,12 @@ endfunction()
 
 canopy_test_headers(canopy_test_std_headers
   HEADERS ${CANOPY_STD_HEADERS}
-  TESTS base_test wire_test pastry_test scribe_test store_test queue_test gateway_test sim_test)
+  TESTS base_test wire_test pastry_test scribe_test store_test queue_test aws_test http_test
+    sim_test)
 canopy_test_headers(canopy_test_asio_headers
   HEADERS ${CANOPY_ASIO_HEADERS}
-  TESTS net_test node_test service_test daemon_test tools_test system_test compat_test web_test)
+  TESTS io_test links_test node_test storage_test gateway_test daemon_test tools_test system_test
+    compat_test web_test)
 
 if(CANOPY_STYLE_CHECKS)
   add_subdirectory(style)

@@ -15,10 +15,10 @@ canopy_existing(shared canopy_tools_common)
 canopy_program(canopyd DEPENDS daemon LIBS ${shared})
 canopy_program(canopy DEPENDS daemon LIBS ${shared})
 canopy_program(canopy-sim DEPENDS sim LIBS ${shared})
-canopy_program(canopy-bench DEPENDS store gateway LIBS ${shared})
+canopy_program(canopy-bench DEPENDS aws LIBS ${shared})
 
 canopy_reuse_precompiled(canopy_base canopy_tools_common canopy-sim canopy-bench)
-canopy_reuse_precompiled(canopy_net canopyd canopy)
+canopy_reuse_precompiled(canopy_io canopyd canopy)
 
 if(PROJECT_IS_TOP_LEVEL)
   add_subdirectory(bench-fanout EXCLUDE_FROM_ALL)

@@ -20,7 +20,7 @@ find_package(RocksDB REQUIRED)
 find_package(PostgreSQL REQUIRED)
 find_library(CANOPY_LIBDEFLATE deflate REQUIRED)  # for its hardware-accelerated CRC-32
 
-# Boost is used through its headers only. Asio and JSON are compiled once, in src/net/asio.cpp and
+# Boost is used through its headers only. Asio and JSON are compiled once, in src/io/asio.cpp and
 # src/base/boost_json.cpp.
 add_library(canopy_boost INTERFACE)
 target_link_libraries(canopy_boost INTERFACE Boost::headers Threads::Threads)

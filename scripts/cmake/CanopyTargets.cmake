@@ -27,23 +27,16 @@ function(canopy_sources out root)
   set(${out} ${sources} PARENT_SCOPE)
 endfunction()
 
-# canopy_layer(<name> [WITH <folder>...] [DEPENDS <layer>...] [LIBS <target>...])
-# src/<name> and its subfolders -> static library canopy_<name>.
-# WITH: further layers that share this library and its test program, which shortens the build.
-function(canopy_layer name)
-  cmake_parse_arguments(arg "" "" "WITH;DEPENDS;LIBS" ${ARGN})
-  set_property(GLOBAL APPEND PROPERTY CANOPY_LAYERS ${name})
-  set_property(GLOBAL PROPERTY CANOPY_WITH_${name} ${arg_WITH})
-  canopy_sources(sources src FOLDERS ${name} ${arg_WITH} PATTERNS *.cpp */*.cpp)
-  if(NOT sources)
-    return()
-  endif()
+# canopy_library(<name> FOLDERS <glob>... [DEPENDS <library>...] [LIBS <target>...])
+# The sources in these folders of src/ -> static library canopy_<name>.
+function(canopy_library name)
+  cmake_parse_arguments(arg "" "" "FOLDERS;DEPENDS;LIBS" ${ARGN})
+  set_property(GLOBAL APPEND PROPERTY CANOPY_LIBRARIES ${name})
+  set_property(GLOBAL PROPERTY CANOPY_FOLDERS_${name} ${arg_FOLDERS})
+  canopy_sources(sources src FOLDERS ${arg_FOLDERS} PATTERNS *.cpp)
   list(TRANSFORM arg_DEPENDS PREPEND canopy_)
   canopy_existing(below ${arg_DEPENDS})
   add_library(canopy_${name} STATIC ${sources})
-  foreach(layer IN LISTS arg_WITH)
-    add_library(canopy_${layer} ALIAS canopy_${name})
-  endforeach()
   # Each further unity unit would instantiate the same templates again.
   set_target_properties(canopy_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
   target_include_directories(canopy_${name} PUBLIC
@@ -82,10 +75,10 @@ function(canopy_protobuf target)
 endfunction()
 
 # canopy_program(<name> [DEPENDS <layer>...] [LIBS <target>...])
-# tools/<name>/*.cpp -> program <name>.
+# The sources below tools/<name> -> program <name>.
 function(canopy_program name)
   cmake_parse_arguments(arg "" "" "DEPENDS;LIBS" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tools/${name}/*.cpp)
+  canopy_sources(sources tools FOLDERS ${name} ${name}/* PATTERNS *.cpp)
   if(NOT sources)
     return()
   endif()
@@ -108,12 +101,14 @@ if(CANOPY_SANITIZE OR "$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
 endif()
 
 # Tests in these folders depend on real clocks. scripts/test gives them priority over the others.
-set(CANOPY_REALTIME_FOLDERS store net gateway node service web daemon tools system compat)
+set(CANOPY_REALTIME_FOLDERS io http store links aws node storage gateway web daemon tools system
+  compat)
 
 # canopy_tests(<folder> [SERIAL] [SERIAL_SCRIPTS <name>...] [DEPENDS <layer>...]
 #              [LIBS <target>...] [PROGRAMS <target>...])
-# tests/<folder>/*.cpp and */*_test.cpp -> program <folder>_test, each of its cases a test of ctest;
-# tests/<folder>/*_test.py -> one test each, which finds the programs in CANOPY_BIN_DIR.
+# Takes tests/<folder> and the folders of tests/ that mirror the library of this name.
+# *.cpp -> program <folder>_test, each of its cases a test of ctest;
+# *_test.py -> one test each, which finds the programs in CANOPY_BIN_DIR.
 # SERIAL, SERIAL_SCRIPTS: cases, or scripts, that measure times or keep the whole machine
 # busy, so no other real-time test runs beside them. PROGRAMS: what they start.
 function(canopy_tests folder)
@@ -129,8 +124,12 @@ function(canopy_tests folder)
   if(arg_SERIAL)
     set(serial ON)
   endif()
-  get_property(with GLOBAL PROPERTY CANOPY_WITH_${folder})
-  canopy_sources(sources tests FOLDERS ${folder} ${with} PATTERNS *.cpp */*_test.cpp)
+  get_property(folders GLOBAL PROPERTY CANOPY_FOLDERS_${folder})
+  if(NOT folders)
+    set(folders ${folder} ${folder}/lib)
+  endif()
+  canopy_sources(sources tests FOLDERS ${folders} PATTERNS *.cpp)
+  list(FILTER sources EXCLUDE REGEX /planted/)
   if(sources)
     list(TRANSFORM arg_DEPENDS PREPEND canopy_)
     canopy_existing(below canopy_test_support ${arg_DEPENDS})
@@ -154,7 +153,7 @@ function(canopy_tests folder)
       PROPERTIES TIMEOUT 300 RUN_SERIAL ${serial} LABELS ${label})
   endif()
 
-  canopy_sources(scripts tests FOLDERS ${folder} ${with} PATTERNS *_test.py)
+  canopy_sources(scripts tests FOLDERS ${folder} PATTERNS *_test.py)
   foreach(script IN LISTS scripts)
     cmake_path(GET script STEM stem)
     add_test(NAME ${folder}.${stem} COMMAND Python3::Interpreter -B ${script})

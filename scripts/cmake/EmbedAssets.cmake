@@ -2,7 +2,7 @@
 #   cmake -DDIRECTORY=<directory> -DOUTPUT=<file.cpp> -P EmbedAssets.cmake
 
 file(GLOB names RELATIVE ${DIRECTORY} ${DIRECTORY}/[a-z]*)
-set(code "#include \"web/routes/assets.hpp\"\n\n")
+set(code "#include \"clients/web/routes/assets.hpp\"\n\n")
 string(APPEND code "std::string_view canopy::web::find_asset(std::string_view name) noexcept {\n")
 foreach(name IN LISTS names)
   file(READ ${DIRECTORY}/${name} content)

@@ -5,7 +5,7 @@ include(GNUInstallDirs)
 include(CanopyExport)
 
 canopy_export(node canopy_node node)
-canopy_export(queues canopy_service canopy)
+canopy_export(queues canopy_gateway canopy)
 list(REMOVE_ITEM CANOPY_PACKAGES_node Boost)  # the configuration asks for its exact version
 configure_file(canopy-config.cmake.in canopy-config.cmake @ONLY)
 write_basic_package_version_file(canopy-config-version.cmake COMPATIBILITY SameMajorVersion)

@@ -7,19 +7,19 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "control/control_path.hpp"
+#include "clients/control/control_path.hpp"
+#include "clients/web/web_server.hpp"
 #include "daemon/daemon_log.hpp"
-#include "net/tcp_listener.hpp"
-#include "node/disk/data_directory.hpp"
-#include "node/disk/durable_file.hpp"
-#include "node/overlay_config.hpp"
-#include "node/peer_tls.hpp"
-#include "queue/api/md5.hpp"
-#include "service/declared_queues.hpp"
-#include "service/declared_topics.hpp"
-#include "service/gateway_options.hpp"
-#include "store/recovery.hpp"
-#include "web/web_server.hpp"
+#include "gateway/declared_queues.hpp"
+#include "gateway/declared_topics.hpp"
+#include "gateway/gateway_options.hpp"
+#include "io/durable_file.hpp"
+#include "io/tcp_listener.hpp"
+#include "overlay/node/disk/data_directory.hpp"
+#include "overlay/node/overlay_config.hpp"
+#include "overlay/node/peer_tls.hpp"
+#include "storage/queue/api/md5.hpp"
+#include "storage/store/recovery.hpp"
 
 namespace canopy::node {
 namespace {

@@ -20,16 +20,16 @@
 #include <canopy/gateway.hpp>
 #include <canopy/node.hpp>
 
-#include "control/control_path.hpp"
-#include "control/control_server.hpp"
+#include "clients/control/control_path.hpp"
+#include "clients/control/control_server.hpp"
+#include "clients/web/web_server.hpp"
 #include "daemon/daemon_log.hpp"
 #include "daemon/service_notifier.hpp"
 #include "daemon/startup_code.hpp"
-#include "net/listen_error.hpp"
-#include "net/log.hpp"
-#include "queue/api/md5.hpp"
-#include "runtime/file_limit.hpp"
-#include "web/web_server.hpp"
+#include "io/file_limit.hpp"
+#include "io/listen_error.hpp"
+#include "io/log.hpp"
+#include "storage/queue/api/md5.hpp"
 
 namespace canopy::node {
 namespace {

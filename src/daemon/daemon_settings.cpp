@@ -9,10 +9,10 @@
 #include "base/option_value.hpp"
 #include "base/text.hpp"
 #include "base/uuid.hpp"
-#include "control/control_path.hpp"
-#include "net/local_access.hpp"
-#include "node/convert/access_text.hpp"
-#include "node/overlay_config.hpp"
+#include "clients/control/control_path.hpp"
+#include "overlay/links/local_access.hpp"
+#include "overlay/node/convert/access_text.hpp"
+#include "overlay/node/overlay_config.hpp"
 
 namespace canopy::node {
 namespace {

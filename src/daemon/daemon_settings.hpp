@@ -11,9 +11,9 @@
 
 #include "base/option_table.hpp"
 #include "base/peer.hpp"
-#include "scribe/overlay_peer.hpp"
-#include "service/gateway_settings.hpp"
-#include "web/web_settings.hpp"
+#include "clients/web/web_settings.hpp"
+#include "gateway/gateway_settings.hpp"
+#include "overlay/scribe/overlay_peer.hpp"
 
 namespace canopy::node {
 

@@ -6,7 +6,7 @@
 #include <boost/asio/local/datagram_protocol.hpp>
 #include <boost/system/system_error.hpp>
 
-#include "net/log.hpp"
+#include "io/log.hpp"
 
 namespace canopy::node {
 

@@ -8,11 +8,11 @@
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 
-#include "net/clock.hpp"
-#include "node/disk/data_directory.hpp"
-#include "node/disk/group_files.hpp"
-#include "store/check.hpp"
-#include "store/recovery.hpp"
+#include "io/clock.hpp"
+#include "overlay/node/disk/data_directory.hpp"
+#include "overlay/node/disk/group_files.hpp"
+#include "storage/store/check.hpp"
+#include "storage/store/recovery.hpp"
 
 namespace canopy::node {
 namespace {

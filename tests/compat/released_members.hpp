@@ -7,16 +7,16 @@
 
 #include "compat/numbered_from.hpp"
 #include "compat/sampler.hpp"
-#include "placement/call_codec.hpp"
-#include "placement/ownership.hpp"
-#include "queue/format/command.hpp"
-#include "queue/format/definition.hpp"
-#include "queue/handlers/exports.hpp"
-#include "queue/state/relocation.hpp"
-#include "queue/state/standard_messages.hpp"
-#include "routing/placement_group.hpp"
-#include "routing/ring_directory.hpp"
-#include "topic/state/records.hpp"
+#include "gateway/cluster/placement_group.hpp"
+#include "storage/dispatch/ring_directory.hpp"
+#include "storage/placement/call_codec.hpp"
+#include "storage/placement/ownership.hpp"
+#include "storage/queue/format/command.hpp"
+#include "storage/queue/format/definition.hpp"
+#include "storage/queue/handlers/exports.hpp"
+#include "storage/queue/state/relocation.hpp"
+#include "storage/queue/state/standard_messages.hpp"
+#include "storage/topic/state/records.hpp"
 
 namespace canopy::compat {
 

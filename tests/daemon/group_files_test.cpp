@@ -1,4 +1,4 @@
-#include "node/disk/group_files.hpp"
+#include "overlay/node/disk/group_files.hpp"
 
 #include <chrono>
 #include <filesystem>

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "wire/frame.hpp"
+#include "overlay/wire/frame.hpp"
 
 namespace canopy::fuzz {
 

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "base/assert.hpp"
-#include "gateway/http_parser.hpp"
+#include "io/http/http_parser.hpp"
 
 using namespace canopy::gateway;
 

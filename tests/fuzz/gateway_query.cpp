@@ -2,7 +2,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "gateway/query_request.hpp"
+#include "gateway/aws/query_request.hpp"
 #include "gateway_requests.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -3,8 +3,8 @@
 
 #include <string_view>
 
-#include "gateway/action_reader.hpp"
-#include "gateway/action_table.hpp"
+#include "gateway/aws/action_reader.hpp"
+#include "gateway/aws/action_table.hpp"
 
 namespace canopy::fuzz {
 

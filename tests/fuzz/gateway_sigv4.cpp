@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
-#include "gateway/authenticator.hpp"
+#include "gateway/aws/authenticator.hpp"
 
 using namespace canopy::gateway;
 

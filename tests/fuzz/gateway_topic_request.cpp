@@ -3,12 +3,12 @@
 #include <string_view>
 
 #include "base/assert.hpp"
-#include "gateway/topic_protocol.hpp"
-#include "topic/api/call.hpp"
-#include "topic/handlers/endpoints.hpp"
-#include "topic/message/message_reader.hpp"
-#include "topic/message/notification.hpp"
-#include "topic/state/records.hpp"
+#include "gateway/aws/topic_protocol.hpp"
+#include "storage/topic/api/call.hpp"
+#include "storage/topic/handlers/endpoints.hpp"
+#include "storage/topic/message/message_reader.hpp"
+#include "storage/topic/message/notification.hpp"
+#include "storage/topic/state/records.hpp"
 
 namespace canopy::topic {
 namespace {

@@ -8,8 +8,8 @@
 
 #include "base/assert.hpp"
 #include "base/text.hpp"
-#include "gateway/json_writer.hpp"
-#include "gateway/xml_writer.hpp"
+#include "gateway/aws/json_writer.hpp"
+#include "gateway/aws/xml_writer.hpp"
 
 namespace {
 

@@ -2,8 +2,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "topic/policy/delivery_policy.hpp"
-#include "topic/policy/filter_policy.hpp"
+#include "storage/topic/policy/delivery_policy.hpp"
+#include "storage/topic/policy/filter_policy.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace canopy::topic;

@@ -1,8 +1,8 @@
 // What a peer may send over a link.
 #include "base/assert.hpp"
 #include "frames.hpp"
-#include "wire/codec.hpp"
-#include "wire/hello.hpp"
+#include "overlay/wire/codec.hpp"
+#include "overlay/wire/hello.hpp"
 
 using namespace canopy::wire;
 

@@ -2,7 +2,7 @@
 #include <string_view>
 
 #include "base/assert.hpp"
-#include "wire/content.hpp"
+#include "overlay/wire/content.hpp"
 
 using namespace canopy;
 

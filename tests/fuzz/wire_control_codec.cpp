@@ -3,7 +3,7 @@
 
 #include "base/assert.hpp"
 #include "frames.hpp"
-#include "wire/control_codec.hpp"
+#include "overlay/wire/control_codec.hpp"
 
 namespace {
 

@@ -19,7 +19,7 @@ class CheckTest(unittest.TestCase):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.root = pathlib.Path(folder.name)
-        self.plant("tests/pastry/node_test.cpp", "int tested;\n")
+        self.plant("tests/overlay/pastry/node_test.cpp", "int tested;\n")
 
     def plant(self, path, text):
         target = self.root / path
@@ -44,70 +44,80 @@ class CheckTest(unittest.TestCase):
 
 class LayersTest(CheckTest):
     def test_accepts_an_include_of_a_layer_above(self):
-        self.plant("src/scribe/tree.cpp", '#include "pastry/node.hpp"\n#include "base/id.hpp"\n')
+        self.plant("src/overlay/scribe/tree.cpp", '#include "overlay/pastry/node.hpp"\n#include "base/id.hpp"\n')
         self.assert_clean("check-layers")
 
     def test_catches_an_include_of_a_layer_below(self):
-        self.plant("src/pastry/node.cpp", '#include "base/id.hpp"\n#include "scribe/tree.hpp"\n')
-        self.assert_caught("check-layers", "src/pastry/node.cpp:2:", "scribe/tree.hpp",
-                           "pastry may include only base, wire, pastry")
+        self.plant("src/overlay/pastry/node.cpp", '#include "base/id.hpp"\n#include "overlay/scribe/tree.hpp"\n')
+        self.assert_caught("check-layers", "src/overlay/pastry/node.cpp:2:", "overlay/scribe/tree.hpp",
+                           "overlay/pastry may include only base, io, io/http, overlay/wire")
+
+    def test_keeps_the_overlay_and_the_storage_apart(self):
+        self.plant("src/storage/queue/queue.cpp", '#include "overlay/wire/frame.hpp"\n')
+        self.plant("src/overlay/node/node.cpp", '#include "storage/store/log.hpp"\n')
+        self.assert_caught("check-layers", "queue.cpp:1:", "node.cpp:1:")
+
+    def test_catches_a_crowded_folder(self):
+        for number in range(61):
+            self.plant(f"src/base/file{number}.cpp", "")
+        self.assert_caught("check-layers", "src/base:1: 61 files")
 
     def test_catches_the_network_in_the_simulator(self):
-        self.plant("src/sim/world.hpp", HEADER + '#include "net/link.hpp"\n')
-        self.assert_caught("check-layers", "src/sim/world.hpp:4:", "net/link.hpp")
+        self.plant("src/sim/world.hpp", HEADER + '#include "overlay/links/link.hpp"\n')
+        self.assert_caught("check-layers", "src/sim/world.hpp:4:", "overlay/links/link.hpp")
 
     def test_catches_a_test_that_reaches_below_its_layer(self):
-        self.plant("tests/pastry/node_test.cpp", '#include "node/node.hpp"\n')
-        self.assert_caught("check-layers", "tests/pastry/node_test.cpp:1:")
+        self.plant("tests/overlay/pastry/node_test.cpp", '#include "overlay/node/node.hpp"\n')
+        self.assert_caught("check-layers", "tests/overlay/pastry/node_test.cpp:1:")
 
     def test_catches_protobuf_outside_wire(self):
-        self.plant("src/wire/codec.cpp", '#include "overlay.pb.h"\n')
+        self.plant("src/overlay/wire/codec.cpp", '#include "overlay.pb.h"\n')
         self.assert_clean("check-layers")
-        self.plant("src/net/link.cpp", '#include "overlay.pb.h"\n')
-        self.assert_caught("check-layers", "src/net/link.cpp:1:", "Protobuf")
+        self.plant("src/overlay/links/link.cpp", '#include "overlay.pb.h"\n')
+        self.assert_caught("check-layers", "src/overlay/links/link.cpp:1:", "Protobuf")
 
     def test_catches_an_internal_include_in_a_public_header(self):
         self.plant("include/canopy/node.hpp", HEADER + '#include "base/id.hpp"\n')
         self.assert_caught("check-layers", "include/canopy/node.hpp:4:")
 
     def test_catches_a_public_header_below_the_node(self):
-        self.plant("src/node/node.cpp", "#include <canopy/node.hpp>\n")
-        self.plant("src/pastry/node.cpp", "#include <canopy/error.hpp>\n")
+        self.plant("src/overlay/node/node.cpp", "#include <canopy/node.hpp>\n")
+        self.plant("src/overlay/pastry/node.cpp", "#include <canopy/error.hpp>\n")
         self.assert_clean("check-layers")
         self.plant("src/sim/world.cpp", "#include <canopy/node.hpp>\n")
         self.assert_caught("check-layers", "src/sim/world.cpp:1:", "below the public interface")
 
     def test_orders_the_subfolders_of_a_layer(self):
-        self.plant("src/scribe/root/roots.cpp", '#include "scribe/tree/tree.hpp"\n')
-        self.plant("src/scribe/scribe.cpp", '#include "scribe/root/roots.hpp"\n')
-        self.plant("tests/scribe/tree/tree_test.cpp", '#include "scribe/scribe.hpp"\n')
+        self.plant("src/overlay/scribe/root/roots.cpp", '#include "overlay/scribe/tree/tree.hpp"\n')
+        self.plant("src/overlay/scribe/scribe.cpp", '#include "overlay/scribe/root/roots.hpp"\n')
+        self.plant("tests/overlay/scribe/tree/tree_test.cpp", '#include "overlay/scribe/scribe.hpp"\n')
         self.assert_clean("check-layers")
-        self.plant("src/scribe/state/core.cpp",
-                   '#include "scribe/root/roots.hpp"\n#include "scribe/scribe.hpp"\n')
+        self.plant("src/overlay/scribe/state/core.cpp",
+                   '#include "overlay/scribe/root/roots.hpp"\n#include "overlay/scribe/scribe.hpp"\n')
         self.assert_caught("check-layers", "core.cpp:1:", "core.cpp:2:", "only common, state")
 
     def test_catches_an_unlisted_subfolder(self):
-        self.plant("src/scribe/misc/things.cpp", "int things;\n")
-        self.assert_caught("check-layers", "src/scribe/misc is not in SUBFOLDERS")
+        self.plant("src/overlay/scribe/misc/things.cpp", "int things;\n")
+        self.assert_caught("check-layers", "src/overlay/scribe/misc is not in SUBFOLDERS")
 
     def test_catches_a_cycle_through_a_source_file_or_a_forward_declaration(self):
-        self.plant("src/scribe/roots.hpp", '#include "scribe/tree.hpp"\nclass Roots {};\n')
-        self.plant("src/scribe/tree.hpp", "")
-        for name, text in [("tree.cpp", '#include "scribe/roots.hpp"\n'),
-                           ("tree_upkeep.cpp", '#include "scribe/roots.hpp"\n'),
+        self.plant("src/overlay/scribe/roots.hpp", '#include "overlay/scribe/tree.hpp"\nclass Roots {};\n')
+        self.plant("src/overlay/scribe/tree.hpp", "")
+        for name, text in [("tree.cpp", '#include "overlay/scribe/roots.hpp"\n'),
+                           ("tree_upkeep.cpp", '#include "overlay/scribe/roots.hpp"\n'),
                            ("tree.hpp", "class Roots;\n")]:
             self.assert_clean("check-layers")
-            self.plant(f"src/scribe/{name}", text)
+            self.plant(f"src/overlay/scribe/{name}", text)
             self.assert_caught("check-layers", "dependency cycle: roots -> tree -> roots")
-            self.plant(f"src/scribe/{name}", "")
+            self.plant(f"src/overlay/scribe/{name}", "")
 
     def test_catches_a_folder_that_is_no_layer(self):
         self.plant("src/misc/things.cpp", "int things;\n")
         self.assert_caught("check-layers", "src/misc is no layer")
 
     def test_catches_a_path_that_does_not_start_at_src(self):
-        self.plant("src/pastry/node.cpp", '#include "leaf_set.hpp"\n')
-        self.assert_caught("check-layers", "pastry/leaf_set.hpp")
+        self.plant("src/overlay/pastry/node.cpp", '#include "leaf_set.hpp"\n')
+        self.assert_caught("check-layers", "overlay/pastry/leaf_set.hpp")
 
 
 class FormatTest(CheckTest):
@@ -117,8 +127,8 @@ class FormatTest(CheckTest):
 
     def test_catches_unformatted_code_and_fixes_it(self):
         self.assert_clean("check-format")
-        self.plant("src/pastry/node.cpp", "int   f( ){return 1;}\n")
-        self.assert_caught("check-format", "src/pastry/node.cpp:1:")
+        self.plant("src/overlay/pastry/node.cpp", "int   f( ){return 1;}\n")
+        self.assert_caught("check-format", "src/overlay/pastry/node.cpp:1:")
         self.assert_clean("check-format", "--fix")
         self.assert_clean("check-format")
 
@@ -132,13 +142,13 @@ class HeadersTest(CheckTest):
 
 
 class StyleTest(CheckTest):
-    def assert_catches_line(self, line, message, path="src/pastry/node.cpp"):
+    def assert_catches_line(self, line, message, path="src/overlay/pastry/node.cpp"):
         with self.subTest(line=line):
             self.plant(path, f"int before;\n{line}\n")
             self.assert_caught("check-style", f"{path}:2: ", message)
             self.plant(path, "int before;\n")
 
-    def assert_accepts_line(self, line, path="src/pastry/node.cpp"):
+    def assert_accepts_line(self, line, path="src/overlay/pastry/node.cpp"):
         with self.subTest(line=line):
             self.plant(path, f"int before;\n{line}\n")
             self.assert_clean("check-style")
@@ -150,25 +160,25 @@ class StyleTest(CheckTest):
         self.assert_catches_line("// TO" "DO: later", "unfinished")
 
     def test_catches_a_missing_newline_at_the_end(self):
-        self.plant("src/pastry/node.cpp", "int x;")
+        self.plant("src/overlay/pastry/node.cpp", "int x;")
         self.assert_caught("check-style", "no newline")
 
     def test_catches_a_header_without_comment_or_guard(self):
-        self.plant("src/pastry/node.hpp", "#pragma once\nint x;\n")
-        self.assert_caught("check-style", "src/pastry/node.hpp:1: a header opens with a comment")
-        self.plant("src/pastry/node.hpp", "// What it is.\nint x;\n")
+        self.plant("src/overlay/pastry/node.hpp", "#pragma once\nint x;\n")
+        self.assert_caught("check-style", "src/overlay/pastry/node.hpp:1: a header opens with a comment")
+        self.plant("src/overlay/pastry/node.hpp", "// What it is.\nint x;\n")
         self.assert_caught("check-style", "no #pragma once")
 
     def test_catches_what_is_forbidden_everywhere(self):
         self.assert_catches_line("std::this_thread::sleep_for(1s);", "sleeps",
-                                 "tests/pastry/node_test.cpp")
+                                 "tests/overlay/pastry/node_test.cpp")
         self.assert_catches_line("if (co_await f()) g();", "co_await", "tools/canopy/main.cpp")
         self.assert_catches_line("using namespace std;", "using namespace std")
         self.assert_catches_line("#include <iostream>", "<iostream>")
         self.assert_catches_line("#include <format>", "g++ 12")
         self.assert_catches_line("assert(x);", "CANOPY_ASSERT")
         self.assert_catches_line("#if 0", "delete it")
-        self.assert_catches_line('spdlog::warn("x");', "net/log.hpp", "src/node/node.cpp")
+        self.assert_catches_line('spdlog::warn("x");', "io/log.hpp", "src/overlay/node/node.cpp")
 
     def test_catches_the_world_in_sans_io_layers(self):
         self.assert_catches_line("auto t = std::chrono::steady_clock::now();", "reads a clock")
@@ -183,7 +193,7 @@ class StyleTest(CheckTest):
 
     def test_catches_iteration_over_unordered_containers(self):
         member = "std::unordered_map<Id, std::vector<int>> peers_;"
-        self.plant("src/pastry/node.hpp", HEADER + f"struct Node {{\n  {member}\n}};\n")
+        self.plant("src/overlay/pastry/node.hpp", HEADER + f"struct Node {{\n  {member}\n}};\n")
         self.assert_catches_line("for (const auto& [id, peer] : peers_) f(peer);", "unordered")
         self.assert_catches_line("auto first = peers_.begin();", "unordered")
         self.assert_accepts_line("auto found = peers_.find(id);")
@@ -195,9 +205,9 @@ class StyleTest(CheckTest):
         self.assert_accepts_line("auto n = 1'000; auto& r = env.random();")
 
     def test_accepts_clocks_and_threads_where_they_belong(self):
-        self.plant("tests/net/link_test.cpp", "int tested;\n")
+        self.plant("tests/overlay/links/link_test.cpp", "int tested;\n")
         self.assert_accepts_line("std::thread t(std::chrono::steady_clock::now());",
-                                 "src/net/link.cpp")
+                                 "src/overlay/links/link.cpp")
 
     def test_catches_strangers_in_the_tree(self):
         self.plant("notes.txt", "x\n")
@@ -208,8 +218,8 @@ class StyleTest(CheckTest):
         self.assert_caught("check-style", "tests/misc:1:")
 
     def test_catches_a_layer_without_test(self):
-        self.plant("src/scribe/tree.cpp", "int x;\n")
-        self.assert_caught("check-style", "tests/scribe/*_test.cpp is missing")
+        self.plant("src/overlay/scribe/tree.cpp", "int x;\n")
+        self.assert_caught("check-style", "tests/overlay/scribe/*_test.cpp is missing")
 
 
 if __name__ == "__main__":

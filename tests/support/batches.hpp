@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "wire/batch.hpp"
+#include "overlay/wire/batch.hpp"
 
 namespace canopy {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "wire/control_requests.hpp"
+#include "overlay/wire/control_requests.hpp"
 
 namespace canopy::control {
 

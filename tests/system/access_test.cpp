@@ -15,10 +15,10 @@
 #include <canopy/access.hpp>
 #include <canopy/error.hpp>
 
-#include "node/convert/access_text.hpp"
-#include "system/cluster.hpp"
-#include "system/figures.hpp"
-#include "system/told.hpp"
+#include "overlay/node/convert/access_text.hpp"
+#include "system/lib/cluster.hpp"
+#include "system/lib/figures.hpp"
+#include "system/lib/told.hpp"
 
 namespace canopy::system_test {
 namespace {

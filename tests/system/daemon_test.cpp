@@ -12,9 +12,9 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "system/cluster.hpp"
-#include "system/figures.hpp"
-#include "system/raw_socket.hpp"
+#include "system/lib/cluster.hpp"
+#include "system/lib/figures.hpp"
+#include "system/lib/raw_socket.hpp"
 
 namespace canopy::system_test {
 namespace {

@@ -11,10 +11,10 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 
-#include "system/cluster.hpp"
-#include "system/figures.hpp"
-#include "system/members.hpp"
-#include "system/shaped_ring.hpp"
+#include "system/lib/cluster.hpp"
+#include "system/lib/figures.hpp"
+#include "system/lib/members.hpp"
+#include "system/lib/shaped_ring.hpp"
 
 namespace canopy::system_test {
 namespace {

@@ -9,10 +9,10 @@
 #include <gtest/gtest.h>
 
 #include "base/random.hpp"
-#include "system/cluster.hpp"
-#include "system/figures.hpp"
-#include "system/raw_socket.hpp"
-#include "wire/hello.hpp"
+#include "overlay/wire/hello.hpp"
+#include "system/lib/cluster.hpp"
+#include "system/lib/figures.hpp"
+#include "system/lib/raw_socket.hpp"
 
 namespace canopy::system_test {
 namespace {

@@ -16,11 +16,11 @@
 
 #include "base/random.hpp"
 #include "support/full_run.hpp"
-#include "system/cluster.hpp"
-#include "system/figures.hpp"
-#include "system/members.hpp"
-#include "system/shaped_ring.hpp"
-#include "system/told.hpp"
+#include "system/lib/cluster.hpp"
+#include "system/lib/figures.hpp"
+#include "system/lib/members.hpp"
+#include "system/lib/shaped_ring.hpp"
+#include "system/lib/told.hpp"
 
 namespace canopy::system_test {
 namespace {

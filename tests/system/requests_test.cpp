@@ -13,8 +13,8 @@
 
 #include <canopy/error.hpp>
 
-#include "system/cluster.hpp"
-#include "system/figures.hpp"
+#include "system/lib/cluster.hpp"
+#include "system/lib/figures.hpp"
 
 namespace canopy::system_test {
 namespace {

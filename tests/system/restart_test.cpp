@@ -13,9 +13,9 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 
-#include "system/cluster.hpp"
-#include "system/figures.hpp"
-#include "system/told.hpp"
+#include "system/lib/cluster.hpp"
+#include "system/lib/figures.hpp"
+#include "system/lib/told.hpp"
 
 namespace canopy::system_test {
 namespace {

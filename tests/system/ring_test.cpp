@@ -5,8 +5,8 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 
-#include "system/cluster.hpp"
-#include "system/figures.hpp"
+#include "system/lib/cluster.hpp"
+#include "system/lib/figures.hpp"
 
 namespace canopy::system_test {
 namespace {

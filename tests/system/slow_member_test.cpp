@@ -19,10 +19,10 @@
 #include <signal.h>
 
 #include "support/full_run.hpp"
-#include "system/cluster.hpp"
-#include "system/figures.hpp"
-#include "system/members.hpp"
-#include "system/told.hpp"
+#include "system/lib/cluster.hpp"
+#include "system/lib/figures.hpp"
+#include "system/lib/members.hpp"
+#include "system/lib/told.hpp"
 
 namespace canopy::system_test {
 namespace {

@@ -7,9 +7,9 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 
-#include "system/cluster.hpp"
-#include "system/figures.hpp"
-#include "system/members.hpp"
+#include "system/lib/cluster.hpp"
+#include "system/lib/figures.hpp"
+#include "system/lib/members.hpp"
 
 namespace canopy::system_test {
 namespace {

@@ -24,7 +24,7 @@ class Access(WebCase):
 
     def test_every_route_is_described_and_checks_the_token(self):
         described = yaml.safe_load(self.a.ok("/openapi.yaml"))["paths"]
-        router = (SOURCE / "src/web/routes/router.cpp").read_text()
+        router = (SOURCE / "src/clients/web/routes/router.cpp").read_text()
         routes = re.findall(r'"(GET|POST)", "(/v1/.*?)"', router)
         self.assertCountEqual([path for _, path in routes], [p for p in described if "/v1/" in p])
         for method, path in routes:

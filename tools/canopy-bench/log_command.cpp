@@ -18,8 +18,8 @@
 #include <unistd.h>
 
 #include "canopy-bench/commands.hpp"
-#include "store/posix_disk.hpp"
-#include "store/segmented_log.hpp"
+#include "storage/store/posix_disk.hpp"
+#include "storage/store/segmented_log.hpp"
 
 namespace canopy::tools {
 namespace {

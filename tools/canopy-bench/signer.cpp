@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/text.hpp"
-#include "gateway/signature.hpp"
+#include "gateway/aws/signature.hpp"
 
 namespace canopy::tools {
 

@@ -9,9 +9,9 @@
 #include "canopy/commands.hpp"
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
-#include "control/control_values.hpp"
-#include "node/convert/access_text.hpp"
-#include "node/convert/values.hpp"
+#include "clients/control/control_values.hpp"
+#include "overlay/node/convert/access_text.hpp"
+#include "overlay/node/convert/values.hpp"
 
 namespace canopy::tools {
 

@@ -3,7 +3,7 @@
 #include <cstdlib>
 
 #include "canopy/failure.hpp"
-#include "node/convert/access_text.hpp"
+#include "overlay/node/convert/access_text.hpp"
 
 namespace canopy::tools {
 

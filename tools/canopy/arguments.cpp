@@ -14,11 +14,11 @@
 #include "base/text.hpp"
 #include "canopy/failure.hpp"
 #include "canopy/header_arguments.hpp"
-#include "canopy/storage_arguments.hpp"
+#include "canopy/queues/storage_arguments.hpp"
+#include "clients/control/control_path.hpp"
 #include "common/cli.hpp"
 #include "common/whole_number.hpp"
-#include "control/control_path.hpp"
-#include "node/convert/replay_text.hpp"
+#include "overlay/node/convert/replay_text.hpp"
 
 namespace canopy::tools {
 

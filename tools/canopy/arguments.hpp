@@ -13,13 +13,13 @@
 #include "base/id.hpp"
 #include "base/time.hpp"
 #include "canopy/access_arguments.hpp"
-#include "canopy/bridge_arguments.hpp"
-#include "canopy/ca.hpp"
-#include "canopy/queue_arguments.hpp"
+#include "canopy/ca/ca.hpp"
+#include "canopy/queues/bridge_arguments.hpp"
+#include "canopy/queues/queue_arguments.hpp"
+#include "canopy/queues/topic_arguments.hpp"
 #include "canopy/request_arguments.hpp"
-#include "canopy/topic_arguments.hpp"
-#include "wire/content.hpp"
-#include "wire/scribe_messages.hpp"
+#include "overlay/wire/content.hpp"
+#include "overlay/wire/scribe_messages.hpp"
 
 namespace canopy::tools {
 

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "canopy/failure.hpp"
-#include "files/directories.hpp"
+#include "io/directories.hpp"
 
 namespace canopy::tools {
 

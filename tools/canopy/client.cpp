@@ -5,7 +5,7 @@
 #include <boost/asio/error.hpp>
 #include <fmt/format.h>
 
-#include "net/local_socket.hpp"
+#include "overlay/links/local_socket.hpp"
 
 namespace canopy::tools {
 

@@ -18,9 +18,9 @@
 #include <canopy/error.hpp>
 
 #include "canopy/failure.hpp"
-#include "net/frame_channel.hpp"
-#include "wire/control_codec.hpp"
-#include "wire/control_requests.hpp"
+#include "overlay/links/frame_channel.hpp"
+#include "overlay/wire/control_codec.hpp"
+#include "overlay/wire/control_requests.hpp"
 
 namespace canopy::tools {
 

@@ -8,7 +8,7 @@ namespace canopy::tools {
 
 namespace {
 
-// A key's size is one byte of the content, a value's two (wire/content.hpp).
+// A key's size is one byte of the content, a value's two (overlay/wire/content.hpp).
 constexpr std::size_t header_key_bytes_max = 0xff;
 constexpr std::size_t header_value_bytes_max = 0xffff;
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "wire/content.hpp"
+#include "overlay/wire/content.hpp"
 
 namespace canopy::tools {
 

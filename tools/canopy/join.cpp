@@ -16,7 +16,7 @@
 #include "canopy/presence.hpp"
 #include "canopy/subscriber_output.hpp"
 #include "canopy/values.hpp"
-#include "durable/calls.hpp"
+#include "overlay/durable/calls.hpp"
 
 namespace canopy::tools {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "canopy/line_tally.hpp"
-#include "wire/batch.hpp"
+#include "overlay/wire/batch.hpp"
 
 namespace canopy::tools {
 

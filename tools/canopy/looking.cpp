@@ -8,7 +8,7 @@
 #include "canopy/commands.hpp"
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
-#include "scribe/common/group_name.hpp"
+#include "overlay/scribe/common/group_name.hpp"
 
 namespace canopy::tools {
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/loss_cause.hpp"
-#include "wire/control_messages.hpp"
+#include "overlay/wire/control_messages.hpp"
 
 namespace canopy::tools {
 

@@ -5,7 +5,7 @@
 
 #include <boost/json/object.hpp>
 
-#include "wire/control_messages.hpp"
+#include "overlay/wire/control_messages.hpp"
 
 namespace canopy::tools {
 

@@ -19,7 +19,7 @@
 #include "canopy/output.hpp"
 #include "canopy/publish_report.hpp"
 #include "common/progress_bar.hpp"
-#include "durable/calls.hpp"
+#include "overlay/durable/calls.hpp"
 
 namespace canopy::tools {
 

@@ -9,7 +9,7 @@
 
 #include <boost/json/array.hpp>
 
-#include "wire/control_messages.hpp"
+#include "overlay/wire/control_messages.hpp"
 
 namespace canopy::tools {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "common/cli.hpp"
-#include "wire/content.hpp"
+#include "overlay/wire/content.hpp"
 
 namespace canopy::tools {
 

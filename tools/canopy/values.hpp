@@ -7,7 +7,7 @@
 #include <boost/json/object.hpp>
 
 #include "base/text.hpp"
-#include "wire/control_messages.hpp"
+#include "overlay/wire/control_messages.hpp"
 
 namespace canopy::tools {
 

@@ -5,34 +5,43 @@ import pathlib
 import re
 import sys
 
-# The layers that implement the public interface and the daemon.
-NODE_LAYERS = ["runtime", "node", "routing", "service", "web", "control", "daemon"]
-
 # The layers of src/, in order: each may include only those before it.
-LAYERS = ["base", "wire", "pastry", "scribe", "pattern", "durable", "files", "store", "queue",
-          "topic", "journal", "placement", "net", "postgres", "gateway", "webhook", *NODE_LAYERS,
-          "sim"]
+LAYERS = ["base", "io", "io/http",
+          "overlay/wire", "overlay/pastry", "overlay/scribe", "overlay/pattern", "overlay/durable",
+          "overlay/links", "overlay/node",
+          "storage/store", "storage/queue", "storage/topic", "storage/placement",
+          "storage/postgres", "storage/partition", "storage/dispatch",
+          "gateway/aws", "gateway/cluster", "gateway/bridges", "gateway/topics", "gateway/durable",
+          "gateway", "clients/session", "clients/control", "clients/web", "daemon", "sim"]
+PARTS = list(dict.fromkeys(layer.split("/")[0] for layer in LAYERS))
 
 # The subfolders of a layer, in order: each may include only those before it. The files directly in
-# the layer's folder come last.
+# the layer's folder come last, unless "" marks their place.
 SUBFOLDERS = {
-    "scribe": ["common", "state", "flow", "plan", "members", "tree", "order", "root", "publish",
-               "request"],
-    "queue": ["text", "api", "policy", "validation", "format", "state", "handlers"],
-    "topic": ["api", "policy", "message", "state", "delivery", "handlers"],
-    "web": ["transport", "access", "pubsub", "queues", "metrics", "routes"],
-    "net": ["tls"],
-    "node": ["disk", "bootstrap", "diagnostics", "convert", "subscriptions"],
+    "base": ["", "text", "codec"],
+    "overlay/pastry": ["state"],
+    "overlay/scribe": ["common", "state", "flow", "plan", "members", "tree", "order", "root",
+                       "publish", "request"],
+    "storage/queue": ["text", "api", "policy", "validation", "format", "state", "handlers"],
+    "storage/topic": ["api", "policy", "message", "state", "delivery", "handlers"],
+    "clients/web": ["transport", "access", "pubsub", "queues", "metrics", "routes"],
+    "overlay/links": ["tls"],
+    "overlay/node": ["disk", "bootstrap", "diagnostics", "convert", "subscriptions"],
     "sim": ["topology", "engine", "model", "check", "scenario", "fuzz", "experiments"],
 }
 
 # Layers that never touch a clock, a socket, a thread or a global random source.
-SANS_IO = [layer for layer in LAYERS
-           if layer not in ("files", "store", "net", "postgres", "gateway", "webhook",
-                            *NODE_LAYERS)]
+SANS_IO = ["base", "overlay/wire", "overlay/pastry", "overlay/scribe", "overlay/pattern",
+           "overlay/durable", "storage/queue", "storage/topic", "storage/placement",
+           "gateway/durable", "sim"]
 
 CPP_FOLDERS = ["docs/examples/embedding", "include", "src", "tests", "tools"]
 TEXT_FOLDERS = CPP_FOLDERS + ["proto", "scripts", ".ci"]
+
+
+def layer_of(path):
+    """The innermost layer that contains a path below src/ or tests/; None if there is none."""
+    return max((layer for layer in LAYERS if str(path).startswith(layer + "/")), default=None)
 
 
 class Tree:

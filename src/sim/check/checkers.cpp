@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "scribe/tree/load_rule.hpp"
+#include "overlay/scribe/tree/load_rule.hpp"
 #include "sim/check/tree_walk.hpp"
 
 namespace canopy::sim {

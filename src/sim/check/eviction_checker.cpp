@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "pastry/prober.hpp"
+#include "overlay/pastry/prober.hpp"
 
 namespace canopy::sim {
 

@@ -10,7 +10,7 @@
 #include <set>
 #include <utility>
 
-#include "pastry/config.hpp"
+#include "overlay/pastry/config.hpp"
 #include "sim/check/checkers.hpp"
 
 namespace canopy::sim {

@@ -15,8 +15,8 @@
 #include <utility>
 #include <vector>
 
-#include "scribe/common/operations.hpp"
-#include "scribe/common/order_item.hpp"
+#include "overlay/scribe/common/operations.hpp"
+#include "overlay/scribe/common/order_item.hpp"
 #include "sim/check/checkers.hpp"
 
 namespace canopy::sim {

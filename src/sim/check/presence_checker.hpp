@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "scribe/common/events.hpp"
+#include "overlay/scribe/common/events.hpp"
 #include "sim/check/checkers.hpp"
 
 namespace canopy::sim {

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "base/time.hpp"
+#include "overlay/wire/scribe_messages.hpp"
 #include "sim/check/checkers.hpp"
-#include "wire/scribe_messages.hpp"
 
 namespace canopy::sim {
 

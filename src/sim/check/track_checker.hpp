@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "overlay/wire/scribe_messages.hpp"
 #include "sim/check/checkers.hpp"
-#include "wire/scribe_messages.hpp"
 
 namespace canopy::sim {
 

@@ -1,7 +1,7 @@
 #include "sim/engine/codec_pass.hpp"
 
 #include "base/assert.hpp"
-#include "wire/codec.hpp"
+#include "overlay/wire/codec.hpp"
 
 namespace canopy::sim {
 

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "base/peer.hpp"
-#include "wire/message.hpp"
+#include "overlay/wire/message.hpp"
 
 namespace canopy::sim {
 

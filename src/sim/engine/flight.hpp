@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/peer.hpp"
-#include "wire/message.hpp"
+#include "overlay/wire/message.hpp"
 
 namespace canopy::sim {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <variant>
 
-#include "wire/message.hpp"
+#include "overlay/wire/message.hpp"
 
 namespace canopy::sim {
 

@@ -7,10 +7,10 @@
 #include <boost/system/error_code.hpp>
 
 #include "base/id.hpp"
-#include "scribe/common/events.hpp"
-#include "scribe/common/order_item.hpp"
+#include "overlay/scribe/common/events.hpp"
+#include "overlay/scribe/common/order_item.hpp"
+#include "overlay/wire/message.hpp"
 #include "sim/engine/network.hpp"
-#include "wire/message.hpp"
 
 namespace canopy::sim {
 

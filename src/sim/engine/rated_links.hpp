@@ -11,9 +11,9 @@
 #include <optional>
 #include <vector>
 
+#include "overlay/wire/env.hpp"
 #include "sim/engine/flight.hpp"
 #include "sim/engine/network.hpp"
-#include "wire/env.hpp"
 
 namespace canopy::sim {
 

@@ -18,7 +18,7 @@
 #include "base/peer.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
-#include "scribe/overlay_peer.hpp"
+#include "overlay/scribe/overlay_peer.hpp"
 #include "sim/engine/flight.hpp"
 #include "sim/engine/message_kind.hpp"
 #include "sim/engine/network.hpp"

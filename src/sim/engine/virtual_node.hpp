@@ -8,10 +8,10 @@
 #include <memory>
 
 #include "base/random.hpp"
-#include "scribe/overlay_peer.hpp"
+#include "overlay/scribe/overlay_peer.hpp"
+#include "overlay/wire/env.hpp"
 #include "sim/engine/network.hpp"
 #include "sim/engine/virtual_clock.hpp"
-#include "wire/env.hpp"
 
 namespace canopy::sim {
 

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "scribe/common/group_name.hpp"
+#include "overlay/scribe/common/group_name.hpp"
 
 namespace canopy::sim {
 

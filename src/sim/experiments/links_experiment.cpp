@@ -5,12 +5,12 @@
 
 #include <fmt/format.h>
 
-#include "scribe/common/group_name.hpp"
+#include "overlay/scribe/common/group_name.hpp"
+#include "overlay/wire/batch.hpp"
+#include "overlay/wire/split.hpp"
 #include "sim/engine/simulation.hpp"
 #include "sim/experiments/protocol_trees.hpp"
 #include "sim/topology/plane.hpp"
-#include "wire/batch.hpp"
-#include "wire/split.hpp"
 
 namespace canopy::sim {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "scribe/common/group_name.hpp"
+#include "overlay/scribe/common/group_name.hpp"
 #include "sim/check/checkers.hpp"
 
 namespace canopy::sim {

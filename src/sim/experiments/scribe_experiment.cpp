@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/random.hpp"
-#include "scribe/common/group_name.hpp"
+#include "overlay/scribe/common/group_name.hpp"
 #include "sim/check/checkers.hpp"
 #include "sim/engine/node_name.hpp"
 #include "sim/experiments/protocol_trees.hpp"

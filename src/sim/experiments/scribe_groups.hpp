@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/random.hpp"
+#include "overlay/wire/scribe_messages.hpp"
 #include "sim/engine/network.hpp"
-#include "wire/scribe_messages.hpp"
 
 namespace canopy::sim {
 

@@ -9,8 +9,8 @@
 
 #include <canopy/error.hpp>
 
-#include "scribe/common/access.hpp"
-#include "scribe/common/group_name.hpp"
+#include "overlay/scribe/common/access.hpp"
+#include "overlay/scribe/common/group_name.hpp"
 
 namespace canopy::sim {
 

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "base/random.hpp"
-#include "scribe/common/access_control.hpp"
+#include "overlay/scribe/common/access_control.hpp"
 #include "sim/check/checkers.hpp"
 #include "sim/engine/simulation.hpp"
 #include "sim/model/ring_order.hpp"

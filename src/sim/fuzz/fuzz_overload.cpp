@@ -5,11 +5,11 @@
 
 #include <fmt/format.h>
 
-#include "scribe/common/group_name.hpp"
+#include "overlay/scribe/common/group_name.hpp"
+#include "overlay/wire/batch.hpp"
 #include "sim/check/delivery_checker.hpp"
 #include "sim/engine/simulation.hpp"
 #include "sim/topology/plane.hpp"
-#include "wire/batch.hpp"
 
 namespace canopy::sim {
 namespace {

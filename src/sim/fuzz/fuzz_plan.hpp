@@ -17,7 +17,7 @@
 
 #include "base/random.hpp"
 #include "base/time.hpp"
-#include "scribe/overlay_peer.hpp"
+#include "overlay/scribe/overlay_peer.hpp"
 #include "sim/engine/network.hpp"
 
 namespace canopy::sim {

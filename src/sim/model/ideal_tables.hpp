@@ -14,7 +14,7 @@
 #include <span>
 #include <vector>
 
-#include "pastry/config.hpp"
+#include "overlay/pastry/config.hpp"
 #include "sim/engine/simulation.hpp"
 #include "sim/model/ring_order.hpp"
 #include "sim/topology/topology.hpp"

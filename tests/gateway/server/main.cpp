@@ -13,7 +13,7 @@
 #include <spdlog/spdlog.h>
 
 #include "../fake_service.hpp"
-#include "gateway/http_server.hpp"
+#include "gateway/aws/http_server.hpp"
 
 int main(int count, char** arguments) try {
   using namespace canopy::gateway;

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "scribe/common/group_name.hpp"
+#include "overlay/scribe/common/group_name.hpp"
 #include "sim/engine/node_name.hpp"
 #include "sim/experiments/lookups.hpp"
 #include "sim/experiments/protocol_trees.hpp"

@@ -3,8 +3,8 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "pastry/planted_bug.hpp"
-#include "scribe/common/planted_bug.hpp"
+#include "overlay/pastry/state/planted_bug.hpp"
+#include "overlay/scribe/common/planted_bug.hpp"
 
 namespace canopy {
 

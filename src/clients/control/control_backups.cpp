@@ -1,0 +1,86 @@
+#include "clients/control/control_backups.hpp"
+
+#include <utility>
+
+#include <boost/asio/post.hpp>
+
+#include "clients/control/control_values.hpp"
+#include "gateway/gateway_core.hpp"
+#include "io/log.hpp"
+#include "io/signal_guard.hpp"
+#include "storage/store/checkpoint.hpp"
+
+namespace canopy::node {
+namespace {
+
+constexpr const char* staging_folder = ".backup-staging";
+constexpr std::chrono::minutes backup_idle_max{5};
+
+std::future<void> start_checkpoint(Gateway& gateway, const std::string& directory) {
+  const auto task = std::make_shared<std::packaged_task<void(store::KeyValueStore*)>>(
+      [directory](store::KeyValueStore* open) {
+        const MonoTime began = net::mono_now();
+        store::write_checkpoint(open, directory);
+        log::info("backup: the checkpoint paused the queues for {} ms",
+                  (net::mono_now() - began) / std::chrono::milliseconds(1));
+      });
+  std::future<void> done = task->get_future();
+  gateway.core().with_store([task](store::KeyValueStore* open) { (*task)(open); });
+  return done;
+}
+
+}  // namespace
+
+ControlBackups::~ControlBackups() {
+  if (worker_) worker_->join();
+}
+
+void ControlBackups::set_directory(const std::string& data_directory) {
+  directory_ = data_directory;
+  if (directory_.empty()) return;
+  std::error_code error;
+  std::filesystem::remove_all(directory_ / staging_folder, error);
+  if (error) log::warn("cannot remove {}/{}: {}", data_directory, staging_folder, error.message());
+}
+
+std::optional<control::Failure> ControlBackups::start(std::uint64_t client, Gateway* gateway) {
+  if (directory_.empty())
+    return failure_answer(errc::unsupported,
+                          "this daemon stores nothing: start it with --data DIR");
+  if (source_) return failure_answer(errc::busy, "another backup is running: wait for it to end");
+  if (!worker_) {
+    const SignalGuard guard;
+    worker_.emplace(1);
+  }
+  const std::filesystem::path staging = directory_ / staging_folder / std::to_string(++started_);
+  client_ = client;
+  source_ = std::make_shared<BackupSource>(
+      directory_, staging, gateway ? start_checkpoint(*gateway, staging) : std::future<void>());
+  return std::nullopt;
+}
+
+void ControlBackups::read(std::uint64_t client, Handler handler) {
+  if (!source_ || client != client_) {
+    return handler(
+        {}, control::make_answer(failure_answer(
+                errc::timed_out, "the snapshot was dropped after 5 minutes without progress")));
+  }
+  idle_timer_.expires_after(backup_idle_max);
+  idle_timer_.async_wait(
+      [this, client, weak = std::weak_ptr(source_)](boost::system::error_code error) {
+        if (!error && !weak.expired()) release(client);
+      });
+  boost::asio::post(
+      *worker_, [&io = io_, source = source_, handler = std::move(handler)]() mutable {
+        boost::asio::post(
+            io, [handler = std::move(handler), chunk = source->next()] { handler({}, chunk); });
+      });
+}
+
+void ControlBackups::release(std::uint64_t client) {
+  if (!source_ || client != client_) return;
+  idle_timer_.cancel();
+  boost::asio::post(*worker_, [source = std::move(source_)]() mutable { source.reset(); });
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,136 @@
+#include "clients/control/control_server.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <canopy/error.hpp>
+
+#include "clients/control/control_backups.hpp"
+#include "clients/control/control_queues.hpp"
+#include "clients/control/control_session.hpp"
+#include "clients/control/control_values.hpp"
+#include "io/log.hpp"
+#include "overlay/wire/control_codec.hpp"
+
+namespace canopy::node {
+
+namespace {
+
+// Clients beyond the limit that hear why at the same time; others are just closed.
+constexpr std::size_t farewells_max = 8;
+
+constexpr Duration drain_poll_interval = std::chrono::milliseconds(10);
+
+}  // namespace
+
+net::LocalListenerOptions ControlServer::listener_options() {
+  net::LocalListenerOptions options;
+  options.channels_max = host_->limits.clients_max + farewells_max;
+  options.channel.queue_bytes_max = host_->limits.queue_bytes_max;
+  options.group = host_->limits.group;
+  options.denied = [this](net::FrameChannel& channel, uid_t user) {
+    turn_away(channel, errc::denied,
+              fmt::format("access denied: user {} is neither the daemon's user nor a member of the "
+                          "group given with canopyd --control-group",
+                          user));
+  };
+  return options;
+}
+
+ControlServer::ControlServer(boost::asio::io_context& io, Node& node, std::string path,
+                             std::function<void()> shutdown, ControlLimits limits)
+    : host_(std::make_shared<ControlHost>(
+          ControlHost{node, io, std::move(shutdown), limits, [this] { return counters(); }})),
+      backups_(std::make_unique<ControlBackups>(io)),
+      drain_timer_(io),
+      listener_(
+          io, std::move(path),
+          [this](std::shared_ptr<net::FrameChannel> channel) { accept(std::move(channel)); },
+          listener_options()) {
+  host_->backups = backups_.get();
+}
+
+ControlServer::~ControlServer() {
+  for (const auto& weak : sessions_)
+    if (const auto session = weak.lock()) session->finish();
+  close_queues();
+}
+
+void ControlServer::serve_queues(Gateway& gateway) {
+  host_->queues = std::make_shared<ControlQueues>(host_->io, gateway);
+}
+
+void ControlServer::close_queues() {
+  if (!host_->queues) return;
+  for (const auto& weak : sessions_)
+    if (const auto session = weak.lock()) session->close_queues();
+  host_->queues->close();
+}
+
+void ControlServer::serve_backups(const std::string& data_directory) {
+  backups_->set_directory(data_directory);
+}
+
+void ControlServer::drain(Duration time_max, std::function<void()> done) {
+  host_->draining = true;
+  const bool sending = std::ranges::any_of(sessions_, [](const auto& weak) {
+    const auto session = weak.lock();
+    return session && session->is_sending();
+  });
+  if (!sending || time_max <= Duration()) return done();
+  drain_timer_.expires_after(drain_poll_interval);
+  drain_timer_.async_wait([this, until = net::mono_now() + time_max,
+                           done = std::move(done)](boost::system::error_code error) {
+    if (!error) drain(until - net::mono_now(), done);
+  });
+}
+
+ControlCounters ControlServer::counters() const noexcept {
+  ControlCounters counters = host_->counters;
+  counters.refused += listener_.refused();
+  counters.accept_errors = listener_.accept_errors();
+  counters.malformed += listener_.counters().malformed + listener_.counters().truncated;
+  return counters;
+}
+
+std::size_t ControlServer::clients() const noexcept {
+  return static_cast<std::size_t>(
+      std::count_if(sessions_.begin(), sessions_.end(), [](const auto& weak) {
+        const auto session = weak.lock();
+        return session && session->is_open();
+      }));
+}
+
+void ControlServer::accept(std::shared_ptr<net::FrameChannel> channel) {
+  std::erase_if(sessions_, [](const auto& weak) { return weak.expired(); });
+  if (clients() >= host_->limits.clients_max) {
+    return turn_away(
+        *channel, errc::limit,
+        fmt::format(
+            "this daemon has reached its limit of {} clients: close one, or try again later",
+            host_->limits.clients_max));
+  }
+  auto session =
+      std::make_shared<ControlSession>(host_, std::move(channel), ++host_->counters.clients);
+  sessions_.push_back(session);
+  session->start([this, number = session->number()](std::string_view reason) {
+    const std::uint64_t malformed = counters().malformed;
+    const bool odd = std::exchange(malformed_seen_, malformed) != malformed;
+    log::write(odd ? spdlog::level::warn : spdlog::level::debug, "control client {} closed: {}",
+               fmt::make_format_args(number, reason));
+  });
+}
+
+// In a request that has no id yet: of the connection itself.
+void ControlServer::turn_away(net::FrameChannel& channel, errc error, const std::string& text) {
+  ++host_->counters.refused;
+  if (log_.allow()) log::warn("control client rejected: {}", text);
+  channel.start({});
+  const auto failure = control::make_answer(failure_answer(error, text));
+  channel.send(control::encode(0, failure).value());
+  channel.finish();
+}
+
+}  // namespace canopy::node

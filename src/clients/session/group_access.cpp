@@ -1,0 +1,74 @@
+#include "clients/session/group_access.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "io/clock.hpp"
+
+namespace canopy::web {
+namespace {
+
+constexpr auto access_list_lifetime = std::chrono::seconds(1);
+constexpr std::size_t access_lookups_max = 128;
+
+}  // namespace
+
+bool GroupAccess::allows(const AccessList& list, GroupRight right, const std::string& token) {
+  const auto lists_token = [&](const Grant& grant) {
+    if (token.empty() || grant.tokens.empty()) return false;
+    const auto [key, added] = keys_.try_emplace(token);
+    if (added) key->second = token_id(token);
+    return std::ranges::find(grant.tokens, key->second) != grant.tokens.end();
+  };
+  const Grant& grant = right == GroupRight::publish ? list.publish : list.join;
+  return grant.everybody || lists_token(grant) ||
+         (right == GroupRight::inspect && (lists_token(list.publish) || lists_token(list.manage)));
+}
+
+void GroupAccess::check(const GroupName& group, GroupRight right, const std::string& token,
+                        Freshness freshness, Handler done) {
+  Entry& entry = entries_[group];
+  if (freshness == Freshness::recent && net::mono_now() < entry.expires &&
+      allows(entry.list, right, token))
+    return done({});
+  auto& checks =
+      entry.fetching && freshness == Freshness::current ? entry.next_lookup : entry.this_lookup;
+  checks.push_back({right, token, std::move(done)});
+  if (std::exchange(entry.fetching, true)) return;
+  queued_.push(group);
+  start_lookups();
+}
+
+void GroupAccess::start_lookups() {
+  for (; lookups_ < access_lookups_max && !queued_.empty(); ++lookups_) {
+    const GroupName group = queued_.pop();
+    node_.async_access(
+        group, [this, group](boost::system::error_code error, const GroupDefinition& definition) {
+          if (error == errc::no_such_group) error = {};
+          fetched(group, error, definition.access.value_or(AccessList{}));
+        });
+  }
+}
+
+void GroupAccess::fetched(const GroupName& group, boost::system::error_code error,
+                          AccessList list) {
+  --lookups_;
+  Entry& entry = entries_.at(group);
+  entry.list = std::move(list);
+  entry.expires = error ? MonoTime{} : net::mono_now() + access_list_lifetime;
+  const auto checks = std::exchange(entry.this_lookup, std::exchange(entry.next_lookup, {}));
+  entry.fetching = !entry.this_lookup.empty();
+  if (entry.fetching) queued_.push(group);
+  start_lookups();
+  for (const Check& waiting : checks)
+    waiting.done(error || allows(entry.list, waiting.right, waiting.token) ? error : errc::denied);
+}
+
+void GroupAccess::expire(MonoTime now) {
+  keys_.clear();
+  std::erase_if(entries_, [now](const auto& item) {
+    return !item.second.fetching && now >= item.second.expires;
+  });
+}
+
+}  // namespace canopy::web

@@ -1,0 +1,100 @@
+#include "clients/web/metrics/collectors.hpp"
+
+#include <ctime>
+#include <fstream>
+#include <set>
+#include <sys/statvfs.h>
+
+#include <unistd.h>
+
+#include "storage/queue/api/arn.hpp"
+
+namespace canopy::web {
+
+void collect_node(Exposition& out, const NodeStatus& status) {
+  out.gauge("info", "The identity and version of this daemon.", 1,
+            {{"peer", status.self.name},
+             {"cluster", status.cluster},
+             {"cluster_uuid", status.cluster_uuid},
+             {"version", CANOPY_VERSION}});
+  out.gauge("uptime_seconds", "Time since the daemon started.", status.uptime.count() / 1e3);
+  out.gauge("ring_active", "1 if this peer is a full member of the ring.",
+            status.state == NodeState::active ? 1 : 0);
+  out.gauge("ring_leaves", "Ring neighbours in the leaf set.", status.leaves.size());
+  out.gauge("ring_table_entries", "Peers in the routing table.", status.table_entries);
+  out.gauge("links", "Open connections to other peers.", status.links);
+  out.gauge("groups", "Groups whose tree includes this peer.", status.groups);
+  out.gauge("subscriptions", "Subscriptions at this peer.", status.subscriptions);
+  out.add_all(status.counters);
+}
+
+void collect_actions(Exposition& out, const gateway::Statistics& statistics) {
+  for (std::size_t action = 0; action < gateway::action_names.size(); ++action) {
+    const gateway::ActionCounts& counts = statistics.of(action);
+    if (counts.calls == 0) continue;
+    const Exposition::Labels labels{{"action", std::string(gateway::action_names[action])}};
+    out.counter("gateway_actions_total", "Calls of each action.", counts.calls, labels);
+    out.counter("gateway_action_failures_total", "Calls that failed.", counts.failures, labels);
+    out.histogram("gateway_request_duration_seconds",
+                  "Time from reading an action to its result, including long polling.",
+                  counts.latency, labels);
+  }
+}
+
+void collect_queues(Exposition& out, const queue::Survey& survey) {
+  out.gauge("queues", "Queues that have metrics.", survey.queues.size());
+  out.gauge("queues_truncated", "1 if some queues are left out of the metrics.",
+            survey.complete ? 0 : 1);
+  std::set<std::string> dead_letter_arns;
+  for (const queue::QueueSummary& queue : survey.queues)
+    dead_letter_arns.insert(queue.dead_letter_arn);
+  for (const queue::QueueSummary& queue : survey.queues) {
+    const Exposition::Labels labels{
+        {"account", queue.name.account}, {"region", queue.name.region}, {"queue", queue.name.name}};
+    out.gauge("queue_messages_visible", "Messages that can be received.", queue.visible, labels);
+    out.gauge("queue_messages_in_flight", "Messages received but not deleted.", queue.in_flight,
+              labels);
+    out.gauge("queue_messages_delayed", "Messages that are not due yet.", queue.delayed, labels);
+    out.gauge("queue_oldest_message_age_seconds", "Time since the oldest message was sent.",
+              queue.oldest_age_ms / 1e3, labels);
+    if (dead_letter_arns.contains(queue::arn_of(queue.name)))
+      out.gauge("queue_dead_letters", "Visible messages in a dead-letter queue.", queue.visible,
+                labels);
+  }
+}
+
+void collect_http(Exposition& out, const Traffic& traffic, const RequestCounts& requests) {
+  out.gauge("http_connections", "Open connections to --http.", traffic.connections);
+  out.gauge("http_event_streams", "Open server-sent event streams.", traffic.event_streams);
+  out.gauge("http_websockets", "Open WebSocket connections.", traffic.websockets);
+  out.counter("http_connections_refused_total", "Connections and streams refused at a limit.",
+              traffic.connections_refused);
+  out.counter("http_stalled_total", "Clients disconnected for not reading.", traffic.stalled);
+  out.counter("http_malformed_total", "Malformed or oversized requests.", traffic.malformed);
+  out.counter("http_messages_published_total", "Messages from HTTP and WebSocket clients.",
+              traffic.published);
+  out.counter("http_messages_delivered_total", "Messages to HTTP and WebSocket clients.",
+              traffic.delivered);
+  for (const auto& [route, counts] : requests) {
+    for (const auto& [status, count] : counts.by_status)
+      out.counter("http_requests_total", "Responses of the --http listener.", count,
+                  {{"route", std::string(route)}, {"code", std::to_string(status)}});
+    out.histogram("http_request_duration_seconds", "Time until the response starts.",
+                  counts.latency, {{"route", std::string(route)}});
+  }
+}
+
+void collect_process(Exposition& out, const std::string& data_directory) {
+  out.counter("process_cpu_seconds_total", "Processor time used.",
+              static_cast<double>(std::clock()) / CLOCKS_PER_SEC);
+  double mapped_pages = 0, resident_pages = 0;
+  if (std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages)
+    out.gauge("process_resident_memory_bytes", "Memory in use.", resident_pages * ::getpagesize());
+  struct statvfs disk {};
+  if (data_directory.empty() || ::statvfs(data_directory.c_str(), &disk) != 0) return;
+  out.gauge("store_disk_size_bytes", "Size of the file system of --data.",
+            disk.f_blocks * disk.f_frsize);
+  out.gauge("store_disk_available_bytes", "Free space for --data.", disk.f_bavail * disk.f_frsize);
+}
+
+}  // namespace canopy::web

@@ -1,0 +1,29 @@
+// Turns the state of each part of the daemon into metrics.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "clients/web/metrics/exposition.hpp"
+#include "gateway/aws/statistics.hpp"
+#include "io/http/traffic.hpp"
+#include "storage/queue/handlers/survey.hpp"
+
+namespace canopy::web {
+
+struct RouteCounts {
+  std::map<unsigned, std::uint64_t> by_status;
+  gateway::LatencyHistogram latency;
+};
+// Keyed by the pattern of the route, never by a client's path.
+using RequestCounts = std::map<std::string_view, RouteCounts>;
+
+void collect_node(Exposition& out, const NodeStatus& status);
+void collect_actions(Exposition& out, const gateway::Statistics& statistics);
+void collect_queues(Exposition& out, const queue::Survey& survey);
+void collect_http(Exposition& out, const Traffic& traffic, const RequestCounts& requests);
+// The data directory may be empty.
+void collect_process(Exposition& out, const std::string& data_directory);
+
+}  // namespace canopy::web

@@ -1,0 +1,33 @@
+// The JSON form of subscription events. No result contains a line break. Pure functions.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <canopy/message.hpp>
+
+#include "clients/web/transport/response.hpp"
+
+namespace canopy::web {
+
+// "PUBLISHER-INCARNATION-SEQUENCE"
+std::string format_id(const MessageId& id);
+
+// "EPOCH-SEQUENCE"
+std::string format_position(const StreamPosition& position);
+std::optional<StreamPosition> parse_position(std::string_view text);
+
+// Sets `name` if the bytes are UTF-8, and otherwise NAME_base64.
+void put_bytes(json::object& object, std::string_view name, std::string_view bytes);
+json::array headers_json(const Headers& headers);
+
+// Appends a message event without its opening brace, so that each subscriber can put its own
+// fields first.
+void append_message_fields(std::string& out, const Message& message, std::string_view cluster,
+                           bool with_payload);
+
+// Describes any event but a Message. The field "event" has its name.
+json::object notice_json(const Event& event);
+
+}  // namespace canopy::web

@@ -1,0 +1,246 @@
+#include "clients/web/pubsub/socket_session.hpp"
+
+#include <map>
+#include <utility>
+
+#include "base/text.hpp"
+#include "clients/web/pubsub/publishing.hpp"
+#include "clients/web/pubsub/socket_feed.hpp"
+#include "clients/web/transport/websocket.hpp"
+#include "io/clock.hpp"
+#include "overlay/wire/batch.hpp"
+
+namespace canopy::web {
+namespace {
+
+constexpr std::size_t socket_subscriptions_max = 1024;
+constexpr std::size_t socket_requests_max = 1024;
+constexpr std::size_t socket_request_bytes_max = std::size_t{16} << 20;
+// Reading pauses while this much is unacknowledged, which passes flow control on to the client.
+constexpr std::size_t socket_window_bytes = std::size_t{512} << 10;
+
+class SocketSession final : public Protocol, public std::enable_shared_from_this<SocketSession> {
+ public:
+  SocketSession(Hub& hub, std::shared_ptr<Connection> connection, const Client& client)
+      : hub_(hub), connection_(std::move(connection)), client_(client) {}
+
+  void start(HttpSession& session) {
+    reader_ = WebSocketReader::accept(
+        connection_, session.request(), hub_.request_bytes_max,
+        [this](std::string_view message, bool binary) { on_message(message, binary); });
+    if (!reader_) return;
+    session.take_connection(101, shared_from_this());
+    ++hub_.traffic.websockets;
+    reader_->read();
+  }
+
+ private:
+  struct Command {
+    Fields fields;
+    std::optional<std::string_view> raw_payload;
+    const json::value& ref;
+    std::size_t bytes;
+  };
+
+  void on_input() override { reader_->wake(); }
+
+  void on_tick(MonoTime now) override {
+    if (!hub_.tokens.still_grants(client_))
+      return close_websocket(*connection_, CloseCode::policy, "the token has been revoked");
+    // A feed may remove itself.
+    for (auto next = feeds_.begin(); next != feeds_.end();)
+      std::shared_ptr((next++)->second)->retry();
+    if (now < next_ping_) return;
+    next_ping_ = now + heartbeat_interval;
+    connection_->write(frame_header(Opcode::ping, 0));
+  }
+
+  void on_shutdown() override {
+    close_websocket(*connection_, CloseCode::going_away, "the daemon is shutting down");
+  }
+
+  void on_closed() override {
+    --hub_.traffic.websockets;
+    feeds_.clear();
+    reader_->wake();
+  }
+
+  void on_message(std::string_view message, bool binary) {
+    json::value ref;
+    try {
+      const std::size_t end = binary ? message.find('\n') : std::string_view::npos;
+      Command command{Fields::from_json(message.substr(0, end)), {}, ref, message.size()};
+      if (end != std::string_view::npos) command.raw_payload = message.substr(end + 1);
+      if (const json::value* given = command.fields.find("ref")) {
+        if (!given->is_int64() &&
+            !(given->is_string() && given->get_string().size() <= max_name_size))
+          command.fields.refuse("ref", "must be an integer or a string of at most 255 bytes");
+        ref = *given;
+      }
+      dispatch(command);
+    } catch (const InvalidRequest& invalid) {
+      answer(ref, invalid.result());
+    }
+    read_if_room();
+  }
+
+  void dispatch(Command& command) {
+    const std::string op = command.fields.required_text("op");
+    if (op == "publish") return on_publish(command);
+    if (op == "subscribe") return on_subscribe(command);
+    if (op == "unsubscribe") return on_unsubscribe(command);
+    if (op == "request") return on_request(command);
+    if (op == "reply") return on_reply(command);
+    if (op == "decline") return on_decline(command);
+    command.fields.refuse(
+        "op", "must be one of: subscribe, unsubscribe, publish, request, reply, decline");
+  }
+
+  void on_subscribe(Command& command) {
+    client_.require(Rights::subscribe);
+    Fields& fields = command.fields;
+    const std::string name = fields.required_text("group");
+    const GroupName group = read_group_name(name);
+    const std::string id = fields.text("subscription").value_or(name);
+    const bool binary = fields.flag("binary");
+    JoinOptions options = read_join_options(group, fields, client_);
+    options.shared_room = room_;
+    options.requests = fields.number("requests", 0, socket_requests_max).value_or(0);
+    if (options.requests != 0) client_.require(Rights::publish);
+    if (options.requests != 0 && options.pattern)
+      fields.refuse("pattern", "cannot be combined with 'requests'");
+    fields.refuse_unknown();
+    if (id != name && !is_valid_name(id))
+      fields.refuse("subscription", "must be 1 to 255 bytes of printable text");
+    if (feeds_.contains(id)) fields.refuse("subscription", "is already in use on this connection");
+    if (feeds_.size() >= socket_subscriptions_max)
+      throw InvalidRequest("the limit is 1024 subscriptions per connection", 429, "limit");
+
+    SocketFeed::Setup setup{
+        id, binary, [this, ref = command.ref](Result result) { answer(ref, std::move(result)); },
+        [this, id] { feeds_.erase(id); }};
+    const auto feed = std::make_shared<SocketFeed>(hub_, connection_, group, std::move(options),
+                                                   std::move(setup));
+    feeds_.emplace(id, feed);
+    feed->start();
+  }
+
+  void on_unsubscribe(Command& command) {
+    const auto feed = find_feed(command.fields);
+    command.fields.refuse_unknown();
+    feed->cancel();
+    answer(command.ref, {});
+  }
+
+  void on_publish(Command& command) {
+    client_.require(Rights::publish);
+    PublishCommand publication =
+        read_publish(command.fields.required_text("group"), command.fields);
+    json::value* batch = command.raw_payload ? nullptr : command.fields.find("messages");
+    if (batch)
+      publication.messages = read_batch(*batch, hub_.payload_bytes_max);
+    else
+      publication.messages.push_back(content_of(command));
+    command.fields.refuse_unknown();
+    publication.batch = batch != nullptr;
+    publication.quiet = command.ref.is_null();
+    ResultHandler done = occupy_window(command, publication.messages.size());
+    publish(hub_, std::move(publication), Freshness::recent, std::move(done));
+  }
+
+  // Requests stay outside the window, because their replies may come through this connection.
+  void on_request(Command& command) {
+    client_.require(Rights::publish);
+    const GroupName group = read_group_name(command.fields.required_text("group"));
+    RequestOptions options = read_request_options(command.fields);
+    Content content = content_of(command);
+    command.fields.refuse_unknown();
+    if (requests_ >= socket_requests_max || request_bytes_ >= socket_request_bytes_max)
+      throw InvalidRequest("the limit is 1024 open requests, or 16 MiB, per connection", 429,
+                           "limit");
+    ++requests_;
+    request_bytes_ += command.bytes;
+    send_request(
+        hub_, group, std::move(content), std::move(options), Freshness::recent,
+        [self = shared_from_this(), ref = command.ref, bytes = command.bytes](Result result) {
+          --self->requests_;
+          self->request_bytes_ -= bytes;
+          self->answer(ref, std::move(result));
+        });
+  }
+
+  void on_reply(Command& command) {
+    client_.require(Rights::publish);
+    const auto feed = find_feed(command.fields);
+    const std::string id = command.fields.required_text("id");
+    const auto status = command.fields.number("status", 0, UINT32_MAX).value_or(0);
+    Content content = content_of(command);
+    command.fields.refuse_unknown();
+    feed->reply(id, std::move(content), static_cast<std::uint32_t>(status),
+                occupy_window(command, 1));
+  }
+
+  void on_decline(Command& command) {
+    const auto feed = find_feed(command.fields);
+    const std::string id = command.fields.required_text("id");
+    command.fields.refuse_unknown();
+    feed->decline(id);
+    if (!command.ref.is_null()) answer(command.ref, {});
+  }
+
+  Content content_of(Command& command) const {
+    return read_content(command.fields, hub_.payload_bytes_max, command.raw_payload);
+  }
+
+  std::shared_ptr<SocketFeed> find_feed(Fields& fields) const {
+    const auto found = feeds_.find(fields.required_text("subscription"));
+    if (found == feeds_.end()) fields.refuse("subscription", "does not exist on this connection");
+    return found->second;
+  }
+
+  // Returns the handler that frees the command's share of the window and answers it.
+  ResultHandler occupy_window(const Command& command, std::size_t messages) {
+    const std::size_t bytes = wire::flow_bytes(command.bytes, messages);
+    unacknowledged_bytes_ += bytes;
+    return [self = shared_from_this(), ref = command.ref, bytes](Result result) {
+      self->unacknowledged_bytes_ -= bytes;
+      if (!result.ok() || !ref.is_null()) self->answer(ref, std::move(result));
+      self->read_if_room();
+    };
+  }
+
+  void read_if_room() {
+    if (connection_->is_open() && unacknowledged_bytes_ < socket_window_bytes) reader_->read();
+  }
+
+  void answer(const json::value& ref, Result result) {
+    result.body["event"] = result.ok() ? "ok" : "error";
+    if (!ref.is_null()) result.body["ref"] = ref;
+    write_json_frame(*connection_, result.body);
+  }
+
+  Hub& hub_;
+  const std::shared_ptr<Connection> connection_;
+  const Client client_;
+  const std::shared_ptr<QueueRoom> room_ = std::make_shared<QueueRoom>(subscriber_queue_bytes_max);
+  std::shared_ptr<WebSocketReader> reader_;
+  std::map<std::string, std::shared_ptr<SocketFeed>> feeds_;
+  std::size_t unacknowledged_bytes_ = 0;
+  std::size_t requests_ = 0;
+  std::size_t request_bytes_ = 0;
+  MonoTime next_ping_ = net::mono_now() + heartbeat_interval;
+};
+
+}  // namespace
+
+void serve_websocket(Hub& hub, HttpSession& session, const Client& client) {
+  if (!gateway::equal_ignoring_case(session.request().field("upgrade"), "websocket")) {
+    session.add_header("Upgrade", "websocket");
+    return session.respond(
+        failure(426, "invalid_request",
+                "this route needs a WebSocket client: the Upgrade header is missing"));
+  }
+  std::make_shared<SocketSession>(hub, session.connection(), client)->start(session);
+}
+
+}  // namespace canopy::web

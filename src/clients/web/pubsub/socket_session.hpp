@@ -1,0 +1,14 @@
+// The commands of one WebSocket client, as docs/websocket.md specifies them.
+#pragma once
+
+#include <memory>
+
+#include "clients/web/pubsub/hub.hpp"
+#include "clients/web/transport/http_session.hpp"
+
+namespace canopy::web {
+
+// Answers the session's upgrade request and serves the connection until it closes.
+void serve_websocket(Hub& hub, HttpSession& session, const Client& client);
+
+}  // namespace canopy::web

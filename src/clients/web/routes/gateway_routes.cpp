@@ -1,0 +1,109 @@
+// The routes through which the console reaches queues, topics and their storage.
+#include <algorithm>
+
+#include <boost/json/serialize.hpp>
+#include <fmt/format.h>
+
+#include "base/text.hpp"
+#include "clients/web/routes/handlers.hpp"
+#include "gateway/aws/queue_url.hpp"
+#include "storage/queue/api/arn.hpp"
+
+namespace canopy::web {
+namespace {
+
+constexpr std::string_view console_actions[] = {"PeekMessage",
+                                                "SendMessage",
+                                                "PurgeQueue",
+                                                "StartMessageMoveTask",
+                                                "ListMessageMoveTasks",
+                                                "SNS.ListTopics",
+                                                "SNS.ListSubscriptionsByTopic",
+                                                "SNS.GetTopicStats"};
+
+GatewayClient& required_gateway(const Backend& backend) {
+  if (backend.gateway) return *backend.gateway;
+  if (backend.stopping) throw InvalidRequest("the daemon is shutting down", 503, "shutting_down");
+  throw InvalidRequest("this daemon serves no queues or topics: start it with --gateway", 404,
+                       "no_gateway");
+}
+
+Result queues_result(const queue::Survey& survey) {
+  json::array queues;
+  for (const queue::QueueSummary& queue : survey.queues)
+    queues.push_back(json::object{{"name", queue.name.name},
+                                  {"account", queue.name.account},
+                                  {"region", queue.name.region},
+                                  {"arn", queue::arn_of(queue.name)},
+                                  {"visible", queue.visible},
+                                  {"in_flight", queue.in_flight},
+                                  {"delayed", queue.delayed},
+                                  {"oldest_age_ms", queue.oldest_age_ms},
+                                  {"dead_letter_arn", queue.dead_letter_arn}});
+  return {json::object{{"queues", std::move(queues)}, {"complete", survey.complete}}};
+}
+
+void run_storage_command(Exchange& exchange, std::string_view command,
+                         std::string_view parameters) {
+  exchange.query.refuse_unknown();
+  required_gateway(exchange.backend)
+      .call_storage(
+          command, parameters.empty() ? "{}" : parameters,
+          [session = exchange.session](const queue::Outcome& outcome) {
+            if (outcome)
+              return session->respond(Response{
+                  200, "application/json",
+                  std::string(std::get<queue::ExtensionResult>(*outcome).bodies.at(0).view())});
+            const queue::Error error = outcome.error();
+            switch (error.code) {
+              case queue::ErrorCode::service_unavailable:
+                return session->respond(failure(503, "unavailable", error.message));
+              case queue::ErrorCode::queue_does_not_exist:
+              case queue::ErrorCode::resource_not_found:
+                return session->respond(failure(404, "not_found", error.message));
+              default: return session->respond(InvalidRequest(error.message).result());
+            }
+          });
+}
+
+}  // namespace
+
+void get_storage(Exchange& exchange) { run_storage_command(exchange, "ls", {}); }
+
+void get_placement(Exchange& exchange) {
+  const auto queue = exchange.query.text("queue");
+  if (!queue) exchange.query.refuse("queue", "is required");
+  run_storage_command(exchange, "where", json::serialize(json::object{{"queue", *queue}}));
+}
+
+void post_storage_command(Exchange& exchange) {
+  run_storage_command(exchange, exchange.name, exchange.session->request().body);
+}
+
+void get_queues(Exchange& exchange) {
+  exchange.query.refuse_unknown();
+  required_gateway(exchange.backend)
+      .survey([session = exchange.session](const GatewayClient::SurveyOutcome& survey) {
+        session->respond(survey ? queues_result(*survey)
+                                : failure(503, "unavailable", survey.error().message));
+      });
+}
+
+void post_gateway_action(Exchange& exchange) {
+  GatewayClient& client = required_gateway(exchange.backend);
+  if (std::ranges::find(console_actions, exchange.name) == std::end(console_actions))
+    throw InvalidRequest(
+        fmt::format("the action must be one of: {}", fmt::join(console_actions, ", ")));
+  const auto& defaults = client.shared().options.access;
+  const std::string account = exchange.query.text("account").value_or(defaults.default_account);
+  const std::string region = exchange.query.text("region").value_or(defaults.default_region);
+  if (!gateway::is_account(account)) exchange.query.refuse("account", "must be twelve digits");
+  if (!is_valid_name(region) || queue::is_hidden_region(region))
+    exchange.query.refuse("region", "must be a name such as us-east-1");
+  exchange.query.refuse_unknown();
+  client.call(
+      exchange.name, exchange.session->request().body, {queue::Caller::local_root(account), region},
+      [session = exchange.session](const Response& response) { session->respond(response); });
+}
+
+}  // namespace canopy::web

@@ -1,0 +1,35 @@
+// Finds the route of a request, checks its Host, Origin and token, and calls the handler. Used on
+// the node's executor only.
+#pragma once
+
+#include <memory>
+#include <utility>
+
+#include "clients/web/access/site_policy.hpp"
+#include "clients/web/routes/handlers.hpp"
+#include "io/log_limit.hpp"
+
+namespace canopy::web {
+
+struct HttpRoute;
+
+class Router {
+ public:
+  Router(Backend& backend, SitePolicy sites, std::size_t streams_max)
+      : backend_(backend), sites_(std::move(sites)), streams_max_(streams_max) {}
+
+  void handle(const std::shared_ptr<HttpSession>& session);
+
+ private:
+  void observe(HttpSession& session, const HttpRoute* route);
+  void authorize_and_call(const HttpRoute& route, Exchange& exchange);
+  void refuse(HttpSession& session, const Result& refusal);
+  void log_refusal(HttpSession& session, const Result& refusal);
+
+  Backend& backend_;
+  const SitePolicy sites_;
+  const std::size_t streams_max_;
+  net::LogLimit log_limit_;
+};
+
+}  // namespace canopy::web

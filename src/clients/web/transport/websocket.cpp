@@ -1,0 +1,189 @@
+#include "clients/web/transport/websocket.hpp"
+
+#include <utility>
+
+#include <boost/asio/post.hpp>
+#include <boost/beast/core/flat_buffer.hpp>
+#include <boost/beast/websocket/stream.hpp>
+#include <fmt/format.h>
+
+#include "io/http/burst_executor.hpp"
+
+namespace canopy::web {
+namespace {
+
+namespace asio = boost::asio;
+namespace beast = boost::beast;
+using boost::system::error_code;
+
+constexpr unsigned final_frame_bit = 0x80;
+// Commands and pings cause output, so reading pauses while this much is unsent.
+constexpr std::size_t unsent_bytes_max = std::size_t{4} << 20;
+constexpr std::size_t read_step_bytes = std::size_t{64} << 10;
+
+// Presents a Connection to Beast as a stream. A write is always complete, so Beast's frames cannot
+// interleave with other frames.
+class BeastStream {
+ public:
+  using executor_type = BurstExecutor;
+
+  explicit BeastStream(std::shared_ptr<Connection> connection)
+      : connection_(std::move(connection)) {}
+
+  executor_type get_executor() noexcept { return executor_; }
+  Connection& connection() { return *connection_; }
+
+  void wake() {
+    if (retry_) std::exchange(retry_, nullptr)();
+  }
+
+  template <class Buffers>
+  std::size_t read_some(const Buffers& buffers) {
+    const std::string_view input = connection_->input();
+    const std::size_t size = asio::buffer_copy(buffers, asio::buffer(input.data(), input.size()));
+    connection_->consume(size);
+    return size;
+  }
+  template <class Buffers>
+  std::size_t read_some(const Buffers& buffers, error_code& error) {
+    error = {};
+    return read_some(buffers);
+  }
+
+  template <class Buffers>
+  std::size_t write_some(const Buffers& buffers) {
+    std::string bytes(asio::buffer_size(buffers), '\0');
+    asio::buffer_copy(asio::buffer(bytes), buffers);
+    connection_->write(bytes);
+    // No frame may follow a close frame.
+    if (bytes.starts_with(
+            static_cast<char>(final_frame_bit | static_cast<unsigned>(Opcode::close))))
+      connection_->finish();
+    return bytes.size();
+  }
+  template <class Buffers>
+  std::size_t write_some(const Buffers& buffers, error_code& error) {
+    error = {};
+    return write_some(buffers);
+  }
+
+  template <class Buffers, class Handler>
+  void async_read_some(const Buffers& buffers, Handler handler) {
+    if (!connection_->is_open()) return complete(std::move(handler), asio::error::eof, 0);
+    const bool blocked = connection_->unsent() > unsent_bytes_max;
+    if (!blocked && !connection_->input().empty())
+      return complete(std::move(handler), {}, read_some(buffers));
+    retry_ = [this, buffers, kept = std::make_shared<Handler>(std::move(handler))] {
+      async_read_some(buffers, std::move(*kept));
+    };
+    if (blocked)
+      connection_->when_writable([this] { wake(); });
+    else
+      connection_->read();
+  }
+
+  template <class Buffers, class Handler>
+  void async_write_some(const Buffers& buffers, Handler handler) {
+    complete(std::move(handler), {}, write_some(buffers));
+  }
+
+  template <class Handler>
+  friend void async_teardown(beast::role_type, BeastStream& stream, Handler&& handler) {
+    asio::post(stream.get_executor(),
+               [done = std::forward<Handler>(handler)]() mutable { done(error_code()); });
+  }
+  friend void beast_close_socket(BeastStream& stream) { stream.connection_->finish(); }
+
+ private:
+  template <class Handler>
+  void complete(Handler handler, error_code error, std::size_t size) {
+    asio::post(get_executor(),
+               [done = std::move(handler), error, size]() mutable { done(error, size); });
+  }
+
+  const std::shared_ptr<Connection> connection_;
+  const BurstExecutor executor_ = BurstExecutor::on(connection_->executor());
+  std::function<void()> retry_;
+};
+
+class BeastReader final : public WebSocketReader, public std::enable_shared_from_this<BeastReader> {
+ public:
+  BeastReader(const std::shared_ptr<Connection>& connection, std::size_t bytes_max, Handler handler)
+      : stream_(connection), bytes_max_(bytes_max), handler_(std::move(handler)) {
+    stream_.read_message_max(0);  // Beast's own refusal would not name the limit
+  }
+
+  bool handshake(const gateway::Request& request) {
+    beast::http::request<beast::http::empty_body> upgrade(beast::http::verb::get, "/", 11);
+    for (const gateway::Field& field : request.fields) upgrade.insert(field.name, field.value);
+    error_code error;
+    stream_.accept(upgrade, error);
+    return !error;
+  }
+
+  void read() override {
+    if (std::exchange(reading_, true)) return;
+    stream_.async_read_some(
+        message_, read_step_bytes,
+        [self = shared_from_this()](error_code error, std::size_t) { self->received(error); });
+  }
+
+  void wake() override { stream_.next_layer().wake(); }
+
+ private:
+  void received(error_code error) {
+    Connection& connection = stream_.next_layer().connection();
+    if (error || !connection.is_open()) return connection.finish();
+    if (message_.size() > bytes_max_)
+      return close_websocket(
+          connection, CloseCode::too_large,
+          fmt::format("the message is too long: the limit is {} bytes (--limit-http-request)",
+                      bytes_max_));
+    reading_ = false;
+    if (!stream_.is_message_done()) return read();
+    // The handler may start the next read, which needs an empty buffer.
+    const beast::flat_buffer message = std::exchange(message_, {});
+    handler_({static_cast<const char*>(message.data().data()), message.size()},
+             stream_.got_binary());
+  }
+
+  beast::websocket::stream<BeastStream, /*deflateSupported=*/false> stream_;
+  const std::size_t bytes_max_;
+  const Handler handler_;
+  beast::flat_buffer message_;
+  bool reading_ = false;
+};
+
+}  // namespace
+
+std::string frame_header(Opcode opcode, std::size_t size) {
+  char header[10] = {static_cast<char>(final_frame_bit | static_cast<unsigned>(opcode)),
+                     static_cast<char>(size)};
+  std::size_t length = 2;
+  if (size >= 126) {
+    const bool is_long = size > 0xffff;
+    header[1] = is_long ? 127 : 126;
+    for (int shift = is_long ? 56 : 8; shift >= 0; shift -= 8)
+      header[length++] = static_cast<char>(std::uint64_t{size} >> shift);
+  }
+  return {header, length};
+}
+
+void close_websocket(Connection& connection, CloseCode code, std::string_view reason) {
+  const auto number = static_cast<unsigned>(code);
+  std::string body{static_cast<char>(number >> 8), static_cast<char>(number)};
+  body += reason;
+  connection.write(frame_header(Opcode::close, body.size()) + body);
+  connection.finish();
+}
+
+std::shared_ptr<WebSocketReader> WebSocketReader::accept(
+    const std::shared_ptr<Connection>& connection, const gateway::Request& request,
+    std::size_t message_bytes_max, Handler handler) {
+  auto reader = std::make_shared<BeastReader>(connection, message_bytes_max, std::move(handler));
+  if (reader->handshake(request)) return reader;
+  connection->finish();
+  return nullptr;
+}
+
+}  // namespace canopy::web

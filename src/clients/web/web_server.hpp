@@ -1,0 +1,46 @@
+// The --http listener: metrics, health checks, the HTTP API, WebSocket and the console.
+//
+// It runs on the io_context of the node's executor, which one thread must run, and is not
+// thread-safe. That context must not run again after the server is destroyed.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include <boost/asio/io_context.hpp>
+
+#include <canopy/gateway.hpp>
+#include <canopy/node.hpp>
+
+#include "clients/web/web_settings.hpp"
+
+namespace canopy::web {
+
+// Throws std::runtime_error if the tokens, the certificate or the key cannot be used.
+void check_files(const Settings& settings);
+
+class Server {
+ public:
+  // `gateway` may be null. Throws like check_files(), or net::ListenError.
+  Server(boost::asio::io_context& io, const Settings& settings, Node& node,
+         const NodeOptions& node_options, Gateway* gateway);
+  ~Server();
+  Server(const Server&) = delete;
+  Server& operator=(const Server&) = delete;
+
+  const std::string& url() const noexcept;
+
+  // Reads the files again. One that cannot be used is logged, and its old content stays in force.
+  void reload();
+
+  // The steps of a shutdown, in order.
+  void report_not_ready() noexcept;
+  void release_gateway();  // before the gateway is destroyed
+  void stop();             // the context runs out of work once the clients have their output
+
+ private:
+  struct Parts;
+  std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace canopy::web

@@ -1,0 +1,54 @@
+#include "gateway/aws/base_url.hpp"
+
+#include "io/http/http_text.hpp"
+#include "io/http/percent.hpp"
+#include "storage/queue/api/arn.hpp"
+
+namespace canopy::gateway {
+
+namespace {
+
+bool is_prefix_segment(std::string_view segment) {
+  for (const std::string_view reserved : {"", ".", "..", "queue", "health", "_aws", "_localstack"})
+    if (segment == reserved) return false;
+  std::string encoded;
+  percent_encode(segment, false, encoded);
+  return encoded == segment && !queue::is_account_id(segment);
+}
+
+}  // namespace
+
+std::optional<BaseUrl> parse_base_url(std::string_view text) {
+  text = without_trailing_slashes(text);
+  if (!text.starts_with("http://") && !text.starts_with("https://")) return std::nullopt;
+  const std::size_t host_begin = text.find("//") + 2;
+  const std::string_view origin = text.substr(0, text.find('/', host_begin));
+  const std::string_view prefix = text.substr(origin.size());
+  if (!is_authority(origin.substr(host_begin)) || longest_prefix(prefix) != prefix)
+    return std::nullopt;
+  return BaseUrl{std::string(origin), std::string(prefix)};
+}
+
+std::string_view longest_prefix(std::string_view path) {
+  std::size_t size = 0;
+  while (path.substr(size).starts_with('/')) {
+    const std::string_view rest = path.substr(size + 1);
+    const std::string_view segment = rest.substr(0, rest.find('/'));
+    if (!is_prefix_segment(segment)) break;
+    size += segment.size() + 1;
+  }
+  return path.substr(0, size);
+}
+
+std::string_view without_prefix(std::string_view path, std::string_view prefix) {
+  if (prefix.empty() || !path.starts_with(prefix)) return path;
+  if (path.size() == prefix.size()) return "/";
+  return path[prefix.size()] == '/' ? path.substr(prefix.size()) : path;
+}
+
+std::string_view without_trailing_slashes(std::string_view text) {
+  while (text.ends_with('/')) text.remove_suffix(1);
+  return text;
+}
+
+}  // namespace canopy::gateway

@@ -1,0 +1,163 @@
+#include "gateway/bridges/cluster_bridges.hpp"
+
+#include "storage/dispatch/request.hpp"
+
+namespace canopy::detail {
+
+using boost::system::error_code;
+
+namespace {
+
+struct BridgeReport {
+  int error = 0;  // an errc
+  std::vector<BridgeInfo> bridges;
+};
+
+void add_counts(BridgeCounts& sum, const BridgeCounts& more) {
+  for_each_count([&](const char*, auto count) { sum.*count += more.*count; });
+}
+
+// Listing bridges also starts the new ones and ends those that are gone.
+void ignore_list(error_code /*error*/, const std::vector<BridgeInfo>& /*bridges*/) {}
+
+}  // namespace
+
+struct ClusterBridges::Order {
+  enum class Verb : std::uint8_t { list, add, remove };
+  Verb verb = Verb::list;
+  GroupName group;
+  std::string queue;
+};
+
+class ClusterBridges::OfPartition final : public node::Extension {
+ public:
+  OfPartition(ClusterBridges& all, gateway::Service& local, std::shared_ptr<Bridges> bridges)
+      : all_(all), local_(local), bridges_(std::move(bridges)) {
+    const std::lock_guard lock(all_.mutex_);
+    all_.running_.insert(bridges_);
+    if (all_.router_ == nullptr) bridges_->stop();
+    bridges_->set_tokens(all_.tokens_);
+    bridges_->list(&ignore_list);
+  }
+
+  ~OfPartition() override {
+    bridges_->stop();
+    const std::lock_guard lock(all_.mutex_);
+    all_.running_.erase(bridges_);
+    add_counts(all_.counted_before_, bridges_->counted());
+  }
+
+  void call(queue::Caller caller, queue::ExtensionCall request,
+            std::shared_ptr<gateway::Call> call) override {
+    const Order order = queue::unpack<Order>(request.body).value_or(Order());
+    if (request.queue.name.empty()) return execute(*bridges_, order, call);
+    // If the queue is not here, the router needs the partition's own error.
+    local_.call(std::move(caller), queue::op::call(request.queue, queue::op::Describe{}),
+                routing::make_call([bridges = bridges_, order, call](const queue::Outcome& found) {
+                  if (!found) return call->done(found);
+                  execute(*bridges, order, call);
+                }));
+  }
+
+ private:
+  static void execute(Bridges& bridges, const Order& order,
+                      const std::shared_ptr<gateway::Call>& call) {
+    const auto report = [call](error_code error, std::vector<BridgeInfo> infos) {
+      if (error == errc::shutting_down)
+        return call->done(queue::not_executed_because("the queue's owner is changing"));
+      call->done(queue::op::reply(BridgeReport{error.value(), std::move(infos)}));
+    };
+    if (order.verb == Order::Verb::add)
+      bridges.add(order.group, order.queue,
+                  [report](error_code error, const BridgeInfo& info) { report(error, {info}); });
+    else if (order.verb == Order::Verb::remove)
+      bridges.remove(order.group, order.queue, [report](error_code error) { report(error, {}); });
+    else
+      bridges.list(report);
+  }
+
+  ClusterBridges& all_;
+  gateway::Service& local_;
+  const std::shared_ptr<Bridges> bridges_;
+};
+
+std::unique_ptr<node::Extension> ClusterBridges::make_extension(gateway::Service& local,
+                                                                std::shared_ptr<Bridges> running) {
+  if (!running) running = std::make_shared<Bridges>(node_, executor_, local, place_, cluster_);
+  return std::make_unique<OfPartition>(*this, local, std::move(running));
+}
+
+void ClusterBridges::send(const std::optional<queue::QueueName>& queue, const Order& order,
+                          const Done& done) {
+  const std::lock_guard lock(mutex_);
+  if (router_ == nullptr) return done(errc::shutting_down, {});
+  if (!queue || (queue->name.empty() && order.verb != Order::Verb::list))
+    return done(errc::no_such_queue, {});
+  router_->call(queue::Caller::local_root(queue->account),
+                queue::ExtensionCall{extension, *queue, queue::buffer_from(queue::pack(order))},
+                routing::make_call([done](const queue::Outcome& outcome) {
+                  if (!outcome)
+                    return done(
+                        routing::failed_with(outcome, queue::ErrorCode::queue_does_not_exist)
+                            ? errc::no_such_queue
+                            : errc::unavailable,
+                        {});
+                  std::vector<BridgeInfo> all;
+                  for (const Buffer& body : std::get<queue::ExtensionResult>(*outcome).bodies) {
+                    const auto report = queue::unpack<BridgeReport>(body);
+                    if (!report || report->error != 0)
+                      return done(report ? static_cast<errc>(report->error) : errc::protocol, {});
+                    all.insert(all.end(), report->bridges.begin(), report->bridges.end());
+                  }
+                  done({}, std::move(all));
+                }));
+}
+
+void ClusterBridges::add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) {
+  send(bridged_queue(queue, place_), {Order::Verb::add, std::move(group), queue},
+       [operation = node::Operation<BridgeInfo>::start(executor_, std::move(done))](
+           error_code error, const auto& infos) {
+         operation->complete(error, infos.empty() ? BridgeInfo() : infos.front());
+       });
+}
+
+void ClusterBridges::remove(GroupName group, const std::string& queue, Completion<> done) {
+  send(bridged_queue(queue, place_), {Order::Verb::remove, std::move(group), queue},
+       [operation = node::Operation<>::start(executor_, std::move(done))](
+           error_code error, const auto&) { operation->complete(error); });
+}
+
+void ClusterBridges::list(Completion<std::vector<BridgeInfo>> done) {
+  send(queue::QueueName(), {},
+       [operation = node::Operation<std::vector<BridgeInfo>>::start(executor_, std::move(done))](
+           error_code error, const auto& infos) { operation->complete(error, infos); });
+}
+
+void ClusterBridges::reconcile_at(const queue::QueueName& queue) { send(queue, {}, ignore_list); }
+
+void ClusterBridges::reconcile() {
+  const std::lock_guard lock(mutex_);
+  if (router_ == nullptr) return;
+  for (const auto& bridges : running_) bridges->list(&ignore_list);
+}
+
+void ClusterBridges::set_tokens(node::BridgeTokens tokens) {
+  const std::lock_guard lock(mutex_);
+  tokens_ = std::move(tokens);
+  for (const auto& bridges : running_) bridges->set_tokens(tokens_);
+}
+
+BridgeCounts ClusterBridges::counted() const {
+  const std::lock_guard lock(mutex_);
+  BridgeCounts sum = counted_before_;
+  for (const auto& bridges : running_) add_counts(sum, bridges->counted());
+  return sum;
+}
+
+void ClusterBridges::stop() {
+  const std::lock_guard lock(mutex_);
+  router_ = nullptr;
+  for (const auto& bridges : running_) bridges->stop();
+}
+
+}  // namespace canopy::detail

@@ -1,0 +1,58 @@
+// The bridges of a cluster. Each runs at the owner of its queue's partition, and requests to add,
+// remove and list them are routed there.
+#pragma once
+
+#include <set>
+
+#include "gateway/bridges/bridges.hpp"
+#include "storage/partition/partition.hpp"
+
+namespace canopy::detail {
+
+class ClusterBridges final : public BridgeSet {
+ public:
+  static constexpr const char* extension = "bridges";
+
+  ClusterBridges(NodeRef node, boost::asio::any_io_executor executor, gateway::Service& router,
+                 gateway::Place place, std::string cluster)
+      : node_(std::move(node)),
+        executor_(std::move(executor)),
+        place_(std::move(place)),
+        cluster_(std::move(cluster)),
+        router_(&router) {}
+
+  // Runs the bridges of one partition. It must not outlive this object. `running` are bridges
+  // that the partition already has, which go on without interruption.
+  std::unique_ptr<node::Extension> make_extension(gateway::Service& local,
+                                                  std::shared_ptr<Bridges> running = nullptr);
+  // Starts and ends bridges whose queues have migrated: here, or at the owner of one queue.
+  void reconcile();
+  void reconcile_at(const queue::QueueName& queue);
+
+  void add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) override;
+  void remove(GroupName group, const std::string& queue, Completion<> done) override;
+  void list(Completion<std::vector<BridgeInfo>> done) override;
+  void set_tokens(node::BridgeTokens tokens) override;
+  BridgeCounts counted() const override;
+  void stop() override;
+
+ private:
+  class OfPartition;
+  struct Order;
+  using Done = std::function<void(boost::system::error_code, std::vector<BridgeInfo>)>;
+
+  void send(const std::optional<queue::QueueName>& queue, const Order& order, const Done& done);
+
+  const NodeRef node_;
+  const boost::asio::any_io_executor executor_;
+  const gateway::Place place_;
+  const std::string cluster_;
+
+  mutable std::mutex mutex_;
+  gateway::Service* router_;  // null once stopped
+  node::BridgeTokens tokens_;
+  std::set<std::shared_ptr<Bridges>> running_;
+  BridgeCounts counted_before_;  // in partitions that are closed
+};
+
+}  // namespace canopy::detail

@@ -1,0 +1,474 @@
+#include "gateway/cluster/cluster.hpp"
+
+#include <fmt/format.h>
+
+#include <canopy/error.hpp>
+
+#include "gateway/cluster/storage_commands.hpp"
+#include "io/entropy.hpp"
+#include "io/log.hpp"
+#include "overlay/node/node_core.hpp"
+#include "storage/dispatch/courier.hpp"
+#include "storage/dispatch/definition_copies.hpp"
+#include "storage/dispatch/postgres_catalogue_store.hpp"
+#include "storage/dispatch/router.hpp"
+#include "storage/postgres/partition_store.hpp"
+#include "storage/postgres/schema.hpp"
+
+namespace canopy::routing {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+// Returns false if the node has been closed.
+bool on_overlay(detail::NodeCore& node, const std::function<void(node::Overlay&)>& use) {
+  auto done = std::make_shared<std::promise<void>>();
+  std::future<void> future = done->get_future();
+  node.mailbox().post_always([&, done = std::move(done)] {
+    use(node.overlay());
+    done->set_value();
+  });
+  try {
+    future.get();
+    return true;
+  } catch (const std::future_error&) {
+    return false;
+  }
+}
+
+constexpr const char* database_is_full =
+    "the database's disk is full: new messages are refused until space is freed";
+
+postgres::Durability durability_of(const StorageOptions& storage) {
+  if (storage.allow_unreplicated) return postgres::Durability::none;
+  return storage.replicated_disk ? postgres::Durability::disk : postgres::Durability::standby;
+}
+
+std::string storage_failure(const std::string& url, const postgres::Error& error) {
+  return fmt::format("cannot use the storage at {}: {}", postgres::redact_url(url), error.what());
+}
+
+// Lets start-up code past the router's gate. Its calls block.
+class StartupService final : public gateway::Service {
+ public:
+  StartupService(Loop& loop, Router& router) : loop_(loop), router_(router) {}
+
+  void call(queue::Caller caller, queue::Action action,
+            std::shared_ptr<gateway::Call> call) override {
+    const auto request = std::make_shared<Request>(Request{std::move(caller), std::move(action)});
+    call->done(loop_.await<Outcome>(
+        [&router = router_, request](const Reply& done) { router.route(request, done); }));
+  }
+  void cancelled(const std::shared_ptr<gateway::Call>& /*call*/) override {}
+  void give_back(QueueName /*queue*/, std::vector<std::string> /*handles*/) override {}
+
+ private:
+  Loop& loop_;
+  Router& router_;
+};
+
+}  // namespace
+
+class Cluster::Assembly : ClusterParts {
+ public:
+  Assembly(const std::shared_ptr<detail::NodeCore>& node,
+           const boost::asio::any_io_executor& executor, const GatewayOptions& options,
+           const queue::Limits& limits, const std::string& secret, IfAway if_away);
+
+  void start(ClusterHooks hooks);
+  void stop();
+  std::vector<Counter> counters() const;
+
+  using ClusterParts::formats;
+  std::optional<Router> router;
+  std::optional<StorageCommands> commands;
+  // Set once the database has been found. `pools` and `group` exist from then on.
+  std::atomic<DefinitionCopies*> definition_copies = nullptr;
+
+  bool awaits_database() const { return tables && definition_copies == nullptr; }
+
+ private:
+  PartitionId own() const { return placement::embedded_partition(self.peer.name); }
+  void attach(const PartitionId& id, gateway::Service& service,
+              LocalPartitions::HasLease has_lease);
+  void serve(const PartitionId& id, const std::shared_ptr<postgres::Tenure>& tenure);
+  postgres::PoolIdentity find_database();
+  void join_pools(const postgres::PoolIdentity& identity);
+  void join_group(const std::string& secret);
+  void finish_startup();
+  void await_database();
+  void admit_embedded_queues();
+  void heard(const Notice& notice);
+  void announce();
+  void update_status();
+  void update_findings(const std::string& problem);
+
+  const std::shared_ptr<detail::NodeCore> node_;
+  const boost::asio::any_io_executor executor_;
+  const StorageOptions storage_;
+  const postgres::StoreMemory memory_;
+  std::unique_ptr<DefinitionCopies> definition_copies_;
+  ClusterHooks hooks_;
+  std::map<PartitionId, std::shared_ptr<Courier>> couriers_;
+  std::map<PartitionId, const postgres::Tenure*> attached_;
+  std::string startup_problem_ = "the gateway is starting";
+  std::string reported_findings_;
+  std::future<void> startup_;
+  mutable std::mutex mutex_;
+  std::vector<Counter> counters_;
+};
+
+Cluster::Assembly::Assembly(const std::shared_ptr<detail::NodeCore>& node,
+                            const boost::asio::any_io_executor& executor,
+                            const GatewayOptions& options, const queue::Limits& limits,
+                            const std::string& secret, IfAway if_away)
+    : node_(node),
+      executor_(executor),
+      storage_(options.storage),
+      memory_(options.storage_memory_bytes) {
+  self.id = node::system_entropy() >> 1 | 1;
+  self.format = queue::current_format;
+  if (!on_overlay(*node_, [this](node::Overlay& overlay) { self.peer = overlay.self(); }))
+    throw StartError("the node has been closed");
+  std::optional<postgres::PoolIdentity> identity;
+  if (storage_.is_postgres()) {
+    tables.emplace(storage_.url, postgres::client_name(self.id) + " catalogue");
+    try {
+      identity = find_database();
+    } catch (const postgres::SetupError&) {
+      throw;
+    } catch (const postgres::Error&) {
+      if (if_away == IfAway::fail) throw;
+    }
+  }
+  // Until the database's secret is known, no frame may pass.
+  const std::string first_secret =
+      tables ? fmt::format("{}/{}", node::system_entropy(), node::system_entropy()) : secret;
+  forwarder.emplace(loop, local, self.id, first_secret,
+                    [core = node_.get()](const PeerDescriptor& to, const Buffer& frame) {
+                      core->mailbox().post_always(
+                          [core, to, frame] { core->overlay().send_to_gateway(to, frame); });
+                    });
+  dispatcher.emplace(loop, local, *forwarder, formats, options.limits.wait_max);
+  if (tables) {
+    catalogue.emplace(loop, *dispatcher, std::make_unique<PostgresCatalogueStore>(*tables), own(),
+                      [this] {
+                        if (pools) pools->follow(catalogue->pools());
+                      });
+  } else {
+    ring.emplace(loop, local, *dispatcher, own(), node_->data_directory());
+  }
+  locator.emplace(loop, *dispatcher, directory());
+  if (identity) join_pools(*identity);
+  if (ring) join_group(secret);
+  migrator.emplace(loop, *dispatcher, *locator, self.id,
+                   [this](const QueueName& name, const Home& home) {
+                     directory().record(name, home);
+                     group->publish(MoveNotice{name, home});
+                     hooks_.migrated(name);
+                   });
+  // Parked long polls must not use up the room for other calls.
+  const std::size_t request_bytes_max =
+      options.waiting_bytes_max + options.receives_waiting_max * sizeof(Request);
+  router.emplace(loop, *dispatcher, directory(), *locator,
+                 RouterOptions{limits, request_bytes_max, options.create_on_first_use,
+                               storage_.is_postgres(), self.id});
+  commands.emplace(static_cast<ClusterParts&>(*this));
+}
+
+postgres::PoolIdentity Cluster::Assembly::find_database() {
+  postgres::PoolIdentity identity =
+      postgres::prepare_database(tables->database(), storage_.partitions, durability_of(storage_));
+  definition_copies_ = std::make_unique<DefinitionCopies>(*tables, identity.uuid);
+  return identity;
+}
+
+// On the loop, or before it starts.
+void Cluster::Assembly::join_pools(const postgres::PoolIdentity& identity) {
+  forwarder->channel().set_secret(identity.secret);
+  pools.emplace(
+      loop, *forwarder, *dispatcher, formats,
+      postgres::PoolOptions{placement::first_pool, storage_.url, identity.uuid, self,
+                            storage_.lease, durability_of(storage_), storage_.forward_only,
+                            !node_->data_directory().empty(), tables->database().servers()},
+      [this](const PartitionId& id, const auto& tenure) { serve(id, tenure); });
+  // The catalogue depends on the first pool to find the next primary.
+  loop.post([this] { pools->follow(catalogue->pools()); });
+  join_group(identity.secret);
+  definition_copies = definition_copies_.get();
+}
+
+void Cluster::Assembly::join_group(const std::string& secret) {
+  group.emplace(
+      loop, detail::NodeRef(node_, executor_), secret,
+      [this](const Notice& notice) { heard(notice); },
+      [this] {
+        announce();
+        if (ring) loop.after(1200ms, [this] { ring->settle(); });
+      });
+}
+
+void Cluster::Assembly::start(ClusterHooks hooks) {
+  hooks_ = std::move(hooks);
+  on_overlay(*node_, [this](node::Overlay& overlay) {
+    overlay.set_gateway_receiver(
+        [this, mailbox = loop.mailbox()](const PeerDescriptor& /*from*/, const Buffer& frame) {
+          mailbox->post([this, frame] { forwarder->channel().receive(frame, loop.now()); },
+                        frame.size());
+        });
+  });
+  if (hooks_.embedded != nullptr) {
+    attach(own(), *hooks_.embedded, [] { return true; });
+    dispatcher->set_owner(own(), self);
+  }
+  update_status();
+  loop.every(100ms, [this] { update_status(); });
+  loop.every(1s, [this] {
+    announce();
+    hooks_.tick();
+  });
+  loop.start();
+  startup_ = std::async(std::launch::async, [this] { finish_startup(); });
+}
+
+void Cluster::Assembly::stop() {
+  loop.interrupt();
+  if (tables) tables->database().close();
+  const bool started = startup_.valid();
+  startup_ = {};
+  if (started) commands->stop();
+  if (started && pools) pools->close();
+  // Gives the last answers time to reach the link.
+  if (started) loop.run([this] { forwarder->channel().flush(loop.now()); });
+  loop.stop();
+}
+
+void Cluster::Assembly::finish_startup() {
+  bool is_delayed = awaits_database();
+  for (std::string problem;;) {
+    try {
+      if (!problem.empty()) loop.pause(500ms);
+      if (is_delayed && tables && hooks_.embedded != nullptr) admit_embedded_queues();
+      if (awaits_database()) await_database();
+      if (tables && hooks_.embedded != nullptr) PoolAdmin(*this).register_embedded_store();
+      StartupService service(loop, *router);
+      hooks_.declare(service);
+      return loop.post([this] { router->open(); });
+    } catch (const Interrupted&) {
+      return;
+    } catch (const std::exception& error) {
+      is_delayed = true;
+      if (std::exchange(problem, error.what()) != error.what())
+        log::warn("the gateway is not ready: {}", problem);
+      // Clients see this text, so it leaves out what the database said.
+      loop.post([this, shown = awaits_database() ? "waiting for the database" : problem] {
+        startup_problem_ = shown;
+      });
+    }
+  }
+}
+
+void Cluster::Assembly::await_database() {
+  try {
+    const postgres::PoolIdentity identity = find_database();
+    const placement::Pools known = tables->pools();
+    loop.run([&] {
+      catalogue->set_pools(known);
+      join_pools(identity);
+    });
+  } catch (const postgres::SetupError& error) {
+    const std::string failure = storage_failure(storage_.url, error);
+    on_overlay(*node_, [&](node::Overlay& overlay) { overlay.give_up(errc::no_storage, failure); });
+    throw;
+  } catch (const postgres::Error& error) {
+    throw std::runtime_error(fmt::format("waiting for the database: {}", error.what()));
+  }
+  log::info("found the database {}", postgres::redact_url(storage_.url));
+  hooks_.found_database();
+}
+
+// The queues that this gateway stores itself need no database.
+void Cluster::Assembly::admit_embedded_queues() {
+  std::set<QueueName> names;
+  for (const op::NameInfo& info : migrator->list(own()).names) names.insert(info.name);
+  loop.run([&] {
+    catalogue->set_unregistered(names);
+    router->admit(names);
+  });
+}
+
+void Cluster::Assembly::attach(const PartitionId& id, gateway::Service& service,
+                               LocalPartitions::HasLease has_lease) {
+  local.attach(id, service, std::move(has_lease));
+  (couriers_[id] = std::make_shared<Courier>(loop, *dispatcher, *locator, id, service))->poll();
+}
+
+void Cluster::Assembly::serve(const PartitionId& id,
+                              const std::shared_ptr<postgres::Tenure>& tenure) {
+  try {
+    const MonoTime claimed = loop.now();
+    postgres::PartitionStore files(*tenure, memory_);
+    const auto service = hooks_.open_partition(
+        tenure->claim().epoch, std::bind_front(&postgres::PartitionStore::open, &files),
+        [&room = tenure->room()] { return room.accepts_messages() ? "" : database_is_full; });
+    // A later tenure of this gateway can overtake one that has been lost.
+    loop.run([&] {
+      if (tenure->stage() != postgres::Tenure::Stage::serving) return;
+      attached_[id] = tenure.get();
+      attach(id, *service, [tenure] { return tenure->has_lease(); });
+    });
+    log::info("serving {}, which took {} ms to open", to_string(id), (loop.now() - claimed) / 1ms);
+    // A store that has failed is opened afresh by the next claim.
+    for (bool was_failing = false; !tenure->wait_while_serving(2s);) {
+      const std::string problem = service->problem();
+      const bool is_failing = !problem.empty() && problem != database_is_full;
+      if (std::exchange(was_failing, is_failing) && is_failing) break;
+    }
+    loop.run([&] {
+      if (attached_[id] != tenure.get()) return;
+      attached_.erase(id);
+      couriers_.erase(id);
+      local.detach(id);
+    });
+    log::info("closing {}", to_string(id));
+  } catch (const std::exception& error) {
+    log::error("cannot open {}: {}", to_string(id), error.what());
+    tenure->wait_while_serving(5s);
+  }
+}
+
+void Cluster::Assembly::announce() {
+  if (ring) group->publish(GatewayNotice{self, hooks_.embedded_version()});
+}
+
+void Cluster::Assembly::heard(const Notice& notice) {
+  if (const auto* move = std::get_if<MoveNotice>(&notice)) locator->moved(move->name, move->home);
+  if (!ring) return;
+  if (const auto* removal = std::get_if<RemovalNotice>(&notice)) ring->remove(removal->pool);
+  const auto* other = std::get_if<GatewayNotice>(&notice);
+  if (other == nullptr) return;
+  forwarder->channel().watch(other->gateway, loop.now());
+  formats.saw({&other->gateway, 1}, loop.now());
+  if (ring->announced(other->gateway, other->version)) announce();
+}
+
+// A gateway is ready while it can serve at least one pool completely. Otherwise the loss of one
+// pool would take every gateway out of its load balancer.
+void Cluster::Assembly::update_status() {
+  std::map<std::string, std::string> pool_problems;
+  std::uint64_t unavailable = 0;
+  const std::vector<PartitionId> all = directory().partitions();
+  for (const PartitionId& id : all) {
+    const bool available = dispatcher->is_available(id);
+    unavailable += available ? 0 : 1;
+    if (!placement::is_embedded(id.pool) && pool_problems[id.pool].empty() && !available)
+      pool_problems[id.pool] = dispatcher->why_unavailable(id);
+  }
+  if (pools)
+    for (const auto& [name, member] : pools->members())
+      if (member.view.lacks_connections)
+        pool_problems[name] = fmt::format("the database of pool {} refuses connections", name);
+  std::string problem = local.problem();
+  if (!router->is_open()) problem = startup_problem_;
+  if (ring && !ring->is_settled())
+    problem = group->problem().empty() ? "looking for other gateways" : group->problem();
+  if (pools &&
+      std::ranges::none_of(pool_problems, [](const auto& pool) { return pool.second.empty(); }))
+    problem = pool_problems[placement::first_pool];
+  if (tables) update_findings(problem);
+  router->set_problem(std::move(problem));
+
+  const std::lock_guard lock(mutex_);
+  counters_ = {{"storage.partitions", all.size()},
+               {"storage.partitions_owned", couriers_.size()},
+               {"storage.partitions_unavailable", unavailable},
+               {"storage.forwarded", forwarder->forwarded()},
+               {"storage.refused", router->refused()},
+               {"storage.unauthenticated",
+                forwarder->channel().rejected() + (group ? group->rejected() : 0)}};
+}
+
+// Tells `canopy doctor`.
+void Cluster::Assembly::update_findings(const std::string& problem) {
+  using Severity = Finding::Severity;
+  std::vector<Finding> findings;
+  const char* remedy = "See `canopy storage ls` and the daemon's log.";
+  if (!problem.empty())
+    findings.push_back(
+        {"storage", Severity::error, "the gateway is not ready: " + problem, remedy});
+  if (pools) {
+    for (const auto& [name, member] : pools->members()) {
+      const auto add = [&, &pool = name](Severity severity, const std::string& text, auto advice) {
+        if (!text.empty())
+          findings.push_back({"storage", severity, fmt::format("pool {}: {}", pool, text), advice});
+      };
+      add(Severity::error, member.view.problem, remedy);
+      add(Severity::warning, member.view.warning, postgres::standby_names_remedy);
+    }
+  }
+  std::string all;
+  for (const Finding& finding : findings) all += finding.message;
+  if (std::exchange(reported_findings_, all) == all) return;
+  node_->mailbox().post_always([core = node_.get(), findings = std::move(findings)] {
+    core->overlay().set_storage_findings(findings);
+  });
+}
+
+std::vector<Counter> Cluster::Assembly::counters() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<Counter> all = counters_;
+  if (!tables) return all;
+  static const postgres::PoolCounters none;
+  const postgres::PoolCounters& counted = awaits_database() ? none : pools->counters();
+  all.insert(all.end(), {{"storage.commits", counted.commits},
+                         {"storage.slow_commits", counted.slow_commits},
+                         {"storage.log_bytes", counted.log_bytes},
+                         {"storage.claims", counted.claims},
+                         {"storage.partitions_lost", counted.partitions_lost},
+                         {"storage.errors", counted.errors}});
+  return all;
+}
+
+Cluster::Cluster(const std::shared_ptr<detail::NodeCore>& node,
+                 const boost::asio::any_io_executor& executor, const GatewayOptions& options,
+                 const queue::Limits& limits, const std::string& secret, IfAway if_away) {
+  try {
+    assembly_ = std::make_unique<Assembly>(node, executor, options, limits, secret, if_away);
+  } catch (const postgres::Error& error) {
+    throw StartError(storage_failure(options.storage.url, error));
+  }
+}
+
+Cluster::~Cluster() { stop(); }
+
+void Cluster::start(ClusterHooks hooks) { assembly_->start(std::move(hooks)); }
+void Cluster::stop() { assembly_->stop(); }
+
+void Cluster::call(queue::Caller caller, queue::Action action,
+                   std::shared_ptr<gateway::Call> call) {
+  const auto* extension = std::get_if<queue::ExtensionCall>(&action);
+  if (extension != nullptr && extension->extension == storage_extension && caller.local) {
+    if (!assembly_->awaits_database()) return assembly_->commands->call(*extension, call);
+    return call->done(queue::unavailable_because("the gateway is waiting for its database"));
+  }
+  assembly_->router->call(std::move(caller), std::move(action), std::move(call));
+}
+
+void Cluster::cancelled(const std::shared_ptr<gateway::Call>& call) {
+  assembly_->router->cancelled(call);
+}
+
+void Cluster::give_back(QueueName queue, std::vector<std::string> receipt_handles) {
+  assembly_->router->give_back(std::move(queue), std::move(receipt_handles));
+}
+
+std::string Cluster::problem() const { return assembly_->router->problem(); }
+std::vector<Counter> Cluster::counters() const { return assembly_->counters(); }
+const std::atomic<queue::FormatVersion>& Cluster::format() const {
+  return assembly_->formats.format();
+}
+bool Cluster::awaits_database() const { return assembly_->awaits_database(); }
+DefinitionCopies* Cluster::definition_copies() const { return assembly_->definition_copies; }
+
+}  // namespace canopy::routing

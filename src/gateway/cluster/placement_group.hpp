@@ -1,0 +1,51 @@
+// The Scribe group in which gateways announce themselves and the moves of queues. Notices carry a
+// MAC. They are best effort: a lost one costs a redirect, or is repeated.
+#pragma once
+
+#include <canopy/detail/node_ref.hpp>
+
+#include "storage/dispatch/loop.hpp"
+#include "storage/dispatch/request.hpp"
+
+namespace canopy::routing {
+
+struct GatewayNotice {
+  GatewayAddress gateway;
+  std::uint64_t version = 0;  // of its list of queues
+};
+struct MoveNotice {
+  QueueName name;
+  Home home;
+};
+struct RemovalNotice {
+  std::string pool;
+};
+using Notice = std::variant<GatewayNotice, MoveNotice, RemovalNotice>;
+
+class PlacementGroup {
+ public:
+  PlacementGroup(Loop& loop, detail::NodeRef node, std::string secret,
+                 std::function<void(const Notice&)> heard, Loop::Task joined);
+
+  void publish(const Notice& notice);
+  // Why this gateway is not a member; empty if it is.
+  const std::string& problem() const { return problem_; }
+  std::uint64_t rejected() const { return rejected_; }
+
+ private:
+  void join();
+  void rejoin(const boost::system::error_code& error);
+  void receive();
+  void take(const Payload& payload);
+
+  Loop& loop_;
+  const detail::NodeRef node_;
+  const std::string secret_;
+  const std::function<void(const Notice&)> heard_;
+  const Loop::Task joined_;
+  Subscription subscription_;
+  std::string problem_ = "the gateway has not joined the ring yet";
+  std::uint64_t rejected_ = 0;
+};
+
+}  // namespace canopy::routing

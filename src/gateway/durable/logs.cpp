@@ -1,0 +1,155 @@
+#include "gateway/durable/logs.hpp"
+
+#include "gateway/durable/reading.hpp"
+
+namespace canopy::journal {
+
+namespace {
+
+constexpr std::size_t transaction_bytes_max = std::size_t{3} << 20;  // unless it has one call
+constexpr std::size_t transaction_calls_max = 1024;
+constexpr std::size_t waiting_batches_max = 32;
+
+queue::Outcome to_outcome(const durable::Answer& answer) {
+  if (error_of(answer) == errc::no_such_group)
+    return queue::Error{queue::ErrorCode::queue_does_not_exist, "The group does not exist."};
+  return queue::ExtensionResult{{durable::to_buffer(answer)}};
+}
+
+}  // namespace
+
+void Logs::call(const queue::ExtensionCall& request, const OnOutcome& done) {
+  durable::Call call;
+  if (!durable::parse(request.body.view(), call))
+    return done(to_outcome(durable::failure(errc::protocol)));
+  if (call.kind() == durable::Call::READ || call.kind() == durable::Call::SEEK) {
+    queue::ReadRecords read = records_to_read(call);
+    read.queue = request.queue;
+    return partition_.call(std::move(read), [call, done](queue::Outcome&& outcome) {
+      if (!outcome) return done(outcome.error());
+      done(to_outcome(answer_read(call, std::move(std::get<queue::Records>(*outcome).records))));
+    });
+  }
+  Lane& lane = lanes_[request.queue];
+  lane.name = request.queue;
+  if (lane.batches.size() > waiting_batches_max)
+    return done(queue::unavailable_because("the group is overloaded"));
+  if (lane.batches.size() < 2 || lane.batches.back().calls.size() == transaction_calls_max ||
+      lane.batches.back().bytes + request.body.size() > transaction_bytes_max)
+    lane.batches.emplace_back();
+  Batch& batch = lane.batches.back();
+  batch.calls.push_back(std::move(call));
+  batch.callers.push_back(done);
+  batch.bytes += request.body.size();
+  if (lane.batches.size() == 1) begin(lane);
+}
+
+void Logs::run(Lane& lane, queue::Action action, Step then) {
+  partition_.call(std::move(action), continuation(lane, then));
+}
+
+OnOutcome Logs::continuation(Lane& lane, Step then) {
+  return [self = shared_from_this(), &lane, then](queue::Outcome&& outcome) {
+    if (outcome) return (*self.*then)(lane, *outcome);
+    if (outcome.error().code == queue::ErrorCode::queue_does_not_exist) lane.in_doubt = false;
+    for (const OnOutcome& done : lane.batches.front().callers) done(outcome.error());
+    self->next(lane);
+  };
+}
+
+void Logs::begin(Lane& lane) {
+  // A write that failed may still be applied. An empty one behind it settles that.
+  if (lane.in_doubt) return run(lane, queue::WriteRecords{lane.name, 0, {}}, &Logs::load);
+  for (const durable::Call& call : lane.batches.front().calls)
+    if (call.kind() == durable::Call::CREATE)
+      return run(lane, queue::CreateQueue{lane.name, {}, {}}, &Logs::load);
+  queue::Result nothing;
+  load(lane, nothing);
+}
+
+void Logs::load(Lane& lane, queue::Result& /*result*/) {
+  lane.in_doubt = false;
+  queue::ReadRecords read = Transaction::records_for(lane.batches.front().calls);
+  read.queue = lane.name;
+  run(lane, std::move(read), &Logs::on_loaded);
+}
+
+void Logs::on_loaded(Lane& lane, queue::Result& result) {
+  auto& loaded = std::get<queue::Records>(result);
+  lane.number = loaded.number;
+  // A log that has been moved away and back has a new number, and so starts a new epoch too.
+  const Transaction& transaction = lane.batches.front().transaction.emplace(
+      std::move(loaded.records), partition_.now(), partition_.opening + lane.number,
+      partition_.epochs_readable());
+  if (!transaction.exceeds_retention()) return apply(lane);
+  queue::ReadRecords read = transaction.oldest_extents();
+  read.queue = lane.name;
+  read.number = lane.number;
+  run(lane, std::move(read), &Logs::on_extents);
+}
+
+void Logs::on_extents(Lane& lane, queue::Result& result) {
+  const auto& extents = std::get<queue::Records>(result);
+  Transaction& transaction = *lane.batches.front().transaction;
+  transaction.trim(extents.records);
+  // A batch without calls continues the trimming.
+  if (!extents.next.empty() && transaction.exceeds_retention() && lane.batches.size() == 1)
+    lane.batches.emplace_back();
+  apply(lane);
+}
+
+void Logs::apply(Lane& lane) {
+  Batch& batch = lane.batches.front();
+  const bool has_room = partition_.has_room();
+  for (durable::Call& call : batch.calls) {
+    const bool refused = !has_room && call.kind() == durable::Call::APPEND;
+    batch.answers.push_back(refused ? durable::failure(errc::no_storage)
+                                    : batch.transaction->apply(std::move(call)));
+  }
+  std::vector<queue::RecordChange> changes = batch.transaction->take_changes();
+  lane.in_doubt = true;
+  queue::Result nothing;
+  if (batch.transaction->deletes_log()) {
+    // The copy goes first. Once the log is gone, nothing would remove it, and it would revive the
+    // group.
+    if (!partition_.copy_definition) return delete_log(lane, nothing);
+    return partition_.copy_definition(lane.name.name, {}, continuation(lane, &Logs::delete_log));
+  }
+  if (!changes.empty())
+    return run(lane, queue::WriteRecords{lane.name, lane.number, std::move(changes)},
+               &Logs::on_committed);
+  on_committed(lane, nothing);
+}
+
+void Logs::delete_log(Lane& lane, queue::Result& /*result*/) {
+  run(lane, queue::DeleteQueue{lane.name}, &Logs::on_committed);
+}
+
+// A copy that fails does not fail the calls, because each later read of the definition repairs it.
+void Logs::on_committed(Lane& lane, queue::Result& /*result*/) {
+  lane.in_doubt = false;
+  const Transaction& transaction = *lane.batches.front().transaction;
+  const std::string definition = transaction.definition();
+  if (!partition_.copy_definition || definition.empty()) return answer(lane);
+  if (transaction.changes_definition())
+    return partition_.copy_definition(
+        lane.name.name, definition,
+        [self = shared_from_this(), &lane](queue::Outcome&&) { self->answer(lane); });
+  partition_.copy_definition(lane.name.name, definition, nullptr);
+  answer(lane);
+}
+
+void Logs::answer(Lane& lane) {
+  const Batch& batch = lane.batches.front();
+  for (std::size_t i = 0; i < batch.callers.size(); ++i)
+    batch.callers[i](to_outcome(batch.answers[i]));
+  next(lane);
+}
+
+void Logs::next(Lane& lane) {
+  lane.batches.pop_front();
+  if (!lane.batches.empty()) return begin(lane);
+  if (!lane.in_doubt) lanes_.erase(lanes_.find(lane.name));
+}
+
+}  // namespace canopy::journal

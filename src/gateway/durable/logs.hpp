@@ -1,0 +1,65 @@
+// The logs of one partition. Each runs one transaction at a time, which takes the calls that have
+// arrived meanwhile. Reads bypass it. Errors of the partition are passed on unchanged, because they
+// can carry a redirect. One thread; owned by a shared_ptr.
+#pragma once
+
+#include <deque>
+
+#include "gateway/durable/transaction.hpp"
+
+namespace canopy::journal {
+
+using OnOutcome = std::function<void(queue::Outcome&&)>;
+
+struct Partition {
+  std::function<void(queue::Action, OnOutcome)> call;  // never completes within the call
+  std::function<bool()> has_room;
+  std::function<bool()> epochs_readable;  // by all gateways that share the storage
+  std::function<std::uint64_t()> now;     // Unix milliseconds
+  std::uint64_t opening = 0;  // random, and different each time that the partition is opened
+  // Optional: keeps a copy of a group's definition outside the partition, or removes it if the
+  // definition is empty. The completion is null when the definition has only been read.
+  std::function<void(const std::string& group, const std::string& definition, const OnOutcome&)>
+      copy_definition;
+};
+
+class Logs : public std::enable_shared_from_this<Logs> {
+ public:
+  explicit Logs(Partition partition) : partition_(std::move(partition)) {}
+
+  // The request's body is a durable::Call, and the result's a durable::Answer.
+  void call(const queue::ExtensionCall& request, const OnOutcome& done);
+
+ private:
+  struct Batch {
+    std::vector<durable::Call> calls;
+    std::vector<OnOutcome> callers;
+    std::size_t bytes = 0;
+    std::optional<Transaction> transaction;
+    std::vector<durable::Answer> answers;
+  };
+  struct Lane {
+    queue::QueueName name;
+    std::uint64_t number = 0;
+    std::deque<Batch> batches;  // the first is running
+    bool in_doubt = false;      // a write has not been confirmed
+  };
+  using Step = void (Logs::*)(Lane&, queue::Result&);
+
+  void run(Lane& lane, queue::Action action, Step then);
+  OnOutcome continuation(Lane& lane, Step then);
+  void begin(Lane& lane);
+  void load(Lane& lane, queue::Result& result);
+  void on_loaded(Lane& lane, queue::Result& result);
+  void on_extents(Lane& lane, queue::Result& result);
+  void apply(Lane& lane);
+  void delete_log(Lane& lane, queue::Result& result);
+  void on_committed(Lane& lane, queue::Result& result);
+  void answer(Lane& lane);
+  void next(Lane& lane);
+
+  const Partition partition_;
+  std::map<queue::QueueName, Lane> lanes_;
+};
+
+}  // namespace canopy::journal

@@ -1,0 +1,11 @@
+// The calls that only read a log, READ and SEEK. Pure functions.
+#pragma once
+
+#include "gateway/durable/layout.hpp"
+
+namespace canopy::journal {
+
+queue::ReadRecords records_to_read(const durable::Call& call);
+durable::Answer answer_read(const durable::Call& call, std::vector<queue::Record> records);
+
+}  // namespace canopy::journal

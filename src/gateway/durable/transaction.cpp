@@ -1,0 +1,253 @@
+#include "gateway/durable/transaction.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "overlay/durable/calls.hpp"
+#include "overlay/durable/epochs.hpp"
+
+namespace canopy::journal {
+
+using durable::Answer;
+using durable::Call;
+
+namespace {
+constexpr std::size_t trimmed_chunks_max = 4096;
+// Far longer than a publisher retries.
+constexpr std::uint64_t receipt_lifetime_ms = 3'600'000;
+
+bool is_consumer(const std::pair<const std::string, std::string>& record) {
+  return record.first.starts_with(consumer_key(""));
+}
+
+const durable::Receipt* find_receipt(const durable::Receipt& latest, std::uint64_t sequence) {
+  for (const durable::Receipt& earlier : latest.earlier())
+    if (earlier.sequence() == sequence) return &earlier;
+  return latest.sequence() == sequence ? &latest : nullptr;
+}
+
+// An append that does not overlap shows that the publisher has finished with all earlier ones.
+void add_receipt(durable::Receipt& latest, std::uint64_t sequence, std::uint64_t position,
+                 bool overlaps) {
+  auto& earlier = *latest.mutable_earlier();
+  if (overlaps) {
+    durable::Receipt& previous = *earlier.Add();
+    previous.set_sequence(latest.sequence());
+    previous.set_position(latest.position());
+    if (std::cmp_greater_equal(earlier.size(), durable::appends_in_flight_max))
+      earlier.erase(earlier.begin());
+  } else {
+    earlier.Clear();
+  }
+  latest.set_sequence(sequence);
+  latest.set_position(position);
+}
+}  // namespace
+
+queue::ReadRecords Transaction::records_for(const std::vector<Call>& calls) {
+  const bool needs_consumers = std::ranges::any_of(calls, [](const Call& call) {
+    return call.kind() == Call::DESCRIBE || !call.consumer().empty();
+  });
+  queue::ReadRecords read;
+  if (needs_consumers) read = read_table(consumer_key(""), SIZE_MAX);
+  read.keys.emplace_back(head_key);
+  for (const Call& call : calls) {
+    if (call.kind() == Call::GET_DEFINITION) read.keys.emplace_back(definition_key);
+    if (call.chunks().empty()) continue;
+    for (const std::uint32_t table : {0U, 1U})
+      read.keys.push_back(receipt_key(table, call.chunks(0)));
+  }
+  return read;
+}
+
+Transaction::Transaction(std::vector<queue::Record> records, std::uint64_t now,
+                         std::uint64_t writer, bool epochs_readable)
+    : now_(now), writer_(writer), epochs_readable_(epochs_readable) {
+  for (queue::Record& record : records) records_[record.key] = std::move(record.value);
+  get(head_key, head_);
+}
+
+bool Transaction::exceeds_retention() const {
+  if (head_.bytes() == 0) return false;
+  const std::uint64_t age = now_ - std::min(now_, head_.first_time());
+  return (head_.bytes_max() != 0 && head_.bytes() > head_.bytes_max()) ||
+         (head_.age_ms_max() != 0 && age > head_.age_ms_max());
+}
+
+queue::ReadRecords Transaction::oldest_extents() const {
+  return read_table(extent_key(head_.first_time(), head_.first()), trimmed_chunks_max);
+}
+
+void Transaction::trim(const std::vector<queue::Record>& extents) {
+  for (const queue::Record& record : extents) {
+    durable::Extent extent;
+    if (!durable::parse(record.value, extent)) return;
+    head_.set_first_time(extent.time());
+    if (!exceeds_retention()) return;
+    changes_.push_back({record.key, std::nullopt});
+    changes_.push_back({chunk_key(extent.last()), std::nullopt});
+    head_.set_first(extent.last() + 1);
+    head_.set_bytes(head_.bytes() - extent.bytes());
+  }
+}
+
+Answer Transaction::apply(Call call) {
+  const bool exists = head_.epoch() != 0;
+  const bool outdated = exists && call.life() > head_.life();
+  if (call.kind() == Call::CREATE && (!exists || outdated)) create(call);
+  if (call.kind() == Call::SET_DEFINITION && outdated) {
+    head_.Clear();
+    deleted_ = true;
+  }
+  if (head_.epoch() == 0 || (call.kind() != Call::GET_DEFINITION && call.life() != head_.life()))
+    return durable::failure(errc::no_such_group);
+  Answer answer;
+  if (const errc error = execute(call, answer); error != errc{}) return durable::failure(error);
+  if (call.kind() != Call::CREATE) *answer.mutable_head() = head_;
+  return answer;
+}
+
+errc Transaction::execute(Call& call, Answer& answer) {
+  switch (call.kind()) {
+    case Call::CREATE: return {};
+    case Call::APPEND: return append(call, answer);
+    case Call::OPEN: return open(call, answer);
+    case Call::COMMIT:
+      if (!durable::contains(head_, {call.epoch(), call.position()})) return errc::bad_position;
+      return commit(call.consumer(), call.position());
+    case Call::FORGET:
+      records_.erase(consumer_key(call.consumer()));
+      changes_.push_back({consumer_key(call.consumer()), std::nullopt});
+      return {};
+    case Call::DESCRIBE:
+      for (const auto& record : records_)
+        if (is_consumer(record)) durable::parse(record.second, *answer.add_consumers());
+      return {};
+    case Call::GET_DEFINITION: answer.set_definition(records_[definition_key]); return {};
+    case Call::SET_DEFINITION: put(definition_key, call.definition()); return {};
+    case Call::REINSTATE:
+      head_.set_life(static_cast<std::uint32_t>(call.position()));
+      put(definition_key, call.definition());
+      return {};
+    default: return errc::version;
+  }
+}
+
+void Transaction::create(const Call& call) {
+  if (records_.contains(head_key) || !changes_.empty()) changes_ = {{"a", std::nullopt, "z"}};
+  records_.clear();
+  deleted_ = false;
+  head_.Clear();
+  head_.set_epoch(std::max(now_ / 1000, durable::epoch_min) + call.life());
+  head_.set_life(call.life());
+  head_.set_first(1);
+  head_.set_age_ms_max(call.age_ms_max());
+  head_.set_bytes_max(call.bytes_max());
+  head_.set_receipt_table_time(now_);
+  begin_epoch();
+  put(definition_key, call.definition());
+}
+
+errc Transaction::append(Call& call, Answer& answer) {
+  if (call.chunks().empty()) return errc::protocol;
+  const durable::Chunk& first = call.chunks(0);
+  durable::Receipt receipt;
+  if (!get(receipt_key(head_.receipt_table(), first), receipt))
+    get(receipt_key(1 - head_.receipt_table(), first), receipt);
+  if (first.sequence() <= receipt.sequence()) {
+    const durable::Receipt* stored = find_receipt(receipt, first.sequence());
+    if (stored == nullptr) return errc::conflict;  // a delayed retry
+    answer.set_position(stored->position());
+    return {};
+  }
+  if (call.after() != 0 && call.after() != receipt.sequence()) return errc::conflict;
+  expire_receipts();
+  begin_epoch();
+  answer.set_position(head_.last() + 1);
+  add_receipt(receipt, first.sequence(), answer.position(), call.after() != 0);
+  put(receipt_key(head_.receipt_table(), first), receipt.SerializeAsString());
+  for (durable::Chunk& chunk : *call.mutable_chunks()) add_chunk(chunk);
+  return {};
+}
+
+// A gateway of format 1 that takes over a bridge would not recognise the epoch of its position, and
+// would start again from the oldest message.
+void Transaction::begin_epoch() {
+  if (epochs_readable_ || !head_.epochs().empty()) durable::begin_epoch(head_, writer_, now_);
+}
+
+void Transaction::add_chunk(durable::Chunk& chunk) {
+  durable::Extent extent;
+  extent.set_first(head_.last() + 1);
+  extent.set_last(head_.last() + chunk.count());
+  extent.set_bytes(chunk.batch().size());
+  extent.set_time(std::max(now_, head_.last_time()));  // the index must stay in position order
+  chunk.set_position(extent.first());
+  changes_.push_back({chunk_key(extent.last()), chunk.SerializeAsString()});
+  changes_.push_back({extent_key(extent.time(), extent.first()), extent.SerializeAsString()});
+  if (head_.bytes() == 0) head_.set_first_time(extent.time());
+  head_.set_last(extent.last());
+  head_.set_last_time(extent.time());
+  head_.set_bytes(head_.bytes() + extent.bytes());
+}
+
+// Two tables take turns, and the older one is emptied before it is used again.
+void Transaction::expire_receipts() {
+  if (now_ < head_.receipt_table_time() + receipt_lifetime_ms) return;
+  const std::uint32_t table = 1 - head_.receipt_table();
+  head_.set_receipt_table(table);
+  head_.set_receipt_table_time(now_);
+  changes_.push_back({receipt_table(table), std::nullopt, receipt_table(table + 1)});
+  records_.erase(records_.lower_bound(receipt_table(table)),
+                 records_.lower_bound(receipt_table(table + 1)));
+}
+
+errc Transaction::open(const Call& call, Answer& answer) {
+  if (durable::Consumer consumer; get(consumer_key(call.consumer()), consumer)) {
+    answer.set_position(consumer.position() + 1);
+    return {};
+  }
+  switch (call.start()) {
+    case Call::EARLIEST: answer.set_position(head_.first()); break;
+    case Call::LAST: answer.set_position(std::max(head_.first(), head_.last())); break;
+    case Call::POSITION: answer.set_position(call.position()); break;
+    default: answer.set_position(head_.last() + 1);
+  }
+  if (answer.position() == 0 || answer.position() > head_.last() + 1) return errc::bad_position;
+  return call.consumer().empty() ? errc{} : commit(call.consumer(), answer.position() - 1);
+}
+
+errc Transaction::commit(const std::string& name, std::uint64_t position) {
+  if (!records_.contains(consumer_key(name)) &&
+      static_cast<std::size_t>(std::ranges::count_if(records_, is_consumer)) >= consumers_max)
+    return errc::limit;
+  durable::Consumer consumer;
+  consumer.set_name(name);
+  consumer.set_position(position);
+  put(consumer_key(name), consumer.SerializeAsString());
+  return {};
+}
+
+std::vector<queue::RecordChange> Transaction::take_changes() {
+  if (const std::string head = head_.SerializeAsString(); head != records_[head_key])
+    put(head_key, head);
+  return std::exchange(changes_, {});
+}
+
+std::string Transaction::definition() const {
+  const auto found = records_.find(definition_key);
+  return deleted_ || found == records_.end() ? std::string() : found->second;
+}
+
+bool Transaction::get(const std::string& key, google::protobuf::MessageLite& value) const {
+  const auto found = records_.find(key);
+  return found != records_.end() && durable::parse(found->second, value);
+}
+
+void Transaction::put(const std::string& key, const std::string& value) {
+  redefined_ |= key == definition_key;
+  records_[key] = value;
+  changes_.push_back({key, value});
+}
+
+}  // namespace canopy::journal

@@ -1,0 +1,59 @@
+// Applies a batch of calls to one log. It starts from stored records and yields changes to them, so
+// no state is cached that a takeover or a migration could outdate. No I/O.
+#pragma once
+
+#include <map>
+
+#include "gateway/durable/layout.hpp"
+
+namespace canopy::journal {
+
+class Transaction {
+ public:
+  static constexpr std::size_t consumers_max = 512;
+
+  // The records that the constructor needs.
+  static queue::ReadRecords records_for(const std::vector<durable::Call>& calls);
+
+  // `now` is in Unix milliseconds. For `writer`, see durable::begin_epoch(). Unless
+  // `epochs_readable`, a log that has only its original epoch keeps that one.
+  Transaction(std::vector<queue::Record> records, std::uint64_t now, std::uint64_t writer,
+              bool epochs_readable);
+
+  // Retention comes first: if it is exceeded, read oldest_extents() and pass them to trim().
+  bool exceeds_retention() const;
+  queue::ReadRecords oldest_extents() const;
+  void trim(const std::vector<queue::Record>& extents);
+
+  // The answer holds once the changes are committed.
+  durable::Answer apply(durable::Call call);
+  std::vector<queue::RecordChange> take_changes();
+  // If so, delete the hidden queue instead of writing the changes.
+  bool deletes_log() const { return deleted_; }
+  // Empty unless a call has read or written the definition of a log that still exists.
+  std::string definition() const;
+  bool changes_definition() const { return redefined_; }
+
+ private:
+  void create(const durable::Call& call);
+  errc append(durable::Call& call, durable::Answer& answer);
+  void begin_epoch();
+  void add_chunk(durable::Chunk& chunk);
+  void expire_receipts();
+  errc open(const durable::Call& call, durable::Answer& answer);
+  errc commit(const std::string& name, std::uint64_t position);
+  errc execute(durable::Call& call, durable::Answer& answer);
+  bool get(const std::string& key, google::protobuf::MessageLite& value) const;
+  void put(const std::string& key, const std::string& value);
+
+  const std::uint64_t now_;
+  const std::uint64_t writer_;
+  const bool epochs_readable_;
+  std::map<std::string, std::string> records_;
+  durable::Head head_;  // its epoch is 0 if there is no log
+  std::vector<queue::RecordChange> changes_;
+  bool deleted_ = false;
+  bool redefined_ = false;
+};
+
+}  // namespace canopy::journal

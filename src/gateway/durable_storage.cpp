@@ -1,0 +1,240 @@
+#include "gateway/durable_storage.hpp"
+
+#include <random>
+
+#include "gateway/durable/logs.hpp"
+#include "overlay/durable/peer.hpp"
+#include "overlay/node/node_core.hpp"
+#include "overlay/wire/state_codec.hpp"
+#include "storage/dispatch/definition_copies.hpp"
+#include "storage/dispatch/request.hpp"
+#include "storage/partition/blocking_call.hpp"
+#include "storage/partition/command_clock.hpp"
+
+namespace canopy::node {
+
+// Lets the overlay's thread call a service that another thread may destroy.
+class ServiceLink : public std::enable_shared_from_this<ServiceLink> {
+ public:
+  ServiceLink(detail::NodeCore& node, gateway::Service& service)
+      : node_(node), mailbox_(node.mailbox().shared_from_this()), service_(&service) {}
+
+  // Drops the task if the node is gone.
+  void post(std::function<void(durable::Peer&)> task) const {
+    mailbox_->post_always([&node = node_, task = std::move(task)] {
+      durable::Peer& peer = node.overlay().durable_peer();
+      task(peer);
+      peer.host.scribe.flush();
+    });
+  }
+
+  // Completes on the overlay's thread, even if the service drops the call.
+  void call(queue::Action action, journal::OnOutcome done) {
+    const auto reply = std::make_shared<Reply>(shared_from_this(), std::move(done));
+    const std::lock_guard lock(mutex_);
+    if (service_)
+      service_->call(queue::Caller::local_root(journal::account), std::move(action), reply);
+  }
+
+  // `copies` must outlive the service. `done` may be null.
+  void copy_definition(routing::DefinitionCopies* copies, const std::string& group,
+                       const std::string& definition, const journal::OnOutcome& done) {
+    const auto reply = done ? std::make_shared<Reply>(shared_from_this(), done) : nullptr;
+    const std::lock_guard lock(mutex_);
+    if (service_) copies->save(group, definition, reply);
+  }
+
+  // `queues` must outlive the service.
+  bool are_epochs_readable(const QueueBackend* queues) {
+    constexpr queue::FormatVersion epochs_format = 2;
+    const std::lock_guard lock(mutex_);
+    return service_ && queues->format() >= epochs_format;
+  }
+
+  bool is_healthy() {
+    const std::lock_guard lock(mutex_);
+    return service_ && service_->problem().empty();
+  }
+
+  void close() {
+    const std::lock_guard lock(mutex_);
+    service_ = nullptr;
+  }
+
+ private:
+  class Reply final : public gateway::Call {
+   public:
+    Reply(std::shared_ptr<ServiceLink> link, journal::OnOutcome then)
+        : link_(std::move(link)), then_(std::move(then)) {}
+    ~Reply() override {
+      if (then_) done(queue::unavailable_because("the storage is closing"));
+    }
+    bool cancelled() const noexcept override { return false; }
+    void done(queue::Outcome outcome) override {
+      link_->post([then = std::exchange(then_, nullptr), outcome = std::move(outcome)](
+                      durable::Peer&) mutable { then(std::move(outcome)); });
+    }
+
+   private:
+    const std::shared_ptr<ServiceLink> link_;
+    journal::OnOutcome then_;
+  };
+
+  detail::NodeCore& node_;
+  const std::shared_ptr<Mailbox> mailbox_;
+  std::mutex mutex_;
+  gateway::Service* service_;
+};
+
+namespace {
+
+// Lists a partition's logs for maintenance, page by page, for as long as the partition is open.
+void sweep_logs(durable::Peer& peer, const std::weak_ptr<ServiceLink>& partition,
+                const std::string& page) {
+  const auto link = partition.lock();
+  if (!link) return;
+  link->call(queue::ListHiddenQueues{page}, [&peer, partition](queue::Outcome&& outcome) {
+    if (outcome) {
+      const auto& listed = std::get<queue::ListQueuesResult>(*outcome);
+      for (const queue::QueueName& name : listed.queues) {
+        const auto group = Id::from_hex(name.name);
+        if (group && name.region == journal::region) peer.server.maintain(*group);
+      }
+      if (!listed.next_token.empty()) return sweep_logs(peer, partition, listed.next_token);
+    }
+    peer.host.after(std::chrono::seconds(outcome ? 30 : 1),
+                    [&peer, partition] { sweep_logs(peer, partition, {}); });
+  });
+}
+
+journal::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
+                                    const QueueBackend& queues, routing::DefinitionCopies* copies) {
+  journal::Partition partition;
+  partition.call = std::bind_front(&ServiceLink::call, link);
+  partition.has_room = std::bind_front(&ServiceLink::is_healthy, link);
+  partition.epochs_readable = [] { return true; };
+  if (copies)
+    partition.epochs_readable = std::bind_front(&ServiceLink::are_epochs_readable, link, &queues);
+  // Retention must not erase a log because the machine's clock has jumped.
+  partition.now = [clock = CommandClock({}, net::mono_now(), net::wall_now())]() mutable {
+    const WallTime now = clock.at(net::mono_now(), net::wall_now());
+    return static_cast<std::uint64_t>(now.time_since_epoch().count());
+  };
+  std::random_device entropy;
+  partition.opening = std::uniform_int_distribution<std::uint64_t>()(entropy);
+  if (copies)
+    partition.copy_definition = std::bind_front(&ServiceLink::copy_definition, link, copies);
+  return partition;
+}
+
+class DurableExtension final : public Extension {
+ public:
+  DurableExtension(detail::NodeCore& node, const QueueBackend& queues, gateway::Service& local,
+                   routing::DefinitionCopies* copies)
+      : link_(std::make_shared<ServiceLink>(node, local)),
+        logs_(std::make_shared<journal::Logs>(to_log_partition(link_, queues, copies))) {
+    link_->post([link = link_](durable::Peer& peer) { sweep_logs(peer, link, {}); });
+  }
+  ~DurableExtension() override { link_->close(); }
+
+  void call(queue::Caller /*caller*/, queue::ExtensionCall request,
+            std::shared_ptr<gateway::Call> call) override {
+    link_->post(
+        [logs = logs_, request = std::move(request), call = std::move(call)](durable::Peer&) {
+          logs->call(request, [call](queue::Outcome&& outcome) { call->done(std::move(outcome)); });
+        });
+  }
+
+ private:
+  const std::shared_ptr<ServiceLink> link_;
+  const std::shared_ptr<journal::Logs> logs_;
+};
+
+durable::Answer to_log_answer(const queue::Outcome& outcome) {
+  if (routing::failed_with(outcome, queue::ErrorCode::queue_does_not_exist))
+    return durable::failure(errc::no_such_group);
+  if (routing::failed_with(outcome, queue::ErrorCode::over_limit))
+    return durable::failure(errc::limit);
+  const auto* result = outcome ? std::get_if<queue::ExtensionResult>(&*outcome) : nullptr;
+  durable::Answer answer;
+  if (!result || result->bodies.size() != 1 || !durable::parse(result->bodies[0].view(), answer))
+    return durable::failure(errc::unavailable);
+  return answer;
+}
+
+// Skips an embedded log that cannot be read now. Its maintenance restores the definition later.
+std::map<std::string, std::string> stored_definitions(const QueueBackend& queues) {
+  std::map<std::string, std::string> all;
+  if (routing::DefinitionCopies* copies = queues.definition_copies()) all = copies->take_initial();
+  if (!queues.embedded()) return all;
+  std::string page;
+  do {
+    const auto listing =
+        call_and_wait(*queues.embedded(), journal::account, queue::ListHiddenQueues{page});
+    if (!listing) break;
+    const auto& listed = std::get<queue::ListQueuesResult>(*listing);
+    for (const queue::QueueName& name : listed.queues) {
+      if (name.region != journal::region) continue;
+      const auto read =
+          call_and_wait(*queues.embedded(), journal::account,
+                        queue::ReadRecords{.keys = {journal::definition_key}, .queue = name});
+      if (!read) continue;
+      for (const queue::Record& record : std::get<queue::Records>(*read).records)
+        all[name.name] = record.value;
+    }
+    page = listed.next_token;
+  } while (!page.empty());
+  return all;
+}
+
+std::uint64_t store_identity(const detail::NodeCore& node, const QueueBackend& queues) {
+  if (queues.awaits_database()) return 0;
+  const routing::DefinitionCopies* copies = queues.definition_copies();
+  const std::string uuid = copies ? copies->cluster_uuid() : node.identity().store.to_string();
+  return Id::hash_of(uuid, Id::bits).high64() | 1;
+}
+
+}  // namespace
+
+std::unique_ptr<Extension> DurableStorage::make_extension(detail::NodeCore& node,
+                                                          const QueueBackend& queues,
+                                                          gateway::Service& local) {
+  return std::make_unique<DurableExtension>(
+      node, queues, local, &local == queues.embedded() ? nullptr : queues.definition_copies());
+}
+
+DurableStorage::DurableStorage(detail::NodeCore& node, QueueBackend& queues)
+    : node_(node), queues_(queues), link_(std::make_shared<ServiceLink>(node, queues)) {
+  announce();
+}
+
+void DurableStorage::announce() {
+  const auto storage = [link = link_](const Id& group, const durable::Call& call,
+                                      const durable::OnAnswer& done) {
+    link->call(queue::ExtensionCall{extension,
+                                    {journal::region, journal::account, group.to_hex()},
+                                    durable::to_buffer(call),
+                                    call.kind() == durable::Call::CREATE},
+               [done](queue::Outcome&& outcome) { done(to_log_answer(outcome)); });
+  };
+  link_->post([storage, store = store_identity(node_, queues_),
+               definitions = stored_definitions(queues_)](durable::Peer& peer) {
+    for (const auto& [group, definition] : definitions)
+      if (const auto state = wire::decode_state(definition)) peer.host.scribe.restore(*state);
+    peer.server.set_storage(storage, store);
+  });
+  // A ring of such gateways would take a durable group for a new, open and best-effort one.
+  hold_start(queues_.awaits_database() && node_.data_directory().empty());
+}
+
+void DurableStorage::hold_start(bool held) {
+  link_->post([&node = node_, held](durable::Peer&) { node.overlay().hold_start(held); });
+}
+
+DurableStorage::~DurableStorage() {
+  link_->close();
+  link_->post([](durable::Peer& peer) { peer.server.set_storage(nullptr); });
+  hold_start(false);
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,293 @@
+#include "gateway/gateway_core.hpp"
+
+#include <utility>
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "base/option_value.hpp"
+#include "gateway/aws/http_server.hpp"
+#include "gateway/aws/queue_url.hpp"
+#include "gateway/cluster/attached_storage.hpp"
+#include "gateway/cluster/storage_calls.hpp"
+#include "gateway/declared_queues.hpp"
+#include "gateway/declared_topics.hpp"
+#include "gateway/gateway_options.hpp"
+#include "io/file_limit.hpp"
+#include "io/log.hpp"
+#include "io/signal_guard.hpp"
+#include "overlay/node/node_core.hpp"
+#include "storage/dispatch/request.hpp"
+#include "storage/partition/blocking_call.hpp"
+#include "storage/queue/api/md5.hpp"
+#include "storage/topic/api/call.hpp"
+
+namespace canopy::detail {
+
+namespace {
+
+void warn_if_no_keys(const gateway::Credentials& credentials, const GatewayOptions& options) {
+  if (credentials.empty() && !options.allow_anonymous)
+    log::warn(
+        "the gateway has no access key, so it will refuse every request: use --credentials or "
+        "--allow-anonymous");
+}
+
+GatewayOptions with_stored_settings(const NodeCore& node, GatewayOptions options) {
+  options.storage = node::with_attached_storage(node.data_directory(), options.storage);
+  return options;
+}
+
+}  // namespace
+
+GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_executor executor,
+                         GatewayOptions options)
+    : node_(std::move(node)),
+      executor_(std::move(executor)),
+      options_(with_stored_settings(*node_, std::move(options))) {
+  const node::SignalGuard guard;
+  if (const std::string problem = node::problem_with(options_); !problem.empty())
+    throw StartError(problem);
+  try {
+    queue::Md5::require();
+    gateway::Credentials credentials = node::read_credentials(options_);
+    warn_if_no_keys(credentials, options_);
+    queues_ = std::make_unique<node::QueueBackend>(node_, executor_, options_);
+    topics_ = std::make_unique<node::TopicRuntime>(options_, *queues_, NodeRef(node_, executor_),
+                                                   node_->identity().cluster);
+    make_topics_ = topics_->extensions();
+    if (!queues_->is_clustered()) start_local_queues();
+    gateway::HttpOptions http = node::to_http_options(options_);
+    http.connections_max = node::fit_connection_limit(http.connections_max, http.threads);
+    server_ = std::make_unique<gateway::HttpServer>(std::move(http),
+                                                    node::to_front_options(options_), *queues_);
+    server_->set_credentials(std::move(credentials));
+    topics_->start_deliveries(default_place().origin);
+    const std::lock_guard before_a_late_database(attach_mutex_);
+    if (queues_->is_clustered())
+      start_cluster();
+    else
+      start_local_bridges();
+    if (durable()) durable_groups_ = std::make_unique<node::DurableStorage>(*node_, *queues_);
+  } catch (const StartError&) {
+    throw;
+  } catch (const std::exception& error) {
+    throw StartError(error.what());
+  }
+}
+
+GatewayCore::~GatewayCore() {
+  stop_bridges();
+  { const std::lock_guard attach_has_ended(attach_mutex_); }
+  const std::uint64_t refused_by_gateway = shared().refusals.count();
+  server_.reset();
+  durable_groups_.reset();
+  topics_.reset();
+  queues_->stop();
+  const auto counted = queues_->queue_counters();
+  log::info("queues: {} commands were applied in {} batches; {} requests were refused",
+            counted.host.commands, counted.host.batches,
+            counted.host.refused + counted.refused + refused_by_gateway);
+}
+
+node::Extensions GatewayCore::make_extensions(gateway::Service& local) {
+  node::Extensions extensions = make_topics_(local);
+  if (queues_->is_clustered())
+    extensions[ClusterBridges::extension] = cluster_bridges_->make_extension(local);
+  else
+    extensions[routing::storage_extension] = node::make_local_storage(
+        local, node_->self().name, std::bind_front(&GatewayCore::attach_storage, this));
+  extensions[node::DurableStorage::extension] =
+      node::DurableStorage::make_extension(*node_, *queues_, local);
+  return extensions;
+}
+
+void GatewayCore::declare(gateway::Service& service) const {
+  node::declare_queues(service, options_);
+  node::declare_topics(service, options_);
+}
+
+gateway::Place GatewayCore::default_place() {
+  return shared().options.local_place(options_.default_region, options_.default_account, url());
+}
+
+void GatewayCore::start_local_queues() {
+  routing::ClusterHooks hooks;
+  hooks.declare = std::bind_front(&GatewayCore::declare, this);
+  queues_->start(std::bind_front(&GatewayCore::make_extensions, this), std::move(hooks));
+}
+
+void GatewayCore::start_local_bridges() {
+  const std::string& cluster = node_->identity().cluster;
+  local_bridges_ = std::make_shared<Bridges>(NodeRef(node_, executor_), executor_,
+                                             *queues_->embedded(), default_place(), cluster);
+  local_bridges_->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
+  const auto known = node::call_and_wait(*queues_, options_.default_account, queue::ListBridges{});
+  if (known.has_error()) throw StartError("the bridges cannot be read: " + known.error().message);
+  local_bridges_->resume(std::get<queue::ListBridgesResult>(*known).bridges);
+}
+
+// Declaring may need other gateways, so it goes on in the background.
+void GatewayCore::start_cluster() {
+  for (const std::string& problem : {node::problem_with_declared_queues(options_, true),
+                                     node::problem_with_declared_topics(options_, true)})
+    if (!problem.empty()) throw StartError(problem);
+  cluster_bridges_ = make_cluster_bridges();
+  routing::ClusterHooks hooks = cluster_hooks();
+  hooks.found_database = [this] {
+    const std::lock_guard attaching(attach_mutex_);
+    if (!stopping_ && durable_groups_) durable_groups_->announce();
+  };
+  hooks.declare = std::bind_front(&GatewayCore::declare, this);
+  queues_->start(std::bind_front(&GatewayCore::make_extensions, this), std::move(hooks));
+}
+
+std::shared_ptr<ClusterBridges> GatewayCore::make_cluster_bridges() {
+  const std::string& cluster = node_->identity().cluster;
+  auto bridges = std::make_shared<ClusterBridges>(NodeRef(node_, executor_), executor_, *queues_,
+                                                  default_place(), cluster);
+  bridges->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
+  return bridges;
+}
+
+routing::ClusterHooks GatewayCore::cluster_hooks() const {
+  routing::ClusterHooks hooks;
+  hooks.declare = [](gateway::Service& /*service*/) {};
+  hooks.tick = [bridges = cluster_bridges_] { bridges->reconcile(); };
+  hooks.migrated = [bridges = cluster_bridges_, &router = *queues_](const queue::QueueName& name) {
+    bridges->reconcile_at(name);
+    // Any request makes a topic's new partition load it and resume its deliveries.
+    if (topic::topic_of_queue(name))
+      router.call(queue::Caller::local_root(name.account),
+                  topic::internal_call("GetTopicStats", name),
+                  routing::make_call([](const queue::Outcome&) {}));
+  };
+  return hooks;
+}
+
+// Everything that can fail comes first, so that a failure leaves the gateway as it was.
+void GatewayCore::attach_storage(const node::AttachRequest& request) {
+  const std::lock_guard attaching(attach_mutex_);
+  if (stopping_) throw StartError("The gateway is shutting down.");
+  if (queues_->is_clustered()) throw routing::CommandFailed("A database is already attached.");
+  if (node_->data_directory().empty())
+    throw routing::CommandFailed(
+        "This gateway has no data directory in which to remember the database. Restart it with "
+        "--storage URL.");
+  if (options_.storage.scope == QueueScope::local)
+    throw routing::CommandFailed(
+        "This gateway was started with --queue-scope local, which excludes PostgreSQL.");
+  GatewayOptions options = options_;
+  options.storage.url = request.url;
+  options.storage.allow_unreplicated |= request.allow_unreplicated;
+  if (request.partitions != 0) options.storage.partitions = request.partitions;
+  const auto bridges = make_cluster_bridges();
+  auto cluster = std::make_unique<routing::Cluster>(
+      node_, executor_, options, node::to_limits(options), std::string(), routing::IfAway::fail);
+  node::save_attached_storage(node_->data_directory(), options.storage);
+
+  node::Partition& embedded = *queues_->embedded();
+  {
+    const std::lock_guard lock(bridges_mutex_);
+    if (stopping_) bridges->stop();
+    embedded.add_extension(ClusterBridges::extension,
+                           bridges->make_extension(embedded, local_bridges_));
+    cluster_bridges_ = bridges;
+  }
+  queues_->attach(std::move(cluster), cluster_hooks());
+  durable_groups_->announce();
+  // A listing returns once all partitions have owners, or after the usual wait for them.
+  node::call_and_wait(*queues_, options_.default_account, queue::ListBridges{});
+  log::info("attached the database {}", request.url);
+}
+
+std::shared_ptr<BridgeSet> GatewayCore::bridges() const {
+  const std::lock_guard lock(bridges_mutex_);
+  if (cluster_bridges_) return cluster_bridges_;
+  return local_bridges_;
+}
+
+void GatewayCore::stop_bridges() {
+  stopping_ = true;
+  bridges()->stop();
+}
+
+std::string GatewayCore::url() const {
+  return fmt::format("{}://{}", options_.certificate_file.empty() ? "http" : "https",
+                     format_endpoint(server_->endpoint()));
+}
+
+gateway::Shared& GatewayCore::shared() noexcept { return server_->shared(); }
+
+bool GatewayCore::durable() const {
+  return options_.storage.is_postgres() || !node_->data_directory().empty();
+}
+
+void GatewayCore::reload_credentials() {
+  try {
+    node::BridgeTokens tokens =
+        node::read_bridge_tokens(options_.bridge_token_files, node_->identity().cluster);
+    const gateway::Credentials credentials = node::read_credentials(options_);
+    server_->set_credentials(credentials);
+    warn_if_no_keys(credentials, options_);
+    if (!options_.credentials_file.empty())
+      log::info("loaded the credentials in {}: {} key{}", options_.credentials_file,
+                credentials.size(), credentials.size() == 1 ? "" : "s");
+    bridges()->set_tokens(std::move(tokens));
+  } catch (const std::exception& error) {
+    throw StartError(error.what());
+  }
+}
+
+void GatewayCore::reload_certificate() {
+  try {
+    server_->reload_certificate();
+  } catch (const std::exception& error) {
+    throw StartError(error.what());
+  }
+  if (!options_.certificate_file.empty())
+    log::info("reloaded the certificate in {}", options_.certificate_file);
+}
+
+bool GatewayCore::drain(std::chrono::milliseconds time_max) {
+  stop_bridges();
+  return server_->drain(time_max);
+}
+
+}  // namespace canopy::detail
+
+namespace canopy {
+
+Gateway::Gateway(Node& node, GatewayOptions options)
+    : core_(std::make_unique<detail::GatewayCore>(node.core_, node.get_executor(),
+                                                  std::move(options))) {}
+
+Gateway::~Gateway() = default;
+
+std::string Gateway::url() const { return core_->url(); }
+bool Gateway::durable() const { return core_->durable(); }
+std::string Gateway::problem() const { return core_->problem(); }
+void Gateway::reload_credentials() { core_->reload_credentials(); }
+void Gateway::reload_certificate() { core_->reload_certificate(); }
+bool Gateway::drain(std::chrono::milliseconds time_max) { return core_->drain(time_max); }
+
+BridgeCounts Gateway::bridge_counts() const { return core_->bridges()->counted(); }
+std::vector<Counter> Gateway::counters() const { return core_->counters(); }
+std::shared_ptr<detail::BridgeSet> Gateway::bridges() const { return core_->bridges(); }
+
+void Gateway::start_add(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
+                        const std::string& queue, detail::Completion<BridgeInfo> done) {
+  bridges->add(std::move(group), queue, std::move(done));
+}
+
+void Gateway::start_remove(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
+                           const std::string& queue, detail::Completion<> done) {
+  bridges->remove(std::move(group), queue, std::move(done));
+}
+
+void Gateway::start_list(const std::shared_ptr<detail::BridgeSet>& bridges,
+                         detail::Completion<std::vector<BridgeInfo>> done) {
+  bridges->list(std::move(done));
+}
+
+}  // namespace canopy

@@ -1,0 +1,82 @@
+// What a Gateway owns: the queue service on its thread, the HTTP server in front
+// of it, and the bridges from groups into it.
+//
+// Thread-safe but for constructor and destructor.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include <canopy/gateway.hpp>
+
+#include "gateway/bridges/cluster_bridges.hpp"
+#include "gateway/cluster/storage_calls.hpp"
+#include "gateway/durable_storage.hpp"
+#include "gateway/queue_backend.hpp"
+#include "gateway/topic_runtime.hpp"
+
+namespace canopy::gateway {
+class HttpServer;
+struct Shared;
+}  // namespace canopy::gateway
+
+namespace canopy::detail {
+
+class NodeCore;
+
+class GatewayCore {
+ public:
+  // Throws StartError.
+  GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_executor executor,
+              GatewayOptions options);
+  ~GatewayCore();
+
+  std::string url() const;
+  bool durable() const;
+  std::string problem() const { return queues_->problem(); }
+  void reload_credentials();
+  void reload_certificate();
+  bool drain(std::chrono::milliseconds time_max);
+  std::vector<Counter> counters() const;
+  void with_store(const node::QueueService::UseStore& use) {
+    if (queues_->embedded() == nullptr) return use(nullptr);
+    queues_->embedded()->queues().with_store(use);
+  }
+
+  // For what asks the queues from within the process.
+  gateway::Shared& shared() noexcept;
+  std::shared_ptr<BridgeSet> bridges() const;
+
+ private:
+  node::Extensions make_extensions(gateway::Service& local);
+  void declare(gateway::Service& service) const;
+  void start_local_queues();
+  void start_local_bridges();
+  void start_cluster();
+  std::shared_ptr<ClusterBridges> make_cluster_bridges();
+  routing::ClusterHooks cluster_hooks() const;
+  void attach_storage(const node::AttachRequest& request);
+  void stop_bridges();
+  gateway::Place default_place();
+
+  const std::shared_ptr<NodeCore> node_;  // holds the data directory's lock
+  const boost::asio::any_io_executor executor_;
+  const GatewayOptions options_;
+  std::atomic<bool> stopping_ = false;
+  std::mutex attach_mutex_;  // held while a database is being attached
+  // The bridges stop first, but must outlive the partitions. After a database has been attached
+  // both exist, and the local ones are part of the cluster's.
+  mutable std::mutex bridges_mutex_;
+  std::shared_ptr<Bridges> local_bridges_;
+  std::shared_ptr<ClusterBridges> cluster_bridges_;
+  node::MakeExtensions make_topics_;
+  std::unique_ptr<node::QueueBackend> queues_;
+  std::unique_ptr<node::TopicRuntime> topics_;  // stops before the queues
+  std::unique_ptr<gateway::HttpServer> server_;
+  std::unique_ptr<node::DurableStorage> durable_groups_;
+};
+
+}  // namespace canopy::detail

@@ -1,0 +1,165 @@
+#include "gateway/queue_backend.hpp"
+
+#include <thread>
+
+#include "gateway/gateway_options.hpp"
+#include "gateway/storage_settings.hpp"
+#include "io/entropy.hpp"
+#include "overlay/node/node_core.hpp"
+#include "storage/partition/blocking_call.hpp"
+#include "storage/queue/format/partition_ops.hpp"
+
+namespace canopy::node {
+
+namespace {
+
+// Bits of an incarnation that QueueHost needs for itself.
+constexpr unsigned incarnation_shift = 16;
+// These bound the work of a takeover.
+constexpr std::uint64_t remote_flush_bytes = std::uint64_t{8} << 20;
+constexpr std::size_t remote_load_bytes_max = std::size_t{32} << 20;
+
+QueueServiceOptions with_fresh_secrets(QueueServiceOptions options) {
+  for (char& byte : options.host.machine.fresh_key) byte = static_cast<char>(system_entropy());
+  options.host.machine.seed = system_entropy();
+  return options;
+}
+
+QueueServiceOptions service_options(const detail::NodeCore& node, const GatewayOptions& options) {
+  QueueServiceOptions service;
+  service.directory = node.data_directory();
+  // The embedded store is this peer's, whatever cluster it is in.
+  service.owner = {{}, node.identity().store};
+  service.memory_bytes = options.storage_memory_bytes;
+  service.stored_bytes_max = options.queues_in_memory_bytes_max;
+  service.request_bytes_max = options.waiting_bytes_max;
+  queue::MachineConfig& machine = service.host.machine;
+  machine.limits = to_limits(options);
+  machine.origin = {node.identity().id.high64(), node.identity().incarnation << incarnation_shift};
+  machine.cell = machine.origin.peer;
+  machine.clustered = is_clustered(options);
+  machine.sharding = options.storage.is_postgres();
+  service.host.create_on_first_use = options.create_on_first_use && !machine.clustered;
+  return service;
+}
+
+void add_totals(QueueService::Counters& sum, const QueueService::Counters& more) {
+  sum.host.batches += more.host.batches;
+  sum.host.commands += more.host.commands;
+  sum.host.refused += more.host.refused;
+  sum.host.restarts += more.host.restarts;
+  sum.machine.retries += more.machine.retries;
+  sum.machine.waiters_refused += more.machine.waiters_refused;
+  sum.refused += more.refused;
+}
+
+}  // namespace
+
+QueueBackend::QueueBackend(const std::shared_ptr<detail::NodeCore>& node,
+                           const boost::asio::any_io_executor& executor,
+                           const GatewayOptions& options)
+    : options_(service_options(*node, options)) {
+  const queue::MachineConfig& machine = options_.host.machine;
+  if (machine.clustered)
+    cluster_ = std::make_unique<routing::Cluster>(node, executor, options, machine.limits,
+                                                  read_gateway_secret(options.storage),
+                                                  routing::IfAway::wait);
+  router_ = cluster_.get();
+  if (!options.storage.is_postgres() || !options_.directory.empty())
+    embedded_ = std::make_unique<Partition>(with_fresh_secrets(options_));
+}
+
+void QueueBackend::stop() {
+  if (cluster_) cluster_->stop();
+}
+
+void QueueBackend::start(MakeExtensions make_extensions, routing::ClusterHooks hooks) {
+  make_extensions_ = std::move(make_extensions);
+  if (embedded_) embedded_->start(make_extensions_);
+  if (!cluster_) return hooks.declare(*embedded_);
+  start_cluster(std::move(hooks));
+}
+
+void QueueBackend::attach(std::unique_ptr<routing::Cluster> cluster, routing::ClusterHooks hooks) {
+  options_.host.machine.clustered = options_.host.machine.sharding = true;
+  options_.host.create_on_first_use = false;
+  cluster_ = std::move(cluster);
+  router_ = cluster_.get();
+  while (direct_calls_ != 0) std::this_thread::yield();
+  // This logged operation changes nothing. Once it is applied, so are all direct calls, and the
+  // catalogue cannot miss a queue that one of them created.
+  call_and_wait(*embedded_, {}, queue::op::call({}, queue::op::Seal{false}));
+  embedded_->queues().join_cluster();
+  start_cluster(std::move(hooks));
+}
+
+void QueueBackend::start_cluster(routing::ClusterHooks hooks) {
+  hooks.embedded = embedded_.get();
+  hooks.embedded_version = [this] { return embedded_->queues().counters().machine.name_changes; };
+  hooks.open_partition = std::bind_front(&QueueBackend::open_partition, this);
+  cluster_->start(std::move(hooks));
+}
+
+// The router is checked twice, so that only calls that race with attach() make it wait.
+template <class Use>
+void QueueBackend::route(const Use& use) {
+  if (gateway::Service* router = router_) return use(*router);
+  ++direct_calls_;
+  gateway::Service* router = router_;
+  use(router != nullptr ? *router : *embedded_);
+  --direct_calls_;
+}
+
+void QueueBackend::call(queue::Caller caller, queue::Action action,
+                        std::shared_ptr<gateway::Call> call) {
+  route([&](Service& next) { next.call(std::move(caller), std::move(action), std::move(call)); });
+}
+
+void QueueBackend::call_all(std::vector<gateway::Ask>& asks) {
+  route([&](Service& next) { next.call_all(asks); });
+}
+
+void QueueBackend::cancelled(const std::shared_ptr<gateway::Call>& call) {
+  route([&](Service& next) { next.cancelled(call); });
+}
+
+void QueueBackend::give_back(queue::QueueName queue, std::vector<std::string> receipt_handles) {
+  route([&](Service& next) { next.give_back(std::move(queue), std::move(receipt_handles)); });
+}
+
+std::string QueueBackend::problem() const {
+  return is_clustered() ? cluster_->problem() : embedded_->problem();
+}
+
+std::shared_ptr<gateway::Service> QueueBackend::open_partition(std::uint64_t epoch,
+                                                               routing::OpenStore open,
+                                                               routing::RoomProblem room) {
+  QueueServiceOptions options = with_fresh_secrets(options_);
+  options.directory.clear();
+  options.open_remote = std::move(open);
+  options.remote_room_problem = std::move(room);
+  options.host.flush_bytes = remote_flush_bytes;
+  options.host.shared_format = &cluster_->format();
+  options.host.machine.limits.load_bytes_max = remote_load_bytes_max;
+  options.host.machine.origin.incarnation = epoch << incarnation_shift;
+  auto partition = std::make_unique<Partition>(options);
+  partition->start(make_extensions_);
+  const std::lock_guard lock(mutex_);
+  owned_.insert(partition.get());
+  return {partition.release(), [this](Partition* closing) {
+            const std::unique_ptr<Partition> last(closing);
+            const std::lock_guard counting(mutex_);
+            owned_.erase(closing);
+            add_totals(closed_, closing->queues().counters());
+          }};
+}
+
+QueueService::Counters QueueBackend::queue_counters() const {
+  const std::lock_guard lock(mutex_);
+  QueueService::Counters sum = closed_;
+  if (embedded_) add_totals(sum, embedded_->queues().counters());
+  for (Partition* partition : owned_) add_totals(sum, partition->queues().counters());
+  return sum;
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,76 @@
+// The queues behind a gateway: its embedded partition, and in a cluster also the router and the
+// partitions that it owns in PostgreSQL. Calls go to the router if there is one, and otherwise
+// straight to the partition. Thread-safe once it has started.
+#pragma once
+
+#include <atomic>
+#include <set>
+
+#include "gateway/cluster/cluster.hpp"
+#include "storage/partition/partition.hpp"
+
+namespace canopy::node {
+
+class QueueBackend final : public gateway::Service {
+ public:
+  // Throws StartError.
+  QueueBackend(const std::shared_ptr<detail::NodeCore>& node,
+               const boost::asio::any_io_executor& executor, const GatewayOptions& options);
+  ~QueueBackend() override { stop(); }
+
+  // Fills in the hooks that concern partitions. With local queues, only `declare` is used, before
+  // this returns.
+  void start(MakeExtensions make_extensions, routing::ClusterHooks hooks);
+
+  // Turns a backend with local queues into one of a cluster, while calls go on. They wait until
+  // the embedded queues are in the catalogue. `cluster` must not have been started.
+  void attach(std::unique_ptr<routing::Cluster> cluster, routing::ClusterHooks hooks);
+
+  // Hands the partitions in PostgreSQL over to other gateways.
+  void stop();
+
+  void call(queue::Caller caller, queue::Action action,
+            std::shared_ptr<gateway::Call> call) override;
+  void call_all(std::vector<gateway::Ask>& asks) override;
+  void cancelled(const std::shared_ptr<gateway::Call>& call) override;
+  void give_back(queue::QueueName queue, std::vector<std::string> receipt_handles) override;
+  std::string problem() const override;
+
+  bool is_clustered() const { return router_ != nullptr; }
+  // Null on a gateway that has PostgreSQL and no data directory.
+  Partition* embedded() const { return embedded_.get(); }
+  bool awaits_database() const { return is_clustered() && cluster_->awaits_database(); }
+  // Null without PostgreSQL, and while the gateway waits for it.
+  routing::DefinitionCopies* definition_copies() const {
+    return is_clustered() ? cluster_->definition_copies() : nullptr;
+  }
+  // The newest format that all gateways can read.
+  queue::FormatVersion format() const {
+    return is_clustered() ? cluster_->format().load() : queue::current_format;
+  }
+
+  // Summed over the partitions that this gateway has served.
+  QueueService::Counters queue_counters() const;
+  std::vector<Counter> storage_counters() const {
+    return is_clustered() ? cluster_->counters() : std::vector<Counter>();
+  }
+
+ private:
+  template <class Use>
+  void route(const Use& use);
+  void start_cluster(routing::ClusterHooks hooks);
+  std::shared_ptr<gateway::Service> open_partition(std::uint64_t epoch, routing::OpenStore open,
+                                                   routing::RoomProblem room);
+
+  QueueServiceOptions options_;
+  MakeExtensions make_extensions_;
+  mutable std::mutex mutex_;
+  std::set<Partition*> owned_;
+  QueueService::Counters closed_;
+  std::unique_ptr<routing::Cluster> cluster_;
+  std::atomic<gateway::Service*> router_ = nullptr;  // publishes cluster_ to other threads
+  std::atomic<unsigned> direct_calls_ = 0;           // being handed to the embedded partition
+  std::unique_ptr<Partition> embedded_;
+};
+
+}  // namespace canopy::node

@@ -1,0 +1,131 @@
+#include "gateway/topic_runtime.hpp"
+
+#include "gateway/gateway_options.hpp"
+#include "gateway/topics/topic_host.hpp"
+#include "storage/topic/api/call.hpp"
+
+namespace canopy::node {
+
+namespace {
+
+// A request that counts against the memory limit until it is answered. Destruction refuses it.
+class TopicRequest {
+ public:
+  TopicRequest(std::shared_ptr<TopicResources> resources, std::size_t bytes,
+               std::shared_ptr<gateway::Call> call)
+      : resources_(std::move(resources)), bytes_(bytes), call_(std::move(call)) {
+    resources_->request_bytes += bytes_;
+  }
+  ~TopicRequest() {
+    resources_->request_bytes -= bytes_;
+    if (call_)
+      answer(queue::Error{queue::ErrorCode::service_unavailable,
+                          "The topic service is overloaded or stopping. Try again."});
+  }
+
+  void answer(queue::Outcome outcome) { std::exchange(call_, nullptr)->done(std::move(outcome)); }
+
+ private:
+  const std::shared_ptr<TopicResources> resources_;
+  const std::size_t bytes_;
+  std::shared_ptr<gateway::Call> call_;
+};
+
+class TopicExtension final : public Extension {
+ public:
+  TopicExtension(std::shared_ptr<TopicResources> resources, gateway::Service& local)
+      : resources_(std::move(resources)), host_(std::make_shared<TopicHost>(*resources_, local)) {
+    resources_->inbox->post([shared = resources_, host = host_] {
+      shared->hosts.insert(host);
+      host->start();
+    });
+  }
+
+  ~TopicExtension() override {
+    host_->detach();
+    resources_->inbox->post([shared = resources_, host = host_] {
+      host->stop();
+      shared->hosts.erase(host);
+    });
+  }
+
+  void call(queue::Caller caller, queue::ExtensionCall request,
+            std::shared_ptr<gateway::Call> call) override {
+    constexpr std::size_t overhead_bytes = 1'024;
+    const bool overloaded = resources_->request_bytes >= resources_->request_bytes_max;
+    const auto pending = std::make_shared<TopicRequest>(
+        resources_, request.body.size() + overhead_bytes, std::move(call));
+    if (overloaded) return;
+    resources_->inbox->post(
+        [host = host_, caller = std::move(caller), request = std::move(request), pending] {
+          host->call(caller, request,
+                     [pending](queue::Outcome outcome) { pending->answer(std::move(outcome)); });
+        });
+  }
+
+ private:
+  const std::shared_ptr<TopicResources> resources_;
+  const std::shared_ptr<TopicHost> host_;
+};
+
+topic::Config topic_config(const GatewayOptions& options) {
+  topic::Config config{options.sns.limits, to_limits(options), options.default_account};
+  // Jobs that filled an in-memory store could never be delivered.
+  config.limits.job_bytes_max =
+      std::min<std::uint64_t>(config.limits.job_bytes_max, options.queues_in_memory_bytes_max / 4);
+  return config;
+}
+
+webhook::ClientOptions webhook_options(const TopicOptions& options) {
+  webhook::check_ca_file(options.http_ca_file);
+  return {{options.http_allow, options.http_deny},
+          options.http_ca_file,
+          options.limits.http_timeout,
+          options.limits.http_requests_max};
+}
+
+}  // namespace
+
+TopicRuntime::TopicRuntime(const GatewayOptions& options, gateway::Service& queues,
+                           std::optional<detail::NodeRef> node, std::string cluster)
+    : resources_(new TopicResources{loop_.context(), queues, std::move(node), std::move(cluster),
+                                    topic_config(options), webhook_options(options.sns),
+                                    options.waiting_bytes_max}) {
+  loop_.start();
+}
+
+// This thread takes over from the loop's. Finishing the current work avoids duplicates.
+TopicRuntime::~TopicRuntime() {
+  loop_.stop();
+  boost::asio::io_context& loop = loop_.context();
+  loop.restart();
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(2);
+  while (std::chrono::steady_clock::now() < deadline) {
+    bool idle = true;
+    for (const auto& host : resources_->hosts) idle &= host->wind_down();
+    if ((idle ? loop.poll_one() : loop.run_one_until(deadline)) == 0) break;
+  }
+  for (const auto& host : std::exchange(resources_->hosts, {})) host->stop();
+  resources_->inbox->close();
+  resources_->http.reset();
+}
+
+MakeExtensions TopicRuntime::extensions() const {
+  return [resources = resources_](gateway::Service& local) {
+    Extensions extensions;
+    extensions.emplace(topic::extension_name, std::make_unique<TopicExtension>(resources, local));
+    return extensions;
+  };
+}
+
+void TopicRuntime::start_deliveries(std::string base_url) {
+  resources_->inbox->post([this, url = std::move(base_url)] { resources_->base_url = url; });
+}
+
+void TopicRuntime::add_counters(std::vector<Counter>& counters) const {
+  for (std::size_t i = 0; i < topic::count_names.size(); ++i)
+    counters.push_back(
+        {std::string("topic.").append(topic::count_names[i]), resources_->counts[i]});
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,105 @@
+#include "gateway/topics/client.hpp"
+
+#include <atomic>
+#include <deque>
+#include <map>
+#include <mutex>
+#include <stdexcept>
+#include <thread>
+
+#include <openssl/err.h>
+#include <openssl/x509_vfy.h>
+
+#include "base/assert.hpp"
+#include "gateway/topics/transfer.hpp"
+
+namespace canopy::webhook {
+
+class Client::Loop {
+ public:
+  explicit Loop(ClientOptions options) : options_(std::move(options)) {
+    CANOPY_ASSERT(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
+    multi_ = curl_multi_init();
+    CANOPY_ASSERT(multi_ != nullptr);
+    for (const CURLMoption limit : {CURLMOPT_MAXCONNECTS, CURLMOPT_MAX_TOTAL_CONNECTIONS})
+      curl_multi_setopt(multi_, limit, static_cast<long>(options_.requests_max));
+    thread_ = std::thread([this] { run(); });
+  }
+
+  ~Loop() {
+    stopping_ = true;
+    curl_multi_wakeup(multi_);
+    thread_.join();
+    for (const auto& [handle, transfer] : running_) curl_multi_remove_handle(multi_, handle);
+    running_.clear();
+    curl_multi_cleanup(multi_);
+    curl_global_cleanup();
+  }
+
+  void post(topic::HttpPost request, topic::OnAttempt done) {
+    const std::lock_guard lock(mutex_);
+    waiting_.emplace_back(std::move(request), std::move(done));
+    if (waiting_.size() == 1) curl_multi_wakeup(multi_);
+  }
+
+ private:
+  void run() {
+    constexpr int wait_ms_max = 1'000;
+    ::pthread_setname_np(::pthread_self(), "canopy-webhook");
+    while (!stopping_) {
+      start_waiting();
+      curl_multi_poll(multi_, nullptr, 0, wait_ms_max, nullptr);
+      int active = 0;
+      curl_multi_perform(multi_, &active);
+      finish_completed();
+    }
+  }
+
+  void start_waiting() {
+    const std::lock_guard lock(mutex_);
+    for (; !waiting_.empty() && running_.size() < options_.requests_max; waiting_.pop_front()) {
+      auto& [request, done] = waiting_.front();
+      auto transfer = std::make_unique<Transfer>(options_, request, std::move(done));
+      CURL* handle = transfer->handle();
+      if (curl_multi_add_handle(multi_, handle) == CURLM_OK)
+        running_.emplace(handle, std::move(transfer));
+      else
+        transfer->finish(CURLE_FAILED_INIT);
+    }
+  }
+
+  void finish_completed() {
+    int remaining = 0;
+    while (const CURLMsg* message = curl_multi_info_read(multi_, &remaining)) {
+      const auto completed = running_.extract(message->easy_handle);
+      completed.mapped()->finish(message->data.result);
+      curl_multi_remove_handle(multi_, completed.key());
+    }
+  }
+
+  const ClientOptions options_;
+  CURLM* multi_ = nullptr;
+  std::map<CURL*, std::unique_ptr<Transfer>> running_;
+  std::mutex mutex_;
+  std::deque<std::pair<topic::HttpPost, topic::OnAttempt>> waiting_;
+  std::atomic<bool> stopping_ = false;
+  std::thread thread_;
+};
+
+Client::Client(ClientOptions options) : loop_(std::make_unique<Loop>(std::move(options))) {}
+
+Client::~Client() = default;
+
+void Client::post(topic::HttpPost request, topic::OnAttempt done) {
+  loop_->post(std::move(request), std::move(done));
+}
+
+void check_ca_file(const std::string& path) {
+  if (path.empty()) return;
+  const std::shared_ptr<X509_STORE> store(X509_STORE_new(), X509_STORE_free);
+  if (X509_STORE_load_file(store.get(), path.c_str()) == 1) return;
+  ERR_clear_error();
+  throw std::runtime_error("--sns-http-ca: cannot read PEM certificates from " + path);
+}
+
+}  // namespace canopy::webhook

@@ -1,0 +1,85 @@
+#include "gateway/topics/transfer.hpp"
+
+#include <array>
+
+#include <fmt/format.h>
+#include <netdb.h>
+
+#include "base/assert.hpp"
+
+namespace canopy::webhook {
+
+Transfer::Transfer(const ClientOptions& options, const topic::HttpPost& request,
+                   topic::OnAttempt done)
+    : options_(options), body_(request.body), done_(std::move(done)) {
+  CANOPY_ASSERT(handle_ != nullptr);
+  const auto add_header = [this](const char* line) {
+    headers_.reset(curl_slist_append(headers_.release(), line));
+  };
+  for (const std::string& header : request.headers) add_header(header.c_str());
+  for (const char* suppressed : {"Expect:", "Accept:"}) add_header(suppressed);
+
+  const auto set = [this](CURLoption option, auto value) {
+    curl_easy_setopt(handle(), option, value);
+  };
+  set(CURLOPT_URL, request.url.c_str());
+  set(CURLOPT_PROTOCOLS_STR, "http,https");
+  set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
+  set(CURLOPT_PROXY, "");
+  set(CURLOPT_HTTPHEADER, headers_.get());
+  set(CURLOPT_POSTFIELDS, body_.empty() ? "" : body_.data());
+  set(CURLOPT_POSTFIELDSIZE, static_cast<long>(body_.size()));
+  set(CURLOPT_TIMEOUT, static_cast<long>(options.timeout.count()));
+  set(CURLOPT_NOSIGNAL, 1L);
+  set(CURLOPT_QUICK_EXIT, 1L);  // a timeout does not wait for a name lookup that hangs
+  set(CURLOPT_OPENSOCKETFUNCTION, open_socket);
+  set(CURLOPT_WRITEFUNCTION, discard_response);
+  set(CURLOPT_HEADERFUNCTION, discard_response);
+  for (const CURLoption data : {CURLOPT_OPENSOCKETDATA, CURLOPT_WRITEDATA, CURLOPT_HEADERDATA})
+    set(data, this);
+  set(CURLOPT_SSLVERSION, long{CURL_SSLVERSION_TLSv1_2});
+  if (!options.ca_file.empty()) set(CURLOPT_CAINFO, options.ca_file.c_str());
+  // With a directory of certificates, libcurl would parse the bundle again for each connection.
+  const char* bundle = nullptr;
+  curl_easy_getinfo(handle(), CURLINFO_CAINFO, &bundle);
+  if (!options.ca_file.empty() || bundle != nullptr)
+    set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+}
+
+curl_socket_t Transfer::open_socket(void* self, curlsocktype, curl_sockaddr* address) {
+  auto& transfer = *static_cast<Transfer*>(self);
+  std::array<char, NI_MAXHOST> buffer{};
+  ::getnameinfo(&address->addr, address->addrlen, buffer.data(), buffer.size(), nullptr, 0,
+                NI_NUMERICHOST);
+  const std::string_view text = buffer.data();
+  if (!transfer.options_.addresses.permits(text.substr(0, text.find('%')))) {
+    transfer.denied_address_ = text;
+    return CURL_SOCKET_BAD;
+  }
+  transfer.had_permitted_address_ = true;
+  return ::socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+}
+
+std::size_t Transfer::discard_response(char*, std::size_t, std::size_t count, void* self) {
+  constexpr std::size_t response_bytes_max = 65'536;
+  std::size_t& total = static_cast<Transfer*>(self)->response_bytes_;
+  total += count;
+  return total <= response_bytes_max ? count : 0;
+}
+
+// A status decides even if the rest of the response was too long or too slow.
+topic::Attempt Transfer::result(CURLcode code) const {
+  using topic::Attempt;
+  long status = 0;
+  curl_easy_getinfo(handle(), CURLINFO_RESPONSE_CODE, &status);
+  if (status >= 200 && status < 300) return {};
+  if (status >= 300)
+    return {status >= 500 || status == 429 ? Attempt::retry : Attempt::failed,
+            fmt::format("the endpoint responded with status {}", status)};
+  if (!denied_address_.empty() && !had_permitted_address_)
+    return {Attempt::failed,
+            fmt::format("the address {} is denied (see --sns-http-allow)", denied_address_)};
+  return {code == CURLE_URL_MALFORMAT ? Attempt::failed : Attempt::retry, curl_easy_strerror(code)};
+}
+
+}  // namespace canopy::webhook

@@ -1,0 +1,81 @@
+#include "io/http/http_text.hpp"
+
+#include <charconv>
+#include <cstdint>
+
+#include "base/text.hpp"
+#include "io/http/percent.hpp"
+
+namespace canopy::gateway {
+
+std::string_view trim_header_space(std::string_view text) {
+  const std::size_t begin = text.find_first_not_of(" \t");
+  if (begin == std::string_view::npos) return {};
+  return text.substr(begin, text.find_last_not_of(" \t") - begin + 1);
+}
+
+std::string form_decoded(std::string_view encoded) {
+  std::string text;
+  percent_decode(encoded, true, text);
+  return text;
+}
+
+std::optional<std::string> form_parameter(std::string_view form, std::string_view name) {
+  std::optional<std::string> value;
+  for_each_part(form, '&', [&](std::string_view pair) {
+    const std::size_t equals = std::min(pair.find('='), pair.size());
+    if (!value && form_decoded(pair.substr(0, equals)) == name)
+      value = form_decoded(pair.substr(std::min(equals + 1, pair.size())));
+  });
+  return value;
+}
+
+bool is_host(std::string_view text) {
+  return std::all_of(text.begin(), text.end(), [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           std::string_view("-._~:[]%").find(c) != std::string_view::npos;
+  });
+}
+
+bool is_authority(std::string_view text) {
+  const std::string_view host = without_port(text);
+  return !host.empty() && is_host(host) && (host == text || is_port(text.substr(host.size() + 1)));
+}
+
+bool is_port(std::string_view text) {
+  std::uint16_t port = 0;
+  const char* last = text.data() + text.size();
+  return std::from_chars(text.data(), last, port).ptr == last && port != 0;
+}
+
+std::string_view without_port(std::string_view authority) {
+  return authority.substr(
+      0, authority.find(':', authority.starts_with('[') ? authority.find(']') : 0));
+}
+
+std::string normalized_path(std::string_view path) {
+  std::string result;
+  for_each_part(path, '/', [&result](std::string_view segment) {
+    if (segment == "..")
+      result.resize(result.empty() ? 0 : result.rfind('/'));
+    else if (!segment.empty() && segment != ".")
+      result.append("/").append(segment);
+  });
+  if (result.empty() || path.ends_with('/')) result += '/';
+  return result;
+}
+
+std::string printable_excerpt(std::string_view text, std::size_t bytes_max, std::string_view kept) {
+  std::string excerpt;
+  while (!text.empty() && excerpt.size() < bytes_max) {
+    const std::string_view character = text.substr(0, std::max<std::size_t>(utf8_size(text), 1));
+    text.remove_prefix(character.size());
+    if (is_printable(character) || kept.find(character) != std::string_view::npos)
+      excerpt += character;
+    else
+      for (const char& byte : character) excerpt.append("\\x").append(to_hex({&byte, 1}));
+  }
+  return text.empty() ? excerpt : excerpt + "...";
+}
+
+}  // namespace canopy::gateway

@@ -1,0 +1,66 @@
+// Appends this node's publishes to their logs, in order. Scribe bounds what waits here.
+//
+// An append carries everything that was waiting. Normally one per group is in flight, but a fast
+// publisher overlaps several so that the disk does not idle. Each of those names its predecessor,
+// and the log refuses it out of turn. Only the oldest append is retried; if an overlapped one
+// fails, it is sent again once it is the oldest, and so are all behind it (go-back-N).
+#pragma once
+
+#include <deque>
+#include <map>
+
+#include "overlay/durable/log_caller.hpp"
+#include "overlay/scribe/common/events.hpp"
+
+namespace canopy::durable {
+
+class Appender {
+ public:
+  explicit Appender(LogCaller& caller) : caller_(caller) {}
+
+  // Whether the group has been appended to recently.
+  bool knows(const Id& group) const { return lanes_.contains(group); }
+  // If a publish fails, so do all that wait behind it. Does not call Scribe.
+  void append(const wire::Publish& publish, scribe::Events::Stored done);
+
+ private:
+  struct Waiting {
+    wire::Publish publish;
+    scribe::Events::Stored done;
+  };
+  struct Append {
+    enum class State : std::uint8_t { unsent, sent, stored, failed };
+
+    std::vector<Waiting> publishes;  // the same in every attempt, and with the same proof
+    std::size_t bytes = 0;
+    State state = State::unsent;
+    std::uint64_t attempt = 0;  // answers to earlier ones are ignored
+    bool overlapped = false;    // in any attempt, which may therefore have stored it
+    wire::Position before = {};
+  };
+  struct Lane {
+    std::deque<Append> appends;
+    std::deque<Waiting> waiting;
+    std::size_t waiting_bytes = 0;
+    std::size_t window = 1;  // of appends; it grows only while answers are quick
+    bool send_due = false;
+    MonoTime used;
+  };
+
+  void send(const Id& group, Lane& lane);
+  static Append take_waiting(Lane& lane);
+  void transmit(const Id& group, Append& append, const Append* previous);
+  void answered(const Id& group, std::uint64_t attempt, bool overlapped, Duration took,
+                const Answer& answer);
+  void finish_stored(const Id& group, Lane& lane);
+  void fail(const Id& group, Lane& lane, errc error);
+  void expire_later();
+
+  LogCaller& caller_;
+  std::map<Id, Lane> lanes_;
+  std::uint64_t attempts_ = 0;
+  std::size_t overlapped_bytes_ = 0;  // in flight, of all groups
+  bool expiring_ = false;
+};
+
+}  // namespace canopy::durable

@@ -1,0 +1,59 @@
+#include "overlay/durable/calls.hpp"
+
+#include <cstring>
+
+#include "overlay/scribe/common/group_name.hpp"
+#include "overlay/wire/batch.hpp"
+#include "overlay/wire/split.hpp"
+
+namespace canopy::durable {
+
+Call make_call(Call::Kind kind, const wire::GroupName& group, const wire::ProofRef& proof) {
+  Call call;
+  call.set_kind(kind);
+  call.set_name(group.name);
+  call.set_creator(group.creator);
+  if (proof) {
+    call.mutable_proof()->append(proof->key.begin(), proof->key.end());
+    call.mutable_proof()->append(proof->signature.begin(), proof->signature.end());
+  }
+  return call;
+}
+
+wire::GroupName name_of(const Call& call) { return {call.name(), call.creator()}; }
+
+Id group_of(const Call& call) { return scribe::group_id(name_of(call), Id::bits); }
+
+wire::ProofRef proof_of(const Call& call) {
+  wire::Proof proof;
+  const std::string& bytes = call.proof();
+  if (bytes.size() != proof.key.size() + proof.signature.size()) return nullptr;
+  std::memcpy(proof.key.data(), bytes.data(), proof.key.size());
+  std::memcpy(proof.signature.data(), bytes.data() + proof.key.size(), proof.signature.size());
+  return std::make_shared<const wire::Proof>(proof);
+}
+
+Chunk to_chunk(const wire::Publish& publish) {
+  const Id::Bytes publisher = publish.id.publisher.to_bytes();
+  Chunk chunk;
+  chunk.mutable_publisher()->assign(publisher.begin(), publisher.end());
+  chunk.set_incarnation(publish.id.incarnation);
+  chunk.set_sequence(wire::first_id(publish).sequence);
+  chunk.set_count(publish.count);
+  chunk.mutable_batch()->assign(publish.body.view());
+  return chunk;
+}
+
+bool is_valid(const Chunk& chunk) {
+  return chunk.publisher().size() == Id::byte_count && chunk.sequence() != 0 &&
+         wire::is_batch(chunk.batch(), chunk.count()) &&
+         wire::has_valid_contents(chunk.batch(), chunk.count(), chunk.batch().size());
+}
+
+wire::MessageId first_id(const Chunk& chunk) {
+  Id::Bytes publisher{};
+  std::memcpy(publisher.data(), chunk.publisher().data(), publisher.size());
+  return {Id::from_bytes(publisher), chunk.incarnation(), chunk.sequence()};
+}
+
+}  // namespace canopy::durable

@@ -1,0 +1,26 @@
+// Builds and checks calls. Pure functions.
+#pragma once
+
+#include "overlay/wire/durable_messages.hpp"
+#include "overlay/wire/scribe_messages.hpp"
+
+namespace canopy::durable {
+
+Call make_call(Call::Kind kind, const wire::GroupName& group, const wire::ProofRef& proof = {});
+wire::GroupName name_of(const Call& call);
+Id group_of(const Call& call);
+wire::ProofRef proof_of(const Call& call);
+
+Chunk to_chunk(const wire::Publish& publish);
+bool is_valid(const Chunk& chunk);
+// The chunk must be valid.
+wire::MessageId first_id(const Chunk& chunk);
+
+// A log remembers this many appends of each publisher, in order to recognise retries.
+constexpr std::size_t appends_in_flight_max = 8;
+
+// A log's epochs derive from the time (see epochs.hpp). Those of ordered groups are larger.
+constexpr std::uint64_t epoch_min = std::uint64_t{1} << 30;
+constexpr bool is_log_epoch(std::uint64_t epoch) { return epoch >= epoch_min && epoch >> 40 == 0; }
+
+}  // namespace canopy::durable

@@ -1,0 +1,66 @@
+// Makes calls to a group's log from any peer, and repeats them while its gateway fails over.
+#pragma once
+
+#include "overlay/durable/finder.hpp"
+#include "overlay/durable/log_caller.hpp"
+
+namespace canopy::durable {
+
+class Client final : public LogCaller {
+ public:
+  // Creates the group at its root.
+  using Define = std::function<void(std::uint64_t first_store, const scribe::CreateCompletion&)>;
+
+  Client(Host& host, Transport& transport)
+      : host_(host), transport_(transport), finder_(host, transport) {}
+
+  Host& host() const { return host_; }
+
+  void call(Call call, OnAnswer done) override;
+  void call_once(Call call, OnAnswer done) override;
+  MonoTime now() const override { return host_.env.now(); }
+  void after(Duration delay, Host::Task task) override { host_.after(delay, std::move(task)); }
+
+  // Makes a COMMIT or FORGET call. A gateway of an earlier version accepts only the log's original
+  // epoch.
+  void commit(const Call& request, OnAnswer done);
+
+  // Defines the group only once a gateway is known to be able to store it. Repeating an
+  // interrupted creation completes it.
+  void create(Call call, Define define, scribe::CreateCompletion done);
+
+  // Makes the log's gateway fetch the group's definition, which has changed.
+  void definition_changed(const wire::GroupName& group, Host::Task done);
+
+ private:
+  struct Exchange {
+    Call call;
+    OnAnswer done;
+    MonoTime started;
+    std::optional<PeerDescriptor> gateway = {};  // if set, no other may be used
+    unsigned timeouts = 0;
+    bool in_doubt = false;
+  };
+  struct Creation {
+    Call call;
+    Define define;
+    scribe::CreateCompletion done;
+    MonoTime started;
+  };
+  using ExchangePtr = std::shared_ptr<Exchange>;
+
+  void attempt(const ExchangePtr& exchange);
+  void send(const ExchangePtr& exchange, const PeerDescriptor& gateway);
+  void explain_absence(const ExchangePtr& exchange, bool uncertain);
+  void retry(const ExchangePtr& exchange);
+  void place(const Creation& creation);
+  void define(const Creation& creation, const Location& location);
+  void create_log(const Call& request, const Location& location, const OnAnswer& done);
+
+  Host& host_;
+  Transport& transport_;
+  Finder finder_;
+  std::map<Id, PeerDescriptor> homes_;
+};
+
+}  // namespace canopy::durable

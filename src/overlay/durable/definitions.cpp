@@ -1,0 +1,122 @@
+#include "overlay/durable/definitions.hpp"
+
+#include "overlay/durable/calls.hpp"
+#include "overlay/scribe/common/access.hpp"
+#include "overlay/wire/state_codec.hpp"
+
+namespace canopy::durable {
+
+using boost::system::error_code;
+
+namespace {
+constexpr Duration definition_lifetime = std::chrono::seconds(2);
+}
+
+const wire::GroupState* Definitions::recent(const Id& group) {
+  const auto found = entries_.find(group);
+  if (found == entries_.end()) return nullptr;
+  const Duration left = found->second.expires - host_.env.now();
+  if (left <= Duration::zero()) return nullptr;
+  if (left < definition_lifetime / 2 && found->second.this_fetch.empty())
+    refresh(group, [](errc, const wire::GroupState&) {});
+  return &found->second.state;
+}
+
+void Definitions::refresh(const Id& group, Known known) {
+  Entry& entry = entries_[group];
+  entry.next_fetch.push_back(std::move(known));
+  if (entry.this_fetch.empty()) fetch(group);
+}
+
+void Definitions::fetch(const Id& group) {
+  Entry& entry = entries_.at(group);
+  entry.this_fetch.swap(entry.next_fetch);
+  storage_(group, make_call(Call::GET_DEFINITION, {}), [this, group](Answer&& answer) {
+    if (answer.error() != 0) return finish(group, error_of(answer));
+    const auto stored = wire::decode_state(answer.definition());
+    if (!stored || stored->group != group) return finish(group, errc::unavailable);
+    ask_root(*stored);
+  });
+}
+
+void Definitions::ask_root(const wire::GroupState& stored) {
+  host_.scribe.look(stored.name, [this, stored](error_code error, const wire::GroupState& known) {
+    if (error && error != errc::no_such_group) return finish(stored.group, errc::unavailable);
+    if (known.mode == stored.mode && known.life >= stored.life) return reconcile(stored, known);
+    // The answer to an offer distinguishes a deleted group from a forgotten one.
+    host_.scribe.offer(stored, [this, stored](error_code failed, const wire::GroupState& merged) {
+      if (failed) return finish(stored.group, errc::unavailable);
+      reconcile(stored, merged);
+    });
+  });
+}
+
+void Definitions::reconcile(const wire::GroupState& stored, const wire::GroupState& current) {
+  if (current.name != stored.name || current.life < stored.life)
+    return finish(stored.group, errc::unavailable);
+  if (current.life == stored.life &&
+      scribe::mark_of(current.access) == scribe::mark_of(stored.access))
+    return finish(stored.group, {}, current);
+  if (current.log_removed.life > stored.life && current.log_removed.store == store_)
+    return reinstate(stored, current);
+  Call call = make_call(Call::SET_DEFINITION, stored.name);
+  call.set_definition(wire::encode_state(current));
+  call.set_life(current.life);
+  storage_(stored.group, call,
+           [this, removes = current.life > stored.life, current](Answer&& answer) {
+             if (removes && error_of(answer) == errc::no_such_group) return record_removal(current);
+             finish(current.group, error_of(answer), current);
+           });
+}
+
+// If this fails, a restore of the log is taken for a deletion that is still to be carried out.
+void Definitions::record_removal(wire::GroupState current) {
+  current.log_removed = {current.life, store_};
+  host_.scribe.offer(current, [this, group = current.group](error_code, const wire::GroupState&) {
+    finish(group, errc::no_such_group);
+  });
+}
+
+// The log changes first, so every gateway and every retry arrives at the same life. A group that
+// has been created again is never replaced, because its messages may be in another store.
+void Definitions::reinstate(const wire::GroupState& stored, const wire::GroupState& current) {
+  if (!current.deleted()) {
+    if (set_aside_.insert(stored.group).second)
+      host_.warn(
+          "a restore has brought back the durable group '" + stored.name.name +
+          "', but another group has that name now: "
+          "`canopy delete` returns to the restored one, and `canopy create --mode durable` may "
+          "overwrite it");
+    return finish(stored.group, errc::no_such_group);
+  }
+  set_aside_.erase(stored.group);
+  wire::GroupState next = stored;
+  next.life = current.life + 1;
+  next.epoch = std::max(stored.epoch, current.epoch) + 1;
+  Call call = make_call(Call::REINSTATE, stored.name);
+  call.set_life(stored.life);
+  call.set_position(next.life);
+  call.set_definition(wire::encode_state(next));
+  storage_(stored.group, call, [this, next](Answer&& answer) {
+    if (answer.error() != 0) return finish(next.group, errc::unavailable);
+    host_.warn("a restore has brought back the deleted durable group '" + next.name.name + "'");
+    ask_root(next);
+  });
+}
+
+void Definitions::finish(const Id& group, errc error, const wire::GroupState& state) {
+  Entry& entry = entries_.at(group);
+  entry.state = state;
+  entry.expires = error == errc{} ? host_.env.now() + definition_lifetime : MonoTime{};
+  const std::vector<Known> waiting = std::exchange(entry.this_fetch, {});
+  if (!entry.next_fetch.empty()) fetch(group);
+  host_.after(definition_lifetime, [this, group] {
+    const auto found = entries_.find(group);
+    if (found != entries_.end() && found->second.this_fetch.empty() &&
+        found->second.expires <= host_.env.now())
+      entries_.erase(found);
+  });
+  for (const Known& known : waiting) known(error, state);
+}
+
+}  // namespace canopy::durable

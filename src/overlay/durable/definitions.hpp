@@ -1,0 +1,56 @@
+// A gateway's cache of group definitions, which it needs to apply access lists.
+//
+// The group's root is the authority, and the log keeps a copy. Each refresh reconciles the two: it
+// updates the copy, deletes the log of a deleted group, or restores a definition that the ring has
+// forgotten because its peers have no data directories. The ring also records that a log has been
+// deleted, so one that a restore brings back is recognised, and undoes the deletion.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "overlay/durable/host.hpp"
+#include "overlay/wire/durable_messages.hpp"
+
+namespace canopy::durable {
+
+// Executes a call in the partition that owns the log. Never completes within the call.
+using Storage = std::function<void(const Id& group, const Call& call, const OnAnswer& done)>;
+
+class Definitions {
+ public:
+  // Errors: no_such_group, unavailable.
+  using Known = std::function<void(errc, const wire::GroupState&)>;
+
+  // `store` identifies the storage, and must outlive this object.
+  Definitions(Host& host, Storage storage, const std::uint64_t& store)
+      : host_(host), storage_(std::move(storage)), store_(store) {}
+
+  // Returns null unless the definition was confirmed in the last two seconds.
+  const wire::GroupState* recent(const Id& group);
+  // Completes with a definition that was fetched after this call.
+  void refresh(const Id& group, Known known);
+
+ private:
+  struct Entry {
+    wire::GroupState state;
+    MonoTime expires{};
+    std::vector<Known> this_fetch;
+    std::vector<Known> next_fetch;
+  };
+
+  void fetch(const Id& group);
+  void ask_root(const wire::GroupState& stored);
+  void reconcile(const wire::GroupState& stored, const wire::GroupState& current);
+  void reinstate(const wire::GroupState& stored, const wire::GroupState& current);
+  void record_removal(wire::GroupState current);
+  void finish(const Id& group, errc error, const wire::GroupState& state = {});
+
+  Host& host_;
+  const Storage storage_;
+  const std::uint64_t& store_;
+  std::map<Id, Entry> entries_;
+  std::set<Id> set_aside_;  // restored logs that have been warned of
+};
+
+}  // namespace canopy::durable

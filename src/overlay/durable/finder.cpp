@@ -1,0 +1,68 @@
+#include "overlay/durable/finder.hpp"
+
+#include "overlay/durable/calls.hpp"
+
+namespace canopy::durable {
+
+namespace {
+constexpr Duration listing_timeout = std::chrono::seconds(1);
+constexpr Duration probe_timeout = std::chrono::seconds(2);
+}  // namespace
+
+void Finder::find(const wire::GroupName& group, Found found) {
+  SearchPtr& search = searches_[scribe::group_id(group, Id::bits)];
+  if (!search) {
+    search = std::make_shared<Search>();
+    search->probe = make_call(Call::PROBE, group);
+    ask(search, host_.env.peers()[host_.self]);
+    for (const PeerDescriptor& gateway : gateways_) ask(search, gateway);
+    list_gateways(search);
+  }
+  search->waiting.push_back(std::move(found));
+}
+
+void Finder::list_gateways(const SearchPtr& search) {
+  ++search->unanswered;
+  awaiting_list_.push_back(search);
+  if (awaiting_list_.size() > 1) return;
+  const auto listed = [this](const scribe::RequestOutcome& outcome) {
+    if (!outcome.replies.empty()) gateways_.clear();
+    for (const auto& reply : outcome.replies) gateways_.push_back(host_.env.peers()[reply.from]);
+    for (const SearchPtr& waiting : std::exchange(awaiting_list_, {})) {
+      waiting->location.uncertain |= outcome.error == errc::timed_out;
+      for (const PeerDescriptor& gateway : gateways_) ask(waiting, gateway);
+      answered(*waiting);
+    }
+  };
+  host_.scribe.request(gateways_group(), {},
+                       {.to_all = true, .within = listing_timeout, .reachable_only = true}, listed);
+}
+
+void Finder::ask(const SearchPtr& search, const PeerDescriptor& gateway) {
+  if (search->location.home || !search->asked.emplace(gateway.id, gateway.incarnation).second)
+    return;
+  ++search->unanswered;
+  transport_.call(gateway, search->probe, probe_timeout, [this, search, gateway](Answer&& answer) {
+    Location& location = search->location;
+    const errc error = error_of(answer);
+    if (error == errc{}) {
+      location.home = gateway;
+    } else if (error != errc::no_such_group) {
+      location.uncertain |= error != errc::no_storage;
+    } else {
+      if (location.stores.empty() || gateway.id == host_.env.peers().id(host_.self))
+        location.preferred_store = answer.store();
+      location.stores.try_emplace(answer.store(), gateway);
+    }
+    answered(*search);
+  });
+}
+
+void Finder::answered(Search& search) {
+  --search.unanswered;
+  if (search.waiting.empty() || (search.unanswered != 0 && !search.location.home)) return;
+  searches_.erase(group_of(search.probe));
+  for (const Found& found : std::exchange(search.waiting, {})) found(search.location);
+}
+
+}  // namespace canopy::durable

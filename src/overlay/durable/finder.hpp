@@ -1,0 +1,50 @@
+// Finds a gateway that serves a group's log, by asking all of them. The first to confirm wins.
+#pragma once
+
+#include <optional>
+#include <set>
+
+#include "overlay/durable/transport.hpp"
+
+namespace canopy::durable {
+
+struct Location {
+  std::optional<PeerDescriptor> home;
+  // Without a home: a working gateway for each store, and the store to use for a new log, which is
+  // preferably this node's.
+  std::map<std::uint64_t, PeerDescriptor> stores;
+  std::uint64_t preferred_store = 0;
+  bool uncertain = false;  // a gateway did not answer, or its storage is unavailable
+};
+
+class Finder {
+ public:
+  using Found = std::function<void(const Location&)>;
+
+  Finder(Host& host, Transport& transport) : host_(host), transport_(transport) {}
+
+  // Concurrent searches for one group are merged.
+  void find(const wire::GroupName& group, Found found);
+
+ private:
+  struct Search {
+    Call probe;
+    std::vector<Found> waiting;
+    std::set<std::pair<Id, std::uint64_t>> asked;  // with their incarnations
+    std::size_t unanswered = 0;
+    Location location;
+  };
+  using SearchPtr = std::shared_ptr<Search>;
+
+  void list_gateways(const SearchPtr& search);
+  void ask(const SearchPtr& search, const PeerDescriptor& gateway);
+  void answered(Search& search);
+
+  Host& host_;
+  Transport& transport_;
+  std::map<Id, SearchPtr> searches_;
+  std::vector<PeerDescriptor> gateways_;
+  std::vector<SearchPtr> awaiting_list_;
+};
+
+}  // namespace canopy::durable

@@ -1,0 +1,26 @@
+// What the appender needs to reach a log. No completion or task runs within the call.
+#pragma once
+
+#include "base/time.hpp"
+#include "overlay/wire/durable_messages.hpp"
+
+namespace canopy::durable {
+
+class LogCaller {
+ public:
+  // Retries, and completes within about 20 s. Besides the log's own errors: no_storage (it had no
+  // effect), timed_out (it may have), unsupported (the group is not durable), no_such_group,
+  // shutting_down.
+  virtual void call(Call call, OnAnswer done) = 0;
+  // Makes one attempt, at the gateway that is known to serve the log. After any error, the call may
+  // or may not have had an effect.
+  virtual void call_once(Call call, OnAnswer done) = 0;
+
+  virtual MonoTime now() const = 0;
+  virtual void after(Duration delay, std::function<void()> task) = 0;
+
+ protected:
+  ~LogCaller() = default;
+};
+
+}  // namespace canopy::durable

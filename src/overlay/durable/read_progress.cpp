@@ -1,0 +1,58 @@
+#include "overlay/durable/read_progress.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace canopy::durable {
+
+ReadProgress::ReadProgress(const Head& head, std::uint64_t next)
+    : head_(head), next_(next), known_(position_in(head, head.last())) {}
+
+bool ReadProgress::continues(const StreamPosition& first) const {
+  return first.sequence <= next_ && first == position_in(head_, first.sequence);
+}
+
+void ReadProgress::on_multicast(const StreamPosition& last, bool used) {
+  live_ = used;
+  heard_ |= used;
+  if (last != position_in(head_, last.sequence)) return poll();
+  if (!used) dropped_ = std::max(dropped_, last.sequence);
+  // A publisher of an earlier version gives the original epoch also to the messages of later ones.
+  if (last.sequence > known_.sequence && last.epoch != head_.epoch()) known_ = last;
+}
+
+void ReadProgress::tick() {
+  if (std::exchange(heard_, false)) return;
+  live_ = false;
+  poll();
+}
+
+bool ReadProgress::begin_fetch() {
+  const std::uint64_t stored = live_ || stalled_ ? 0 : head_.last();
+  if (!std::exchange(poll_, false) && next_ > std::max({dropped_, dropped_earlier_, stored}))
+    return false;
+  dropped_earlier_ = std::max(dropped_earlier_, std::exchange(dropped_, 0));
+  length_at_fetch_ = known_length();
+  return true;
+}
+
+std::uint64_t ReadProgress::on_fetched(const Head& head, bool has_messages) {
+  // Multicasts can overtake the answer, so only what was known before the fetch must be in it.
+  const std::uint64_t shared = head.epoch() == head_.epoch() ? shared_length(head, known_) : 0;
+  const bool forked =
+      head.epoch() != head_.epoch() || shared < std::min(known_.sequence, head.last());
+  const bool went_back = forked || head.last() < length_at_fetch_;
+  const std::uint64_t kept = forked ? shared : head.last();
+  const std::uint64_t lost = went_back ? known_length() - kept : 0;
+  head_ = head;
+  if (went_back || head.last() >= known_.sequence) known_ = position_in(head, head.last());
+  if (went_back) {
+    next_ = std::min(next_, kept + 1);
+    live_ = false;
+  }
+  stalled_ = !went_back && !has_messages && head.first() <= next_;
+  dropped_earlier_ = stalled_ ? 0 : std::min(dropped_earlier_, head.last());
+  return lost;
+}
+
+}  // namespace canopy::durable

@@ -1,0 +1,50 @@
+// How far one subscriber has read a log, when it must fetch from the gateway, and whether the log
+// has gone back. No I/O; the owner calls tick() once a second, and has one fetch at a time.
+//
+// While multicasts arrive without a hole, the log is ahead only by those that are still on their
+// way. Fetching them would send each message twice, so the subscriber neither polls nor fetches.
+#pragma once
+
+#include "overlay/durable/epochs.hpp"
+
+namespace canopy::durable {
+
+class ReadProgress {
+ public:
+  // Starts at `next` in the log that `head` describes.
+  ReadProgress(const Head& head, std::uint64_t next);
+
+  std::uint64_t next() const { return next_; }
+  void advance_to(std::uint64_t next) { next_ = next; }
+  const Head& head() const { return head_; }
+
+  // Whether a multicast that starts here belongs to the known history, and leaves no hole.
+  bool continues(const StreamPosition& first) const;
+  // A multicast that ends at `last` has been delivered or was a repeat (`used`), or was dropped.
+  void on_multicast(const StreamPosition& last, bool used);
+  void tick();
+  // Asks for one fetch, whatever the multicasts show.
+  void poll() { poll_ = true; }
+
+  // Returns true if the owner must now fetch from next().
+  bool begin_fetch();
+  // Takes the head of a fetch's answer, and returns how many known messages the log has lost. If
+  // there are any, next() is within the surviving history, and the answer's messages do not apply.
+  std::uint64_t on_fetched(const Head& head, bool has_messages);
+
+ private:
+  std::uint64_t known_length() const { return std::max(known_.sequence, next_ - 1); }
+
+  Head head_;
+  std::uint64_t next_;
+  StreamPosition known_;               // the latest message that is known to have been stored
+  std::uint64_t length_at_fetch_ = 0;  // known_length() when the fetch began
+  std::uint64_t dropped_ = 0;          // the last position of the multicasts dropped since then
+  std::uint64_t dropped_earlier_ = 0;  // and before then
+  bool live_ = false;                  // multicasts bring the rest of the log
+  bool heard_ = false;                 // a multicast has been used since the last tick
+  bool stalled_ = false;               // the last fetch brought nothing although the log is ahead
+  bool poll_ = false;
+};
+
+}  // namespace canopy::durable

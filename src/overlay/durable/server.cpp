@@ -1,0 +1,147 @@
+#include "overlay/durable/server.hpp"
+
+#include <algorithm>
+
+#include "base/text.hpp"
+#include "overlay/durable/calls.hpp"
+#include "overlay/wire/state_codec.hpp"
+
+namespace canopy::durable {
+
+using boost::system::error_code;
+
+namespace {
+
+constexpr std::size_t request_bytes_max = std::size_t{128} << 20;
+constexpr std::size_t request_overhead_bytes = std::size_t{32} << 10;
+constexpr std::size_t concurrent_maintenance_max = 32;
+constexpr Duration background_retry_pause = std::chrono::milliseconds(250);
+
+errc check_call(const Call& call) {
+  if (call.kind() < Call::PROBE || call.kind() > Call::DESCRIBE) return errc::version;
+  const bool has_consumer =
+      call.kind() == Call::COMMIT || call.kind() == Call::FORGET || !call.consumer().empty();
+  if (!scribe::valid_name(name_of(call)) || (has_consumer && !is_valid_name(call.consumer())))
+    return errc::bad_name;
+  if (call.chunks().empty() == (call.kind() == Call::APPEND)) return errc::protocol;
+  for (const Chunk& chunk : call.chunks())
+    if (!is_valid(chunk)) return errc::protocol;
+  return {};
+}
+
+}  // namespace
+
+Server::Server(Host& host)
+    : host_(host), definitions_(host, std::bind_front(&Server::store, this), store_) {}
+
+void Server::set_storage(Storage storage, std::uint64_t store) {
+  store_ = store;
+  storage_ = std::move(storage);
+  if (storage_) return join();
+  if (!host_.is_stopping()) host_.scribe.leave(gateways_);
+}
+
+void Server::join() {
+  if (!storage_ || host_.is_stopping()) return;
+  host_.scribe.join(gateways_group(), [this](error_code error) {
+    if (error) on_detached(gateways_);
+  });
+  maintain_next();
+}
+
+void Server::on_detached(const Id& group) {
+  if (group == gateways_) host_.after(background_retry_pause, [this] { join(); });
+}
+
+bool Server::on_multicast(const wire::Multicast& message) {
+  if (message.group != gateways_) return false;
+  if (message.asking.asker) {
+    host_.scribe.expect_replies(message, 1);
+    host_.scribe.reply(message.id, 0, {}, [](error_code) {});
+  }
+  return true;
+}
+
+void Server::store(const Id& group, const Call& call, const OnAnswer& done) {
+  if (storage_) return storage_(group, call, done);
+  host_.after({}, [done] { done(failure(errc::unavailable)); });
+}
+
+void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done) {
+  if (!storage_) return done(failure(errc::no_storage));
+  if (const errc error = check_call(call); error != errc{}) return done(failure(error));
+  const std::size_t bytes = call.ByteSizeLong() + request_overhead_bytes;
+  if (request_bytes_ + bytes > request_bytes_max) return done(failure(errc::unavailable));
+  request_bytes_ += bytes;
+  const OnAnswer release = [this, bytes, done](Answer&& answer) {
+    request_bytes_ -= bytes;
+    // A gateway that still waits for its database can neither rule a log out nor create one.
+    if (store_ == 0 && error_of(answer) == errc::no_such_group) answer = failure(errc::unavailable);
+    answer.set_store(store_);
+    done(std::move(answer));
+  };
+  const auto request = std::make_shared<Request>(Request{from, std::move(call), release});
+  const Call::Kind kind = request->call.kind();
+  if (kind == Call::CREATE) return create(request);
+
+  // Only the frequent calls rely on the cache, and none is refused because of it.
+  const Id group = group_of(request->call);
+  const bool frequent = kind == Call::APPEND || kind == Call::READ || kind == Call::COMMIT;
+  const wire::GroupState* cached = frequent ? definitions_.recent(group) : nullptr;
+  if (cached && is_allowed(*request, *cached)) return execute(*request, *cached);
+  definitions_.refresh(group, [this, request, kind](errc error, const wire::GroupState& state) {
+    if (error != errc{} || kind == Call::PROBE) return request->done(failure(error));
+    if (!is_allowed(*request, state)) return request->done(failure(errc::denied));
+    execute(*request, state);
+  });
+}
+
+// The root has already checked the right to create the group.
+void Server::create(const std::shared_ptr<Request>& request) {
+  host_.scribe.look(name_of(request->call),
+                    [this, request](error_code error, const wire::GroupState& state) {
+                      if (error) return request->done(failure(errc::unavailable));
+                      if (state.mode != wire::GroupMode::durable)
+                        return request->done(failure(errc::mode_conflict));
+                      if (state.first_store != store_)
+                        return request->done(failure(errc::no_storage));
+                      request->call.set_definition(wire::encode_state(state));
+                      execute(*request, state);
+                    });
+}
+
+bool Server::is_allowed(const Request& request, const wire::GroupState& state) {
+  const auto right = request.call.kind() == Call::APPEND ? wire::Right::publish : wire::Right::join;
+  return state.name == name_of(request.call) &&
+         host_.scribe.access_control().allows(state.access, right, state.group,
+                                              host_.env.peers().intern(request.from),
+                                              proof_of(request.call));
+}
+
+void Server::execute(Request& request, const wire::GroupState& state) {
+  request.call.set_life(state.life);
+  store(state.group, request.call, request.done);
+}
+
+void Server::maintain(const Id& group) {
+  if (!maintaining_.contains(group)) maintenance_due_.insert(group);
+  maintain_next();
+}
+
+void Server::maintain_next() {
+  if (!storage_ || host_.is_stopping()) return;
+  while (!maintenance_due_.empty() && maintaining_.size() < concurrent_maintenance_max) {
+    const Id group = maintenance_due_.extract(maintenance_due_.begin()).value();
+    maintaining_.insert(group);
+    definitions_.refresh(group, [this, group](errc error, const wire::GroupState&) {
+      const bool again = error == errc::unavailable;
+      host_.after(again ? background_retry_pause : Duration::zero(), [this, group, again] {
+        maintaining_.erase(group);
+        maintain_next();
+        if (again) maintain(group);
+      });
+    });
+  }
+}
+
+}  // namespace canopy::durable

@@ -1,0 +1,49 @@
+// The gateway's side of the protocol: it makes itself known, checks each call against the group's
+// access list, and passes it to storage. Without storage it answers errc::no_storage.
+#pragma once
+
+#include <set>
+
+#include "overlay/durable/definitions.hpp"
+
+namespace canopy::durable {
+
+class Server {
+ public:
+  explicit Server(Host& host);
+
+  // Null withdraws the gateway. Gateways that share their storage have the same `store`.
+  void set_storage(Storage storage, std::uint64_t store = 0);
+  void serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done);
+  // Applies retention to a log and reconciles its definition, retrying until that succeeds.
+  void maintain(const Id& group);
+
+  // Returns true if the message belongs to gateways_group().
+  bool on_multicast(const wire::Multicast& message);
+  void on_detached(const Id& group);
+
+ private:
+  struct Request {
+    PeerDescriptor from;
+    Call call;
+    OnAnswer done;
+  };
+
+  void join();
+  void store(const Id& group, const Call& call, const OnAnswer& done);
+  void create(const std::shared_ptr<Request>& request);
+  bool is_allowed(const Request& request, const wire::GroupState& state);
+  void execute(Request& request, const wire::GroupState& state);
+  void maintain_next();
+
+  Host& host_;
+  const Id gateways_ = scribe::group_id(gateways_group(), Id::bits);
+  Storage storage_;
+  std::uint64_t store_ = 0;
+  Definitions definitions_;
+  std::size_t request_bytes_ = 0;
+  std::set<Id> maintenance_due_;
+  std::set<Id> maintaining_;
+};
+
+}  // namespace canopy::durable

@@ -1,0 +1,41 @@
+#include "overlay/links/local_access.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <sys/socket.h>
+#include <vector>
+
+#include <grp.h>
+#include <unistd.h>
+
+namespace canopy::net {
+namespace {
+
+bool has_supplementary_group(int socket, gid_t group) {
+  socklen_t size = 0;
+  ::getsockopt(socket, SOL_SOCKET, SO_PEERGROUPS, nullptr, &size);  // only yields the size
+  std::vector<gid_t> groups(size / sizeof(gid_t));
+  return ::getsockopt(socket, SOL_SOCKET, SO_PEERGROUPS, groups.data(), &size) == 0 &&
+         std::ranges::find(groups, group) != groups.end();
+}
+
+}  // namespace
+
+std::optional<gid_t> find_user_group(const std::string& name) {
+  if (const auto* entry = ::getgrnam(name.c_str())) return entry->gr_gid;
+  gid_t id = 0;
+  const char* const end = name.data() + name.size();
+  const auto [stop, error] = std::from_chars(name.data(), end, id);
+  if (error != std::errc() || stop != end || id == static_cast<gid_t>(-1)) return std::nullopt;
+  return id;
+}
+
+LocalClient identify_client(int socket, std::optional<gid_t> group) {
+  ucred peer{};
+  socklen_t size = sizeof peer;
+  if (::getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) return {};
+  const bool member = group && (peer.gid == *group || has_supplementary_group(socket, *group));
+  return {peer.uid, member || peer.uid == ::geteuid() || peer.uid == 0};
+}
+
+}  // namespace canopy::net

@@ -1,0 +1,109 @@
+#include "overlay/links/outbox.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace canopy::net {
+namespace {
+
+// Up to this backlog, all bulk messages leave in the order of their arrival.
+constexpr std::size_t in_order_bytes_max = std::size_t{8} << 10;
+constexpr std::size_t overtaking_depth_max = 64;
+
+}  // namespace
+
+void Outbox::push(wire::Message message) {
+  const auto traffic = wire::traffic_class(message);
+  const bool control = traffic == wire::TrafficClass::control;
+  const ClassLimits& limits = control ? limits_.control : limits_.bulk;
+  const std::size_t bytes = wire::size_estimate(message);
+  if (bytes > limits.bytes_max || limits.messages_max == 0) {
+    ++dropped_full_.of(traffic);
+    return;
+  }
+  const auto is_full = [&](std::size_t messages, std::size_t queued) {
+    return messages >= limits.messages_max || queued + bytes > limits.bytes_max;
+  };
+  if (control) {
+    for (; is_full(control_.items.size(), control_.bytes); ++dropped_full_.control) control_.pop();
+    control_.push({std::move(message), bytes});
+  } else {
+    for (; is_full(bulk_.size(), bulk_bytes_); ++dropped_full_.bulk) take_bulk(bulk_.begin());
+    push_bulk({std::move(message), bytes});
+  }
+}
+
+void Outbox::push_bulk(Waiting item) {
+  const auto lane = lanes_.try_emplace(wire::lane_of(item.message)).first;
+  const std::uint64_t turn = std::max(turn_, lane->second.next_turn);
+  bulk_bytes_ += item.bytes;
+  lane->second.bytes += item.bytes;
+  lane->second.next_turn = turn + (bulk_bytes_ > in_order_bytes_max ? item.bytes : 0);
+  bulk_.emplace_hint(bulk_.end(), turn, Bulk{std::move(item), lane});
+}
+
+wire::Message Outbox::take_bulk(Turns::iterator turn) {
+  turn_ = bulk_.begin()->first;
+  auto& [waiting, lane] = turn->second;
+  wire::Message message = std::move(waiting.message);
+  bulk_bytes_ -= waiting.bytes;
+  lane->second.bytes -= waiting.bytes;
+  if (lane->second.bytes == 0) lanes_.erase(lane);
+  bulk_.erase(turn);
+  return message;
+}
+
+std::optional<wire::Message> Outbox::pop() {
+  if (!control_.items.empty() || bulk_.empty()) return pop_control();
+  return take_bulk(bulk_.begin());
+}
+
+std::optional<wire::Message> Outbox::pop_beside(const Id& busy, std::size_t bytes_max) {
+  if (!control_.items.empty()) return pop_control();
+  std::vector<Id> blocked{busy};
+  std::size_t depth = 0;
+  for (auto turn = bulk_.begin(); turn != bulk_.end() && depth++ < overtaking_depth_max; ++turn) {
+    const Id& lane = turn->second.lane->first;
+    if (std::ranges::find(blocked, lane) != blocked.end()) continue;
+    if (turn->second.waiting.bytes <= bytes_max) return take_bulk(turn);
+    blocked.push_back(lane);
+  }
+  return std::nullopt;
+}
+
+std::size_t Outbox::lane_bytes(const Id& lane) const {
+  const auto found = lanes_.find(lane);
+  return found == lanes_.end() ? 0 : found->second.bytes;
+}
+
+void Outbox::drop_all(ClassCounts& counts) {
+  counts.control += control_.items.size();
+  control_ = {};
+  drop_bulk(counts);
+}
+
+void Outbox::drop_bulk(ClassCounts& counts) {
+  counts.bulk += bulk_.size();
+  bulk_.clear();
+  lanes_.clear();
+  bulk_bytes_ = 0;
+}
+
+std::optional<wire::Message> Outbox::pop_from(Queue& queue) {
+  if (queue.items.empty()) return std::nullopt;
+  return queue.pop().message;
+}
+
+void Outbox::Queue::push(Waiting item) {
+  bytes += item.bytes;
+  items.push(std::move(item));
+}
+
+Outbox::Waiting Outbox::Queue::pop() {
+  Waiting item = items.pop();
+  bytes -= item.bytes;
+  return item;
+}
+
+}  // namespace canopy::net

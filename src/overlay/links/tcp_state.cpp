@@ -1,0 +1,63 @@
+#include "overlay/links/tcp_state.hpp"
+
+#include <linux/sockios.h>
+#include <netinet/tcp.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
+#include <boost/asio/ip/tcp.hpp>
+
+namespace canopy::net {
+namespace {
+
+std::size_t queue_length(int socket, unsigned long request) {
+  int bytes = 0;
+  return ioctl(socket, request, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;
+}
+
+boost::asio::ip::address end_address(int socket, int (*query)(int, sockaddr*, socklen_t*)) {
+  namespace ip = boost::asio::ip;
+  ip::tcp::endpoint end;
+  auto size = static_cast<socklen_t>(end.capacity());
+  query(socket, end.data(), &size);
+  const ip::address address = end.address();
+  const bool mapped = address.is_v6() && address.to_v6().is_v4_mapped();
+  return mapped ? ip::make_address_v4(ip::v4_mapped, address.to_v6()) : address;
+}
+
+}  // namespace
+
+bool is_within_machine(int socket) {
+  const auto other = end_address(socket, getpeername);
+  return other.is_loopback() || other == end_address(socket, getsockname);
+}
+
+void set_unsent_limit(int socket, std::size_t bytes) {
+  const auto limit = static_cast<int>(bytes);
+  setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &limit, sizeof limit);
+}
+
+std::size_t unsent_bytes(int socket) { return queue_length(socket, SIOCOUTQNSD); }
+
+std::size_t undelivered_bytes(int socket) { return queue_length(socket, SIOCOUTQ); }
+
+// Setting a send buffer turns the kernel's own sizing off, and the kernel doubles the value.
+void set_undelivered_limit(int socket, std::size_t bytes) {
+  const int unlocked = 0;
+  const auto half = static_cast<int>(bytes / 2);
+  if (setsockopt(socket, SOL_SOCKET, SO_BUF_LOCK, &unlocked, sizeof unlocked) == 0 && bytes != 0)
+    setsockopt(socket, SOL_SOCKET, SO_SNDBUF, &half, sizeof half);
+}
+
+std::optional<PathState> path_state(int socket) {
+  using std::chrono::milliseconds;
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return std::nullopt;
+  const bool unread = queue_length(socket, SIOCINQ) != 0;
+  return PathState{std::chrono::microseconds(info.tcpi_rtt), info.tcpi_total_retrans,
+                   milliseconds(unread ? 0 : info.tcpi_last_data_recv),
+                   milliseconds(info.tcpi_last_ack_recv)};
+}
+
+}  // namespace canopy::net

@@ -1,0 +1,27 @@
+// A minimal certificate authority for peers: ECDSA P-256 certificates and a revocation list.
+// It reads and writes no files. Failures throw std::runtime_error.
+#pragma once
+
+#include <string>
+
+#include "overlay/links/tls/x509.hpp"
+
+namespace canopy::net {
+
+struct CertifiedKey {
+  OpenSslPtr<X509> certificate;
+  OpenSslPtr<EVP_PKEY> key;
+};
+
+// Certificates are valid from an hour before their creation, to allow for clock differences.
+CertifiedKey create_authority(WallTime expiry);
+// The certificate expires no later than the authority's.
+CertifiedKey issue_certificate(const CertifiedKey& authority, const std::string& name,
+                               WallTime expiry);
+
+// An empty list that is valid for as long as the authority.
+OpenSslPtr<X509_CRL> create_revocation_list(const CertifiedKey& authority);
+// Adds the certificate and signs the list again. Returns false if it was already listed.
+bool revoke_certificate(const CertifiedKey& authority, X509_CRL& list, X509& certificate);
+
+}  // namespace canopy::net

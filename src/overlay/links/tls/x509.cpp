@@ -1,0 +1,178 @@
+#include "overlay/links/tls/x509.hpp"
+
+#include <algorithm>
+#include <array>
+#include <ctime>
+#include <stdexcept>
+
+#include <fmt/core.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
+#include "base/text.hpp"
+#include "base/text_reader.hpp"
+#include "base/user_file.hpp"
+
+namespace canopy::net {
+namespace {
+
+constexpr std::size_t pem_file_bytes_max = std::size_t{16} << 20;
+
+// OpenSSL's default would block while it asks the terminal.
+int no_passphrase(char*, int, int, void*) { return -1; }
+
+// OpenSSL silently skips a block with a damaged first line, which would lose a CA or a
+// revocation list. Indentation is therefore removed, and unbalanced markers are an error.
+std::string normalize_pem(const std::string& text) {
+  TextLines lines(text);
+  std::string normalized;
+  bool in_block = false;
+  while (const auto raw = lines.next()) {
+    const std::string_view line = trim_blanks(*raw);
+    if (line.empty()) continue;
+    if (line.starts_with("-----BEGIN") || line.starts_with("-----END")) {
+      if (line.starts_with("-----END") != in_block || !line.ends_with("-----"))
+        throw std::runtime_error("its BEGIN and END lines do not match");
+      in_block = !in_block;
+    }
+    normalized.append(line).push_back('\n');
+  }
+  if (in_block) throw std::runtime_error("it ends in the middle of a PEM block");
+  return normalized;
+}
+
+OpenSslPtr<BIO> open_pem(const std::string& path) {
+  std::string text;
+  try {
+    text = normalize_pem(read_text_file(path, pem_file_bytes_max));
+  } catch (const std::runtime_error& error) {
+    throw std::runtime_error(fmt::format("cannot read {}: {}", path, error.what()));
+  }
+  ERR_clear_error();
+  OpenSslPtr<BIO> input(BIO_new(BIO_s_mem()));
+  require_openssl(input && BIO_write(input.get(), text.data(), static_cast<int>(text.size())) >= 0,
+                  path);
+  BIO_set_mem_eof_return(input.get(), 0);
+  return input;
+}
+
+template <class T>
+std::vector<OpenSslPtr<T>> read_pem_items(const std::string& path, const char* kind,
+                                          T* (*read)(BIO*, T**, pem_password_cb*, void*)) {
+  const auto input = open_pem(path);
+  std::vector<OpenSslPtr<T>> items;
+  while (T* item = read(input.get(), nullptr, no_passphrase, nullptr)) items.emplace_back(item);
+  require_openssl(ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE,
+                  fmt::format("{} contains a damaged {}", path, kind));
+  ERR_clear_error();
+  if (items.empty())
+    throw std::runtime_error(fmt::format("{} contains no {} in PEM format", path, kind));
+  return items;
+}
+
+template <class Write, class... Arguments>
+std::string write_pem(Write write, Arguments... arguments) {
+  const OpenSslPtr<BIO> output(BIO_new(BIO_s_mem()));
+  require_openssl(output && write(output.get(), arguments...) == 1, "cannot encode PEM");
+  std::string text(BIO_ctrl_pending(output.get()), '\0');
+  BIO_read(output.get(), text.data(), static_cast<int>(text.size()));
+  return text;
+}
+
+void add_certified_name(std::vector<std::string>& names, const ASN1_STRING* value) {
+  unsigned char* utf8 = nullptr;
+  const int size = ASN1_STRING_to_UTF8(&utf8, value);
+  if (size < 0) return;
+  std::string name(utf8, utf8 + size);
+  OPENSSL_free(utf8);
+  if (is_valid_name(name)) names.push_back(std::move(name));
+}
+
+}  // namespace
+
+void OpenSslFree::operator()(ASN1_STRING* value) const { ASN1_STRING_free(value); }
+void OpenSslFree::operator()(BIO* value) const { BIO_free(value); }
+void OpenSslFree::operator()(EVP_PKEY* value) const { EVP_PKEY_free(value); }
+void OpenSslFree::operator()(SSL* value) const { SSL_free(value); }
+void OpenSslFree::operator()(SSL_CTX* value) const { SSL_CTX_free(value); }
+void OpenSslFree::operator()(X509* value) const { X509_free(value); }
+void OpenSslFree::operator()(X509_CRL* value) const { X509_CRL_free(value); }
+void OpenSslFree::operator()(X509_STORE_CTX* value) const { X509_STORE_CTX_free(value); }
+
+std::string take_openssl_error() {
+  const char* reason = ERR_reason_error_string(ERR_peek_error());
+  ERR_clear_error();
+  return reason ? reason : "unknown OpenSSL error";
+}
+
+void require_openssl(bool succeeded, const std::string& context) {
+  if (!succeeded) throw std::runtime_error(context + ": " + take_openssl_error());
+}
+
+Certificates read_certificates(const std::string& path) {
+  return read_pem_items(path, "certificate", PEM_read_bio_X509_AUX);
+}
+
+std::vector<OpenSslPtr<X509_CRL>> read_revocation_lists(const std::string& path) {
+  return read_pem_items(path, "revocation list", PEM_read_bio_X509_CRL);
+}
+
+OpenSslPtr<EVP_PKEY> read_private_key(const std::string& path) {
+  OpenSslPtr<EVP_PKEY> key(
+      PEM_read_bio_PrivateKey(open_pem(path).get(), nullptr, no_passphrase, nullptr));
+  ERR_clear_error();
+  if (!key) throw std::runtime_error(path + " contains no unencrypted private key in PEM format");
+  return key;
+}
+
+std::string to_pem(const X509& certificate) { return write_pem(PEM_write_bio_X509, &certificate); }
+
+std::string to_pem(const X509_CRL& list) { return write_pem(PEM_write_bio_X509_CRL, &list); }
+
+std::string to_pem(const EVP_PKEY& key) {
+  return write_pem(PEM_write_bio_PrivateKey, &key, nullptr, nullptr, 0, nullptr, nullptr);
+}
+
+std::vector<std::string> certified_names(const X509& certificate) {
+  std::vector<std::string> names;
+  const X509_NAME* subject = X509_get_subject_name(&certificate);
+  for (int i = -1; (i = X509_NAME_get_index_by_NID(subject, NID_commonName, i)) >= 0;)
+    add_certified_name(names, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, i)));
+  auto* alternatives = static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr));
+  for (int i = 0; i < sk_GENERAL_NAME_num(alternatives); ++i) {
+    const GENERAL_NAME* name = sk_GENERAL_NAME_value(alternatives, i);
+    if (name->type == GEN_DNS) add_certified_name(names, name->d.dNSName);
+  }
+  GENERAL_NAMES_free(alternatives);
+  return names;
+}
+
+std::string name_mismatch(const X509& certificate, const std::string& name) {
+  const std::vector<std::string> names = certified_names(certificate);
+  if (std::find(names.begin(), names.end(), name) != names.end()) return {};
+  return fmt::format("the certificate is for the name '{}', but the peer is named '{}'",
+                     names.empty() ? "" : names.front(), name);
+}
+
+WallTime to_wall_time(const ASN1_TIME& time) {
+  std::tm parts{};
+  if (ASN1_TIME_to_tm(&time, &parts) != 1) return {};
+  return WallTime(std::chrono::seconds(std::max<std::time_t>(::timegm(&parts), 0)));
+}
+
+WallTime expiry_of(const X509& certificate) {
+  return to_wall_time(*X509_get0_notAfter(&certificate));
+}
+
+std::string format_utc(WallTime time) {
+  const std::time_t seconds = time.time_since_epoch() / std::chrono::seconds(1);
+  std::tm parts{};
+  ::gmtime_r(&seconds, &parts);
+  std::array<char, 32> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%FT%TZ", &parts)};
+}
+
+}  // namespace canopy::net

@@ -1,0 +1,96 @@
+// Gets a node into its cluster, and owns the decision of which cluster that is. It carries out the
+// steps that Arrival chooses, and stores the cluster's UUID and the peers to ask after a restart.
+//
+// A cluster is provisional while its founder has no data directory, no other seed, and has never
+// had a link. Such a founder joins a cluster of the same name that contacts it.
+//
+// Runs on the overlay's thread. Everything in Parts must outlive it.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <canopy/options.hpp>
+
+#include "overlay/links/links.hpp"
+#include "overlay/node/bootstrap/arrival.hpp"
+#include "overlay/node/bootstrap/peer_host.hpp"
+#include "overlay/node/bootstrap/seed_resolver.hpp"
+#include "overlay/node/disk/cluster_record.hpp"
+#include "overlay/node/disk/peer_record.hpp"
+#include "overlay/pastry/pastry.hpp"
+
+namespace canopy::node {
+
+class Bootstrap final : private ArrivalHost {
+ public:
+  struct Parts {
+    boost::asio::io_context& loop;
+    const NodeOptions& options;
+    const PeerTable& peers;
+    TimerQueue& timers;
+    net::Links& links;
+    pastry::Pastry& pastry;
+    PeerHost& host;
+  };
+
+  Bootstrap(const Parts& parts, Random random, ClusterRecord::Keep save_cluster,
+            PeerRecord::Keep save_peers);
+
+  // Peers from the data directory; before start().
+  void remember(const KnownPeers& peers);
+  void start();
+  void activated();
+  void stop();
+
+  // Events of the links.
+  std::optional<wire::HelloReject> screen(const wire::Hello& hello);
+  void connected(PeerRef peer, const wire::Hello& hello);
+  void disconnected(PeerRef peer) { arrival_.peer_lost(peer); }
+
+  FoundingStep first_step() const noexcept { return arrival_.first(); }
+  bool founded() const noexcept { return founded_; }
+  std::uint64_t disk_failures() const {
+    return cluster_record_.failures() + peer_record_.failures();
+  }
+  void collect_peers(std::vector<PeerRef>& in_use) const { arrival_.collect_peers(in_use); }
+
+ private:
+  // ArrivalHost
+  void dial_seed(const std::string& seed) override;
+  void found_cluster() override;
+  void resume_alone() override;
+  void join_by(PeerRef contact) override;
+  void announce(wire::Candidates candidates) override;
+  void give_up(boost::system::error_code error, const std::string& text) override {
+    host_.give_up(error, text);
+  }
+  bool smaller_id_than(PeerRef peer) const override { return self().id < peers_.id(peer); }
+  bool alone() const override { return pastry_.leaf_set().empty(); }
+  double ring_size() const override;
+
+  const PeerDescriptor& self() const { return links_.self().peer; }
+  Uuid new_cluster_uuid() const;
+  void set_cluster(const Uuid& cluster);
+  void join_cluster(const Uuid& cluster);
+  std::vector<std::string> nearest_addresses() const;
+
+  const NodeOptions& options_;
+  const PeerTable& peers_;
+  net::Links& links_;
+  pastry::Pastry& pastry_;
+  PeerHost& host_;
+  const ClusterRecord::Keep save_cluster_;
+  const std::optional<Uuid> left_cluster_;
+  Arrival arrival_;
+  SeedResolver resolver_;
+  ClusterRecord cluster_record_;
+  PeerRecord peer_record_;
+  bool founded_ = false;
+  bool provisional_ = false;
+  bool join_begun_ = false;
+  bool stopped_ = false;
+};
+
+}  // namespace canopy::node

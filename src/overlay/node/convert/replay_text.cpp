@@ -1,0 +1,38 @@
+#include "overlay/node/convert/replay_text.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+#include "base/iso_time.hpp"
+#include "base/option_value.hpp"
+#include "io/clock.hpp"
+
+namespace canopy {
+
+std::optional<std::chrono::milliseconds> node::parse_age(std::string_view text) {
+  if (text == "0") return std::chrono::milliseconds(0);
+  if (text.ends_with('d')) {
+    const auto days = OptionValue<std::uint16_t>::parse(text.substr(0, text.size() - 1));
+    if (days) return std::chrono::days(*days);
+  }
+  const auto age = parse_duration(text);
+  if (!age || *age < std::chrono::milliseconds(1)) return std::nullopt;
+  return std::chrono::duration_cast<std::chrono::milliseconds>(*age);
+}
+
+std::optional<ReplayStart> ReplayStart::parse(std::string_view text) {
+  const auto at_time = [](std::int64_t ms) {
+    return ReplayStart{Kind::time, static_cast<std::uint64_t>(std::max<std::int64_t>(ms, 0))};
+  };
+  if (text == "earliest") return ReplayStart{};
+  if (const auto position = OptionValue<std::uint64_t>::parse(text)) {
+    if (*position == 0) return std::nullopt;
+    return ReplayStart{Kind::position, *position};
+  }
+  if (const auto seconds = parse_iso_time(text)) return at_time(std::llround(*seconds * 1000));
+  if (const auto age = node::parse_age(text))
+    return at_time((net::wall_now().time_since_epoch() - *age).count());
+  return std::nullopt;
+}
+
+}  // namespace canopy

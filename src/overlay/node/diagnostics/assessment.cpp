@@ -1,0 +1,173 @@
+#include "overlay/node/diagnostics/assessment.hpp"
+
+#include <algorithm>
+
+#include <fmt/core.h>
+
+#include "overlay/links/tls/x509.hpp"
+
+namespace canopy {
+
+const char* to_string(Finding::Severity severity) noexcept {
+  switch (severity) {
+    case Finding::Severity::ok: return "ok";
+    case Finding::Severity::warning: return "warning";
+    case Finding::Severity::error: break;
+  }
+  return "error";
+}
+
+namespace node {
+namespace {
+
+using Severity = Finding::Severity;
+using PeerOutcome = PeerFacts::Outcome;
+using Findings = std::vector<Finding>;
+
+constexpr auto expiry_warning = std::chrono::days(30);
+constexpr auto clock_warning = std::chrono::seconds(2);
+constexpr auto clock_error = std::chrono::minutes(5);
+constexpr std::uintmax_t disk_reserve_max = 256U << 20;  // below the reserve, queues refuse sends
+
+constexpr const char* renew_remedy =
+    "Install a new certificate (canopy ca issue DIR NAME --renew) and send SIGHUP to the daemon.";
+
+Finding assess_ring(const NodeFacts& facts) {
+  if (facts.active)
+    return {"ring", Severity::ok, fmt::format("active, with {} neighbour(s)", facts.neighbors)};
+  return {"ring", Severity::error, "this peer has not joined a ring",
+          "Check --join. An existing cluster needs one reachable seed, and a new one needs a "
+          "majority of its seeds."};
+}
+
+void assess_answer(const NodeFacts& facts, const PeerFacts& peer, Findings& findings) {
+  if (!peer.error.empty())
+    findings.push_back({"inbound", Severity::error,
+                        fmt::format("{} cannot connect to this peer: {}", peer.label, peer.error),
+                        inbound_remedy});
+  if (peer.software != facts.software)
+    findings.push_back({"version", Severity::warning,
+                        fmt::format("{} runs {}, but this peer runs {}", peer.label, peer.software,
+                                    facts.software),
+                        "Upgrade all peers to the same release."});
+  if (const auto offset = std::chrono::abs(peer.clock_offset); offset > clock_warning)
+    findings.push_back(
+        {"clock", offset > clock_error ? Severity::error : Severity::warning,
+         fmt::format("the clock of {} is {} s {}", peer.label,
+                     std::chrono::round<std::chrono::seconds>(offset).count(),
+                     peer.clock_offset == offset ? "ahead" : "behind"),
+         "Synchronise all clocks with NTP. Certificates and request signatures depend on them."});
+  if (peer.certificate_expiry == WallTime{}) {
+    if (facts.tls.enabled)
+      findings.push_back({"certificate", Severity::warning, peer.label + " does not use TLS",
+                          "Restart it with --tls-ca, --tls-certificate and --tls-key."});
+  } else if (peer.certificate_expiry < facts.now + expiry_warning) {
+    findings.push_back({"certificate", Severity::warning,
+                        fmt::format("the certificate of {} expires at {}", peer.label,
+                                    net::format_utc(peer.certificate_expiry)),
+                        renew_remedy});
+  }
+}
+
+void assess_peer(const NodeFacts& facts, const PeerFacts& peer, Findings& findings) {
+  const auto outbound = [&](Severity severity, const char* remedy) {
+    findings.push_back({"outbound", severity,
+                        fmt::format("cannot connect to {}: {}", peer.label, peer.error), remedy});
+  };
+  switch (peer.outcome) {
+    case PeerOutcome::self: return;
+    case PeerOutcome::answered: return assess_answer(facts, peer, findings);
+    case PeerOutcome::unreachable:
+      return outbound(peer.is_neighbor || !facts.active ? Severity::error : Severity::warning,
+                      "Check that it is running, that its address is correct, and that no firewall "
+                      "blocks the port.");
+    case PeerOutcome::refused:
+      return outbound(
+          Severity::error,
+          "Read that peer's log, and compare the names and --tls options of both peers.");
+    case PeerOutcome::other_cluster:
+      return outbound(
+          Severity::error,
+          "Correct --join or the cluster options, or move one side with --leave-cluster.");
+    case PeerOutcome::older_version:
+      return findings.push_back(
+          {"version", Severity::warning,
+           peer.label + " runs an older release, which cannot be checked further",
+           "Upgrade that peer."});
+  }
+}
+
+void assess_peers(const NodeFacts& facts, Findings& findings) {
+  for (const PeerFacts& peer : facts.peers) assess_peer(facts, peer, findings);
+  const auto answered = std::ranges::count(facts.peers, PeerOutcome::answered, &PeerFacts::outcome);
+  const auto confirm = [&](const std::string& check, const std::string& result) {
+    if (std::ranges::count(findings, check, &Finding::check) != 0) return;
+    findings.push_back({check, Severity::ok,
+                        answered == 0 ? "no other peer to check with"
+                                      : fmt::format("{} peer(s) {}", answered, result)});
+  };
+  confirm("outbound", "accept connections from this peer");
+  confirm("inbound", "can connect to this peer");
+  confirm("version", "also run " + facts.software);
+  confirm("clock", fmt::format("are within {} s", clock_warning.count()));
+}
+
+Finding assess_disk(const FileFacts& files) {
+  if (files.data_directory.empty()) return {"disk", Severity::ok, "no data directory"};
+  if (files.space_error)
+    return {"disk", Severity::error,
+            fmt::format("{}: {}", files.data_directory, files.space_error.message()),
+            "Check that the data directory exists and is mounted."};
+  const std::uintmax_t available = files.space.available;
+  const std::uintmax_t reserve = std::min(files.space.capacity / 10, disk_reserve_max);
+  const std::string message =
+      fmt::format("{} MiB free in {}", available >> 20, files.data_directory);
+  if (available >= 4 * reserve) return {"disk", Severity::ok, message};
+  return {"disk", available < reserve ? Severity::error : Severity::warning, message,
+          "Free some space or enlarge the volume. Queues refuse messages when it is nearly full."};
+}
+
+}  // namespace
+
+Findings assess_certificate(const TlsFacts& tls, WallTime now) {
+  Findings findings;
+  const auto add = [&](Severity severity, const std::string& message, const char* remedy = "") {
+    findings.push_back({"certificate", severity, message, remedy});
+  };
+  if (!tls.enabled && tls.loopback_only)
+    add(Severity::ok, "TLS is off, and the peer port is on loopback");
+  else if (!tls.enabled)
+    add(Severity::warning, "TLS is off, so anyone who can reach the peer port can join the cluster",
+        "Create certificates with `canopy ca`, and set --tls-ca, --tls-certificate and --tls-key.");
+  else if (!tls.problem.empty())
+    add(Severity::error, "other peers will refuse this peer: " + tls.problem, renew_remedy);
+  else if (tls.expiry < now + expiry_warning)
+    add(Severity::warning, "this peer's certificate expires at " + net::format_utc(tls.expiry),
+        renew_remedy);
+  else
+    add(Severity::ok, "valid until " + net::format_utc(tls.expiry));
+  if (tls.enabled && !tls.required)
+    add(Severity::warning, "TLS is optional, so peers without a certificate can still join",
+        "Remove --tls-mode optional once every peer has a certificate.");
+  if (tls.crl_expiry != WallTime{} && tls.crl_expiry < now)
+    add(Severity::warning,
+        "the revocation list was due for an update at " + net::format_utc(tls.crl_expiry),
+        "Install the CA's current list and send SIGHUP to the daemon.");
+  return findings;
+}
+
+Findings assess(const NodeFacts& facts) {
+  Findings findings{assess_ring(facts)};
+  assess_peers(facts, findings);
+  for (Finding& finding : assess_certificate(facts.tls, facts.now))
+    findings.push_back(std::move(finding));
+  if (facts.tls.problem.empty() && !facts.files.tls_problem.empty())
+    findings.push_back(
+        {"certificate", Severity::error, facts.files.tls_problem,
+         "Repair the file before the next restart. The daemon still uses what it loaded earlier."});
+  findings.push_back(assess_disk(facts.files));
+  return findings;
+}
+
+}  // namespace node
+}  // namespace canopy

@@ -1,0 +1,156 @@
+#include "overlay/node/group_admin.hpp"
+
+#include <utility>
+
+#include <canopy/error.hpp>
+
+#include "base/text.hpp"
+#include "overlay/durable/calls.hpp"
+#include "overlay/durable/client.hpp"
+#include "overlay/durable/epochs.hpp"
+#include "overlay/node/convert/access_text.hpp"
+#include "overlay/node/convert/values.hpp"
+
+namespace canopy::node {
+
+void GroupAdmin::create(const GroupName& group, GroupMode mode,
+                        const std::shared_ptr<Operation<>>& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name) || !done->commit()) return;
+  create_group(name, {.mode = mode}, nullptr,
+               [done](boost::system::error_code error, const scribe::CreateOutcome&) {
+                 done->complete(error);
+               });
+  node_.after_input();
+}
+
+void GroupAdmin::create(const GroupName& group, const CreateOptions& options,
+                        const std::shared_ptr<Operation<CreateResult>>& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name) || !done->commit()) return;
+  AccessList access = options.access;
+  if (access.manage == Grant{.everybody = false})
+    access.manage.peers.push_back(node_.info(node_.peer.pastry().self()).id);
+  const auto finish = [done](boost::system::error_code error,
+                             const scribe::CreateOutcome& outcome) {
+    done->complete(error, {outcome.existed, static_cast<GroupMode>(outcome.mode)});
+  };
+  create_group(name, options, to_wire(access), finish);
+  node_.after_input();
+}
+
+scribe::StateCompletion GroupAdmin::tells(
+    const std::shared_ptr<Operation<GroupDefinition>>& done) const {
+  return [done](boost::system::error_code error, const wire::GroupState& state) {
+    GroupDefinition group;
+    group.name = to_group_name(state.name);
+    group.id = to_key(state.group);
+    group.mode = static_cast<GroupMode>(state.mode);
+    group.created = state.created;
+    if (state.access) {
+      group.access = to_access_list(*state.access);
+      group.access_version = state.access->mark;
+    }
+    done->complete(error, std::move(group));
+  };
+}
+
+void GroupAdmin::access(const GroupName& group,
+                        const std::shared_ptr<Operation<GroupDefinition>>& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name)) return;
+  node_.scribe().look(name, tells(done));
+  node_.after_input();
+}
+
+void GroupAdmin::set_access(const GroupName& group, std::uint64_t version, const AccessList& access,
+                            const std::string& secret,
+                            const std::shared_ptr<Operation<GroupDefinition>>& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name) || !done->commit()) return;
+  node_.scribe().set_access(name, version, to_wire(access), token_key(secret),
+                            after_rematching(name, after_storing(tells(done))));
+  node_.after_input();
+}
+
+void GroupAdmin::delete_group(const GroupName& group, const std::string& secret,
+                              const std::shared_ptr<Operation<>>& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name) || !done->commit()) return;
+  // The answer to a deletion does not say whether the group had a log to delete as well.
+  const auto before = std::make_shared<wire::GroupState>();
+  node_.scribe().look(name, [before](auto, const wire::GroupState& state) { *before = state; });
+  const auto finish = after_storing([done](auto error, const auto&) { done->complete(error); });
+  node_.scribe().remove(name, token_key(secret),
+                        [before, finish](auto error, const auto&) { finish(error, *before); });
+  node_.after_input();
+}
+
+void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& options,
+                              const wire::AccessRef& access, const scribe::CreateCompletion& done) {
+  const auto define = [=, this](std::uint64_t first_store,
+                                const scribe::CreateCompletion& defined) {
+    node_.scribe().create(name, static_cast<wire::GroupMode>(options.mode), access,
+                          token_key(options.token), after_rematching(name, defined),
+                          options.flow == FlowPolicy::drop, first_store);
+  };
+  if (options.mode != GroupMode::durable) return define(0, done);
+  if (options.retention.age.count() < 0) return done(errc::limit, {});
+  durable::Call call = durable::make_call(durable::Call::CREATE, name);
+  call.set_age_ms_max(static_cast<std::uint64_t>(options.retention.age.count()));
+  call.set_bytes_max(options.retention.bytes);
+  logs_.create(std::move(call), define, done);
+}
+
+scribe::StateCompletion GroupAdmin::after_storing(const scribe::StateCompletion& done) {
+  return [this, done](boost::system::error_code error, const wire::GroupState& state) {
+    if (error || state.mode != wire::GroupMode::durable) return done(error, state);
+    logs_.definition_changed(state.name, [=] { done(error, state); });
+  };
+}
+
+void GroupAdmin::commit(const GroupName& group, const std::string& consumer,
+                        const std::optional<StreamPosition>& position, const std::string& secret,
+                        const std::shared_ptr<Operation<>>& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name) || !done->commit()) return;
+  if (!is_valid_name(consumer)) return done->fail(errc::bad_name);
+  durable::Call call = durable::make_call(position ? durable::Call::COMMIT : durable::Call::FORGET,
+                                          name, proof_to_join(name, secret));
+  call.set_consumer(consumer);
+  if (position) {
+    call.set_epoch(position->epoch);
+    call.set_position(position->sequence);
+  }
+  logs_.commit(call, [done](durable::Answer&& answer) {
+    if (answer.error() != 0) return done->fail(error_of(answer));
+    done->complete({});
+  });
+  node_.after_input();
+}
+
+void GroupAdmin::history(const GroupName& group, const std::string& secret,
+                         const std::shared_ptr<Operation<GroupHistory>>& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name)) return;
+  const auto described = [done](durable::Answer&& answer) {
+    if (answer.error() != 0) return done->fail(error_of(answer));
+    const durable::Head& head = answer.head();
+    const Retention retention{std::chrono::milliseconds(head.age_ms_max()), head.bytes_max()};
+    const std::uint64_t epoch = durable::position_in(head, head.last()).epoch;
+    GroupHistory found{epoch, head.first(), head.last(), head.bytes(), retention, {}};
+    for (const auto& consumer : answer.consumers())
+      found.consumers[consumer.name()] = consumer.position();
+    done->complete({}, std::move(found));
+  };
+  logs_.call(durable::make_call(durable::Call::DESCRIBE, name, proof_to_join(name, secret)),
+             described);
+  node_.after_input();
+}
+
+wire::ProofRef GroupAdmin::proof_to_join(const wire::GroupName& name, const std::string& secret) {
+  return node_.scribe().access_control().prove(scribe::group_id(name, Id::bits), wire::Right::join,
+                                               token_key(secret));
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,58 @@
+// The public operations that create, change and delete groups and their stored consumers.
+// It runs on the overlay's thread, and the constructor's arguments must outlive it.
+#pragma once
+
+#include <canopy/access.hpp>
+#include <canopy/subscription.hpp>
+
+#include "overlay/node/operation_context.hpp"
+#include "overlay/pattern/matcher.hpp"
+
+namespace canopy::durable {
+class Client;
+}
+
+namespace canopy::node {
+
+class GroupAdmin {
+ public:
+  GroupAdmin(const OperationContext& node, pattern::Matcher& matcher, durable::Client& logs)
+      : node_(node), matcher_(matcher), logs_(logs) {}
+
+  void create(const GroupName& group, GroupMode mode, const std::shared_ptr<Operation<>>& done);
+  void create(const GroupName& group, const CreateOptions& options,
+              const std::shared_ptr<Operation<CreateResult>>& done);
+  void access(const GroupName& group, const std::shared_ptr<Operation<GroupDefinition>>& done);
+  void set_access(const GroupName& group, std::uint64_t version, const AccessList& access,
+                  const std::string& secret,
+                  const std::shared_ptr<Operation<GroupDefinition>>& done);
+  void delete_group(const GroupName& group, const std::string& secret,
+                    const std::shared_ptr<Operation<>>& done);
+  void commit(const GroupName& group, const std::string& consumer,
+              const std::optional<StreamPosition>& position, const std::string& secret,
+              const std::shared_ptr<Operation<>>& done);
+  void history(const GroupName& group, const std::string& secret,
+               const std::shared_ptr<Operation<GroupHistory>>& done);
+
+ private:
+  // Wraps the completion of a change to a group, so that patterns match it from then on.
+  template <class Done>
+  auto after_rematching(const wire::GroupName& name, Done done) {
+    return [this, name, done](boost::system::error_code error, const auto&... results) {
+      if (error) return done(error, results...);
+      matcher_.group_changed(name, [done, error, results...] { done(error, results...); });
+    };
+  }
+  // Wraps the completion of a change, so that a durable group's gateway learns of it first.
+  scribe::StateCompletion after_storing(const scribe::StateCompletion& done);
+  void create_group(const wire::GroupName& name, const CreateOptions& options,
+                    const wire::AccessRef& access, const scribe::CreateCompletion& done);
+  wire::ProofRef proof_to_join(const wire::GroupName& name, const std::string& secret);
+  scribe::StateCompletion tells(const std::shared_ptr<Operation<GroupDefinition>>& done) const;
+
+  const OperationContext& node_;
+  pattern::Matcher& matcher_;
+  durable::Client& logs_;
+};
+
+}  // namespace canopy::node

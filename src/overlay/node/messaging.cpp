@@ -1,0 +1,182 @@
+#include "overlay/node/messaging.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include <canopy/error.hpp>
+
+#include "base/text.hpp"
+#include "overlay/node/convert/access_text.hpp"
+#include "overlay/node/convert/shared_content.hpp"
+#include "overlay/node/convert/values.hpp"
+#include "overlay/node/subscriptions/open_request.hpp"
+#include "overlay/wire/content.hpp"
+
+namespace canopy::node {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+wire::AckMode to_wire(Ack ack) {
+  switch (ack) {
+    case Ack::none: return wire::AckMode::none;
+    case Ack::root: break;
+    case Ack::members: return wire::AckMode::members;
+  }
+  return wire::AckMode::root;
+}
+
+// Longer than anybody waits, and can be added to any time. 0 stays 0.
+Duration bounded(std::chrono::milliseconds time) {
+  return std::clamp<std::chrono::milliseconds>(time, 0ms, 24h);
+}
+
+}  // namespace
+
+void Messaging::join(const GroupName& group, const JoinOptions& options,
+                     std::shared_ptr<Operation<Subscription>> done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name)) return;
+  if (!options.consumer.empty() && !is_valid_name(options.consumer))
+    return done->fail(errc::bad_name);
+  if (options.pattern) {
+    if (options.from || !options.consumer.empty()) return done->fail(errc::unsupported);
+    patterns_.join(name, options, std::move(done));
+  } else {
+    memberships_.join(name, options, std::move(done));
+  }
+  node_.after_input();
+}
+
+void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
+                        const PublishOptions& options, const BatchCompletion& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (const errc error = node_.refusal(&name); error != errc{}) {
+    break_chain(options.chain);
+    return done({offset, batch.count, error});
+  }
+  auto finish = [this, done, offset, ack = options.ack](const scribe::PublishOutcome& outcome) {
+    done({offset + outcome.offset, outcome.count, outcome.error, result_of(outcome, ack)});
+  };
+  node_.scribe().publish(name, to_wire(options.ack), std::move(batch.body), std::move(finish),
+                         {.within = bounded(options.members_time),
+                          .key = token_key(options.token),
+                          .chain = options.chain,
+                          .count = batch.count,
+                          .on_wait = [done] { done({}); }});
+  node_.after_input();
+}
+
+void Messaging::break_chain(std::uint64_t chain) { node_.scribe().break_chain(chain); }
+
+PublishResult Messaging::result_of(const scribe::PublishOutcome& outcome, Ack ack) const {
+  PublishResult result;
+  result.id = to_message_id(outcome.id);
+  if (outcome.root) result.root = node_.info(outcome.root);
+  result.persisted = outcome.persisted;
+  result.epoch = outcome.epoch;
+  result.position = outcome.sequence;
+  result.retry_after = std::chrono::duration_cast<std::chrono::milliseconds>(outcome.retry_after);
+  if (ack != Ack::members || outcome.error) return result;
+  result.members_reached = outcome.reach.members;
+  result.complete = outcome.reach.complete;
+  for (const PeerInfo& peer : node_.infos(outcome.reach.unreachable))
+    result.unreachable.push_back({peer});
+  result.unreachable_more = outcome.reach.more;
+  return result;
+}
+
+void Messaging::anycast(const GroupName& group, const Payload& payload,
+                        const AnycastOptions& options,
+                        const std::shared_ptr<Operation<AnycastResult>>& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name) || !done->commit()) return;
+  auto body = content_of(options.headers, payload, node_.options.payload_bytes_max);
+  if (!body) return done->fail(body.error());
+  const auto finish = [this, done](const scribe::AnycastOutcome& outcome) {
+    AnycastResult result;
+    result.id = to_message_id(outcome.id);
+    if (outcome.member) result.member = node_.info(outcome.member);
+    done->complete(outcome.error, std::move(result));
+  };
+  node_.scribe().anycast(
+      name, std::move(*body), finish,
+      {bounded(options.within),
+       options.wait_for_member ? scribe::Patience::until_deadline : scribe::Patience::none,
+       token_key(options.token)});
+  node_.after_input();
+}
+
+wire::MessageId Messaging::request(const GroupName& group, const Payload& payload,
+                                   const RequestOptions& options,
+                                   const std::shared_ptr<Operation<RequestResult>>& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name)) return {};
+  auto body = content_of(options.headers, payload, node_.options.payload_bytes_max);
+  if (!body) {
+    done->fail(body.error());
+    return {};
+  }
+  scribe::RequestTerms terms;
+  terms.to_all = options.to == Audience::all;
+  terms.within = bounded(options.within);
+  if (!options.wait_for_member) terms.patience = scribe::Patience::none;
+  terms.replies = options.replies;
+  terms.replies_max = options.replies_max;
+  terms.bytes_max = options.replies_bytes_max;
+  terms.key = token_key(options.token);
+  const wire::MessageId id = node_.scribe().request(
+      name, std::move(*body), terms, [this, done](const scribe::RequestOutcome& outcome) {
+        done->complete(outcome.error, result_of(outcome));
+      });
+  node_.after_input();
+  return id;
+}
+
+RequestResult Messaging::result_of(const scribe::RequestOutcome& outcome) const {
+  RequestResult result;
+  result.id = to_message_id(outcome.id);
+  result.members = outcome.members;
+  result.complete = outcome.complete;
+  result.declined = outcome.declined;
+  result.dropped = outcome.dropped;
+  for (const scribe::GivenReply& given : outcome.replies) {
+    auto content = wire::decode_content(given.body, node_.options.payload_bytes_max);
+    if (!content) {
+      ++result.dropped;
+      continue;
+    }
+    result.replies.push_back({node_.info(given.from), given.status, std::move(content->headers),
+                              payload_of(*content, given.body)});
+  }
+  return result;
+}
+
+void Messaging::cancel_request(const wire::MessageId& id) {
+  if (id == wire::MessageId{}) return;
+  node_.scribe().cancel_request(id);
+  node_.after_input();
+}
+
+void Messaging::reply(const std::shared_ptr<detail::OpenRequest>& request, const Payload& payload,
+                      const ReplyOptions& options, const std::shared_ptr<Operation<>>& done) {
+  if (node_.refuse(done, nullptr) || !done->commit()) return;
+  auto body = content_of(options.headers, payload, node_.options.payload_bytes_max);
+  if (!body) return done->fail(body.error());
+  if (!request || !request->claim()) return done->fail(errc::not_awaited);
+  node_.scribe().reply(request->id(), options.status, std::move(*body),
+                       [this, request, done](boost::system::error_code error) {
+                         if (error == errc::queue_full) {
+                           request->release();
+                         } else {
+                           request->keep();
+                           memberships_.request_settled(request->id());
+                         }
+                         done->complete(error);
+                       });
+  node_.after_input();
+}
+
+}  // namespace canopy::node

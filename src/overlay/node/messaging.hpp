@@ -1,0 +1,46 @@
+// The public operations that subscribe to groups and send messages, requests and replies.
+// It runs on the overlay's thread, and the constructor's arguments must outlive it.
+#pragma once
+
+#include <canopy/publish.hpp>
+#include <canopy/request.hpp>
+
+#include "overlay/node/operation_context.hpp"
+#include "overlay/node/publish_handlers.hpp"
+#include "overlay/node/subscriptions/pattern_subscriptions.hpp"
+#include "overlay/wire/batch.hpp"
+
+namespace canopy::node {
+
+class Messaging {
+ public:
+  Messaging(const OperationContext& node, Memberships& memberships, PatternSubscriptions& patterns)
+      : node_(node), memberships_(memberships), patterns_(patterns) {}
+
+  void join(const GroupName& group, const JoinOptions& options,
+            std::shared_ptr<Operation<Subscription>> done);
+  // `offset` is added to the offsets of the outcomes.
+  void publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
+               const PublishOptions& options, const BatchCompletion& done);
+  // One of its publishes has failed before it came here.
+  void break_chain(std::uint64_t chain);
+  void anycast(const GroupName& group, const Payload& payload, const AnycastOptions& options,
+               const std::shared_ptr<Operation<AnycastResult>>& done);
+  // The request's id; zero if it cannot be sent.
+  wire::MessageId request(const GroupName& group, const Payload& payload,
+                          const RequestOptions& options,
+                          const std::shared_ptr<Operation<RequestResult>>& done);
+  void cancel_request(const wire::MessageId& id);
+  void reply(const std::shared_ptr<detail::OpenRequest>& request, const Payload& payload,
+             const ReplyOptions& options, const std::shared_ptr<Operation<>>& done);
+
+ private:
+  PublishResult result_of(const scribe::PublishOutcome& outcome, Ack ack) const;
+  RequestResult result_of(const scribe::RequestOutcome& outcome) const;
+
+  const OperationContext& node_;
+  Memberships& memberships_;
+  PatternSubscriptions& patterns_;
+};
+
+}  // namespace canopy::node

@@ -1,0 +1,230 @@
+// The overlay of a node: Pastry and Scribe with real sockets and the boot
+// clock, and everything that lives on their thread beside them.
+//
+// One event loop's thread calls all of it, but for constructor and destructor,
+// which run while the loop does not. The loop, the peer's mailbox and the
+// hooks' owner must outlive it.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/system/error_code.hpp>
+
+#include <canopy/inspect.hpp>
+#include <canopy/options.hpp>
+
+#include "base/peer.hpp"
+#include "base/random.hpp"
+#include "base/uuid.hpp"
+#include "io/clock.hpp"
+#include "io/log_limit.hpp"
+#include "io/mailbox.hpp"
+#include "io/operation.hpp"
+#include "io/timer_queue.hpp"
+#include "overlay/links/links.hpp"
+#include "overlay/node/bootstrap/bootstrap.hpp"
+#include "overlay/node/bootstrap/name_guard.hpp"
+#include "overlay/node/bootstrap/neighbor_watch.hpp"
+#include "overlay/node/diagnostics/doctor.hpp"
+#include "overlay/node/disk/cluster_record.hpp"
+#include "overlay/node/disk/group_record.hpp"
+#include "overlay/node/disk/peer_record.hpp"
+#include "overlay/node/group_admin.hpp"
+#include "overlay/node/inspector.hpp"
+#include "overlay/node/messaging.hpp"
+#include "overlay/node/peer_tls.hpp"
+#include "overlay/node/subscriptions/memberships.hpp"
+#include "overlay/node/subscriptions/pattern_subscriptions.hpp"
+#include "overlay/pattern/announcer.hpp"
+#include "overlay/scribe/overlay_peer.hpp"
+#include "overlay/wire/env.hpp"
+
+namespace canopy::durable {
+struct Peer;
+}
+
+namespace canopy::node {
+
+struct OverlayHooks {
+  // These put something on disk, if there is a data directory, then call `kept` on the
+  // overlay's thread: the cluster's UUID, definitions of groups, peers to remember.
+  ClusterRecord::Keep keep_cluster;
+  GroupRecord::Keep keep_groups;
+  PeerRecord::Keep keep_peers;
+  // The node ends of itself; why, in words for people.
+  std::function<void(const std::string& text)> failed;
+};
+
+class Overlay final : private wire::Env,
+                      private scribe::Events,
+                      private net::LinkEvents,
+                      private PeerHost {
+ public:
+  // `hello` is what the peer says of itself; its descriptor lacks addresses.
+  // Listens; throws StartError.
+  Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire::Hello hello,
+          std::shared_ptr<Mailbox> mailbox, boost::asio::any_io_executor executor,
+          OverlayHooks hooks);
+  ~Overlay();
+  Overlay(const Overlay&) = delete;
+  Overlay& operator=(const Overlay&) = delete;
+
+  // What the disk had of groups, before start().
+  void restore(const std::vector<wire::GroupState>& states);
+  // The disk tells of an earlier life in the ring, and of peers from then; before start().
+  void returned(const KnownPeers& peers);
+  // While this is set, start() waits before it joins the ring.
+  void hold_start(bool held);
+
+  const PeerDescriptor& self() const { return peers_[self_]; }
+  FoundingStep first_step() const noexcept { return bootstrap_.first_step(); }
+  const Endpoint& bound() const noexcept { return bound_; }
+  PeerTls& tls() noexcept { return tls_; }
+  TimerQueue& timers() noexcept { return timers_; }
+  durable::Peer& durable_peer() noexcept { return *durable_; }
+
+  // Best-effort messages between gateways. The receiver is called on the overlay's thread.
+  using GatewayReceiver = std::function<void(const PeerDescriptor& from, Buffer data)>;
+  void set_gateway_receiver(GatewayReceiver receiver) { gateway_receiver_ = std::move(receiver); }
+  void send_to_gateway(const PeerDescriptor& to, Buffer data) {
+    if (state_ == NodeState::active) send(peers_.intern(to), wire::GatewayData{std::move(data)});
+  }
+
+  // What diagnose() reports about the gateway's databases.
+  void set_storage_findings(std::vector<Finding> findings) {
+    doctor_.set_storage_findings(std::move(findings));
+  }
+  // Ends the node with this error, as a failed start does.
+  void give_up(boost::system::error_code error, const std::string& text) override;
+
+  // --- The operations of the public interface ---
+  void start(std::shared_ptr<Operation<>> done);
+  void stop(std::shared_ptr<Operation<>> done);
+  void wait(std::shared_ptr<Operation<>> done);
+  void status(const std::shared_ptr<Operation<NodeStatus>>& done);
+  void diagnose(const FileFacts& files, Doctor::Done done);
+  GroupAdmin& admin() noexcept { return admin_; }
+  Messaging& messaging() noexcept { return messaging_; }
+  Inspector& inspector() noexcept { return inspector_; }
+
+ private:
+  // wire::Env
+  MonoTime now() const override { return net::mono_now(); }
+  Random& random() override { return random_; }
+  PeerTable& peers() override { return peers_; }
+  void send(PeerRef to, wire::Message message) override;
+  std::size_t backlog(PeerRef to) override { return links_.queued_bytes(to); }
+  wire::LinkStatus link_status(PeerRef to) override { return links_.status(to); }
+  std::size_t group_backlog(PeerRef to, const Id& group) override {
+    return links_.queued_bytes(to, group);
+  }
+  wire::LinkProgress link_progress(PeerRef to) override { return links_.progress(to); }
+  void wake_at(MonoTime deadline) override;
+
+  // scribe::Events
+  void multicast(const wire::Multicast& message) override;
+  void gap(const Id& group, const scribe::Missed& missed) override;
+  void lost(const Id& group, std::uint64_t count, LossCause cause) override;
+  void replayed(const scribe::OrderItem& item) override { memberships_.replayed(item); }
+  bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
+    return announcer_.ready_to_publish(group, name);
+  }
+  bool stores(const Id& group) override;
+  bool store(const wire::Publish& publish, const Stored& done) override;
+  void child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) override;
+  std::vector<SlowConsumer> slow_subscribers(const Id& group) override {
+    return memberships_.slow_subscribers(group);
+  }
+  std::optional<std::uint32_t> anycast_backlog(const Id& group) override {
+    return memberships_.anycast_backlog(group);
+  }
+  void presence(const Id& group, const scribe::Presence& presence) override;
+  bool anycast(const wire::Anycast& message) override;
+  void request_over(const wire::MessageId& id, boost::system::error_code reason) override;
+  void detached(const Id& group, boost::system::error_code reason) override;
+  void keep_state(const wire::GroupState& state) override { groups_kept_.keep(state); }
+  void forget_state(const Id& group) override { groups_kept_.forget(group); }
+  void root_state_lost(const wire::GroupName& group, const std::string& what) override;
+  void join_stalled(std::string_view reason) override;
+  void superseded(PeerRef by) override { name_guard_.superseded(by); }
+
+  // net::LinkEvents
+  void received(PeerRef from, wire::Message message) override;
+  void connected(PeerRef peer, const wire::Hello& hello) override;
+  void disconnected(PeerRef peer, net::Disconnect reason) override;
+  void unreachable(PeerRef peer, std::string_view text) override;
+  void rejected(const net::Rejection& rejection) override;
+  std::optional<wire::HelloReject> screen(const wire::Hello& hello) override {
+    return bootstrap_.screen(hello);
+  }
+  void check_requested(const wire::Hello& hello, const CheckReply& reply) override {
+    doctor_.answer(hello, reply);
+  }
+  bool wanted(PeerRef peer) override;
+
+  // PeerHost
+  void after_input() override;
+
+  PeerRef advertise();
+  void tick();
+  void become_active();
+  void sweep_peers();
+
+  void departure_over(boost::system::error_code error);
+  void stopped(boost::system::error_code error);
+
+  std::shared_ptr<durable::Peer> make_durable_peer();
+  std::vector<Counter> counters(const net::LinkCounters& links) const;
+
+  boost::asio::io_context& loop_;
+  const NodeOptions options_;
+  const scribe::OverlayConfig config_;
+  const OverlayHooks hooks_;
+  std::shared_ptr<Mailbox> mailbox_;
+
+  GatewayReceiver gateway_receiver_;
+  PeerTable peers_;
+  Random random_;
+  TimerQueue timers_;
+  net::Links links_;
+  const Endpoint bound_;
+  const PeerRef self_;
+  scribe::OverlayPeer peer_;
+  NodeState state_ = NodeState::created;
+  const OperationContext context_{options_, state_, peers_, peer_, *this};
+  const std::shared_ptr<durable::Peer> durable_ = make_durable_peer();
+  Memberships memberships_;
+  pattern::Announcer announcer_{config_.scribe, peer_.scribe(), *this};
+  pattern::Matcher matcher_{config_.scribe, peer_.scribe(), *this};
+  PatternSubscriptions patterns_{peer_.scribe(), matcher_, memberships_, mailbox_};
+  GroupAdmin admin_;
+  Messaging messaging_{context_, memberships_, patterns_};
+  Inspector inspector_;
+  PeerTls tls_;
+  Doctor doctor_;
+  Bootstrap bootstrap_;
+  NameGuard name_guard_;
+  NeighborWatch neighbors_;
+  GroupRecord groups_kept_;
+
+  MonoTime started_at_{};
+  TimerQueue::Entry wake_timer_ = TimerQueue::none;
+  std::shared_ptr<Operation<>> start_done_;
+  bool start_held_ = false;
+  std::vector<std::shared_ptr<Operation<>>> stop_done_;
+  std::vector<std::shared_ptr<Operation<>>> wait_done_;
+  boost::system::error_code ended_by_;  // once stopped; none: by stop()
+  TimerQueue::Entry stop_timer_ = TimerQueue::none;
+  net::LogLimit lagging_log_;
+  bool flushing_ = false;  // said goodbye; the links write what is left
+  std::size_t peers_after_sweep_ = 512;
+};
+
+}  // namespace canopy::node

@@ -1,0 +1,69 @@
+#include "overlay/node/publish_handlers.hpp"
+
+namespace canopy::node {
+namespace {
+
+PublishResult result_at(const PublishResult& first, std::size_t index) {
+  PublishResult result = first;
+  if (result.id.sequence != 0) result.id.sequence += index;
+  if (result.epoch != 0) result.position += index;
+  return result;
+}
+
+// Calls the plain handlers of one outcome in order.
+struct HandlerRun {
+  boost::asio::any_io_executor executor;
+  std::vector<detail::Completion<PublishResult>> handlers;
+  BatchOutcome outcome;
+  std::function<void()> then;
+  std::size_t next = 0;
+
+  void operator()() {
+    try {
+      while (next < handlers.size()) {
+        const std::size_t index = next++;
+        if (handlers[index]) handlers[index](outcome.error, result_at(outcome.first, index));
+      }
+    } catch (...) {
+      // The application may catch the exception and run its context again.
+      const auto target = executor;
+      boost::asio::post(target, std::move(*this));
+      throw;
+    }
+    if (then) then();
+  }
+};
+
+}  // namespace
+
+PublishHandlers::PublishHandlers(const boost::asio::any_io_executor& executor)
+    : executor_(boost::asio::prefer(executor, boost::asio::execution::outstanding_work.tracked)) {}
+
+PublishHandlers::~PublishHandlers() {
+  if (incomplete_ != 0)
+    complete({0, static_cast<std::uint32_t>(handlers_.size()), errc::shutting_down}, nullptr);
+}
+
+void PublishHandlers::add(Handler handler) {
+  handlers_.push_back(std::move(handler));
+  ++incomplete_;
+}
+
+bool PublishHandlers::commit(std::uint32_t index) {
+  return !handlers_[index].operation || handlers_[index].operation->commit();
+}
+
+void PublishHandlers::complete(BatchOutcome outcome, std::function<void()> then) {
+  std::vector<detail::Completion<PublishResult>> plain;
+  plain.reserve(outcome.count);
+  for (std::uint32_t i = 0; i < outcome.count; ++i) {
+    Handler& handler = handlers_[outcome.offset + i];
+    if (handler.operation) handler.operation->complete(outcome.error, result_at(outcome.first, i));
+    plain.push_back(std::move(handler.plain));
+  }
+  incomplete_ -= std::min<std::size_t>(incomplete_, outcome.count);
+  boost::asio::post(executor_,
+                    HandlerRun{executor_, std::move(plain), std::move(outcome), std::move(then)});
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,56 @@
+// The completion handlers of the messages in one batch.
+//
+// Handlers that run on the node's executor and cannot be cancelled are called by one posted
+// function per outcome. The others each have an Operation. Either way the guarantees of
+// operation.hpp hold. One thread fills it; afterwards only the overlay's thread uses it.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include <canopy/publish.hpp>
+
+#include "io/operation.hpp"
+
+namespace canopy::node {
+
+// The outcome of `count` messages of a batch from index `offset`. `first` describes the first of
+// them; the others have consecutive ids and positions.
+struct BatchOutcome {
+  std::uint32_t offset = 0;
+  std::uint32_t count = 0;
+  boost::system::error_code error = {};
+  PublishResult first = {};
+};
+
+using BatchCompletion = std::function<void(BatchOutcome)>;
+
+class PublishHandlers {
+ public:
+  // Exactly one of the two is set until it has completed.
+  struct Handler {
+    detail::Completion<PublishResult> plain;
+    std::shared_ptr<Operation<PublishResult>> operation;
+  };
+
+  explicit PublishHandlers(const boost::asio::any_io_executor& executor);
+  ~PublishHandlers();
+  PublishHandlers(const PublishHandlers&) = delete;
+  PublishHandlers& operator=(const PublishHandlers&) = delete;
+
+  void add(Handler handler);
+
+  // Returns false if this message's publish was cancelled, and must not be sent.
+  bool commit(std::uint32_t index);
+
+  // `then` runs on the executor after the plain handlers.
+  void complete(BatchOutcome outcome, std::function<void()> then);
+
+ private:
+  boost::asio::any_io_executor executor_;  // counts as work
+  std::vector<Handler> handlers_;
+  std::size_t incomplete_ = 0;
+};
+
+}  // namespace canopy::node

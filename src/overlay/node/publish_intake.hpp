@@ -1,0 +1,88 @@
+// Collects the application's publishes into batches and hands them to the overlay's thread.
+//
+// A message is encoded once, on the caller's thread, into the open batch of its group. A lone
+// message wakes the overlay at once. While many publishes await completion, new ones wait until
+// the next completions have run, or for one millisecond at most: waking the overlay for each would
+// cost more than sending it.
+//
+// Thread-safe. It uses the overlay only from mailbox calls, so it may outlive the overlay.
+#pragma once
+
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include <canopy/node.hpp>
+
+#include "io/mailbox.hpp"
+#include "overlay/node/publish_handlers.hpp"
+#include "overlay/wire/batch.hpp"
+
+namespace canopy::node {
+
+class Overlay;
+
+class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
+ public:
+  PublishIntake(Overlay& overlay, std::shared_ptr<Mailbox> mailbox,
+                boost::asio::any_io_executor executor, const NodeOptions& options);
+
+  static PublishIntake& of(Node& node);
+
+  void publish(GroupName group, const Payload& payload, PublishOptions options,
+               detail::Completion<PublishResult> done);
+
+  // Publishes a batch that is encoded already. `done` is called on any thread for each part of the
+  // outcome, and with a count of 0 while the batch waits for flow control.
+  void publish(GroupName group, wire::Batch batch, PublishOptions options,
+               const BatchCompletion& done);
+
+  // Call before posting any other operation, so that it keeps its place among the publishes.
+  void seal();
+  // Fails what has not been handed over. The mailbox must be closed first.
+  void close();
+
+ private:
+  struct OpenBatch {
+    GroupName group;
+    PublishOptions options;
+    wire::BatchWriter writer;
+    std::shared_ptr<PublishHandlers> handlers;
+  };
+
+  // The batches that one mailbox call hands over.
+  struct Round {
+    std::vector<OpenBatch> batches;
+    std::size_t messages = 0;
+    std::size_t bytes = 0;
+    bool posted = false;
+  };
+
+  void break_chain(std::uint64_t chain);
+  void completed(std::size_t messages);
+  // With the lock held:
+  OpenBatch* find_batch(const GroupName& group, const PublishOptions& options, std::size_t size);
+  void post_round(std::unique_lock<std::mutex>& lock);
+  // On the overlay's thread:
+  void run(Round& round);
+  void submit(OpenBatch& open);
+  void end_deferral();
+
+  Overlay& overlay_;
+  const std::shared_ptr<Mailbox> mailbox_;
+  const boost::asio::any_io_executor executor_;
+  const boost::asio::any_completion_executor handler_executor_;
+  const Mailbox::Limits limits_;
+  const std::size_t payload_bytes_max_;
+  bool timer_set_ = false;  // of the overlay's thread
+
+  std::mutex mutex_;
+  std::shared_ptr<Round> round_;  // still open
+  std::size_t queued_messages_ = 0;
+  std::size_t queued_bytes_ = 0;
+  std::size_t incomplete_ = 0;  // messages that were handed over
+  bool deferring_ = false;
+  bool closed_ = false;
+};
+
+}  // namespace canopy::node

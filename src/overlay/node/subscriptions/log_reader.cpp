@@ -1,0 +1,217 @@
+#include "overlay/node/subscriptions/log_reader.hpp"
+
+#include "overlay/durable/calls.hpp"
+#include "overlay/durable/client.hpp"
+#include "overlay/durable/read_progress.hpp"
+#include "overlay/node/convert/access_text.hpp"
+#include "overlay/node/convert/values.hpp"
+#include "overlay/node/subscriptions/message_run.hpp"
+#include "overlay/wire/batch.hpp"
+
+namespace canopy::node {
+
+bool LogReader::is_needed(durable::Client& client, const Id& group, const JoinOptions& options) {
+  const scribe::Scribe& scribe = client.host().scribe;
+  if (scribe.is_durable(group) || options.from || !options.consumer.empty()) return true;
+  // After a restart of the whole ring, the group may look new until a gateway has restored it.
+  return options.resume_after && durable::is_log_epoch(options.resume_after->epoch) &&
+         scribe.access_version(group) == 0 && !scribe.history(group);
+}
+
+LogReader::LogReader(durable::Client& client, const wire::GroupName& group, JoinOptions options,
+                     std::shared_ptr<detail::SubscriptionState> subscription,
+                     std::function<void()> failed)
+    : client_(client),
+      name_(group),
+      group_(scribe::group_id(group, Id::bits)),
+      options_(std::move(options)),
+      proof_(client.host().scribe.access_control().prove(group_, wire::Right::join,
+                                                         token_key(options_.token))),
+      subscription_(std::move(subscription)),
+      failed_(std::move(failed)) {}
+
+LogReader::~LogReader() = default;
+
+void LogReader::ask(durable::Call call, Step then) {
+  if (options_.resume_after) call.set_epoch(options_.resume_after->epoch);
+  if (progress_) call.set_epoch(progress_->head().epoch());
+  client_.call(std::move(call), [weak = weak_from_this(), then](durable::Answer&& answer) {
+    const auto self = weak.lock();
+    if (!self) return;
+    // An open subscription outlasts any outage. The tree reports the deletion of the group.
+    const errc error = error_of(answer);
+    const bool fatal = self->join_ || error == errc::denied || error == errc::unsupported;
+    self->reading_ = false;
+    if (error == errc{}) return (*self.*then)(answer);
+    if (fatal) self->fail(error);
+  });
+}
+
+void LogReader::start(std::shared_ptr<Operation<Subscription>> join) {
+  join_ = std::move(join);
+  subscription_->set_mode(GroupMode::durable);
+  if (options_.resume_after || options_.from || !options_.consumer.empty()) options_.last = false;
+  if (!options_.from || options_.from->kind != ReplayStart::Kind::time) return open();
+  durable::Call call = durable::make_call(durable::Call::SEEK, name_, proof_);
+  call.set_time(options_.from->value);
+  ask(std::move(call), &LogReader::on_time_found);
+}
+
+void LogReader::on_time_found(const durable::Answer& answer) {
+  options_.from = ReplayStart{ReplayStart::Kind::position, answer.position()};
+  open();
+}
+
+void LogReader::open() {
+  durable::Call call = durable::make_call(durable::Call::OPEN, name_, proof_);
+  if (!options_.resume_after) call.set_consumer(options_.consumer);
+  if (options_.last) call.set_start(durable::Call::LAST);
+  if (options_.from) {
+    const bool earliest = options_.from->kind == ReplayStart::Kind::earliest;
+    call.set_start(earliest ? durable::Call::EARLIEST : durable::Call::POSITION);
+    call.set_position(options_.from->value);
+  }
+  ask(std::move(call), &LogReader::on_opened);
+}
+
+void LogReader::on_opened(const durable::Answer& answer) {
+  const durable::Head& head = answer.head();
+  const auto after = std::exchange(options_.resume_after, std::nullopt);
+  const std::uint64_t next = after ? resume(answer, *after) : answer.position();
+  progress_ = std::make_unique<durable::ReadProgress>(head, next);
+  if (multicast_while_opening_) progress_->poll();
+  if (options_.last && next == head.last()) marked_last_ = next;
+  if (options_.last && marked_last_ == 0) subscription_->push(NoLast{});
+  // A client that is cut off before it has been told of a loss must be told when it resumes.
+  const bool rewinds = after && durable::is_of_log(head, after->epoch) && after->sequence >= next;
+  subscription_->set_position(
+      rewinds ? *after : durable::position_in(head, std::max(next - 1, marked_last_)));
+  access_version_ = client_.host().scribe.access_version(group_);
+  std::exchange(join_, nullptr)->complete({}, Subscription(subscription_));
+  read();
+  tick_later();
+}
+
+// Returns the next position.
+std::uint64_t LogReader::resume(const durable::Answer& answer, const StreamPosition& after) {
+  const durable::Head& head = answer.head();
+  const std::uint64_t kept = durable::resumable_length(head, after);
+  if (!durable::is_of_log(head, after.epoch))  // the group has been created again
+    subscription_->push(Lost{0, true, LossCause::not_subscribed});
+  else if (kept < after.sequence)
+    subscription_->push(Lost{after.sequence - kept, true, LossCause::restored},
+                        durable::position_in(head, kept));
+  return kept + 1;
+}
+
+void LogReader::on_multicast(const wire::Multicast& multicast, Message run) {
+  if (!multicast.stored && multicast.asking.asker) {  // requests are not stored
+    subscription_->offer(std::move(run), multicast.count);
+  } else if (!progress_) {
+    multicast_while_opening_ = true;
+  } else if (!multicast.stored) {  // a peer of an earlier version has forwarded it
+    progress_->poll();
+  } else {
+    const StreamPosition first{run.epoch, run.position};
+    Run live{std::move(run), multicast.count};
+    const bool used = progress_->continues(first) && deliver(live);
+    progress_->on_multicast({first.epoch, first.sequence + multicast.count - 1}, used);
+  }
+  read();
+}
+
+void LogReader::read() {
+  if (!progress_ || reading_ || !page_.empty() || !progress_->begin_fetch()) return;
+  reading_ = true;
+  durable::Call call = durable::make_call(durable::Call::READ, name_, proof_);
+  call.set_position(progress_->next());
+  ask(std::move(call), &LogReader::on_page);
+}
+
+void LogReader::on_page(const durable::Answer& answer) {
+  const durable::Head& head = answer.head();
+  if (head.life() != progress_->head().life()) return fail(errc::no_such_group);
+  if (const std::uint64_t lost = progress_->on_fetched(head, !answer.chunks().empty())) {
+    marked_last_ = 0;
+    subscription_->push(Lost{lost, true, LossCause::restored},
+                        durable::position_in(head, progress_->next() - 1));
+    return read();
+  }
+  if (progress_->next() < head.first()) {
+    if (!subscription_->has_room()) return;  // on_drained() tries again
+    const StreamPosition last = durable::position_in(head, head.first() - 1);
+    subscription_->push(Gap{last.epoch, progress_->next(), last.sequence, LossCause::expired});
+    progress_->advance_to(head.first());
+  }
+  std::uint64_t end = progress_->next();
+  for (const std::string& bytes : answer.chunks()) {
+    if (!add_chunk(bytes) || page_.back().message.position > end) return fail(errc::protocol);
+    end = std::max(end, page_.back().message.position + page_.back().count);
+  }
+  on_drained();
+}
+
+bool LogReader::add_chunk(const std::string& bytes) {
+  const auto chunk = std::make_shared<durable::Chunk>();
+  if (!durable::parse(bytes, *chunk) || !durable::is_valid(*chunk)) return false;
+  Message message;
+  message.group = to_group_name(name_);
+  message.id = to_message_id(durable::first_id(*chunk));
+  message.epoch = durable::position_in(progress_->head(), chunk->position()).epoch;
+  message.position = chunk->position();
+  std::string_view payload = chunk->batch();
+  if (chunk->count() == 1) payload = wire::BatchReader(payload, 1).next_payload(message.headers);
+  message.payload = Payload(chunk, payload);
+  page_.push_back({std::move(message), chunk->count()});
+  return true;
+}
+
+void LogReader::on_drained() {
+  subscription_->set_access_version(client_.host().scribe.access_version(group_));
+  while (!page_.empty() && deliver(page_.front())) page_.pop_front();
+  read();
+}
+
+// The run must not start after the next position. Returns false if the queue is full.
+bool LogReader::deliver(Run& run) {
+  const std::uint64_t next = progress_->next();
+  const std::uint64_t known = next - run.message.position;
+  if (known >= run.count) return true;
+  if (known != 0) take_from_run(run.message, run.count, static_cast<std::uint32_t>(known), nullptr);
+  run.count -= static_cast<std::uint32_t>(known);
+  run.message.last = next == marked_last_;
+  if (!subscription_->offer(run.message, run.count)) return false;
+  progress_->advance_to(next + run.count);
+  return true;
+}
+
+void LogReader::tick_later() {
+  client_.host().after(std::chrono::seconds(1), [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->tick();
+  });
+}
+
+void LogReader::tick() {
+  // Only the gateway checks this subscription's own token, and it follows a change within 2 s.
+  const std::uint64_t version = client_.host().scribe.access_version(group_);
+  if (std::exchange(access_version_, version) != version) access_checks_left_ = 4;
+  if (access_checks_left_ > 0) {
+    --access_checks_left_;
+    progress_->poll();
+  }
+  progress_->tick();
+  read();
+  tick_later();
+}
+
+void LogReader::stop(boost::system::error_code reason) {
+  if (join_) join_->fail(reason);
+  subscription_->detach(reason);
+}
+
+void LogReader::fail(errc error) {
+  stop(error);
+  failed_();
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,77 @@
+// Feeds one subscription of a durable group with consecutive positions.
+//
+// A multicast is used only if it is the next message and the queue has room. Everything else is
+// read from the log, one page at a time, so a slow subscriber costs no memory and never delays
+// publishers. durable::ReadProgress decides when to read. On the overlay's thread.
+#pragma once
+
+#include <deque>
+
+#include "overlay/node/subscriptions/subscription_state.hpp"
+#include "overlay/wire/scribe_messages.hpp"
+
+namespace canopy::durable {
+class Answer;
+class Call;
+class Client;
+class ReadProgress;
+}  // namespace canopy::durable
+
+namespace canopy::node {
+
+class LogReader : public std::enable_shared_from_this<LogReader> {
+ public:
+  static constexpr std::size_t queue_bytes_max = std::size_t{4} << 20;
+
+  // Whether a subscription to this group, which the node has joined, has to read a log.
+  static bool is_needed(durable::Client& client, const Id& group, const JoinOptions& options);
+
+  // `failed` is called if the reader ends the subscription.
+  LogReader(durable::Client& client, const wire::GroupName& group, JoinOptions options,
+            std::shared_ptr<detail::SubscriptionState> subscription, std::function<void()> failed);
+  ~LogReader();
+
+  // Completes `join` once the starting position is known.
+  void start(std::shared_ptr<Operation<Subscription>> join);
+  void on_multicast(const wire::Multicast& multicast, Message run);
+  void on_drained();
+  void stop(boost::system::error_code reason);
+
+ private:
+  struct Run {
+    Message message;
+    std::uint32_t count = 0;
+  };
+  using Step = void (LogReader::*)(const durable::Answer&);
+
+  void ask(durable::Call call, Step then);
+  void on_time_found(const durable::Answer& answer);
+  void open();
+  void on_opened(const durable::Answer& answer);
+  std::uint64_t resume(const durable::Answer& answer, const StreamPosition& after);
+  void read();
+  void on_page(const durable::Answer& answer);
+  bool add_chunk(const std::string& bytes);
+  bool deliver(Run& run);
+  void tick_later();
+  void tick();
+  void fail(errc error);
+
+  durable::Client& client_;
+  const wire::GroupName name_;
+  const Id group_;
+  JoinOptions options_;
+  const wire::ProofRef proof_;
+  const std::shared_ptr<detail::SubscriptionState> subscription_;
+  const std::function<void()> failed_;
+  std::shared_ptr<Operation<Subscription>> join_;
+  std::unique_ptr<durable::ReadProgress> progress_;  // null until the log is open
+  std::uint64_t marked_last_ = 0;                    // the position that JoinOptions::last asks for
+  std::deque<Run> page_;
+  bool multicast_while_opening_ = false;
+  std::uint64_t access_version_ = 0;
+  int access_checks_left_ = 0;
+  bool reading_ = false;
+};
+
+}  // namespace canopy::node

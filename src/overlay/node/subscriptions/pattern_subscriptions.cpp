@@ -1,0 +1,168 @@
+#include "overlay/node/subscriptions/pattern_subscriptions.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <canopy/pattern.hpp>
+
+#include "overlay/node/convert/access_text.hpp"
+
+namespace canopy::node {
+namespace {
+
+constexpr std::size_t distinct_patterns_max = 10'000;
+constexpr std::size_t pattern_subscriptions_max = 100'000;
+
+}  // namespace
+
+class PatternSubscriptions::Entry final : public std::enable_shared_from_this<Entry>,
+                                          public GroupObserver,
+                                          public pattern::Matcher::Subscriber {
+ public:
+  Entry(PatternSubscriptions& owner, wire::GroupName name, const JoinOptions& options)
+      : owner_(owner),
+        name_(std::move(name)),
+        token_(options.token),
+        token_only_(options.token_only),
+        key_(token_key(token_)),
+        handle_(owner.matcher_.add(name_, *this)) {}
+
+  void add(JoinOptions options, std::shared_ptr<Memberships::Join> join) {
+    ++owner_.size_;
+    waiting_.emplace_back(std::move(options), std::move(join));
+    if (active_) activated();
+  }
+
+  void end(boost::system::error_code reason) {
+    owner_.size_ -= waiting_.size() + followers_.size();
+    for (const auto& [options, join] : std::exchange(waiting_, {})) join->fail(reason);
+    for (Follower& follower : std::exchange(followers_, {})) {
+      follower.detach(reason);
+      owner_.lost_before_ += follower.subscription().lost();
+    }
+  }
+
+  // --- Matcher::Subscriber ---
+
+  void activated() override {
+    active_ = true;
+    for (const auto& [options, join] : std::exchange(waiting_, {})) {
+      if (join->claim()) {
+        join->finish({}, subscribe(options));
+      } else {
+        --owner_.size_;  // cancelled
+      }
+    }
+    destroy_if_unused();
+  }
+  void failed(boost::system::error_code error) override {
+    end(error);
+    destroy_if_unused();
+  }
+  void follow(const Id&, const wire::GroupName& name) override {
+    if (!owner_.stopped_) owner_.memberships_.observe(name, token_, *this);
+  }
+  void unfollow(const Id& group) override {
+    if (!owner_.stopped_) owner_.memberships_.stop_observing(group, *this);
+  }
+  void missed(LossCause cause) override { lost({0, true, cause}); }
+
+  // --- GroupObserver ---
+
+  std::span<Follower> followers() override { return followers_; }
+  bool may_observe(const Id& group) const override {
+    return owner_.scribe_.may_join(group, key_, token_only_);
+  }
+  void joined(const Id& group, boost::system::error_code error) override {
+    if (!owner_.stopped_) owner_.matcher_.on_joined(handle_, group, error);
+  }
+  void received(const Id& group, const Message& message, std::uint32_t count) override {
+    owner_.matcher_.on_message(handle_, group);
+    for (const Follower& follower : followers_) follower.subscription().push(message, count);
+  }
+  void lost(const Lost& event) override {
+    for (const Follower& follower : followers_) follower.subscription().push(event);
+  }
+  void detached(const Id& group) override { owner_.matcher_.on_left(handle_, group); }
+
+ private:
+  Subscription subscribe(const JoinOptions& options) {
+    const auto state =
+        followers_.emplace_back(owner_.memberships_.make_follower(name_, options)).handle();
+    state->on_end(
+        [mailbox = owner_.mailbox_, self = weak_from_this(), ended = std::weak_ptr(state)] {
+          mailbox->post_always([self, ended] {
+            if (const auto entry = self.lock()) entry->remove(ended.lock());
+          });
+        });
+    state->on_drained([mailbox = owner_.mailbox_, memberships = &owner_.memberships_] {
+      mailbox->post_always([memberships] { memberships->review_full_groups(); });
+    });
+    return Subscription(state);
+  }
+
+  void remove(const std::shared_ptr<Follower::State>& state) {
+    const auto follower = std::ranges::find(followers_, state, &Follower::handle);
+    if (follower == followers_.end()) return;
+    owner_.lost_before_ += state->lost();
+    --owner_.size_;
+    followers_.erase(follower);
+    destroy_if_unused();
+  }
+
+  void destroy_if_unused() {
+    if (!followers_.empty() || owner_.stopped_) return;
+    owner_.matcher_.remove(handle_);
+    owner_.entries_.erase({name_.name, name_.creator, token_, token_only_});
+  }
+
+  PatternSubscriptions& owner_;
+  const wire::GroupName name_;
+  const std::string token_;
+  const bool token_only_;
+  const scribe::TokenKey key_;
+  const pattern::Matcher::Handle handle_;
+  bool active_ = false;
+  std::vector<std::pair<JoinOptions, std::shared_ptr<Memberships::Join>>> waiting_;
+  std::vector<Follower> followers_;
+};
+
+PatternSubscriptions::PatternSubscriptions(scribe::Scribe& scribe, pattern::Matcher& matcher,
+                                           Memberships& memberships,
+                                           std::shared_ptr<Mailbox> mailbox)
+    : scribe_(scribe), matcher_(matcher), memberships_(memberships), mailbox_(std::move(mailbox)) {}
+
+PatternSubscriptions::~PatternSubscriptions() = default;
+
+void PatternSubscriptions::join(const wire::GroupName& pattern, JoinOptions options,
+                                std::shared_ptr<Memberships::Join> join) {
+  const bool needs_one_group =
+      options.requests != 0 || options.presence || options.last || options.resume_after;
+  if (needs_one_group || !pattern_error(pattern.name).empty()) return join->fail(errc::bad_name);
+  options.accept_anycast = false;
+  if (!looks_like_pattern(pattern.name))
+    return memberships_.join(pattern, options, std::move(join));
+
+  const EntryKey key{pattern.name, pattern.creator, options.token, options.token_only};
+  if (size_ >= pattern_subscriptions_max ||
+      (entries_.size() >= distinct_patterns_max && !entries_.contains(key)))
+    return join->fail(errc::limit);
+  std::shared_ptr<Entry>& entry = entries_[key];
+  if (!entry) entry = std::make_shared<Entry>(*this, pattern, options);
+  entry->add(std::move(options), std::move(join));
+}
+
+void PatternSubscriptions::end(boost::system::error_code reason) {
+  stopped_ = true;
+  for (const auto& [key, entry] : entries_) entry->end(reason);
+}
+
+std::uint64_t PatternSubscriptions::lost() const {
+  std::uint64_t total = lost_before_;
+  for (const auto& [key, entry] : entries_) {
+    for (const Follower& follower : entry->followers()) total += follower.subscription().lost();
+  }
+  return total;
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,48 @@
+// The subscriptions of this process to patterns. Those with the same pattern and token share one
+// entry in the Matcher, which chooses their groups, and receive through Memberships.
+//
+// Runs on the overlay's thread. The constructor's arguments must outlive it.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <tuple>
+
+#include "overlay/node/subscriptions/memberships.hpp"
+#include "overlay/pattern/matcher.hpp"
+
+namespace canopy::node {
+
+class PatternSubscriptions {
+ public:
+  PatternSubscriptions(scribe::Scribe& scribe, pattern::Matcher& matcher, Memberships& memberships,
+                       std::shared_ptr<Mailbox> mailbox);
+  ~PatternSubscriptions();
+
+  void join(const wire::GroupName& pattern, JoinOptions options,
+            std::shared_ptr<Memberships::Join> join);
+  // Ends every subscription because the node stops. Call this before Memberships::end().
+  void end(boost::system::error_code reason);
+
+  // Includes joins in progress.
+  std::size_t size() const noexcept { return size_; }
+  // Messages that subscribers were too slow for.
+  std::uint64_t lost() const;
+
+ private:
+  class Entry;
+  // Name, creator, token and token_only.
+  using EntryKey = std::tuple<std::string, std::string, std::string, bool>;
+
+  scribe::Scribe& scribe_;
+  pattern::Matcher& matcher_;
+  Memberships& memberships_;
+  std::shared_ptr<Mailbox> mailbox_;
+  std::map<EntryKey, std::shared_ptr<Entry>> entries_;
+  std::size_t size_ = 0;
+  std::uint64_t lost_before_ = 0;  // by subscriptions that have ended
+  bool stopped_ = false;
+};
+
+}  // namespace canopy::node

@@ -1,0 +1,463 @@
+#include "overlay/node/subscriptions/subscription_state.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <boost/asio/system_executor.hpp>
+
+#include "overlay/node/subscriptions/message_run.hpp"
+#include "overlay/node/subscriptions/open_request.hpp"
+#include "overlay/node/subscriptions/presence_merge.hpp"
+#include "overlay/wire/batch.hpp"
+
+namespace canopy::detail {
+namespace {
+
+// A waiting payload smaller than this is copied out of the block that it was
+// read into, so that it does not keep the whole block alive.
+constexpr std::size_t small_payload = 1024;
+
+// How far a paced queue may exceed its bounds: a window in flight, and a replayed history.
+constexpr std::size_t overshoot_bytes_max = std::size_t{32} << 20;
+
+std::size_t bytes_of(const Message& message) {
+  std::size_t bytes = sizeof(Message) + message.group.name.size() + message.group.creator.size() +
+                      message.payload.size();
+  for (const auto& [key, value] : message.headers) bytes += key.size() + value.size() + 64;
+  return bytes;
+}
+
+// From now on he is told if nobody waits for his reply any more.
+void hand_out(Event& event) {
+  auto* message = std::get_if<Message>(&event);
+  if (!message || !message->request) return;
+  message->request->handle->hand_out();
+  if (message->request->handle->over() && !message->anycast) message->request.reset();
+}
+
+// One at least: a subscriber is to learn that there was something.
+std::uint64_t messages_in(const Event& event) {
+  if (const auto* lost = std::get_if<Lost>(&event)) return std::max<std::uint64_t>(lost->count, 1);
+  if (std::holds_alternative<NoLast>(event)) return 0;
+  const auto* gap = std::get_if<Gap>(&event);
+  return gap && gap->last > gap->first ? gap->last - gap->first + 1 : 1;
+}
+
+}  // namespace
+
+SubscriptionState::SubscriptionState(boost::asio::any_io_executor executor, GroupName group,
+                                     JoinOptions options)
+    : executor_(std::move(executor)),
+      group_(std::move(group)),
+      options_(options),
+      client_(options.shared_room ? options.shared_room->client_ : nullptr) {}
+
+SubscriptionState::~SubscriptionState() { release(bytes_); }
+
+void SubscriptionState::on_end(std::function<void()> ended) {
+  std::lock_guard lock(mutex_);
+  ended_ = std::move(ended);
+}
+
+void SubscriptionState::receive(std::size_t max_events, std::shared_ptr<Receive> operation) {
+  std::lock_guard lock(mutex_);
+  if (waiting_ && !waiting_->claimed()) {
+    operation->fail(errc::busy);
+  } else if (deliverable()) {
+    if (operation->claim()) operation->finish({}, take(max_events));
+  } else if (over_) {
+    operation->fail(errc::not_joined);
+  } else {
+    waiting_ = std::move(operation);
+    waiting_max_ = max_events;
+  }
+}
+
+void SubscriptionState::leave() {
+  std::function<void()> ended;
+  Fifo<Queued> dropped;
+  Fifo<Queued> dropped_too;
+  {
+    std::lock_guard lock(mutex_);
+    ended = std::exchange(ended_, nullptr);
+    drained_ = nullptr;
+    over_ = true;
+    std::swap(dropped, queue_);
+    std::swap(dropped_too, kept_);
+    release(bytes_);
+    lost_here_ = 0;
+    events_ = 0;
+    ready_ = nullptr;
+    presence_.reset();
+    if (waiting_) waiting_->fail(errc::not_joined);
+    waiting_.reset();
+  }
+  if (ended) ended();
+}
+
+void SubscriptionState::on_drained(std::function<void()> drained) {
+  std::lock_guard lock(mutex_);
+  drained_ = std::move(drained);
+}
+
+StreamPosition SubscriptionState::position() {
+  std::lock_guard lock(mutex_);
+  return position_;
+}
+
+void SubscriptionState::set_position(const StreamPosition& position) {
+  std::lock_guard lock(mutex_);
+  position_ = position;
+}
+
+// An ordered subscriber keeps its overshoot: it continues after the last message queued.
+void SubscriptionState::set_paced(bool paced) {
+  std::lock_guard lock(mutex_);
+  if (std::exchange(paced_, paced) && !paced && mode_ != GroupMode::ordered) shed();
+}
+
+node::QueueSample SubscriptionState::sample() {
+  std::lock_guard lock(mutex_);
+  reported_full_ = paced_ && full();
+  return {reported_full_, half_empty(), std::exchange(overflowed_, false),
+          client_ ? client_->consumed.load() : consumed_};
+}
+
+std::optional<std::uint32_t> SubscriptionState::anycast_backlog() {
+  std::lock_guard lock(mutex_);
+  if (over_ || !accepts_anycast() || full() || (client_ && !client_->wants_anycast()))
+    return std::nullopt;
+  return client_ ? client_->anycasts.load() : static_cast<std::uint32_t>(kept_.size());
+}
+
+void SubscriptionState::push(Message message, std::uint32_t count, std::uint64_t loss_number) {
+  std::unique_lock lock(mutex_);
+  if (over_) return;
+  copy_if_it_waits(message);
+  const std::size_t bytes = bytes_of(message);
+  enqueue(queue_, std::move(message), bytes, count, {0, loss_number});
+  shed();
+  hand_over(lock);
+}
+
+bool SubscriptionState::offer(Message message, std::uint32_t count) {
+  std::unique_lock lock(mutex_);
+  if (over_) return true;
+  const std::size_t bytes = bytes_of(message);
+  if (!empty() && !accepts(bytes, count)) {
+    refused_ = overflowed_ = true;
+    return false;
+  }
+  copy_if_it_waits(message);
+  enqueue(queue_, std::move(message), bytes, count);
+  hand_over(lock);
+  return true;
+}
+
+bool SubscriptionState::take(Message& message) {
+  std::unique_lock lock(mutex_);
+  const std::size_t bytes = bytes_of(message);
+  if (over_ || (!empty() && !fits(bytes))) return false;
+  copy_if_it_waits(message);
+  if (client_ && !message.request) ++client_->anycasts;
+  enqueue(kept_, std::move(message), bytes);
+  hand_over(lock);
+  return true;
+}
+
+bool SubscriptionState::has_room() {
+  std::lock_guard lock(mutex_);
+  if (over_ || empty() || accepts(sizeof(Event), 1)) return true;
+  refused_ = overflowed_ = true;
+  return false;
+}
+
+void SubscriptionState::miss(const Gap& gap) {
+  lost_.fetch_add(messages_in(gap), std::memory_order_relaxed);
+  push(gap);
+}
+
+bool SubscriptionState::full() const noexcept { return !empty() && !fits(0); }
+
+bool SubscriptionState::half_empty() const noexcept {
+  return size() <= options_.queue_messages_max / 2 && bytes_ <= options_.queue_bytes_max / 2;
+}
+
+bool SubscriptionState::accepts(std::size_t bytes, std::size_t count) const noexcept {
+  if (!paced_) return fits(bytes, count);
+  const auto within = [&](std::size_t used, std::size_t max) {
+    return used + bytes - std::min(used + bytes, max) <= overshoot_bytes_max;
+  };
+  const auto* room = options_.shared_room.get();
+  return within(bytes_, options_.queue_bytes_max) &&
+         (!room || within(room->bytes_, room->bytes_max_));
+}
+
+bool SubscriptionState::fits(std::size_t bytes, std::size_t count) const noexcept {
+  const auto* room = options_.shared_room.get();
+  return size() + count <= options_.queue_messages_max &&
+         bytes_ + bytes <= options_.queue_bytes_max &&
+         (!room || room->bytes_.load(std::memory_order_relaxed) + bytes <= room->bytes_max_);
+}
+
+void SubscriptionState::copy_if_it_waits(Message& message) const {
+  const bool waits = !ready_ && (!waiting_ || waiting_->claimed());
+  if (waits && message.payload.size() < small_payload)
+    message.payload = Payload(message.payload.view());
+}
+
+void SubscriptionState::push(const Gap& gap) {
+  std::unique_lock lock(mutex_);
+  if (over_) return;
+  enqueue(queue_, gap, sizeof(Event));
+  shed();
+  hand_over(lock);
+}
+
+void SubscriptionState::push(const Lost& lost, const StreamPosition& rewound_to) {
+  std::unique_lock lock(mutex_);
+  if (over_) return;
+  enqueue(queue_, lost, sizeof(Event), 1, rewound_to);
+  shed();
+  hand_over(lock);
+}
+
+void SubscriptionState::push(const NoLast& none) {
+  std::unique_lock lock(mutex_);
+  if (over_) return;
+  enqueue(kept_, none, sizeof(Event));
+  hand_over(lock);
+}
+
+void SubscriptionState::push(Presence presence) {
+  std::unique_lock lock(mutex_);
+  if (over_) return;
+  if (presence_) {
+    node::merge(*presence_, presence);
+  } else {
+    presence_ = std::make_unique<Presence>(std::move(presence));
+  }
+  // Whoever has seen no number yet has nothing to add names to.
+  if (!presence_told_) *presence_ = {presence_->members, presence_->complete, {}, {}, 0, 0};
+  hand_over(lock);
+}
+
+void SubscriptionState::push(const RequestEnded& ended) {
+  std::unique_lock lock(mutex_);
+  if (over_) return;
+  enqueue(kept_, ended, sizeof(Event));
+  hand_over(lock);
+}
+
+void SubscriptionState::enqueue(Fifo<Queued>& queue, Event event, std::size_t bytes,
+                                std::uint32_t count, const StreamPosition& position) {
+  occupy(bytes);
+  events_ += count;
+  if (client_ && std::holds_alternative<Message>(event)) client_->messages += count;
+  queue.push({std::move(event), bytes, ++arrivals_, count, position});
+}
+
+SubscriptionState::Queued SubscriptionState::dequeue(Fifo<Queued>& queue) {
+  Queued oldest = queue.pop();
+  release(oldest.bytes);
+  events_ -= oldest.count;
+  return oldest;
+}
+
+// Takes `count` messages from the run at the front, or drops them if `events` is null.
+void SubscriptionState::take_part(std::uint32_t count, std::vector<Event>* events) {
+  Queued& run = queue_.front();
+  const std::size_t bytes = run.bytes * count / run.count;
+  if (events) {
+    advance_position(run, count);
+    consumed_ += wire::flow_bytes(bytes, count);
+  }
+  node::take_from_run(std::get<Message>(run.event), run.count, count, events);
+  release(bytes);
+  run.bytes -= bytes;
+  run.count -= count;
+  events_ -= count;
+  if (run.count == 0) queue_.pop();
+}
+
+void SubscriptionState::advance_position(const Queued& queued, std::uint32_t count) noexcept {
+  if (const auto* message = std::get_if<Message>(&queued.event)) {
+    if (message->epoch != 0 && !message->last)
+      position_ = {message->epoch, message->position + count - 1};
+    if (queued.position.sequence != 0)
+      position_ = {0, queued.position.sequence - (queued.count - count)};
+  } else if (const auto* gap = std::get_if<Gap>(&queued.event); gap && gap->last != 0) {
+    position_ = {gap->epoch, gap->last};
+  } else if (queued.position != StreamPosition{}) {
+    position_ = queued.position;
+  }
+}
+
+// Not of empty ones.
+Fifo<SubscriptionState::Queued>& SubscriptionState::next_queue() noexcept {
+  if (queue_.empty()) return kept_;
+  if (kept_.empty()) return queue_;
+  return kept_.front().number < queue_.front().number ? kept_ : queue_;
+}
+
+// A request to this subscriber alone that nobody waits for any more.
+bool SubscriptionState::is_idle(const Event& event) {
+  const auto* message = std::get_if<Message>(&event);
+  return message && message->anycast && message->request && message->request->handle->over();
+}
+
+bool SubscriptionState::deliverable() {
+  while (!kept_.empty() && is_idle(kept_.front().event)) dequeue(kept_);
+  return !empty() || lost_here_ != 0 || presence_;
+}
+
+// Releases the lock before waking the subscriber, who needs it at once. An operation that was
+// cancelled meanwhile leaves the events where they are.
+void SubscriptionState::hand_over(std::unique_lock<std::mutex>& lock) {
+  if (ready_) std::exchange(ready_, nullptr)();
+  const auto operation = std::exchange(waiting_, nullptr);
+  if (!operation || !operation->claim()) return;
+  std::vector<Event> events = take(waiting_max_);
+  lock.unlock();
+  operation->finish({}, std::move(events));
+}
+
+void SubscriptionState::occupy(std::size_t bytes) {
+  bytes_ += bytes;
+  if (options_.shared_room) options_.shared_room->bytes_ += bytes;
+}
+
+void SubscriptionState::release(std::size_t bytes) {
+  bytes_ -= bytes;
+  if (options_.shared_room) options_.shared_room->bytes_ -= bytes;
+}
+
+bool SubscriptionState::detach(boost::system::error_code reason) {
+  std::unique_lock lock(mutex_);
+  if (std::exchange(over_, true)) return false;
+  ended_ = nullptr;
+  drained_ = nullptr;
+  enqueue(queue_, Detached{reason}, 0);
+  hand_over(lock);
+  return true;
+}
+
+void SubscriptionState::shed() {
+  if (mode_ == GroupMode::durable) return;  // its reader waits for room
+  while (!queue_.empty() && !accepts(0, 0)) {
+    const Queued& oldest = queue_.front();
+    std::uint64_t lost = messages_in(oldest.event);
+    const bool is_message = std::holds_alternative<Message>(oldest.event);
+    if (oldest.count > 1) {
+      const std::size_t by_count = size() - std::min(size(), options_.queue_messages_max);
+      const std::size_t by_bytes =
+          (bytes_ - std::min(bytes_, options_.queue_bytes_max)) * oldest.count / oldest.bytes;
+      lost = std::clamp<std::size_t>(std::max(by_count, by_bytes), 1, oldest.count);
+      take_part(static_cast<std::uint32_t>(lost), nullptr);
+    } else {
+      dequeue(queue_);
+    }
+    if (client_ && is_message) client_->messages -= lost;
+    overflowed_ = true;
+    lost_here_ += lost;
+    lost_.fetch_add(lost, std::memory_order_relaxed);
+  }
+}
+
+// The first event of a receive is not skipped, because a receive yields at least one.
+std::optional<SubscriptionState::Delivery> SubscriptionState::take_next(bool first) {
+  if (lost_here_ != 0)
+    return Delivery{Lost{std::exchange(lost_here_, 0), false, LossCause::slow_subscriber}};
+  if (presence_) {
+    presence_told_ = true;
+    return Delivery{std::move(*std::exchange(presence_, nullptr))};
+  }
+  Queued oldest = dequeue(next_queue());
+  if (!first && is_idle(oldest.event)) return std::nullopt;
+  advance_position(oldest, oldest.count);
+  const auto* message = std::get_if<Message>(&oldest.event);
+  consumed_ += wire::flow_bytes(
+      message ? oldest.bytes - std::min(oldest.bytes, sizeof(Message)) : 0, oldest.count);
+  hand_out(oldest.event);
+  return Delivery{std::move(oldest.event), oldest.count};
+}
+
+std::vector<Event> SubscriptionState::take(std::size_t max_events) {
+  max_events = std::max<std::size_t>(max_events, 1);
+  std::vector<Event> events;
+  events.reserve(std::min(max_events, size() + 1));
+  while (events.size() < max_events && (lost_here_ != 0 || presence_ || !empty())) {
+    const std::size_t run = lost_here_ != 0 || presence_ ? 1 : next_queue().front().count;
+    if (run > 1) {
+      take_part(static_cast<std::uint32_t>(std::min(run, max_events - events.size())), &events);
+    } else if (auto next = take_next(events.empty())) {
+      events.push_back(std::move(next->event));
+    }
+  }
+  notify_if_drained();
+  return events;
+}
+
+std::vector<SubscriptionState::Delivery> SubscriptionState::take_runs(std::size_t bytes_max,
+                                                                      std::function<void()> ready) {
+  std::lock_guard lock(mutex_);
+  std::vector<Delivery> taken;
+  for (const std::uint64_t before = consumed_; consumed_ - before < bytes_max && deliverable();) {
+    if (auto next = take_next(false)) taken.emplace_back(std::move(*next)).position = position_;
+  }
+  if (taken.empty()) ready_ = std::move(ready);
+  notify_if_drained();
+  return taken;
+}
+
+void SubscriptionState::notify_if_drained() {
+  if (!(refused_ && half_empty()) && !(reported_full_ && !full())) return;
+  refused_ = reported_full_ = false;
+  if (drained_) drained_();
+}
+
+}  // namespace canopy::detail
+
+namespace canopy {
+
+Subscription::Subscription(std::shared_ptr<detail::SubscriptionState> state) noexcept
+    : state_(std::move(state)) {}
+
+Subscription& Subscription::operator=(Subscription&& other) noexcept {
+  if (this != &other) {
+    leave();
+    state_ = std::move(other.state_);
+  }
+  return *this;
+}
+
+Subscription::~Subscription() { leave(); }
+
+void Subscription::leave() noexcept {
+  if (state_) state_->leave();
+}
+
+GroupName Subscription::group() const { return state_ ? state_->group() : GroupName{}; }
+
+GroupMode Subscription::mode() const noexcept {
+  return state_ ? state_->mode() : GroupMode::best_effort;
+}
+
+std::uint64_t Subscription::lost() const noexcept { return state_ ? state_->lost() : 0; }
+
+StreamPosition Subscription::position() const {
+  return state_ ? state_->position() : StreamPosition{};
+}
+
+void Subscription::start_receive(const std::shared_ptr<detail::SubscriptionState>& state,
+                                 std::size_t max_events,
+                                 detail::Completion<std::vector<Event>> done) {
+  using Receive = detail::SubscriptionState::Receive;
+  if (state) {
+    state->receive(max_events, Receive::start(state->executor(), std::move(done)));
+  } else {
+    Receive::start(boost::asio::system_executor(), std::move(done))->fail(errc::not_joined);
+  }
+}
+
+}  // namespace canopy

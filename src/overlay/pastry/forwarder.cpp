@@ -1,0 +1,234 @@
+#include "overlay/pastry/forwarder.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/rare.hpp"
+#include "overlay/pastry/body_peers.hpp"
+#include "overlay/pastry/state/planted_bug.hpp"
+#include "overlay/wire/codec.hpp"
+
+namespace canopy::pastry {
+
+namespace {
+
+bool contains(const wire::Peers& peers, PeerRef peer) {
+  return std::find(peers.begin(), peers.end(), peer) != peers.end();
+}
+
+constexpr std::int64_t waited_max_ms = 1'000'000'000;  // more than anybody waits
+
+bool is_join(const wire::Routed& message) {
+  return std::holds_alternative<wire::JoinRequest>(*message.body);
+}
+
+std::uint32_t waited_since(MonoTime since, MonoTime now) {
+  const auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(now - since).count();
+  return static_cast<std::uint32_t>(std::clamp<std::int64_t>(waited, 0, waited_max_ms));
+}
+
+}  // namespace
+
+void Forwarder::pass_on(PeerRef from, wire::Routed message, PeerRef first_hop) {
+  Router::Hop hop{first_hop, Router::Rule::table};
+  if (!first_hop || first_hop == state_.self) hop = next_hop(message);
+  if (!hop.peer) {
+    arrive(from, std::move(message));
+    return;
+  }
+  if (hop.rule == Router::Rule::rare) {
+    rare<"routing: neither leaf nor table entry fits the key">();
+    ++state_.counters.rare_case;
+  }
+  if (!may_go_on(from, message, hop.peer)) return;
+  if (!hop.peer || hop.peer == state_.self) {
+    arrive(from, std::move(message));
+    return;
+  }
+  if (from) ++state_.counters.forwarded;
+  send_hop(hop.peer, from, std::move(message));
+}
+
+// The message says whom it has passed like this, so that it is not sent back:
+// several neighbours that leave at once would toss it about among them.
+void Forwarder::hand_over(PeerRef from, wire::Routed message) {
+  wire::Peers& leaving = message.leaving;
+  if (!contains(leaving, state_.self)) leaving.push_back(state_.self);
+  const wire::Peers nearest = closest(message.key, leaving.size() + 1);
+  const auto next = std::find_if(nearest.begin(), nearest.end(),
+                                 [&](PeerRef peer) { return !contains(leaving, peer); });
+  if (next == nearest.end() || leaving.size() > wire::limit::leaving) {
+    rare<"routing: all who are near a key leave at once">();
+    ++state_.counters.undelivered_drops;
+  } else if (PeerRef onward = *next; may_go_on(from, message, onward)) {
+    send_hop(onward, from, std::move(message));
+  }
+}
+
+void Forwarder::hold(PeerRef from, wire::Routed message) {
+  const std::size_t bytes = wire::size_estimate(*message.body);
+  if (!held_room_.has_room_for(bytes)) {
+    ++state_.counters.held_drops;
+    return;
+  }
+  held_room_.take(bytes);
+  ++state_.counters.held;
+  held_.push_back({from, state_.now(), std::move(message)});
+}
+
+void Forwarder::release_held() {
+  if (held_.empty()) return;
+  std::vector<Held> released = std::exchange(held_, {});
+  // Who asks to be told of what comes is asked in before what has come is told on.
+  std::stable_partition(released.begin(), released.end(), [](const Held& held) {
+    return std::holds_alternative<wire::GroupJoin>(*held.message.body);
+  });
+  for (Held& held : released) {
+    held_room_.give_back(wire::size_estimate(*held.message.body));
+    held.message.waited_ms += waited_since(held.since, state_.now());
+    pass_on(held.from, std::move(held.message));
+  }
+}
+
+bool Forwarder::accept_hop(PeerRef from, const wire::Routed& message) {
+  if (message.hop_id == 0) return true;
+  if (must_wait(message) && !held_room_.has_room_for(wire::size_estimate(*message.body))) {
+    ++state_.counters.held_drops;  // without an acknowledgement, the sender tries another route
+    return false;
+  }
+  state_.send(from, wire::HopAck{message.hop_id});
+  if (seen_hops_.first(from, message.hop_id)) return true;
+  ++state_.counters.duplicate_hops;
+  return false;
+}
+
+void Forwarder::retry_overdue() {
+  for (HopAcks::Pending& overdue : acks_.take_overdue()) {
+    if (acks_.keep_waiting(overdue)) continue;
+    if (!state_.has_left) prober_.probe(overdue.to, goal::life);
+    send_again(std::move(overdue));
+  }
+}
+
+void Forwarder::reroute(PeerRef lost) {
+  for (HopAcks::Pending& pending : acks_.take(lost)) send_again(std::move(pending));
+}
+
+void Forwarder::finish_help(PeerRef joiner) {
+  if (!helper_.finish(joiner)) return;
+  for (wire::Routed& waiting : helper_.take_waiting()) pass_on({}, std::move(waiting));
+}
+
+bool Forwarder::may_act(const Id& key) {
+  if (!state_.active) return false;
+  if (planted_bug == PlantedBug::lease_not_waited_for) return true;
+  return leases_.held() && (takeovers_.empty() || !must_wait_for_others(key));
+}
+
+wire::Peers Forwarder::closest(const Id& key, std::size_t k) const {
+  std::vector<Leaf> all(state_.leaves.all().begin(), state_.leaves.all().end());
+  all.push_back({state_.self_id, state_.self});
+  const std::size_t count = std::min(k, all.size());
+  std::partial_sort(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(count), all.end(),
+                    [&key](const Leaf& a, const Leaf& b) { return closer_to(key, a.id, b.id); });
+  wire::Peers peers;
+  peers.reserve(count);
+  for (std::size_t i = 0; i < count; ++i) peers.push_back(all[i].peer);
+  return peers;
+}
+
+Router::Hop Forwarder::next_hop(const wire::Routed& message) const {
+  return router_.next_hop(message.key, {is_join(message), message.leaving});
+}
+
+// Whether the application, too, lets it go on.
+bool Forwarder::may_go_on(PeerRef from, wire::Routed& message, PeerRef& next_hop) {
+  const bool own = is_join(message) || std::holds_alternative<wire::RouteTrace>(*message.body);
+  return own || application_.forward(from, message, next_hop) == ForwardAction::proceed;
+}
+
+void Forwarder::arrive(PeerRef from, wire::Routed message) {
+  if (state_.has_left || contains(message.leaving, state_.self)) {
+    return hand_over(from, std::move(message));
+  }
+  if (!state_.active) {
+    hold(from, std::move(message));
+    return;
+  }
+  if (is_join(message)) {
+    helper_.help_join(message);
+    return;
+  }
+  if (!may_act(message.key)) {
+    rare<"leases: a message waits at its root">();
+    ++state_.counters.lease_waits;
+    hold(from, std::move(message));
+    return;
+  }
+  ++state_.counters.delivered;
+  if (const auto* trace = std::get_if<wire::RouteTrace>(message.body.get())) {
+    inspections_.on_trace(*trace);
+  } else {
+    application_.deliver(from, message);
+  }
+}
+
+void Forwarder::send_hop(PeerRef to, PeerRef from, wire::Routed message) {
+  if (message.hops >= state_.config.hop_limit) {
+    ++state_.counters.hop_limit_drops;
+    return;
+  }
+  ++message.hops;
+  message.hop_id = 0;
+  if (state_.config.maintenance) acks_.add(to, from, message);
+  state_.send(to, std::move(message));
+}
+
+void Forwarder::send_again(HopAcks::Pending pending) {
+  // As long as nobody knows better, the silent peer may answer yet: what becomes of
+  // it is up to the probes, and that takes its time.
+  if (state_.now() - pending.begun >= state_.config.hop_patience) {
+    rare<"routing: a hop is given up">();
+    ++state_.counters.undelivered_drops;
+    return;
+  }
+  pending.message.waited_ms += waited_since(pending.sent, state_.now());
+  const PeerRef next = next_hop(pending.message).peer;
+  if (!next) {
+    arrive(pending.from, std::move(pending.message));
+  } else if (next == pending.to) {
+    ++state_.counters.retransmissions;
+    wire::Routed message = pending.message;
+    acks_.add_again(std::move(pending));
+    state_.send(next, std::move(message));
+  } else {
+    ++state_.counters.reroutes;
+    acks_.add_elsewhere(next, pending);
+    state_.send(next, std::move(pending.message));
+  }
+}
+
+bool Forwarder::must_wait_for_others(const Id& key) const {
+  Id next = state_.self_id;
+  for (const Leaf& leaf : state_.leaves.all()) {
+    if (next == state_.self_id || closer_to(key, leaf.id, next)) next = leaf.id;
+  }
+  return takeovers_.wait_for(key, state_.self_id, next, state_.now());
+}
+
+// Whether it would be held here.
+bool Forwarder::must_wait(const wire::Routed& message) {
+  if (!state_.active) return true;
+  if (is_join(message) || (takeovers_.empty() && leases_.held())) return false;
+  return !next_hop(message).peer && !may_act(message.key);
+}
+
+void Forwarder::collect_peers(std::vector<PeerRef>& in_use) const {
+  seen_hops_.collect_peers(in_use);
+  for (const Held& held : held_) {
+    if (held.from) in_use.push_back(held.from);
+    collect_body_peers(held.message, in_use);
+  }
+}
+
+}  // namespace canopy::pastry

@@ -1,0 +1,165 @@
+#include "overlay/pastry/hop_acks.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <limits>
+#include <utility>
+
+#include "overlay/pastry/body_peers.hpp"
+
+namespace canopy::pastry {
+namespace {
+
+constexpr std::size_t hop_burst_min = 16;  // fewer waiting messages cannot overload a peer
+constexpr std::size_t slow_message_bytes_min = 512;
+
+Duration burst_timeout(const Config& config) { return config.hop_patience / 5; }
+
+// A surplus acknowledgement shows that a message was resent although its hop was only slow. Each
+// copy is forwarded and resent in turn, so a burst would multiply until the ring breaks down.
+void back_off_burst(std::vector<HopAcks::Pending>& waiting, const Config& config) {
+  if (waiting.size() < hop_burst_min) return;
+  for (HopAcks::Pending& pending : waiting) {
+    pending.deadline = std::max(pending.deadline, pending.sent + burst_timeout(config));
+  }
+}
+
+}  // namespace
+
+Duration HopAcks::timeout(PeerRef to, unsigned tries) const {
+  const Config& config = state_.config;
+  // An overloaded hop may send no acknowledgements at all.
+  if (tries > 1 && pending_.size() >= hop_burst_min) return burst_timeout(config);
+  const Duration first =
+      state_.proximity.tight_timeout(to, config.hop_ack_timeout_min, config.hop_ack_timeout_max);
+  const unsigned doublings = std::min(tries - 1, 8U);
+  return std::min(first * (1 << doublings), config.hop_ack_timeout_max) *
+         (1 + state_.health.strain(state_.now()));
+}
+
+// Copies of a large message would queue behind it, and be passed on by the next hop as well.
+bool HopAcks::keep_waiting(Pending& overdue) {
+  if (wire::size_estimate(*overdue.message.body) < slow_message_bytes_min &&
+      state_.env.group_backlog(overdue.to, overdue.message.key) == 0)
+    return false;
+  const wire::LinkProgress link = state_.env.link_progress(overdue.to);
+  if (link.delivered == link.committed ||
+      std::exchange(overdue.bytes_delivered, link.delivered) == link.delivered)
+    return false;
+  overdue.deadline = state_.now() + state_.config.hop_ack_timeout_max;
+  overdue.tries = std::max<std::uint8_t>(overdue.tries, 2);  // its receipt measures no round trip
+  deadline_ = std::min(deadline_, overdue.deadline);
+  room_.take(wire::size_estimate(*overdue.message.body));
+  pending_.push_back(std::move(overdue));
+  return true;
+}
+
+void HopAcks::add(PeerRef to, PeerRef from, wire::Routed& message) {
+  await(to, from, message, state_.now());
+}
+
+void HopAcks::add_elsewhere(PeerRef to, Pending& pending) {
+  await(to, pending.from, pending.message, pending.begun);
+}
+
+void HopAcks::await(PeerRef to, PeerRef from, wire::Routed& message, MonoTime begun) {
+  message.hop_id = 0;
+  const std::size_t bytes = wire::size_estimate(*message.body);
+  if (!room_.has_room_for(bytes)) {
+    ++state_.counters.unacked_hops;
+    return;
+  }
+  if (++last_hop_id_ == 0) ++last_hop_id_;
+  message.hop_id = last_hop_id_;
+  const MonoTime now = state_.now();
+  const MonoTime deadline = now + timeout(to, 1);
+  room_.take(bytes);
+  pending_.push_back({to, from, 1, begun, now, deadline, message});
+  deadline_ = std::min(deadline_, deadline);
+}
+
+void HopAcks::add_again(Pending pending) {
+  if (pending.tries < std::numeric_limits<std::uint8_t>::max()) ++pending.tries;
+  pending.sent = state_.now();
+  pending.deadline = pending.sent + timeout(pending.to, pending.tries);
+  deadline_ = std::min(deadline_, pending.deadline);
+  room_.take(wire::size_estimate(*pending.message.body));
+  pending_.push_back(std::move(pending));
+}
+
+std::optional<Duration> HopAcks::acked(PeerRef from, std::uint32_t hop_id) {
+  const auto at = std::find_if(pending_.begin(), pending_.end(), [&](const Pending& pending) {
+    return pending.message.hop_id == hop_id && pending.to == from;
+  });
+  if (at == pending_.end()) {
+    back_off_burst(pending_, state_.config);
+    return std::nullopt;
+  }
+  std::optional<Duration> round_trip;
+  if (at->tries == 1) round_trip = state_.now() - at->sent;
+  room_.give_back(wire::size_estimate(*at->message.body));
+  pending_.erase(at);
+  if (pending_.empty()) {
+    deadline_ = never;
+    pending_.shrink_to_fit();
+  }
+  return round_trip;
+}
+
+template <typename Condition>
+std::vector<HopAcks::Pending> HopAcks::take_if(Condition condition) {
+  const auto kept =
+      std::stable_partition(pending_.begin(), pending_.end(),
+                            [&](const Pending& pending) { return !condition(pending); });
+  std::vector<Pending> taken(std::make_move_iterator(kept),
+                             std::make_move_iterator(pending_.end()));
+  for (const Pending& pending : taken) room_.give_back(wire::size_estimate(*pending.message.body));
+  pending_.erase(kept, pending_.end());
+  deadline_ = never;
+  for (const Pending& pending : pending_) deadline_ = std::min(deadline_, pending.deadline);
+  return taken;
+}
+
+std::vector<HopAcks::Pending> HopAcks::take_overdue() {
+  const MonoTime now = state_.now();
+  if (deadline_ > now) return {};
+  return take_if([now](const Pending& pending) { return pending.deadline <= now; });
+}
+
+std::vector<HopAcks::Pending> HopAcks::take(PeerRef to) {
+  if (pending_.empty()) return {};
+  return take_if([to](const Pending& pending) { return pending.to == to; });
+}
+
+void HopAcks::start_over() {
+  deadline_ = never;
+  for (Pending& pending : pending_) {
+    pending.begun = state_.now();
+    pending.deadline = state_.now() + timeout(pending.to, pending.tries);
+    deadline_ = std::min(deadline_, pending.deadline);
+  }
+}
+
+void HopAcks::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const Pending& pending : pending_) {
+    in_use.push_back(pending.to);
+    if (pending.from) in_use.push_back(pending.from);
+    collect_body_peers(pending.message, in_use);
+  }
+}
+
+bool SeenHops::first(PeerRef from, std::uint32_t hop_id) {
+  const Hop hop{from, hop_id};
+  if (std::find(hops_.begin(), hops_.end(), hop) != hops_.end()) return false;
+  hops_[next_] = hop;
+  next_ = static_cast<std::uint8_t>((next_ + 1U) % size);
+  return true;
+}
+
+void SeenHops::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const Hop& hop : hops_) {
+    if (hop.from) in_use.push_back(hop.from);
+  }
+}
+
+}  // namespace canopy::pastry

@@ -1,0 +1,65 @@
+// Decides which other peers enter and leave this node's leaf set, routing table and neighbourhood
+// set. Not thread-safe.
+#pragma once
+
+#include "overlay/pastry/activation.hpp"
+#include "overlay/pastry/meeting.hpp"
+#include "overlay/pastry/table_repair.hpp"
+
+namespace canopy::pastry {
+
+enum class Loss : std::uint8_t { failed, goodbye, replaced, forgotten };
+
+class Membership {
+ public:
+  Membership(NodeState& state, Application& application, Prober& prober, Leases& leases,
+             Takeovers& takeovers, TableRepair& table_repair, Maintenance& maintenance,
+             Meeting& meeting, Forwarder& forwarder, Activation& activation)
+      : state_(state),
+        application_(application),
+        prober_(prober),
+        leases_(leases),
+        takeovers_(takeovers),
+        table_repair_(table_repair),
+        maintenance_(maintenance),
+        meeting_(meeting),
+        forwarder_(forwarder),
+        activation_(activation) {}
+
+  // Records a sign of life. Returns false if the sender must be ignored.
+  bool admit(PeerRef from);
+  void admit_leaf(PeerRef peer);
+  void consider_leaves(const wire::Peers& candidates);
+  void welcome(PeerRef from);
+  void on_measured(PeerRef peer, Duration round_trip);
+  // Compares incarnations.
+  bool newer(PeerRef peer, PeerRef than) const;
+  // Removes the peer from all sets, starts their repair and tells the application.
+  void drop(PeerRef peer, Loss loss);
+  void await_lease(PeerRef lost, Duration silence);
+  void note_vouched_for(PeerRef neighbor, const wire::Peers& its_leaves);
+  void compare_with(PeerRef peer, const wire::Peers& its_leaves);
+  void probe_all_leaves();
+  // Whether the neighbour that this node watches has failed, which all leaves must be told.
+  bool take_failure_to_announce() { return std::exchange(announce_failure_, false); }
+
+ private:
+  void came_back(PeerRef from);
+  void ask_vouched_for(PeerRef lost_neighbor);
+  void repair_leaf_set(const Id& lost, bool was_full, bool was_watched);
+  void consider_known();
+
+  NodeState& state_;
+  Application& application_;
+  Prober& prober_;
+  Leases& leases_;
+  Takeovers& takeovers_;
+  TableRepair& table_repair_;
+  Maintenance& maintenance_;
+  Meeting& meeting_;
+  Forwarder& forwarder_;
+  Activation& activation_;
+  bool announce_failure_ = false;
+};
+
+}  // namespace canopy::pastry

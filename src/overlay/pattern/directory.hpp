@@ -1,0 +1,60 @@
+// The rendezvous of publishers and pattern subscribers.
+//
+// Names with the same creator and first segment share a directory, which is a pair of internal
+// groups. Publishers announce group names to the one, and subscribers send new patterns to the
+// other. To Scribe both are ordinary groups, so any peer of any version can be their root.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "overlay/scribe/common/config.hpp"
+#include "overlay/wire/scribe_messages.hpp"
+
+namespace canopy::pattern {
+
+// Whether a pattern with a wildcard could match the name.
+inline bool has_directory(std::string_view name) noexcept {
+  const std::size_t dot = name.find('.');
+  return dot != 0 && dot != std::string_view::npos;
+}
+
+// The directory of a group or pattern.
+wire::GroupName subscribers_group(const wire::GroupName& name);
+wire::GroupName publishers_group(const wire::GroupName& name);
+
+struct Timing {
+  explicit Timing(const scribe::Config& config) : heartbeat(config.heartbeat_interval) {}
+
+  Duration heartbeat;
+  Duration answer_timeout = 3 * heartbeat;
+  Duration refresh_interval = 5 * heartbeat;
+  // How long a publisher relies on an announcement. Subscribers stay in the group twice as long.
+  Duration validity = 60 * heartbeat;
+};
+
+struct Interval {
+  MonoTime first;
+  MonoTime last;
+
+  friend bool operator==(const Interval&, const Interval&) = default;
+};
+
+struct Announcement {
+  std::string name;
+  // When the publisher sent messages, since its last announcement that reached all subscribers.
+  std::optional<Interval> sent;
+
+  friend bool operator==(const Announcement&, const Announcement&) = default;
+};
+
+inline constexpr std::size_t announcements_max = 128;  // in one message
+
+// One line for each group: "FIRST LAST NAME". The times are ages in milliseconds, because peers
+// share no clock, or -1 if nothing was sent. Decoding skips lines that it does not understand.
+std::string encode(const std::vector<Announcement>& announcements, MonoTime now);
+std::vector<Announcement> decode(std::string_view text, MonoTime now);
+
+}  // namespace canopy::pattern

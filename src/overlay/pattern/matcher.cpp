@@ -1,0 +1,190 @@
+#include "overlay/pattern/matcher.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <canopy/error.hpp>
+#include <canopy/pattern.hpp>
+
+namespace canopy::pattern {
+namespace {
+
+constexpr std::size_t matches_max = 200'000;  // of all patterns together
+constexpr unsigned activation_attempts = 4;   // enough to outlast the failure of a directory's root
+
+}  // namespace
+
+Matcher::Handle Matcher::add(const wire::GroupName& pattern, Subscriber& subscriber) {
+  const wire::GroupName directory = subscribers_group(pattern);
+  const Id id = scribe::group_id(directory, Id::bits);
+  const Handle handle = ++last_handle_;
+  patterns_.emplace(handle, Pattern{pattern, &subscriber, id});
+  directories_[id].insert(handle);
+  scribe_.join(directory, [this, handle](boost::system::error_code error) {
+    if (!patterns_.contains(handle)) return;
+    if (error) return patterns_.at(handle).subscriber->failed(error);
+    activate(handle, activation_attempts);
+  });
+  sweep_at_ = std::min(sweep_at_, env_.now() + timing_.refresh_interval);
+  env_.wake_at(sweep_at_);
+  return handle;
+}
+
+void Matcher::invalidate(const wire::GroupName& name, scribe::PublishCompletion done) {
+  scribe_.publish(publishers_group(name), wire::AckMode::members, Buffer::copy_of(name.name),
+                  std::move(done), {.within = timing_.answer_timeout});
+}
+
+void Matcher::activate(Handle handle, unsigned attempts) {
+  invalidate(patterns_.at(handle).name,
+             [this, handle, attempts](const scribe::PublishOutcome& outcome) {
+               if (!patterns_.contains(handle)) return;
+               Pattern& pattern = patterns_.at(handle);
+               const bool no_publishers = outcome.error == errc::no_such_group;
+               if (outcome.error && !no_publishers)
+                 return attempts > 1 ? activate(handle, attempts - 1)
+                                     : pattern.subscriber->failed(outcome.error);
+               // Announced times appear later by their time in transit. If every publisher has
+               // confirmed, a message that seems to follow the activation closely was in fact sent
+               // before it.
+               pattern.expects_from =
+                   env_.now() + (outcome.reach.complete ? timing_.heartbeat : Duration::zero());
+               pattern.subscriber->activated();
+             });
+}
+
+void Matcher::group_changed(const wire::GroupName& name, std::function<void()> done) {
+  if (!has_directory(name.name)) return done();
+  invalidate(name, [done = std::move(done)](const scribe::PublishOutcome&) { done(); });
+}
+
+void Matcher::remove(Handle handle) {
+  const Pattern& pattern = patterns_.at(handle);
+  for (const auto& [group, match] : pattern.matches) drop(pattern, group, match);
+  std::set<Handle>& others = directories_.at(pattern.directory);
+  others.erase(handle);
+  if (others.empty()) {
+    directories_.erase(pattern.directory);
+    scribe_.leave(pattern.directory);
+  }
+  patterns_.erase(handle);
+}
+
+void Matcher::drop(const Pattern& pattern, const Id& group, const Match& match) {
+  --matches_;
+  if (match.state != Match::State::outside) pattern.subscriber->unfollow(group);
+  for (const auto& answer : match.answers) count_down(*answer);
+}
+
+// --- Announcements ---
+
+bool Matcher::on_multicast(const wire::Multicast& message) {
+  const auto directory = directories_.find(message.group);
+  if (directory == directories_.end()) return false;
+  if (message.asking.asker) scribe_.expect_replies(message, 1);
+  const auto answer = std::make_shared<Answer>(Answer{message.id});
+  const std::vector<Announcement> announcements = decode(message.body.view(), env_.now());
+  for (const Handle handle : directory->second) {
+    Pattern& pattern = patterns_.at(handle);
+    bool over_limit = false;
+    for (const Announcement& announcement : announcements) {
+      if (pattern_matches(pattern.name.name, announcement.name))
+        over_limit |= !follow(pattern, announcement, answer);
+    }
+    if (over_limit) pattern.subscriber->missed(LossCause::not_subscribed);
+  }
+  count_down(*answer);
+  return true;
+}
+
+// Returns false if there is no room for another group.
+bool Matcher::follow(Pattern& pattern, const Announcement& announcement,
+                     const std::shared_ptr<Answer>& answer) {
+  const wire::GroupName name{announcement.name, pattern.name.creator};
+  const Id id = scribe::group_id(name, Id::bits);
+  if (!pattern.matches.contains(id)) {
+    if (matches_ == matches_max) return false;
+    ++matches_;
+  }
+  Match& match = pattern.matches[id];
+  match.active_at = env_.now();
+  if (const auto& sent = announcement.sent; sent && sent->last >= pattern.expects_from)
+    match.first_sent = std::min(match.first_sent, std::max(sent->first, pattern.expects_from));
+  if (match.state == Match::State::joined) {
+    if (match.first_sent < match.joined_at) report_loss(pattern, match);
+    return true;
+  }
+  ++answer->outstanding;
+  match.answers.push_back(answer);
+  if (std::exchange(match.state, Match::State::joining) == Match::State::outside)
+    pattern.subscriber->follow(id, name);
+  return true;
+}
+
+void Matcher::on_joined(Handle handle, const Id& group, boost::system::error_code error) {
+  Pattern& pattern = patterns_.at(handle);
+  Match& match = pattern.matches.at(group);
+  match.state = error ? Match::State::outside : Match::State::joined;
+  match.joined_at = env_.now();
+  if (error == errc::denied || error == errc::no_such_group) {
+    match.first_sent = never;
+  } else if (error || match.first_sent != never) {
+    report_loss(pattern, match);
+  }
+  for (const auto& answer : std::exchange(match.answers, {})) count_down(*answer);
+}
+
+void Matcher::report_loss(const Pattern& pattern, Match& match) {
+  if (pattern.expects_from != never && !std::exchange(match.loss_reported, true))
+    pattern.subscriber->missed(LossCause::not_subscribed);
+}
+
+void Matcher::count_down(Answer& answer) {
+  if (--answer.outstanding == 0) scribe_.decline(answer.request);
+}
+
+void Matcher::on_message(Handle handle, const Id& group) {
+  patterns_.at(handle).matches.at(group).active_at = env_.now();
+}
+
+void Matcher::on_left(Handle handle, const Id& group) {
+  matches_ -= patterns_.at(handle).matches.erase(group);
+}
+
+// --- Failures and time ---
+
+// Announcements were lost, or a partition has healed whose other side never heard of the patterns.
+void Matcher::on_lost(const Id& group, LossCause cause) {
+  const auto directory = directories_.find(group);
+  if (directory == directories_.end()) return;
+  for (const Handle handle : directory->second) {
+    const Pattern& pattern = patterns_.at(handle);
+    pattern.subscriber->missed(cause);
+    invalidate(pattern.name, [](const scribe::PublishOutcome&) {});
+  }
+}
+
+void Matcher::on_detached(const Id& group, boost::system::error_code reason) {
+  const auto directory = directories_.find(group);
+  if (directory == directories_.end()) return;
+  for (const Handle handle : std::set(directory->second))
+    patterns_.at(handle).subscriber->failed(reason);
+}
+
+void Matcher::tick() {
+  if (sweep_at_ == never) return;
+  if (const MonoTime now = env_.now(); now >= sweep_at_) {
+    for (auto& entry : patterns_) {
+      std::erase_if(entry.second.matches, [&](const auto& match) {
+        // Measured from the planned time, so that a suspended process does not leave busy groups.
+        const bool idle = sweep_at_ >= match.second.active_at + 2 * timing_.validity;
+        if (idle) drop(entry.second, match.first, match.second);
+        return idle;
+      });
+    }
+    sweep_at_ = patterns_.empty() ? never : now + timing_.refresh_interval;
+  }
+  env_.wake_at(sweep_at_);
+}
+
+}  // namespace canopy::pattern

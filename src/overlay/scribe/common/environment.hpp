@@ -1,0 +1,97 @@
+// What a part of a Scribe node needs from its surroundings: configuration, time, timers, the
+// network and the application. It gives no access to the trees. Not thread-safe.
+#pragma once
+
+#include "overlay/pastry/pastry.hpp"
+#include "overlay/scribe/common/access_control.hpp"
+#include "overlay/scribe/common/config.hpp"
+#include "overlay/scribe/common/counters.hpp"
+#include "overlay/scribe/common/deadline_set.hpp"
+#include "overlay/scribe/common/events.hpp"
+#include "overlay/scribe/common/stall_clock.hpp"
+#include "overlay/scribe/common/time_left.hpp"
+#include "overlay/scribe/common/upcalls.hpp"
+#include "overlay/wire/env.hpp"
+
+namespace canopy::scribe {
+
+struct Environment {
+  const Config& config;
+  pastry::Pastry& pastry;
+  wire::Env& env;
+  Events& events;
+  std::function<void()> on_stall;
+  const PeerRef self = pastry.self();
+
+  Counters counters{};
+  Upcalls upcalls{};
+  AccessControl access{config, env, self};
+  StallClock clock{pastry.config().probe_timeout};
+  bool departing = false;
+  std::uint64_t last_sequence = 0;  // of the message ids that this node has assigned
+
+  MonoTime now() const { return env.now(); }
+  // Reserves `count` consecutive ids and returns the last.
+  wire::MessageId next_message_id(std::uint32_t count = 1) {
+    const PeerDescriptor& descriptor = env.peers()[self];
+    return {descriptor.id, descriptor.incarnation, last_sequence += count};
+  }
+
+  void send(PeerRef to, wire::Message message) const { pastry.send(to, std::move(message)); }
+
+  // If the round trip is unknown, starts measuring it for later calls.
+  std::optional<Duration> round_trip_to(PeerRef peer) const {
+    const auto known = pastry.round_trip(peer);
+    if (!known && config.maintenance) pastry.measure(peer);
+    return known;
+  }
+
+  // This process was suspended since it was last active.
+  void stalled() {
+    clock.record_stall(now());
+    on_stall();
+  }
+  // Detects a stall without Pastry, whose next timer may be much later.
+  void look_at_clock() {
+    if (!clock.overslept(now())) return;
+    clock.clear_wake();
+    stalled();
+  }
+  // What remains of a message's timeout, given that it may have waited out a stall in a socket.
+  std::uint32_t left_of(std::uint32_t within_ms) { return left_of(within_ms, now()); }
+  std::uint32_t left_of(std::uint32_t within_ms, MonoTime came) {
+    look_at_clock();
+    if (within_ms == 0 || !clock.is_stale(came)) return within_ms;
+    return left_after(within_ms, clock.stale_by());
+  }
+
+  // Requests a tick, even if Config::maintenance is off.
+  void wake_at(MonoTime deadline) {
+    if (deadline == never) return;
+    clock.expect_wake(deadline);
+    env.wake_at(deadline);
+  }
+
+  // --- Retries, timeouts and refreshes. They never fall due if Config::maintenance is off. ---
+
+  MonoTime due_at(MonoTime deadline) const { return config.maintenance ? deadline : never; }
+  bool is_due(MonoTime deadline) const { return now() >= due_at(deadline); }
+  MonoTime due_after(Duration delay, double jitter) const {
+    return config.maintenance ? now() + env.random().jittered(delay, jitter) : never;
+  }
+  // Returns the timer's deadline.
+  MonoTime start_timer(MonoTime deadline) {
+    wake_at(due_at(deadline));
+    return due_at(deadline);
+  }
+  // Starts one of a set of timers, and returns whether it runs.
+  template <class Key>
+  bool start_timer(DeadlineSet<Key>& timers, const Key& key, MonoTime deadline) {
+    if (!config.maintenance) return false;
+    timers.schedule(key, deadline);
+    wake_at(timers.next());
+    return true;
+  }
+};
+
+}  // namespace canopy::scribe

@@ -1,0 +1,24 @@
+// Names of groups and the ids that follow from them. Pure functions.
+#pragma once
+
+#include "base/id.hpp"
+#include "overlay/wire/scribe_messages.hpp"
+
+namespace canopy::scribe {
+
+// SHA-1(name + creator), cut to the length of the id space.
+Id group_id(const wire::GroupName& name, unsigned id_bits);
+
+// Whether a group may be called that: a name that is not empty (the creator may
+// be), at most 255 bytes in each part.
+bool valid_name(const wire::GroupName& name) noexcept;
+
+// Whether the group of this id is called that: what comes from outside may lie.
+bool names(const wire::GroupName& name, const Id& group, unsigned id_bits);
+
+// Groups that carry the protocols of higher layers. Users can neither see nor use them, and a
+// root's limits on creators and publish rates do not apply to them.
+wire::GroupName internal_group(const std::string& name);
+bool is_internal(const wire::GroupName& name) noexcept;
+
+}  // namespace canopy::scribe

@@ -1,0 +1,27 @@
+#include "overlay/scribe/common/upcalls.hpp"
+
+#include "overlay/scribe/common/events.hpp"
+
+namespace canopy::scribe {
+
+void Upcalls::run(Events& events) {
+  if (running_) return;
+  running_ = true;
+  auto told = std::exchange(waiting_, {});
+  for (const auto& upcall : told) {
+    if (const auto* message = std::get_if<wire::Multicast>(&upcall)) {
+      events.multicast(*message);
+    } else if (const auto* gap = std::get_if<Gap>(&upcall)) {
+      events.gap(gap->group, gap->missed);
+
+    } else {
+      std::get<Call>(upcall)();
+    }
+  }
+  // A small buffer is kept for the next message.
+  told.clear();
+  if (waiting_.empty() && told.capacity() <= 2) waiting_.swap(told);
+  running_ = false;
+}
+
+}  // namespace canopy::scribe

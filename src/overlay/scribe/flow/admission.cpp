@@ -1,0 +1,128 @@
+#include "overlay/scribe/flow/admission.hpp"
+
+#include <algorithm>
+
+#include "overlay/scribe/common/time_left.hpp"
+#include "overlay/scribe/flow/flow_control.hpp"
+
+namespace canopy::scribe {
+
+std::vector<Id> Admission::groups() const {
+  std::vector<Id> ids;
+  ids.reserve(groups_.size());
+  for (const auto& [id, turns] : groups_) ids.push_back(id);
+  return ids;
+}
+
+std::uint32_t Admission::publisher_window() const noexcept {
+  const std::size_t share = config_.held_bytes_max / 2 / (sources_ + 1);
+  return static_cast<std::uint32_t>(std::clamp<std::size_t>(share, 1, config_.window_max));
+}
+
+const Admission::Source* Admission::find(const Id& group, PeerRef publisher) const {
+  const auto turns = groups_.find(group);
+  if (turns == groups_.end()) return nullptr;
+  const auto source = turns->second.sources.find(publisher);
+  return source == turns->second.sources.end() ? nullptr : &source->second;
+}
+
+bool Admission::hold(const wire::Publish& publish, MonoTime now) {
+  const bool known = find(publish.group, publish.origin) != nullptr;
+  if (!empty() && bytes_ + credit_cost(publish) > config_.held_bytes_max) {
+    if (known) groups_.at(publish.group).sources.at(publish.origin).overflow = true;
+    return false;
+  }
+  Turns& turns = groups_[publish.group];
+  Source& source = turns.sources[publish.origin];
+  if (!known) {
+    ++sources_;
+    source.served = turns.clock + credit_cost(publish);
+  }
+  const auto [entry, added] = source.held.try_emplace(publish.id.sequence, Held{publish, now});
+  if (added) {
+    bytes_ += credit_cost(publish);
+  } else if (publish.count == entry->second.publish.count) {
+    entry->second.publish.after = publish.after;  // the one before it may have failed since
+  }
+  return true;
+}
+
+const wire::Publish& Admission::peek(const Id& group) const {
+  const auto next = std::ranges::min_element(
+      groups_.at(group).sources, {}, [](const auto& source) { return source.second.served; });
+  return next->second.held.begin()->second.publish;
+}
+
+wire::Publish Admission::take(const Id& group, MonoTime now) {
+  return take(group, peek(group).origin, now);
+}
+
+wire::Publish Admission::take(const Id& group, PeerRef publisher, MonoTime now) {
+  Turns& turns = groups_.at(group);
+  Source& source = turns.sources.at(publisher);
+  Held held = std::move(source.held.extract(source.held.begin()).mapped());
+  wire::Publish& publish = held.publish;
+  publish.reply_within_ms = left_after(publish.reply_within_ms, now - held.since);
+  if (publish.within_ms != 0) {
+    publish.within_ms =
+        std::max(1U, left_after(publish.within_ms, now - std::max(held.since, source.notified)));
+  }
+  bytes_ -= credit_cost(publish);
+  turns.clock = source.served;
+  if (source.held.empty()) {
+    --sources_;
+    turns.sources.erase(publisher);
+    if (turns.sources.empty()) groups_.erase(publish.group);
+  } else {
+    source.served += credit_cost(source.held.begin()->second.publish);
+  }
+  return std::move(publish);
+}
+
+std::vector<wire::Publish> Admission::take_all(const Id& group, PeerRef publisher, MonoTime now) {
+  std::vector<wire::Publish> all;
+  while (find(group, publisher)) all.push_back(take(group, publisher, now));
+  return all;
+}
+
+std::vector<wire::Publish> Admission::take_impatient(MonoTime held_by, MonoTime now) {
+  std::vector<std::pair<Id, PeerRef>> due;
+  for (const auto& [group, turns] : groups_) {
+    for (const auto& [publisher, source] : turns.sources) {
+      for (const auto& [sequence, held] : source.held) {
+        if (held.publish.waits_for_credit || held.since > held_by) break;
+        due.emplace_back(group, publisher);
+      }
+    }
+  }
+  std::vector<wire::Publish> all;
+  all.reserve(due.size());
+  for (const auto& [group, publisher] : due) all.push_back(take(group, publisher, now));
+  return all;
+}
+
+std::vector<Admission::Notice> Admission::notices(MonoTime now) {
+  std::vector<Notice> all;
+  for (auto& [group, turns] : groups_) {
+    for (auto& [publisher, source] : turns.sources) {
+      const auto& [first, held] = *source.held.begin();
+      if (!held.publish.waits_for_credit) continue;
+      source.notified = now;
+      all.push_back({publisher, {group, first, source.overflow}});
+    }
+  }
+  return all;
+}
+
+void Admission::clear() {
+  groups_.clear();
+  sources_ = bytes_ = 0;
+}
+
+void Admission::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [group, turns] : groups_) {
+    for (const auto& [publisher, source] : turns.sources) in_use.push_back(publisher);
+  }
+}
+
+}  // namespace canopy::scribe

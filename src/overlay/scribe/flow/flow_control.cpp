@@ -1,0 +1,366 @@
+#include "overlay/scribe/flow/flow_control.hpp"
+
+#include <algorithm>
+
+#include "overlay/wire/codec.hpp"
+
+namespace canopy::scribe {
+namespace {
+
+constexpr std::size_t marks_max = 1024;  // unreturned, per group; far more than a window holds
+// A slow group keeps only this much time's worth in flight, so that it moves in small steps.
+constexpr Duration window_time = std::chrono::milliseconds(250);
+
+bool is_catching_up(const Group& group, PeerRef child) {
+  return group.order && group.order->refills.catching_up(child);
+}
+
+}  // namespace
+
+FlowControl::Stream& FlowControl::activate(const Id& id) {
+  Stream& stream = streams_[id];
+  if (stream.window == 0) stream.window = std::min(core_.config.window_min, window_limit(stream));
+  stream.active_at = core_.now();
+  if (review_at_ == never) {
+    review_at_ = stream.active_at + review_interval();
+    core_.wake_at(review_at_);
+  }
+  return stream;
+}
+
+const FlowControl::ChildCredit* FlowControl::find(const Id& id, PeerRef child) const {
+  const auto stream = streams_.find(id);
+  if (stream == streams_.end()) return nullptr;
+  const auto found = stream->second.children.find(child);
+  return found == stream->second.children.end() ? nullptr : &found->second;
+}
+
+// --- The root's window ---
+
+bool FlowControl::has_credit(const Id& id) const {
+  const auto stream = streams_.find(id);
+  return stream == streams_.end() || stream->second.in_flight < stream->second.window;
+}
+
+std::size_t FlowControl::in_flight(const Id& id) const {
+  const auto stream = streams_.find(id);
+  return stream == streams_.end() ? 0 : stream->second.in_flight;
+}
+
+void FlowControl::charge(Group& group, const wire::Multicast& message) {
+  if (!core_.config.uses_windows) return;
+  group.unmarked_bytes += static_cast<std::uint32_t>(credit_cost(message));
+  const auto known = streams_.find(message.group);
+  const std::size_t usual = core_.config.window_min;
+  const std::size_t window = known == streams_.end() ? usual : known->second.window;
+  if (group.unmarked_bytes < std::min(window, usual) / 2) return;
+  add_mark(group, message.group, activate(message.group),
+           {.bytes = std::exchange(group.unmarked_bytes, 0)});
+}
+
+void FlowControl::resize_window(Stream& stream, const Mark& returned) const {
+  const Config& config = core_.config;
+  const Duration elapsed = std::max(core_.now() - returned.sent_at, Duration(1));
+  stream.round_trip = std::min(stream.round_trip, elapsed);
+  const auto delivered_in = [&](Duration time) -> std::size_t {
+    return (stream.returned_bytes - returned.returned_before) *
+           static_cast<std::uint64_t>(time.count()) / static_cast<std::uint64_t>(elapsed.count());
+  };
+  const std::size_t wanted =
+      std::max({config.window_min, std::min(delivered_in(window_time), config.window_usual),
+                delivered_in(2 * stream.round_trip)});
+  stream.window = std::min(wanted, window_limit(stream));
+}
+
+std::size_t FlowControl::window_limit(const Stream& stream) const {
+  std::size_t limit =
+      std::min(core_.config.window_max, core_.config.window_budget / streams_.size());
+  for (const auto& [peer, child] : stream.children) {
+    if (child.window != 0 && !child.lagging) limit = std::min(limit, child.window);
+  }
+  return std::max(limit, core_.config.window_min / 16);
+}
+
+// --- Marks ---
+
+void FlowControl::add_mark(const Group& group, const Id& id, Stream& stream, Mark mark) {
+  if (stream.marks.size() == marks_max) return_marks(id, stream, 1);
+  const MonoTime now = core_.now();
+  mark.number = ++last_mark_;
+  mark.sent_at = now;
+  mark.returned_before = stream.returned_bytes;
+  stream.in_flight += mark.bytes;
+  stream.marks.push_back(mark);
+  for (const Child& entry : group.children) {
+    if (entry.peer == mark.parent || !group.may_get(entry) ||
+        !core_.pastry.link_status(entry.peer).flow_control)
+      continue;
+    ChildCredit& child = stream.children[entry.peer];
+    const bool outstanding = child.returned < child.sent;
+    if (child.lagging && outstanding && now > child.waiting_since + core_.config.flow.period)
+      continue;
+    if (!outstanding) {
+      child.returned = mark.number - 1;
+      child.waiting_since = child.asked_at = child.advanced_at = now;
+    }
+    child.sent = mark.number;
+    table_.send_in_order(group, entry.peer,
+                         wire::CreditRequest{id, mark.number, group.ignore_subscribers});
+  }
+  release(group, id, stream);
+}
+
+void FlowControl::on_request(PeerRef from, const wire::CreditRequest& request) {
+  const Id& id = request.group;
+  Group* group = table_.find(id);
+  if (!group || group->standing() == Standing::root ||
+      group->judge(from, core_.now()) == SenderVerdict::stray) {
+    return core_.send(from, wire::Credit{id, request.mark, 0});
+  }
+  group->ignore_subscribers = request.ignore_subscribers;
+  Stream& stream = activate(id);
+  const bool repeated = std::ranges::any_of(stream.marks, [&](const Mark& mark) {
+    return mark.parent == from && mark.parent_number >= request.mark;
+  });
+  if (!repeated) add_mark(*group, id, stream, {.parent = from, .parent_number = request.mark});
+
+  const auto oldest = std::ranges::find(stream.marks, from, &Mark::parent);
+  if (oldest == stream.marks.end()) return;
+  if (!repeated && core_.now() < stream.answered_at + review_interval()) return;
+  stream.answered_at = core_.now();
+  core_.send(from, wire::Credit{id, oldest->parent_number - 1,
+                                static_cast<std::uint32_t>(window_limit(stream))});
+}
+
+void FlowControl::on_credit(PeerRef from, const wire::Credit& credit) {
+  const Group* group = table_.find(credit.group);
+  if (!group || !find(credit.group, from)) return;
+  Stream& stream = streams_.at(credit.group);
+  ChildCredit& child = stream.children.at(from);
+  const MonoTime now = core_.now();
+  if (credit.slow) {
+    child.moved_at = now;
+    return;
+  }
+  if (const std::uint64_t mark = std::min(credit.mark, child.sent); mark > child.returned) {
+    child.returned = mark;
+    child.slow &= now >= std::exchange(child.advanced_at, now) + core_.config.flow.period / 2;
+  }
+  if (credit.mark != 0 || credit.window != 0) child.window = credit.window;
+  child.waiting_since = child.asked_at = links_[from].at = now;
+  release(*group, credit.group, stream);
+}
+
+void FlowControl::set_subscribers_full(const Id& id, bool full) {
+  Group* group = table_.find(id);
+  if (!group || std::exchange(group->subscribers_full, full) == full) return;
+  if (const auto stream = streams_.find(id); stream != streams_.end())
+    release(*group, id, stream->second);
+}
+
+void FlowControl::release(const Group& group, const Id& id, Stream& stream) {
+  if (group.member && group.subscribers_full && !group.ignore_subscribers) return;
+  std::uint64_t returned = last_mark_;
+  for (const auto& [peer, child] : stream.children) {
+    if (child.lagging) continue;
+    if (is_catching_up(group, peer)) return;
+    if (child.returned < child.sent) returned = std::min(returned, child.returned);
+  }
+  const auto end = std::ranges::upper_bound(stream.marks, returned, {}, &Mark::number);
+  return_marks(id, stream, static_cast<std::size_t>(end - stream.marks.begin()));
+}
+
+void FlowControl::return_marks(const Id& id, Stream& stream, std::size_t count) {
+  for (std::size_t i = 0; i < count; ++i) {
+    const Mark& mark = stream.marks[i];
+    stream.in_flight -= mark.bytes;
+    stream.returned_bytes += mark.bytes;
+    if (i + 1 < count && stream.marks[i + 1].parent == mark.parent) continue;
+    if (mark.parent) {
+      stream.answered_at = core_.now();
+      core_.send(mark.parent, wire::Credit{id, mark.parent_number,
+                                           static_cast<std::uint32_t>(window_limit(stream))});
+    } else {
+      resize_window(stream, mark);
+    }
+  }
+  stream.marks.erase(stream.marks.begin(),
+                     stream.marks.begin() + static_cast<std::ptrdiff_t>(count));
+}
+
+// --- Lagging children ---
+
+bool FlowControl::is_paced(const Id& id, PeerRef child) const {
+  const ChildCredit* credit = find(id, child);
+  return credit && !credit->lagging && !is_congested(child, true);
+}
+
+bool FlowControl::is_lagging(const Id& id, PeerRef child) const {
+  const ChildCredit* credit = find(id, child);
+  return credit && credit->lagging;
+}
+
+bool FlowControl::is_dropping(const Id& id, PeerRef child) const {
+  const ChildCredit* credit = find(id, child);
+  return credit && credit->dropped;
+}
+
+// Even a paced child has a limit, because a root of an earlier version asks for no credit.
+bool FlowControl::is_congested(PeerRef child, bool paced) const {
+  const Config& config = core_.config;
+  return core_.pastry.backlog(child) >
+         (paced ? config.window_budget * 3 / 2 : config.lagging_backlog_max);
+}
+
+void FlowControl::forward(const Group& group, PeerRef child, const wire::Multicast& message) {
+  const ChildCredit* credit = find(message.group, child);
+  const bool lagging = credit && credit->lagging;
+  if (is_congested(child, false) &&
+      is_congested(child, !lagging && core_.pastry.link_status(child).flow_control)) {
+    ChildCredit& behind = activate(message.group).children[child];
+    set_lagging(group, child, behind, true);
+    if (behind.dropped) core_.counters.congestion_drops += behind.dropped->count;
+    behind.dropped = message;
+    behind.dropped->after_congestion = true;
+    behind.dropped->asking = {};
+    return;
+  }
+  if (credit && credit->dropped) {
+    table_.send_in_order(group, child,
+                         *std::exchange(streams_.at(message.group).children.at(child).dropped, {}));
+  }
+  table_.send_in_order(group, child, message);
+}
+
+void FlowControl::set_lagging(const Group& group, PeerRef peer, ChildCredit& child, bool lagging) {
+  if (lagging) child.behind_at = core_.now();
+  if (std::exchange(child.lagging, lagging) == lagging) return;
+  if (lagging) ++core_.counters.children_lagging;
+  core_.events.child_lagging(*group.name(), peer, lagging);
+}
+
+// A mark may wait behind much data. The link then counts as healthy while it drains fast enough.
+MonoTime FlowControl::progress_of(PeerRef child) {
+  LinkProgress& link = links_[child];
+  const std::uint64_t sent = core_.pastry.link_status(child).bytes_sent;
+  if (core_.pastry.backlog(child) == 0 || sent < link.bytes_sent) {
+    link.bytes_sent = sent;
+  } else if (sent - link.bytes_sent >= core_.config.flow.min_bytes) {
+    link = {core_.now(), sent};
+  }
+  return link.at;
+}
+
+// Notes whether a child that is below the minimum rate still receives anything.
+void FlowControl::watch_slow_child(PeerRef peer, ChildCredit& child) {
+  const MonoTime now = core_.now();
+  const Duration silence = now - std::max(child.waiting_since, progress_of(peer));
+  if (child.returned == child.sent || silence < core_.config.flow.period / 4) return;
+  const wire::LinkProgress link = core_.pastry.link_progress(peer);
+  const bool moved = std::exchange(child.delivered, link.delivered) < link.delivered;
+  // The repeated requests alone move an idle link.
+  if (moved && link.delivered < link.committed) child.moved_at = now;
+  child.slow |= silence >= core_.config.flow.period / 2 && is_moving(child);
+}
+
+bool FlowControl::is_moving(const ChildCredit& child) const {
+  return core_.now() < child.moved_at + core_.config.flow.period * 3 / 4;
+}
+
+// Lagging is relative. If most children are slow together, the limit is this node's uplink or
+// lies above it, and dropping them would help nobody. A forwarder's only child may be the one slow
+// peer of its group.
+bool FlowControl::is_bottleneck(const Group& group, const Id& id, const Stream& stream) const {
+  const auto slow = static_cast<std::size_t>(
+      std::ranges::count_if(stream.children, [](const auto& child) { return child.second.slow; }));
+  return (2 * slow > stream.children.size() && (slow > 1 || group.serves_as_root())) ||
+         (group.has_plans && table_.plans->receives_slowly(id));
+}
+
+void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, ChildCredit& child,
+                               bool bottleneck) {
+  const MonoTime now = core_.now();
+  const FlowOptions& flow = core_.config.flow;
+  if (core_.clock.is_stale(now)) child.waiting_since = now;  // this process was the silent one
+  if (child.dropped && !is_congested(peer, false))
+    table_.send_in_order(group, peer, *std::exchange(child.dropped, {}));
+  const bool behind = child.dropped || is_catching_up(group, peer);
+  if (behind) child.behind_at = now;
+  if (child.returned < child.sent || behind) {
+    if (bottleneck && is_moving(child)) child.excused_at = now;
+    if (now >= std::max({child.waiting_since, progress_of(peer), child.excused_at}) + flow.period)
+      set_lagging(group, peer, child, true);
+    if (child.sent != 0 && now >= child.asked_at + flow.period / 5) {
+      child.asked_at = now;
+      table_.send_in_order(group, peer,
+                           wire::CreditRequest{id, child.sent, group.ignore_subscribers});
+    }
+  } else {
+    child.waiting_since = now;
+  }
+  if (now >= child.behind_at + flow.recovery_time) set_lagging(group, peer, child, false);
+}
+
+// Returns whether the stream is still needed.
+bool FlowControl::review(const Id& id, Stream& stream) {
+  const Group* group = table_.find(id);
+  if (!group) {
+    return_marks(id, stream, stream.marks.size());
+    return false;
+  }
+  std::erase_if(stream.children,
+                [&](const auto& child) { return !group->children.contains(child.first); });
+  bool any_lagging = false;
+  for (auto& [peer, child] : stream.children) watch_slow_child(peer, child);
+  const bool bottleneck = is_bottleneck(*group, id, stream);
+  for (auto& [peer, child] : stream.children) {
+    review_child(*group, id, peer, child, bottleneck);
+    any_lagging |= child.lagging;
+  }
+  release(*group, id, stream);
+  return any_lagging || !stream.marks.empty() ||
+         core_.now() < stream.active_at + core_.config.flow.period;
+}
+
+void FlowControl::tick() {
+  const MonoTime now = core_.now();
+  if (now < review_at_) return;
+  for (auto stream = streams_.begin(); stream != streams_.end();) {
+    stream = review(stream->first, stream->second) ? std::next(stream) : streams_.erase(stream);
+  }
+  std::erase_if(links_, [&](const auto& link) {
+    return streams_.empty() || !table_.neighbors.contains(link.first);
+  });
+  review_at_ = streams_.empty() ? never : now + review_interval();
+}
+
+std::vector<SlowConsumer> FlowControl::slow_consumers(const Id& id) const {
+  std::vector<SlowConsumer> slow = core_.events.slow_subscribers(id);
+  const Group* group = table_.find(id);
+  const bool planned = group && group->has_plans;
+  if (const auto stream = streams_.find(id); stream != streams_.end()) {
+    for (const auto& [peer, child] : stream->second.children) {
+      // In a plan, the links to a few children carry the whole group's data.
+      const bool limiting =
+          !planned && child.returned < child.sent && core_.pastry.backlog(peer) != 0;
+      if (!child.lagging && !limiting) continue;
+      std::string name = "link to " + core_.env.peers()[peer].name;
+      if (name.size() > wire::limit::name) name = core_.env.peers()[peer].name;
+      slow.push_back({std::move(name), child.lagging});
+    }
+  }
+  slow.resize(std::min(slow.size(), wire::limit::slow_consumers));
+  return slow;
+}
+
+void FlowControl::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [peer, link] : links_) in_use.push_back(peer);
+  for (const auto& [id, stream] : streams_) {
+    for (const auto& [peer, child] : stream.children) in_use.push_back(peer);
+    for (const Mark& mark : stream.marks) {
+      if (mark.parent) in_use.push_back(mark.parent);
+    }
+  }
+}
+
+}  // namespace canopy::scribe

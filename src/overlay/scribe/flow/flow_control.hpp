@@ -1,0 +1,133 @@
+// Credit for multicast trees: limits the bytes that a group has in flight below its root.
+//
+// After each stretch of multicasts the root sends a mark (CreditRequest), which follows them down
+// the tree. A node returns a mark (Credit) once its children have returned it and its own
+// subscribers have room. The root admits no publish while a window of bytes is unreturned.
+//
+// Credit is therefore end to end. A forwarder never queues or stops reading, so groups that cross
+// the same links cannot deadlock, and a consumer's overshoot is one window at any depth. Marks are
+// cumulative and are repeated, so a lost message or a changed edge needs no resynchronisation.
+//
+// A waiting node answers the repeats, which tells its parent that the delay lies further down. A
+// child that neither answers nor drains its link at the minimum rate is lagging: nobody waits for
+// it, and it loses what its link cannot hold. If most children are slow together, they are waited
+// for as long as their links move. An idle group has no state. Not thread-safe.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "overlay/scribe/state/group_table.hpp"
+#include "overlay/wire/batch.hpp"
+
+namespace canopy::scribe {
+
+// What a Publish or Multicast takes from a window, including the overhead of queueing it.
+template <class Batched>
+std::size_t credit_cost(const Batched& batch) noexcept {
+  return wire::flow_bytes(batch.body.size(), batch.count) + 384;
+}
+
+class FlowControl {
+ public:
+  FlowControl(Environment& core, GroupTable& table) : core_(core), table_(table) {}
+
+  // --- At the root ---
+
+  bool has_credit(const Id& id) const;
+  std::size_t in_flight(const Id& id) const;
+  // Called after the message has been sent to the children.
+  void charge(Group& group, const wire::Multicast& message);
+
+  // --- At every tree node ---
+
+  // Sends a best-effort multicast, unless the child is not waited for and its link is congested.
+  void forward(const Group& group, PeerRef child, const wire::Multicast& message);
+  // Whether credit currently protects this child from being overrun.
+  bool is_paced(const Id& id, PeerRef child) const;
+  bool is_dropping(const Id& id, PeerRef child) const;
+  bool is_lagging(const Id& id, PeerRef child) const;
+
+  void on_request(PeerRef from, const wire::CreditRequest& request);
+  void on_credit(PeerRef from, const wire::Credit& credit);
+  void set_subscribers_full(const Id& id, bool full);
+
+  std::vector<SlowConsumer> slow_consumers(const Id& id) const;
+
+  void tick();
+  MonoTime next_deadline() const { return review_at_; }
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  struct Mark {
+    std::uint64_t number = 0;
+    PeerRef parent = {};  // empty at the root
+    std::uint64_t parent_number = 0;
+    std::size_t bytes = 0;  // at the root: the stretch that it ends
+    MonoTime sent_at{};
+    std::uint64_t returned_before = 0;  // Stream::returned_bytes when it was sent
+  };
+
+  struct ChildCredit {
+    std::uint64_t sent = 0;
+    std::uint64_t returned = 0;
+    std::size_t window = 0;  // 0 until it has answered
+    MonoTime asked_at{};
+    MonoTime waiting_since{};
+    MonoTime behind_at{};  // when it was last silent or congested
+    bool lagging = false;
+    bool slow = false;  // it receives below the minimum rate, and has not been faster since
+    std::uint64_t delivered = 0;  // as in wire::LinkProgress
+    MonoTime advanced_at{};       // when `returned` last grew
+    MonoTime moved_at{};          // when it was last seen to receive anything while it was slow
+    MonoTime excused_at{};        // when it was last slow because of this node
+    // The newest dropped message. It is sent once the link has room, to reveal the loss.
+    std::optional<wire::Multicast> dropped;
+  };
+
+  struct Stream {
+    std::vector<Mark> marks;  // unreturned, oldest first
+    std::map<PeerRef, ChildCredit> children;
+    MonoTime active_at{};
+    MonoTime answered_at{};
+    // At the root:
+    std::size_t in_flight = 0;
+    std::size_t window = 0;
+    std::uint64_t returned_bytes = 0;
+    Duration round_trip = Duration::max();  // the shortest that a mark has taken
+  };
+
+  // Shared by all groups, because their messages queue behind each other on the link.
+  struct LinkProgress {
+    MonoTime at{};
+    std::uint64_t bytes_sent = 0;
+  };
+
+  Stream& activate(const Id& id);
+  void add_mark(const Group& group, const Id& id, Stream& stream, Mark mark);
+  void release(const Group& group, const Id& id, Stream& stream);
+  void return_marks(const Id& id, Stream& stream, std::size_t count);
+  void resize_window(Stream& stream, const Mark& returned) const;
+  std::size_t window_limit(const Stream& stream) const;
+  bool is_congested(PeerRef child, bool paced) const;
+  MonoTime progress_of(PeerRef child);
+  bool review(const Id& id, Stream& stream);
+  void review_child(const Group& group, const Id& id, PeerRef peer, ChildCredit& child,
+                    bool bottleneck);
+  void watch_slow_child(PeerRef peer, ChildCredit& child);
+  bool is_moving(const ChildCredit& child) const;
+  bool is_bottleneck(const Group& group, const Id& id, const Stream& stream) const;
+  void set_lagging(const Group& group, PeerRef peer, ChildCredit& child, bool lagging);
+  const ChildCredit* find(const Id& id, PeerRef child) const;
+  Duration review_interval() const { return core_.config.flow.period / 20; }
+
+  Environment& core_;
+  GroupTable& table_;
+  std::map<Id, Stream> streams_;
+  std::map<PeerRef, LinkProgress> links_;
+  std::uint64_t last_mark_ = 0;
+  MonoTime review_at_ = never;
+};
+
+}  // namespace canopy::scribe

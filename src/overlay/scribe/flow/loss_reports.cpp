@@ -1,0 +1,126 @@
+#include "overlay/scribe/flow/loss_reports.hpp"
+
+namespace canopy::scribe {
+namespace {
+
+LossMeter& meter_of(Group& group) {
+  if (!group.losses) group.losses = std::make_unique<LossMeter>();
+  return *group.losses;
+}
+
+}  // namespace
+
+void LossReports::begin_reign(Group& group, const Id& id, std::uint64_t previous) {
+  if (group.order) return;
+  const PeerDescriptor& self = core_.env.peers()[core_.self];
+  group.last_number = loss_number(self.id, self.incarnation, ++reigns_, 0);
+  expect(group, id, {group.last_number, previous});
+  // The previous root may be about to become a child.
+  if (previous != 0) schedule_announcement(id);
+}
+
+void LossReports::number(Group& group, wire::Multicast& message) {
+  // A late message from another root also shows that members may have missed something.
+  if (group.last_number == 0 || state(group).latest != group.last_number)
+    begin_reign(group, message.group);
+  message.sequence = group.last_number += message.count;
+  received(group, message);
+}
+
+wire::StreamState LossReports::state(const Group& group) {
+  return group.losses && !group.order ? group.losses->state() : wire::StreamState{};
+}
+
+void LossReports::begin_membership(Group& group) {
+  if (!group.losses) return;
+  group.losses->take_lost(core_.now(), LossCause::peer_failure);
+  group.losses->take_lost(core_.now(), LossCause::congestion);
+  group.losses->take_root_change(core_.now());
+}
+
+void LossReports::received(Group& group, const wire::Multicast& message) {
+  meter_of(group).note(message.sequence, core_.now(), message.count,
+                       message.after_congestion ? LossCause::congestion : LossCause::peer_failure);
+  schedule_report(group, message.group);
+}
+
+void LossReports::expect(Group& group, const Id& id, const wire::StreamState& stream) {
+  if (stream.latest == 0) return;
+  const wire::StreamState before = state(group);
+  meter_of(group).expect(stream, core_.now());
+  schedule_report(group, id);
+  // Other children learn the position from their JoinAck.
+  const bool has_attached_child = std::ranges::any_of(
+      group.children, [](const Child& child) { return child.answered_for != 0; });
+  if (has_attached_child && state(group) != before) schedule_announcement(id);
+}
+
+void LossReports::on_update(PeerRef from, const wire::StreamUpdate& update) {
+  Group* group = table_.find(update.group);
+  if (!group || group->standing() == Standing::root) return;
+  if (from == group->parent() || !group->parent()) expect(*group, update.group, update.stream);
+}
+
+void LossReports::link_broken(PeerRef peer) {
+  for (const auto& [id, group] : table_.groups) {
+    if (count_of(state(group).latest) != 0 && group.children.contains(peer))
+      schedule_announcement(id);
+  }
+}
+
+void LossReports::schedule_report(const Group& group, const Id& id) {
+  if (reports_.contains(id)) return;
+  const MonoTime oldest = group.losses->oldest();
+  if (oldest == never) return;
+  core_.start_timer(reports_, id, oldest + patience());
+}
+
+void LossReports::report(Group& group, const Id& id) {
+  const auto tell = [&](std::uint64_t count, LossCause cause) {
+    if (!group.member) return;
+    core_.counters.multicasts_missed += count;
+    core_.upcalls.call(
+        [&events = core_.events, id, count, cause] { events.lost(id, count, cause); });
+  };
+  // A parent's word can overtake the chunks, which are fetched if the plan fails to deliver them.
+  if (group.has_plans && table_.plans->awaits_chunks(id) &&
+      group.losses->awaits(state(group).latest)) {
+    core_.start_timer(reports_, id, core_.now() + patience() / 4);
+    return;
+  }
+  const MonoTime due = core_.now() - patience();
+  for (const LossCause cause : {LossCause::peer_failure, LossCause::congestion}) {
+    if (const std::uint64_t count = group.losses->take_lost(due, cause)) tell(count, cause);
+  }
+  if (group.losses->take_root_change(due)) tell(0, LossCause::root_change);
+  schedule_report(group, id);
+}
+
+void LossReports::schedule_announcement(const Id& id) {
+  core_.start_timer(announcements_, id, core_.now());
+}
+
+bool LossReports::announce(const Id& id) {
+  const Group* group = table_.find(id);
+  if (!group || state(*group).latest == 0) return false;
+  for (const Child& child : group->children) {
+    // A child whose messages are being dropped learns the count with its cause later.
+    if (!group->may_get(child) || flow_.is_dropping(id, child.peer)) continue;
+    table_.send_in_order(*group, child.peer, wire::StreamUpdate{id, state(*group)});
+  }
+  return !group->children.empty();
+}
+
+void LossReports::tick() {
+  const MonoTime now = core_.now();
+  for (const Id& id : reports_.take_due(now)) {
+    Group* group = table_.find(id);
+    if (group && group->losses) report(*group, id);
+  }
+  for (const Id& id : repeats_.take_due(now)) announce(id);
+  for (const Id& id : announcements_.take_due(now)) {
+    if (announce(id)) repeats_.schedule(id, now + core_.config.heartbeat_interval);
+  }
+}
+
+}  // namespace canopy::scribe

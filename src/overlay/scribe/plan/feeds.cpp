@@ -1,0 +1,81 @@
+#include "overlay/scribe/plan/feeds.hpp"
+
+#include <algorithm>
+
+#include "base/rare.hpp"
+
+namespace canopy::scribe {
+
+bool Feeds::carries(PeerRef child, const wire::Multicast& message) {
+  const wire::ChunkRange& range = message.chunks;
+  PlanStream* stream = table_.find(message.group, range.stream);
+  if (!stream) return false;
+  const auto found = stream->feeds.find(child);
+  if (found == stream->feeds.end()) return false;
+  PlanStream::Feed& feed = found->second;
+  if (range.first < std::max({feed.from, feed.first, stream->chunks.floor()})) return false;
+  if (stream->known_complete != range.first && !stream->chunks.has(range)) return false;
+  stream->known_complete = range.first;
+
+  // The child delivers nothing before its first barrier, and waits with a tracked multicast.
+  const bool urgent = feed.first == 0 || message.tracking.within_ms != 0;
+  if (feed.first == 0) {
+    send_barriers(message.group, child);
+    feed.first = range.first;
+  }
+  feed.last = std::max(feed.last, range.last());
+  if (urgent) {
+    send_barrier(*stream, child,
+                 {.ack_within_ms = message.tracking.within_ms, .tracked = range.first});
+  }
+  return true;
+}
+
+void Feeds::send_barrier(PlanStream& stream, PeerRef child, wire::ChunkBarrier barrier) {
+  PlanStream::Feed& feed = stream.feeds.at(child);
+  barrier.group = stream.group;
+  barrier.stream = stream.id;
+  barrier.first = feed.first;
+  barrier.last = feed.told = feed.last;
+  groups_.neighbors.sent_to(child, core_.now());
+  core_.send(child, barrier);
+}
+
+void Feeds::send_barriers(const Id& group, PeerRef child) {
+  GroupPlans* plans = table_.find(group);
+  if (!plans) return;
+  for (PlanStream& stream : plans->streams) {
+    const auto feed = stream.feeds.find(child);
+    if (feed != stream.feeds.end() && feed->second.told < feed->second.last)
+      send_barrier(stream, child, {});
+  }
+}
+
+void Feeds::end(PlanStream& stream, PeerRef child, bool detach) {
+  if (!stream.feeds.contains(child)) return;
+  send_barriers(stream.group, child);
+  if (detach) send_barrier(stream, child, {.kind = wire::BarrierKind::detached});
+  stream.feeds.erase(child);
+}
+
+void Feeds::on_fetch(PeerRef child, const wire::ChunkRequest& request, bool lagging) {
+  if (request.missing.empty() ||
+      core_.pastry.group_backlog(child, request.group) > core_.config.child_backlog_max)
+    return;
+  const PlanStream* stream = table_.find(request.group, request.stream);
+  std::uint64_t lost = 0;
+  for (const std::uint64_t number : request.missing) {
+    if (const ChunkStore::Stored* stored = stream ? stream->chunks.find(number) : nullptr) {
+      rare<"plans: a Scribe parent serves a chunk">();
+      ++core_.counters.chunks_fetched;
+      core_.send(child, stored->chunk);
+    } else {
+      lost = std::max(number, stream ? stream->chunks.floor() - 1 : 0);
+    }
+  }
+  if (lost == 0) return;
+  const auto kind = lagging ? wire::BarrierKind::overflowed : wire::BarrierKind::lost;
+  core_.send(child, wire::ChunkBarrier{request.group, request.stream, kind, 0, lost});
+}
+
+}  // namespace canopy::scribe

@@ -1,0 +1,199 @@
+#include "overlay/scribe/plan/planner.hpp"
+
+#include <algorithm>
+
+#include "base/boot_mark.hpp"
+#include "base/rare.hpp"
+
+namespace canopy::scribe {
+namespace {
+
+// In a larger plan, peers report only every few rounds.
+constexpr std::size_t reports_per_round = 256;
+constexpr int missed_reports_max = 4;
+
+// Small chunks cost processor time, and large ones delay each hop. A chunk takes about 4 ms at the
+// stream's rate, or up to 10 ms on an uplink that the stream shares with others.
+std::size_t chunk_bytes_for(const Config& config, std::uint64_t stream_rate, std::uint64_t uplink) {
+  const std::size_t smallest = config.plan_chunk_bytes;
+  const std::size_t for_uplink = std::min<std::size_t>(uplink / 100, smallest * 11 / 4);
+  return std::clamp(std::max<std::size_t>(stream_rate / 250, for_uplink), smallest, 8 * smallest);
+}
+
+std::uint64_t access_mark_of(const Group& group) { return mark_of(group.list()) + group.life(); }
+
+}  // namespace
+
+GroupLoad& Planner::load_of(const Id& id) {
+  const MonoTime now = core_.now();
+  if (now >= sweep_at_) {
+    sweep_at_ = now + table_.times.expiry;
+    std::erase_if(loads_, [&](const auto& load) {
+      return now >= load.second.sent_at() + table_.times.expiry && !plans_.contains(load.first);
+    });
+    std::erase_if(not_before_, [now](const auto& entry) { return entry.second <= now; });
+  }
+  return loads_.try_emplace(id, now).first->second;
+}
+
+// Within one machine, relaying would only add work for the same processors.
+GroupLoad::Audience Planner::audience_of(const Group& group, const Id& id) const {
+  const PeerTable& peers = groups_.peers();
+  GroupLoad::Audience audience;
+  std::map<std::string_view, std::size_t> zones;
+  std::size_t links = 0;
+  std::size_t backlogged = 0;
+  for (const Child& child : group.children) {
+    const std::string& zone = peers[child.peer].zone;
+    const bool foreign = zone != peers[core_.self].zone;
+    const bool remote = foreign || core_.config.relay == RelayPolicy::always ||
+                        core_.pastry.link_status(child.peer).remote;
+    if (!remote || !signalling_.may_invite(group, child)) continue;
+    const std::size_t receivers = std::max<std::size_t>(child.below.members, 1);
+    audience.receivers += receivers;
+    if (foreign) audience.share_zones |= (zones[zone] += receivers) > 1;
+    ++links;
+    backlogged +=
+        core_.pastry.group_backlog(child.peer, id) > core_.config.plan_chunk_bytes ? 1 : 0;
+  }
+  audience.backlogged = 2 * backlogged > links;
+  return audience;
+}
+
+// A new access list ends the plan at once, because the relays know nothing of rights.
+Planner::Plan* Planner::current_plan(const Id& id) {
+  const auto found = plans_.find(id);
+  if (found == plans_.end()) return nullptr;
+  const Group* group = groups_.find(id);
+  if (table_.find(id, found->second.stream) && group->standing() == Standing::root &&
+      access_mark_of(*group) == found->second.access_mark)
+    return &found->second;
+  plans_.erase(found);
+  return nullptr;
+}
+
+bool Planner::admits(const Group& group, const wire::Publish& publish) {
+  const Config& config = core_.config;
+  if (group.children.empty() || !config.uses_windows || !config.maintenance) return true;
+  const MonoTime now = core_.now();
+  GroupLoad& load = load_of(publish.group);
+  if (load.wants_audience(publish.body.size(), now))
+    load.set_audience(audience_of(group, publish.group), now);
+  if (!current_plan(publish.group) && load.is_busy(config, publish.body.size(), now))
+    start(group, publish);
+  const auto plan = plans_.find(publish.group);
+  return plan == plans_.end() || !plan->second.surveying;
+}
+
+void Planner::start(const Group& group, const wire::Publish& publish) {
+  const Config& config = core_.config;
+  const MonoTime now = core_.now();
+  const auto barred = not_before_.find(publish.group);
+  if (core_.departing || (barred != not_before_.end() && now < barred->second)) return;
+  const PeerDescriptor& self = groups_.peers()[core_.self];
+  const std::uint64_t id = mix64(boot_mark(self.id, self.incarnation) + ++streams_started_) | 1;
+  PlanStream* stream = table_.add(publish.group, id, config.plan_stripes);
+  if (!stream) return;
+  stream->own = true;
+  Plan& plan = plans_
+                   .emplace(publish.group,
+                            Plan{id, Chunker(id, config.plan_stripes),
+                                 Roster(core_.self, config.plan_stripes, config.plan_peers_max),
+                                 access_mark_of(group), now, now + table_.times.survey})
+                   .first->second;
+  plan.roster.count_published(publish.origin, 1);
+  announce(plan, *stream);
+  plan.unanswered = stream->invited;
+  table_.wake_at(plan.update_at);
+}
+
+void Planner::announce(Plan& plan, PlanStream& stream) {
+  const MonoTime now = core_.now();
+  const auto spacing = static_cast<std::int64_t>(1 + plan.roster.size() / reports_per_round);
+  plan.announce_at = now + table_.times.round;
+  plan.roster.update_shares();
+  if (!core_.clock.is_stale(now))
+    plan.roster.expire(now - missed_reports_max * spacing * table_.times.round);
+  signalling_.announce(stream, plan.rounds++ % static_cast<std::uint64_t>(spacing) == 0);
+}
+
+void Planner::on_entry(const PlanStream& stream, const wire::PlanEntry& entry) {
+  const auto found = plans_.find(stream.group);
+  if (found == plans_.end() || found->second.stream != stream.id) return;
+  Plan& plan = found->second;
+  const MonoTime now = core_.now();
+  const bool present = entry.status == wire::PlanStatus::present;
+  const bool news = present != plan.roster.contains(entry.peer);
+  if (news && present) plan.unanswered += std::int64_t{entry.invited} - 1;
+  if (news && !present) ++core_.counters.plan_peers_lost;
+  plan.roster.take(entry, now, now + table_.times.probation);
+  if (plan.surveying ? plan.unanswered > 0 : !news) return;
+  plan.update_at =
+      std::min(plan.update_at, now + (plan.surveying ? Duration() : table_.times.gathering));
+  table_.wake_at(plan.update_at);
+}
+
+void Planner::send_chunks(const Group& group, wire::Multicast& message, PeerRef publisher) {
+  const Config& config = core_.config;
+  const auto load = loads_.find(message.group);
+  if (load == loads_.end()) return;
+  load->second.add(config, message.body.size(), core_.now());
+  Plan* plan = current_plan(message.group);
+  if (!plan || plan->surveying) return;
+  PlanStream& stream = *table_.find(message.group, plan->stream);
+  plan->roster.count_published(publisher, message.body.size());
+  // Peers that have not returned credit may need a window, and those that have just lost their
+  // parent are waited for by nobody.
+  stream.chunks.keep_newest(2 * (flow_.in_flight(message.group) + group.unmarked_bytes) +
+                            2 * config.window_min);
+  const std::size_t chunk_bytes =
+      chunk_bytes_for(config, load->second.rate(), table_.uplink.estimate(core_.now()).rate);
+  std::vector<wire::Chunk> chunks = plan->chunker.cut(message, chunk_bytes);
+  chunks.front().floor = stream.chunks.floor();
+  for (const wire::Chunk& chunk : chunks) relaying_.on_chunk(stream, core_.self, chunk);
+}
+
+// Returns whether the plan goes on.
+bool Planner::review(const Id& id, Plan& plan, PlanStream& stream) {
+  const MonoTime now = core_.now();
+  const MonoTime busy_at = std::max(load_of(id).busy_at(), plan.began);
+  if (now >= busy_at + table_.times.quiet && flow_.in_flight(id) == 0) return false;
+  if (now >= plan.announce_at) announce(plan, stream);
+  if (now < plan.update_at) return true;
+  plan.update_at = now + table_.times.review;
+  const auto places = plan.roster.update(groups_.peers(), table_.uplink.estimate(now),
+                                         plan.chunker.next_number(), now);
+  if (!places || (plan.surveying && plan.roster.size() < 2)) {
+    rare<"plans: too few peers take part">();
+    not_before_[id] = now + (places ? table_.times.quiet : table_.times.probation);
+    return false;
+  }
+  if (std::exchange(plan.surveying, false)) ++core_.counters.plans_started;
+  core_.counters.plan_places_sent += places->size();
+  signalling_.hand_out(stream, *places);
+  return true;
+}
+
+void Planner::tick() {
+  std::vector<Id> ids;
+  for (const auto& [id, plan] : plans_) ids.push_back(id);
+  for (const Id& id : ids) {
+    Plan* plan = current_plan(id);
+    if (plan && review(id, *plan, *table_.find(id, plan->stream))) {
+      table_.wake_at(plan->update_at);
+    } else {
+      plans_.erase(id);
+    }
+  }
+}
+
+std::uint64_t Planner::stream_of(const Id& group) const {
+  const auto found = plans_.find(group);
+  return found == plans_.end() || found->second.surveying ? 0 : found->second.stream;
+}
+
+void Planner::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [id, plan] : plans_) plan.roster.collect_peers(in_use);
+}
+
+}  // namespace canopy::scribe

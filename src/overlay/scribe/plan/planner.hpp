@@ -1,0 +1,71 @@
+// Starts, changes and ends the relay plans of the groups whose root this node is. Not thread-safe.
+#pragma once
+
+#include <map>
+
+#include "overlay/scribe/plan/chunker.hpp"
+#include "overlay/scribe/plan/group_load.hpp"
+#include "overlay/scribe/plan/roster.hpp"
+#include "overlay/scribe/plan/signalling.hpp"
+
+namespace canopy::scribe {
+
+class Planner {
+ public:
+  Planner(Environment& core, GroupTable& groups, PlanTable& table, const FlowControl& flow,
+          Signalling& signalling, Relaying& relaying)
+      : core_(core),
+        groups_(groups),
+        table_(table),
+        flow_(flow),
+        signalling_(signalling),
+        relaying_(relaying) {}
+
+  // As in PlanHooks.
+  bool admits(const Group& group, const wire::Publish& publish);
+  void send_chunks(const Group& group, wire::Multicast& message, PeerRef publisher);
+
+  void on_entry(const PlanStream& stream, const wire::PlanEntry& entry);
+  // The stream of the group's plan, or 0.
+  std::uint64_t stream_of(const Id& group) const;
+
+  void tick();
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  struct Plan {
+    std::uint64_t stream = 0;
+    Chunker chunker;
+    Roster roster;
+    std::uint64_t access_mark = 0;
+    MonoTime began{};
+    MonoTime update_at{};
+    MonoTime announce_at{};
+    std::uint64_t rounds = 0;
+    // Publishes wait until the invited peers have reported, because copies that have been queued
+    // for the Scribe children cannot be taken back.
+    bool surveying = true;
+    std::int64_t unanswered = 0;
+  };
+
+  GroupLoad& load_of(const Id& id);
+  GroupLoad::Audience audience_of(const Group& group, const Id& id) const;
+  Plan* current_plan(const Id& id);
+  void start(const Group& group, const wire::Publish& publish);
+  bool review(const Id& id, Plan& plan, PlanStream& stream);
+  void announce(Plan& plan, PlanStream& stream);
+
+  Environment& core_;
+  GroupTable& groups_;
+  PlanTable& table_;
+  const FlowControl& flow_;
+  Signalling& signalling_;
+  Relaying& relaying_;
+  std::map<Id, GroupLoad> loads_;
+  std::map<Id, Plan> plans_;
+  std::map<Id, MonoTime> not_before_;  // for groups whose last plan could not be made
+  MonoTime sweep_at_{};
+  std::uint64_t streams_started_ = 0;
+};
+
+}  // namespace canopy::scribe

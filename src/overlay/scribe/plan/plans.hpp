@@ -1,0 +1,67 @@
+// Relay plans: the members of a busy group share the sending. README.md explains the protocol.
+//
+// This class connects the parts of this folder with the rest of a Scribe node. Not thread-safe.
+#pragma once
+
+#include "overlay/scribe/plan/merging.hpp"
+#include "overlay/scribe/plan/planner.hpp"
+
+namespace canopy::scribe {
+
+class Plans final : public PlanHooks {
+ public:
+  Plans(Environment& core, GroupTable& groups, const FlowControl& flow, Merging::Deliver deliver);
+
+  // PlanHooks
+  bool admits(const Group& group, const wire::Publish& publish) override {
+    return planner_.admits(group, publish);
+  }
+  void send_chunks(const Group& group, wire::Multicast& message, PeerRef publisher) override {
+    planner_.send_chunks(group, message, publisher);
+  }
+  bool carries(PeerRef child, const wire::Multicast& message) override {
+    return feeds_.carries(child, message);
+  }
+  void send_barriers(const Id& group, PeerRef child) override {
+    feeds_.send_barriers(group, child);
+  }
+  bool receives_slowly(const Id& group) override;
+  bool awaits_chunks(const Id& group) override;
+  void describe(wire::TreeReply& reply) override;
+
+  // Takes the message if it belongs to a plan, or must keep its place among planned multicasts.
+  bool receive(PeerRef from, wire::Message& message);
+
+  void child_acknowledged(const Id& group, PeerRef child) {
+    signalling_.child_acknowledged(group, child);
+  }
+  void child_left(const Id& group, PeerRef child);
+  // The peer has failed, or its link has.
+  void unreachable(PeerRef peer);
+
+  // Whether chunks have yet to leave this node, even of groups that it has left.
+  bool has_backlog() const;
+
+  void tick();
+  MonoTime next_deadline() const { return table_.wake; }
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  void on_chunk(PeerRef from, const wire::Chunk& chunk);
+  void on_request(PeerRef from, const wire::ChunkRequest& request);
+  bool on_edge_message(PeerRef from, wire::Message& message);
+  bool review(const Id& id, GroupPlans& plans);
+
+  Environment& core_;
+  GroupTable& groups_;
+  const FlowControl& flow_;
+  PlanTable table_;
+  Relaying relaying_;
+  Feeds feeds_;
+  Merging merging_;
+  Signalling signalling_;
+  Planner planner_;
+  MonoTime review_at_{};
+};
+
+}  // namespace canopy::scribe

@@ -1,0 +1,201 @@
+#include "overlay/scribe/plan/relaying.hpp"
+
+#include <algorithm>
+
+namespace canopy::scribe {
+namespace {
+
+// Requests that have overtaken the place that confirms them.
+constexpr std::ptrdiff_t unconfirmed_sinks_max = 256;
+
+bool is_sink(const PlanStream& stream, PeerRef peer, std::uint32_t stripe) {
+  const wire::Peers& sinks = stream.place.sinks;
+  const auto index = static_cast<std::size_t>(std::ranges::find(sinks, peer) - sinks.begin());
+  return index < sinks.size() && (stream.place.sink_stripes[index] >> stripe & 1U) != 0;
+}
+
+// A relay that has joined lately also gets the earlier chunks that its sinks need.
+std::uint64_t first_wanted(PlanStream& stream, std::uint32_t stripe) {
+  std::uint64_t from = stream.next != 0 ? stream.next : stream.place.from;
+  for (const PlanStream::Sink& sink : stream.sinks) {
+    if (sink.served && stream.stripe_of(sink.from) == stripe) from = std::min(from, sink.from);
+  }
+  from = std::max(from, stream.chunks.floor());
+  from += (stripe + stream.stripes() - stream.stripe_of(from)) % stream.stripes();
+  auto& [begin, end] = stream.supplies[stripe].stored;
+  if (from < begin || from > end) begin = end = from;
+  return end = stream.chunks.first_missing(end, stream.stripes());
+}
+
+}  // namespace
+
+void Relaying::take_place(PlanStream& stream, const wire::PlanPlace& place) {
+  if (place.version < stream.newest_version || place.sources.size() != stream.stripes()) return;
+  stream.newest_version = place.version;
+  const wire::Peers former = std::exchange(stream.place, place).sources;
+  std::erase_if(stream.sinks, [&](const PlanStream::Sink& sink) {
+    return sink.served && !is_sink(stream, sink.peer, stream.stripe_of(sink.from));
+  });
+  for (PlanStream::Sink& sink : stream.sinks) {
+    if (sink.served || !is_sink(stream, sink.peer, stream.stripe_of(sink.from))) continue;
+    sink.served = true;
+    send_stored(stream, sink);
+  }
+  for (std::uint32_t stripe = 0; !stream.own && stripe < stream.stripes(); ++stripe) {
+    if (!former.empty() && former[stripe] == place.sources[stripe]) {
+      ask_for_earlier(stream, stripe);
+    } else {
+      stream.supplies[stripe].probing = false;
+      ask(stream, stripe);
+    }
+  }
+}
+
+void Relaying::ask(PlanStream& stream, std::uint32_t stripe) {
+  PlanStream::Supply& supply = stream.supplies[stripe];
+  supply.asked_at = core_.now();
+  supply.asked_from = first_wanted(stream, stripe);
+  core_.send(stream.place.sources[stripe],
+             wire::ChunkRequest{stream.group, stream.id, supply.asked_from});
+}
+
+void Relaying::ask_for_earlier(PlanStream& stream, std::uint32_t stripe) {
+  if (first_wanted(stream, stripe) < stream.supplies[stripe].asked_from) ask(stream, stripe);
+}
+
+void Relaying::on_request(PlanStream& stream, PeerRef from, std::uint64_t first) {
+  const std::uint32_t stripe = stream.stripe_of(first);
+  auto sink = std::ranges::find_if(stream.sinks, [&](const PlanStream::Sink& known) {
+    return known.peer == from && stream.stripe_of(known.from) == stripe;
+  });
+  if (sink == stream.sinks.end()) {
+    if (std::ranges::count(stream.sinks, false, &PlanStream::Sink::served) >= unconfirmed_sinks_max)
+      return;
+    sink = stream.sinks.insert(sink, {from, first});
+  }
+  const bool was_served = std::exchange(sink->served, is_sink(stream, from, stripe));
+  const std::uint64_t sent_from = std::exchange(sink->from, first);
+  if (!sink->served) return;
+  if (was_served && first < sent_from) {
+    send_stored(stream, *sink, sent_from);
+  } else if (!was_served || core_.pastry.group_backlog(from, stream.group) == 0) {
+    // Behind a backlog, the chunks that the sink misses have probably not left yet.
+    send_stored(stream, *sink);
+  }
+  if (!stream.own) ask_for_earlier(stream, stripe);
+}
+
+void Relaying::send_stored(const PlanStream& stream, const PlanStream::Sink& sink,
+                           std::uint64_t end) {
+  const ChunkStore::Chunks& all = stream.chunks.all();
+  for (auto at = all.lower_bound(sink.from); at != all.end() && at->first < end; ++at) {
+    if (stream.stripe_of(at->first) == stream.stripe_of(sink.from))
+      send(sink.peer, at->second.chunk);
+  }
+}
+
+// Credit keeps the backlog far below this limit, unless nobody waits for the sink any more.
+void Relaying::send(PeerRef to, const wire::Chunk& chunk) {
+  if (core_.pastry.backlog(to) > core_.config.window_budget) return;
+  ++core_.counters.chunks_sent;
+  core_.counters.chunk_bytes_sent += chunk.body.size();
+  core_.send(to, chunk);
+}
+
+// Chunks that have been delivered here are kept for others, but give way to new ones.
+void Relaying::make_room(PlanStream& stream) const {
+  const std::uint64_t needed = stream.next != 0 ? stream.next : UINT64_MAX;
+  stream.chunks.discard_below(std::min(stream.root_floor, needed));
+  const std::size_t limit = core_.config.plan_bytes_max;
+  while (table_.chunk_bytes > limit && stream.chunks.bytes() > limit / (2 * table_.plans.size())) {
+    const std::uint64_t oldest = stream.chunks.all().begin()->first;
+    stream.chunks.discard_below(oldest + 1);
+    if (oldest >= needed) stream.lost_below = std::max(stream.lost_below, oldest + 1);
+  }
+}
+
+bool Relaying::on_chunk(PlanStream& stream, PeerRef from, const wire::Chunk& chunk) {
+  const MonoTime now = core_.now();
+  const std::uint32_t stripe = stream.stripe_of(chunk.number);
+  if (!stream.chunks.add(chunk, now)) {
+    ++core_.counters.chunks_duplicate;
+    return false;
+  }
+  stream.active_at = stream.chunk_at = now;
+  stream.highest = std::max(stream.highest, chunk.number);
+  stream.root_floor = std::max(stream.root_floor, chunk.floor);
+  if (stream.place.version != 0 && stream.place.sources[stripe] == from)
+    stream.supplies[stripe].fetching = false;
+  for (const PlanStream::Sink& sink : stream.sinks) {
+    if (sink.served && sink.from <= chunk.number && stream.stripe_of(sink.from) == stripe)
+      send(sink.peer, chunk);
+  }
+  make_room(stream);
+  return true;
+}
+
+// A source that lacks the chunks itself is not to blame. It answers the probe, and the peer next
+// to the fault reports that.
+wire::Peers Relaying::review(PlanStream& stream) {
+  wire::Peers failed;
+  const MonoTime now = core_.now();
+  for (std::uint32_t stripe = 0; !stream.own && stripe < stream.stripes(); ++stripe) {
+    PlanStream::Supply& supply = stream.supplies[stripe];
+    const std::uint64_t wanted = first_wanted(stream, stripe);
+    const bool advanced = std::exchange(supply.wanted, wanted) != wanted && !supply.fetching;
+    if (wanted > stream.highest || advanced || supply.since == never || core_.clock.is_stale(now)) {
+      supply.since = wanted > stream.highest ? never : now;
+      supply.probing = false;
+      continue;
+    }
+    if (stream.place.version == 0 ||
+        now < std::max(supply.since, supply.asked_at) + table_.times.patience)
+      continue;
+    const PeerRef source = stream.place.sources[stripe];
+    if (supply.probing && core_.pastry.suspected(source) && !core_.pastry.link_is_alive(source))
+      failed.push_back(source);
+    supply.probing = true;
+    ++core_.counters.chunk_requests_repeated;
+    core_.pastry.suspect(source);
+    ask(stream, stripe);
+  }
+  return failed;
+}
+
+bool Relaying::has_backlog(const PlanStream& stream) const {
+  return std::ranges::any_of(stream.sinks, [&](const PlanStream::Sink& sink) {
+    return sink.served && core_.pastry.group_backlog(sink.peer, stream.group) != 0;
+  });
+}
+
+// A backlog on a few links may be the fault of their receivers.
+void Relaying::measure_uplink() {
+  std::map<PeerRef, LinkSample> samples;
+  std::uint64_t bytes = 0;
+  std::size_t backlogged = 0;
+  for (const auto& [id, group] : table_.plans) {
+    for (const PlanStream& stream : group.streams) {
+      for (const PeerRef sink : stream.place.sinks) {
+        const auto [sample, added] = samples.try_emplace(sink);
+        if (!added) continue;
+        sample->second = {core_.pastry.link_progress(sink).delivered,
+                          core_.pastry.backlog(sink) != 0};
+        const auto before = samples_.find(sink);
+        if (before == samples_.end() || before->second.delivered > sample->second.delivered)
+          continue;
+        bytes += sample->second.delivered - before->second.delivered;
+        backlogged += sample->second.backlogged ? 1 : 0;
+      }
+    }
+  }
+  const MonoTime now = core_.now();
+  table_.uplink.sample(bytes, now - sampled_at_, 2 * backlogged > samples.size(), now);
+  samples_ = std::move(samples);
+  sampled_at_ = now;
+}
+
+void Relaying::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [peer, sample] : samples_) in_use.push_back(peer);
+}
+
+}  // namespace canopy::scribe

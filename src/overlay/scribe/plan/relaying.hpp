@@ -1,0 +1,51 @@
+// Moves chunks along the edges of a plan.
+//
+// A node asks each of its sources for a stripe, starting with the first chunk that it lacks. The
+// source sends what it has stored and then whatever arrives, but only to peers that the root has
+// named as its sinks. The same request therefore starts an edge, moves it and repairs it.
+// Not thread-safe.
+#pragma once
+
+#include <map>
+
+#include "overlay/scribe/plan/plan_table.hpp"
+
+namespace canopy::scribe {
+
+class Relaying {
+ public:
+  Relaying(Environment& core, PlanTable& table) : core_(core), table_(table) {}
+
+  void take_place(PlanStream& stream, const wire::PlanPlace& place);
+  // Stores and forwards the chunk. Returns whether it is new.
+  bool on_chunk(PlanStream& stream, PeerRef from, const wire::Chunk& chunk);
+  void on_request(PlanStream& stream, PeerRef from, std::uint64_t first);
+
+  // Asks again for missing chunks. Returns the sources that seem to have failed.
+  wire::Peers review(PlanStream& stream);
+  // Takes a sample of the links to the sinks of all streams.
+  void measure_uplink();
+  bool has_backlog(const PlanStream& stream) const;
+
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  struct LinkSample {
+    std::uint64_t delivered = 0;
+    bool backlogged = false;
+  };
+
+  void ask(PlanStream& stream, std::uint32_t stripe);
+  void ask_for_earlier(PlanStream& stream, std::uint32_t stripe);
+  void send_stored(const PlanStream& stream, const PlanStream::Sink& sink,
+                   std::uint64_t end = UINT64_MAX);
+  void send(PeerRef to, const wire::Chunk& chunk);
+  void make_room(PlanStream& stream) const;
+
+  Environment& core_;
+  PlanTable& table_;
+  std::map<PeerRef, LinkSample> samples_;
+  MonoTime sampled_at_{};
+};
+
+}  // namespace canopy::scribe

@@ -1,0 +1,138 @@
+#include "overlay/scribe/plan/roster.hpp"
+
+#include <algorithm>
+
+namespace canopy::scribe {
+namespace {
+
+constexpr std::size_t counted_publishers_max = 64;
+// With more sinks per relay than the Scribe tree has children, that tree is better than a plan.
+constexpr std::size_t peers_per_relay_max = 64;
+// A report that is this much later than a place and does not name it shows that it was lost.
+constexpr Duration place_travel_time = std::chrono::milliseconds(300);
+
+void add_sink(wire::PlanPlace& place, PeerRef sink, std::uint32_t stripe) {
+  if (place.sinks.empty() || place.sinks.back() != sink) {
+    place.sinks.push_back(sink);
+    place.sink_stripes.push_back(0);
+  }
+  place.sink_stripes.back() |= 1U << stripe;
+}
+
+}  // namespace
+
+void Roster::take(const wire::PlanEntry& entry, MonoTime now, MonoTime probation_end) {
+  if (entry.status != wire::PlanStatus::present) {
+    if (!contains(entry.peer)) return;
+    if (probation_.size() < peers_max_) probation_[entry.peer] = probation_end;
+    if (entry.status == wire::PlanStatus::gone) changed_ |= members_.erase(entry.peer) != 0;
+    return;
+  }
+  if (members_.size() >= peers_max_ && !contains(entry.peer)) return;
+  const auto [found, added] = members_.try_emplace(entry.peer);
+  Member& member = found->second;
+  changed_ |= added;
+  member.willing = entry.relays;
+  member.uplink = {entry.uplink, entry.saturated};
+  member.heard_at = now;
+  member.resend |=
+      entry.version != member.place.version && now >= member.placed_at + place_travel_time;
+}
+
+void Roster::expire(MonoTime heard_before) {
+  changed_ |= 0 != std::erase_if(members_, [&](const auto& member) {
+                return member.second.heard_at < heard_before;
+              });
+}
+
+void Roster::count_published(PeerRef publisher, std::size_t bytes) {
+  if (published_.size() < counted_publishers_max || published_.contains(publisher))
+    published_[publisher] += bytes;
+}
+
+void Roster::update_shares() {
+  std::size_t total = 0;
+  for (const auto& [peer, bytes] : published_) total += bytes;
+  if (total == 0) return;
+  shares_.clear();
+  for (const auto& [peer, bytes] : std::exchange(published_, {}))
+    shares_[peer] = static_cast<double>(bytes) / static_cast<double>(total);
+}
+
+double Roster::share_of(PeerRef peer) const {
+  const auto found = shares_.find(peer);
+  return found == shares_.end() ? 0 : found->second;
+}
+
+void Roster::update_relays(const Uplink& uplink, MonoTime now) {
+  std::erase_if(probation_, [now](const auto& entry) { return entry.second <= now; });
+  std::vector<RelayCandidate> candidates;
+  for (auto& [peer, member] : members_) {
+    const bool excluded = !member.willing || probation_.contains(peer);
+    const bool returns = std::exchange(member.excluded, excluded) && !excluded;
+    candidates.push_back({!excluded, member.uplink, share_of(peer), member.relays || returns});
+  }
+  choose_relays(candidates, uplink, stripes_);
+  auto chosen = candidates.begin();
+  for (auto& [peer, member] : members_) {
+    changed_ |= member.relays != chosen->relays;
+    member.relays = (chosen++)->relays;
+  }
+}
+
+void Roster::reshape(const PeerTable& peers, std::uint64_t next) {
+  std::vector<PlanShape::Node> nodes;
+  for (const auto& [peer, member] : members_)
+    nodes.push_back({peer, peers[peer].zone, member.relays});
+  PlanShape::Busy busy_zones;
+  for (const auto& [peer, share] : shares_) busy_zones[peers[peer].zone] += share;
+
+  std::map<PeerRef, wire::PlanPlace> places;
+  places[root_].sources.assign(stripes_, root_);
+  for (const auto& [peer, sources] :
+       shape_.update({root_, peers[root_].zone}, nodes, busy_zones, stripes_)) {
+    places[peer].sources = sources;
+    for (std::uint32_t stripe = 0; stripe < stripes_; ++stripe)
+      add_sink(places[sources[stripe]], peer, stripe);
+  }
+  ++version_;
+  for (auto& [peer, place] : places) {
+    Member& member = peer == root_ ? own_ : members_.at(peer);
+    place.peer = peer;
+    place.version = member.place.version;
+    place.from = member.place.version == 0 ? next : member.place.from;
+    if (place == member.place) continue;
+    place.version = version_;
+    member.place = std::move(place);
+    member.resend = true;
+  }
+}
+
+std::optional<std::vector<wire::PlanPlace>> Roster::update(const PeerTable& peers,
+                                                           const Uplink& uplink, std::uint64_t next,
+                                                           MonoTime now) {
+  update_relays(uplink, now);
+  const auto relays = static_cast<std::size_t>(
+      std::ranges::count_if(members_, [](const auto& member) { return member.second.relays; }));
+  if (members_.size() > peers_per_relay_max * std::max<std::size_t>(relays / 2, 1))
+    return std::nullopt;
+  if (std::exchange(changed_, false)) reshape(peers, next);
+  std::vector<wire::PlanPlace> places;
+  const auto collect = [&](Member& member) {
+    if (!std::exchange(member.resend, false)) return;
+    member.placed_at = now;
+    places.push_back(member.place);
+  };
+  collect(own_);
+  for (auto& [peer, member] : members_) collect(member);
+  return places;
+}
+
+void Roster::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [peer, member] : members_) in_use.push_back(peer);
+  for (const auto& [peer, until] : probation_) in_use.push_back(peer);
+  for (const auto& [peer, bytes] : published_) in_use.push_back(peer);
+  for (const auto& [peer, share] : shares_) in_use.push_back(peer);
+}
+
+}  // namespace canopy::scribe

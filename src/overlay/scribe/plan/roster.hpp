@@ -1,0 +1,65 @@
+// The peers of one plan, as its root knows them from their reports, and their places. No I/O.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "overlay/scribe/plan/plan_shape.hpp"
+#include "overlay/scribe/plan/relay_choice.hpp"
+#include "overlay/wire/plan_messages.hpp"
+
+namespace canopy::scribe {
+
+class Roster {
+ public:
+  Roster(PeerRef root, std::uint32_t stripes, std::size_t peers_max)
+      : root_(root), stripes_(stripes), peers_max_(peers_max) {}
+
+  std::size_t size() const noexcept { return members_.size(); }
+  bool contains(PeerRef peer) const { return members_.contains(peer); }
+
+  // A peer that is reported as gone or suspect does not relay before `probation_end`.
+  void take(const wire::PlanEntry& entry, MonoTime now, MonoTime probation_end);
+  void expire(MonoTime heard_before);
+  void count_published(PeerRef publisher, std::size_t bytes);
+  // Replaces the publishers' shares with those of the bytes counted since the last call.
+  void update_shares();
+
+  // Returns the places that have changed or got lost, the root's included. New peers start at
+  // chunk `next`. Returns nothing if too few peers relay for a plan to be of use.
+  std::optional<std::vector<wire::PlanPlace>> update(const PeerTable& peers, const Uplink& uplink,
+                                                     std::uint64_t next, MonoTime now);
+
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  struct Member {
+    wire::PlanPlace place;
+    bool willing = true;
+    bool relays = true;
+    bool excluded = false;  // it was unwilling or on probation at the last update
+    bool resend = false;
+    Uplink uplink;
+    MonoTime heard_at{};
+    MonoTime placed_at{};
+  };
+
+  double share_of(PeerRef peer) const;
+  void update_relays(const Uplink& uplink, MonoTime now);
+  void reshape(const PeerTable& peers, std::uint64_t next);
+
+  PeerRef root_;
+  std::uint32_t stripes_;
+  std::size_t peers_max_;
+  std::map<PeerRef, Member> members_;
+  Member own_;
+  std::map<PeerRef, MonoTime> probation_;
+  std::map<PeerRef, std::size_t> published_;
+  std::map<PeerRef, double> shares_;
+  PlanShape shape_;
+  std::uint32_t version_ = 0;
+  bool changed_ = false;
+};
+
+}  // namespace canopy::scribe

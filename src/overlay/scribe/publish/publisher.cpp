@@ -1,0 +1,718 @@
+#include "overlay/scribe/publish/publisher.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "overlay/scribe/common/group_name.hpp"
+#include "overlay/scribe/common/reach.hpp"
+#include "overlay/scribe/common/time_left.hpp"
+#include "overlay/scribe/flow/flow_control.hpp"
+#include "overlay/wire/split.hpp"
+
+namespace canopy::scribe {
+namespace {
+
+constexpr int poll_share = 2;  // of the time that a request has
+// Unacknowledged publishes of one group. Both are well below what a root remembers of a publisher.
+constexpr std::size_t batches_in_flight_max = 256;
+constexpr std::size_t routed_in_flight_max = 32;
+// After this many retries, time on the link counts towards the timeout, or a root that never
+// answers would be waited for as long as retries keep the link busy.
+constexpr std::uint32_t patient_retries_max = 3;
+constexpr std::size_t unconfirmed_bytes_max = std::size_t{128} << 10;
+// A distant root gets a window that sustains this rate (1 Gbit/s).
+constexpr std::size_t bytes_per_microsecond = 125;
+
+std::size_t memory_of(const PendingPublish& publish) { return publish.message.body.size() + 512; }
+
+bool is_request(const PendingPublish& publish) { return publish.replies_until != MonoTime{}; }
+
+bool is_storable(const PendingPublish& publish) {
+  return !publish.message.stored && !is_request(publish);
+}
+
+// Waiting for a root that makes progress is not a timeout. A request keeps its own deadline.
+void restart_timeout(PendingPublish& publish, MonoTime from) {
+  if (!is_request(publish)) publish.deadline = std::max(publish.deadline, from + publish.time);
+}
+
+wire::PublishAck failure_ack(errc error) { return {{}, static_cast<std::uint16_t>(error)}; }
+
+// An old child is forgotten after the expiry period, so that nobody waits longer.
+Duration tracked_time(const Config& config, Duration wished) {
+  const Duration time = wished == Duration::zero() ? config.tracked_timeout : wished;
+  return std::clamp<Duration>(time, std::chrono::milliseconds(1), config.child_expiry);
+}
+
+// Nobody knows whether the message arrives.
+bool is_in_doubt(errc error) {
+  return error == errc::timed_out || error == errc::lost_root || error == errc::shutting_down;
+}
+
+}  // namespace
+
+Publisher::Publisher(Environment& core, const GroupTable& table, LocalRoot local_root)
+    : core_(core),
+      table_(table),
+      local_root_(std::move(local_root)),
+      pending_(core.config.pending_publishes_max, core.config.pending_bytes_max),
+      roots_known_(core.config.root_cache_max) {}
+
+wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
+                                   PublishCompletion done, const PublishTerms& terms) {
+  const errc error = chains_.is_broken(terms.chain) ? errc::chain_broken : refusal(name, body);
+  if (error != errc{}) {
+    chains_.break_at(terms.chain);
+    PublishOutcome outcome;
+    outcome.error = error;
+    outcome.count = terms.count;
+    core_.upcalls.call([done = std::move(done), outcome] { done(outcome); });
+    return {};
+  }
+
+  core_.counters.publishes += terms.count;
+  if (!latest_group_ || latest_group_->first != name) {
+    latest_group_ = std::make_unique<std::pair<wire::GroupName, Id>>(
+        name, group_id(name, core_.pastry.config().id_bits));
+  }
+  const Id group = latest_group_->second;
+  const wire::MessageId id = core_.next_message_id(terms.count);
+  PendingPublish publish;
+  publish.message = {.group = group,
+                     .name = name,
+                     .id = id,
+                     .origin = core_.self,
+                     .ack = ack,
+                     .body = std::move(body),
+                     .proof = core_.access.prove(group, wire::Right::publish, terms.key),
+                     .count = terms.count,
+                     .waits_for_credit = true};
+  publish.done = std::move(done);
+  publish.time = ack == wire::AckMode::members ? tracked_time(core_.config, terms.within)
+                                               : core_.config.request_timeout;
+  publish.deadline = core_.now() + publish.time;
+  publish.replies_until = terms.replies_until;
+  publish.chain = terms.chain;
+  publish.on_wait = terms.on_wait;
+  if (is_storable(publish) && core_.events.stores(group)) {
+    store(std::move(publish));
+    return id;
+  }
+  queued_bytes_ += memory_of(publish);
+  lanes_[group].queued.push_back(std::move(publish));
+  send_queued(group);
+  return id;
+}
+
+errc Publisher::refusal(const wire::GroupName& name, const Buffer& body) const {
+  if (core_.departing) return errc::shutting_down;
+  if (!core_.pastry.active()) return errc::not_active;
+  if (!valid_name(name)) return errc::bad_name;
+  if (body.size() > core_.config.body_max) return errc::too_large;
+  return queued_bytes_ < core_.config.pending_bytes_max ? errc{} : errc::queue_full;
+}
+
+// --- Durable groups ---
+
+void Publisher::store(PendingPublish publish) {
+  const auto waiting = std::make_shared<PendingPublish>(std::move(publish));
+  if (!waiting->done) waiting->done = [](const PublishOutcome&) {};
+  queued_bytes_ += memory_of(*waiting);
+  const auto done = [this, waiting](errc error, const wire::Position& last) {
+    stored(*waiting, error, last);
+  };
+  if (!core_.events.store(waiting->message, done)) done(errc::no_storage, {});
+}
+
+void Publisher::stored(PendingPublish& publish, errc error, const wire::Position& last) {
+  if (error == errc{}) {
+    publish.message.stored = last;
+    publish.chain = 0;  // it can no longer fail
+  }
+  const bool proceeds = error == errc{} || error == errc::unsupported;
+  if (!proceeds || core_.departing) {
+    queued_bytes_ -= memory_of(publish);
+    chains_.break_at(publish.chain);
+    return tell(publish, failure_ack(proceeds ? errc::shutting_down : error));
+  }
+  const Id group = publish.message.group;
+  restart_timeout(publish, core_.now());
+  lanes_[group].queued.push_back(std::move(publish));
+  send_queued(group);
+}
+
+// The root has said that the group is durable. Everything under way is stored in its order.
+void Publisher::store_all(const Id& group) {
+  for (const std::uint64_t sequence : pending_.after(group, 0)) {
+    if (!is_storable(*pending_.find(sequence))) continue;
+    auto sent = pending_.take(sequence);
+    leave_window(*sent);
+    leave_line(group, sequence);
+    store(std::move(*sent));
+  }
+  const auto lane = lanes_.find(group);
+  if (lane == lanes_.end()) return;
+  lane->second.queued.remove_if([this](const PendingPublish& queued) {
+    if (!is_storable(queued)) return false;
+    queued_bytes_ -= memory_of(queued);
+    store(queued);
+    return true;
+  });
+}
+
+// --- The queue and the window ---
+
+void Publisher::send_queued() {
+  while (!lanes_to_review_.empty()) {
+    for (const Id& group : std::exchange(lanes_to_review_, {})) send_queued(group);
+  }
+}
+
+void Publisher::send_queued(const Id& group) {
+  const auto found = lanes_.find(group);
+  if (found == lanes_.end()) return;
+  Lane& lane = found->second;
+  while (!lane.queued.empty()) {
+    PendingPublish& next = lane.queued.front();
+    restart_timeout(next, lane.progress_at);
+    const std::size_t window = batch_window(group);
+    const bool expired = core_.is_due(next.deadline);
+    if (expired && next.message.ack != wire::AckMode::none) {
+      PendingPublish failed = dequeue(lane, true);
+      chains_.break_at(failed.chain);
+      tell(failed, failure_ack(errc::timed_out));
+      fail_behind(failed, failed.message.id.sequence, errc::timed_out);
+    } else if (expired) {
+      // AckMode::none never times out: the message leaves without credit.
+      PendingPublish late = dequeue(lane, true);
+      tell(late, {});
+      send(late.message, {});
+    } else if (has_room(group, lane, window) && host_is_ready(group, lane)) {
+      launch(lane, dequeue(lane, window != 0));
+    } else {
+      break;
+    }
+  }
+  if (lane.queued.empty()) {
+    if (lane.batches_in_flight == 0) lanes_.erase(found);
+  } else if (expire_at_ == never) {
+    expire_at_ = core_.start_timer(core_.now() + core_.config.request_retry_interval / 10);
+  }
+}
+
+bool Publisher::host_is_ready(const Id& group, Lane& lane) {
+  lane.waits_for_host =
+      asks_host_ && !core_.events.ready_to_publish(group, lane.queued.front().message.name);
+  return !lane.waits_for_host;
+}
+
+void Publisher::resume(const Id& group) {
+  const auto lane = lanes_.find(group);
+  if (lane == lanes_.end()) return;
+  lane->second.progress_at = core_.now();
+  lanes_to_review_.push_back(group);
+}
+
+void Publisher::stop_waiting_for_host() {
+  asks_host_ = false;
+  std::vector<Id> waiting;
+  for (const auto& [group, lane] : lanes_) {
+    if (lane.waits_for_host) waiting.push_back(group);
+  }
+  for (const Id& group : waiting) send_queued(group);
+}
+
+// The window that the group's root allows; 0 unless it is known to accept batches.
+std::size_t Publisher::batch_window(const Id& group) {
+  const std::size_t usual = core_.config.window_usual / 2;
+  if (lines_.any(group)) return 0;
+  if (is_local_root(group)) return core_.access.limits_rates() ? 0 : usual;
+  const CachedRoot* cached = roots_known_.use(group);
+  if (!cached) return 0;
+  const Duration round_trip = core_.pastry.round_trip(cached->root).value_or(Duration::zero());
+  const std::size_t distant = static_cast<std::size_t>(round_trip.count()) * bytes_per_microsecond;
+  return std::min<std::size_t>(cached->window, std::max(usual, distant));
+}
+
+bool Publisher::has_room(const Id& group, const Lane& lane, std::size_t window) {
+  const wire::Publish& next = lane.queued.front().message;
+  if (!pending_.has_room_for(next.body)) return false;
+  // A line paces its publishes itself.
+  if (lane.batches_in_flight == 0 || lines_.any(group) || !core_.config.uses_windows) return true;
+  if (lane.bytes_in_flight >= (window != 0 ? window : core_.config.window_min)) return false;
+  if (lane.batches_in_flight >= batches_in_flight_max) return false;
+  if (is_local_root(group)) return true;
+  const CachedRoot* cached = roots_known_.use(group);
+  if (!cached) return lane.batches_in_flight < routed_in_flight_max;
+  // A direct publish and a routed one could overtake each other.
+  const PendingPublish* previous = pending_.find(pending_.last_before(group, next.id.sequence));
+  return !previous || previous->routed == core_.pastry.suspected(cached->root);
+}
+
+// Takes the oldest batch, or only its first message.
+PendingPublish Publisher::dequeue(Lane& lane, bool whole) {
+  PendingPublish& front = lane.queued.front();
+  queued_bytes_ -= memory_of(front);
+  if (whole || front.message.count == 1) {
+    PendingPublish publish = std::move(front);
+    lane.queued.pop_front();
+    return publish;
+  }
+  PendingPublish first = front;
+  first.message = wire::slice(front.message, 0, 1);
+  first.message.ack = front.message.ack;
+  front.message = wire::slice(front.message, 1, front.message.count - 1);
+  ++front.offset;
+  queued_bytes_ += memory_of(front);
+  return first;
+}
+
+void Publisher::launch(Lane& lane, PendingPublish publish) {
+  wire::Publish& message = publish.message;
+  const std::uint64_t sequence = message.id.sequence;
+  const MonoTime now = core_.now();
+  CachedRoot* cached = roots_known_.use(message.group);
+  const PeerRef root = cached ? cached->root : PeerRef{};
+  message.after = pending_.last_before(message.group, sequence);
+  if (is_request(publish)) message.reply_within_ms = scribe::time_left(publish.replies_until, now);
+  if (message.ack == wire::AckMode::members) message.within_ms = time_left(publish);
+  if (message.ack == wire::AckMode::none) {
+    tell(publish, {.root = root});
+    publish.on_wait = nullptr;
+    if (!needs_ack(message, cached)) {
+      if (cached) cached->unconfirmed += credit_cost(message);
+      return send(message, root);
+    }
+    message.ack = wire::AckMode::root;
+  }
+
+  publish.sent_to = root;
+  publish.line_until = publish.deadline;
+  publish.routed = !root || core_.pastry.suspected(root);
+  note_transmission(lane, publish);
+  publish.in_window = true;
+  lane.bytes_in_flight += credit_cost(message);
+  ++lane.batches_in_flight;
+
+  const bool in_line = lines_.any(message.group);
+  if (in_line) publish.sent_to = {};  // or the root's failure would send it out of turn
+  const MonoTime look_at = in_line ? publish.line_until : now + core_.config.request_retry_interval;
+  const wire::Publish copy = message;  // the ack may come within send()
+  pending_.add(sequence, std::move(publish), core_.start_timer(look_at));
+  if (in_line) {
+    lines_.add(copy.group, sequence);
+  } else {
+    send(copy, root);
+  }
+}
+
+void Publisher::leave_window(PendingPublish& pending) {
+  const Id& group = pending.message.group;
+  if (lanes_to_review_.empty() || lanes_to_review_.back() != group)
+    lanes_to_review_.push_back(group);
+  if (!std::exchange(pending.in_window, false)) return;
+  Lane& lane = lanes_.at(group);
+  lane.bytes_in_flight -= credit_cost(pending.message);
+  --lane.batches_in_flight;
+}
+
+void Publisher::fail_queued(const Id& group, const wire::PublishAck& ack,
+                            const std::function<bool(const PendingPublish&)>& selects) {
+  const auto lane = lanes_.find(group);
+  if (lane == lanes_.end()) return;
+  lane->second.queued.remove_if([&](PendingPublish& publish) {
+    if (selects && !selects(publish)) return false;
+    queued_bytes_ -= memory_of(publish);
+    chains_.break_at(publish.chain);
+    tell(publish, ack);
+    return true;
+  });
+}
+
+void Publisher::expire_queued() {
+  expire_at_ = never;
+  for (auto& [group, lane] : lanes_) {
+    if (lane.queued.empty()) continue;
+    // It waits only for room in the table, whose entries have timeouts of their own.
+    if (lane.batches_in_flight == 0 && !core_.clock.is_stale(core_.now()))
+      lane.progress_at = core_.now();
+    lanes_to_review_.push_back(group);
+  }
+}
+
+void Publisher::on_held(const wire::PublishHeld& held) {
+  const auto found = lanes_.find(held.group);
+  if (found == lanes_.end() || core_.clock.is_stale(core_.now())) return;
+  Lane& lane = found->second;
+  lane.progress_at = core_.now();
+  lane.progress_from = held.overflow ? UINT64_MAX : held.first;
+  for (const std::uint64_t sequence : pending_.after(held.group, 0)) {
+    PendingPublish& pending = *pending_.find(sequence);
+    restart_timeout(pending, lane.progress_at);
+    if (pending.on_wait) pending.on_wait();
+  }
+  for (const PendingPublish& queued : lane.queued) {
+    if (queued.on_wait) queued.on_wait();
+  }
+}
+
+PeerRef Publisher::first_hop(const PendingPublish& pending) const {
+  return pending.sent_to ? pending.sent_to : core_.pastry.next_hop(pending.message.group);
+}
+
+void Publisher::note_transmission(Lane& lane, PendingPublish& pending) {
+  pending.transmission = lane.transit.send();
+  if (const PeerRef hop = first_hop(pending))
+    pending.link_seen_at = core_.pastry.link_status(hop).bytes_sent;
+}
+
+// On a congested path, TCP may send nothing for seconds although the peer is alive.
+bool Publisher::is_on_working_link(Lane& lane, PendingPublish& pending) {
+  const PeerRef hop = first_hop(pending);
+  if (!hop || lane.transit.has_arrived(pending.transmission)) return false;
+  const bool queued = core_.pastry.group_backlog(hop, pending.message.group) != 0;
+  lane.transit.observe(core_.pastry.link_progress(hop), queued);
+  if (lane.transit.has_arrived(pending.transmission)) return false;
+  const std::uint64_t sent = core_.pastry.link_status(hop).bytes_sent;
+  const bool moved = std::exchange(pending.link_seen_at, sent) != sent;
+  return (queued && moved) || core_.pastry.link_is_alive(hop);
+}
+
+// A publish needs no retry while it waits its turn, at the root or on the link.
+bool Publisher::postpone_retry(PendingPublish& pending) {
+  if (!pending.in_window || lines_.any(pending.message.group)) return false;
+  const std::uint64_t sequence = pending.message.id.sequence;
+  Lane& lane = lanes_.at(pending.message.group);
+  if (pending.retries < patient_retries_max && is_on_working_link(lane, pending)) {
+    lane.progress_at = core_.now();
+    lane.progress_from = std::min(lane.progress_from, sequence);
+  }
+  const MonoTime retry_at = lane.progress_at + core_.config.request_retry_interval;
+  if (sequence < lane.progress_from || core_.now() >= retry_at) return false;
+  restart_timeout(pending, lane.progress_at);
+  if (is_over(pending, sequence)) return false;
+  pending_.look_again(sequence, std::min(retry_at, pending.deadline));
+  return true;
+}
+
+// --- Sending, acknowledgements and retries ---
+
+bool Publisher::is_local_root(const Id& group) const {
+  const Group* known = table_.find(group);
+  return known && known->serves_as_root();
+}
+
+// Whether to ask for an acknowledgement that the user does not want. Without one, a message would
+// bypass the window, and could overtake an earlier one that has to be sent again.
+bool Publisher::needs_ack(const wire::Publish& message, const CachedRoot* cached) const {
+  if (!core_.config.uses_windows) return false;
+  if (!cached || message.after != 0 || lines_.any(message.group) || is_local_root(message.group))
+    return true;
+  return core_.now() - cached->confirmed > core_.config.heartbeat_interval ||
+         cached->unconfirmed + credit_cost(message) > unconfirmed_bytes_max;
+}
+
+void Publisher::send(const wire::Publish& publish, PeerRef root) {
+  if (is_local_root(publish.group)) {
+    local_root_(publish);
+  } else if (root && root != core_.self && !core_.pastry.suspected(root)) {
+    core_.send(root, publish);
+  } else {
+    core_.pastry.route(publish.group, publish);
+  }
+}
+
+std::uint32_t Publisher::time_left(const PendingPublish& pending) const {
+  return scribe::time_left(pending.deadline, core_.now());
+}
+
+// The same id, by routing: the root that was cached may be no more.
+void Publisher::send_again(std::uint64_t sequence) {
+  PendingPublish* pending = pending_.find(sequence);
+  if (!pending) return;
+  ++core_.counters.publish_retries;
+  const bool turn = lines_.waits(pending->message.group, sequence);
+  pending->routed = !turn;
+  ++pending->retries;
+  if (turn) pending->deadline = core_.now() + pending->time;
+  const bool polls = pending->placed.has_value();
+  if (pending->sent_to && !polls) {
+    roots_known_.forget(pending->message.group, pending->sent_to);
+    pending->sent_to = {};
+  }
+  if (pending->in_window) note_transmission(lanes_.at(pending->message.group), *pending);
+  // What has its place gets no other from a root that has taken over since and does
+  // not know it: it is to come after itself.
+  const bool has_place = pending->overtaken || (polls && pending->placed->ordered);
+  pending->message.after =
+      has_place ? sequence : pending_.last_before(pending->message.group, sequence);
+  if (pending->message.within_ms != 0) pending->message.within_ms = time_left(*pending);
+  if (pending->message.reply_within_ms != 0) {
+    pending->message.reply_within_ms = scribe::time_left(pending->replies_until, core_.now());
+  }
+  const Duration pause =
+      polls ? core_.config.request_timeout / poll_share : core_.config.request_retry_interval;
+  const MonoTime next = core_.now() + pause;
+  pending_.look_again(sequence, std::min(next, pending->deadline));
+  core_.wake_at(pending_.next_deadline());
+  const wire::Publish message = pending->message;  // the ack may come within the call
+  if (turn) {
+    lines_.take_turn(message.group, sequence);
+    const CachedRoot* cached = roots_known_.use(message.group);
+    send(message, cached ? cached->root : PeerRef{});
+  } else {
+    core_.pastry.route(message.group, message);
+  }
+}
+
+void Publisher::finish(std::uint64_t sequence, const wire::PublishAck& ack) {
+  const auto pending = conclude(sequence, ack);
+  if (!pending) return;
+  const Id group = pending->message.group;
+  const auto error = static_cast<errc>(ack.error);
+  if (error == errc::limit) {
+    refuse_behind(group, sequence, ack);
+  } else if (error != errc{}) {
+    fail_behind(*pending, sequence, error);
+  }
+  leave_line(group, sequence);
+}
+
+std::optional<PendingPublish> Publisher::conclude(std::uint64_t sequence,
+                                                  const wire::PublishAck& ack) {
+  auto pending = pending_.take(sequence);
+  if (pending) leave_window(*pending);
+  if (!pending || !pending->done) return pending;
+  if (ack.error != 0) chains_.break_at(pending->chain);
+  tell(*pending, ack);
+  return pending;
+}
+
+void Publisher::tell(PendingPublish& pending, const wire::PublishAck& ack) {
+  PublishOutcome outcome;
+  if (ack.error != 0) outcome.error = static_cast<errc>(ack.error);
+  outcome.id = wire::first_id(pending.message);
+  outcome.offset = pending.offset;
+  outcome.count = pending.message.count;
+  outcome.root = ack.root;
+  // If the batch was split on its way, its positions need not be consecutive.
+  if (ack.count == outcome.count && ack.sequence >= outcome.count) {
+    outcome.epoch = ack.epoch;
+    outcome.sequence = ack.sequence - (outcome.count - 1);
+  }
+  // Subscribers read a stored message from the log if its multicast fails.
+  if (const wire::Position& last = pending.message.stored) {
+    outcome.error = {};
+    outcome.persisted = true;
+    outcome.epoch = last.epoch;
+    outcome.sequence = last.sequence - (outcome.count - 1);
+  }
+  outcome.reach = ack.reach;
+  outcome.retry_after = std::chrono::milliseconds(ack.retry_after_ms);
+  // A root that does not track it says nothing of anybody.
+  const bool tracked = pending.message.ack == wire::AckMode::members;
+  if (tracked && !ack.reach.complete && nothing_missed(ack.reach)) miss_unnamed(outcome.reach, 1);
+  core_.upcalls.call([done = std::exchange(pending.done, nullptr), outcome] { done(outcome); });
+}
+
+void Publisher::on_publish_ack(PeerRef, const wire::PublishAck& ack) {
+  const PeerDescriptor& self = core_.env.peers()[core_.self];
+  if (ack.id.publisher != self.id || ack.id.incarnation != self.incarnation) return;
+  take_answer(ack);
+}
+
+void Publisher::take_answer(const wire::PublishAck& ack) {
+  PendingPublish* pending = pending_.find(ack.id.sequence);
+  if (!pending) return;
+  if (ack.error == static_cast<std::uint16_t>(errc::unsupported)) {
+    const Id group = pending->message.group;
+    if (is_storable(*pending)) store_all(group);
+    return;
+  }
+  if (ack.root && ack.error == 0 && ack.root != core_.self) {
+    roots_known_.set(pending->message.group, ack.root, core_.now(), ack.ordered, ack.window);
+  }
+  if (pending->in_window && ack.retry_after_ms == 0 && !core_.clock.is_stale(core_.now())) {
+    Lane& lane = lanes_.at(pending->message.group);
+    lane.progress_at = core_.now();
+    // If this one had to be sent again, the later ones may be lost as well.
+    lane.progress_from = pending->retries != 0 ? UINT64_MAX : ack.id.sequence + 1;
+    if (pending->retries == 0) lane.transit.acknowledged(pending->transmission);
+  }
+  if (ack.ordered && ack.error == 0) mark_overtaken(pending->message.after);
+  if (ack.retry_after_ms != 0 && back_off(*pending, ack)) return;
+  if (!ack.pending) return finish(ack.id.sequence, ack);
+  if (pending->message.ack == wire::AckMode::members) wait_on(*pending, ack);
+}
+
+// Too fast for the root: the message waits here, as long as somebody waits for it, and
+// so do those after it.
+bool Publisher::back_off(PendingPublish& pending, const wire::PublishAck& ack) {
+  if (ack.error != static_cast<std::uint16_t>(errc::limit)) return false;
+  const Id group = pending.message.group;
+  const std::uint64_t sequence = ack.id.sequence;
+  const Duration wait = std::chrono::milliseconds(ack.retry_after_ms);
+  const MonoTime again = core_.due_after(wait + wait / 8, 0.1);
+  if (!pending.placed) {
+    if (again >= pending.line_until || pending.last_try) return false;
+    lines_.refuse(group, sequence, {ack.ordered, ack.retry_after_ms});
+  }
+  pending.sent_to = {};
+  const MonoTime end = pending.placed ? pending.deadline : pending.line_until;
+  const bool turn = pending.placed || lines_.is_next(group, sequence);
+  pending_.look_again(sequence, turn ? std::min(again, end) : end);
+  core_.wake_at(pending_.next_deadline());
+  return true;
+}
+
+// One that has its place makes room for two: what the root takes at a time is found
+// out like this.
+void Publisher::leave_line(const Id& group, std::uint64_t sequence) {
+  if (!lines_.leave(group, sequence)) return;
+  for (const std::uint64_t next : lines_.next(group, 2)) pending_.look_again(next, core_.now());
+  core_.wake_at(pending_.next_deadline());
+}
+
+// A publisher that is refused a message can send it again without later ones having
+// overtaken it: those have the same answer. What may be at the root of a best-effort
+// group waits for its word, and is not sent again.
+void Publisher::refuse_behind(const Id& group, std::uint64_t sequence,
+                              const wire::PublishAck& ack) {
+  for (const std::uint64_t later : pending_.after(group, sequence)) {
+    if (ack.ordered || lines_.waits(group, later)) {
+      lines_.leave(group, later);
+      conclude(later, ack);
+    } else {
+      pending_.find(later)->last_try = true;
+    }
+  }
+  fail_queued(group, ack, [](const PendingPublish& queued) {
+    return queued.message.ack != wire::AckMode::none;
+  });
+}
+
+// Those of its chain. Nobody knows whether one that has been sent arrives, but sent again
+// it would have a place without the one before it; unless that was refused: then its own
+// answer is on the way.
+void Publisher::fail_behind(const PendingPublish& failed, std::uint64_t sequence, errc error) {
+  if (!chains_.is_broken(failed.chain)) return;
+  const Id& group = failed.message.group;
+  const bool refused = !is_in_doubt(error);
+  for (const std::uint64_t later : pending_.after(group, sequence)) {
+    const PendingPublish& pending = *pending_.find(later);
+    const bool sent = !lines_.waits(group, later);
+    if (pending.chain != failed.chain || (sent && refused)) continue;
+    const errc told = sent ? error : errc::chain_broken;
+    lines_.leave(group, later);
+    conclude(later, {pending.message.id, static_cast<std::uint16_t>(told)});
+  }
+  fail_queued(group, failure_ack(errc::chain_broken),
+              [&](const PendingPublish& queued) { return queued.chain == failed.chain; });
+}
+
+// The root gives a message its place once it knows the one that it comes after: so
+// that has its place as well, though word of it got lost.
+void Publisher::mark_overtaken(std::uint64_t sequence) {
+  for (PendingPublish* pending = pending_.find(sequence); pending && !pending->overtaken;
+       pending = pending_.find(pending->message.after)) {
+    pending->overtaken = true;
+  }
+}
+
+// The root has it.
+void Publisher::wait_on(PendingPublish& pending, const wire::PublishAck& ack) {
+  leave_line(pending.message.group, ack.id.sequence);
+  leave_window(pending);
+  pending.placed = ack;
+  pending.rerouted = false;
+  pending.sent_to = ack.root == core_.self ? PeerRef{} : ack.root;
+  const MonoTime next = core_.now() + core_.config.request_timeout / poll_share;
+  pending_.look_again(ack.id.sequence, std::min(next, pending.deadline));
+  core_.wake_at(pending_.next_deadline());
+}
+
+void Publisher::on_root_address(const wire::RootAddress& address) {
+  if (address.root && address.root != core_.self) {
+    roots_known_.set(address.group, address.root, core_.now());
+  }
+}
+
+void Publisher::peer_failed(PeerRef peer) {
+  for (const std::uint64_t sequence : pending_.sent_to(peer)) {
+    PendingPublish& pending = *pending_.find(sequence);
+    pending.root_failed = true;
+    // Whoever is the root now may not have it. But in an order its place counts, even
+    // if it got lost with that root: another one would be behind later messages.
+    if (pending.placed && !pending.placed->ordered) pending.placed.reset();
+  }
+  avoid(peer);
+}
+
+void Publisher::avoid(PeerRef peer) {
+  roots_known_.forget_peer(peer);
+  if (!core_.config.reacts_to_failures) return;
+  for (const std::uint64_t sequence : pending_.sent_to(peer)) {
+    // The way may lead to it yet, and each that is refused would bring all of them here again.
+    PendingPublish* pending = pending_.find(sequence);
+    // Another's retry has ended it, or its own time has, and it is about to be told.
+    if (!pending || is_over(*pending, sequence)) continue;
+    if (!pending->placed || !std::exchange(pending->rerouted, true)) send_again(sequence);
+  }
+}
+
+void Publisher::tick() {
+  if (core_.now() >= expire_at_) expire_queued();
+  for (const std::uint64_t sequence : pending_.take_due(core_.now())) review(sequence);
+}
+
+bool Publisher::is_over(const PendingPublish& pending, std::uint64_t sequence) const {
+  const bool waits = lines_.waits(pending.message.group, sequence);
+  return core_.now() >= (waits ? pending.line_until : pending.deadline);
+}
+
+void Publisher::review(std::uint64_t sequence) {
+  PendingPublish* pending = pending_.find(sequence);
+  if (!pending) return;  // another's retry has ended it
+  if (postpone_retry(*pending)) return;
+  const Id& group = pending->message.group;
+  if (is_over(*pending, sequence)) {
+    give_up(*pending, sequence);
+  } else if (lines_.waits(group, sequence) && !lines_.is_next(group, sequence)) {
+    pending_.look_again(sequence, pending->line_until);
+  } else {
+    send_again(sequence);
+  }
+}
+
+void Publisher::give_up(const PendingPublish& pending, std::uint64_t sequence) {
+  wire::PublishAck result{pending.message.id};
+  if (pending.placed) {
+    result = *pending.placed;
+    result.pending = false;
+  } else if (lines_.waits(pending.message.group, sequence)) {
+    const auto [ordered, retry_after_ms] = lines_.refusal(pending.message.group);
+    result.error = static_cast<std::uint16_t>(errc::limit);
+    result.ordered = ordered;
+    result.retry_after_ms = retry_after_ms;
+  } else {
+    const errc error = pending.root_failed ? errc::lost_root : errc::timed_out;
+    result.error = static_cast<std::uint16_t>(error);
+  }
+  finish(sequence, result);
+}
+
+void Publisher::shut_down() {
+  for (const std::uint64_t sequence : pending_.all()) {
+    finish(sequence, failure_ack(errc::shutting_down));
+  }
+  for (const auto& [group, lane] : lanes_)
+    fail_queued(group, failure_ack(errc::shutting_down), nullptr);
+}
+
+void Publisher::collect_peers(std::vector<PeerRef>& in_use) const {
+  pending_.collect_peers(in_use);
+  roots_known_.collect_peers(in_use);
+}
+
+}  // namespace canopy::scribe

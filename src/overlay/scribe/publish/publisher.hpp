@@ -1,0 +1,137 @@
+// Sends this node's publishes to the roots of their groups.
+//
+// Each group has a queue and a window of unacknowledged bytes. A root without credit delays its
+// acknowledgements, which closes the window, and says that it holds the messages, which restarts
+// their timeouts. Batches are sent only to a root that has announced a window; until then, they
+// are sent as single messages.
+//
+// A publish goes straight to the cached root, or is routed. It is retried by routing, under the
+// same id, until it is acknowledged or times out. With AckMode::none the publisher still asks for
+// an acknowledgement under load, and once per heartbeat interval to notice a dead root. With
+// AckMode::members the root answers twice (tracking.hpp), and is polled in between in case another
+// root has taken over.
+//
+// Each publish names the previous unacknowledged one (`after`), which lets the root of an ordered
+// group keep the publisher's order. Messages over a root's rate limit wait in PublishLines. If one
+// of those times out, the ones behind it fail with it.
+//
+// A part of a Scribe node. Not thread-safe.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <map>
+#include <vector>
+
+#include <canopy/error.hpp>
+
+#include "overlay/scribe/common/operations.hpp"
+#include "overlay/scribe/publish/link_transit.hpp"
+#include "overlay/scribe/publish/publish_chains.hpp"
+#include "overlay/scribe/publish/publish_lines.hpp"
+#include "overlay/scribe/publish/publish_table.hpp"
+#include "overlay/scribe/publish/root_cache.hpp"
+#include "overlay/scribe/state/group_table.hpp"
+
+namespace canopy::scribe {
+
+class Publisher {
+ public:
+  // Takes a publish for a group whose root is this node.
+  using LocalRoot = std::function<void(const wire::Publish&)>;
+
+  Publisher(Environment& core, const GroupTable& table, LocalRoot local_root);
+
+  // Returns the id of the last message; zero if it cannot be sent, which `done` is told.
+  wire::MessageId publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
+                          PublishCompletion done, const PublishTerms& terms);
+  void break_chain(std::uint64_t chain) { chains_.break_at(chain); }
+  // Why this cannot be published now; errc{} if it can.
+  errc refusal(const wire::GroupName& name, const Buffer& body) const;
+
+  // Sends the queued publishes that acknowledgements have made room for.
+  void send_queued();
+  // These end a wait for Events::ready_to_publish: of one group, or of all before a departure.
+  void resume(const Id& group);
+  void stop_waiting_for_host();
+
+  void on_publish_ack(PeerRef from, const wire::PublishAck& ack);
+  void on_held(const wire::PublishHeld& held);
+  void on_root_address(const wire::RootAddress& address);
+  void peer_failed(PeerRef peer);
+  // Routes what would go, or went, straight to this peer.
+  void avoid(PeerRef peer);
+  void shut_down();
+
+  void tick();
+  MonoTime next_deadline() const { return std::min(pending_.next_deadline(), expire_at_); }
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  // One group's queue and window. It exists while either holds something.
+  struct Lane {
+    std::list<PendingPublish> queued;
+    std::size_t bytes_in_flight = 0;
+    std::size_t batches_in_flight = 0;
+    // At this time the root was working on the publishes from `progress_from` on.
+    MonoTime progress_at{};
+    std::uint64_t progress_from = 0;
+    LinkTransit transit;
+    bool waits_for_host = false;
+  };
+
+  void send_queued(const Id& group);
+  std::size_t batch_window(const Id& group);
+  bool has_room(const Id& group, const Lane& lane, std::size_t window);
+  bool host_is_ready(const Id& group, Lane& lane);
+  PendingPublish dequeue(Lane& lane, bool whole);
+  void launch(Lane& lane, PendingPublish publish);
+  void leave_window(PendingPublish& pending);
+  void fail_queued(const Id& group, const wire::PublishAck& ack,
+                   const std::function<bool(const PendingPublish&)>& selects);
+  void expire_queued();
+  PeerRef first_hop(const PendingPublish& pending) const;
+  void note_transmission(Lane& lane, PendingPublish& pending);
+  bool is_on_working_link(Lane& lane, PendingPublish& pending);
+  bool postpone_retry(PendingPublish& pending);
+
+  void store(PendingPublish publish);
+  void stored(PendingPublish& publish, errc error, const wire::Position& last);
+  void store_all(const Id& group);
+
+  bool is_local_root(const Id& group) const;
+  bool needs_ack(const wire::Publish& message, const CachedRoot* cached) const;
+  void send(const wire::Publish& publish, PeerRef root);
+  void send_again(std::uint64_t sequence);
+  void take_answer(const wire::PublishAck& ack);
+  void mark_overtaken(std::uint64_t sequence);
+  void wait_on(PendingPublish& pending, const wire::PublishAck& ack);
+  bool back_off(PendingPublish& pending, const wire::PublishAck& ack);
+  void leave_line(const Id& group, std::uint64_t sequence);
+  void refuse_behind(const Id& group, std::uint64_t sequence, const wire::PublishAck& ack);
+  void fail_behind(const PendingPublish& failed, std::uint64_t sequence, errc error);
+  bool is_over(const PendingPublish& pending, std::uint64_t sequence) const;
+  void review(std::uint64_t sequence);
+  void give_up(const PendingPublish& pending, std::uint64_t sequence);
+  void finish(std::uint64_t sequence, const wire::PublishAck& ack);
+  std::optional<PendingPublish> conclude(std::uint64_t sequence, const wire::PublishAck& ack);
+  void tell(PendingPublish& pending, const wire::PublishAck& ack);
+  std::uint32_t time_left(const PendingPublish& pending) const;
+
+  Environment& core_;
+  const GroupTable& table_;
+  LocalRoot local_root_;
+  // Hashing a group's name would be a large part of a lone publish's latency.
+  std::unique_ptr<std::pair<wire::GroupName, Id>> latest_group_;
+  std::map<Id, Lane> lanes_;
+  std::vector<Id> lanes_to_review_;
+  std::size_t queued_bytes_ = 0;
+  MonoTime expire_at_ = never;
+  bool asks_host_ = true;
+  PublishTable pending_;  // sent
+  PublishLines lines_;
+  PublishChains chains_;
+  RootCache roots_known_;
+};
+
+}  // namespace canopy::scribe

@@ -1,0 +1,128 @@
+#include "overlay/scribe/request/anycast_balancer.hpp"
+
+#include "base/boot_mark.hpp"
+
+namespace canopy::scribe {
+namespace {
+
+constexpr Duration near_round_trip = std::chrono::milliseconds(10);
+constexpr std::uint32_t backlog_from = 4;  // unprocessed anycasts
+constexpr std::uint32_t steered_hops_max = 16;
+constexpr std::size_t compared_nodes_max = 8;
+
+}  // namespace
+
+void AnycastBalancer::start(wire::Anycast& message, bool follows_balanced) {
+  if (!core_.config.balances_anycasts) return;
+  message.balance.attempt = 1;
+  const bool own_is_idle =
+      table_.find(message.group) && table_.find(message.group)->member &&
+      core_.events.anycast_backlog(message.group).value_or(unwilling) < backlog_from;
+  if (own_is_idle && !follows_balanced) return;
+  message.balance.phase = wire::AnycastPhase::ascend;
+  // Publishers start at different members.
+  const auto offset =
+      static_cast<std::uint16_t>(boot_mark(message.id.publisher, message.id.incarnation));
+  message.balance.turn = offset + turns_[boot_mark(message.group, 0) % turns_.size()]++;
+}
+
+bool AnycastBalancer::is_near(PeerRef peer) const {
+  return core_.round_trip_to(peer).value_or(Duration::zero()) < near_round_trip &&
+         !core_.pastry.suspected(peer);
+}
+
+PeerRef AnycastBalancer::steer(const Group& group, wire::Anycast& message) {
+  using Phase = wire::AnycastPhase;
+  wire::AnycastBalance& balance = message.balance;
+  if (balance.phase != Phase::ascend && balance.phase != Phase::descend) return {};
+  Decisions& decisions = decisions_for(message);
+  std::optional<Hop>& hop =
+      balance.phase == Phase::ascend ? decisions.ascending : decisions.descending;
+  const auto is_usable = [&](PeerRef peer) {
+    return !peer || peer == group.parent() || group.children.contains(peer);
+  };
+  if (!hop || hop->balance.hops != balance.hops + 1 || !is_usable(hop->next)) {
+    const PeerRef next = choose_hop(group, balance);
+    hop = Hop{next, balance};
+  }
+  balance = hop->balance;
+  return hop->next;
+}
+
+PeerRef AnycastBalancer::choose_hop(const Group& group, wire::AnycastBalance& balance) const {
+  using Phase = wire::AnycastPhase;
+  const Phase phase = std::exchange(balance.phase, Phase::compare);
+  if (++balance.hops > steered_hops_max) return {};
+  if (phase == Phase::ascend && group.parent() && is_near(group.parent())) {
+    balance.phase = Phase::ascend;
+    return group.parent();
+  }
+
+  // A child that has just joined has not been counted yet.
+  const auto members_below = [](const Child& child) {
+    return std::max<std::uint32_t>(child.below.members, 1);
+  };
+  const std::uint32_t own = group.member ? 1 : 0;
+  std::uint64_t all = own;
+  std::uint64_t near = own;
+  std::vector<const Child*> candidates;
+  for (const Child& child : group.children) {
+    all += members_below(child);
+    if (!group.may_get(child) || !is_near(child.peer)) continue;
+    near += members_below(child);
+    candidates.push_back(&child);
+  }
+  // A comparison would only reorder the messages of a sole member.
+  if (all == 1 && group.serves_as_root()) balance.phase = Phase::search;
+  if (near == 0 || balance.phase == Phase::search) return {};
+
+  std::uint64_t turn = balance.turn % near;
+  for (const Child* child : candidates) {
+    const std::uint32_t weight = members_below(*child);
+    if (turn < weight) {
+      balance.phase = Phase::descend;
+      balance.turn = static_cast<std::uint32_t>(balance.turn / near * weight + turn);
+      return child->peer;
+    }
+    turn -= weight;
+  }
+  return {};
+}
+
+bool AnycastBalancer::should_offer(wire::Anycast& message) {
+  wire::AnycastBalance& balance = message.balance;
+  if (balance.attempt == 0) return true;
+  std::optional<std::uint32_t>& known = decisions_for(message).backlog;
+  if (balance.phase != wire::AnycastPhase::compare) return known != unwilling;
+  if (!known) known = core_.events.anycast_backlog(message.group).value_or(unwilling);
+  const std::uint32_t backlog = *known;
+  if (backlog < backlog_from) return true;
+  // The member whose turn it is keeps the message unless another has much less to do.
+  if (backlog != unwilling && (!balance.fallback || backlog < balance.fallback_backlog / 2)) {
+    balance.fallback = core_.self;
+    balance.fallback_backlog = backlog;
+  }
+  return false;
+}
+
+void AnycastBalancer::declined(const wire::Anycast& message) {
+  if (message.balance.attempt != 0) decisions_for(message).backlog = unwilling;
+}
+
+AnycastBalancer::Decisions& AnycastBalancer::decisions_for(const wire::Anycast& message) {
+  if (oldest_first_.size() > core_.config.anycast_window) decisions_.erase(oldest_first_.pop());
+  const auto [entry, added] = decisions_.try_emplace({message.id, message.balance.attempt});
+  if (added) oldest_first_.push(entry->first);
+  return entry->second;
+}
+
+PeerRef AnycastBalancer::conclude(wire::Anycast& message, bool exhausted) {
+  if (!message.balance.fallback || (!exhausted && message.visited.size() < compared_nodes_max))
+    return {};
+  message.balance.phase = wire::AnycastPhase::search;
+  message.visited.clear();
+  message.to_visit.clear();
+  return std::exchange(message.balance.fallback, {});
+}
+
+}  // namespace canopy::scribe

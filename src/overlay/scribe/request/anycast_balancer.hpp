@@ -1,0 +1,64 @@
+// Shares anycasts among equally near members, before and during the depth-first search.
+//
+// An anycast climbs the tree while the parent is near. It then descends over near edges to the
+// member whose turn it is, weighting each child by the members below it. If that member has a
+// backlog, a few more are compared, and the first idle one or else the least loaded takes it.
+//
+// A node remembers what it decided for a message. A retry therefore takes the same
+// path and finds the member that already has it. Not thread-safe.
+#pragma once
+
+#include <array>
+#include <map>
+
+#include "base/fifo.hpp"
+#include "overlay/scribe/state/group_table.hpp"
+
+namespace canopy::scribe {
+
+class AnycastBalancer {
+ public:
+  AnycastBalancer(Environment& core, const GroupTable& table) : core_(core), table_(table) {}
+
+  // At the origin. Its own member is the nearest, and is preferred unless it has a backlog or the
+  // message would overtake one that is being balanced.
+  void start(wire::Anycast& message, bool follows_balanced);
+
+  // The next hop while ascending or descending. Empty if the search goes on at this node.
+  PeerRef steer(const Group& group, wire::Anycast& message);
+
+  // Whether to offer the message to this node's member now.
+  bool should_offer(wire::Anycast& message);
+  // The member had no room.
+  void declined(const wire::Anycast& message);
+
+  // If the comparison is over, restarts the search and returns the member to start it at.
+  static PeerRef conclude(wire::Anycast& message, bool exhausted);
+
+ private:
+  using Attempt = std::pair<wire::MessageId, std::uint32_t>;
+  static constexpr std::uint32_t unwilling = UINT32_MAX;
+
+  struct Hop {
+    PeerRef next;  // only compared with current neighbours, so it may be stale
+    wire::AnycastBalance balance;
+  };
+
+  struct Decisions {
+    std::optional<Hop> ascending;
+    std::optional<Hop> descending;
+    std::optional<std::uint32_t> backlog;
+  };
+
+  PeerRef choose_hop(const Group& group, wire::AnycastBalance& balance) const;
+  bool is_near(PeerRef peer) const;
+  Decisions& decisions_for(const wire::Anycast& message);
+
+  Environment& core_;
+  const GroupTable& table_;
+  std::array<std::uint32_t, 64> turns_{};  // by a hash of the group
+  std::map<Attempt, Decisions> decisions_;
+  Fifo<Attempt> oldest_first_;
+};
+
+}  // namespace canopy::scribe

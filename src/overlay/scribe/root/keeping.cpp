@@ -1,0 +1,84 @@
+#include "overlay/scribe/root/keeping.hpp"
+
+#include <algorithm>
+
+#include <canopy/error.hpp>
+
+namespace canopy::scribe {
+
+namespace {
+
+// Of the time that a request has: a replica that has died is noticed within it.
+Duration keeping_time(const Config& config, std::uint32_t within_ms) {
+  const Duration most = config.request_timeout;
+  const Duration within = within_ms == 0 ? most : std::chrono::milliseconds(within_ms);
+  return std::min(within, most) * 4 / 5;
+}
+constexpr std::size_t waits_max = 4096;
+
+bool lasts(const wire::GroupState& state) { return state.created || state.deleted(); }
+
+}  // namespace
+
+void Keeping::when_kept(const Id& id, PeerRef asker, std::uint32_t within_ms, Completion done) {
+  if (waits_.size() >= waits_max) return done(errc::unconfirmed);
+  const MonoTime deadline = core_.start_timer(core_.now() + keeping_time(core_.config, within_ms));
+  if (deadline == never) return done({});
+  waits_.push_back({id, asker, std::move(done), deadline});
+  look_after_kept();
+}
+
+void Keeping::look_after_kept() {
+  if (waits_.empty()) return;
+  std::vector<std::pair<Completion, boost::system::error_code>> over;
+  std::erase_if(waits_, [&](Wait& wait) {
+    const RootRecord* record = states_.registry().find(wait.group);
+    boost::system::error_code error;
+    if (!record) {
+      error = errc::unconfirmed;
+    } else if (!is_kept(wait.group, *record)) {
+      if (core_.now() < wait.deadline) return false;
+      error = errc::unconfirmed;
+    }
+    over.emplace_back(std::move(wait.done), error);
+    return true;
+  });
+  for (const auto& [done, error] : over) done(error);
+}
+
+void Keeping::note_change(const Id& id) {
+  if (core_.config.keeps_states) changed_.insert(id);
+}
+
+void Keeping::write_changes() {
+  if (changed_.empty()) return;
+  for (const Id& id : std::exchange(changed_, {})) {
+    const RootRecord* record = states_.registry().find(id);
+    if (record && lasts(record->state)) {
+      written_.try_emplace(id);
+      core_.upcalls.call(
+          [&events = core_.events, state = RootRegistry::told(*record, core_.now())] {
+            events.keep_state(state);
+          });
+    } else if (written_.erase(id) > 0) {
+      core_.upcalls.call([&events = core_.events, id] { events.forget_state(id); });
+    }
+  }
+}
+
+void Keeping::on_written(const Id& id, std::uint64_t epoch, std::uint64_t version) {
+  const auto written = written_.find(id);
+  if (written != written_.end()) written->second = {epoch, version};
+  look_after_kept();
+}
+
+bool Keeping::is_kept(const Id& id, const RootRecord& record) const {
+  if (core_.config.keeps_states) {
+    const auto written = written_.find(id);
+    const Version version{record.state.epoch, record.state.version};
+    if (written == written_.end() || written->second != version) return false;
+  }
+  return states_.is_replicated(id, record);
+}
+
+}  // namespace canopy::scribe

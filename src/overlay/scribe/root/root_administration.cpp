@@ -1,0 +1,128 @@
+#include "overlay/scribe/root/root_administration.hpp"
+
+#include <canopy/error.hpp>
+
+#include "base/mix.hpp"
+#include "overlay/scribe/common/access.hpp"
+
+namespace canopy::scribe {
+
+RootAdministration::Created RootAdministration::create(const wire::GroupCreate& create) {
+  const wire::GroupState& wished = create.state;
+  const Id& id = wished.group;
+  if (wished.access && grants_of(*wished.access) > wire::grants_max) return {errc::limit};
+  RootRecord* record = states_.registry().find(id);
+  const bool there = record && !record->state.deleted();
+  const Group* group = table_.find(id);
+  if ((there && record->state.name != wished.name) ||
+      (!there && group && *group->name() != wished.name)) {
+    return {errc::name_conflict};
+  }
+  const bool existed = there && record->state.created;
+  if (!existed && !core_.access.may_create(id, create.origin, create.proof)) {
+    ++core_.counters.changes_denied;
+    return {errc::denied};
+  }
+  if (!there) {
+    wire::GroupState state;
+    state.group = id;
+    state.name = wished.name;
+    state.mode = wished.mode;
+    state.ignore_subscribers = wished.ignore_subscribers;
+    state.first_store = wished.first_store;
+    state.created = true;
+    state.access = new_list(nullptr, wished.access);
+    if (record) {  // once more
+      state.life = record->state.life + 1;
+      state.epoch = record->state.epoch + 1;
+    }
+    roots_.found(std::move(state));
+    return {states_.registry().find(id) ? boost::system::error_code{} : errc::limit, false,
+            wished.mode};
+  }
+  if (record->state.mode != wished.mode) {
+    if (const auto error = change_mode(*record, wished.mode)) {
+      return {error, existed, record->state.mode};
+    }
+  }
+  if (!existed) {
+    record->state.created = true;
+    record->state.ignore_subscribers = wished.ignore_subscribers;
+    record->state.first_store = wished.first_store;
+    if (wished.access) record->state.access = new_list(record->state.access, wished.access);
+    roots_.access_changed(id, *record);
+  }
+  return {{}, existed, record->state.mode};
+}
+
+boost::system::error_code RootAdministration::set_access(const wire::GroupChange& change) {
+  const RootRecord* known = states_.registry().find(change.group);
+  const bool done = known && change.repeated && change.access &&
+                    is_next(known->state.access, change.expected, *change.access);
+  if (done) return {};
+  if (const auto error = may_change(change)) return error;
+  if (!change.access || grants_of(*change.access) > wire::grants_max) return errc::limit;
+  RootRecord& record = *states_.registry().find(change.group);
+  if (mark_of(record.state.access) != change.expected) return errc::conflict;
+  record.state.access = new_list(record.state.access, change.access);
+  roots_.access_changed(change.group, record);
+  return {};
+}
+
+boost::system::error_code RootAdministration::remove(const wire::GroupChange& change) {
+  if (const auto error = may_change(change)) return error;
+  ++core_.counters.groups_deleted;
+  RootRecord& record = *states_.registry().find(change.group);
+  ++record.state.life;
+  ++record.state.version;
+  record.state.created = false;
+  record.state.access = nullptr;
+  record.forget_at = core_.now() + core_.config.deletion_memory;
+  states_.replicate(change.group, record);
+  keeping_.note_change(change.group);
+  roots_.withdraw_deleted(change.group, record);
+  return {};
+}
+
+std::optional<wire::GroupState> RootAdministration::known(const Id& id) const {
+  const RootRecord* record = states_.registry().find(id);
+  if (!record || record->state.deleted()) return std::nullopt;
+  return record->state;
+}
+
+boost::system::error_code RootAdministration::may_change(const wire::GroupChange& change) const {
+  const RootRecord* record = states_.registry().find(change.group);
+  if (!record || record->state.deleted() || !record->state.created) return errc::no_such_group;
+  if (record->state.name != change.name) return errc::name_conflict;
+  if (core_.access.allows(record->state.access, wire::Right::manage, change.group, change.origin,
+                          change.proof)) {
+    return {};
+  }
+  ++core_.counters.changes_denied;
+  return errc::denied;
+}
+
+// Only of a group that nobody has created, and nobody is in the tree of.
+boost::system::error_code RootAdministration::change_mode(RootRecord& record,
+                                                          wire::GroupMode mode) {
+  const Id id = record.state.group;
+  const Group* group = table_.find(id);
+  if (record.state.created || !record.own || !group || group->member || !group->children.empty()) {
+    return errc::mode_conflict;
+  }
+  record.state.mode = mode;
+  roots_.begin_epoch(id, record);
+  return {};
+}
+
+// No mark is given twice, by whatever root.
+wire::AccessRef RootAdministration::new_list(const wire::AccessRef& before,
+                                             const wire::AccessRef& wished) {
+  if (!wished) return before;
+  const PeerDescriptor& self = core_.env.peers()[core_.self];
+  const std::uint64_t number = ++last_mark_;
+  return next_version(before, *wished,
+                      mix64(self.id.high64() ^ mix64(self.incarnation ^ mix64(number))));
+}
+
+}  // namespace canopy::scribe

@@ -1,0 +1,41 @@
+// Creates, changes and deletes groups at their root, after checking the requester's rights. A
+// deleted group leaves a tombstone, so that an old replica cannot bring it back. Not thread-safe.
+#pragma once
+
+#include "overlay/scribe/root/roots.hpp"
+
+namespace canopy::scribe {
+
+class RootAdministration {
+ public:
+  RootAdministration(Environment& core, const GroupTable& table, Roots& roots, RootStates& states,
+                     Keeping& keeping)
+      : core_(core), table_(table), roots_(roots), states_(states), keeping_(keeping) {}
+
+  struct Created {
+    boost::system::error_code error;
+    bool existed = false;
+    wire::GroupMode mode = wire::GroupMode::best_effort;
+  };
+  // Founds a group that a search has found unknown, or confirms it as created.
+  Created create(const wire::GroupCreate& create);
+  // Of a group that was created: no_such_group, denied, conflict.
+  boost::system::error_code set_access(const wire::GroupChange& change);
+  boost::system::error_code remove(const wire::GroupChange& change);
+  // The group as it is, if it was created or is in use.
+  std::optional<wire::GroupState> known(const Id& id) const;
+
+ private:
+  boost::system::error_code may_change(const wire::GroupChange& change) const;
+  boost::system::error_code change_mode(RootRecord& record, wire::GroupMode mode);
+  wire::AccessRef new_list(const wire::AccessRef& before, const wire::AccessRef& wished);
+
+  Environment& core_;
+  const GroupTable& table_;
+  Roots& roots_;
+  RootStates& states_;
+  Keeping& keeping_;
+  std::uint64_t last_mark_ = 0;  // of access lists made here
+};
+
+}  // namespace canopy::scribe

@@ -1,0 +1,179 @@
+#include "overlay/scribe/root/root_states.hpp"
+
+#include <algorithm>
+
+#include "base/rare.hpp"
+
+namespace canopy::scribe {
+
+wire::GroupState state_from_tree(const Group& group, const Id& id) {
+  wire::GroupState state;
+  state.group = id;
+  state.name = *group.name();
+  if (group.order) state.mode = wire::GroupMode::ordered;
+  if (group.durable) state.mode = wire::GroupMode::durable;
+  state.access = group.list();
+  state.life = group.life();
+  state.created = state.access || state.life != 0;
+  return state;
+}
+
+bool RootStates::is_replicated(const Id& id, const RootRecord& record) const {
+  const wire::Peers holders = core_.pastry.closest(id, core_.config.root_replicas);
+  return std::ranges::all_of(holders, [&](PeerRef peer) {
+    return peer == core_.self || is_leaving(peer) ||
+           (RootRegistry::holds(record, peer) && !transfers_.queued(peer, Purpose::replica, id));
+  });
+}
+
+void RootStates::replicate(const Id& id, RootRecord& record) {
+  if (!record.own) return;
+  const wire::Peers closest = core_.pastry.closest(id, core_.config.root_replicas);
+  std::erase_if(record.holders, [&](const RootRecord::Holder& holder) {
+    return std::ranges::find(closest, holder.peer) == closest.end();
+  });
+  bool added = false;
+  for (const PeerRef peer : closest) {
+    if (peer == core_.self || is_leaving(peer) || RootRegistry::holds(record, peer)) continue;
+    transfers_.enqueue(peer, Purpose::replica, id, core_.now());
+    added = true;
+  }
+  if (added) core_.wake_at(core_.now());
+}
+
+void RootStates::send_to_closest(const Id& id) {
+  for (const PeerRef peer : core_.pastry.closest(id, core_.config.root_replicas))
+    if (peer != core_.self && !is_leaving(peer))
+      transfers_.enqueue(peer, Purpose::replica, id, core_.now());
+  core_.wake_at(core_.now());
+}
+
+void RootStates::send_transfers() {
+  for (const StateTransfers::Batch& batch : transfers_.take_due(core_.now())) {
+    wire::RootStates message;
+    message.nonce = batch.nonce;
+    message.handover = batch.purpose == Purpose::handover;
+    for (const Id& id : batch.groups) {
+      const RootRecord* record = registry_.find(id);
+      if (!record) continue;
+      message.states.push_back(RootRegistry::told(*record, core_.now()));
+      message.states.back().closed =
+          message.handover ? ordering_.last_position(id) : wire::Position{};
+      const Group* group = message.handover ? table_.find(id) : nullptr;
+      if (group) message.states.back().last_number = group->last_number;
+    }
+    ++core_.counters.replica_updates_sent;
+    core_.send(batch.peer, std::move(message));
+  }
+}
+
+// A message a holder, however many groups: only where the two differ, the states
+// go again. Who does not answer may be of a version that knows no digests.
+void RootStates::send_digests() {
+  for (const auto& [holder, set] : registry_.confirmed()) {
+    if (transfers_.busy(holder)) continue;
+    if (undecided_.insert(holder).second) {
+      core_.send(holder, wire::ReplicaDigest{set.hash, set.count});
+    } else {
+      on_digest_answer(holder, true);
+    }
+  }
+}
+
+void RootStates::on_digest(PeerRef from, const wire::ReplicaDigest& digest) {
+  const bool same = registry_.replicas_of(from) == ReplicaSet{digest.hash, digest.count};
+  if (same) {
+    registry_.touch_replicas(from, core_.now());
+  } else {
+    registry_.disown_replicas(from);
+  }
+  core_.send(from, wire::RootStatesAck{0, core_.departing, !same});
+}
+
+void RootStates::on_digest_answer(PeerRef from, bool differs) {
+  undecided_.erase(from);
+  if (!differs) return;
+  rare<"roots: a replica differs">();
+  ++core_.counters.replica_mismatches;
+  registry_.forget_holder(from);
+  for (auto& [id, record] : registry_.records()) replicate(id, record);
+}
+
+void RootStates::forget_peer(PeerRef peer) {
+  std::erase(leaving_, peer);
+  undecided_.erase(peer);
+}
+
+bool RootStates::is_leaving(PeerRef peer) const {
+  return std::ranges::find(leaving_, peer) != leaving_.end();
+}
+
+PeerRef RootStates::successor(const Id& id) const {
+  for (const PeerRef peer : core_.pastry.closest(id, leaving_.size() + 2)) {
+    if (peer != core_.self && !is_leaving(peer)) return peer;
+  }
+  return {};
+}
+
+bool RootStates::among_closest(const Id& id, std::size_t count) const {
+  const wire::Peers closest = core_.pastry.closest(id, count);
+  return std::ranges::find(closest, core_.self) != closest.end();
+}
+
+// To whoever is the root, if that is another.
+void RootStates::offer(const RootRecord& record) {
+  if (!record.own) offer(RootRegistry::told(record, core_.now()));
+}
+
+void RootStates::offer(const wire::GroupState& state) {
+  if (!core_.pastry.active() || core_.pastry.is_root(state.group)) return;
+  wire::GroupChange change;
+  change.group = state.group;
+  change.name = state.name;
+  change.origin = core_.self;
+  change.kind = wire::ChangeKind::offer;
+  change.states.push_back(state);
+  core_.pastry.route(state.group, std::move(change));
+}
+
+void RootStates::offer_list(const Group& group, const Id& id) {
+  wire::GroupState state = state_from_tree(group, id);
+  state.created = true;
+  offer(state);
+}
+
+void RootStates::offer_kept() {
+  // Where this node is to keep a replica, the next root has had time to confirm it.
+  const MonoTime overdue = core_.now() - 2 * core_.config.child_refresh_interval;
+  for (auto& [id, record] : registry_.records()) {
+    if (record.rootless && record.touched < overdue) {
+      offer_again(record);
+    } else if (!record.offered) {
+      offer(record);
+    }
+  }
+}
+
+// The next root may not have it, where all who kept it with this node have gone and
+// newcomers have taken their places: they ask each other only.
+void RootStates::offer_again(RootRecord& record) {
+  if (core_.pastry.is_root(record.state.group)) return;
+  rare<"roots: a replica whose root has gone is offered">();
+  record.rootless = record.offered = false;
+  offer(record);
+}
+
+void RootStates::collect_peers(std::vector<PeerRef>& in_use) const {
+  transfers_.collect_peers(in_use);
+  in_use.insert(in_use.end(), leaving_.begin(), leaving_.end());
+  in_use.insert(in_use.end(), undecided_.begin(), undecided_.end());
+  for (const auto& [id, record] : registry_.records()) {
+    for (const RootRecord::Holder& holder : record.holders) in_use.push_back(holder.peer);
+    if (record.root) in_use.push_back(record.root);
+    if (record.predecessor) in_use.push_back(record.predecessor);
+    if (record.given_by) in_use.push_back(record.given_by);
+    if (record.successor) in_use.push_back(record.successor);
+  }
+}
+
+}  // namespace canopy::scribe

@@ -1,0 +1,67 @@
+// Owns the group states that this node holds as a root or replica, and sends them to other nodes:
+// to replicas, to the next root, and back to a root that may have lost them. It never changes this
+// node's role in a tree; Roots does. Not thread-safe.
+#pragma once
+
+#include <set>
+
+#include "overlay/scribe/order/ordering.hpp"
+#include "overlay/scribe/root/root_registry.hpp"
+#include "overlay/scribe/root/state_transfers.hpp"
+
+namespace canopy::scribe {
+
+// Reconstructs a group's state from what this node knows as part of its tree.
+wire::GroupState state_from_tree(const Group& group, const Id& id);
+
+class RootStates {
+ public:
+  RootStates(Environment& core, const GroupTable& table, const Ordering& ordering)
+      : core_(core),
+        table_(table),
+        ordering_(ordering),
+        registry_(core.config.groups_max, core.config.deletion_memory),
+        transfers_(core.config.request_retry_interval) {}
+
+  RootRegistry& registry() { return registry_; }
+  const RootRegistry& registry() const { return registry_; }
+  StateTransfers& transfers() { return transfers_; }
+
+  bool is_replicated(const Id& id, const RootRecord& record) const;
+  void replicate(const Id& id, RootRecord& record);
+  // Also for a deleted group, which no root serves.
+  void send_to_closest(const Id& id);
+  void send_transfers();
+  void send_digests();
+  void on_digest(PeerRef from, const wire::ReplicaDigest& digest);
+  void on_digest_answer(PeerRef from, bool differs);
+
+  void offer(const RootRecord& record);
+  void offer(const wire::GroupState& state);
+  void offer_again(RootRecord& record);
+  // What this node knows of a group from its place in the tree.
+  void offer_list(const Group& group, const Id& id);
+  // Offers each state to its root, unless that root has confirmed it.
+  void offer_kept();
+
+  // Who takes over what this node is the root of, when it departs.
+  PeerRef successor(const Id& id) const;
+  bool among_closest(const Id& id, std::size_t count) const;
+  bool is_leaving(PeerRef peer) const;
+  void mark_leaving(PeerRef peer) {
+    if (!is_leaving(peer)) leaving_.push_back(peer);
+  }
+  void forget_peer(PeerRef peer);
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  Environment& core_;
+  const GroupTable& table_;
+  const Ordering& ordering_;
+  RootRegistry registry_;
+  StateTransfers transfers_;
+  wire::Peers leaving_;          // of those that were sent states: leave the ring, are not gone yet
+  std::set<PeerRef> undecided_;  // holders that have not answered their digest
+};
+
+}  // namespace canopy::scribe

@@ -1,0 +1,789 @@
+#include "overlay/scribe/root/roots.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.hpp"
+#include "base/rare.hpp"
+#include "overlay/scribe/common/access.hpp"
+#include "overlay/scribe/common/group_name.hpp"
+#include "overlay/scribe/flow/loss_reports.hpp"
+#include "overlay/scribe/members/tracking.hpp"
+#include "overlay/scribe/state/sequencer.hpp"
+#include "overlay/scribe/tree/tree.hpp"
+
+namespace canopy::scribe {
+
+namespace {
+
+// Replicas are kept for this many refreshes without a root's confirmation.
+constexpr int replica_refreshes = 20;
+constexpr std::size_t states_max = 1024;  // in one message, as the codec carries them
+
+// An old root that departs is closer than its successor until its goodbye; it
+// is not to be given back what it has just handed over.
+Duration predecessor_grace(const Config& config) {
+  return config.departure_timeout + 2 * config.heartbeat_interval;
+}
+
+}  // namespace
+
+Roots::Roots(Environment& core, GroupTable& table, Tree& tree, Ordering& ordering,
+             Tracking& tracking, LossReports& losses, RootSearch& search, RootStates& states,
+             Keeping& keeping, Replay replay)
+    : core_(core),
+      table_(table),
+      tree_(tree),
+      ordering_(ordering),
+      tracking_(tracking),
+      losses_(losses),
+      search_(search),
+      states_(states),
+      keeping_(keeping),
+      registry_(states.registry()),
+      transfers_(states.transfers()),
+      replay_(std::move(replay)) {}
+
+// --- Becoming the root ---
+
+void Roots::become_root_of(const Id& id) {
+  Group* group = table_.find(id);
+  CANOPY_ASSERT(group && !group->root_role());
+  if (RootRecord* record = usable(id)) return serve(id, *record, Start::takeover);
+  tree_.release_parent(*group, id);
+  group->become_searching();
+  start_search(id);
+}
+
+bool Roots::serve_or_hold(const Id& id, const wire::RoutedBody& body) {
+  const Group* group = table_.find(id);
+  if (group && group->serves_as_root()) return true;
+  if (RootRecord* record = usable(id)) {
+    serve(id, *record, Start::takeover);
+    group = table_.find(id);
+    if (record->state.deleted()) replay_(body, false);
+    return group && group->serves_as_root();
+  }
+  hold(id, body);
+  return false;
+}
+
+bool Roots::hold_in_doubt(const Id& id, const wire::RoutedBody& body) {
+  const RootRecord* record = registry_.find(id);
+  if (!record || !record->doubted) return false;
+  hold(id, body);
+  return true;
+}
+
+void Roots::prepare_for_join(const Id& id) {
+  if (const Group* group = table_.find(id)) {
+    if (!group->root_role()) become_root_of(id);
+  } else if (RootRecord* record = usable(id)) {
+    serve(id, *record, Start::takeover);
+  }
+}
+
+// What a disk has kept may be old: others are asked first.
+RootRecord* Roots::usable(const Id& id) {
+  RootRecord* record = registry_.find(id);
+  return record && record->offered ? record : nullptr;
+}
+
+void Roots::found(wire::GroupState state) {
+  state.epoch = std::max<std::uint64_t>(state.epoch, 1);
+  state.version = 1;
+  if (RootRecord* record = registry_.merge(state, core_.now())) {
+    serve(state.group, *record, Start::founding);
+    if (Group* group = table_.find(state.group)) expect_strays(*group);
+  } else {
+    ++core_.counters.limits_met;
+  }
+}
+
+// Members of a tree that nobody remembers, who look for a parent yet.
+void Roots::expect_strays(Group& group) {
+  const MonoTime until = search_.strays_until();
+  if (until <= core_.now() || core_.pastry.leaf_set().empty()) return;
+  rare<"roots: a group is founded that may have strays">();
+  tracking_.root_lost(group, {}, until);
+}
+
+void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Position& closed,
+                  std::uint64_t last_number) {
+  const Group* other = table_.find(id);
+  const bool conflicts = other && *other->name() != record.state.name;
+  if (other && !conflicts) learn_from_tree(record.state, *other);
+  if (withdraw_deleted(id, record)) return;
+  if (conflicts) tree_.fail(id, wire::JoinRefusal::name_conflict);
+  Group* group = tree_.enter(id, record.state.name);
+  if (!group) return;
+  if (start == Start::founding) {
+    ++core_.counters.roots_founded;
+  } else {
+    ++core_.counters.takeovers;
+  }
+  record.own = true;
+  record.doubted = record.rootless = false;
+  record.touched = core_.now();
+  record.successor = {};
+  record.holders.clear();
+  const bool path_changed = !group->root_path().empty();
+  if (start == Start::takeover || path_changed) {
+    tracking_.root_lost(*group, path_changed ? group->root_path().front() : PeerRef{});
+  }
+  tree_.release_parent(*group, id);
+  group->become_root();
+  if (start == Start::takeover || record.state.mode == wire::GroupMode::ordered) {
+    begin_epoch(id, record, closed);
+  } else {
+    begin_rounds(*group, record);
+  }
+  losses_.begin_reign(*group, id, last_number);
+  group->durable = record.state.mode == wire::GroupMode::durable;
+  tree_.take_list(*group, id, record.state.access, record.state.life);
+  tree_.settled(id, path_changed);
+  states_.replicate(id, record);
+  keeping_.note_change(id);
+  plan_refresh();
+  const MonoTime review_at = std::min(review_at_, core_.now() + core_.config.heartbeat_interval);
+  review_at_ = std::min(review_at_, core_.start_timer(review_at));
+}
+
+// A replica may be older than the tree: of an earlier list, or of an earlier life.
+void Roots::learn_from_tree(wire::GroupState& state, const Group& group) {
+  if (group.life() < state.life) return;
+  const bool later_life = group.life() > state.life;
+  const wire::AccessRef list = later_life ? group.list() : merged(state.access, group.list());
+  const bool another_list = later_life || mark_of(list) != mark_of(state.access);
+  const wire::GroupMode mode = group.order ? wire::GroupMode::ordered : state.mode;
+  if (!another_list && mode == state.mode) return;
+  rare<"roots: a replica is older than the tree">();
+  state.mode = mode;
+  state.life = group.life();
+  state.access = list;
+  state.created |= another_list;
+  ++state.version;
+}
+
+// The state goes to the replicas with the next word to them, which is now.
+void Roots::begin_epoch(const Id& id, RootRecord& record, const wire::Position& closed) {
+  Group* group = table_.find(id);
+  if (record.state.mode == wire::GroupMode::ordered) {
+    record.state.epoch = ordering_.begin_epoch(*group, id, record.state.epoch, closed);
+  } else {
+    ordering_.drop(*group, id);
+    ++record.state.epoch;
+  }
+  ++record.state.version;
+  begin_rounds(*group, record);
+}
+
+// Of tracked multicasts; in an ordered group they are the places in its order. Else
+// whoever has the state next begins above them.
+void Roots::begin_rounds(Group& group, RootRecord& record) {
+  std::uint64_t epoch = record.state.epoch;
+  if (record.state.mode != wire::GroupMode::ordered) {
+    const PeerDescriptor& self = core_.env.peers()[core_.self];
+    epoch = epoch_above(std::max(group.tracked.epoch, (epoch - 1) << epoch_count_shift), self.id,
+                        self.incarnation);
+    record.state.epoch = std::max(record.state.epoch, epoch >> epoch_count_shift);
+  }
+  group.begin_rounds(epoch);
+}
+
+void Roots::renew_epoch(const Id& id) {
+  RootRecord* record = registry_.find(id);
+  CANOPY_ASSERT(record && record->own);
+  begin_epoch(id, *record);
+  states_.replicate(id, *record);
+  keeping_.note_change(id);
+}
+
+// The peer that was to be the root will not be.
+void Roots::resume(const Id& id, RootRecord& record) {
+  rare<"roots: a handover is called off">();
+  // It may have taken others for its children, too.
+  Group& group = *table_.find(id);
+  tracking_.root_lost(group, record.successor);
+  const bool refused = states_.is_leaving(record.successor);
+  record.successor = {};
+  group.become_root();
+  // It may have begun one, and have told it to some.
+  if (record.state.mode == wire::GroupMode::ordered || Ordering::serves(group)) {
+    begin_epoch(id, record);
+  }
+  // A successor that refused because it is leaving has accepted no publishes.
+  if (!refused) losses_.begin_reign(group, id);
+  states_.replicate(id, record);
+}
+
+// --- Changes of the ring ---
+
+void Roots::ring_changed() {
+  if (registry_.records().empty()) return;
+  review_at_ = core_.now();
+  core_.wake_at(review_at_);
+}
+
+// What is from before is sent again if somebody waits for it yet; else another root has
+// served it meanwhile, or it has failed.
+void Roots::doubt() {
+  for (auto& [id, record] : registry_.records()) record.doubted = record.own;
+  search_.drop_held();
+}
+
+void Roots::review() {
+  if (!core_.pastry.active() || core_.departing) return;
+  std::vector<Id> ids;
+  ids.reserve(registry_.records().size());
+  for (const auto& [id, record] : registry_.records()) ids.push_back(id);
+  for (const Id& id : ids) {
+    RootRecord& record = *registry_.find(id);
+    if (record.own) {
+      review_own(id, record);
+    } else if (core_.pastry.is_root(id) && core_.pastry.may_act(id)) {
+      if (record.offered) {
+        serve(id, record, Start::takeover);
+      } else {
+        start_search(id);
+      }
+    } else if (record.rootless && !states_.among_closest(id, core_.config.root_replicas)) {
+      states_.offer_again(record);
+    }
+  }
+}
+
+void Roots::review_own(const Id& id, RootRecord& record) {
+  Group* group = table_.find(id);
+  CANOPY_ASSERT(group && group->serves_as_root());
+  const PeerRef closer = core_.pastry.next_hop(id);
+  if (!closer) {
+    if (group->standing() == Standing::handing_over) {
+      transfers_.cancel(record.successor, Purpose::handover, id);
+      resume(id, record);
+    } else {
+      states_.replicate(id, record);
+    }
+  } else if (states_.is_leaving(closer) ||
+             (closer == record.predecessor && core_.now() < record.predecessor_until)) {
+    states_.replicate(id, record);
+  } else if (!transfers_.queued(closer, Purpose::handover, id)) {
+    begin_handover(id, record, closer);
+  }
+}
+
+// A neighbour this close may have held the same groups as this node.
+void Roots::leaf_failed(PeerRef peer) {
+  const Id& id = core_.env.peers().id(peer);
+  if (states_.among_closest(id, core_.config.root_replicas + 1)) search_.suspect_lost_states();
+}
+
+void Roots::peer_failed(PeerRef peer) {
+  states_.forget_peer(peer);
+  lose_successor(peer);
+  registry_.root_gone(peer);
+  for (auto& [id, record] : registry_.records()) {
+    if (record.predecessor == peer) record.predecessor = {};
+  }
+  for (const Id& id : search_.peer_failed(peer)) finish_search(id);
+  ring_changed();
+}
+
+void Roots::depart() {
+  for (const Id& id : search_.due_by(never)) {
+    search_.take(id);  // who asked asks again, and somebody else then
+    if (Group* group = table_.find(id); group && group->standing() == Standing::searching) {
+      group->step_down();
+    }
+  }
+  for (auto& [id, record] : registry_.records()) {
+    if (record.own) hand_over_or_drop(id, record);
+  }
+  states_.send_transfers();
+}
+
+// --- Searches ---
+
+void Roots::hold(const Id& id, const wire::RoutedBody& body) {
+  if (search_.hold(id, body)) start_search(id);
+}
+
+void Roots::start_search(const Id& id) {
+  if (!search_.start(id)) finish_search(id);
+}
+
+void Roots::finish_search(const Id& id) {
+  const Search search = search_.take(id);
+  Group* group = table_.find(id);
+  const bool wanted = group && (group->member || !group->children.empty());
+  if (!group || !group->serves_as_root()) {
+    RootRecord* record =
+        search.best ? registry_.merge(*search.best, core_.now()) : registry_.find(id);
+    if (record) {
+      record->offered = true;
+      keeping_.note_change(id);
+      serve(id, *record, Start::takeover);
+    } else if (wanted && core_.config.creators && !group->list() && !is_internal(*group->name())) {
+      ++core_.counters.changes_denied;
+      tree_.fail(id, wire::JoinRefusal::no_such_group);
+    } else if (wanted) {
+      found(state_from_tree(*group, id));
+    }
+  }
+  if (RootRecord* record = registry_.find(id); record && record->doubted) {
+    end_doubt(id, *record, search);
+  }
+  group = table_.find(id);
+  if (group && group->standing() == Standing::searching) {
+    rare<"roots: a search ends that nobody wants">();
+    group->step_down();  // nobody wants it any more, or there was no room
+    tree_.prune(id);
+  }
+  for (const wire::RoutedBody& body : search.held) {
+    group = table_.find(id);
+    replay_(body, group && group->serves_as_root());
+  }
+}
+
+// There is another root, which hands the group over to this closer node: its order
+// is taken up where that ends.
+void Roots::abdicate(const Id& id, RootRecord& record) {
+  rare<"roots: one in doubt finds another">();
+  record.own = record.doubted = false;
+  Group* group = table_.find(id);
+  ordering_.resign(*group);
+  group->become_searching();
+}
+
+// If others have had another root meanwhile, what that has numbered comes before
+// what this one will.
+void Roots::end_doubt(const Id& id, RootRecord& record, const Search& search) {
+  record.doubted = false;
+  if (!record.own || !search.best || !supersedes(*search.best, record.state)) return;
+  if (!keep(*search.best) || !record.own) return;
+  rare<"roots: one in doubt had a stand-in meanwhile">();
+  tracking_.root_lost(*table_.find(id), {});  // whom the other had below it, nobody knows here
+  renew_epoch(id);
+  losses_.begin_reign(*table_.find(id), id);
+}
+
+// Another peer is the root, and closer: this node's view of the ring is behind.
+void Roots::redirect_search(const Id& id, PeerRef root) {
+  rare<"roots: a search finds a closer root">();
+  const Search search = search_.take(id);
+  for (const wire::RoutedBody& body : search.held) core_.pastry.route_via(root, id, body);
+  Group* group = table_.find(id);
+  if (!group || group->standing() != Standing::searching) return;
+  group->step_down();
+  if (group->needed()) {
+    tree_.look_for_parent(id, core_.config.join_retry_interval);
+  } else {
+    tree_.prune(id);
+  }
+}
+
+void Roots::on_state_request(PeerRef from, const wire::RootStateRequest& request) {
+  const Group* group = table_.find(request.group);
+  RootRecord* record = registry_.find(request.group);
+  wire::RootStateReply reply;
+  reply.nonce = request.nonce;
+  reply.group = request.group;
+  reply.root = record && group && group->serves_as_root() && !core_.departing;
+  if (record) reply.states.push_back(RootRegistry::told(*record, core_.now()));
+  const Duration bereft = std::max(search_.bereft_until() - core_.now(), Duration::zero());
+  reply.bereft_for_ms =
+      static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(bereft).count());
+  const PeerTable& peers = core_.env.peers();
+  if (reply.root && group->standing() == Standing::root &&
+      closer_to(request.group, peers.id(from), peers.id(core_.self))) {
+    begin_handover(request.group, *record, from);
+  }
+  if (reply.root && record->successor == from) {
+    reply.states.back().closed = ordering_.last_position(request.group);
+    reply.states.back().last_number = group->last_number;
+    reply.handover = true;
+  }
+  core_.send(from, reply);
+}
+
+void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
+  const Search* search = search_.on_reply(from, reply);
+  if (!search) return;
+  const PeerTable& peers = core_.env.peers();
+  if (reply.root && closer_to(reply.group, peers.id(from), peers.id(core_.self))) {
+    return redirect_search(reply.group, from);
+  }
+  // The reply says where the old root stopped, so members need not be told of a gap.
+  if (reply.handover && !reply.states.empty()) {
+    const wire::GroupState& state = reply.states.front();
+    if (state.group == reply.group && valid(state) && !state.deleted()) {
+      take_over(from, state);
+      return;
+    }
+  }
+  RootRecord* record = registry_.find(reply.group);
+  if (reply.root && record && record->doubted) return abdicate(reply.group, *record);
+  if (search->unanswered.empty() || (reply.root && search->best)) finish_search(reply.group);
+  const Group* group = table_.find(reply.group);
+  if (reply.root && group && group->serves_as_root()) tree_.adopt_old_root(reply.group, from);
+}
+
+// --- States from other nodes and from disk ---
+
+bool Roots::valid(const wire::GroupState& state) const {
+  return names(state.name, state.group, core_.pastry.config().id_bits);
+}
+
+bool Roots::keep(const wire::GroupState& state) {
+  const RootRecord* before = registry_.find(state.group);
+  const wire::AccessRef list_before = before ? before->state.access : nullptr;
+  const std::uint32_t life_before = before ? before->state.life : 0;
+  const bool served = before && before->own;
+  const wire::GroupState own = served ? before->state : wire::GroupState{};
+  RootRecord* record = registry_.merge(state, core_.now());
+  if (!record) {
+    ++core_.counters.limits_met;
+    return false;
+  }
+  keeping_.note_change(state.group);
+  if (served) report_lost(own, lost_between(own, state, record->state));
+  const std::uint64_t mark = mark_of(record->state.access);
+  if (mark != mark_of(list_before) && mark != mark_of(state.access)) {
+    rare<"access: two lists were made at once">();
+    ++core_.counters.access_conflicts;
+  }
+  if (record->own && withdraw_deleted(state.group, *record)) return true;
+  const bool became_durable =
+      record->state.mode == wire::GroupMode::durable && own.mode != record->state.mode;
+  const bool changed =
+      mark != mark_of(list_before) || record->state.life != life_before || became_durable;
+  if (record->own && changed) access_changed(state.group, *record);
+  if (record->own && *table_.find(state.group)->name() != record->state.name) {
+    // Two groups of one id, founded apart: this node's has lost.
+    record->own = record->doubted = false;
+    tree_.fail(state.group, wire::JoinRefusal::name_conflict);
+  }
+  if (record->own) settle_mode(state.group, *record);
+  plan_refresh();
+  return true;
+}
+
+// A group whose state was lost may have been founded anew by a JOIN, in another mode.
+void Roots::settle_mode(const Id& id, const RootRecord& record) {
+  const Group& group = *table_.find(id);
+  const bool ordered = record.state.mode == wire::GroupMode::ordered;
+  if (group.standing() == Standing::root && Ordering::serves(group) != ordered) renew_epoch(id);
+}
+
+void Roots::report_lost(const wire::GroupState& state, std::string what) {
+  if (what.empty()) return;
+  rare<"roots: what one of two roots had is not kept">();
+  ++core_.counters.root_states_lost;
+  core_.upcalls.call([this, name = state.name, what = std::move(what)] {
+    core_.events.root_state_lost(name, what);
+  });
+}
+
+// Members of the one have not had what the other gave places, and are told a gap.
+void Roots::report_other_order(const wire::GroupState& theirs) {
+  const wire::Position own = ordering_.last_position(theirs.group);
+  if (!own || !theirs.closed || own.epoch == theirs.closed.epoch) return;
+  report_lost(
+      theirs,
+      "one side's message order. Subscribers may have missed messages published on the other side");
+}
+
+bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {
+  if (!keep(state)) return false;
+  RootRecord& record = *registry_.find(state.group);
+  record.root = from;
+  record.rootless = false;
+  // It may be stricter than the root knows, or deleted.
+  const bool newer =
+      mark_of(record.state.access) != mark_of(state.access) || record.state.life > state.life;
+  if (!record.own && newer) {
+    record.offered = false;
+    states_.offer(record);
+  } else {
+    record.offered = true;
+  }
+  return true;
+}
+
+void Roots::on_states(PeerRef from, const wire::RootStates& message) {
+  if (message.states.size() > states_max) return;
+  if (core_.departing) return core_.send(from, wire::RootStatesAck{message.nonce, true});
+  bool all_kept = true;
+  for (const wire::GroupState& state : message.states) {
+    if (!valid(state)) {
+      ++core_.counters.malformed;
+      continue;
+    }
+    const bool handed = message.handover && !state.deleted();
+    all_kept &= handed ? take_over(from, state) : keep_replica(from, state);
+  }
+  if (all_kept) core_.send(from, wire::RootStatesAck{message.nonce, false});
+}
+
+void Roots::on_states_ack(PeerRef from, const wire::RootStatesAck& message) {
+  if (message.nonce == 0) {
+    states_.on_digest_answer(from, message.differs && !message.leaving);
+    if (message.leaving) on_leaving(from);
+    return;
+  }
+  const auto batch = transfers_.confirmed(from, message.nonce, core_.now());
+  if (!batch) return;
+  if (message.leaving) return on_leaving(from);
+  for (const Id& id : batch->groups) {
+    RootRecord* record = registry_.find(id);
+    if (!record) continue;
+    if (batch->purpose == Purpose::handover) {
+      if (record->successor == from) handed_over_to(from, id);
+    } else if (!transfers_.queued(from, Purpose::replica, id)) {
+      // Else it has changed since, and goes once more.
+      RootRegistry::confirm(*record, from, record->state.epoch, record->state.version);
+    }
+  }
+  keeping_.look_after_kept();
+  core_.wake_at(transfers_.next_deadline());
+}
+
+void Roots::access_changed(const Id& id, RootRecord& record) {
+  ++record.state.version;
+  if (Group* group = table_.find(id); group && record.own) {
+    group->durable = record.state.mode == wire::GroupMode::durable;
+    tree_.take_list(*group, id, record.state.access, record.state.life);
+    tree_.check_membership(id);
+  }
+  states_.replicate(id, record);
+  keeping_.note_change(id);
+}
+
+bool Roots::withdraw_deleted(const Id& id, RootRecord& record) {
+  if (!record.state.deleted()) return false;
+  if (record.successor) transfers_.cancel(record.successor, Purpose::handover, id);
+  record.successor = record.predecessor = {};
+  record.own = record.doubted = false;
+  record.holders.clear();
+  if (table_.find(id)) tree_.fail(id, wire::JoinRefusal::no_such_group);
+  return true;
+}
+
+void Roots::forget(const Id& id) {
+  registry_.erase(id);
+  keeping_.note_change(id);
+}
+
+void Roots::restore(const wire::GroupState& state) {
+  if (!valid(state)) {
+    ++core_.counters.malformed;
+    return;
+  }
+  if (const RootRecord* in_use = usable(state.group)) {
+    if (keep(state)) states_.offer(*in_use);
+    return;
+  }
+  RootRecord* record = registry_.merge(state, core_.now());
+  if (!record) {
+    ++core_.counters.limits_met;
+    return;
+  }
+  record->offered = false;
+  keeping_.on_restored(record->state);
+  states_.offer(*record);
+  plan_refresh();
+}
+
+void Roots::adopt(const wire::GroupState& state) {
+  if (!valid(state)) {
+    ++core_.counters.malformed;
+    return;
+  }
+  const RootRecord* before = registry_.find(state.group);
+  const bool removes_log = before && before->state.log_removed < state.log_removed;
+  if (!keep(state)) return;
+  RootRecord& record = *registry_.find(state.group);
+  record.offered = true;
+  if (removes_log) states_.send_to_closest(state.group);
+  if (!record.own && core_.pastry.is_root(state.group)) {
+    serve(state.group, record, Start::takeover);
+  }
+}
+
+void Roots::on_offered(const wire::GroupChangeReply& reply) {
+  const RootRecord* offered = registry_.find(reply.group);
+  if (!offered || offered->offered) return;  // nothing was asked
+  for (const wire::GroupState& state : reply.states) {
+    if (state.group == reply.group && valid(state)) keep(state);
+  }
+  if (RootRecord* record = registry_.find(reply.group)) {
+    record->offered = true;
+    record->touched = core_.now();
+  }
+}
+
+// --- Handovers ---
+
+// Neighbours that leave at once, as when a whole cluster stops, do not wait for
+// each other.
+void Roots::on_leaving(PeerRef peer) {
+  states_.mark_leaving(peer);
+  lose_successor(peer);
+}
+
+bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
+  if (!keep(state)) return false;
+  RootRecord& record = *registry_.find(state.group);
+  if (record.state.deleted()) return true;
+  Group* group = table_.find(state.group);
+  const bool again = group && group->standing() == Standing::root && record.predecessor == from &&
+                     (state.closed ? record.taken == state.closed
+                                   : state.last_number != 0 &&
+                                         LossReports::state(*group).previous == state.last_number);
+  if (again) {  // the confirmation got lost
+    rare<"roots: a group is handed over twice">();
+    return true;
+  }
+  record.predecessor = record.given_by = from;
+  record.taken = state.closed;
+  record.offered = true;
+  if (record.doubted) abdicate(state.group, record);
+  if (group && group->serves_as_root()) {
+    rare<"roots: two roots become one">();
+    ++core_.counters.roots_merged;
+    report_other_order(state);
+    // Two trees become one: this node's, and the old root's below it. Neither
+    // has what the other was told.
+    if (record.successor) transfers_.cancel(record.successor, Purpose::handover, state.group);
+    record.successor = {};
+    group->become_root();
+    begin_epoch(state.group, record);
+
+    losses_.begin_reign(*group, state.group);
+    states_.replicate(state.group, record);
+  } else {
+    serve(state.group, record, Start::takeover, state.closed, state.last_number);
+    group = table_.find(state.group);
+    if (!group) return false;
+  }
+  record.predecessor_until = core_.now() + predecessor_grace(core_.config);
+  if (record.state.name == state.name) tree_.adopt_old_root(state.group, from);
+  if (search_.contains(state.group)) finish_search(state.group);
+  return true;
+}
+
+void Roots::lose_successor(PeerRef peer) {
+  transfers_.cancel(peer);
+  for (auto& [id, record] : registry_.records()) {
+    if (!record.own || record.successor != peer) continue;
+    resume(id, record);
+    if (core_.departing) {
+      rare<"roots: the successor of one that departs is lost">();
+      hand_over_or_drop(id, record);
+    }
+  }
+  states_.send_transfers();
+}
+
+// This node leaves.
+void Roots::hand_over_or_drop(const Id& id, RootRecord& record) {
+  if (const PeerRef next = states_.successor(id)) return begin_handover(id, record, next);
+  record.own = record.doubted = false;
+  table_.find(id)->step_down();
+  tree_.prune(id);
+}
+
+void Roots::begin_handover(const Id& id, RootRecord& record, PeerRef closer) {
+  Group* group = table_.find(id);
+  CANOPY_ASSERT(group && group->serves_as_root());
+  if (record.successor && record.successor != closer) {
+    // It may have begun: an order is handed over to one only.
+    transfers_.cancel(record.successor, Purpose::handover, id);
+    resume(id, record);
+  }
+  group->hand_over();
+  ordering_.freeze(*group);
+  record.successor = closer;
+  transfers_.enqueue(closer, Purpose::handover, id, core_.now());
+  core_.wake_at(core_.now());
+}
+
+// The new root has the state, and this node for its child. A JOIN makes that
+// last; a node that serves nobody any more says goodbye instead.
+void Roots::handed_over_to(PeerRef peer, const Id& id) {
+  Group* group = table_.find(id);
+  if (!group || group->standing() != Standing::handing_over) return;
+  ++core_.counters.handovers;
+  RootRecord& record = *registry_.find(id);
+  record.own = record.doubted = false;
+  record.successor = {};
+  record.touched = core_.now();
+  if (auto last = table_.last.find(id)) core_.send(peer, std::move(*last));
+  tree_.step_down_below(*group, id, peer);
+  ordering_.handed_over(*group, peer);
+  if (search_.contains(id)) redirect_search(id, peer);
+  if (group->needed() && !core_.departing) {
+    tree_.look_for_parent(id, Duration::zero());
+  } else {
+    tree_.prune(id);
+  }
+}
+
+// --- Time ---
+
+void Roots::plan_refresh() {
+  if (refresh_at_ != never) return;
+  refresh_at_ = core_.start_timer(core_.now() + core_.config.child_refresh_interval);
+}
+
+bool Roots::abandoned(const Id& id, RootRecord& record) {
+  const Group* group = table_.find(id);
+  CANOPY_ASSERT(group);
+  if (group->member || !group->children.empty()) record.touched = core_.now();
+  return !record.state.created && core_.now() - record.touched >= core_.config.empty_group_expiry;
+}
+
+void Roots::refresh() {
+  std::vector<Id> forgotten;
+  for (auto& [id, record] : registry_.records()) {
+    if (!record.own) continue;
+    if (abandoned(id, record)) {
+      forgotten.push_back(id);
+    } else {
+      states_.replicate(id, record);
+    }
+  }
+  for (const Id& id : forgotten) {
+    ++core_.counters.groups_forgotten;
+    forget(id);
+    table_.find(id)->step_down();
+    tree_.prune(id);
+  }
+  states_.send_digests();
+  const MonoTime since = core_.now() - replica_refreshes * core_.config.child_refresh_interval;
+  for (const Id& id : registry_.expired(since, core_.now())) forget(id);
+  states_.offer_kept();
+}
+
+void Roots::tick() {
+  const MonoTime now = core_.now();
+  for (const Id& id : search_.due_by(now)) finish_search(id);
+  if (review_at_ <= now) {
+    review_at_ =
+        registry_.records().empty() ? never : core_.due_at(now + core_.config.heartbeat_interval);
+    review();
+  }
+  if (refresh_at_ <= now) {
+    refresh_at_ = registry_.records().empty() ? never : now + core_.config.child_refresh_interval;
+    if (!core_.departing) refresh();
+  }
+  states_.send_transfers();
+  keeping_.look_after_kept();
+}
+
+MonoTime Roots::next_deadline() const {
+  return std::min({review_at_, refresh_at_, transfers_.next_deadline(), keeping_.next_deadline(),
+                   search_.next_deadline()});
+}
+
+}  // namespace canopy::scribe

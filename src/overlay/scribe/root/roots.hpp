@@ -1,0 +1,141 @@
+// Being the root of groups: finding out what a group is, keeping its state on
+// the peers around, taking over from a failed root and handing over to a closer
+// peer.
+//
+// A peer that becomes the root of a group it does not know asks the others of
+// the k closest before it answers for the group: a tree may exist. Routed
+// messages wait meanwhile, in bounded number. So does a root that was stopped for a
+// while, before it serves again: another may have taken over. An old root serves its tree until
+// the new one has its state and has taken it for its child, so that messages
+// reach everybody by one way or both.
+// A part of a Scribe node. Not thread-safe.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "overlay/scribe/root/keeping.hpp"
+#include "overlay/scribe/root/root_search.hpp"
+#include "overlay/scribe/root/root_states.hpp"
+#include "overlay/scribe/state/group_table.hpp"
+
+namespace canopy::scribe {
+
+class LossReports;
+class Tracking;
+class Tree;
+
+class Roots {
+ public:
+  // Called with each message that waited for a search, once it is over: `known`
+  // tells whether this node serves the group now.
+  using Replay = std::function<void(const wire::RoutedBody& body, bool known)>;
+
+  Roots(Environment& core, GroupTable& table, Tree& tree, Ordering& ordering, Tracking& tracking,
+        LossReports& losses, RootSearch& search, RootStates& states, Keeping& keeping,
+        Replay replay);
+
+  // This node is to be the root of a group that it is in the tree of.
+  void become_root_of(const Id& id);
+  // Whether this node serves the group as its root. If it does not yet but is to
+  // (Pastry has delivered a message here), it starts to; as long as that takes,
+  // the answer is no and the message is kept for later if there is room.
+  bool serve_or_hold(const Id& id, const wire::RoutedBody& body);
+  // For each message that this root is to serve: whether it has to ask first if
+  // it still is the root. The message is kept for later if there is room; but not
+  // one that may have waited here while another root has had it: whoever still
+  // wants it served sends it again.
+  bool hold_in_doubt(const Id& id, const wire::RoutedBody& body);
+  // A JOIN is delivered here: a group that is known, by its tree or its state,
+  // has this node for its root from now on.
+  void prepare_for_join(const Id& id);
+
+  // What another peer has kept of a group that this is the root of.
+  void adopt(const wire::GroupState& state);
+
+  // --- The host's disk ---
+  // What it had at the start.
+  void restore(const wire::GroupState& state);
+  void on_offered(const wire::GroupChangeReply& reply);
+
+  const RootRecord* record(const Id& id) const { return registry_.find(id); }
+  // Somebody has got further in the group's order, or rounds, than this root: it
+  // begins a larger epoch.
+  void renew_epoch(const Id& id);
+
+  // --- For RootAdministration ---
+  void found(wire::GroupState state);
+  void begin_epoch(const Id& id, RootRecord& record, const wire::Position& closed = {});
+  void access_changed(const Id& id, RootRecord& record);
+  bool withdraw_deleted(const Id& id, RootRecord& record);
+
+  // --- Messages ---
+  void on_states(PeerRef from, const wire::RootStates& message);
+  void on_states_ack(PeerRef from, const wire::RootStatesAck& message);
+  void on_state_request(PeerRef from, const wire::RootStateRequest& request);
+  void on_state_reply(PeerRef from, const wire::RootStateReply& reply);
+
+  void ring_changed();
+  // This process was stopped: others may have taken over from it.
+  void doubt();
+  void leaf_failed(PeerRef peer);
+  void peer_failed(PeerRef peer);
+  void depart();
+  void tick();
+  MonoTime next_deadline() const;
+
+ private:
+  using Search = RootSearch::Search;
+
+  bool valid(const wire::GroupState& state) const;
+  RootRecord* usable(const Id& id);
+  void hold(const Id& id, const wire::RoutedBody& body);
+  void start_search(const Id& id);
+  void finish_search(const Id& id);
+  void abdicate(const Id& id, RootRecord& record);
+  void end_doubt(const Id& id, RootRecord& record, const Search& search);
+  void redirect_search(const Id& id, PeerRef root);
+
+  enum class Start { founding, takeover };
+  void serve(const Id& id, RootRecord& record, Start start, const wire::Position& closed = {},
+             std::uint64_t last_number = 0);
+  void begin_rounds(Group& group, RootRecord& record);
+  void resume(const Id& id, RootRecord& record);
+  void expect_strays(Group& group);
+  static void learn_from_tree(wire::GroupState& state, const Group& group);
+  void forget(const Id& id);
+
+  void review();
+  void review_own(const Id& id, RootRecord& record);
+  void begin_handover(const Id& id, RootRecord& record, PeerRef closer);
+  void hand_over_or_drop(const Id& id, RootRecord& record);
+  void on_leaving(PeerRef peer);
+  void lose_successor(PeerRef peer);
+  bool take_over(PeerRef from, const wire::GroupState& state);
+  bool keep(const wire::GroupState& state);
+  void report_lost(const wire::GroupState& state, std::string what);
+  void report_other_order(const wire::GroupState& theirs);
+  void settle_mode(const Id& id, const RootRecord& record);
+  bool keep_replica(PeerRef from, const wire::GroupState& state);
+  void handed_over_to(PeerRef peer, const Id& id);
+  void plan_refresh();
+  void refresh();
+  bool abandoned(const Id& id, RootRecord& record);
+
+  Environment& core_;
+  GroupTable& table_;
+  Tree& tree_;
+  Ordering& ordering_;
+  Tracking& tracking_;
+  LossReports& losses_;
+  RootSearch& search_;
+  RootStates& states_;
+  Keeping& keeping_;
+  RootRegistry& registry_;     // of states_
+  StateTransfers& transfers_;  // of states_
+  Replay replay_;
+  MonoTime review_at_ = never;
+  MonoTime refresh_at_ = never;
+};
+
+}  // namespace canopy::scribe

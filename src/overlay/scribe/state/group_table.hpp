@@ -1,0 +1,114 @@
+// The groups whose trees contain this node, its tree neighbours, and the recent changes to both.
+// Not thread-safe.
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "overlay/scribe/common/environment.hpp"
+#include "overlay/scribe/state/group.hpp"
+#include "overlay/scribe/state/last_store.hpp"
+#include "overlay/scribe/state/neighbors.hpp"
+#include "overlay/scribe/state/plan_hooks.hpp"
+
+namespace canopy::scribe {
+
+class GroupTable {
+ public:
+  explicit GroupTable(Environment& env)
+      : order_room{HistoryRoom(env.config.history_node_bytes_max),
+                   Quota(env.config.held_items_max, env.config.held_items_bytes_max)},
+        neighbors(env.config),
+        env_(env) {}
+
+  OrderStream::Room order_room;
+  std::map<Id, Group> groups;
+  Neighbors neighbors;
+  LastStore last;
+  PlanHooks* plans = nullptr;
+  bool overload_stays = false;  // this node has tried to get rid of children, in vain
+  // Groups in which this node has got a child, a parent or a role, or lost it,
+  // since PathCollapse looked last.
+  std::vector<Id> changed_places;
+
+  struct MemberNews {
+    Id group;
+    PeerRef left;
+  };
+  std::vector<MemberNews> member_news;  // since MemberCounts looked last
+
+  const PeerTable& peers() const { return env_.env.peers(); }
+
+  Group* find(const Id& id) {
+    const auto found = groups.find(id);
+    return found == groups.end() ? nullptr : &found->second;
+  }
+  const Group* find(const Id& id) const {
+    const auto found = groups.find(id);
+    return found == groups.end() ? nullptr : &found->second;
+  }
+
+  // Returns a copy of the ids, so the caller may erase groups while it iterates.
+  template <class Predicate>
+  std::vector<Id> groups_where(Predicate matches) const {
+    std::vector<Id> ids;
+    for (const auto& [id, group] : groups) {
+      if (matches(group)) ids.push_back(id);
+    }
+    return ids;
+  }
+  std::vector<Id> group_ids() const {
+    return groups_where([](const Group&) { return true; });
+  }
+
+  // The members in this node's subtree may be others now. `left`: a child that has.
+  void members_changed(const Id& id, PeerRef left = {}) {
+    if (!env_.config.counts_members) return;
+    member_news.push_back({id, left});
+  }
+
+  // What has changed in a tree is known all the way up after so long: word of it takes
+  // a moment for each level, and a lost one is told again after two heartbeats.
+  Duration settling_time() const { return 4 * env_.config.heartbeat_interval; }
+  // For so long members of the subtree may be counted elsewhere, too, or nowhere.
+  void unsettle(Group& group, const Id& id, Duration span) {
+    group.unsettled_until = std::max(group.unsettled_until, env_.now() + span);
+    members_changed(id);
+  }
+  void unsettle(Group& group, const Id& id) { unsettle(group, id, settling_time()); }
+
+  // After a stall, children may have moved and a parent may have evicted this node.
+  void unsettle_all() {
+    for (auto& [id, group] : groups) unsettle(group, id);
+  }
+
+  // A message of the group has come through the tree, or begins here.
+  void passed(const wire::Multicast& message) {
+    last.passed(message, env_.config, env_.now(), env_.counters);
+    env_.start_timer(last.settle_at());
+  }
+
+  // Whether the child gets the multicast through a relay plan instead of from this node.
+  bool plan_carries(PeerRef child, const wire::Multicast& message) const {
+    return message.chunks && plans->carries(child, message);
+  }
+  // Sends a child a message that must keep its place among the group's multicasts.
+  void send_in_order(const Group& group, PeerRef child, wire::Message message) const {
+    if (group.has_plans) plans->send_barriers(wire::lane_of(message), child);
+    env_.send(child, std::move(message));
+  }
+
+  void place_changed(const Id& id) {
+    if (env_.config.path_collapse) changed_places.push_back(id);
+  }
+
+  void add_edge(PeerRef peer, Side side, const Edge& edge) {
+    neighbors.add(peer, side, edge, env_.now());
+    env_.start_timer(neighbors.next_deadline());
+  }
+
+ private:
+  Environment& env_;
+};
+
+}  // namespace canopy::scribe

@@ -1,0 +1,83 @@
+// What a member of a best-effort group does not get, to the message: by the
+// numbers that the root gives to its multicasts.
+//
+// A number that stays missing although a later one has come is a loss, once it
+// can no longer be on its way through a former parent. Each root numbers from 1. After a
+// handover the next root announces the previous root's last number, so counts stay exact.
+// After any other change of root the loss is unknown. Bounded. No I/O. Not thread-safe.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+
+#include "base/id.hpp"
+#include "base/time.hpp"
+#include "overlay/wire/scribe_messages.hpp"
+
+namespace canopy::scribe {
+
+// A root's numbers: `count` from 1 on, under a mark of the root's life and epoch.
+std::uint64_t loss_number(const Id& root, std::uint64_t incarnation, std::uint64_t epoch,
+                          std::uint64_t count) noexcept;
+
+// The count within its root's reign.
+std::uint64_t count_of(std::uint64_t number) noexcept;
+
+bool same_reign(std::uint64_t a, std::uint64_t b) noexcept;
+
+class LossMeter {
+ public:
+  // The `count` multicasts up to `last` arrived, perhaps a second time. `cause` explains any that
+  // are missing just before them.
+  void note(std::uint64_t last, MonoTime now, std::uint32_t count = 1,
+            LossCause cause = LossCause::peer_failure);
+
+  // The parent has sent everything up to `stream.latest`.
+  void expect(const wire::StreamState& stream, MonoTime now);
+  wire::StreamState state() const noexcept;
+
+  // All three are false for a number that the meter knows nothing about.
+  bool has_received(std::uint64_t number) const;
+  bool awaits(std::uint64_t number) const;
+  // Whether it has arrived before or has been counted as lost.
+  bool has_accounted_for(std::uint64_t number) const;
+  // Whether it still awaits this number or an earlier one, also of the previous root.
+  bool awaits_up_to(std::uint64_t number) const;
+
+  // How many have been missing since then or longer. They count as lost.
+  std::uint64_t take_lost(MonoTime missing_since, LossCause cause = LossCause::peer_failure);
+  // Whether the root changed at or before that time, and no handover has been announced.
+  bool take_root_change(MonoTime changed_by);
+
+  // The time of the oldest event that the two functions above would take; never if there is none.
+  MonoTime oldest() const noexcept;
+
+ private:
+  struct Stretch {
+    std::uint64_t last = 0;
+    MonoTime since{};
+    LossCause cause = LossCause::peer_failure;
+  };
+  // Of one root; the one before may still send.
+  struct Reign {
+    std::uint64_t mark = 0;  // 0: none yet
+    std::uint64_t highest = 0;
+    std::map<std::uint64_t, Stretch> missing;  // by first
+    std::uint64_t floor = 0;                   // nothing is known about counts up to this one
+    std::uint64_t previous = 0;                // as in StreamState
+    MonoTime unexplained_since = never;        // when it replaced a root that did not hand over
+    std::uint64_t start = 0;                   // counting began after this one
+  };
+  const Reign* find(std::uint64_t number) const;
+  Reign& reign_of(std::uint64_t number, MonoTime now);
+  void extend(Reign& reign, std::uint64_t count, MonoTime now, LossCause cause);
+  static void fill(Reign& reign, std::uint64_t first, std::uint64_t last, MonoTime now);
+
+  std::array<Reign, 2> reigns_;  // the latest first
+  // Counted without waiting, for lack of room.
+  std::uint64_t lost_early_ = 0;
+  bool root_changed_early_ = false;
+};
+
+}  // namespace canopy::scribe

@@ -1,0 +1,147 @@
+#include "overlay/wire/control_codec.hpp"
+
+#include <algorithm>
+
+#include <canopy/error.hpp>
+
+#include "overlay/wire/plan_messages.hpp"
+#include "overlay/wire/proto_frame.hpp"
+
+namespace canopy::control {
+namespace {
+
+bool is_id(const std::string& bytes) { return bytes.size() == Id::byte_count; }
+bool is_key(const std::string& bytes) { return bytes.size() == PublicKey().size(); }
+bool is_mode(std::uint32_t mode) {
+  return mode <= static_cast<std::uint32_t>(wire::GroupMode::durable);
+}
+
+bool has_contents(const Buffer& body, std::uint32_t count) {
+  return wire::is_batch(body.view(), count) &&
+         wire::has_valid_contents(body.view(), count, body.size());
+}
+
+bool is_valid(const MessageId& id) { return is_id(id.publisher()); }
+bool is_valid(const Peer& peer) { return is_id(peer.id()); }
+bool is_valid(const MemberName& member) { return is_id(member.id()); }
+bool is_valid(const TreeNode& node) { return is_valid(node.peer()); }
+
+bool is_valid(const Group& group) {
+  return is_id(group.id()) && is_mode(group.mode()) &&
+         (!group.has_parent() || is_valid(group.parent()));
+}
+
+template <class List>
+bool all_valid(const List& list) {
+  return std::all_of(list.begin(), list.end(), [](const auto& item) { return is_valid(item); });
+}
+
+bool is_valid(const Grant& grant) {
+  return grant.peers_size() + grant.keys_size() <= static_cast<int>(wire::grants_max) &&
+         std::all_of(grant.peers().begin(), grant.peers().end(), is_id) &&
+         std::all_of(grant.keys().begin(), grant.keys().end(), is_key);
+}
+
+bool is_valid(const AccessRights& rights) {
+  return is_valid(rights.publish()) && is_valid(rights.join()) && is_valid(rights.manage());
+}
+
+bool is_valid(const Published& published) {
+  return is_valid(published.id()) && (!published.has_root() || is_valid(published.root())) &&
+         all_valid(published.unreachable());
+}
+
+bool is_valid(const Request& in, const Buffer& body) {
+  switch (in.what_case()) {
+    case Request::kRoute: return is_id(in.route());
+    case Request::kCreate: return is_mode(in.create().mode()) && is_valid(in.create().access());
+    case Request::kJoin: return in.join().from_kind() <= 3;  // ReplayStart::Kind
+    case Request::kSetAccess: return is_valid(in.set_access().access());
+    case Request::kPublish:
+    case Request::kAnycast:
+    case Request::kAsk: return has_contents(body, 1);
+    case Request::kReply: return is_valid(in.reply().request()) && has_contents(body, 1);
+    case Request::kPublishBatch: return has_contents(body, in.publish_batch().count());
+    default: return true;
+  }
+}
+
+bool is_valid(const Answer& in, const Buffer& body) {
+  switch (in.what_case()) {
+    case Answer::kDone: return is_mode(in.done().mode());
+    case Answer::kAccess:
+      return is_id(in.access().group_id()) && is_mode(in.access().mode()) &&
+             is_valid(in.access().access());
+    case Answer::kStatus: return is_valid(in.status().self()) && all_valid(in.status().leaves());
+    case Answer::kRing: return all_valid(in.ring().peers());
+    case Answer::kRoute:
+      return is_id(in.route().key()) && is_valid(in.route().self()) && all_valid(in.route().hops());
+    case Answer::kTree:
+      return is_id(in.tree().group_id()) && is_mode(in.tree().mode()) &&
+             in.tree().stripes() <= wire::stripes_max && all_valid(in.tree().nodes());
+    case Answer::kGroups: return all_valid(in.groups().groups());
+    case Answer::kPublished: return is_valid(in.published());
+    case Answer::kBatchOutcome: return is_valid(in.batch_outcome().published());
+    case Answer::kJoined: return is_id(in.joined().group_id()) && is_mode(in.joined().mode());
+    case Answer::kMessage: return is_valid(in.message().id()) && has_contents(body, 1);
+    case Answer::kMessageBatch:
+      return is_valid(in.message_batch().id()) && has_contents(body, in.message_batch().count());
+    case Answer::kTaken: return is_valid(in.taken().id()) && is_valid(in.taken().member());
+    case Answer::kReplied:
+      return is_valid(in.replied().id()) && has_contents(body, 1) &&
+             (!in.replied().has_peer() || is_valid(in.replied().peer()));
+    case Answer::kRequestEnded: return is_valid(in.request_ended().id());
+    case Answer::kPresence:
+      return all_valid(in.presence().joined()) && all_valid(in.presence().left());
+    default: return true;
+  }
+}
+
+wire::Malformed malformed(std::string reason) {
+  return {make_error_code(errc::protocol), std::move(reason)};
+}
+
+template <class Header>
+boost::system::result<wire::EncodedFrame> framed(std::uint8_t kind, Envelope<Header>& message) {
+  if (message.header.ByteSizeLong() > wire::max_header) return errc::too_large;
+  return wire::frame_of(kind, message.header, std::move(message.body));
+}
+
+}  // namespace
+
+boost::system::result<wire::EncodedFrame> encode(std::uint64_t id, RequestEnvelope request) {
+  if (request.header.has_queue_call() && request.body.size() > queue_call_bytes_max)
+    return errc::too_large;
+  request.header.set_id(id);
+  return framed(request_kind, request);
+}
+
+boost::system::result<wire::EncodedFrame> encode(std::uint64_t id, AnswerEnvelope answer,
+                                                 bool more) {
+  if (answer.header.has_queue_answer() && answer.body.size() > queue_part_bytes_max)
+    return errc::too_large;
+  answer.header.set_id(id);
+  answer.header.set_more(more);
+  return framed(answer_kind, answer);
+}
+
+wire::Decoded<RequestEnvelope> decode_request(const wire::Frame& frame) {
+  Request in;
+  if (frame.kind != request_kind) return malformed("a frame that is no request");
+  if (!wire::parse_header(frame, in)) return malformed("a request that cannot be parsed");
+  const Publish& publish = in.has_publish_batch() ? in.publish_batch() : in.publish();
+  if (publish.ack() > static_cast<std::uint32_t>(wire::AckMode::members))
+    return malformed("an unknown ack mode");
+  if (!is_valid(in, frame.body)) return malformed("a request with a malformed key or content");
+  return RequestEnvelope{std::move(in), frame.body};
+}
+
+wire::Decoded<AnswerEnvelope> decode_answer(const wire::Frame& frame) {
+  Answer in;
+  if (frame.kind != answer_kind) return malformed("a frame that is no answer");
+  if (!wire::parse_header(frame, in)) return malformed("an answer that cannot be parsed");
+  if (!is_valid(in, frame.body)) return malformed("an answer with a malformed id or content");
+  return AnswerEnvelope{std::move(in), frame.body};
+}
+
+}  // namespace canopy::control

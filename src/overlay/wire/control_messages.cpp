@@ -1,0 +1,70 @@
+#include "overlay/wire/control_messages.hpp"
+
+#include <algorithm>
+
+namespace canopy::control {
+namespace {
+
+template <class Array>
+Array array_of(const std::string& bytes) {
+  Array array{};
+  CANOPY_ASSERT(bytes.size() == array.size());
+  std::copy(bytes.begin(), bytes.end(), array.begin());
+  return array;
+}
+
+}  // namespace
+
+std::string to_proto(const Id& id) {
+  const Id::Bytes raw = id.to_bytes();
+  return {raw.begin(), raw.end()};
+}
+
+GroupName to_proto(const wire::GroupName& group) {
+  GroupName out;
+  out.set_name(group.name);
+  out.set_creator(group.creator);
+  return out;
+}
+
+MessageId to_proto(const wire::MessageId& id) {
+  MessageId out;
+  out.set_publisher(to_proto(id.publisher));
+  out.set_incarnation(id.incarnation);
+  out.set_sequence(id.sequence);
+  return out;
+}
+
+Grant to_proto(const wire::Grant& grant) {
+  Grant out;
+  out.set_listed(!grant.everybody);
+  for (const Id& peer : grant.peers) out.add_peers(to_proto(peer));
+  for (const PublicKey& key : grant.keys) out.add_keys(key.data(), key.size());
+  return out;
+}
+
+Id id_of(const std::string& bytes) { return Id::from_bytes(array_of<Id::Bytes>(bytes)); }
+
+wire::GroupName from_proto(const GroupName& group) { return {group.name(), group.creator()}; }
+
+wire::MessageId from_proto(const MessageId& id) {
+  return {id_of(id.publisher()), id.incarnation(), id.sequence()};
+}
+
+wire::Grant from_proto(const Grant& grant) {
+  wire::Grant out{!grant.listed(), {}, {}};
+  for (const std::string& peer : grant.peers()) out.peers.push_back(id_of(peer));
+  for (const std::string& key : grant.keys()) out.keys.push_back(array_of<PublicKey>(key));
+  return out;
+}
+
+wire::GroupMode mode_of(std::uint32_t mode) {
+  return mode == 0 ? wire::GroupMode::best_effort : static_cast<wire::GroupMode>(mode);
+}
+
+LossCause cause_of(std::uint32_t cause) {
+  const bool known = cause <= static_cast<std::uint32_t>(LossCause::restored);
+  return known ? static_cast<LossCause>(cause) : LossCause::unknown;
+}
+
+}  // namespace canopy::control

@@ -1,0 +1,42 @@
+// Builds control requests. A `field` selects the verb, as in
+// `request(&Request::mutable_status)`; callers set further options on the result's header.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "overlay/wire/control_messages.hpp"
+
+namespace canopy::control {
+
+template <class T>
+RequestEnvelope request(T* (Request::*field)(), T value = {}, Buffer body = {}) {
+  RequestEnvelope out{{}, std::move(body)};
+  *(out.header.*field)() = std::move(value);
+  return out;
+}
+
+// For the verbs that take a group and a token.
+template <class T>
+RequestEnvelope group_request(T* (Request::*field)(), const wire::GroupName& group,
+                              const std::string& token = {}, Buffer body = {}) {
+  T value;
+  if constexpr (requires { value.group(); }) {
+    *value.mutable_group() = to_proto(group);
+  } else {
+    value.set_name(group.name);
+    value.set_creator(group.creator);
+  }
+  value.set_token(token);
+  return request(field, std::move(value), std::move(body));
+}
+
+// The value of a 32-bit `_ms` field, which saturates.
+inline std::uint32_t to_ms(std::chrono::milliseconds time) {
+  return static_cast<std::uint32_t>(std::clamp<std::int64_t>(time.count(), 0, UINT32_MAX));
+}
+
+}  // namespace canopy::control

@@ -1,0 +1,59 @@
+// What a protocol layer sees of the world: the daemon gives it sockets and the
+// boot clock, the simulator a virtual network and virtual time. Layers hold it
+// by reference and are called by their host on one thread only.
+#pragma once
+
+#include <cstddef>
+
+#include "base/peer.hpp"
+#include "base/random.hpp"
+#include "base/time.hpp"
+#include "overlay/wire/message.hpp"
+
+namespace canopy::wire {
+
+struct LinkStatus {
+  bool flow_control = true;      // false once the peer is known not to support it
+  std::uint64_t bytes_sent = 0;  // that have left the backlog; 0 if unknown
+  bool relay_plans = true;       // false once the peer is known not to support them
+  bool remote = false;           // the link is known to leave this machine
+};
+
+// What the transport knows below the level of messages. All zero if it knows nothing.
+struct LinkProgress {
+  std::uint64_t committed = 0;             // bytes that a control message sent now would follow
+  std::uint64_t delivered = 0;             // those of them that the other machine has acknowledged
+  MonoTime received_at = MonoTime::min();  // when bytes last arrived from the peer
+};
+
+class Env {
+ public:
+  virtual MonoTime now() const = 0;
+  virtual Random& random() = 0;
+  virtual PeerTable& peers() = 0;
+
+  // Hands a message over for sending; never blocks, never calls back into the
+  // layer. It may get lost: what matters is acknowledged by the protocol.
+  virtual void send(PeerRef to, Message message) = 0;
+
+  // Bytes that were handed over for this peer and have not left yet; 0 where that
+  // is not known.
+  virtual std::size_t backlog(PeerRef /*to*/) { return 0; }
+
+  virtual LinkStatus link_status(PeerRef /*to*/) { return {}; }
+
+  // The part of backlog() that belongs to one group.
+  virtual std::size_t group_backlog(PeerRef /*to*/, const Id& /*group*/) { return 0; }
+
+  // Costs system calls, so it is not for use with every message.
+  virtual LinkProgress link_progress(PeerRef /*to*/) { return {}; }
+
+  // Asks for a tick() at this time at the latest. The earliest of all requests
+  // since the last tick counts; the layer asks anew in every tick.
+  virtual void wake_at(MonoTime deadline) = 0;
+
+ protected:
+  ~Env() = default;
+};
+
+}  // namespace canopy::wire

@@ -1,0 +1,71 @@
+// The directory of gateways that have only embedded stores. A queue stays where it was created.
+//
+// Gateways announce themselves with a version of their list of names, fetch each other's lists,
+// and keep them on disk, so that a queue whose gateway is away is not reported as missing. A new
+// name is reserved at the live gateway that it hashes to.
+#pragma once
+
+#include "storage/dispatch/directory.hpp"
+#include "storage/dispatch/thread_loop.hpp"
+
+namespace canopy::routing {
+
+class RingDirectory final : public Directory {
+ public:
+  // `data_directory` may be empty.
+  RingDirectory(Loop& loop, LocalPartitions& local, Dispatcher& dispatcher, PartitionId own,
+                std::string data_directory);
+
+  // Also for this gateway's own announcements. Returns whether the gateway is new.
+  bool announced(const GatewayAddress& gateway, std::uint64_t version);
+  // The other gateways have had time to announce themselves.
+  void settle() { settled_ = true; }
+  bool is_settled() const { return settled_; }
+  // Forgets a gateway's queues, until it announces itself again.
+  void remove(const std::string& pool);
+
+  const placement::Pools& pools() const override { return pools_; }
+  PartitionId fallback(const QueueName& /*name*/) const override { return own_; }
+  void find(const QueueName& name, Found found) override;
+  void reserve(const QueueName& name, const placement::Penalties& penalties, Found found) override;
+  void record(const QueueName& name, const Home& home) override;
+  const std::map<QueueName, op::NameInfo>* known_queues(
+      const PartitionId& partition) const override;
+  std::set<QueueName> twins() const override;
+
+ private:
+  struct Store {
+    std::map<QueueName, op::NameInfo> queues;
+    bool removed = false;
+  };
+  struct Fetch {
+    std::uint64_t version = 0;
+    bool running = false;
+  };
+  struct Reservation {
+    PartitionId home;
+    MonoTime expires;
+  };
+
+  void load();
+  void save();
+  void fetch(const PartitionId& partition, std::uint64_t version);
+  std::optional<Home> listed_home(const QueueName& name) const;
+  void arbitrate(const QueueName& name, const Found& found);
+  Outcome grant(const queue::ExtensionCall& call);
+
+  Loop& loop_;
+  Dispatcher& dispatcher_;
+  const PartitionId own_;
+  const std::string data_directory_;
+  bool settled_ = false;
+  bool unsaved_ = false;
+  placement::Pools pools_;
+  std::map<std::string, Store> stores_;
+  std::map<std::string, Fetch> fetches_;
+  std::map<QueueName, Reservation> reservations_;
+  std::atomic<bool> saving_ = false;
+  Worker disk_{"canopy-homes"};
+};
+
+}  // namespace canopy::routing

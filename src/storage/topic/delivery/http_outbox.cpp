@@ -1,0 +1,105 @@
+#include "storage/topic/delivery/http_outbox.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace canopy::topic {
+
+namespace {
+
+constexpr std::size_t window_max = 32;
+constexpr Millis throttle_slack = 10;  // lets the average rate make up for late timers
+
+queue::RateLimit failure_budget(const TopicLimits& limits) {
+  return {limits.suspension_failures - 1, 60 * second_ms};
+}
+
+}  // namespace
+
+HttpOutbox::HttpOutbox(Topic& topic, std::uint64_t id, const Subscription& subscription,
+                       Settle settle)
+    : Outbox(topic, id, topic.context.http_requests, std::move(settle)),
+      subscription_(subscription),
+      tolerated_failures_(failure_budget(topic.limits)) {}
+
+bool HttpOutbox::has_capacity() const {
+  return in_flight_ == 0 || (in_flight_ < window_ && slots_.has_spare());
+}
+
+void HttpOutbox::start(const Slot& slot) {
+  const DeliveryPolicy policy = topic_.delivery_policy(subscription_);
+  std::vector<Slot> slots{slot};
+  while (in_flight_ + slots.size() < window_ && slots_.has_spare()) slots.push_back(slots_.take());
+  take(slots.size(), [this, policy, slots](std::vector<Backlog::Entry>& entries) {
+    for (std::size_t i = 0; i < entries.size(); ++i) attempt(entries[i], policy, slots[i]);
+  });
+}
+
+void HttpOutbox::attempt(const Backlog::Entry& entry, const DeliveryPolicy& policy,
+                         const Slot& slot) {
+  const Millis now = topic_.host.now();
+  if (now < paused_until_) return backlog_.put_back(entry.key);
+  if (failures_ >= topic_.limits.suspension_failures &&
+      now - entry.delivery.time > topic_.limits.http_retention.count() * second_ms)
+    return settle(entry, {Attempt::failed, "it expired while the endpoint was failing"});
+  if (policy.receives_per_second_max != 0) {
+    throttled_until_ = std::max<double>(throttled_until_, now - throttle_slack) +
+                       static_cast<double>(second_ms) / policy.receives_per_second_max;
+    paused_until_ = static_cast<Millis>(throttled_until_);
+  }
+  ++in_flight_;
+  topic_.host.post(
+      request_for(entry.delivery, policy),
+      lifetime_.guard([this, entry, slot](const Attempt& result) { finish(entry, result); }));
+}
+
+void HttpOutbox::finish(Backlog::Entry entry, const Attempt& attempt) {
+  --in_flight_;
+  std::optional<Millis> delay;
+  if (attempt.verdict == Attempt::retry) {
+    note_failure(attempt.reason);
+    delay = topic_.delivery_policy(subscription_).retry.delay(++entry.delivery.failures);
+  } else {
+    failures_ = 0;
+    tolerated_failures_ = failure_budget(topic_.limits);
+    window_ = std::min(window_ + 1, window_max);
+  }
+  if (delay) {
+    topic_.count(Count::retried);
+    backlog_.add(entry.delivery, topic_.host.now() + jittered(*delay));
+    backlog_.remove(entry.key);
+  } else {
+    settle(entry, attempt);
+  }
+  poll();
+}
+
+void HttpOutbox::note_failure(const std::string& reason) {
+  window_ = 1;
+  if (++failures_ == 1)
+    topic_.host.warn(fmt::format("a request for {} failed: {}", subscription_.arn, reason));
+  const Millis now = topic_.host.now();
+  const auto seconds = topic_.limits.suspension.count();
+  if (seconds == 0 || tolerated_failures_.admit(now)) return;
+  tolerated_failures_ = failure_budget(topic_.limits);
+  paused_until_ = now + seconds * second_ms;
+  topic_.count(Count::suspensions);
+  topic_.host.warn(fmt::format("{} is suspended for {} s: {}", subscription_.arn, seconds, reason));
+}
+
+HttpPost HttpOutbox::request_for(const Delivery& delivery, const DeliveryPolicy& policy) const {
+  const bool subscribes = delivery.type == MessageType::subscription_confirmation;
+  std::vector<std::string> headers{
+      fmt::format("x-amz-sns-message-type: {}", type_name(delivery.type)),
+      "x-amz-sns-message-id: " + delivery.message_id,
+      "x-amz-sns-topic-arn: " + topic_.arn,
+      fmt::format("Content-Type: {}", subscribes ? default_content_type : policy.content_type),
+      "User-Agent: Amazon Simple Notification Service Agent",
+      "Accept-Encoding: gzip,deflate"};
+  if (!subscribes) headers.push_back("x-amz-sns-subscription-arn: " + subscription_.arn);
+  if (delivery.raw) headers.emplace_back("x-amz-sns-rawdelivery: true");
+  return {subscription_.endpoint, std::move(headers), delivery.content.body};
+}
+
+}  // namespace canopy::topic

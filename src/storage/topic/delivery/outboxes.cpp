@@ -1,0 +1,103 @@
+#include "storage/topic/delivery/outboxes.hpp"
+
+#include <fmt/format.h>
+
+#include "storage/topic/delivery/http_outbox.hpp"
+#include "storage/topic/delivery/ordered_outbox.hpp"
+#include "storage/topic/delivery/queue_delivery.hpp"
+
+namespace canopy::topic {
+
+namespace {
+
+std::uint64_t endpoint_outbox(const Subscription& subscription) { return 2 * subscription.number; }
+std::uint64_t dead_letter_outbox(const Subscription& subscription) {
+  return 2 * subscription.number + 1;
+}
+
+}  // namespace
+
+Outbox& Outboxes::open(std::uint64_t id) {
+  std::unique_ptr<Outbox>& outbox = outboxes_[id];
+  if (outbox) return *outbox;
+  const Subscription& subscription = topic_.subscriptions().all().at(id / 2);
+  const bool dead_letters = id == dead_letter_outbox(subscription);
+  const auto settle = [this, &subscription, dead_letters](const Delivery& delivery,
+                                                          const Attempt& attempt) {
+    if (attempt.verdict == Attempt::delivered)
+      topic_.count(dead_letters ? Count::dead_lettered : Count::delivered);
+    else if (dead_letters)
+      drop(subscription, delivery, "its dead-letter queue failed too: " + attempt.reason);
+    else
+      give_up(subscription, delivery, attempt.reason);
+  };
+  const auto sender = [this, &subscription, dead_letters](std::vector<Delivery> deliveries,
+                                                          OnAttempts done) {
+    send(subscription, dead_letters, std::move(deliveries), std::move(done));
+  };
+  if (subscription.is_http() && !dead_letters)
+    outbox = std::make_unique<HttpOutbox>(topic_, id, subscription, settle);
+  else
+    outbox = std::make_unique<OrderedOutbox>(topic_, id, sender, settle);
+  return *outbox;
+}
+
+void Outboxes::send(const Subscription& subscription, bool dead_letters,
+                    std::vector<Delivery> deliveries, OnAttempts done) {
+  if (subscription.is_group() && !dead_letters)
+    return topic_.host.publish({subscription.endpoint, subscription.trusted, std::move(deliveries)},
+                               std::move(done));
+  const auto& target = dead_letters ? subscription.dead_letter_queue : subscription.target_queue;
+  if (!target)
+    return done(std::vector<Attempt>(deliveries.size(),
+                                     {Attempt::failed, "the RedrivePolicy was removed"}));
+  std::vector<queue::SendEntry> entries;
+  entries.reserve(deliveries.size());
+  for (Delivery& delivery : deliveries) entries.push_back(std::move(delivery.content));
+  send_to_queue(topic_, *target, std::move(entries), std::move(done));
+}
+
+void Outboxes::resume() {
+  for (const auto& [id, outbox] : outboxes_) outbox->resume();
+}
+
+void Outboxes::add(const Subscription& subscription, const Delivery& delivery) {
+  open(endpoint_outbox(subscription)).add(delivery);
+}
+
+void Outboxes::give_up(const Subscription& subscription, Delivery delivery,
+                       const std::string& reason) {
+  // A token in the subscriber's own dead-letter queue would let it confirm any endpoint.
+  if (!subscription.dead_letter_queue || delivery.type != MessageType::notification)
+    return drop(subscription, delivery, reason);
+  topic_.host.warn(fmt::format("message {} for {} goes to the dead-letter queue: {}",
+                               delivery.message_id, subscription.arn, reason));
+  delivery.time = topic_.host.now();
+  open(dead_letter_outbox(subscription)).add(delivery);
+}
+
+void Outboxes::drop(const Subscription& subscription, const Delivery& delivery,
+                    const std::string& reason) {
+  topic_.count(Count::dropped);
+  topic_.host.warn(
+      fmt::format("dropped message {} for {}: {}", delivery.message_id, subscription.arn, reason));
+}
+
+bool Outboxes::holds_back(const Subscription& subscription) const {
+  const auto found = outboxes_.find(endpoint_outbox(subscription));
+  if (found == outboxes_.end()) return false;
+  return topic_.fifo ? found->second->backlog().size() != 0 : found->second->failing();
+}
+
+void Outboxes::discard(const Subscription& subscription) {
+  for (const std::uint64_t id : {endpoint_outbox(subscription), dead_letter_outbox(subscription)})
+    if (const auto removed = outboxes_.extract(id)) removed.mapped()->backlog().discard();
+}
+
+std::uint64_t Outboxes::backlog_size() const {
+  std::uint64_t size = 0;
+  for (const auto& [id, outbox] : outboxes_) size += outbox->backlog().size();
+  return size;
+}
+
+}  // namespace canopy::topic

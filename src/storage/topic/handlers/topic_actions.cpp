@@ -1,0 +1,232 @@
+#include "storage/topic/handlers/topic_actions.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "storage/queue/api/arn.hpp"
+#include "storage/topic/handlers/access.hpp"
+
+namespace canopy::topic {
+
+namespace {
+
+bool is_feedback_attribute(std::string_view name) {
+  for (const std::string protocol : {"HTTP", "SQS", "Lambda", "Firehose", "Application"})
+    for (const char* setting :
+         {"SuccessFeedbackRoleArn", "SuccessFeedbackSampleRate", "FailureFeedbackRoleArn"})
+      if (name == protocol + setting) return true;
+  return false;
+}
+
+void check_policy(const std::string& text) {
+  if (text.empty()) return;
+  const auto policy = parse_topic_policy(text);
+  if (!policy) throw invalid("Policy Error: the value is not a policy document");
+  if (!policy->problem().empty()) throw invalid("Policy Error: " + policy->problem());
+}
+
+// Returns the value as it is stored.
+std::string checked_attribute(const std::string& name, const std::string& value, bool fifo,
+                              const TopicLimits& limits) {
+  const auto require_either = [&](std::string_view a, std::string_view b) {
+    if (value != a && value != b)
+      throw invalid(fmt::format("{}: Invalid value [{}]. Must be {} or {}.", name, value, a, b));
+  };
+  if (value.size() > limits.policy_bytes_max)
+    throw invalid(fmt::format("{} is longer than {} bytes", name, limits.policy_bytes_max));
+  if (name == "ArchivePolicy") throw unsupported(name);
+  if (name == "ContentBasedDeduplication") {
+    if (fifo) return boolean_attribute(name, value);
+    if (boolean_attribute(name, value) == "false") return {};
+    throw invalid("Attributes Reason: Content-based deduplication can only be set for FIFO topics");
+  }
+  if (name == "Policy")
+    check_policy(value);
+  else if (name == "DeliveryPolicy")
+    DeliveryPolicy::of_topic(value);
+  else if (name == "SignatureVersion")
+    require_either("1", "2");
+  else if (name == "TracingConfig")
+    require_either("PassThrough", "Active");
+  else if (name == "FifoThroughputScope" && fifo)
+    require_either("Topic", "MessageGroup");
+  else if (name != "DisplayName" && name != "KmsMasterKeyId" && !is_feedback_attribute(name))
+    throw invalid("AttributeName");
+  return value;
+}
+
+void store_without_empty_attributes(Topic& topic, Definition definition) {
+  std::erase_if(definition.attributes,
+                [](const auto& attribute) { return attribute.second.empty(); });
+  topic.store(std::move(definition));
+}
+
+void set_attribute(Topic& topic, const std::string& name, const std::string& value) {
+  Definition definition = topic.definition();
+  definition.attributes[name] = checked_attribute(name, value, topic.fifo, topic.limits);
+  store_without_empty_attributes(topic, std::move(definition));
+}
+
+// Returns the request's tags together with those of `existing` that it does not replace.
+TextMap read_tags(const Request& request, const TextMap& existing, const TopicLimits& limits) {
+  TextMap tags;
+  for (const Parameters& tag : request.parameters().structures("Tags")) {
+    const std::string key = tag.required("Key");
+    const std::string value = tag.text("Value");
+    if (key.empty() || character_count(key) > limits.tag_key_max ||
+        character_count(value) > limits.tag_value_max)
+      throw invalid(fmt::format("Tags Reason: a key has 1 to {} characters, and a value up to {}",
+                                limits.tag_key_max, limits.tag_value_max));
+    if (!tags.emplace(key, value).second) throw invalid("Duplicated keys are not allowed.");
+  }
+  tags.insert(existing.begin(), existing.end());
+  if (tags.size() > limits.tags_max)
+    throw Rejection("TagLimitExceeded",
+                    fmt::format("A topic can have at most {} tags.", limits.tags_max));
+  return tags;
+}
+
+std::string read_data_protection_policy(const Request& request, const TopicLimits& limits) {
+  std::string text = request.parameters().text("DataProtectionPolicy");
+  if (text.size() > limits.policy_bytes_max || (!text.empty() && !parse_json_object(text)))
+    throw invalid(
+        fmt::format("DataProtectionPolicy Reason: must be a JSON object of at most {} bytes",
+                    limits.policy_bytes_max));
+  return text;
+}
+
+TextMap shown_attributes(const Topic& topic) {
+  using State = Subscription::State;
+  TextMap shown = topic.definition().attributes;
+  shown.insert(
+      {{"TopicArn", topic.arn},
+       {"Owner", topic.name.account},
+       {"DisplayName", ""},
+       {"Policy", policy_text(topic)},
+       {"EffectiveDeliveryPolicy",
+        DeliveryPolicy::of_topic(topic.attribute("DeliveryPolicy")).topic_json()},
+       {"SubscriptionsConfirmed", std::to_string(topic.subscriptions().count(State::confirmed))},
+       {"SubscriptionsPending", std::to_string(topic.subscriptions().count(State::pending))},
+       {"SubscriptionsDeleted", std::to_string(topic.subscriptions().count(State::deactivated))}});
+  if (topic.fifo) shown.insert({{"FifoTopic", "true"}, {"ContentBasedDeduplication", "false"}});
+  return shown;
+}
+
+void require_same_definition(const Topic& topic, const Definition& wanted) {
+  TextMap current = shown_attributes(topic);
+  current.insert({{"SignatureVersion", "1"},
+                  {"TracingConfig", "PassThrough"},
+                  {"FifoThroughputScope", "Topic"}});
+  for (const auto& [name, value] : wanted.attributes)
+    if (value != topic.attribute(name) && !same_attribute(value, value_or(current, name)))
+      throw invalid("Attributes Reason: Topic already exists with different attributes");
+  if (!std::ranges::includes(topic.definition().tags, wanted.tags))
+    throw invalid("Tags Reason: Topic already exists with different tags");
+}
+
+}  // namespace
+
+Definition read_definition(const Request& request, const TopicLimits& limits) {
+  TextMap attributes = request.parameters().text_map("Attributes");
+  const bool fifo =
+      boolean_attribute("FifoTopic", value_or(attributes, "FifoTopic", "false")) == "true";
+  attributes.erase("FifoTopic");
+  const std::string& name = request.topic.name;
+  if (name.size() > limits.name_max || name.ends_with(".fifo") != fifo) throw invalid("Topic Name");
+  for (auto& [key, value] : attributes) value = checked_attribute(key, value, fifo, limits);
+  return {std::move(attributes), read_tags(request, {}, limits),
+          read_data_protection_policy(request, limits)};
+}
+
+void check_topic_quota(Context& context, const TopicName& name) {
+  const bool fifo = name.name.ends_with(".fifo");
+  const Usage& usage = context.usage_of(name);
+  const TopicLimits& limits = context.config.limits;
+  if (fifo ? usage.fifo_topics >= limits.fifo_topics_max : usage.topics >= limits.topics_max)
+    throw Rejection("TopicLimitExceeded", "The account has reached its limit of topics.", 403);
+}
+
+json::object create_topic(ActiveTopic& topic, const Request& request) {
+  Definition wanted = read_definition(request, topic.limits);
+  if (topic.exists() && request.declares()) {
+    for (const auto& [name, value] : wanted.attributes) set_attribute(topic, name, value);
+  } else if (topic.exists()) {
+    require_same_definition(topic, wanted);
+  } else {
+    check_topic_quota(topic.context, topic.name);
+    store_without_empty_attributes(topic, std::move(wanted));
+  }
+  return {{"TopicArn", topic.arn}};
+}
+
+json::object get_topic_attributes(ActiveTopic& topic, const Request&) {
+  return {{"Attributes", to_json(shown_attributes(topic))}};
+}
+
+json::object set_topic_attributes(ActiveTopic& topic, const Request& request) {
+  const Parameters parameters = request.parameters();
+  set_attribute(topic, parameters.required("AttributeName"), parameters.text("AttributeValue"));
+  return {};
+}
+
+json::object add_permission(ActiveTopic& topic, const Request& request) {
+  const Parameters parameters = request.parameters();
+  const std::string label = parameters.required("Label");
+  const auto accounts = parameters.texts("AWSAccountId");
+  const auto actions = parameters.texts("ActionName");
+  if (label.empty()) throw invalid("Label");
+  const auto policy =
+      queue::with_permission(policy_text(topic), topic.arn, label, accounts, actions);
+  if (!policy) throw invalid("Statement already exists");
+  if (actions.empty() || !std::ranges::all_of(actions, is_grantable))
+    throw invalid("Policy statement action out of service scope!");
+  if (accounts.empty() || !std::ranges::all_of(accounts, queue::is_account_id))
+    throw invalid("AWSAccountId");
+  set_attribute(topic, "Policy", *policy);
+  return {};
+}
+
+json::object remove_permission(ActiveTopic& topic, const Request& request) {
+  const std::string label = request.parameters().required("Label");
+  if (label.empty()) throw invalid("Label");
+  if (const auto policy = queue::without_permission(policy_text(topic), label))
+    set_attribute(topic, "Policy", *policy);
+  return {};
+}
+
+json::object tag_resource(ActiveTopic& topic, const Request& request) {
+  Definition definition = topic.definition();
+  definition.tags = read_tags(request, definition.tags, topic.limits);
+  topic.store(std::move(definition));
+  return {};
+}
+
+json::object untag_resource(ActiveTopic& topic, const Request& request) {
+  Definition definition = topic.definition();
+  for (const std::string& key : request.parameters().texts("TagKeys")) definition.tags.erase(key);
+  topic.store(std::move(definition));
+  return {};
+}
+
+json::object list_tags(ActiveTopic& topic, const Request&) {
+  json::array tags;
+  for (const auto& [key, value] : topic.definition().tags)
+    tags.push_back(json::object{{"Key", key}, {"Value", value}});
+  return {{"Tags", std::move(tags)}};
+}
+
+json::object get_data_protection_policy(ActiveTopic& topic, const Request&) {
+  const std::string& policy = topic.definition().data_protection_policy;
+  if (policy.empty()) return {};
+  return {{"DataProtectionPolicy", policy}};
+}
+
+json::object put_data_protection_policy(ActiveTopic& topic, const Request& request) {
+  Definition definition = topic.definition();
+  definition.data_protection_policy = read_data_protection_policy(request, topic.limits);
+  topic.store(std::move(definition));
+  return {};
+}
+
+}  // namespace canopy::topic

@@ -1,0 +1,158 @@
+#include "storage/topic/policy/filter_policy.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+#include <fmt/format.h>
+
+namespace canopy::topic {
+
+namespace {
+
+constexpr std::size_t filter_bytes_max = 262'144;
+constexpr std::size_t filter_keys_max = 5;
+constexpr std::size_t complexity_max = 150;
+constexpr std::size_t wildcard_points_max = 100;
+
+// Otherwise "$or" is an ordinary key.
+bool lists_alternatives(const json::array& list) {
+  return list.size() >= 2 && std::ranges::all_of(list, [](const json::value& item) {
+           return item.is_object() &&
+                  std::ranges::none_of(item.get_object(), [](const auto& member) {
+                    return is_filter_operator(member.key());
+                  });
+         });
+}
+
+// Collects the scalars at `path`, looking through arrays. No path means `value` itself.
+void collect_scalars(const json::value& value, std::optional<std::string_view> path,
+                     std::vector<const json::value*>& found) {
+  if (value.is_array()) {
+    for (const json::value& element : value.get_array()) collect_scalars(element, path, found);
+  } else if (!path) {
+    if (!value.is_object()) found.push_back(&value);
+  } else if (value.is_object()) {
+    for (const auto& member : value.get_object()) {
+      const std::string_view name = member.key();
+      if (*path == name)
+        collect_scalars(member.value(), std::nullopt, found);
+      else if (path->starts_with(name) && (*path)[name.size()] == '.')
+        collect_scalars(member.value(), path->substr(name.size() + 1), found);
+    }
+  }
+}
+
+}  // namespace
+
+void FilterPolicy::Clause::count(std::size_t combinations, std::size_t more_keys) {
+  key_count += more_keys;
+  complexity *= combinations;
+  if (key_count > filter_keys_max)
+    throw invalid_filter("Filter policy can not have more than 5 keys");
+  if (complexity > complexity_max) throw invalid_filter("Filter policy is too complex");
+}
+
+FilterPolicy::FilterPolicy(std::string_view text, FilterScope scope) : scope_(scope) {
+  if (text.size() > filter_bytes_max) throw invalid_filter("Filter policy is larger than 256 KB");
+  const auto document = parse_json_object(text);
+  if (!document) throw invalid_filter("failed to parse JSON.");
+  if (!document->empty()) read(*document, "", 1, root_);
+}
+
+void FilterPolicy::read(const json::object& object, const std::string& prefix, std::size_t depth,
+                        Clause& into) {
+  if (object.empty()) throw invalid_filter("Empty objects are not allowed");
+  for (const auto& member : object) {
+    const std::string name(member.key());
+    const json::value& value = member.value();
+    if (value.is_object()) {
+      if (scope_ == FilterScope::attributes)
+        throw invalid(
+            "Filter policy scope MessageAttributes does not support nested filter policy");
+      read(value.get_object(), fmt::format("{}{}.", prefix, name), depth + 1, into);
+    } else if (!value.is_array()) {
+      throw invalid_filter(fmt::format("\"{}\" must be an object or an array", name));
+    } else if (name == "$or" && lists_alternatives(value.get_array())) {
+      read_choice(value.get_array(), prefix, depth, into);
+    } else {
+      read_key(value.get_array(), prefix + name, depth, into);
+    }
+  }
+}
+
+void FilterPolicy::read_key(const json::array& entries, std::string path, std::size_t depth,
+                            Clause& into) {
+  if (entries.empty()) throw invalid_filter("Empty arrays are not allowed");
+  into.count(entries.size() * depth, 1);
+  Key key{std::move(path), {}};
+  std::size_t patterns = 0;
+  std::size_t points = 0;
+  for (const json::value& entry : entries) {
+    const FilterCondition& condition = key.conditions.emplace_back(parse_filter_condition(entry));
+    patterns += condition.wildcard_patterns;
+    points += condition.wildcard_points;
+  }
+  wildcard_points_ += points * patterns;
+  if (wildcard_points_ > wildcard_points_max) throw invalid_filter("Filter policy is too complex");
+  into.keys.push_back(std::move(key));
+}
+
+void FilterPolicy::read_choice(const json::array& list, const std::string& prefix,
+                               std::size_t depth, Clause& into) {
+  std::vector<Clause> alternatives;
+  std::size_t combinations = 0;
+  std::size_t keys = 0;
+  for (const json::value& item : list) {
+    Clause& alternative = alternatives.emplace_back();
+    read(item.get_object(), prefix, depth, alternative);
+    combinations += alternative.complexity;
+    keys = std::max(keys, alternative.key_count);
+    if (combinations > complexity_max) break;
+  }
+  into.count(combinations, keys);
+  into.choices.push_back(std::move(alternatives));
+}
+
+bool FilterPolicy::matches(const json::value& document) const {
+  return root_.key_count == 0 || (document.is_object() && matches(root_, document));
+}
+
+bool FilterPolicy::matches(const Clause& clause, const json::value& document) const {
+  const auto holds = [&](const auto& part) { return this->matches(part, document); };
+  return std::ranges::all_of(clause.keys, holds) &&
+         std::ranges::all_of(clause.choices, [&](const std::vector<Clause>& alternatives) {
+           return std::ranges::any_of(alternatives, holds);
+         });
+}
+
+bool FilterPolicy::matches(const Key& key, const json::value& document) const {
+  if (scope_ == FilterScope::attributes && document.get_object().empty()) return false;
+  std::vector<const json::value*> values;
+  collect_scalars(document, key.path, values);
+  return std::ranges::any_of(key.conditions, [&](const FilterCondition& condition) {
+    if (values.empty()) return condition.matches_missing;
+    return std::ranges::any_of(values,
+                               [&](const json::value* value) { return condition.matches(*value); });
+  });
+}
+
+json::value filter_document(const queue::MessageAttributes& attributes) {
+  json::object document;
+  for (const auto& [name, attribute] : attributes) {
+    const std::string& text = attribute.value;
+    if (attribute.type.starts_with("Number")) {
+      double number = 0;
+      std::from_chars(text.data() + (text.starts_with('+') ? 1 : 0), text.data() + text.size(),
+                      number);
+      document[name] = number;
+    } else if (attribute.type == "String.Array") {
+      auto list = parse_json(text);
+      document[name] = list && list->is_array() ? std::move(*list) : json::value(text);
+    } else if (!attribute.binary) {
+      document[name] = text;
+    }
+  }
+  return document;
+}
+
+}  // namespace canopy::topic

@@ -1,0 +1,61 @@
+#include "storage/topic/state/topic.hpp"
+
+namespace canopy::topic {
+
+std::optional<queue::Policy> parse_topic_policy(std::string_view text) {
+  static constexpr std::array<std::string_view, 2> keys{"sns:endpoint", "sns:protocol"};
+  return queue::Policy::parse(text, keys);
+}
+
+Topic::Topic(Context& shared, TopicName topic_name, Task on_failure)
+    : context(shared),
+      host(shared.host),
+      limits(shared.config.limits),
+      name(std::move(topic_name)),
+      arn(name.arn()),
+      fifo(name.name.ends_with(".fifo")),
+      journal(host, hidden_queue(name), std::move(on_failure)) {}
+
+DeliveryPolicy Topic::delivery_policy(const Subscription& subscription) const {
+  return delivery_policy_.for_subscription(value_or(subscription.attributes, "DeliveryPolicy"));
+}
+
+void Topic::restore(Definition definition) {
+  definition_ = std::move(definition);
+  policy_ = parse_topic_policy(attribute("Policy"));
+  delivery_policy_ = DeliveryPolicy::of_topic(attribute("DeliveryPolicy"));
+  if (exists()) return;
+  Usage& usage = context.usage_of(name);
+  existence_.emplace(fifo ? usage.fifo_topics : usage.topics).set(1);
+  filter_policies_.emplace(usage.filter_policies);
+}
+
+const Subscription& Topic::restore(Subscription subscription) {
+  const Subscription& stored = subscriptions_.put(std::move(subscription));
+  filter_policies_.value().set(subscriptions_.filter_policies());
+  return stored;
+}
+
+void Topic::store(Definition definition) {
+  journal.put(record_key(Table::definition), encode(definition));
+  restore(std::move(definition));
+}
+
+const Subscription& Topic::store(Subscription subscription) {
+  journal.put(record_key(Table::subscription, {subscription.number}),
+              encode<SubscriptionRecord>(subscription));
+  return restore(std::move(subscription));
+}
+
+void Topic::erase(std::uint64_t subscription) {
+  journal.erase(record_key(Table::subscription, {subscription}));
+  subscriptions_.erase(subscription);
+  filter_policies_.value().set(subscriptions_.filter_policies());
+}
+
+void Topic::count(Count what, std::uint64_t amount) {
+  counts_.at(static_cast<std::size_t>(what)) += amount;
+  host.count(what, amount);
+}
+
+}  // namespace canopy::topic

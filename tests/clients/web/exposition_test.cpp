@@ -1,0 +1,22 @@
+#include "clients/web/metrics/exposition.hpp"
+
+#include <gtest/gtest.h>
+
+namespace canopy::web {
+namespace {
+
+TEST(Exposition, ExportsUnlistedCountersGaugesAndCumulativeBuckets) {
+  gateway::LatencyHistogram latency;
+  for (const int seconds : {1, 2, 100}) latency.record(std::chrono::seconds(seconds));
+  Exposition out;
+  out.add_all({{"new.some-thing", 3}, {"link.queued_bytes", 5}});
+  out.histogram("wait", "", latency, {});
+  const std::string text = out.text();
+  for (const char* expected :
+       {"counter\ncanopy_new_some_thing_total 3", "gauge\ncanopy_link_queued_bytes 5",
+        "{le=\"1\"} 1\n", "{le=\"25\"} 2\n", "{le=\"+Inf\"} 3\n", "canopy_wait_sum 103"})
+    EXPECT_NE(text.find(expected), std::string::npos) << expected << " in " << text;
+}
+
+}  // namespace
+}  // namespace canopy::web

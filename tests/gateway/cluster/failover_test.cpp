@@ -1,0 +1,71 @@
+// CANOPY_TEST_SEEDS sets the number of runs.
+#include <iostream>
+
+#include <gtest/gtest.h>
+#include <spdlog/spdlog.h>
+
+#include "gateway/cluster/failover_simulation.hpp"
+#include "support/seeds.hpp"
+
+namespace canopy::routing {
+namespace {
+
+class Failover : public testing::Test {
+ protected:
+  Failover() { spdlog::set_level(spdlog::level::off); }
+  ~Failover() override { spdlog::set_level(level_); }
+
+  static bool finds(std::string_view kind, const Safeguards& safeguards) {
+    for (std::uint64_t seed = 1; seed <= 200; ++seed)
+      for (const std::string& violation : simulate_failover(seed, safeguards).violations)
+        if (violation.starts_with(kind)) return true;
+    return false;
+  }
+
+ private:
+  const spdlog::level::level_enum level_ = spdlog::get_level();
+};
+
+TEST_F(Failover, LosesOnlyWhatTheDatabaseLacksAndReportsIt) {
+  const std::uint64_t seeds = seeds_or(2000);
+  FailoverResult total;
+  std::uint64_t runs_with_loss = 0;
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    const FailoverResult result = simulate_failover(seed);
+    EXPECT_EQ(result.violations, std::vector<std::string>()) << "seed " << seed;
+    total.acknowledged += result.acknowledged;
+    total.migrations += result.migrations;
+    runs_with_loss += result.missing > 0 ? 1 : 0;
+  }
+  std::cout << seeds << " failovers, " << runs_with_loss << " with a loss; " << total.acknowledged
+            << " messages, " << total.migrations << " migrations\n";
+  EXPECT_GT(total.acknowledged, 50 * seeds);
+  EXPECT_GT(total.migrations, 3 * seeds);
+  EXPECT_GT(runs_with_loss, seeds / 5);
+}
+
+TEST_F(Failover, ASeedDeterminesTheRun) {
+  const FailoverResult first = simulate_failover(7);
+  const FailoverResult second = simulate_failover(7);
+  EXPECT_EQ(std::tie(first.commits, first.acknowledged, first.missing, first.migrations),
+            std::tie(second.commits, second.acknowledged, second.missing, second.migrations));
+}
+
+TEST_F(Failover, FindsASilentLossIfNobodyChecksTheLog) {
+  EXPECT_TRUE(finds("unreported", {.checks_for_loss = false}));
+}
+
+TEST_F(Failover, FindsADestroyedPartitionIfOwnersKeepTheirStoresOpen) {
+  EXPECT_TRUE(finds("damaged", {.checks_files = false, .checks_server = false}));
+}
+
+TEST_F(Failover, FindsAnUndeliveredMessageIfOwnersResumeOnAnotherServer) {
+  EXPECT_TRUE(finds("undelivered", {.checks_server = false}));
+}
+
+TEST_F(Failover, FindsAQueueWithTwoHomesIfTheTargetOfAMigrationTrustsTheDriver) {
+  EXPECT_TRUE(finds("homes", {.format = queue::oldest_format}));
+}
+
+}  // namespace
+}  // namespace canopy::routing

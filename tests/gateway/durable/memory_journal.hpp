@@ -1,0 +1,45 @@
+// A log whose records are a map, for tests. Each call is one transaction.
+#pragma once
+
+#include "gateway/durable/transaction.hpp"
+
+namespace canopy::journal {
+
+struct MemoryJournal {
+  using Answer = durable::Answer;
+  using Call = durable::Call;
+
+  std::vector<queue::Record> read(const queue::ReadRecords& range) const {
+    std::vector<queue::Record> found;
+    for (const std::string& key : range.keys)
+      if (records.contains(key)) found.push_back({key, records.at(key)});
+    for (const auto& [key, value] : records)
+      if (key >= range.first && key < range.end && found.size() < range.count_max)
+        found.push_back({key, value});
+    return found;
+  }
+
+  Answer run(const Call& call) {
+    Transaction transaction(read(Transaction::records_for({call})), now, writer, true);
+    if (transaction.exceeds_retention()) transaction.trim(read(transaction.oldest_extents()));
+    Answer answer = transaction.apply(call);
+    for (const queue::RecordChange& change : transaction.take_changes()) {
+      records.erase(records.lower_bound(change.key),
+                    records.lower_bound(change.end.empty() ? change.key + '\0' : change.end));
+      if (change.value) records[change.key] = *change.value;
+    }
+    return answer;
+  }
+
+  static Call call_of(Call::Kind kind) {
+    Call call;
+    call.set_kind(kind);
+    return call;
+  }
+
+  std::map<std::string, std::string> records;
+  std::uint64_t now = 1'800'000'000'000;
+  std::uint64_t writer = 1;
+};
+
+}  // namespace canopy::journal

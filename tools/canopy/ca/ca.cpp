@@ -1,0 +1,120 @@
+#include "canopy/ca/ca.hpp"
+
+#include <boost/json/array.hpp>
+#include <fmt/core.h>
+
+#include "canopy/ca/ca_directory.hpp"
+#include "canopy/output.hpp"
+#include "io/clock.hpp"
+
+namespace canopy::tools {
+namespace {
+
+constexpr const char* ca_footer =
+    "Examples:\n"
+    "  canopy ca init pki\n"
+    "  canopy ca issue pki a\n"
+    "  canopyd --name a --tls-ca pki/ca.pem --tls-certificate pki/a.pem --tls-key pki/a.key \\\n"
+    "          --tls-crl pki/crl.pem\n\n"
+    "Anyone who has DIR/ca.key can join the cluster under any name. Peers do not need it.";
+
+WallTime expiry_after(std::uint64_t days) { return net::wall_now() + std::chrono::days(days); }
+
+void report_certificate(const CaDirectory& directory, const std::string& name, WallTime expiry,
+                        bool as_json) {
+  const std::string certificate = directory.path_of(name + ".pem");
+  const std::string key = directory.path_of(name + ".key");
+  if (!as_json)
+    return print_line(escaped(
+        fmt::format("wrote {} and {}, valid until {}", certificate, key, net::format_utc(expiry))));
+  boost::json::object object;
+  put_bytes(object, "certificate", certificate);
+  put_bytes(object, "key", key);
+  object["expires"] = net::format_utc(expiry);
+  print_json(object);
+}
+
+void report_revocation(const CaDirectory& directory, std::size_t count, bool as_json) {
+  const std::string list = directory.path_of("crl.pem");
+  if (!as_json)
+    return print_line(escaped(
+        fmt::format("revoked {} certificate(s): copy {} to every peer (--tls-crl) and send SIGHUP",
+                    count, list)));
+  boost::json::object object;
+  object["revoked"] = count;
+  put_bytes(object, "crl", list);
+  print_json(object);
+}
+
+void report_issued(const CaDirectory& directory, bool as_json) {
+  std::vector<std::vector<std::string>> rows{{"NAME", "SERIAL", "EXPIRES", "STATE"}};
+  boost::json::array objects;
+  for (const CaDirectory::Issued& issued : directory.list()) {
+    const char* state = issued.expiry < net::wall_now() ? "expired" : "valid";
+    if (issued.revoked) state = "revoked";
+    const std::string expires = net::format_utc(issued.expiry);
+    rows.push_back({issued.name, issued.serial, expires, state});
+    objects.push_back(
+        {{"name", issued.name}, {"serial", issued.serial}, {"expires", expires}, {"state", state}});
+  }
+  if (!as_json) return print(table(rows));
+  boost::json::object object;
+  object["certificates"] = std::move(objects);
+  print_json(object);
+}
+
+}  // namespace
+
+void add_ca_commands(cli::Command ca, CaCommand& command) {
+  using Action = CaCommand::Action;
+  ca.require_command();
+  ca.footer(ca_footer);
+  const auto add = [&](Action action, const char* name, const char* help) {
+    cli::Command added = ca.command(name, help);
+    added.take_options_of_parent();
+    added.action([&command, action] { command.action = action; });
+    added.option("directory", command.directory, "The CA's directory").required().value_name("DIR");
+    if (action == Action::issue || action == Action::revoke)
+      added.option("name", command.name, "The peer's --name")
+          .required()
+          .check(CaDirectory::name_problem)
+          .value_name("NAME");
+    return added;
+  };
+  const auto add_days = [&](cli::Command to, const char* help) {
+    to.option("--days", command.days, help).range(1, 36'500).value_name("N");
+  };
+  add_days(add(Action::init, "init", "Create a CA: DIR/ca.pem, DIR/ca.key and DIR/crl.pem"),
+           "Days of validity (default 3650)");
+  cli::Command issue =
+      add(Action::issue, "issue", "Issue a peer certificate: DIR/NAME.pem and DIR/NAME.key");
+  add_days(issue, "Days of validity (default 365), limited by the CA's");
+  issue.flag("--renew", command.renew, "Replace existing files; the old certificate stays valid");
+  add(Action::revoke, "revoke", "Add all certificates of a peer to DIR/crl.pem")
+      .flag("--keep-current", command.keep_current, "Do not revoke the one in DIR/NAME.pem");
+  add(Action::list, "list", "List the issued certificates");
+}
+
+int run(const CaCommand& command, bool as_json) {
+  using Action = CaCommand::Action;
+  CaDirectory directory(command.directory, command.action == Action::init);
+  switch (command.action) {
+    case Action::init:
+      report_certificate(directory, "ca", directory.init(expiry_after(command.days.value_or(3650))),
+                         as_json);
+      break;
+    case Action::issue:
+      report_certificate(
+          directory, command.name,
+          directory.issue(command.name, expiry_after(command.days.value_or(365)), command.renew),
+          as_json);
+      break;
+    case Action::revoke:
+      report_revocation(directory, directory.revoke(command.name, command.keep_current), as_json);
+      break;
+    case Action::list: report_issued(directory, as_json); break;
+  }
+  return 0;
+}
+
+}  // namespace canopy::tools
