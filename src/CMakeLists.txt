@@ -5,14 +5,14 @@ canopy_protobuf(canopy_proto)
 canopy_existing(canopy_proto_lib canopy_proto)
 
 canopy_library(base FOLDERS base base/* LIBS fmt::fmt OpenSSL::Crypto tomlplusplus::tomlplusplus)
-canopy_library(io FOLDERS io DEPENDS base LIBS spdlog::spdlog)
-canopy_library(http FOLDERS io/http DEPENDS io LIBS OpenSSL::SSL)
+canopy_library(io FOLDERS io DEPENDS base LIBS spdlog::spdlog OpenSSL::SSL)
+canopy_library(http FOLDERS io/http DEPENDS io)
 
 canopy_library(wire FOLDERS overlay/wire DEPENDS base LIBS ${canopy_proto_lib})
 canopy_library(pastry FOLDERS overlay/pastry overlay/pastry/* DEPENDS wire)
 canopy_library(scribe FOLDERS overlay/scribe overlay/scribe/* overlay/pattern overlay/durable
   DEPENDS pastry)
-canopy_library(links FOLDERS overlay/links overlay/links/* DEPENDS io wire LIBS OpenSSL::SSL)
+canopy_library(links FOLDERS overlay/links overlay/links/* DEPENDS io wire)
 canopy_library(node FOLDERS overlay/node overlay/node/* DEPENDS scribe links)
 
 canopy_library(store FOLDERS storage/store DEPENDS io LIBS RocksDB::rocksdb ${CANOPY_LIBDEFLATE})

@@ -44,12 +44,15 @@ class CheckTest(unittest.TestCase):
 
 class LayersTest(CheckTest):
     def test_accepts_an_include_of_a_layer_above(self):
-        self.plant("src/overlay/scribe/tree.cpp", '#include "overlay/pastry/node.hpp"\n#include "base/id.hpp"\n')
+        self.plant("src/overlay/scribe/tree.cpp",
+                   '#include "overlay/pastry/node.hpp"\n#include "base/id.hpp"\n')
         self.assert_clean("check-layers")
 
     def test_catches_an_include_of_a_layer_below(self):
-        self.plant("src/overlay/pastry/node.cpp", '#include "base/id.hpp"\n#include "overlay/scribe/tree.hpp"\n')
-        self.assert_caught("check-layers", "src/overlay/pastry/node.cpp:2:", "overlay/scribe/tree.hpp",
+        self.plant("src/overlay/pastry/node.cpp",
+                   '#include "base/id.hpp"\n#include "overlay/scribe/tree.hpp"\n')
+        self.assert_caught("check-layers", "src/overlay/pastry/node.cpp:2:",
+                           "overlay/scribe/tree.hpp",
                            "overlay/pastry may include only base, io, io/http, overlay/wire")
 
     def test_keeps_the_overlay_and_the_storage_apart(self):
@@ -90,7 +93,8 @@ class LayersTest(CheckTest):
     def test_orders_the_subfolders_of_a_layer(self):
         self.plant("src/overlay/scribe/root/roots.cpp", '#include "overlay/scribe/tree/tree.hpp"\n')
         self.plant("src/overlay/scribe/scribe.cpp", '#include "overlay/scribe/root/roots.hpp"\n')
-        self.plant("tests/overlay/scribe/tree/tree_test.cpp", '#include "overlay/scribe/scribe.hpp"\n')
+        self.plant("tests/overlay/scribe/tree/tree_test.cpp",
+                   '#include "overlay/scribe/scribe.hpp"\n')
         self.assert_clean("check-layers")
         self.plant("src/overlay/scribe/state/core.cpp",
                    '#include "overlay/scribe/root/roots.hpp"\n#include "overlay/scribe/scribe.hpp"\n')
@@ -101,7 +105,8 @@ class LayersTest(CheckTest):
         self.assert_caught("check-layers", "src/overlay/scribe/misc is not in SUBFOLDERS")
 
     def test_catches_a_cycle_through_a_source_file_or_a_forward_declaration(self):
-        self.plant("src/overlay/scribe/roots.hpp", '#include "overlay/scribe/tree.hpp"\nclass Roots {};\n')
+        self.plant("src/overlay/scribe/roots.hpp",
+                   '#include "overlay/scribe/tree.hpp"\nclass Roots {};\n')
         self.plant("src/overlay/scribe/tree.hpp", "")
         for name, text in [("tree.cpp", '#include "overlay/scribe/roots.hpp"\n'),
                            ("tree_upkeep.cpp", '#include "overlay/scribe/roots.hpp"\n'),
@@ -165,7 +170,8 @@ class StyleTest(CheckTest):
 
     def test_catches_a_header_without_comment_or_guard(self):
         self.plant("src/overlay/pastry/node.hpp", "#pragma once\nint x;\n")
-        self.assert_caught("check-style", "src/overlay/pastry/node.hpp:1: a header opens with a comment")
+        self.assert_caught("check-style",
+                           "src/overlay/pastry/node.hpp:1: a header opens with a comment")
         self.plant("src/overlay/pastry/node.hpp", "// What it is.\nint x;\n")
         self.assert_caught("check-style", "no #pragma once")
 
