@@ -6,7 +6,6 @@ canopy_existing(canopy_proto_lib canopy_proto)
 
 canopy_library(base FOLDERS base base/* LIBS fmt::fmt OpenSSL::Crypto tomlplusplus::tomlplusplus)
 canopy_library(io FOLDERS io DEPENDS base LIBS spdlog::spdlog OpenSSL::SSL)
-canopy_library(http FOLDERS io/http DEPENDS io)
 
 canopy_library(wire FOLDERS overlay/wire DEPENDS base LIBS ${canopy_proto_lib})
 canopy_library(pastry FOLDERS overlay/pastry overlay/pastry/* DEPENDS wire)
@@ -15,21 +14,8 @@ canopy_library(scribe FOLDERS overlay/scribe overlay/scribe/* overlay/pattern ov
 canopy_library(links FOLDERS overlay/links overlay/links/* DEPENDS io wire)
 canopy_library(node FOLDERS overlay/node overlay/node/* DEPENDS scribe links)
 
-canopy_library(store FOLDERS storage/store DEPENDS io LIBS RocksDB::rocksdb ${CANOPY_LIBDEFLATE})
-canopy_library(queue
-  FOLDERS storage/queue storage/queue/* storage/topic storage/topic/* storage/placement
-  DEPENDS store)
-canopy_library(storage FOLDERS storage/postgres storage/partition storage/dispatch DEPENDS queue
-  LIBS PostgreSQL::PostgreSQL)
-
-canopy_library(aws FOLDERS gateway/aws DEPENDS queue http)
-canopy_library(gateway
-  FOLDERS gateway gateway/cluster gateway/bridges gateway/topics gateway/durable
-  DEPENDS node storage aws LIBS CURL::libcurl)
-
-canopy_library(web FOLDERS clients/session clients/web clients/web/* DEPENDS gateway
-  LIBS ${CANOPY_LIBPROMETHEUS})
-canopy_library(daemon FOLDERS daemon clients/control DEPENDS web)
+canopy_library(clients FOLDERS clients/session clients/control DEPENDS node)
+canopy_library(daemon FOLDERS daemon DEPENDS clients)
 canopy_library(sim FOLDERS sim/* DEPENDS scribe)
 
 # The canopy command needs these files, and would link all of the daemon with their unity unit.
@@ -37,16 +23,37 @@ set_source_files_properties(clients/control/control_path.cpp clients/control/con
   overlay/pattern/syntax.cpp overlay/node/convert/replay_text.cpp
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-# For programs that embed Canopy: pub-sub alone, or with queues.
+# For programs that embed Canopy with pub-sub alone.
 add_library(canopy::node ALIAS canopy_node)
-add_library(canopy::canopy ALIAS canopy_gateway)
 
 target_precompile_headers(canopy_base PRIVATE ${CANOPY_STD_HEADERS})
-canopy_reuse_precompiled(canopy_base canopy_wire canopy_pastry canopy_scribe canopy_store
-  canopy_queue canopy_sim)
+canopy_reuse_precompiled(canopy_base canopy_wire canopy_pastry canopy_scribe canopy_sim)
 target_precompile_headers(canopy_io PRIVATE ${CANOPY_ASIO_HEADERS})
-canopy_reuse_precompiled(canopy_io canopy_http canopy_links canopy_node canopy_storage canopy_aws
-  canopy_gateway canopy_web canopy_daemon)
+canopy_reuse_precompiled(canopy_io canopy_links canopy_node canopy_clients canopy_daemon)
+
+if(CANOPY_GROUPS_ONLY)
+  return()
+endif()
+
+canopy_library(http FOLDERS io/http DEPENDS io)
+canopy_library(store FOLDERS storage/store DEPENDS io LIBS RocksDB::rocksdb ${CANOPY_LIBDEFLATE})
+canopy_library(queue
+  FOLDERS storage/queue storage/queue/* storage/topic storage/topic/* storage/placement
+  DEPENDS store)
+canopy_library(storage FOLDERS storage/postgres storage/partition storage/dispatch DEPENDS queue
+  LIBS PostgreSQL::PostgreSQL)
+canopy_library(aws FOLDERS gateway/aws DEPENDS queue http)
+canopy_library(gateway
+  FOLDERS gateway gateway/cluster gateway/bridges gateway/topics gateway/durable
+  DEPENDS node storage aws LIBS CURL::libcurl)
+canopy_library(web FOLDERS clients/queues clients/web clients/web/* daemon/modules
+  DEPENDS daemon gateway LIBS ${CANOPY_LIBPROMETHEUS})
+
+# For programs that embed Canopy with queues.
+add_library(canopy::canopy ALIAS canopy_gateway)
+
+canopy_reuse_precompiled(canopy_base canopy_store canopy_queue)
+canopy_reuse_precompiled(canopy_io canopy_http canopy_storage canopy_aws canopy_gateway canopy_web)
 
 # The console's files are compiled into the daemon. Beast and Asio's TLS stream compile slowly, so
 # they stay out of the unity build.

@@ -21,10 +21,10 @@ add_subdirectory(sim)
 add_subdirectory(gateway)
 canopy_existing(tools_common canopy_tools_common)
 canopy_tests(tools SERIAL SERIAL_SCRIPTS canopy_bench_test canopy_flow_test
-  DEPENDS daemon sim LIBS ${tools_common})
-canopy_tests(system SERIAL_SCRIPTS chaos_test DEPENDS daemon PROGRAMS canopyd canopy)
+  DEPENDS web sim LIBS ${tools_common})
+canopy_tests(system SERIAL_SCRIPTS chaos_test DEPENDS web PROGRAMS canopyd canopy)
 canopy_tests(compat SERIAL_SCRIPTS mixed_gateways_test mixed_ring_test mixed_stream_test
-  DEPENDS daemon)
+  DEPENDS web)
 set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
   ${CMAKE_CURRENT_LIST_DIR}/system/schedule.cmake)
 
@@ -77,7 +77,7 @@ canopy_test_headers(canopy_test_std_headers
     sim_test)
 canopy_test_headers(canopy_test_asio_headers
   HEADERS ${CANOPY_ASIO_HEADERS}
-  TESTS io_test links_test node_test storage_test gateway_test daemon_test tools_test system_test
+  TESTS io_test links_test node_test storage_test gateway_test clients_test tools_test system_test
     compat_test web_test)
 
 if(CANOPY_STYLE_CHECKS)

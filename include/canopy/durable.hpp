@@ -8,6 +8,9 @@
 #include <string>
 #include <string_view>
 
+#include <canopy/flow.hpp>
+#include <canopy/message.hpp>
+
 namespace canopy {
 
 // The oldest messages are deleted when either limit is exceeded. 0 means no limit.
@@ -36,5 +39,18 @@ struct GroupHistory {
   Retention retention;
   std::map<std::string, std::uint64_t> consumers;  // the last position that each has committed
 };
+
+namespace detail {
+struct HistoryQuery {
+  GroupName group;
+  std::string secret;
+};
+struct CommitQuery {
+  GroupName group;
+  std::string consumer;
+  std::optional<StreamPosition> position;
+  std::string secret;
+};
+}  // namespace detail
 
 }  // namespace canopy

@@ -264,8 +264,9 @@ class Node {
   template <class Token>
   auto async_commit(GroupName group, std::string consumer, std::optional<StreamPosition> position,
                     std::string secret, Token&& token) {
-    return detail::initiate<>(std::forward<Token>(token), &detail::NodeRef::commit, ref_,
-                              std::move(group), std::move(consumer), position, std::move(secret));
+    return detail::initiate<>(
+        std::forward<Token>(token), &detail::NodeRef::run<detail::CommitQuery>, ref_,
+        detail::CommitQuery{std::move(group), std::move(consumer), position, std::move(secret)});
   }
 
   // Describes what a durable group has stored. Rights and errors are those of async_commit.
@@ -273,8 +274,9 @@ class Node {
   // Completion: void(error_code, GroupHistory).
   template <class Token>
   auto async_history(GroupName group, std::string secret, Token&& token) {
-    return detail::initiate<GroupHistory>(std::forward<Token>(token), &detail::NodeRef::history,
-                                          ref_, std::move(group), std::move(secret));
+    return detail::initiate<GroupHistory>(
+        std::forward<Token>(token), &detail::NodeRef::run<detail::HistoryQuery, GroupHistory>, ref_,
+        detail::HistoryQuery{std::move(group), std::move(secret)});
   }
 
   // This node itself. Completion: void(error_code, NodeStatus); works in every

@@ -8,17 +8,19 @@ endif()
 
 find_package(Boost 1.81 REQUIRED CONFIG)
 find_package(OpenSSL 3.0 REQUIRED)
-find_package(CURL 7.87 REQUIRED)
 find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(Protobuf REQUIRED)
 find_package(tomlplusplus REQUIRED)
 find_package(CLI11 REQUIRED)
-# The CMake package of prometheus-cpp would also require its HTTP server and client.
-find_library(CANOPY_LIBPROMETHEUS prometheus-cpp-core REQUIRED)
-find_package(RocksDB REQUIRED)
-find_package(PostgreSQL REQUIRED)
-find_library(CANOPY_LIBDEFLATE deflate REQUIRED)  # for its hardware-accelerated CRC-32
+if(NOT CANOPY_GROUPS_ONLY)
+  find_package(CURL 7.87 REQUIRED)
+  # The CMake package of prometheus-cpp would also require its HTTP server and client.
+  find_library(CANOPY_LIBPROMETHEUS prometheus-cpp-core REQUIRED)
+  find_package(RocksDB REQUIRED)
+  find_package(PostgreSQL REQUIRED)
+  find_library(CANOPY_LIBDEFLATE deflate REQUIRED)  # for its hardware-accelerated CRC-32
+endif()
 
 # Boost is used through its headers only. Asio and JSON are compiled once, in src/io/asio.cpp and
 # src/base/boost_json.cpp.

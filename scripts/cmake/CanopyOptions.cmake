@@ -1,5 +1,6 @@
 # Switches of the build, and the compiler flags that every target of the project shares.
 
+option(CANOPY_GROUPS_ONLY "Leave out queues, topics and --http, the tests and the packages" OFF)
 # Off in a project that embeds this one.
 option(CANOPY_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(CANOPY_TOOLS "Build the programs by default" ${PROJECT_IS_TOP_LEVEL})
@@ -11,6 +12,11 @@ option(CANOPY_COVERAGE "Instrument for gcov" OFF)
 set(CANOPY_SANITIZE "" CACHE STRING "Sanitizers, separated by commas: address,undefined or thread")
 set(CANOPY_GCC_OPTIONS "" CACHE STRING "Compiler options that are passed only to GCC")
 set(CANOPY_TEST_FOLDERS "" CACHE STRING "Folders of tests/ to build and run; empty means all")
+
+if(CANOPY_GROUPS_ONLY)
+  set(CANOPY_TESTS OFF)
+  set(CANOPY_INSTALL OFF)
+endif()
 
 find_program(CANOPY_CCACHE ccache)
 mark_as_advanced(CANOPY_CCACHE)

@@ -101,7 +101,7 @@ if(CANOPY_SANITIZE OR "$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
 endif()
 
 # Tests in these folders depend on real clocks. scripts/test gives them priority over the others.
-set(CANOPY_REALTIME_FOLDERS io http store links aws node storage gateway web daemon tools system
+set(CANOPY_REALTIME_FOLDERS io http store links aws node storage gateway clients web tools system
   compat)
 
 # canopy_tests(<folder> [SERIAL] [SERIAL_SCRIPTS <name>...] [DEPENDS <layer>...]

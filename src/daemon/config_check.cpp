@@ -8,18 +8,12 @@
 #include <unistd.h>
 
 #include "clients/control/control_path.hpp"
-#include "clients/web/web_server.hpp"
 #include "daemon/daemon_log.hpp"
-#include "gateway/declared_queues.hpp"
-#include "gateway/declared_topics.hpp"
-#include "gateway/gateway_options.hpp"
 #include "io/durable_file.hpp"
 #include "io/tcp_listener.hpp"
 #include "overlay/node/disk/data_directory.hpp"
 #include "overlay/node/overlay_config.hpp"
 #include "overlay/node/peer_tls.hpp"
-#include "storage/queue/api/md5.hpp"
-#include "storage/store/recovery.hpp"
 
 namespace canopy::node {
 namespace {
@@ -68,10 +62,10 @@ void check_listen_host(const Endpoint& endpoint, std::string_view option) {
       io, {endpoint.host, 0}, [](auto) {}, option);
 }
 
-void check_listen_options(const DaemonSettings& settings) {
+void check_listen_options(const DaemonSettings& settings, const Modules& modules) {
   std::vector<std::pair<std::string_view, Endpoint>> listeners{{"--listen", settings.listen}};
-  if (settings.gateway.listen) listeners.emplace_back("--gateway", *settings.gateway.listen);
-  if (settings.http.listen) listeners.emplace_back("--http", *settings.http.listen);
+  for (const Module* module : modules)
+    listeners.emplace_back(module->listen().option, *module->listen().endpoint);
   const auto is_wildcard = [](const Endpoint& at) {
     return at.host == "0.0.0.0" || at.host == "::";
   };
@@ -88,37 +82,23 @@ void check_listen_options(const DaemonSettings& settings) {
   }
 }
 
-std::string find_gateway_problem(const DaemonSettings& settings) {
-  const GatewayOptions options = to_gateway_options(settings.gateway);
-  if (std::string problem = problem_with_files(options, settings.cluster); !problem.empty())
-    return problem;
-  std::error_code ignored;
-  const bool has_store =
-      !settings.data.empty() && fs::exists(store::store_directory(settings.data), ignored);
-  if (std::string problem = problem_with_declared_topics(options, has_store, true);
-      !problem.empty())
-    return problem;
-  return problem_with_declared_queues(options, has_store);
-}
-
 }  // namespace
 
-std::string find_start_problem(const DaemonSettings& settings) {
+std::string find_start_problem(const DaemonSettings& settings, const Modules& modules) {
   const DaemonLog log(settings.log_level);  // sends warnings to standard error
   const NodeOptions options = to_node_options(settings);
   if (std::string problem = problem_with(options); !problem.empty()) return problem;
   try {
-    if (settings.gateway.listen) queue::Md5::require();  // before anything else uses OpenSSL
+    for (const Module* module : modules) module->prepare();
     check_data_option(options);
     load_valid_credentials(options.tls, options.name);
     check_control_option(settings);
-    check_listen_options(settings);
-    web::check_files(settings.http);
+    check_listen_options(settings, modules);
+    for (const Module* module : modules) module->check(settings);
   } catch (const std::runtime_error& error) {
     return error.what();
   }
-  if (!settings.gateway.listen) return {};
-  return find_gateway_problem(settings);
+  return {};
 }
 
 }  // namespace canopy::node

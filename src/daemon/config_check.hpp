@@ -3,13 +3,13 @@
 
 #include <string>
 
-#include "daemon/daemon_settings.hpp"
+#include "daemon/module.hpp"
 
 namespace canopy::node {
 
 // Returns the reason why a start with these settings would fail, or an empty string. Changes
 // nothing on disk. Ports, sockets and directories that are in use pass, so that a new
 // configuration can be checked while the daemon runs.
-std::string find_start_problem(const DaemonSettings& settings);
+std::string find_start_problem(const DaemonSettings& settings, const Modules& modules);
 
 }  // namespace canopy::node

@@ -1,6 +1,5 @@
 #include "daemon/daemon.hpp"
 
-#include <atomic>
 #include <chrono>
 #include <csignal>
 #include <cstring>
@@ -8,28 +7,23 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/post.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <canopy/gateway.hpp>
 #include <canopy/node.hpp>
 
 #include "clients/control/control_path.hpp"
 #include "clients/control/control_server.hpp"
-#include "clients/web/web_server.hpp"
 #include "daemon/daemon_log.hpp"
 #include "daemon/service_notifier.hpp"
 #include "daemon/startup_code.hpp"
 #include "io/file_limit.hpp"
 #include "io/listen_error.hpp"
 #include "io/log.hpp"
-#include "storage/queue/api/md5.hpp"
 
 namespace canopy::node {
 namespace {
@@ -69,34 +63,34 @@ std::string describe(Beginning beginning, const DaemonSettings& settings) {
 ControlLimits control_limits(const DaemonSettings& settings) {
   ControlLimits limits;
   limits.flow = settings.overlay.scribe.flow.policy;
-  limits.payload_bytes_max = settings.payload_max;
   if (!settings.control_group.empty()) limits.group = net::find_user_group(settings.control_group);
   return limits;
 }
 
 class Daemon {
  public:
-  // Throws StartError or net::ListenError.
-  explicit Daemon(const DaemonSettings& settings)
-      : settings_(settings), node_(io_.get_executor(), options_) {
-    const std::string socket = control_path(settings);
-    prepare_control_directory(socket);
-    if (settings.gateway.listen) gateway_.emplace(node_, to_gateway_options(settings.gateway));
-    control_.emplace(
-        io_, node_, socket, [this] { stop(); }, control_limits(settings));
-    control_->serve_backups(settings.data);
-    if (gateway_) control_->serve_queues(*gateway_);
-    if (settings.http.listen)
-      web_.emplace(io_, settings.http, node_, options_, gateway_ ? &*gateway_ : nullptr);
-  }
+  // Throws StartError.
+  Daemon(const DaemonSettings& settings, const Modules& modules)
+      : settings_(settings), modules_(modules), node_(io_.get_executor(), options_) {}
 
   ~Daemon() {
-    if (draining_.joinable()) draining_.join();
+    control_.reset();
+    for (std::size_t i = modules_.size(); i-- > 0;) modules_[i]->close();
   }
 
+  // Throws StartError or net::ListenError.
   int run() {
+    const std::string socket = control_path(settings_);
+    prepare_control_directory(socket);
+    // Scripts wait for the line of the first module, so it comes last.
+    std::string listeners;
+    for (Module* module : modules_) listeners.insert(0, module->start({io_, settings_, hub_}));
+    control_.emplace(
+        io_, hub_, socket, [this] { stop(); }, control_limits(settings_));
+    control_->serve_backups(settings_.data);
     signals_.add(SIGHUP);  // before anybody is told where to send it
     announce();
+    write_out(STDOUT_FILENO, listeners);
     wait_for_signal();
     node_.async_wait([this](error_code error) { ended(error); });
     notifier_.joining();
@@ -107,7 +101,7 @@ class Daemon {
     io_.run();
     if (at_once_) return status_;
     control_.reset();  // its clients get what is queued for them
-    if (web_) web_->stop();
+    for (Module* module : modules_) module->stop();
     io_.restart();
     io_.run_for(farewell_time_max);
     return status_;
@@ -120,21 +114,10 @@ class Daemon {
               fmt::format("canopyd {} listening on {}\nid {}\ncontrol socket {}\n{}\n", self.name,
                           self.addresses.front(), self.id.to_hex(), control_->path(),
                           describe(node_.beginning(), settings_)));
-    if (web_) write_out(STDOUT_FILENO, fmt::format("console and metrics at {}\n", web_->url()));
     if (self.addresses != std::vector{node_.listen_address()})
       write_out(STDOUT_FILENO,
                 fmt::format("bound to {}, advertised as {}\n", node_.listen_address(),
                             fmt::join(self.addresses, ", ")));
-    if (gateway_) announce_gateway();
-  }
-
-  void announce_gateway() {
-    write_out(STDOUT_FILENO, fmt::format("queues at {}\n", gateway_->url()));
-    if (!gateway_->durable())
-      log::warn(
-          "queues are kept in memory and will be lost on exit: use --data to store them on disk");
-    if (settings_.gateway.values.allow_anonymous)
-      log::warn("the gateway accepts unauthenticated requests (--allow-anonymous)");
   }
 
   void wait_for_signal() {
@@ -155,37 +138,15 @@ class Daemon {
     });
   }
 
-  // By the settings: the gateway itself goes on another thread.
-  bool reloads() const {
-    if (settings_.http.has_files()) return true;
-    if (!settings_.tls.certificate_file.empty()) return true;
-    const GatewaySettings& gateway = settings_.gateway;
-    return gateway.listen &&
-           !(gateway.values.credentials_file.empty() && gateway.bridge_token_files.empty() &&
-             gateway.values.certificate_file.empty());
-  }
-
   void reload() {
     if (stopping_) return;
-    if (!reloads()) return log::info("there are no credentials or certificates to reload");
-    if (web_) web_->reload();
+    bool has_files = !settings_.tls.certificate_file.empty();
+    for (Module* module : modules_) has_files |= module->reload();
+    if (!has_files) return log::info("there are no credentials or certificates to reload");
     try {
       node_.reload_certificates();
     } catch (const std::exception& problem) {
       log::error("{}: keeping the previous peer certificates", problem.what());
-    }
-    if (!gateway_) return;
-    try {
-      gateway_->reload_certificate();
-    } catch (const std::exception& problem) {
-      log::error("{}: keeping the previous certificate and key", problem.what());
-    }
-    try {
-      gateway_->reload_credentials();
-      for (const std::string& file : settings_.gateway.bridge_token_files)
-        log::info("reloaded the bridge token in {}", file);
-    } catch (const std::exception& problem) {
-      log::error("{}: keeping the previous values", problem.what());
     }
   }
 
@@ -198,33 +159,14 @@ class Daemon {
 
   void stop() {
     if (std::exchange(stopping_, true)) return;
-    if (web_) web_->report_not_ready();
     notifier_.stopping();
     control_->drain(std::min(settings_.departure_time_max, control_drain_max),
-                    [this] { drain_gateway(); });
+                    [this] { drain_from(0); });
   }
 
-  void drain_gateway() {
-    if (!gateway_) return depart();
-    // It blocks, and signals have to be heard meanwhile.
-    draining_ = std::thread([this] {
-      const auto deadline = std::chrono::steady_clock::now() + settings_.departure_time_max;
-      while (!at_once_ && !gateway_->drain(drain_step) &&
-             std::chrono::steady_clock::now() < deadline) {
-      }
-      boost::asio::post(io_, [this] { close_gateway(); });
-    });
-  }
-
-  // Likewise: it waits for the disk.
-  void close_gateway() {
-    control_->close_queues();
-    if (web_) web_->release_gateway();
-    draining_.join();
-    draining_ = std::thread([this] {
-      gateway_.reset();
-      boost::asio::post(io_, [this] { depart(); });
-    });
+  void drain_from(std::size_t index) {
+    if (index == modules_.size()) return depart();
+    modules_[index]->drain([this, index] { drain_from(index + 1); });
   }
 
   void depart() {
@@ -245,33 +187,31 @@ class Daemon {
 
   static constexpr auto farewell_time_max = std::chrono::seconds(3);
   static constexpr Duration control_drain_max = std::chrono::seconds(2);
-  static constexpr auto drain_step = std::chrono::milliseconds(100);
 
   const DaemonSettings& settings_;
+  const Modules& modules_;
   const NodeOptions options_ = to_node_options(settings_);
   boost::asio::io_context io_{1};
   boost::asio::signal_set signals_{io_, SIGTERM, SIGINT};
   ServiceNotifier notifier_{io_};
   Node node_;
-  std::optional<Gateway> gateway_;
-  std::thread draining_;
+  clients::Hub hub_{node_, options_.cluster, options_.payload_bytes_max};
   std::optional<ControlServer> control_;
-  std::optional<web::Server> web_;
   bool stopping_ = false;
-  std::atomic<bool> at_once_ = false;
+  bool at_once_ = false;
   int status_ = 0;
 };
 
 }  // namespace
 
-int run_daemon(const DaemonSettings& settings) {
+int run_daemon(const DaemonSettings& settings, const Modules& modules) {
   ::signal(SIGPIPE, SIG_IGN);
   ::signal(SIGXFSZ, SIG_IGN);  // a limit on the size of files is as good as a full disk
   const DaemonLog log(settings.log_level);
   raise_file_limit();
   try {
-    if (settings.gateway.listen) queue::Md5::require();  // before the node first uses OpenSSL
-    return Daemon(settings).run();
+    for (const Module* module : modules) module->prepare();
+    return Daemon(settings, modules).run();
   } catch (const std::exception& problem) {
     complain(problem.what());
     return 1;

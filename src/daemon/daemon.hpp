@@ -1,7 +1,7 @@
 // The daemon: a Node, its control socket, signals and log.
 #pragma once
 
-#include "daemon/daemon_settings.hpp"
+#include "daemon/module.hpp"
 
 namespace canopy::node {
 
@@ -11,6 +11,6 @@ namespace canopy::node {
 // standard error, and the log there as well, by a thread of its own so that
 // nobody waits for it. The exit status: 0, or 1 for failure.
 // Takes over signals, standard output and spdlog's default logger.
-int run_daemon(const DaemonSettings& settings);
+int run_daemon(const DaemonSettings& settings, const Modules& modules);
 
 }  // namespace canopy::node

@@ -367,13 +367,10 @@ void declare_options(OptionTable& table, DaemonSettings& settings) {
   declare_peer_tls(table, settings.tls);
   declare_flow(table, settings.overlay.scribe.flow);
   declare_relay(table, settings.overlay.scribe.relay);
-  declare_gateway(table, settings.gateway);
   declare_access(table, settings);
   declare_cluster(table, settings);
   declare_tuning(table, settings);
   declare_limits(table, settings);
-  declare_queue_limits(table, settings.gateway);
-  web::declare_options(table, settings.http);
   table.refuse_empty_variables({"data", "credentials", "gateway-certificate", "gateway-key",
                                 "group-creators", "http-token-file", "http-certificate", "http-key",
                                 "tls-ca", "tls-certificate", "tls-key", "tls-crl"});

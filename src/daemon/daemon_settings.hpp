@@ -11,8 +11,6 @@
 
 #include "base/option_table.hpp"
 #include "base/peer.hpp"
-#include "clients/web/web_settings.hpp"
-#include "gateway/gateway_settings.hpp"
 #include "overlay/scribe/overlay_peer.hpp"
 
 namespace canopy::node {
@@ -35,8 +33,6 @@ struct DaemonSettings {
   bool check_config = false;
   std::string check_store;  // empty: run
   bool json = false;
-  GatewaySettings gateway;
-  web::Settings http;
   Profile profile = Profile::lan;
   std::string zone;
   LogLevel log_level = LogLevel::info;
@@ -50,7 +46,8 @@ struct DaemonSettings {
   std::size_t groups_joined_max = 100'000;
 };
 
-// Declares every option of the daemon. The settings must outlive the table.
+// Declares the daemon's options, except for those of its modules. The settings must outlive the
+// table.
 void declare_options(OptionTable& table, DaemonSettings& settings);
 
 // The machine's host name where no name is given.

@@ -53,7 +53,7 @@ class LayersTest(CheckTest):
                    '#include "base/id.hpp"\n#include "overlay/scribe/tree.hpp"\n')
         self.assert_caught("check-layers", "src/overlay/pastry/node.cpp:2:",
                            "overlay/scribe/tree.hpp",
-                           "overlay/pastry may include only base, io, io/http, overlay/wire")
+                           "overlay/pastry may include only base, io, overlay/wire")
 
     def test_keeps_the_overlay_and_the_storage_apart(self):
         self.plant("src/storage/queue/queue.cpp", '#include "overlay/wire/frame.hpp"\n')
@@ -97,7 +97,8 @@ class LayersTest(CheckTest):
                    '#include "overlay/scribe/scribe.hpp"\n')
         self.assert_clean("check-layers")
         self.plant("src/overlay/scribe/state/core.cpp",
-                   '#include "overlay/scribe/root/roots.hpp"\n#include "overlay/scribe/scribe.hpp"\n')
+                   '#include "overlay/scribe/root/roots.hpp"\n'
+                   '#include "overlay/scribe/scribe.hpp"\n')
         self.assert_caught("check-layers", "core.cpp:1:", "core.cpp:2:", "only common, state")
 
     def test_catches_an_unlisted_subfolder(self):

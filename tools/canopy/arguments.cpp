@@ -22,6 +22,8 @@
 
 namespace canopy::tools {
 
+GroupCommand::Run declare_history(cli::Command command);
+
 namespace {
 
 constexpr const char* summary =
@@ -228,16 +230,23 @@ class Parser {
         "If joining is restricted, you need the right to join, or to be listed as a publisher\n"
         "or manager. Use `canopy join --presence` to follow arrivals and departures.");
 
-    command = add("history", "Show a durable group's stored range, limits and consumers", [this] {
-      parse_group(history_.group);
-      history_.token = presented_token(token_file_);
-      arguments_.command = history_;
-    });
-    add_group(command, history_.group);
+    add_group_command("history", "Show a durable group's stored range, limits and consumers",
+                      declare_history);
+
+    command =
+        add("call", "Run one of the daemon's administrative verbs, and print its JSON", [this] {
+          if (!call_.group.empty()) parse_group(call_.group);
+          call_.group_token = presented_token(token_file_);
+          arguments_.command = call_;
+        });
+    command.option("verb", call_.verb, "As in the HTTP API, such as members")
+        .required()
+        .value_name("VERB");
+    command.option("group", call_.group, "NAME or NAME@CREATOR").value_name("GROUP");
+    command.option("--set", call_.parameters, "A parameter of the verb")
+        .repeatable()
+        .value_name("NAME=VALUE");
     add_token_option(command, token_file_);
-    command.option("--forget", history_.forget, "Remove this consumer first")
-        .check(subscriber_name)
-        .value_name("CONSUMER");
 
     command = add("backup", "Copy the running daemon's queues, created groups and identity",
                   [this] { arguments_.command = backup_; });
@@ -416,6 +425,19 @@ class Parser {
         "canopy join prices --token-file secret");
   }
 
+  void add_group_command(const char* name, const char* help,
+                         GroupCommand::Run (*declare)(cli::Command)) {
+    const auto given = std::make_shared<GroupCommand>();
+    const cli::Command command = add(name, help, [this, given] {
+      parse_group(given->group);
+      given->token = presented_token(token_file_);
+      arguments_.command = *given;
+    });
+    add_group(command, given->group);
+    add_token_option(command, token_file_);
+    given->run = declare(command);
+  }
+
   static void add_group(cli::Command command, std::string& group) {
     command.option("group", group, "NAME or NAME@CREATOR").required().value_name("GROUP");
   }
@@ -545,7 +567,7 @@ class Parser {
   BackupCommand backup_;
   CreateCommand create_;
   JoinCommand join_;
-  HistoryCommand history_;
+  CallCommand call_;
   PublishCommand publish_;
   AccessCommand access_;
   DeleteCommand delete_;

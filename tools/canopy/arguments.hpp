@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <variant>
@@ -72,10 +73,19 @@ struct PublishCommand {
   bool wait = false;    // to one: until a member has room
   bool allow_empty = false;
 };
-struct HistoryCommand {
+struct Context;
+// A command about one group, whose file declares its further options and runs it.
+struct GroupCommand {
+  using Run = std::function<int(Context&, const GroupCommand&)>;
   std::string group;
   std::string token;
-  std::string forget;  // a consumer
+  Run run;
+};
+struct CallCommand {
+  std::string verb;
+  std::string group;
+  std::vector<std::string> parameters;  // NAME=VALUE
+  std::string group_token;
 };
 struct GroupsCommand {};
 struct TreeCommand {
@@ -93,11 +103,12 @@ struct BackupCommand {
   std::string directory;
 };
 
-using Command = std::variant<StatusCommand, RingCommand, RouteCommand, CreateCommand, JoinCommand,
-                             PublishCommand, GroupsCommand, TreeCommand, ShutdownCommand,
-                             RequestCommand, ReplyCommand, QueueCommand, BridgeCommand,
-                             AccessCommand, DeleteCommand, TokenCommand, MembersCommand,
-                             BackupCommand, DoctorCommand, CaCommand, HistoryCommand, TopicCommand>;
+using Command =
+    std::variant<StatusCommand, RingCommand, RouteCommand, CreateCommand, JoinCommand,
+                 PublishCommand, GroupsCommand, TreeCommand, ShutdownCommand, RequestCommand,
+                 ReplyCommand, QueueCommand, BridgeCommand, AccessCommand, DeleteCommand,
+                 TokenCommand, MembersCommand, BackupCommand, DoctorCommand, CaCommand,
+                 GroupCommand, CallCommand, TopicCommand>;
 
 struct Arguments {
   std::string control;  // the socket's path

@@ -60,9 +60,10 @@ class Client {
   // Throws Failure when the daemon hangs up.
   bool run(const std::function<bool()>& done, Deadline deadline);
 
-  // Waits for an answer of type T and merges its parts. Throws Failure if the daemon refuses.
+  // Waits for an answer of type T and merges its parts, whose bodies it appends to `body`. Throws
+  // Failure if the daemon refuses.
   template <class T>
-  T ask(control::RequestEnvelope request, Deadline deadline);
+  T ask(control::RequestEnvelope request, Deadline deadline, std::string* body = nullptr);
 
   // Whether the daemon has hung up; run() does not throw for it any more.
   void expect_hangup() noexcept { hangup_expected_ = true; }
@@ -93,7 +94,7 @@ Buffer content_body(const wire::Headers& headers, std::string_view payload);
 void throw_if_failure(const control::AnswerEnvelope& answer);
 
 template <class T>
-T Client::ask(control::RequestEnvelope request, Deadline deadline) {
+T Client::ask(control::RequestEnvelope request, Deadline deadline, std::string* body) {
   std::optional<T> whole;
   std::optional<Failure> failure;  // not thrown from within: the channel would read no more
   bool done = false;
@@ -101,6 +102,7 @@ T Client::ask(control::RequestEnvelope request, Deadline deadline) {
       start(std::move(request), [&](const control::AnswerEnvelope& answer, bool more) {
         done = !more;
         if (const T* part = control::get_if<T>(answer)) {
+          if (body != nullptr) *body += answer.body.view();
           if (whole)
             whole->MergeFrom(*part);
           else

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include <boost/json/object.hpp>
 #include <fmt/format.h>
 
 #include "canopy/arguments.hpp"
@@ -40,7 +41,10 @@ int run(Context& context, const CreateCommand& command);
 int run(Context& context, const AccessCommand& command);
 int run(Context& context, const DeleteCommand& command);
 int run(Context& context, const JoinCommand& command);
-int run(Context& context, const HistoryCommand& command);
+int run(Context& context, const CallCommand& command);
+inline int run(Context& context, const GroupCommand& command) {
+  return command.run(context, command);
+}
 int run(Context& context, const PublishCommand& command);
 int run(Context& context, const RequestCommand& command);
 int run(Context& context, const ReplyCommand& command);
@@ -57,6 +61,11 @@ std::string cluster_name(Context& context);
 // The group that a command line names, its creator filled in.
 wire::GroupName group_of(Context& context, const std::string& text);
 Id id_of(const wire::GroupName& group);
+
+// Runs one of the daemon's verbs. The group's name is empty for a verb that has none.
+boost::json::object call_verb(Context& context, const std::string& verb,
+                              const wire::GroupName& group, const std::string& token,
+                              const boost::json::object& parameters = {});
 
 // What `ask` returns; a failure of it names the group.
 template <class Ask>

@@ -9,7 +9,8 @@
 #include "common/standard_files.hpp"
 #include "daemon/config_check.hpp"
 #include "daemon/daemon.hpp"
-#include "daemon/store_check.hpp"
+#include "daemon/modules/modules.hpp"
+#include "daemon/modules/store_check.hpp"
 
 namespace {
 
@@ -24,8 +25,9 @@ constexpr const char* examples =
     "  canopyd --gateway 127.0.0.1:9324 --allow-anonymous --data /var/lib/canopy\n";
 
 // What cannot be told without files is looked at, too.
-int check_config(const canopy::OptionTable& table, const canopy::node::DaemonSettings& settings) {
-  const std::string problem = canopy::node::find_start_problem(settings);
+int check_config(const canopy::OptionTable& table, const canopy::node::DaemonSettings& settings,
+                 const canopy::node::Modules& modules) {
+  const std::string problem = canopy::node::find_start_problem(settings, modules);
   if (problem.empty())
     std::cout << table.effective_toml();
   else
@@ -42,6 +44,12 @@ int main(int argc, char** argv) {
   canopy::node::DaemonSettings settings;
   canopy::OptionTable table("canopyd");
   canopy::node::declare_options(table, settings);
+  std::vector<std::unique_ptr<canopy::node::Module>> built_in;
+#ifndef CANOPY_GROUPS_ONLY
+  built_in.push_back(canopy::node::make_gateway_module());
+  built_in.push_back(canopy::node::make_web_module());
+#endif
+  for (const auto& module : built_in) module->declare(table);
   const canopy::tools::CommandLineText text{
       summary,
       examples,
@@ -50,19 +58,21 @@ int main(int argc, char** argv) {
        "allow-anonymous", "queue"}};
   if (auto status = canopy::tools::read_command_line(table, text, argc, argv))
     return canopy::tools::end_output("canopyd", *status);
-  if (settings.check_config) return check_config(table, settings);
+  canopy::node::Modules modules;
+  for (const auto& module : built_in)
+    if (module->listen().endpoint) modules.push_back(module.get());
+  if (settings.check_config) return check_config(table, settings, modules);
   if (!settings.check_store.empty()) {
+#ifdef CANOPY_GROUPS_ONLY
+    std::cerr << "canopyd: this build is for groups only, and cannot check a data directory\n";
+    return 2;
+#else
     const auto check = canopy::node::check_store(settings.check_store, settings.json);
     std::cout << check.text;
     return canopy::tools::end_output("canopyd", check.status);
+#endif
   }
-  // The overlay makes few allocations at a time: arenas would only cost memory. A gateway's
-  // threads hand over what others free.
-  ::mallopt(M_ARENA_MAX, settings.gateway.listen ? 4 : 1);
-  if (settings.gateway.listen) {
-    // Keeps the memory of one batch for the next, which would otherwise fault it in again.
-    ::mallopt(M_MMAP_THRESHOLD, 4 << 20);
-    ::mallopt(M_TRIM_THRESHOLD, 64 << 20);
-  }
-  return canopy::node::run_daemon(settings);
+  // The overlay makes few allocations at a time: arenas would only cost memory.
+  ::mallopt(M_ARENA_MAX, 1);
+  return canopy::node::run_daemon(settings, modules);
 }

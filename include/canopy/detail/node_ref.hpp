@@ -42,9 +42,9 @@ class NodeRef {
                Completion<RequestResult> done) const;
   void reply(std::shared_ptr<OpenRequest> request, Payload payload, ReplyOptions options,
              Completion<> done) const;
-  void commit(GroupName group, std::string consumer, std::optional<StreamPosition> position,
-              std::string secret, Completion<> done) const;
-  void history(GroupName group, std::string secret, Completion<GroupHistory> done) const;
+  // Runs an operation that a struct describes. The file that implements it instantiates this.
+  template <class Query, class... Results>
+  void run(Query query, Completion<Results...> done) const;
   void status(Completion<NodeStatus> done) const;
   void diagnose(Completion<std::vector<Finding>> done) const;
   void ring(Completion<Ring> done) const;

@@ -12,7 +12,8 @@ LAYERS = ["base", "io", "io/http",
           "storage/store", "storage/queue", "storage/topic", "storage/placement",
           "storage/postgres", "storage/partition", "storage/dispatch",
           "gateway/aws", "gateway/cluster", "gateway/bridges", "gateway/topics", "gateway/durable",
-          "gateway", "clients/session", "clients/control", "clients/web", "daemon", "sim"]
+          "gateway", "clients/session", "clients/control", "clients/queues", "clients/web",
+          "daemon", "daemon/modules", "sim"]
 PARTS = list(dict.fromkeys(layer.split("/")[0] for layer in LAYERS))
 
 # The subfolders of a layer, in order: each may include only those before it. The files directly in
@@ -24,7 +25,7 @@ SUBFOLDERS = {
                        "publish", "request"],
     "storage/queue": ["text", "api", "policy", "validation", "format", "state", "handlers"],
     "storage/topic": ["api", "policy", "message", "state", "delivery", "handlers"],
-    "clients/web": ["transport", "access", "pubsub", "queues", "metrics", "routes"],
+    "clients/web": ["transport", "access", "pubsub", "metrics", "routes"],
     "overlay/links": ["tls"],
     "overlay/node": ["disk", "bootstrap", "diagnostics", "convert", "subscriptions"],
     "sim": ["topology", "engine", "model", "check", "scenario", "fuzz", "experiments"],

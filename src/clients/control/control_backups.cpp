@@ -5,29 +5,14 @@
 #include <boost/asio/post.hpp>
 
 #include "clients/control/control_values.hpp"
-#include "gateway/gateway_core.hpp"
 #include "io/log.hpp"
 #include "io/signal_guard.hpp"
-#include "storage/store/checkpoint.hpp"
 
 namespace canopy::node {
 namespace {
 
 constexpr const char* staging_folder = ".backup-staging";
 constexpr std::chrono::minutes backup_idle_max{5};
-
-std::future<void> start_checkpoint(Gateway& gateway, const std::string& directory) {
-  const auto task = std::make_shared<std::packaged_task<void(store::KeyValueStore*)>>(
-      [directory](store::KeyValueStore* open) {
-        const MonoTime began = net::mono_now();
-        store::write_checkpoint(open, directory);
-        log::info("backup: the checkpoint paused the queues for {} ms",
-                  (net::mono_now() - began) / std::chrono::milliseconds(1));
-      });
-  std::future<void> done = task->get_future();
-  gateway.core().with_store([task](store::KeyValueStore* open) { (*task)(open); });
-  return done;
-}
 
 }  // namespace
 
@@ -43,7 +28,8 @@ void ControlBackups::set_directory(const std::string& data_directory) {
   if (error) log::warn("cannot remove {}/{}: {}", data_directory, staging_folder, error.message());
 }
 
-std::optional<control::Failure> ControlBackups::start(std::uint64_t client, Gateway* gateway) {
+std::optional<control::Failure> ControlBackups::start(std::uint64_t client,
+                                                      clients::Queues* queues) {
   if (directory_.empty())
     return failure_answer(errc::unsupported,
                           "this daemon stores nothing: start it with --data DIR");
@@ -55,7 +41,7 @@ std::optional<control::Failure> ControlBackups::start(std::uint64_t client, Gate
   const std::filesystem::path staging = directory_ / staging_folder / std::to_string(++started_);
   client_ = client;
   source_ = std::make_shared<BackupSource>(
-      directory_, staging, gateway ? start_checkpoint(*gateway, staging) : std::future<void>());
+      directory_, staging, queues ? queues->checkpoint(staging) : std::future<void>());
   return std::nullopt;
 }
 

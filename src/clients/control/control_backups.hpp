@@ -14,9 +14,8 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/thread_pool.hpp>
 
-#include <canopy/gateway.hpp>
-
 #include "clients/control/backup_source.hpp"
+#include "clients/session/queues.hpp"
 
 namespace canopy::node {
 
@@ -32,8 +31,8 @@ class ControlBackups {
   // Also removes the snapshots that a crash has left in it.
   void set_directory(const std::string& data_directory);
 
-  // Takes a snapshot for the client, or returns why not. `gateway` may be null.
-  std::optional<control::Failure> start(std::uint64_t client, Gateway* gateway);
+  // Takes a snapshot for the client, or returns why not. `queues` may be null.
+  std::optional<control::Failure> start(std::uint64_t client, clients::Queues* queues);
 
   // Yields the next chunk or a Failure, possibly within this call.
   void read(std::uint64_t client, Handler handler);

@@ -22,11 +22,11 @@ void ControlOutbox::enqueue(std::uint64_t id, control::AnswerEnvelope answer, bo
   if (!empty() || !channel_.send(*frame)) frames_.push_back(std::move(*frame));
 }
 
-bool ControlOutbox::flush() {
+void ControlOutbox::flush() {
   for (; !empty(); frames_.pop_front())
-    if (!channel_.send(frames_.front())) return false;
+    if (!channel_.send(frames_.front())) return;
   holds_answers_ = false;
-  return true;
+  while (empty() && !waiting_.empty()) waiting_.pop()();
 }
 
 }  // namespace canopy::node

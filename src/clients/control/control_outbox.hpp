@@ -7,7 +7,9 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 
+#include "base/fifo.hpp"
 #include "overlay/links/frame_channel.hpp"
 #include "overlay/wire/control_messages.hpp"
 
@@ -20,8 +22,10 @@ class ControlOutbox {
   void send(std::uint64_t id, control::AnswerEnvelope answer, bool more = false);
   void send_event(std::uint64_t id, control::AnswerEnvelope event);
 
-  // Call when the channel is writable. Returns whether the outbox is empty now.
-  bool flush();
+  // Call when the channel is writable.
+  void flush();
+  // Call while it is not empty. The waiting functions take turns.
+  void when_empty(std::function<void()> resume) { waiting_.push(std::move(resume)); }
 
   bool empty() const noexcept { return frames_.empty(); }
   bool holds_answers() const noexcept { return holds_answers_; }
@@ -31,6 +35,7 @@ class ControlOutbox {
 
   net::FrameChannel& channel_;
   std::deque<wire::EncodedFrame> frames_;
+  Fifo<std::function<void()>> waiting_;
   bool holds_answers_ = false;
 };
 

@@ -8,7 +8,6 @@
 #include <canopy/error.hpp>
 
 #include "clients/control/control_backups.hpp"
-#include "clients/control/control_queues.hpp"
 #include "clients/control/control_session.hpp"
 #include "clients/control/control_values.hpp"
 #include "io/log.hpp"
@@ -39,10 +38,10 @@ net::LocalListenerOptions ControlServer::listener_options() {
   return options;
 }
 
-ControlServer::ControlServer(boost::asio::io_context& io, Node& node, std::string path,
+ControlServer::ControlServer(boost::asio::io_context& io, clients::Hub& hub, std::string path,
                              std::function<void()> shutdown, ControlLimits limits)
     : host_(std::make_shared<ControlHost>(
-          ControlHost{node, io, std::move(shutdown), limits, [this] { return counters(); }})),
+          ControlHost{hub, io, std::move(shutdown), limits, [this] { return counters(); }})),
       backups_(std::make_unique<ControlBackups>(io)),
       drain_timer_(io),
       listener_(
@@ -55,18 +54,6 @@ ControlServer::ControlServer(boost::asio::io_context& io, Node& node, std::strin
 ControlServer::~ControlServer() {
   for (const auto& weak : sessions_)
     if (const auto session = weak.lock()) session->finish();
-  close_queues();
-}
-
-void ControlServer::serve_queues(Gateway& gateway) {
-  host_->queues = std::make_shared<ControlQueues>(host_->io, gateway);
-}
-
-void ControlServer::close_queues() {
-  if (!host_->queues) return;
-  for (const auto& weak : sessions_)
-    if (const auto session = weak.lock()) session->close_queues();
-  host_->queues->close();
 }
 
 void ControlServer::serve_backups(const std::string& data_directory) {
@@ -74,7 +61,7 @@ void ControlServer::serve_backups(const std::string& data_directory) {
 }
 
 void ControlServer::drain(Duration time_max, std::function<void()> done) {
-  host_->draining = true;
+  host_->hub.stopping = true;
   const bool sending = std::ranges::any_of(sessions_, [](const auto& weak) {
     const auto session = weak.lock();
     return session && session->is_sending();

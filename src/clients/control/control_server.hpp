@@ -21,12 +21,9 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
-#include <canopy/gateway.hpp>
-#include <canopy/node.hpp>
-
+#include "clients/session/hub.hpp"
 #include "io/log_limit.hpp"
 #include "overlay/links/local_socket.hpp"
-#include "overlay/wire/content.hpp"
 
 namespace canopy::node {
 
@@ -40,9 +37,8 @@ struct ControlLimits {
   std::size_t subscription_bytes_max = std::size_t{4} << 20;
   std::size_t client_bytes_max = std::size_t{64} << 20;
   std::size_t queue_bytes_max = std::size_t{1} << 20;
-  FlowPolicy flow = FlowPolicy::automatic;                    // of joins that name no policy
-  std::size_t payload_bytes_max = wire::default_max_payload;  // the node's, to tell clients
-  std::optional<gid_t> group = {};                            // whose members may connect, too
+  FlowPolicy flow = FlowPolicy::automatic;  // of joins that name no policy
+  std::optional<gid_t> group = {};          // whose members may connect, too
 };
 
 struct ControlCounters {
@@ -54,28 +50,25 @@ struct ControlCounters {
 };
 
 class ControlBackups;
-class ControlQueues;
 class ControlSession;
 
 // What sessions share with their server.
 struct ControlHost {
-  Node& node;
+  clients::Hub& hub;
   boost::asio::io_context& io;
   std::function<void()> shutdown;
   ControlLimits limits;
   std::function<ControlCounters()> all_counters;  // the server's
   ControlCounters counters = {};                  // what sessions count
-  std::shared_ptr<ControlQueues> queues = {};     // none: no gateway
   ControlBackups* backups = nullptr;              // the server's
-  bool draining = false;
 };
 
 class ControlServer {
  public:
   // Listens on `path`. A Shutdown request calls `shutdown`, on the
   // io_context's thread; the connection stays open until the server is gone.
-  // The node must outlive the server. Throws net::ListenError.
-  ControlServer(boost::asio::io_context& io, Node& node, std::string path,
+  // The hub must outlive the server. Throws net::ListenError.
+  ControlServer(boost::asio::io_context& io, clients::Hub& hub, std::string path,
                 std::function<void()> shutdown, ControlLimits limits = {});
 
   // Accepts no more, and closes the connections once what is queued for them
@@ -83,11 +76,6 @@ class ControlServer {
   ~ControlServer();
   ControlServer(const ControlServer&) = delete;
   ControlServer& operator=(const ControlServer&) = delete;
-
-  // Clients can call the queues from now on, until close_queues(), which has to
-  // come before the gateway's end and gives up what is under way.
-  void serve_queues(Gateway& gateway);
-  void close_queues();
 
   // Lets clients back up the node's data directory.
   void serve_backups(const std::string& data_directory);

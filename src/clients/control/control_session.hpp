@@ -1,6 +1,7 @@
 // One client of the control socket: see control_server.hpp.
 //
-// The session handles the client's requests. ControlSubscriptions delivers its subscriptions.
+// It decodes the client's requests for a clients::Session with the daemon's own rights, and encodes
+// the answers. ControlSubscriptions does that for subscriptions.
 #pragma once
 
 #include <cstdint>
@@ -10,13 +11,12 @@
 #include <string_view>
 #include <vector>
 
+#include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/cancellation_signal.hpp>
 
 #include "clients/control/control_outbox.hpp"
-#include "clients/control/control_queues.hpp"
 #include "clients/control/control_server.hpp"
 #include "clients/control/control_subscriptions.hpp"
-#include "io/http/http_request.hpp"
 #include "overlay/links/frame_channel.hpp"
 #include "overlay/node/publish_handlers.hpp"
 #include "overlay/wire/control_codec.hpp"
@@ -30,9 +30,6 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
 
   // `ended` is the last call, when the client has gone or was sent away.
   void start(std::function<void(std::string_view reason)> ended);
-
-  // Ends all that is under way at the queues.
-  void close_queues();
 
   // Gives up everything; lets the client read what is queued.
   void finish();
@@ -49,46 +46,31 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   // cancels them, which they must not outlive.
   struct Operation {
     std::shared_ptr<Signal> cancel = std::make_shared<Signal>();
-    std::unique_ptr<QueueRequest> queue_request;  // of a QueueCall
-    bool sends = false;                           // see is_sending()
-    std::uint32_t unanswered = 0;                 // messages of a PublishBatch
+    clients::Queues::CallId queue_call = 0;
+    bool sends = false;            // see is_sending()
+    std::uint32_t unanswered = 0;  // messages of a PublishBatch
   };
   using RequestId = std::uint64_t;
 
   void on_frame(const wire::Frame& frame);
-  void on_writable();
   void on_closed(std::string_view reason);
   void give_up();
 
   // Calls the handler of the request's verb.
   void dispatch(RequestId id, const control::RequestEnvelope& request);
-  void on_unknown(RequestId id);
-  void on_version(RequestId id);
+  // In typed_requests.cpp. Returns false for any other request.
+  bool dispatch_typed(RequestId id, const control::Request& request);
   void on_status(RequestId id);
-  void on_diagnose(RequestId id);
-  void on_ring(RequestId id);
-  void on_groups(RequestId id);
-  void on_route(RequestId id, const std::string& key);
-  void on_tree(RequestId id, const control::GetTree& request);
-  void on_members(RequestId id, const control::GetMembers& request);
   void on_create(RequestId id, const control::Create& request);
+  void on_call(RequestId id, const control::Call& request);
   void on_cancel(RequestId id);
-  void on_publish(RequestId id, const control::Publish& request, const Message& content);
+  void on_publish(RequestId id, const control::Publish& request, clients::Content content);
   void on_publish_batch(RequestId id, const control::Publish& request, const Buffer& body);
-  void on_anycast(RequestId id, const control::Anycast& request, const Message& content);
-  void on_ask(RequestId id, const control::Ask& request, const Message& content);
-  void on_reply(RequestId id, const control::Reply& request, const Message& content);
-  void on_shutdown(RequestId id);
+  void on_anycast(RequestId id, const control::Anycast& request, clients::Content content);
+  void on_ask(RequestId id, const control::Ask& request, clients::Content content);
+  void on_reply(RequestId id, const control::Reply& request, clients::Content content);
   void on_queue_call(RequestId id, const control::QueueCall& request, const Buffer& body);
-  void on_add_bridge(RequestId id, const control::BridgeName& request);
-  void on_remove_bridge(RequestId id, const control::BridgeName& request);
-  void on_bridges(RequestId id);
   void on_backup(RequestId id, const control::Backup& request);
-  void on_commit(RequestId id, const control::Commit& request);
-  void on_history(RequestId id, const control::GetMembers& request);
-  void on_access(RequestId id, const control::GroupName& name);
-  void on_set_access(RequestId id, const control::SetAccess& request);
-  void on_delete_group(RequestId id, const control::DeleteGroup& request);
 
   // Whether there are queues; else it has said so.
   bool has_queues(RequestId id);
@@ -96,25 +78,42 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   PublishOptions options_of(const control::Publish& request) const;
   void published(RequestId id, const BatchOutcome& outcome);
 
-  // A handler of this request's operation: it is called with the session in
-  // front, and only while the request is under way.
+  // Adds the request's operation, and returns its handler. That is called with the session in
+  // front, and only while the request is in progress.
   template <class Handler>
-  auto bound(RequestId id, Handler handler);
-  // One that ends the request, and calls answer(session, results...) if it
-  // succeeded.
-  template <class Answer>
-  auto ends(RequestId id, Answer answer);
+  auto bound(RequestId id, Handler handler) {
+    return
+        [weak = weak_from_this(), id, signal = operations_[id].cancel, handler](auto&&... results) {
+          const auto self = weak.lock();
+          if (!self) return;
+          // Another request may have the same id by now: not the same signal.
+          const auto found = self->operations_.find(id);
+          if (found == self->operations_.end() || found->second.cancel != signal) return;
+          handler(*self, results...);
+          self->update_reading();
+        };
+  }
+  boost::asio::cancellation_slot slot(RequestId id) { return operations_[id].cancel->slot(); }
+  // A completion handler that ends the request with an error, or else with `encode(results...)`.
+  template <class Encode>
+  auto answers(RequestId id, Encode encode) {
+    return boost::asio::bind_cancellation_slot(
+        slot(id), bound(id, [id, encode](ControlSession& self, boost::system::error_code error,
+                                         const auto&... results) {
+          self.end(id);
+          error ? self.fail(id, error) : self.send(id, encode(results...));
+        }));
+  }
 
-  Operation& add(RequestId id);
-  void end(RequestId id);
+  void end(RequestId id) { operations_.erase(id); }
 
   void send(RequestId id, control::AnswerEnvelope answer, bool more = false);
   template <class T>
   void send(RequestId id, T answer, bool more = false) {
     send(id, control::make_answer(std::move(answer)), more);
   }
-  void send_all(RequestId id, std::vector<control::AnswerEnvelope> answers);
-  void send(RequestId id, const gateway::Answer& answer);
+  void send(RequestId id, std::vector<control::AnswerEnvelope> parts);
+  void send_json(RequestId id, unsigned status, std::string_view json);
   void fail(RequestId id, const boost::system::error_code& error);
   void update_reading();
 
@@ -124,6 +123,7 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   std::function<void(std::string_view)> ended_;
   std::map<RequestId, Operation> operations_;
   ControlOutbox outbox_;
+  clients::Session session_;
   ControlSubscriptions subscriptions_;
   bool open_ = true;
 };

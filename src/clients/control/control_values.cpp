@@ -280,22 +280,6 @@ control::Failure failure_answer(errc error, std::string text) {
   return out;
 }
 
-control::History to_answer(const GroupHistory& history) {
-  control::History answer;
-  answer.set_epoch(history.epoch);
-  answer.set_first(history.first);
-  answer.set_last(history.last);
-  answer.set_bytes(history.bytes);
-  answer.mutable_retention()->set_age_ms(static_cast<std::uint64_t>(history.retention.age.count()));
-  answer.mutable_retention()->set_bytes(history.retention.bytes);
-  for (const auto& [name, position] : history.consumers) {
-    control::Counter& consumer = *answer.add_consumers();
-    consumer.set_name(name);
-    consumer.set_value(position);
-  }
-  return answer;
-}
-
 control::Done done_answer(bool existed, GroupMode mode) {
   control::Done out;
   out.set_existed(existed);

@@ -17,6 +17,11 @@
 
 namespace canopy::node {
 
+template <class Named>
+GroupName group_named_by(const Named& named) {
+  return {named.name(), named.creator()};
+}
+
 AccessList to_access_list(const control::AccessRights& rights);
 control::AccessRights to_rights(const AccessList& list);
 
@@ -34,7 +39,6 @@ control::Lost to_answer(const Lost& lost);
 control::Failure to_answer(const boost::system::error_code& error);
 control::Failure failure_answer(errc error, std::string text);
 control::Done done_answer(bool existed = false, GroupMode mode = GroupMode::best_effort);
-control::History to_answer(const GroupHistory& history);
 
 // The parts of an answer that may be long: at least one, possibly empty.
 std::vector<control::AnswerEnvelope> to_answers(const Ring& ring);

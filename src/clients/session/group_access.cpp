@@ -5,7 +5,7 @@
 
 #include "io/clock.hpp"
 
-namespace canopy::web {
+namespace canopy::clients {
 namespace {
 
 constexpr auto access_list_lifetime = std::chrono::seconds(1);
@@ -20,6 +20,10 @@ bool GroupAccess::allows(const AccessList& list, GroupRight right, const std::st
     if (added) key->second = token_id(token);
     return std::ranges::find(grant.tokens, key->second) != grant.tokens.end();
   };
+  // Managing a group that hides nothing gives no access, so the daemon's own right may be used.
+  if (right == GroupRight::manage)
+    return list.manage.everybody || lists_token(list.manage) ||
+           (list.publish.everybody && list.join.everybody);
   const Grant& grant = right == GroupRight::publish ? list.publish : list.join;
   return grant.everybody || lists_token(grant) ||
          (right == GroupRight::inspect && (lists_token(list.publish) || lists_token(list.manage)));
@@ -71,4 +75,4 @@ void GroupAccess::expire(MonoTime now) {
   });
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients

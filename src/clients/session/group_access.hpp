@@ -1,4 +1,4 @@
-// Applies groups' access lists to HTTP clients.
+// Applies groups' access lists to remote clients.
 //
 // The overlay checks only the daemon, which may be listed as a peer or may have joined with another
 // client's token. So this class fetches the list from the group's root, and allows a client only
@@ -16,9 +16,9 @@
 #include "base/fifo.hpp"
 #include "base/time.hpp"
 
-namespace canopy::web {
+namespace canopy::clients {
 
-enum class GroupRight : std::uint8_t { join, publish, inspect };
+enum class GroupRight : std::uint8_t { join, publish, inspect, manage };
 
 enum class Freshness : std::uint8_t {
   current,  // the list is fetched after the call
@@ -34,6 +34,9 @@ class GroupAccess {
   // Completes with success, errc::denied or the error of the lookup, possibly within the call.
   void check(const GroupName& group, GroupRight right, const std::string& token,
              Freshness freshness, Handler done);
+
+  // For a list that the caller has just fetched.
+  bool allows(const AccessList& list, GroupRight right, const std::string& token);
 
   void expire(MonoTime now);
 
@@ -51,7 +54,6 @@ class GroupAccess {
     std::vector<Check> next_lookup;
   };
 
-  bool allows(const AccessList& list, GroupRight right, const std::string& token);
   void start_lookups();
   void fetched(const GroupName& group, boost::system::error_code error, AccessList list);
 
@@ -62,4 +64,4 @@ class GroupAccess {
   std::size_t lookups_ = 0;
 };
 
-}  // namespace canopy::web
+}  // namespace canopy::clients

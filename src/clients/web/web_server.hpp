@@ -9,38 +9,34 @@
 
 #include <boost/asio/io_context.hpp>
 
-#include <canopy/gateway.hpp>
-#include <canopy/node.hpp>
-
+#include "clients/session/hub.hpp"
 #include "clients/web/web_settings.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 // Throws std::runtime_error if the tokens, the certificate or the key cannot be used.
 void check_files(const Settings& settings);
 
 class Server {
  public:
-  // `gateway` may be null. Throws like check_files(), or net::ListenError.
-  Server(boost::asio::io_context& io, const Settings& settings, Node& node,
-         const NodeOptions& node_options, Gateway* gateway);
+  // Throws like check_files(), or net::ListenError.
+  Server(boost::asio::io_context& io, const Settings& settings, Hub& hub,
+         const std::string& data_directory);
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  const std::string& url() const noexcept;
+  std::string url() const;
 
   // Reads the files again. One that cannot be used is logged, and its old content stays in force.
   void reload();
 
-  // The steps of a shutdown, in order.
-  void report_not_ready() noexcept;
-  void release_gateway();  // before the gateway is destroyed
-  void stop();             // the context runs out of work once the clients have their output
+  // The context runs out of work once the clients have their output.
+  void stop();
 
  private:
   struct Parts;
   std::unique_ptr<Parts> parts_;
 };
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -3,7 +3,7 @@
 #include "gateway/aws/cors.hpp"
 #include "io/http/http_text.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
 
 using OptionProblem = std::optional<std::string>;
@@ -74,4 +74,4 @@ void declare_options(OptionTable& table, Settings& settings) {
   table.check([&settings] { return check_http_combination(settings); });
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -9,7 +9,7 @@
 #include "base/option_table.hpp"
 #include "base/peer.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 struct Settings {
   std::optional<Endpoint> listen;
@@ -28,4 +28,4 @@ struct Settings {
 // The settings must outlive the table.
 void declare_options(OptionTable& table, Settings& settings);
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

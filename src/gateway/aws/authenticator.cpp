@@ -7,6 +7,7 @@
 #include <openssl/crypto.h>
 
 #include "base/text.hpp"
+#include "base/text/excerpt.hpp"
 #include "gateway/aws/queue_url.hpp"
 #include "io/http/http_text.hpp"
 

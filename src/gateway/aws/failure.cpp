@@ -57,11 +57,6 @@ Failure invalid_address(std::string_view queue_url) {
           fmt::format("The address {} is not valid for this endpoint.", queue_url)};
 }
 
-Failure request_too_large() {
-  return common("RequestEntityTooLargeException", "RequestEntityTooLarge", 413,
-                "The request is longer than this endpoint accepts.");
-}
-
 Failure method_not_allowed(std::string_view method, std::string_view action) {
   return common("MethodNotAllowed", "MethodNotAllowed", 405,
                 fmt::format("{} changes state, so it needs POST or GET, not {}.", action, method));

@@ -27,7 +27,6 @@ Failure invalid_action(std::string_view action);
 Failure no_queue();
 Failure not_a_receive();
 Failure invalid_address(std::string_view queue_url);
-Failure request_too_large();
 Failure method_not_allowed(std::string_view method, std::string_view action);
 
 // The caller is not who it says.

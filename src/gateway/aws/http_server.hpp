@@ -16,25 +16,15 @@
 #include "base/peer.hpp"
 #include "gateway/aws/credentials.hpp"
 #include "gateway/aws/front.hpp"
-#include "io/http/http_parser.hpp"
+#include "io/http/http_protocol.hpp"
 #include "storage/partition/service.hpp"
 
 namespace canopy::gateway {
 
-struct HttpOptions {
+struct HttpOptions : net::HttpProtocolOptions {
   Endpoint listen{"127.0.0.1", 9324};
   unsigned threads = 2;
-  HttpLimits limits;
   std::size_t connections_max = 20'000;
-  // Of requests that are still arriving, over all connections; at least twice a body's.
-  std::size_t arriving_bytes_max = 256U << 20;
-  // A connection without a request; a head, and a body's or an answer's least
-  // speed, from their first byte on; what is left to say when one side closes.
-  std::chrono::seconds idle_max{90};
-  std::chrono::seconds head_max{10};
-  std::chrono::seconds transfer_max{30};
-  std::size_t transfer_bytes_per_second_min = 16 * 1'024;
-  std::chrono::seconds closing_max{2};
   // PEM files; both or none.
   std::string certificate_file;
   std::string key_file;

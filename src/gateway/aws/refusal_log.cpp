@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "io/http/http_text.hpp"
+#include "base/text/excerpt.hpp"
 #include "io/log.hpp"
 
 namespace canopy::gateway {

@@ -2,10 +2,10 @@
 
 #include <boost/asio/steady_timer.hpp>
 
+#include "base/text/excerpt.hpp"
 #include "gateway/bridges/topic_groups.hpp"
 #include "io/clock.hpp"
 #include "io/entropy.hpp"
-#include "io/http/http_text.hpp"
 #include "io/log.hpp"
 
 namespace canopy::node {
@@ -119,8 +119,7 @@ std::string TopicHost::full_group_name(const std::string& group) {
 
 void TopicHost::warn(const std::string& text) {
   constexpr std::size_t line_bytes_max = 1'024;
-  if (resources_.log.allow())
-    log::warn("topics: {}", gateway::printable_excerpt(text, line_bytes_max));
+  if (resources_.log.allow()) log::warn("topics: {}", printable_excerpt(text, line_bytes_max));
 }
 
 void TopicHost::count(topic::Count what, std::uint64_t amount) {

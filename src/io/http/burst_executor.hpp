@@ -14,7 +14,7 @@
 
 #include "base/fifo.hpp"
 
-namespace canopy::web {
+namespace canopy::net {
 
 class BurstExecutor {
  public:
@@ -59,4 +59,4 @@ class BurstExecutor {
   std::shared_ptr<State> state_;
 };
 
-}  // namespace canopy::web
+}  // namespace canopy::net

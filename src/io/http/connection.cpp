@@ -1,22 +1,24 @@
 #include "io/http/connection.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <netinet/tcp.h>
 #include <utility>
 
 #include <boost/asio/post.hpp>
+#include <boost/asio/ssl/error.hpp>
 #include <boost/asio/ssl/stream.hpp>
 
-#include "base/option_value.hpp"
 #include "io/clock.hpp"
 #include "io/http/tls_context.hpp"
 
-namespace canopy::web {
+namespace canopy::net {
 namespace {
 
-constexpr std::size_t read_bytes_min = 1024;
+constexpr std::size_t read_bytes_min = 2048;
 constexpr std::size_t read_bytes_max = std::size_t{64} << 10;
 constexpr std::size_t write_pieces_max = 64;
+constexpr auto handshake_timeout = std::chrono::seconds(10);
 constexpr auto write_timeout = std::chrono::seconds(60);
 constexpr auto linger_time = std::chrono::seconds(2);
 
@@ -29,8 +31,24 @@ struct Connection::TlsStream : boost::asio::ssl::stream<tcp::socket&> {
   using stream::stream;
 };
 
-Connection::Connection(tcp::socket socket, const gateway::TlsContext* tls, Traffic& traffic)
-    : socket_(std::move(socket)), traffic_(traffic), read_buffer_(read_bytes_min) {
+Endpoint client_of(const tcp::socket& socket) {
+  namespace ip = boost::asio::ip;
+  error_code error;
+  const tcp::endpoint client = socket.remote_endpoint(error);
+  if (error) return {"unknown", 0};
+  if (client.address().is_v4()) return {client.address().to_string(), client.port()};
+  const ip::address_v6 v6(client.address().to_v6().to_bytes());
+  return {v6.is_v4_mapped() ? make_address_v4(ip::v4_mapped, v6).to_string() : v6.to_string(),
+          client.port()};
+}
+
+Connection::Connection(tcp::socket socket, const gateway::TlsContext* tls, Traffic& traffic,
+                       std::function<void()> closed)
+    : socket_(std::move(socket)),
+      traffic_(traffic),
+      closed_(std::move(closed)),
+      client_(client_of(socket_)),
+      read_bytes_(read_bytes_min) {
   if (tls) tls_ = std::make_unique<TlsStream>(socket_, *tls->current());
   error_code ignored;
   socket_.set_option(tcp::no_delay(true), ignored);
@@ -38,9 +56,6 @@ Connection::Connection(tcp::socket socket, const gateway::TlsContext* tls, Traff
   const int unsent_max = congestion_bytes;
   ::setsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_max,
                sizeof unsent_max);
-  const tcp::endpoint client = socket_.remote_endpoint(ignored);
-  client_address_ = format_endpoint({client.address().to_string(), client.port()});
-  ++traffic_.connections;
 }
 
 Connection::~Connection() = default;
@@ -48,46 +63,66 @@ Connection::~Connection() = default;
 void Connection::start(std::shared_ptr<Protocol> protocol) {
   protocol_ = std::move(protocol);
   if (!tls_) return read();
+  deadline_ = mono_now() + handshake_timeout;
   tls_->async_handshake(TlsStream::server, [self = shared_from_this()](error_code error) {
-    if (error) return self->close();
-    self->read();
+    if (!self->is_open()) return;
+    self->deadline_ = never;
+    if (!error) return self->read();
+    // A client that just disconnects, as health checks do, yields an error of another category.
+    if (error.category() == boost::asio::error::get_ssl_category())
+      self->protocol_->on_handshake_failed(error.message());
+    self->close();
   });
+}
+
+// The buffer grows with what has arrived, so a client must send what it makes this process keep.
+void Connection::make_room() {
+  const std::size_t held = end_ - begin_;
+  const std::size_t wanted = held + std::max(held, read_bytes_);
+  const bool fits = capacity_ <= 2 * wanted;
+  if (held == 0) begin_ = end_ = 0;
+  if (fits && capacity_ - end_ >= read_bytes_ / 2) return;
+  if (fits && capacity_ >= wanted) {
+    std::memmove(input_.get(), input_.get() + begin_, held);
+  } else {
+    auto resized = std::make_unique_for_overwrite<char[]>(wanted);
+    std::copy_n(input_.get() + begin_, held, resized.get());
+    input_ = std::move(resized);
+    capacity_ = wanted;
+  }
+  begin_ = 0;
+  end_ = held;
 }
 
 void Connection::read() {
   if (is_closed() || std::exchange(reading_, true)) return;
+  make_room();
   auto done = [self = shared_from_this()](error_code error, std::size_t bytes) {
     self->reading_ = false;
     if (!error) return self->received(bytes);
-    self->may_linger_ = false;
-    self->finish();
+    if (error != boost::asio::error::eof || !self->is_open() ||
+        !std::shared_ptr(self->protocol_)->on_end_of_input())
+      self->hang_up();
   };
+  const boost::asio::mutable_buffer room(input_.get() + end_, capacity_ - end_);
   if (tls_)
-    tls_->async_read_some(boost::asio::buffer(read_buffer_), std::move(done));
+    tls_->async_read_some(room, std::move(done));
   else
-    socket_.async_read_some(boost::asio::buffer(read_buffer_), std::move(done));
+    socket_.async_read_some(room, std::move(done));
 }
 
 void Connection::received(std::size_t bytes) {
-  if (is_open()) {
-    input_.erase(0, std::exchange(consumed_, 0)).append(read_buffer_.data(), bytes);
-    traffic_.input_bytes += bytes;
-  }
-  // The buffer follows the traffic, so that idle connections stay small.
-  const std::size_t wanted = std::clamp(bytes * 4, read_bytes_min, read_bytes_max);
-  if ((bytes == read_buffer_.size() && wanted > bytes) || wanted * 4 <= read_buffer_.size())
-    read_buffer_ = std::vector<char>(wanted);
+  read_bytes_ = std::clamp(std::max(2 * bytes, read_bytes_ / 2), read_bytes_min, read_bytes_max);
   if (!is_open()) return read();
+  end_ += bytes;
+  traffic_.input_bytes += bytes;
   std::shared_ptr(protocol_)->on_input();
 }
 
 void Connection::consume(std::size_t bytes) {
   if (is_closed()) return;
   traffic_.input_bytes -= bytes;
-  consumed_ += bytes;
-  if (consumed_ < input_.size() / 2) return;
-  std::string(input()).swap(input_);
-  consumed_ = 0;
+  begin_ += bytes;
 }
 
 void Connection::schedule_write() {
@@ -97,7 +132,7 @@ void Connection::schedule_write() {
 
 void Connection::write_some() {
   if (is_closed()) return;
-  deadline_ = net::mono_now() + write_timeout;
+  deadline_ = mono_now() + write_timeout;
   std::vector<boost::asio::const_buffer> buffers;
   for (const std::string_view piece : output_.front(write_pieces_max))
     buffers.emplace_back(piece.data(), piece.size());
@@ -117,7 +152,8 @@ void Connection::written(std::size_t bytes) {
   if (unsent() != 0) return write_some();
   writing_ = false;
   deadline_ = never;
-  if (state_ == State::flushing) linger();
+  if (!is_closed()) std::shared_ptr(protocol_)->on_sent();
+  if (state_ == State::flushing && !writing_) linger();
 }
 
 void Connection::finish() {
@@ -129,7 +165,7 @@ void Connection::finish() {
 void Connection::end_tls() {
   SSL* const ssl = tls_->native_handle();
   writing_ = true;
-  deadline_ = net::mono_now() + linger_time;
+  deadline_ = mono_now() + linger_time;
   const int received = SSL_get_shutdown(ssl) & SSL_RECEIVED_SHUTDOWN;
   SSL_set_shutdown(ssl, SSL_RECEIVED_SHUTDOWN);
   tls_->async_shutdown([self = shared_from_this()](error_code) {
@@ -145,31 +181,35 @@ void Connection::linger() {
     return end_tls();
   if (!may_linger_) return close();
   state_ = State::lingering;
-  deadline_ = net::mono_now() + linger_time;
+  deadline_ = mono_now() + linger_time;
   error_code ignored;
   socket_.shutdown(tcp::socket::shutdown_send, ignored);
   read();
 }
 
-void Connection::shut_down() {
+void Connection::hang_up() {
   may_linger_ = false;
-  if (is_open()) std::shared_ptr(protocol_)->on_shutdown();
   finish();
+}
+
+void Connection::shut_down() {
+  if (!is_open() || !std::shared_ptr(protocol_)->on_shutdown()) hang_up();
 }
 
 void Connection::close() {
   if (std::exchange(state_, State::closed) == State::closed) return;
-  --traffic_.connections;
   traffic_.input_bytes -= input().size();
   error_code ignored;
   socket_.close(ignored);
   boost::asio::post(executor(), [protocol = std::move(protocol_),
                                  waiting = std::exchange(waiting_, {})] { protocol->on_closed(); });
+  closed_();
 }
 
 void Connection::tick(MonoTime now) {
   if (is_closed()) return;
   if (now >= deadline_) {
+    if (state_ != State::lingering) ++traffic_.timed_out;
     if (writing_) ++traffic_.stalled;
     close();
   } else if (is_open()) {
@@ -177,4 +217,4 @@ void Connection::tick(MonoTime now) {
   }
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::net

@@ -8,11 +8,11 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <boost/asio/ip/tcp.hpp>
 
 #include "base/fifo.hpp"
+#include "base/peer.hpp"
 #include "base/time.hpp"
 #include "io/http/output_buffer.hpp"
 #include "io/http/traffic.hpp"
@@ -21,21 +21,32 @@ namespace canopy::gateway {
 class TlsContext;
 }
 
-namespace canopy::web {
+namespace canopy::net {
 
 class Protocol {
  public:
   virtual ~Protocol() = default;
   virtual void on_input() = 0;
-  virtual void on_tick(MonoTime now) = 0;  // about once a second
-  virtual void on_shutdown() {}            // the last chance to write
+  virtual void on_tick(MonoTime now) = 0;  // twice a second
+  // The kernel has taken all output.
+  virtual void on_sent() {}
+  // The client has closed its side. The connection ends unless this returns true.
+  virtual bool on_end_of_input() { return false; }
+  // The last chance to write, unless this returns true and ends the connection later.
+  virtual bool on_shutdown() { return false; }
+  virtual void on_handshake_failed(const std::string& /*reason*/) {}
   virtual void on_closed() {}
 };
 
+// The client's IPv4 or IPv6 address, without a scope id. The host is "unknown" if it has gone.
+Endpoint client_of(const boost::asio::ip::tcp::socket& socket);
+
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
-  // `tls` is null for plain TCP. `traffic` is not used after close().
-  Connection(boost::asio::ip::tcp::socket socket, const gateway::TlsContext* tls, Traffic& traffic);
+  // `tls` is null for plain TCP. close() calls `closed`, and neither that nor `traffic` is used
+  // afterwards.
+  Connection(boost::asio::ip::tcp::socket socket, const gateway::TlsContext* tls, Traffic& traffic,
+             std::function<void()> closed);
   ~Connection();
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
@@ -45,10 +56,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // The connection must be open.
   void switch_to(std::shared_ptr<Protocol> protocol) { protocol_ = std::move(protocol); }
 
-  // Requests one call of Protocol::on_input(). The connection closes at the end of the input.
+  // Requests one call of Protocol::on_input().
   void read();
-  // Valid until the next read() or consume().
-  std::string_view input() const noexcept { return std::string_view(input_).substr(consumed_); }
+  // Valid until the next read().
+  std::string_view input() const noexcept { return {input_.get() + begin_, end_ - begin_}; }
   void consume(std::size_t bytes);
 
   // Takes a string or a shared Payload. Does nothing unless the connection is open.
@@ -65,14 +76,18 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   // Closes after the output has been sent and the client has had time to read it.
   void finish();
-  // Like finish(), but tells the protocol first and does not wait for the client.
+  // Like finish(), but does not wait for the client.
+  void hang_up();
+  // Like hang_up(), but asks the protocol first.
   void shut_down();
   void close();
   void tick(MonoTime now);
 
   bool is_open() const noexcept { return state_ == State::open; }
   bool is_closed() const noexcept { return state_ == State::closed; }
-  const std::string& client_address() const noexcept { return client_address_; }
+  bool is_secure() const noexcept { return tls_ != nullptr; }
+  const Endpoint& client() const noexcept { return client_; }
+  Traffic& traffic() const noexcept { return traffic_; }
   boost::asio::any_io_executor executor() { return socket_.get_executor(); }
 
  private:
@@ -81,6 +96,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   enum class State : std::uint8_t { open, flushing, lingering, closed };
   struct TlsStream;
 
+  void make_room();
   void received(std::size_t bytes);
   void schedule_write();
   void write_some();
@@ -91,14 +107,17 @@ class Connection : public std::enable_shared_from_this<Connection> {
   boost::asio::ip::tcp::socket socket_;
   std::unique_ptr<TlsStream> tls_;
   Traffic& traffic_;
-  std::string client_address_;
+  const std::function<void()> closed_;
+  const Endpoint client_;
   std::shared_ptr<Protocol> protocol_;
-  std::vector<char> read_buffer_;
-  std::string input_;
-  std::size_t consumed_ = 0;
+  std::unique_ptr<char[]> input_;
+  std::size_t capacity_ = 0;
+  std::size_t begin_ = 0;
+  std::size_t end_ = 0;
+  std::size_t read_bytes_;  // follows the traffic, so that idle connections stay small
   OutputBuffer output_;
   Fifo<std::function<void()>> waiting_;
-  MonoTime deadline_ = never;  // of the current write, or of lingering
+  MonoTime deadline_ = never;  // of the handshake, the current write, or lingering
   State state_ = State::open;
   bool reading_ = false;
   bool writing_ = false;
@@ -106,4 +125,4 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool may_linger_ = true;
 };
 
-}  // namespace canopy::web
+}  // namespace canopy::net

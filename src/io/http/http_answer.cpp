@@ -10,9 +10,7 @@
 
 namespace canopy::gateway {
 
-namespace {
-
-std::string_view phrase_of(unsigned status) {
+std::string_view reason_phrase(unsigned status) {
   switch (status) {
     case 200: return "OK";
     case 400: return "Bad Request";
@@ -34,30 +32,6 @@ std::string_view phrase_of(unsigned status) {
     case 505: return "HTTP Version Not Supported";
     default: return "Status";
   }
-}
-
-void append_field(std::string_view name, std::string_view value, std::string& out) {
-  if (value.empty()) return;
-  out.append(name).append(": ").append(value).append("\r\n");
-}
-
-}  // namespace
-
-std::string_view reason_phrase(unsigned status) { return phrase_of(status); }
-
-void append_head(const Answer& answer, const AnswerFrame& frame, std::string& out) {
-  out.append("HTTP/1.1 ").append(fmt::format_int(answer.status).c_str());
-  out.append(" ").append(phrase_of(answer.status)).append("\r\n");
-  append_field("x-amzn-RequestId", answer.request_id, out);
-  append_field("Content-Type", answer.content_type, out);
-  append_field("x-amzn-query-error", answer.query_error, out);
-  append_field("Date", frame.date, out);
-  if (answer.status == 405) append_field("Allow", "GET, POST", out);
-  out.append(frame.extra_fields);
-  if (!frame.keep_alive) append_field("Connection", "close", out);
-  if (frame.keep_alive && frame.version < 11) append_field("Connection", "keep-alive", out);
-  out.append("Content-Length: ").append(fmt::format_int(answer.body.size()).c_str());
-  out.append("\r\n\r\n");
 }
 
 std::string format_http_date(std::int64_t seconds) {

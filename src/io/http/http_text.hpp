@@ -41,9 +41,4 @@ std::string_view without_port(std::string_view authority);
 // requests must be routed by it too.
 std::string normalized_path(std::string_view path);
 
-// Replaces control characters and invalid UTF-8 with \xNN, except for the bytes in `kept`. Text
-// beyond about `bytes_max` is replaced with "...".
-std::string printable_excerpt(std::string_view text, std::size_t bytes_max,
-                              std::string_view kept = {});
-
 }  // namespace canopy::gateway

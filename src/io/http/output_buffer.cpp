@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-namespace canopy::web {
+namespace canopy::net {
 namespace {
 
 constexpr std::size_t large_piece_bytes = 4096;
@@ -49,4 +49,4 @@ void OutputBuffer::consume(std::size_t bytes) {
   sealed_.erase(sealed_.begin(), piece);
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::net

@@ -9,7 +9,7 @@
 
 #include <canopy/payload.hpp>
 
-namespace canopy::web {
+namespace canopy::net {
 
 class OutputBuffer {
  public:
@@ -31,4 +31,4 @@ class OutputBuffer {
   std::size_t size_ = 0;
 };
 
-}  // namespace canopy::web
+}  // namespace canopy::net

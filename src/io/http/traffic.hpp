@@ -1,23 +1,26 @@
-// What the HTTP listener counts. Used on the listener's thread only.
+// What a listener and its connections count. Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 
-namespace canopy::web {
+namespace canopy::net {
 
 struct Traffic {
+  using Count = std::atomic<std::uint64_t>;
+
   // Current values.
-  std::uint64_t connections = 0;
-  std::uint64_t event_streams = 0;
-  std::uint64_t websockets = 0;
-  std::uint64_t input_bytes = 0;  // buffered by all connections
+  Count connections = 0;
+  Count input_bytes = 0;  // buffered by all connections
 
   // Totals.
-  std::uint64_t connections_refused = 0;
-  std::uint64_t stalled = 0;
-  std::uint64_t malformed = 0;
-  std::uint64_t published = 0;
-  std::uint64_t delivered = 0;
+  Count accepted = 0;
+  Count refused = 0;  // at a limit on connections
+  Count stalled = 0;  // clients that did not read in time
+  Count timed_out = 0;
+  Count requests = 0;
+  Count malformed = 0;
+  Count shed = 0;  // requests refused because too much was arriving at once
 };
 
-}  // namespace canopy::web
+}  // namespace canopy::net

@@ -4,10 +4,8 @@
 
 #include <canopy/error.hpp>
 
-#include "base/text.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/client.hpp"
-#include "overlay/durable/epochs.hpp"
 #include "overlay/node/convert/access_text.hpp"
 #include "overlay/node/convert/values.hpp"
 
@@ -107,50 +105,6 @@ scribe::StateCompletion GroupAdmin::after_storing(const scribe::StateCompletion&
     if (error || state.mode != wire::GroupMode::durable) return done(error, state);
     logs_.definition_changed(state.name, [=] { done(error, state); });
   };
-}
-
-void GroupAdmin::commit(const GroupName& group, const std::string& consumer,
-                        const std::optional<StreamPosition>& position, const std::string& secret,
-                        const std::shared_ptr<Operation<>>& done) {
-  const wire::GroupName name = node_.full_name(group);
-  if (node_.refuse(done, &name) || !done->commit()) return;
-  if (!is_valid_name(consumer)) return done->fail(errc::bad_name);
-  durable::Call call = durable::make_call(position ? durable::Call::COMMIT : durable::Call::FORGET,
-                                          name, proof_to_join(name, secret));
-  call.set_consumer(consumer);
-  if (position) {
-    call.set_epoch(position->epoch);
-    call.set_position(position->sequence);
-  }
-  logs_.commit(call, [done](durable::Answer&& answer) {
-    if (answer.error() != 0) return done->fail(error_of(answer));
-    done->complete({});
-  });
-  node_.after_input();
-}
-
-void GroupAdmin::history(const GroupName& group, const std::string& secret,
-                         const std::shared_ptr<Operation<GroupHistory>>& done) {
-  const wire::GroupName name = node_.full_name(group);
-  if (node_.refuse(done, &name)) return;
-  const auto described = [done](durable::Answer&& answer) {
-    if (answer.error() != 0) return done->fail(error_of(answer));
-    const durable::Head& head = answer.head();
-    const Retention retention{std::chrono::milliseconds(head.age_ms_max()), head.bytes_max()};
-    const std::uint64_t epoch = durable::position_in(head, head.last()).epoch;
-    GroupHistory found{epoch, head.first(), head.last(), head.bytes(), retention, {}};
-    for (const auto& consumer : answer.consumers())
-      found.consumers[consumer.name()] = consumer.position();
-    done->complete({}, std::move(found));
-  };
-  logs_.call(durable::make_call(durable::Call::DESCRIBE, name, proof_to_join(name, secret)),
-             described);
-  node_.after_input();
-}
-
-wire::ProofRef GroupAdmin::proof_to_join(const wire::GroupName& name, const std::string& secret) {
-  return node_.scribe().access_control().prove(scribe::group_id(name, Id::bits), wire::Right::join,
-                                               token_key(secret));
 }
 
 }  // namespace canopy::node

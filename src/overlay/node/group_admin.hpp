@@ -1,4 +1,4 @@
-// The public operations that create, change and delete groups and their stored consumers.
+// The public operations that create, change and delete groups.
 // It runs on the overlay's thread, and the constructor's arguments must outlive it.
 #pragma once
 
@@ -28,11 +28,6 @@ class GroupAdmin {
                   const std::shared_ptr<Operation<GroupDefinition>>& done);
   void delete_group(const GroupName& group, const std::string& secret,
                     const std::shared_ptr<Operation<>>& done);
-  void commit(const GroupName& group, const std::string& consumer,
-              const std::optional<StreamPosition>& position, const std::string& secret,
-              const std::shared_ptr<Operation<>>& done);
-  void history(const GroupName& group, const std::string& secret,
-               const std::shared_ptr<Operation<GroupHistory>>& done);
 
  private:
   // Wraps the completion of a change to a group, so that patterns match it from then on.
@@ -47,7 +42,6 @@ class GroupAdmin {
   scribe::StateCompletion after_storing(const scribe::StateCompletion& done);
   void create_group(const wire::GroupName& name, const CreateOptions& options,
                     const wire::AccessRef& access, const scribe::CreateCompletion& done);
-  wire::ProofRef proof_to_join(const wire::GroupName& name, const std::string& secret);
   scribe::StateCompletion tells(const std::shared_ptr<Operation<GroupDefinition>>& done) const;
 
   const OperationContext& node_;

@@ -2,36 +2,12 @@
 
 #include <canopy/node.hpp>
 
-#include "overlay/node/node_core.hpp"
+#include "overlay/node/start_operation.hpp"
 #include "overlay/node/subscriptions/open_request.hpp"
 
 namespace canopy {
 namespace detail {
 namespace {
-
-// Starts an operation: `call` runs on the overlay's thread, unless the node is
-// gone or its mailbox has no room for `bytes` more.
-template <class... Results, class Call>
-node::Mailbox::Posted start_on(const std::weak_ptr<NodeCore>& node,
-                               const boost::asio::any_io_executor& executor,
-                               Completion<Results...> done, std::size_t bytes, Call call,
-                               std::function<void()> cancelled = nullptr) {
-  auto operation =
-      node::Operation<Results...>::start(executor, std::move(done), std::move(cancelled));
-  const std::shared_ptr<NodeCore> core = node.lock();
-  if (!core) {
-    operation->fail(errc::shutting_down);
-    return node::Mailbox::Posted::closed;
-  }
-  core->intake().seal();
-  // The mailbox is closed before the core goes.
-  const auto posted = core->mailbox().post(
-      [raw = core.get(), operation, call = std::move(call)] { call(raw->overlay(), operation); },
-      bytes);
-  if (posted == node::Mailbox::Posted::full) operation->fail(errc::queue_full);
-  if (posted == node::Mailbox::Posted::closed) operation->fail(errc::shutting_down);
-  return posted;
-}
 
 std::size_t size_of(const Payload& payload, const Headers& headers) {
   std::size_t bytes = payload.size();
@@ -152,23 +128,6 @@ void NodeRef::reply(std::shared_ptr<OpenRequest> request, Payload payload, Reply
            [request = std::move(request), payload = std::move(payload),
             options = std::move(options)](node::Overlay& overlay, const auto& operation) {
              overlay.messaging().reply(request, payload, options, operation);
-           });
-}
-
-void NodeRef::commit(GroupName group, std::string consumer, std::optional<StreamPosition> position,
-                     std::string secret, Completion<> done) const {
-  start_on(core_, executor_, std::move(done), 0,
-           [group = std::move(group), consumer = std::move(consumer), position,
-            secret = std::move(secret)](node::Overlay& overlay, const auto& operation) {
-             overlay.admin().commit(group, consumer, position, secret, operation);
-           });
-}
-
-void NodeRef::history(GroupName group, std::string secret, Completion<GroupHistory> done) const {
-  start_on(core_, executor_, std::move(done), 0,
-           [group = std::move(group), secret = std::move(secret)](node::Overlay& overlay,
-                                                                  const auto& operation) {
-             overlay.admin().history(group, secret, operation);
            });
 }
 

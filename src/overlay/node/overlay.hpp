@@ -110,6 +110,7 @@ class Overlay final : private wire::Env,
   void wait(std::shared_ptr<Operation<>> done);
   void status(const std::shared_ptr<Operation<NodeStatus>>& done);
   void diagnose(const FileFacts& files, Doctor::Done done);
+  const OperationContext& context() const noexcept { return context_; }
   GroupAdmin& admin() noexcept { return admin_; }
   Messaging& messaging() noexcept { return messaging_; }
   Inspector& inspector() noexcept { return inspector_; }

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
 
 TEST(Exposition, ExportsUnlistedCountersGaugesAndCumulativeBuckets) {
@@ -19,4 +19,4 @@ TEST(Exposition, ExportsUnlistedCountersGaugesAndCumulativeBuckets) {
 }
 
 }  // namespace
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

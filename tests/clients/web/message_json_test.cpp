@@ -6,7 +6,7 @@
 #include "clients/web/pubsub/commands.hpp"
 #include "clients/web/pubsub/event_json.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
 
 std::string awkward_bytes(Random& random) {
@@ -52,4 +52,4 @@ TEST(MessageJson, ADamagedCommandIsReadOrRefusedWithText) {
 }
 
 }  // namespace
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -34,7 +34,8 @@ int main(int count, char** arguments) try {
     if (name == "--arriving") http.arriving_bytes_max = std::stoul(value());
     if (name == "--connections") http.connections_max = std::stoul(value());
     if (name == "--seconds")
-      http.head_max = http.idle_max = http.transfer_max = std::chrono::seconds(std::stoi(value()));
+      http.head_max = http.idle_max = http.first_idle_max = http.transfer_max =
+          std::chrono::seconds(std::stoi(value()));
   }
   FakeService service;
   HttpServer server(http, front, service);

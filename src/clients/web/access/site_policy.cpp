@@ -8,7 +8,7 @@
 #include "base/text/wildcard.hpp"
 #include "io/http/http_text.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
 
 std::optional<boost::asio::ip::address> numeric_host(std::string_view host) {
@@ -66,4 +66,4 @@ std::optional<Result> SitePolicy::refusal(const gateway::Request& request, Route
   return std::nullopt;
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

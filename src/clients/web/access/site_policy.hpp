@@ -9,7 +9,7 @@
 #include "clients/web/transport/response.hpp"
 #include "gateway/aws/cors.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 enum class RouteKind : std::uint8_t {
   monitoring,  // needs no token
@@ -35,4 +35,4 @@ class SitePolicy {
   bool checks_api_host_;
 };
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -9,7 +9,7 @@
 
 #include "storage/queue/api/arn.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 void collect_node(Exposition& out, const NodeStatus& status) {
   out.gauge("info", "The identity and version of this daemon.", 1,
@@ -63,18 +63,20 @@ void collect_queues(Exposition& out, const queue::Survey& survey) {
   }
 }
 
-void collect_http(Exposition& out, const Traffic& traffic, const RequestCounts& requests) {
-  out.gauge("http_connections", "Open connections to --http.", traffic.connections);
-  out.gauge("http_event_streams", "Open server-sent event streams.", traffic.event_streams);
-  out.gauge("http_websockets", "Open WebSocket connections.", traffic.websockets);
+void collect_http(Exposition& out, const net::Traffic& traffic, const StreamCounts& streams,
+                  const RequestCounts& requests) {
+  out.gauge("http_connections", "Open connections to --http.", traffic.connections.load());
+  out.gauge("http_event_streams", "Open server-sent event streams.", streams.event_streams);
+  out.gauge("http_websockets", "Open WebSocket connections.", streams.websockets);
   out.counter("http_connections_refused_total", "Connections and streams refused at a limit.",
-              traffic.connections_refused);
-  out.counter("http_stalled_total", "Clients disconnected for not reading.", traffic.stalled);
-  out.counter("http_malformed_total", "Malformed or oversized requests.", traffic.malformed);
+              traffic.refused + streams.refused);
+  out.counter("http_stalled_total", "Clients disconnected for not reading.",
+              traffic.stalled.load());
+  out.counter("http_malformed_total", "Malformed or oversized requests.", traffic.malformed.load());
   out.counter("http_messages_published_total", "Messages from HTTP and WebSocket clients.",
-              traffic.published);
+              streams.published);
   out.counter("http_messages_delivered_total", "Messages to HTTP and WebSocket clients.",
-              traffic.delivered);
+              streams.delivered);
   for (const auto& [route, counts] : requests) {
     for (const auto& [status, count] : counts.by_status)
       out.counter("http_requests_total", "Responses of the --http listener.", count,
@@ -97,4 +99,4 @@ void collect_process(Exposition& out, const std::string& data_directory) {
   out.gauge("store_disk_available_bytes", "Free space for --data.", disk.f_bavail * disk.f_frsize);
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

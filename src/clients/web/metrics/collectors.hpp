@@ -6,11 +6,11 @@
 #include <string_view>
 
 #include "clients/web/metrics/exposition.hpp"
+#include "clients/web/pubsub/web_context.hpp"
 #include "gateway/aws/statistics.hpp"
-#include "io/http/traffic.hpp"
 #include "storage/queue/handlers/survey.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 struct RouteCounts {
   std::map<unsigned, std::uint64_t> by_status;
@@ -22,8 +22,9 @@ using RequestCounts = std::map<std::string_view, RouteCounts>;
 void collect_node(Exposition& out, const NodeStatus& status);
 void collect_actions(Exposition& out, const gateway::Statistics& statistics);
 void collect_queues(Exposition& out, const queue::Survey& survey);
-void collect_http(Exposition& out, const Traffic& traffic, const RequestCounts& requests);
+void collect_http(Exposition& out, const net::Traffic& traffic, const StreamCounts& streams,
+                  const RequestCounts& requests);
 // The data directory may be empty.
 void collect_process(Exposition& out, const std::string& data_directory);
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -7,7 +7,7 @@
 
 #include "clients/web/metrics/metric_table.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 prometheus::ClientMetric& Exposition::add(std::string_view name, std::string_view help,
                                           prometheus::MetricType type, Labels labels) {
@@ -52,4 +52,4 @@ void Exposition::add_all(const std::vector<Counter>& counters) {
 
 std::string Exposition::text() const { return prometheus::TextSerializer().Serialize(families_); }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -13,7 +13,7 @@
 
 #include "io/http/latency_histogram.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 class Exposition {
  public:
@@ -36,4 +36,4 @@ class Exposition {
   std::map<std::string, std::size_t> family_index_;
 };
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
 
 struct MetricRow {
@@ -284,4 +284,4 @@ MetricInfo describe_counter(std::string_view counter) {
   return {std::string(row->gauge_name), std::string(row->help), true};
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 struct MetricInfo {
   std::string name;  // without the prefix "canopy_"
@@ -15,4 +15,4 @@ struct MetricInfo {
 // An entry "a.b" that the table does not list becomes the counter "a_b_total".
 MetricInfo describe_counter(std::string_view counter);
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

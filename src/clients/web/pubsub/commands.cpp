@@ -4,12 +4,13 @@
 
 #include <canopy/pattern.hpp>
 
+#include "base/option_value.hpp"
 #include "base/text.hpp"
 #include "clients/web/pubsub/event_json.hpp"
 #include "overlay/node/convert/replay_text.hpp"
 #include "overlay/wire/content.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
 
 constexpr std::size_t group_token_bytes_max = 4096;
@@ -120,7 +121,8 @@ RequestOptions read_request_options(Fields& fields) {
   return options;
 }
 
-JoinOptions read_join_options(const GroupName& group, Fields& fields, const Client& client) {
+JoinOptions read_join_options(const GroupName& group, Fields& fields, const Client& client,
+                              const Endpoint& address) {
   constexpr FlowPolicy policies[] = {FlowPolicy::drop, FlowPolicy::automatic, FlowPolicy::wait};
   JoinOptions options;
   options.flow = policies[fields.choice("flow", {"drop", "auto", "wait"})];
@@ -130,8 +132,10 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
   options.accept_anycast = fields.flag("anycast");
   // Taking an anycast keeps it from every other subscriber.
   if (options.accept_anycast) client.require(Rights::publish);
+  options.queue_bytes_max = SessionLimits().queue_bytes_max;
   options.name = fields.text("name").value_or("");
-  if (!options.name.empty() && !is_valid_name(options.name))
+  if (options.name.empty()) options.name = "HTTP client " + format_endpoint(address);
+  if (!is_valid_name(options.name))
     fields.refuse("name", "must be at most 255 bytes of printable text");
   options.consumer = fields.text("consumer").value_or("");
   if (!options.consumer.empty()) client.require(Rights::read);  // a new name is stored
@@ -154,4 +158,4 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
   return options;
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -9,17 +9,12 @@
 #include <canopy/request.hpp>
 #include <canopy/subscription.hpp>
 
-#include "clients/web/access/tokens.hpp"
-#include "clients/web/transport/fields.hpp"
+#include "base/peer.hpp"
+#include "clients/session/session.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 inline constexpr std::size_t batch_messages_max = 1000;
-
-struct Content {
-  Headers headers;
-  Payload payload;
-};
 
 struct PublishCommand {
   GroupName group;
@@ -46,6 +41,7 @@ std::vector<Content> read_batch(json::value& messages, std::size_t payload_bytes
 PublishCommand read_publish(std::string_view group, Fields& fields);
 RequestOptions read_request_options(Fields& fields);
 // JoinOptions::pattern is set only if the name has a wildcard.
-JoinOptions read_join_options(const GroupName& group, Fields& fields, const Client& client);
+JoinOptions read_join_options(const GroupName& group, Fields& fields, const Client& client,
+                              const Endpoint& address);
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -6,11 +6,10 @@
 
 #include "base/base64.hpp"
 #include "base/loss_cause.hpp"
-#include "base/option_value.hpp"
 #include "base/text.hpp"
 #include "gateway/aws/json_writer.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
 
 bool is_ascii(std::string_view text) {
@@ -43,23 +42,6 @@ json::array member_names(const std::vector<MemberName>& members) {
 }
 
 }  // namespace
-
-std::string format_id(const MessageId& id) {
-  return fmt::format("{}-{}-{}", id.publisher.to_hex(), id.incarnation, id.sequence);
-}
-
-std::string format_position(const StreamPosition& position) {
-  return fmt::format("{}-{}", position.epoch, position.sequence);
-}
-
-std::optional<StreamPosition> parse_position(std::string_view text) {
-  const std::size_t dash = text.find('-');
-  if (dash == std::string_view::npos) return std::nullopt;
-  const auto epoch = OptionValue<std::uint64_t>::parse(text.substr(0, dash));
-  const auto sequence = OptionValue<std::uint64_t>::parse(text.substr(dash + 1));
-  if (!epoch || !sequence) return std::nullopt;
-  return StreamPosition{*epoch, *sequence};
-}
 
 void put_bytes(json::object& object, std::string_view name, std::string_view bytes) {
   const bool text = is_utf8(bytes);
@@ -124,4 +106,4 @@ json::object notice_json(const Event& event) {
   return notice;
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -7,16 +7,10 @@
 
 #include <canopy/message.hpp>
 
-#include "clients/web/transport/response.hpp"
+#include "clients/session/id_text.hpp"
+#include "clients/session/result.hpp"
 
-namespace canopy::web {
-
-// "PUBLISHER-INCARNATION-SEQUENCE"
-std::string format_id(const MessageId& id);
-
-// "EPOCH-SEQUENCE"
-std::string format_position(const StreamPosition& position);
-std::optional<StreamPosition> parse_position(std::string_view text);
+namespace canopy::clients::web {
 
 // Sets `name` if the bytes are UTF-8, and otherwise NAME_base64.
 void put_bytes(json::object& object, std::string_view name, std::string_view bytes);
@@ -30,4 +24,4 @@ void append_message_fields(std::string& out, const Message& message, std::string
 // Describes any event but a Message. The field "event" has its name.
 json::object notice_json(const Event& event);
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -3,18 +3,18 @@
 
 #include <memory>
 
-#include "clients/web/pubsub/hub.hpp"
+#include "clients/web/pubsub/web_context.hpp"
 #include "clients/web/transport/http_session.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 // The response starts once the subscription is active. If it cannot be made, the response is that
 // of refuse_event_stream().
-void serve_event_stream(Hub& hub, const std::shared_ptr<HttpSession>& session, const Client& client,
-                        GroupName group, JoinOptions options);
+void serve_event_stream(WebContext& context, const std::shared_ptr<HttpSession>& session,
+                        const Client& client, GroupName group, JoinOptions options);
 
 // An EventSource never reconnects after a status other than 200. So a client that resumes gets a
 // temporary error as a stream with one `ended` event. Any other error is an ordinary response.
 void refuse_event_stream(HttpSession& session, const Result& refusal);
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

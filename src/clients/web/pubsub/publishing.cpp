@@ -6,7 +6,7 @@
 
 #include "clients/web/pubsub/event_json.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
 
 json::object receipt_json(const PublishResult& result) {
@@ -24,64 +24,33 @@ json::object receipt_json(const PublishResult& result) {
 }
 
 // Collects the results of one command's messages.
-class Publication : public std::enable_shared_from_this<Publication> {
+class Publication {
  public:
-  Publication(Hub& hub, PublishCommand command, ResultHandler done)
-      : hub_(hub),
-        command_(std::move(command)),
+  Publication(StreamCounts& counts, const PublishCommand& command, ResultHandler done)
+      : counts_(counts),
+        allow_empty_(command.allow_empty),
+        batch_(command.batch),
         done_(std::move(done)),
-        results_(command_.messages.size()) {}
-
-  void start(Freshness freshness) {
-    hub_.access.check(command_.group, GroupRight::publish, command_.options.token, freshness,
-                      [self = shared_from_this()](error_code error) {
-                        if (error) return self->done_(failure(error));
-                        for (std::size_t i = 0; i < self->results_.size(); ++i) self->send(i);
-                      });
-  }
-
- private:
-  void send(std::size_t index) {
-    Content message = std::move(command_.messages[index]);
-    if (command_.to_one) return send_to_one(index, std::move(message));
-    PublishOptions options = command_.options;
-    options.headers = std::move(message.headers);
-    hub_.node.async_publish(
-        command_.group, std::move(message.payload), std::move(options),
-        [self = shared_from_this(), index](error_code error, const PublishResult& result) {
-          self->record(index, error, self->command_.quiet ? json::object() : receipt_json(result));
-        });
-  }
-
-  void send_to_one(std::size_t index, Content message) {
-    AnycastOptions options{.headers = std::move(message.headers),
-                           .within = command_.options.members_time,
-                           .wait_for_member = command_.options.members_time.count() != 0,
-                           .token = command_.options.token};
-    hub_.node.async_anycast(
-        command_.group, std::move(message.payload), std::move(options),
-        [self = shared_from_this(), index](error_code error, const AnycastResult& result) {
-          self->record(index, error,
-                       {{"id", format_id(result.id)}, {"member", result.member.name}});
-        });
-  }
+        results_(command.messages.size()) {}
 
   void record(std::size_t index, error_code error, json::object receipt) {
+    if (index == Session::refused) return done_(failure(error));
     Result& result = results_[index];
     if (!error) {
-      ++hub_.traffic.published;
+      ++counts_.published;
       result.body = std::move(receipt);
     } else if (error != errc::no_such_group) {
       result = failure(error);
-    } else if (command_.allow_empty) {
+    } else if (allow_empty_) {
       result.body["discarded"] = true;
     } else {
       result = failure(404, "no_such_group",
                        error.message() + "; set allow_empty=true to discard such messages");
     }
-    if (++completed_ == results_.size()) done_(command_.batch ? batch_result() : std::move(result));
+    if (++completed_ == results_.size()) done_(batch_ ? batch_result() : std::move(result));
   }
 
+ private:
   // Has the status of the first failure, and the result of every message.
   Result batch_result() {
     const auto failed = std::ranges::find(results_, false, &Result::ok);
@@ -91,8 +60,9 @@ class Publication : public std::enable_shared_from_this<Publication> {
     return batch;
   }
 
-  Hub& hub_;
-  PublishCommand command_;
+  StreamCounts& counts_;
+  const bool allow_empty_;
+  const bool batch_;
   const ResultHandler done_;
   std::vector<Result> results_;
   std::size_t completed_ = 0;
@@ -118,22 +88,31 @@ Result replies_result(error_code error, const RequestResult& outcome) {
 
 }  // namespace
 
-void publish(Hub& hub, PublishCommand command, Freshness freshness, ResultHandler done) {
-  std::make_shared<Publication>(hub, std::move(command), std::move(done))->start(freshness);
+void publish(WebContext& context, Session& session, PublishCommand command, ResultHandler done) {
+  const auto all = std::make_shared<Publication>(context.counts, command, std::move(done));
+  if (!command.to_one)
+    return session.publish(
+        std::move(command.group), std::move(command.options), std::move(command.messages),
+        [all, quiet = command.quiet](std::size_t index, error_code error,
+                                     const PublishResult& result) {
+          all->record(index, error, quiet ? json::object() : receipt_json(result));
+        });
+  const auto within = command.options.members_time;
+  session.anycast(
+      std::move(command.group),
+      {.within = within, .wait_for_member = within.count() != 0, .token = command.options.token},
+      std::move(command.messages),
+      [all](std::size_t index, error_code error, const AnycastResult& result) {
+        all->record(index, error, {{"id", format_id(result.id)}, {"member", result.member.name}});
+      });
 }
 
-void send_request(Hub& hub, const GroupName& group, Content content, RequestOptions options,
-                  Freshness freshness, ResultHandler done) {
-  options.headers = std::move(content.headers);
-  auto send = [&hub, group, options, payload = content.payload,
-               done = std::move(done)](error_code refusal) {
-    if (refusal) return done(failure(refusal));
-    hub.node.async_request(group, payload, options,
-                           [done](error_code error, const RequestResult& outcome) {
-                             done(replies_result(error, outcome));
-                           });
-  };
-  hub.access.check(group, GroupRight::publish, options.token, freshness, std::move(send));
+void send_request(Session& session, const GroupName& group, Content content, RequestOptions options,
+                  ResultHandler done) {
+  session.request(group, std::move(options), std::move(content),
+                  [done = std::move(done)](error_code error, const RequestResult& outcome) {
+                    done(replies_result(error, outcome));
+                  });
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -1,16 +1,15 @@
-// Publishes and sends requests for a client, after checking the group's access list. The handlers
-// run on the node's executor, never within the call.
+// Turns the outcomes of publishes and requests into JSON results.
 #pragma once
 
 #include "clients/web/pubsub/commands.hpp"
-#include "clients/web/pubsub/hub.hpp"
+#include "clients/web/pubsub/web_context.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 // The command must have at least one message.
-void publish(Hub& hub, PublishCommand command, Freshness freshness, ResultHandler done);
+void publish(WebContext& context, Session& session, PublishCommand command, ResultHandler done);
 
-void send_request(Hub& hub, const GroupName& group, Content content, RequestOptions options,
-                  Freshness freshness, ResultHandler done);
+void send_request(Session& session, const GroupName& group, Content content, RequestOptions options,
+                  ResultHandler done);
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -3,7 +3,7 @@
 #include "clients/web/pubsub/event_json.hpp"
 #include "overlay/node/subscriptions/message_run.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
 
 constexpr std::size_t run_cache_bytes_max = std::size_t{16} << 20;
@@ -65,4 +65,4 @@ std::shared_ptr<const EncodedRun> RunEncoder::encode_now(Message run, std::uint3
   return encoded;
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

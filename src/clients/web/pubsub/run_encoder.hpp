@@ -13,7 +13,7 @@
 
 #include "base/fifo.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 struct EncodedRun {
   // The result of append_message_fields() for each message. In the binary form, a line feed and
@@ -43,4 +43,4 @@ class RunEncoder {
   std::size_t bytes_ = 0;
 };
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

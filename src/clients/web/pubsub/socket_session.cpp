@@ -1,36 +1,39 @@
 #include "clients/web/pubsub/socket_session.hpp"
 
-#include <map>
 #include <utility>
 
 #include "base/text.hpp"
+#include "clients/session/id_text.hpp"
+#include "clients/session/verbs.hpp"
 #include "clients/web/pubsub/publishing.hpp"
-#include "clients/web/pubsub/socket_feed.hpp"
+#include "clients/web/pubsub/socket_sink.hpp"
 #include "clients/web/transport/websocket.hpp"
 #include "io/clock.hpp"
 #include "overlay/wire/batch.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
 
-constexpr std::size_t socket_subscriptions_max = 1024;
 constexpr std::size_t socket_requests_max = 1024;
 constexpr std::size_t socket_request_bytes_max = std::size_t{16} << 20;
 // Reading pauses while this much is unacknowledged, which passes flow control on to the client.
 constexpr std::size_t socket_window_bytes = std::size_t{512} << 10;
 
-class SocketSession final : public Protocol, public std::enable_shared_from_this<SocketSession> {
+class SocketSession final : public net::Protocol,
+                            public std::enable_shared_from_this<SocketSession> {
  public:
-  SocketSession(Hub& hub, std::shared_ptr<Connection> connection, const Client& client)
-      : hub_(hub), connection_(std::move(connection)), client_(client) {}
+  SocketSession(WebContext& context, std::shared_ptr<Connection> connection, const Client& client)
+      : context_(context),
+        connection_(std::move(connection)),
+        session_(context.hub, client, {.freshness = Freshness::recent}) {}
 
   void start(HttpSession& session) {
     reader_ = WebSocketReader::accept(
-        connection_, session.request(), hub_.request_bytes_max,
+        connection_, session.request(), context_.request_bytes_max,
         [this](std::string_view message, bool binary) { on_message(message, binary); });
     if (!reader_) return;
     session.take_connection(101, shared_from_this());
-    ++hub_.traffic.websockets;
+    ++context_.counts.websockets;
     reader_->read();
   }
 
@@ -45,23 +48,22 @@ class SocketSession final : public Protocol, public std::enable_shared_from_this
   void on_input() override { reader_->wake(); }
 
   void on_tick(MonoTime now) override {
-    if (!hub_.tokens.still_grants(client_))
+    if (!context_.tokens.still_grants(client_))
       return close_websocket(*connection_, CloseCode::policy, "the token has been revoked");
-    // A feed may remove itself.
-    for (auto next = feeds_.begin(); next != feeds_.end();)
-      std::shared_ptr((next++)->second)->retry();
+    session_.tick();
     if (now < next_ping_) return;
     next_ping_ = now + heartbeat_interval;
     connection_->write(frame_header(Opcode::ping, 0));
   }
 
-  void on_shutdown() override {
+  bool on_shutdown() override {
     close_websocket(*connection_, CloseCode::going_away, "the daemon is shutting down");
+    return false;
   }
 
   void on_closed() override {
-    --hub_.traffic.websockets;
-    feeds_.clear();
+    --context_.counts.websockets;
+    session_.close();
     reader_->wake();
   }
 
@@ -92,8 +94,10 @@ class SocketSession final : public Protocol, public std::enable_shared_from_this
     if (op == "request") return on_request(command);
     if (op == "reply") return on_reply(command);
     if (op == "decline") return on_decline(command);
+    if (const Verb* verb = find_verb(op)) return on_verb(*verb, command);
     command.fields.refuse(
-        "op", "must be one of: subscribe, unsubscribe, publish, request, reply, decline");
+        "op", "must be one of: subscribe, unsubscribe, publish, request, reply, decline, " +
+                  verb_names());
   }
 
   void on_subscribe(Command& command) {
@@ -103,8 +107,7 @@ class SocketSession final : public Protocol, public std::enable_shared_from_this
     const GroupName group = read_group_name(name);
     const std::string id = fields.text("subscription").value_or(name);
     const bool binary = fields.flag("binary");
-    JoinOptions options = read_join_options(group, fields, client_);
-    options.shared_room = room_;
+    JoinOptions options = read_join_options(group, fields, client_, connection_->client());
     options.requests = fields.number("requests", 0, socket_requests_max).value_or(0);
     if (options.requests != 0) client_.require(Rights::publish);
     if (options.requests != 0 && options.pattern)
@@ -112,23 +115,19 @@ class SocketSession final : public Protocol, public std::enable_shared_from_this
     fields.refuse_unknown();
     if (id != name && !is_valid_name(id))
       fields.refuse("subscription", "must be 1 to 255 bytes of printable text");
-    if (feeds_.contains(id)) fields.refuse("subscription", "is already in use on this connection");
-    if (feeds_.size() >= socket_subscriptions_max)
+    if (session_.has_subscription(id))
+      fields.refuse("subscription", "is already in use on this connection");
+    const auto sink = std::make_shared<SocketSink>(
+        context_, connection_, id, binary,
+        [this, ref = command.ref](Result result) { answer(ref, std::move(result)); });
+    if (!session_.subscribe(id, group, std::move(options), sink))
       throw InvalidRequest("the limit is 1024 subscriptions per connection", 429, "limit");
-
-    SocketFeed::Setup setup{
-        id, binary, [this, ref = command.ref](Result result) { answer(ref, std::move(result)); },
-        [this, id] { feeds_.erase(id); }};
-    const auto feed = std::make_shared<SocketFeed>(hub_, connection_, group, std::move(options),
-                                                   std::move(setup));
-    feeds_.emplace(id, feed);
-    feed->start();
   }
 
   void on_unsubscribe(Command& command) {
-    const auto feed = find_feed(command.fields);
+    const std::string id = read_subscription(command.fields);
     command.fields.refuse_unknown();
-    feed->cancel();
+    session_.unsubscribe(id);
     answer(command.ref, {});
   }
 
@@ -138,64 +137,80 @@ class SocketSession final : public Protocol, public std::enable_shared_from_this
         read_publish(command.fields.required_text("group"), command.fields);
     json::value* batch = command.raw_payload ? nullptr : command.fields.find("messages");
     if (batch)
-      publication.messages = read_batch(*batch, hub_.payload_bytes_max);
+      publication.messages = read_batch(*batch, context_.hub.payload_bytes_max);
     else
       publication.messages.push_back(content_of(command));
     command.fields.refuse_unknown();
     publication.batch = batch != nullptr;
     publication.quiet = command.ref.is_null();
     ResultHandler done = occupy_window(command, publication.messages.size());
-    publish(hub_, std::move(publication), Freshness::recent, std::move(done));
+    publish(context_, session_, std::move(publication), std::move(done));
   }
 
-  // Requests stay outside the window, because their replies may come through this connection.
   void on_request(Command& command) {
     client_.require(Rights::publish);
     const GroupName group = read_group_name(command.fields.required_text("group"));
     RequestOptions options = read_request_options(command.fields);
     Content content = content_of(command);
     command.fields.refuse_unknown();
+    send_request(session_, group, std::move(content), std::move(options), count_request(command));
+  }
+
+  void on_verb(const Verb& verb, Command& command) {
+    Fields& fields = command.fields;
+    const GroupName group =
+        verb.has_group() ? read_group_name(fields.required_text("group")) : GroupName();
+    const std::string token = verb.has_group() ? read_group_token(fields) : "";
+    session_.call(verb, group, token, fields, count_request(command));
+  }
+
+  void on_reply(Command& command) {
+    client_.require(Rights::publish);
+    const std::string subscription = read_subscription(command.fields);
+    const auto id = parse_id(command.fields.required_text("id"));
+    const auto status = command.fields.number("status", 0, UINT32_MAX).value_or(0);
+    Content content = content_of(command);
+    command.fields.refuse_unknown();
+    session_.reply(subscription, id.value_or(MessageId()), std::move(content),
+                   static_cast<std::uint32_t>(status),
+                   [done = occupy_window(command, 1)](error_code error) {
+                     done(error ? failure(error) : Result{});
+                   });
+  }
+
+  void on_decline(Command& command) {
+    const std::string subscription = read_subscription(command.fields);
+    const auto id = parse_id(command.fields.required_text("id"));
+    command.fields.refuse_unknown();
+    if (id) session_.decline(subscription, *id);
+    if (!command.ref.is_null()) answer(command.ref, {});
+  }
+
+  Content content_of(Command& command) const {
+    return read_content(command.fields, context_.hub.payload_bytes_max, command.raw_payload);
+  }
+
+  std::string read_subscription(Fields& fields) const {
+    std::string id = fields.required_text("subscription");
+    if (!session_.has_subscription(id))
+      fields.refuse("subscription", "does not exist on this connection");
+    return id;
+  }
+
+  // Requests stay outside the window, because their replies may come through this connection. One
+  // counts for as long as the returned handler exists.
+  ResultHandler count_request(const Command& command) {
     if (requests_ >= socket_requests_max || request_bytes_ >= socket_request_bytes_max)
       throw InvalidRequest("the limit is 1024 open requests, or 16 MiB, per connection", 429,
                            "limit");
     ++requests_;
     request_bytes_ += command.bytes;
-    send_request(
-        hub_, group, std::move(content), std::move(options), Freshness::recent,
-        [self = shared_from_this(), ref = command.ref, bytes = command.bytes](Result result) {
+    const std::shared_ptr<SocketSession> counted(
+        this, [self = shared_from_this(), bytes = command.bytes](SocketSession*) {
           --self->requests_;
           self->request_bytes_ -= bytes;
-          self->answer(ref, std::move(result));
         });
-  }
-
-  void on_reply(Command& command) {
-    client_.require(Rights::publish);
-    const auto feed = find_feed(command.fields);
-    const std::string id = command.fields.required_text("id");
-    const auto status = command.fields.number("status", 0, UINT32_MAX).value_or(0);
-    Content content = content_of(command);
-    command.fields.refuse_unknown();
-    feed->reply(id, std::move(content), static_cast<std::uint32_t>(status),
-                occupy_window(command, 1));
-  }
-
-  void on_decline(Command& command) {
-    const auto feed = find_feed(command.fields);
-    const std::string id = command.fields.required_text("id");
-    command.fields.refuse_unknown();
-    feed->decline(id);
-    if (!command.ref.is_null()) answer(command.ref, {});
-  }
-
-  Content content_of(Command& command) const {
-    return read_content(command.fields, hub_.payload_bytes_max, command.raw_payload);
-  }
-
-  std::shared_ptr<SocketFeed> find_feed(Fields& fields) const {
-    const auto found = feeds_.find(fields.required_text("subscription"));
-    if (found == feeds_.end()) fields.refuse("subscription", "does not exist on this connection");
-    return found->second;
+    return [counted, ref = command.ref](Result result) { counted->answer(ref, std::move(result)); };
   }
 
   // Returns the handler that frees the command's share of the window and answers it.
@@ -219,12 +234,11 @@ class SocketSession final : public Protocol, public std::enable_shared_from_this
     write_json_frame(*connection_, result.body);
   }
 
-  Hub& hub_;
+  WebContext& context_;
   const std::shared_ptr<Connection> connection_;
-  const Client client_;
-  const std::shared_ptr<QueueRoom> room_ = std::make_shared<QueueRoom>(subscriber_queue_bytes_max);
+  Session session_;
+  const Client& client_ = session_.client();
   std::shared_ptr<WebSocketReader> reader_;
-  std::map<std::string, std::shared_ptr<SocketFeed>> feeds_;
   std::size_t unacknowledged_bytes_ = 0;
   std::size_t requests_ = 0;
   std::size_t request_bytes_ = 0;
@@ -233,14 +247,14 @@ class SocketSession final : public Protocol, public std::enable_shared_from_this
 
 }  // namespace
 
-void serve_websocket(Hub& hub, HttpSession& session, const Client& client) {
+void serve_websocket(WebContext& context, HttpSession& session, const Client& client) {
   if (!gateway::equal_ignoring_case(session.request().field("upgrade"), "websocket")) {
     session.add_header("Upgrade", "websocket");
     return session.respond(
         failure(426, "invalid_request",
                 "this route needs a WebSocket client: the Upgrade header is missing"));
   }
-  std::make_shared<SocketSession>(hub, session.connection(), client)->start(session);
+  std::make_shared<SocketSession>(context, session.connection(), client)->start(session);
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -3,12 +3,12 @@
 
 #include <memory>
 
-#include "clients/web/pubsub/hub.hpp"
+#include "clients/web/pubsub/web_context.hpp"
 #include "clients/web/transport/http_session.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 // Answers the session's upgrade request and serves the connection until it closes.
-void serve_websocket(Hub& hub, HttpSession& session, const Client& client);
+void serve_websocket(WebContext& context, HttpSession& session, const Client& client);
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -3,9 +3,9 @@
 
 #include <string_view>
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 // Empty if there is no file with this name.
 std::string_view find_asset(std::string_view name) noexcept;
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

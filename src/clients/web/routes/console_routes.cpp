@@ -2,7 +2,7 @@
 #include "clients/web/routes/assets.hpp"
 #include "clients/web/routes/handlers.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
 
 std::string_view content_type_of(std::string_view name) {
@@ -28,11 +28,12 @@ void serve_asset(HttpSession& session, std::string_view name, unsigned status = 
 // A browser cannot send a token when it navigates, so the body of the refusal is the same page,
 // which then asks for one.
 void get_console(Exchange& exchange) {
-  serve_asset(*exchange.session, "index.html", exchange.client.may(Rights::read) ? 200 : 401);
+  serve_asset(*exchange.http, "index.html",
+              exchange.session.client().may(Rights::read) ? 200 : 401);
 }
 
-void get_asset(Exchange& exchange) { serve_asset(*exchange.session, exchange.name); }
+void get_asset(Exchange& exchange) { serve_asset(*exchange.http, exchange.name); }
 
-void get_openapi(Exchange& exchange) { serve_asset(*exchange.session, "openapi.yaml"); }
+void get_openapi(Exchange& exchange) { serve_asset(*exchange.http, "openapi.yaml"); }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -9,8 +9,10 @@
 #include "gateway/aws/queue_url.hpp"
 #include "storage/queue/api/arn.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
+
+constexpr auto action_timeout = std::chrono::seconds(30);
 
 constexpr std::string_view console_actions[] = {"PeekMessage",
                                                 "SendMessage",
@@ -21,9 +23,10 @@ constexpr std::string_view console_actions[] = {"PeekMessage",
                                                 "SNS.ListSubscriptionsByTopic",
                                                 "SNS.GetTopicStats"};
 
-GatewayClient& required_gateway(const Backend& backend) {
-  if (backend.gateway) return *backend.gateway;
-  if (backend.stopping) throw InvalidRequest("the daemon is shutting down", 503, "shutting_down");
+GatewayQueues& required_gateway(const Backend& backend) {
+  if (backend.gateway()) return *backend.gateway();
+  if (backend.hub.stopping)
+    throw InvalidRequest("the daemon is shutting down", 503, "shutting_down");
   throw InvalidRequest("this daemon serves no queues or topics: start it with --gateway", 404,
                        "no_gateway");
 }
@@ -48,8 +51,8 @@ void run_storage_command(Exchange& exchange, std::string_view command,
   exchange.query.refuse_unknown();
   required_gateway(exchange.backend)
       .call_storage(
-          command, parameters.empty() ? "{}" : parameters,
-          [session = exchange.session](const queue::Outcome& outcome) {
+          {command, parameters.empty() ? "{}" : parameters, {}, {}, action_timeout},
+          [session = exchange.http](const queue::Outcome& outcome) {
             if (outcome)
               return session->respond(Response{
                   200, "application/json",
@@ -77,33 +80,36 @@ void get_placement(Exchange& exchange) {
 }
 
 void post_storage_command(Exchange& exchange) {
-  run_storage_command(exchange, exchange.name, exchange.session->request().body);
+  run_storage_command(exchange, exchange.name, exchange.http->request().body);
 }
 
 void get_queues(Exchange& exchange) {
   exchange.query.refuse_unknown();
   required_gateway(exchange.backend)
-      .survey([session = exchange.session](const GatewayClient::SurveyOutcome& survey) {
+      .survey([session = exchange.http](const GatewayQueues::SurveyOutcome& survey) {
         session->respond(survey ? queues_result(*survey)
                                 : failure(503, "unavailable", survey.error().message));
       });
 }
 
 void post_gateway_action(Exchange& exchange) {
-  GatewayClient& client = required_gateway(exchange.backend);
+  GatewayQueues& client = required_gateway(exchange.backend);
   if (std::ranges::find(console_actions, exchange.name) == std::end(console_actions))
     throw InvalidRequest(
         fmt::format("the action must be one of: {}", fmt::join(console_actions, ", ")));
-  const auto& defaults = client.shared().options.access;
-  const std::string account = exchange.query.text("account").value_or(defaults.default_account);
-  const std::string region = exchange.query.text("region").value_or(defaults.default_region);
-  if (!gateway::is_account(account)) exchange.query.refuse("account", "must be twelve digits");
-  if (!is_valid_name(region) || queue::is_hidden_region(region))
+  const auto account = exchange.query.text("account");
+  const auto region = exchange.query.text("region");
+  if (account && !gateway::is_account(*account))
+    exchange.query.refuse("account", "must be twelve digits");
+  if (region && (!is_valid_name(*region) || queue::is_hidden_region(*region)))
     exchange.query.refuse("region", "must be a name such as us-east-1");
   exchange.query.refuse_unknown();
-  client.call(
-      exchange.name, exchange.session->request().body, {queue::Caller::local_root(account), region},
-      [session = exchange.session](const Response& response) { session->respond(response); });
+  client.call({exchange.name, exchange.http->request().body, account.value_or(""),
+               region.value_or(""), action_timeout},
+              [session = exchange.http](unsigned status, std::string body) {
+                session->respond(
+                    Response{status, "application/json", body.empty() ? "{}" : std::move(body)});
+              });
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -5,41 +5,42 @@
 #include <memory>
 #include <string>
 
+#include "clients/queues/gateway_queues.hpp"
+#include "clients/session/fields.hpp"
 #include "clients/web/metrics/collectors.hpp"
-#include "clients/web/pubsub/hub.hpp"
-#include "clients/web/queues/gateway_client.hpp"
-#include "clients/web/transport/fields.hpp"
+#include "clients/web/pubsub/web_context.hpp"
 #include "clients/web/transport/http_session.hpp"
+#include "io/http/listener.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 // What the routes report on and act on. It outlives every handler's execution.
-struct Backend {
-  Hub hub;
+struct Backend : WebContext {
   const std::string data_directory;
-  std::shared_ptr<GatewayClient> gateway = {};  // null if there is none, or once it closes
+  net::Listener* listener = nullptr;
   RequestCounts requests = {};
-  std::uint64_t certificate_expiry = 0;
-  bool stopping = false;
+
+  // Null if there is none, or once it closes.
+  GatewayQueues* gateway() const { return dynamic_cast<GatewayQueues*>(hub.queues.get()); }
 };
 
 struct Exchange {
   Backend& backend;
-  std::shared_ptr<HttpSession> session;
-  Client client;
+  std::shared_ptr<HttpSession> http;
+  Session session;
   std::string name;  // the decoded variable segment of the path
   Fields query;
 
+  ResultHandler responder() const {
+    return [to = http](const Result& result) { to->respond(result); };
+  }
   // Turns a request header into the parameter that has the same meaning.
   void accept_header(std::string_view lower_case_header, std::string_view parameter) {
-    const std::string_view value = session->request().field(lower_case_header);
+    const std::string_view value = http->request().field(lower_case_header);
     if (!value.empty()) query.set(parameter, value);
   }
   void accept_group_token() { accept_header("canopy-group-token", "group_token"); }
 };
-
-// Why the daemon should get no traffic; empty if it is ready.
-std::string readiness_problem(const Backend& backend, error_code error, const NodeStatus& status);
 
 // monitoring_routes.cpp
 void get_health(Exchange& exchange);
@@ -53,18 +54,6 @@ void post_request(Exchange& exchange);
 void get_events(Exchange& exchange);
 void get_websocket(Exchange& exchange);
 
-// durable_routes.cpp
-void post_create(Exchange& exchange);
-void get_history(Exchange& exchange);
-void post_commit(Exchange& exchange);
-void post_forget(Exchange& exchange);
-
-// cluster_routes.cpp
-void get_status(Exchange& exchange);
-void get_ring(Exchange& exchange);
-void get_groups(Exchange& exchange);
-void get_tree(Exchange& exchange);
-
 // gateway_routes.cpp
 void get_queues(Exchange& exchange);
 void get_storage(Exchange& exchange);
@@ -77,4 +66,4 @@ void get_console(Exchange& exchange);
 void get_asset(Exchange& exchange);
 void get_openapi(Exchange& exchange);
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

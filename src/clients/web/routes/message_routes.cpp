@@ -5,13 +5,13 @@
 #include "clients/web/pubsub/socket_session.hpp"
 #include "clients/web/routes/handlers.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
 
 // Keys become lower case, because clients and proxies change the case of HTTP headers.
 Content body_content(const Exchange& exchange) {
   constexpr std::string_view prefix = "canopy-header-";
-  const gateway::Request& request = exchange.session->request();
+  const gateway::Request& request = exchange.http->request();
   Headers headers;
   for (const gateway::Field& field : request.fields)
     if (const std::string name = queue::lowered(field.name); name.starts_with(prefix))
@@ -27,50 +27,47 @@ PublishCommand publish_parameters(Exchange& exchange) {
   return command;
 }
 
-ResultHandler responder(const Exchange& exchange) {
-  return [session = exchange.session](const Result& result) { session->respond(result); };
-}
-
 }  // namespace
 
 void post_message(Exchange& exchange) {
   PublishCommand command = publish_parameters(exchange);
   command.messages.push_back(body_content(exchange));
-  publish(exchange.backend.hub, std::move(command), Freshness::current, responder(exchange));
+  publish(exchange.backend, exchange.session, std::move(command), exchange.responder());
 }
 
 void post_batch(Exchange& exchange) {
   PublishCommand command = publish_parameters(exchange);
-  Fields body = Fields::from_json(exchange.session->request().body);
+  Fields body = Fields::from_json(exchange.http->request().body);
   json::value* messages = body.find("messages");
   if (!messages) body.refuse("messages", "is required");
   body.refuse_unknown();
   command.messages = read_batch(*messages, exchange.backend.hub.payload_bytes_max);
   command.batch = true;
-  publish(exchange.backend.hub, std::move(command), Freshness::current, responder(exchange));
+  publish(exchange.backend, exchange.session, std::move(command), exchange.responder());
 }
 
 void post_request(Exchange& exchange) {
   exchange.accept_group_token();
   RequestOptions options = read_request_options(exchange.query);
   exchange.query.refuse_unknown();
-  send_request(exchange.backend.hub, read_group_name(exchange.name), body_content(exchange),
-               std::move(options), Freshness::current, responder(exchange));
+  send_request(exchange.session, read_group_name(exchange.name), body_content(exchange),
+               std::move(options), exchange.responder());
 }
 
 void get_events(Exchange& exchange) {
   exchange.accept_group_token();
   exchange.accept_header("last-event-id", "after");
   GroupName group = read_group_name(exchange.name);
-  JoinOptions options = read_join_options(group, exchange.query, exchange.client);
+  JoinOptions options = read_join_options(group, exchange.query, exchange.session.client(),
+                                          exchange.http->connection()->client());
   exchange.query.refuse_unknown();
-  serve_event_stream(exchange.backend.hub, exchange.session, exchange.client, std::move(group),
+  serve_event_stream(exchange.backend, exchange.http, exchange.session.client(), std::move(group),
                      std::move(options));
 }
 
 void get_websocket(Exchange& exchange) {
   exchange.query.refuse_unknown();
-  serve_websocket(exchange.backend.hub, *exchange.session, exchange.client);
+  serve_websocket(exchange.backend, *exchange.http, exchange.session.client());
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -1,16 +1,15 @@
 // /healthz, /readyz and /metrics.
-#include <fmt/format.h>
-
+#include "base/text/excerpt.hpp"
 #include "clients/web/routes/handlers.hpp"
-#include "io/http/http_text.hpp"
+#include "io/http/tls_context.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
 
 Result probe_result(const std::string& problem) {
   Result result{{}, problem.empty() ? 200U : 503U};
   result.body["status"] = problem.empty() ? "ok" : "failing";
-  if (!problem.empty()) result.body["reason"] = gateway::printable_excerpt(problem, 1000);
+  if (!problem.empty()) result.body["reason"] = printable_excerpt(problem, 1000);
   return result;
 }
 
@@ -18,13 +17,13 @@ Response metrics_response(const Exposition& metrics) {
   return {200, "text/plain; version=0.0.4; charset=utf-8", metrics.text()};
 }
 
-void respond_with_gateway_metrics(GatewayClient& client,
+void respond_with_gateway_metrics(GatewayQueues& client,
                                   const std::shared_ptr<HttpSession>& session, Exposition metrics) {
-  metrics.add_all(client.target().counters());
-  collect_actions(metrics, client.shared().statistics);
-  const bool writable = client.target().problem().empty();
+  metrics.add_all(client.counters());
+  collect_actions(metrics, client.statistics());
+  const bool writable = client.problem().empty();
   client.survey([session, writable,
-                 out = std::move(metrics)](const GatewayClient::SurveyOutcome& survey) mutable {
+                 out = std::move(metrics)](const GatewayQueues::SurveyOutcome& survey) mutable {
     out.gauge("store_healthy", "1 if the queue store answers and accepts writes.",
               writable && survey ? 1 : 0);
     if (survey) collect_queues(out, *survey);
@@ -34,46 +33,37 @@ void respond_with_gateway_metrics(GatewayClient& client,
 
 }  // namespace
 
-std::string readiness_problem(const Backend& backend, error_code error, const NodeStatus& status) {
-  if (backend.stopping) return "the daemon is shutting down";
-  if (error) return error.message();
-  if (status.state != NodeState::active)
-    return fmt::format("this peer is not a member of the ring: it is {}", to_string(status.state));
-  return backend.gateway ? backend.gateway->target().problem() : std::string();
-}
-
 // Passes through the overlay's thread, so that the probe times out if that thread hangs.
 void get_health(Exchange& exchange) {
-  exchange.backend.hub.node.async_status(
-      [session = exchange.session](error_code, const NodeStatus&) {
-        session->respond(probe_result({}));
-      });
+  exchange.backend.hub.node.async_status([session = exchange.http](error_code, const NodeStatus&) {
+    session->respond(probe_result({}));
+  });
 }
 
 void get_readiness(Exchange& exchange) {
   Backend& backend = exchange.backend;
   backend.hub.node.async_status(
-      [&backend, session = exchange.session](error_code error, const NodeStatus& status) {
-        session->respond(probe_result(readiness_problem(backend, error, status)));
+      [&backend, session = exchange.http](error_code error, const NodeStatus& status) {
+        session->respond(probe_result(readiness_problem(backend.hub, error, status)));
       });
 }
 
 void get_metrics(Exchange& exchange) {
   Backend& backend = exchange.backend;
   backend.hub.node.async_status(
-      [&backend, session = exchange.session](error_code error, const NodeStatus& status) {
+      [&backend, session = exchange.http](error_code error, const NodeStatus& status) {
         Exposition out;
         out.gauge("ready", "1 if /readyz succeeds.",
-                  readiness_problem(backend, error, status).empty() ? 1 : 0);
+                  readiness_problem(backend.hub, error, status).empty() ? 1 : 0);
         if (!error) collect_node(out, status);
         collect_process(out, backend.data_directory);
-        collect_http(out, backend.hub.traffic, backend.requests);
-        if (backend.certificate_expiry != 0)
+        collect_http(out, backend.listener->traffic(), backend.counts, backend.requests);
+        if (const gateway::TlsContext* tls = backend.listener->tls())
           out.gauge("http_certificate_expiry_timestamp_seconds", "When --http-certificate expires.",
-                    backend.certificate_expiry);
-        if (!backend.gateway) return session->respond(metrics_response(out));
-        respond_with_gateway_metrics(*backend.gateway, session, std::move(out));
+                    tls->expiry());
+        if (!backend.gateway()) return session->respond(metrics_response(out));
+        respond_with_gateway_metrics(*backend.gateway(), session, std::move(out));
       });
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

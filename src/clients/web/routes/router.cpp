@@ -2,63 +2,92 @@
 
 #include <fmt/format.h>
 
+#include "base/option_value.hpp"
 #include "base/text.hpp"
+#include "base/text/excerpt.hpp"
+#include "clients/session/verbs.hpp"
+#include "clients/web/pubsub/commands.hpp"
 #include "clients/web/pubsub/event_stream.hpp"
 #include "io/http/http_text.hpp"
 #include "io/http/percent.hpp"
 #include "io/log.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 struct HttpRoute {
   std::string_view method;
-  std::string_view pattern;
+  std::string pattern;
   RouteKind kind;
   Rights rights;
   void (*handler)(Exchange&);
+  const Verb* verb = nullptr;  // in place of the handler
 };
 
 namespace {
 
 // Each route is also described in src/clients/web/assets/openapi.yaml.
-constexpr HttpRoute http_routes[] = {
-    {"GET", "/healthz", RouteKind::monitoring, Rights::none, get_health},
-    {"GET", "/readyz", RouteKind::monitoring, Rights::none, get_readiness},
-    {"GET", "/metrics", RouteKind::monitoring, Rights::none, get_metrics},
-    {"GET", "/", RouteKind::page, Rights::none, get_console},
-    {"GET", "/assets/{name}", RouteKind::page, Rights::none, get_asset},
-    {"GET", "/openapi.yaml", RouteKind::page, Rights::none, get_openapi},
-    {"GET", "/v1/status", RouteKind::api, Rights::read, get_status},
-    {"GET", "/v1/ring", RouteKind::api, Rights::read, get_ring},
-    {"GET", "/v1/groups", RouteKind::api, Rights::read, get_groups},
-    {"GET", "/v1/groups/{name}/tree", RouteKind::api, Rights::read, get_tree},
-    {"GET", "/v1/groups/{name}/events", RouteKind::stream, Rights::subscribe, get_events},
-    {"POST", "/v1/groups/{name}/messages", RouteKind::api, Rights::publish, post_message},
-    {"POST", "/v1/groups/{name}/batch", RouteKind::api, Rights::publish, post_batch},
-    {"POST", "/v1/groups/{name}/requests", RouteKind::api, Rights::publish, post_request},
-    {"POST", "/v1/groups/{name}/create", RouteKind::api, Rights::admin, post_create},
-    {"GET", "/v1/groups/{name}/history", RouteKind::api, Rights::read, get_history},
-    {"POST", "/v1/groups/{name}/commit", RouteKind::api, Rights::read, post_commit},
-    {"POST", "/v1/groups/{name}/forget", RouteKind::api, Rights::admin, post_forget},
-    {"GET", "/v1/ws", RouteKind::stream, Rights::none, get_websocket},  // checks each command
-    {"GET", "/v1/queues", RouteKind::api, Rights::read, get_queues},
-    {"GET", "/v1/placement", RouteKind::api, Rights::read, get_placement},
-    {"GET", "/v1/storage", RouteKind::api, Rights::read, get_storage},
-    {"POST", "/v1/storage/{name}", RouteKind::api, Rights::admin, post_storage_command},
-    {"POST", "/v1/gateway/{name}", RouteKind::api, Rights::admin, post_gateway_action},
-};
+std::vector<HttpRoute> list_routes() {
+  std::vector<HttpRoute> routes{
+      {"GET", "/healthz", RouteKind::monitoring, Rights::none, get_health},
+      {"GET", "/readyz", RouteKind::monitoring, Rights::none, get_readiness},
+      {"GET", "/metrics", RouteKind::monitoring, Rights::none, get_metrics},
+      {"GET", "/", RouteKind::page, Rights::none, get_console},
+      {"GET", "/assets/{name}", RouteKind::page, Rights::none, get_asset},
+      {"GET", "/openapi.yaml", RouteKind::page, Rights::none, get_openapi},
+      {"GET", "/v1/groups/{name}/events", RouteKind::stream, Rights::subscribe, get_events},
+      {"POST", "/v1/groups/{name}/messages", RouteKind::api, Rights::publish, post_message},
+      {"POST", "/v1/groups/{name}/batch", RouteKind::api, Rights::publish, post_batch},
+      {"POST", "/v1/groups/{name}/requests", RouteKind::api, Rights::publish, post_request},
+      {"GET", "/v1/ws", RouteKind::stream, Rights::none, get_websocket},  // checks each command
+      {"GET", "/v1/queues", RouteKind::api, Rights::read, get_queues},
+      {"GET", "/v1/placement", RouteKind::api, Rights::read, get_placement},
+      {"GET", "/v1/storage", RouteKind::api, Rights::read, get_storage},
+      {"POST", "/v1/storage/{name}", RouteKind::api, Rights::admin, post_storage_command},
+      {"POST", "/v1/gateway/{name}", RouteKind::api, Rights::admin, post_gateway_action},
+  };
+  for (const Verb& verb : all_verbs())
+    routes.push_back({verb.kind == Verb::Kind::changes_group ? "POST" : "GET",
+                      (verb.has_group() ? "/v1/groups/{name}/" : "/v1/") + std::string(verb.name),
+                      RouteKind::api, verb.rights, nullptr, &verb});
+  return routes;
+}
+
+Fields read_query(std::string_view query) {
+  Fields fields{json::value(json::object_kind)};
+  gateway::for_each_part(query, '&', [&fields](std::string_view pair) {
+    if (pair.empty()) return;
+    const std::size_t equals = pair.find('=');
+    const std::string name = gateway::form_decoded(pair.substr(0, equals));
+    if (fields.contains(name)) fields.refuse(name, "is given twice");
+    fields.set(name, equals == std::string_view::npos
+                         ? "true"
+                         : gateway::form_decoded(pair.substr(equals + 1)));
+  });
+  return fields;
+}
+
+void call_verb(const Verb& verb, Exchange& exchange) {
+  if (!verb.has_group())
+    return exchange.session.call(verb, {}, {}, exchange.query, exchange.responder());
+  exchange.accept_group_token();
+  const GroupName group = read_group_name(exchange.name);
+  exchange.session.call(verb, group, read_group_token(exchange.query), exchange.query,
+                        exchange.responder());
+}
 
 // A name may contain slashes, because some proxies decode %2F.
 const HttpRoute* find_route(std::string_view path, std::string& name) {
   constexpr std::string_view variable = "{name}";
-  for (const HttpRoute& route : http_routes) {
+  static const std::vector<HttpRoute> routes = list_routes();
+  for (const HttpRoute& route : routes) {
     const std::size_t start = route.pattern.find(variable);
     if (start == std::string_view::npos) {
       if (path == route.pattern) return &route;
       continue;
     }
-    const std::string_view suffix = route.pattern.substr(start + variable.size());
-    if (!path.starts_with(route.pattern.substr(0, start)) || !path.substr(start).ends_with(suffix))
+    const std::string_view pattern = route.pattern;
+    const std::string_view suffix = pattern.substr(start + variable.size());
+    if (!path.starts_with(pattern.substr(0, start)) || !path.substr(start).ends_with(suffix))
       continue;
     gateway::percent_decode(path.substr(start, path.size() - start - suffix.size()), false, name);
     return &route;
@@ -108,8 +137,7 @@ void Router::handle(const std::shared_ptr<HttpSession>& session) {
         failure(405, "method_not_allowed", fmt::format("this route needs {}", route->method)));
   }
   try {
-    Exchange exchange{backend_, session, {}, std::move(name), Fields::from_query(request.query())};
-    authorize_and_call(*route, exchange);
+    authorize_and_call(*route, session, std::move(name));
   } catch (const InvalidRequest& invalid) {
     if (route->handler != get_events) return refuse(*session, invalid.result());
     log_refusal(*session, invalid.result());
@@ -117,29 +145,31 @@ void Router::handle(const std::shared_ptr<HttpSession>& session) {
   }
 }
 
-void Router::authorize_and_call(const HttpRoute& route, Exchange& exchange) {
-  Hub& hub = backend_.hub;
-  const std::string token = bearer_token(exchange.session->request(), route.kind);
-  exchange.client = hub.tokens.identify(token);
-  if (route.kind >= RouteKind::api && exchange.client.rights == Rights::none)
-    return refuse(*exchange.session, hub.tokens.refusal(token));
-  exchange.client.require(route.rights);
+void Router::authorize_and_call(const HttpRoute& route, const std::shared_ptr<HttpSession>& http,
+                                std::string name) {
+  const std::string token = bearer_token(http->request(), route.kind);
+  const Client client = backend_.tokens.identify(token);
+  Exchange exchange{
+      backend_, http, {backend_.hub, client}, std::move(name), read_query(http->request().query())};
+  if (route.kind >= RouteKind::api && client.rights == Rights::none)
+    return refuse(*http, backend_.tokens.refusal(token));
+  client.require(route.rights);
   if (route.kind == RouteKind::stream) {
     exchange.query.find("access_token");  // makes it a known parameter
-    if (hub.traffic.event_streams + hub.traffic.websockets >= streams_max_) {
-      ++hub.traffic.connections_refused;
+    if (backend_.counts.event_streams + backend_.counts.websockets >= streams_max_) {
+      ++backend_.counts.refused;
       throw InvalidRequest(fmt::format("the limit is {} event streams and WebSockets "
                                        "(--limit-http-streams, or the limit on open files)",
                                        streams_max_),
                            429, "limit");
     }
   }
-  route.handler(exchange);
+  route.verb ? call_verb(*route.verb, exchange) : route.handler(exchange);
 }
 
 void Router::observe(HttpSession& session, const HttpRoute* route) {
   using Clock = gateway::LatencyHistogram::Clock;
-  RouteCounts& counts = backend_.requests[route ? route->pattern : "other"];
+  RouteCounts& counts = backend_.requests[route ? std::string_view(route->pattern) : "other"];
   session.observe([&counts, started = Clock::now()](unsigned status) {
     ++counts.by_status[status];
     counts.latency.record(Clock::now() - started);
@@ -155,9 +185,10 @@ void Router::refuse(HttpSession& session, const Result& refusal) {
 void Router::log_refusal(HttpSession& session, const Result& refusal) {
   const bool notable = refusal.status == 401 || refusal.status == 403 || refusal.status == 429;
   if (notable && log_limit_.allow())
-    log::warn("refused an HTTP request from {} for {}: {}", session.connection()->client_address(),
-              gateway::printable_excerpt(session.request().path(), max_name_size),
+    log::warn("refused an HTTP request from {} for {}: {}",
+              format_endpoint(session.connection()->client()),
+              printable_excerpt(session.request().path(), max_name_size),
               refusal.body.at("message").as_string().c_str());
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

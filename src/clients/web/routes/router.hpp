@@ -9,7 +9,7 @@
 #include "clients/web/routes/handlers.hpp"
 #include "io/log_limit.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 
 struct HttpRoute;
 
@@ -22,7 +22,8 @@ class Router {
 
  private:
   void observe(HttpSession& session, const HttpRoute* route);
-  void authorize_and_call(const HttpRoute& route, Exchange& exchange);
+  void authorize_and_call(const HttpRoute& route, const std::shared_ptr<HttpSession>& http,
+                          std::string name);
   void refuse(HttpSession& session, const Result& refusal);
   void log_refusal(HttpSession& session, const Result& refusal);
 
@@ -32,4 +33,4 @@ class Router {
   net::LogLimit log_limit_;
 };
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -1,30 +1,13 @@
-// HTTP responses, and the JSON results that the HTTP API and the WebSocket protocol share.
+// An HTTP response of the --http listener.
 #pragma once
 
-#include <functional>
 #include <string>
-#include <string_view>
 
-#include <boost/json/object.hpp>
-#include <boost/system/error_code.hpp>
+#include <boost/json/serialize.hpp>
 
-namespace canopy::web {
+#include "clients/session/result.hpp"
 
-namespace json = boost::json;
-using boost::system::error_code;
-
-struct Result {
-  json::object body;
-  unsigned status = 200;
-
-  bool ok() const noexcept { return status == 200; }
-};
-using ResultHandler = std::function<void(Result)>;
-
-// Returns {"error": code, "message": message}. The message may quote any bytes.
-Result failure(unsigned status, std::string_view code, std::string_view message);
-// Translates a canopy::errc.
-Result failure(error_code error);
+namespace canopy::clients::web {
 
 struct Response {
   unsigned status = 200;
@@ -32,9 +15,8 @@ struct Response {
   std::string body;
 };
 
-Response to_response(const Result& result);
+inline Response to_response(const Result& result) {
+  return {result.status, "application/json", json::serialize(result.body) + '\n'};
+}
 
-// The status line and the headers that every response has, without the final empty line.
-std::string response_head(unsigned status, std::string_view content_type);
-
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

@@ -9,7 +9,7 @@
 
 #include "io/http/burst_executor.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
 namespace {
 
 namespace asio = boost::asio;
@@ -25,7 +25,7 @@ constexpr std::size_t read_step_bytes = std::size_t{64} << 10;
 // interleave with other frames.
 class BeastStream {
  public:
-  using executor_type = BurstExecutor;
+  using executor_type = net::BurstExecutor;
 
   explicit BeastStream(std::shared_ptr<Connection> connection)
       : connection_(std::move(connection)) {}
@@ -102,7 +102,7 @@ class BeastStream {
   }
 
   const std::shared_ptr<Connection> connection_;
-  const BurstExecutor executor_ = BurstExecutor::on(connection_->executor());
+  const net::BurstExecutor executor_ = net::BurstExecutor::on(connection_->executor());
   std::function<void()> retry_;
 };
 
@@ -186,4 +186,4 @@ std::shared_ptr<WebSocketReader> WebSocketReader::accept(
   return nullptr;
 }
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

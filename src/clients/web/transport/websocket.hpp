@@ -14,7 +14,9 @@
 #include "io/http/connection.hpp"
 #include "io/http/http_request.hpp"
 
-namespace canopy::web {
+namespace canopy::clients::web {
+
+using net::Connection;
 
 enum class Opcode : std::uint8_t { text = 1, binary = 2, close = 8, ping = 9 };
 enum class CloseCode : std::uint16_t { going_away = 1001, policy = 1008, too_large = 1009 };
@@ -43,4 +45,4 @@ class WebSocketReader {
   virtual void wake() = 0;
 };
 
-}  // namespace canopy::web
+}  // namespace canopy::clients::web

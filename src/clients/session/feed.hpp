@@ -1,0 +1,63 @@
+// One subscription of a session. It takes events only as fast as its sink sends them. It checks the
+// client's right to join at the start, and again whenever the access list changes.
+#pragma once
+
+#include "clients/session/session.hpp"
+#include "overlay/node/subscriptions/subscription_state.hpp"
+
+namespace canopy::clients {
+
+class Feed : public std::enable_shared_from_this<Feed> {
+ public:
+  Feed(Session& session, std::string id, GroupName group, JoinOptions options,
+       std::shared_ptr<Sink> sink);
+
+  void start();
+  // Repeats an access check that failed because the group's root was unavailable.
+  void retry();
+  // Both remove the feed from its session. See Session::unsubscribe().
+  bool cancel();
+  void close();
+
+  // Those that await the client's reply, without their payloads. Dropping one declines it.
+  std::map<MessageId, Message> requests;
+
+ private:
+  using State = detail::SubscriptionState;
+
+  void join();
+  void joined(error_code error, Subscription subscription);
+  void pump();
+  std::function<void()> pump_poster();
+  void check_again(std::uint64_t version);
+  void deliver(const State::Delivery& delivery);
+  void end(error_code reason);
+
+  // Wraps a callback so that it is skipped once this feed or its connection has ended.
+  template <class Function>
+  auto while_open(Function function) {
+    return [weak = weak_from_this(), function](auto&&... arguments) {
+      if (const auto self = weak.lock(); self && !self->closed_ && self->sink_->is_open())
+        function(std::forward<decltype(arguments)>(arguments)...);
+    };
+  }
+
+  Session& session_;  // not used once closed
+  const std::string id_;
+  const GroupName group_;
+  JoinOptions options_;
+  const std::shared_ptr<Sink> sink_;
+  // Shared with the handler of the join, which must not outlive it.
+  const std::shared_ptr<boost::asio::cancellation_signal> cancel_ =
+      std::make_shared<boost::asio::cancellation_signal>();
+  Subscription subscription_;
+  std::vector<State::Delivery> taken_;
+  StreamPosition position_;  // after the last event that the sink has
+  std::uint64_t checked_version_ = 0;
+  bool resumes_pattern_ = false;
+  bool started_ = false;
+  bool closed_ = false;
+  bool check_failed_ = false;
+};
+
+}  // namespace canopy::clients

@@ -1,0 +1,27 @@
+// What all clients of a daemon share, whatever their protocol. Used on the node's executor only.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include <canopy/node.hpp>
+
+#include "clients/session/group_access.hpp"
+#include "clients/session/queues.hpp"
+
+namespace canopy::clients {
+
+struct Hub {
+  Node& node;
+  const std::string cluster;
+  const std::size_t payload_bytes_max;
+  std::shared_ptr<Queues> queues = {};  // null without a gateway, and once it closes
+  bool stopping = false;
+  GroupAccess access{node};
+};
+
+// Why the daemon should get no traffic; empty if it is ready.
+std::string readiness_problem(const Hub& hub, boost::system::error_code error,
+                              const NodeStatus& status);
+
+}  // namespace canopy::clients

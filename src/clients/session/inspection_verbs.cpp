@@ -1,0 +1,134 @@
+// The verbs that describe this peer, the ring, the groups and their trees.
+#include <algorithm>
+
+#include "base/text/excerpt.hpp"
+#include "clients/session/ring_probe.hpp"
+#include "clients/session/verbs.hpp"
+
+namespace canopy::clients {
+namespace {
+
+constexpr std::size_t listed_groups_max = 1000;
+
+json::object peer_json(const PeerInfo& peer) {
+  return {{"name", peer.name},
+          {"id", peer.id.to_hex()},
+          {"zone", peer.zone},
+          {"addresses", json::array(peer.addresses.begin(), peer.addresses.end())}};
+}
+
+json::object describe_status(const Hub& hub, const Client& client, const NodeStatus& status) {
+  json::object body = peer_json(status.self);
+  body["version"] = CANOPY_VERSION;
+  body["cluster"] = status.cluster;
+  body["state"] = to_string(status.state);
+  body["problem"] = printable_excerpt(readiness_problem(hub, {}, status), 1000);
+  body["uptime_ms"] = status.uptime.count();
+  body["links"] = status.links;
+  body["groups"] = status.groups;
+  body["subscriptions"] = status.subscriptions;
+  json::array& rights = body["rights"].emplace_array();
+  // This verb needs `read`, which implies `subscribe`.
+  for (const auto& [name, right] : right_names)
+    if (right != Rights::subscribe && client.may(right)) rights.emplace_back(name);
+  if (hub.queues) body["gateway"] = hub.queues->describe();
+  return body;
+}
+
+Result ring_result(const Ring& ring, const std::vector<PeerHealth>& health) {
+  json::array peers;
+  for (std::size_t i = 0; i < ring.peers.size(); ++i) {
+    json::object& peer = peers.emplace_back(peer_json(ring.peers[i])).get_object();
+    if (health.empty()) continue;
+    peer["health"] = health[i].state;
+    if (health[i].state != "ok") continue;
+    peer["round_trip_us"] = health[i].round_trip / std::chrono::microseconds(1);
+    peer["hops"] = health[i].hops;
+  }
+  return {json::object{{"peers", std::move(peers)}, {"complete", ring.complete}}};
+}
+
+json::object describe_groups(std::vector<GroupInfo> groups, const std::string& prefix,
+                             const std::string& cluster) {
+  std::erase_if(groups,
+                [&](const GroupInfo& group) { return !group.name.name.starts_with(prefix); });
+  std::ranges::sort(groups, {}, &GroupInfo::name);
+  json::array list;
+  for (std::size_t i = 0; i < std::min(groups.size(), listed_groups_max); ++i) {
+    const GroupInfo& group = groups[i];
+    list.push_back(json::object{{"group", group.name.to_string(cluster)},
+                                {"id", group.id.to_hex()},
+                                {"mode", to_string(group.mode)},
+                                {"root", group.root},
+                                {"member", group.member},
+                                {"attached", group.attached},
+                                {"children", group.children.size()},
+                                {"subscriptions", group.subscriptions}});
+  }
+  return {{"groups", std::move(list)}, {"complete", groups.size() <= listed_groups_max}};
+}
+
+json::object describe_tree(const Tree& tree, const std::string& cluster) {
+  json::array nodes;
+  for (const TreeNode& node : tree.nodes) {
+    json::object& item = nodes.emplace_back(peer_json(node.peer)).get_object();
+    item["parent"] = node.parent ? json::value(*node.parent) : json::value();
+    item["member"] = node.member;
+    item["answered"] = node.answered;
+    item["messages"] = node.messages;
+    if (node.round_trip) item["round_trip_us"] = node.round_trip->count();
+    json::array& slow = item["slow_consumers"].emplace_array();
+    for (const SlowConsumer& consumer : node.slow_consumers)
+      slow.push_back(json::object{{"name", consumer.name}, {"lagging", consumer.lagging}});
+    json::array& sources = item["sources"].emplace_array();
+    for (const auto& source : node.sources)
+      sources.push_back(source ? json::value(*source) : json::value());
+    item["copies"] = node.copies;
+  }
+  return {{"group", tree.group.to_string(cluster)},
+          {"mode", to_string(tree.mode)},
+          {"stripes", tree.stripes},
+          {"nodes", std::move(nodes)},
+          {"complete", tree.complete}};
+}
+
+}  // namespace
+
+VerbAction status_verb(Fields& /*parameters*/) {
+  return [](const VerbCall& call) {
+    call.hub.node.async_status(
+        call.answer(std::bind_front(describe_status, std::cref(call.hub), call.client)));
+  };
+}
+
+VerbAction ring_verb(Fields& parameters) {
+  return [probe = parameters.flag("probe")](const VerbCall& call) {
+    call.hub.node.async_ring([call, probe](error_code error, const Ring& ring) {
+      if (error) return call.done(failure(error));
+      if (!probe) return call.done(ring_result(ring, {}));
+      probe_peers(call.hub.node, ring.peers, [call, ring](const std::vector<PeerHealth>& health) {
+        call.done(ring_result(ring, health));
+      });
+    });
+  };
+}
+
+VerbAction groups_verb(Fields& parameters) {
+  return [prefix = parameters.text("prefix").value_or("")](const VerbCall& call) {
+    call.hub.node.async_groups(
+        call.answer([prefix, &hub = call.hub](const std::vector<GroupInfo>& groups) {
+          return describe_groups(groups, prefix, hub.cluster);
+        }));
+  };
+}
+
+VerbAction tree_verb(Fields& /*parameters*/) {
+  return [](const VerbCall& call) {
+    call.hub.node.async_tree(call.group, call.token,
+                             call.answer([&hub = call.hub](const Tree& tree) {
+                               return describe_tree(tree, hub.cluster);
+                             }));
+  };
+}
+
+}  // namespace canopy::clients

@@ -1,0 +1,168 @@
+#include "clients/session/session.hpp"
+
+#include <utility>
+
+#include <boost/asio/bind_cancellation_slot.hpp>
+#include <boost/asio/post.hpp>
+#include <fmt/format.h>
+
+#include "clients/session/feed.hpp"
+#include "clients/session/verbs.hpp"
+#include "overlay/node/publish_intake.hpp"
+
+namespace canopy::clients {
+
+namespace {
+
+// Returns the handler of an access check, which calls `send(options, payload, handler)` for each
+// message.
+template <class Receipt, class Options, class Send>
+auto sending_each(Options options, std::vector<Content> messages, Session::OnEach<Receipt> done,
+                  Session::Slot slot, Send send) {
+  return [options = std::move(options), messages = std::move(messages), slot, send,
+          done = std::make_shared<decltype(done)>(std::move(done))](error_code refusal) mutable {
+    if (refusal) return (*done)(Session::refused, refusal, {});
+    for (std::size_t index = 0; index < messages.size(); ++index) {
+      options.headers = std::move(messages[index].headers);
+      const auto sent = [done, index](error_code error, const Receipt& receipt) {
+        (*done)(index, error, receipt);
+      };
+      send(options, std::move(messages[index].payload),
+           boost::asio::bind_cancellation_slot(slot, sent));
+    }
+  };
+}
+
+}  // namespace
+
+std::string readiness_problem(const Hub& hub, error_code error, const NodeStatus& status) {
+  if (hub.stopping) return "the daemon is shutting down";
+  if (error) return error.message();
+  if (status.state == NodeState::active) return hub.queues ? hub.queues->problem() : "";
+  return fmt::format("this peer is not a member of the ring: it is {}", to_string(status.state));
+}
+
+void Session::check(const GroupName& group, GroupRight right, const std::string& token,
+                    Freshness freshness, GroupAccess::Handler done) const {
+  if (client_.is_local) return done({});
+  hub_.access.check(group, right, token, freshness, std::move(done));
+}
+
+void Session::check_sender(const GroupName& group, const std::string& token,
+                           GroupAccess::Handler done) const {
+  if (!client_.may(Rights::publish)) return done(errc::denied);
+  check(group, GroupRight::publish, token, limits_.freshness, std::move(done));
+}
+
+void Session::publish(GroupName group, PublishOptions options, std::vector<Content> messages,
+                      OnEach<PublishResult> done, Slot slot) {
+  const auto send = [&node = hub_.node, group](const auto& each, Payload payload, auto sent) {
+    node.async_publish(group, std::move(payload), each, std::move(sent));
+  };
+  check_sender(group, options.token,
+               sending_each(options, std::move(messages), std::move(done), slot, send));
+}
+
+void Session::anycast(GroupName group, AnycastOptions options, std::vector<Content> messages,
+                      OnEach<AnycastResult> done, Slot slot) {
+  const auto send = [&node = hub_.node, group](const auto& each, Payload payload, auto sent) {
+    node.async_anycast(group, std::move(payload), each, std::move(sent));
+  };
+  check_sender(group, options.token,
+               sending_each(options, std::move(messages), std::move(done), slot, send));
+}
+
+void Session::publish(GroupName group, PublishOptions options, wire::Batch batch,
+                      node::BatchCompletion done) {
+  const auto report = [executor = hub_.node.get_executor(),
+                       done = std::move(done)](node::BatchOutcome outcome) {
+    boost::asio::post(executor, [done, outcome = std::move(outcome)] { done(outcome); });
+  };
+  check_sender(group, options.token, [=, &node = hub_.node](error_code refusal) {
+    if (!refusal) return node::PublishIntake::of(node).publish(group, batch, options, report);
+    node::BatchOutcome outcome;
+    outcome.count = batch.count;
+    outcome.error = refusal;
+    report(outcome);
+  });
+}
+
+void Session::request(GroupName group, RequestOptions options, Content content,
+                      std::function<void(error_code, const RequestResult&)> done, Slot slot) {
+  options.headers = std::move(content.headers);
+  check_sender(group, options.token, [=, &node = hub_.node](error_code refusal) {
+    if (refusal) return done(refusal, {});
+    node.async_request(group, content.payload, options,
+                       boost::asio::bind_cancellation_slot(slot, done));
+  });
+}
+
+void Session::call(const Verb& verb, GroupName group, std::string token, Fields& parameters,
+                   ResultHandler done) {
+  client_.require(verb.rights);
+  VerbAction action = verb.prepare(parameters);
+  parameters.refuse_unknown();
+  const VerbCall call{hub_, client_, std::move(group), std::move(token), std::move(done)};
+  if (!verb.group_right) return action(call);
+  check(call.group, *verb.group_right, call.token, Freshness::current,
+        [call, action](error_code error) { error ? call.done(failure(error)) : action(call); });
+}
+
+bool Session::subscribe(const std::string& id, GroupName group, JoinOptions options,
+                        std::shared_ptr<Sink> sink) {
+  if (feeds_.size() >= limits_.subscriptions_max) return false;
+  if (!room_) room_ = std::make_shared<QueueRoom>(limits_.queue_bytes_max);
+  options.shared_room = room_;
+  const auto feed = feeds_[id] =
+      std::make_shared<Feed>(*this, id, std::move(group), std::move(options), std::move(sink));
+  feed->start();
+  return true;
+}
+
+bool Session::unsubscribe(const std::string& id) {
+  return std::shared_ptr(feeds_.at(id))->cancel();
+}
+
+// The overlay's thread may be reading the present room.
+void Session::track_progress(std::shared_ptr<detail::ClientProgress> progress) {
+  room_ = std::make_shared<QueueRoom>(limits_.queue_bytes_max);
+  detail::SubscriptionState::attach(*room_, std::move(progress));
+}
+
+void Session::reply(const std::string& id, const MessageId& request, Content content,
+                    std::uint32_t status, std::function<void(error_code)> done, Slot slot) {
+  const auto feed = feeds_.find(id);
+  if (feed == feeds_.end()) return done(errc::not_awaited);
+  const auto asked = feed->second->requests.extract(request);
+  if (!asked) return done(errc::not_awaited);
+  const auto replied = [weak = std::weak_ptr(feed->second), message = asked.mapped(),
+                        done = std::move(done)](error_code error) {
+    // The reply is still owed, and the client may try again.
+    if (const auto open = weak.lock(); open && error == errc::queue_full)
+      open->requests.insert_or_assign(message.id, message);
+    done(error);
+  };
+  hub_.node.async_reply(asked.mapped(), std::move(content.payload),
+                        {std::move(content.headers), status},
+                        boost::asio::bind_cancellation_slot(slot, replied));
+}
+
+error_code Session::decline(const std::string& id, const MessageId& request) {
+  const auto feed = feeds_.find(id);
+  if (feed == feeds_.end()) return errc::not_awaited;
+  const auto asked = feed->second->requests.extract(request);
+  if (!asked) return errc::not_awaited;
+  Node::decline(asked.mapped());
+  return {};
+}
+
+void Session::tick() {
+  for (auto next = feeds_.begin(); next != feeds_.end();)
+    std::shared_ptr((next++)->second)->retry();  // it may remove itself
+}
+
+void Session::close() {
+  while (!feeds_.empty()) std::shared_ptr(feeds_.begin()->second)->close();
+}
+
+}  // namespace canopy::clients

@@ -1,0 +1,123 @@
+// One client, whatever its protocol: its rights, its subscriptions, and its calls to the node.
+//
+// A protocol parses the client's bytes into these calls and encodes what comes back. The session
+// applies the client's rights and the groups' access lists. Handlers run on the node's executor,
+// a refusal possibly within the call, and also after the session has been destroyed. Destroying it
+// ends its subscriptions. Used on the node's executor only.
+#pragma once
+
+#include <map>
+
+#include <boost/asio/cancellation_signal.hpp>
+
+#include "clients/session/fields.hpp"
+#include "clients/session/hub.hpp"
+#include "clients/session/tokens.hpp"
+#include "overlay/node/publish_handlers.hpp"
+#include "overlay/node/subscriptions/client_progress.hpp"
+#include "overlay/wire/batch.hpp"
+
+namespace canopy::clients {
+
+class Feed;
+struct Verb;
+
+struct Content {
+  Headers headers;
+  Payload payload;
+};
+
+// Encodes the events of one subscription. While it is congested, events stay in the subscription's
+// queue, where its flow policy decides what happens to a slow client.
+class Sink {
+ public:
+  virtual ~Sink() = default;
+
+  virtual bool is_open() const { return true; }
+  virtual bool congested() const = 0;
+  // Called while congested. Waiting subscriptions should take turns.
+  virtual void when_writable(std::function<void()> resume) = 0;
+
+  // Called once. Events follow unless there is an error.
+  virtual void on_started(error_code error, const Subscription& subscription) = 0;
+  // A run of messages (overlay/node/subscriptions/message_run.hpp), and the position after it.
+  virtual void on_messages(const Message& run, std::uint32_t count,
+                           const StreamPosition& position) = 0;
+  // Any other event. Detached is the last.
+  virtual void on_notice(const Event& event, const StreamPosition& position) = 0;
+};
+
+struct SessionLimits {
+  std::size_t subscriptions_max = 1024;
+  std::size_t queue_bytes_max = std::size_t{32} << 20;  // of all subscriptions together
+  std::size_t turn_bytes = std::size_t{64} << 10;       // passed to a sink at a time
+  Freshness freshness = Freshness::current;             // of the access lists for sending
+};
+
+class Session {
+ public:
+  using Slot = boost::asio::cancellation_slot;
+  // Called for each message, or once with the index `refused` if none may be sent.
+  template <class Receipt>
+  using OnEach = std::function<void(std::size_t index, error_code, const Receipt&)>;
+  static constexpr std::size_t refused = SIZE_MAX;
+
+  Session(Hub& hub, const Client& client, const SessionLimits& limits = {})
+      : hub_(hub), client_(client), limits_(limits) {}
+  ~Session() { close(); }
+  Session(const Session&) = delete;
+  Session& operator=(const Session&) = delete;
+
+  Hub& hub() const noexcept { return hub_; }
+  const Client& client() const noexcept { return client_; }
+
+  // A slot can cancel only a single message.
+  void publish(GroupName group, PublishOptions options, std::vector<Content> messages,
+               OnEach<PublishResult> done, Slot slot = {});
+  void anycast(GroupName group, AnycastOptions options, std::vector<Content> messages,
+               OnEach<AnycastResult> done, Slot slot = {});
+  // The fastest way. `done` is called as by PublishIntake.
+  void publish(GroupName group, PublishOptions options, wire::Batch batch,
+               node::BatchCompletion done);
+  void request(GroupName group, RequestOptions options, Content content,
+               std::function<void(error_code, const RequestResult&)> done, Slot slot = {});
+
+  // Runs an administrative verb. Throws InvalidRequest. Verbs without a group ignore it.
+  void call(const Verb& verb, GroupName group, std::string token, Fields& parameters,
+            ResultHandler done);
+
+  // `id` is the client's name for the subscription, and must be free. Returns false at the limit.
+  bool subscribe(const std::string& id, GroupName group, JoinOptions options,
+                 std::shared_ptr<Sink> sink);
+  bool has_subscription(const std::string& id) const { return feeds_.contains(id); }
+  // Returns false if it had not started. The sink then gets errc::cancelled.
+  bool unsubscribe(const std::string& id);
+  // Later subscriptions are judged by the client's reports, instead of by their queues.
+  void track_progress(std::shared_ptr<detail::ClientProgress> progress);
+
+  // Both concern a request that a subscription has delivered. The error is otherwise not_awaited.
+  void reply(const std::string& id, const MessageId& request, Content content, std::uint32_t status,
+             std::function<void(error_code)> done, Slot slot = {});
+  error_code decline(const std::string& id, const MessageId& request);
+
+  // Call it about once a second, to repeat access checks that found the group's root unavailable.
+  void tick();
+  // Ends all subscriptions without telling their sinks.
+  void close();
+
+ private:
+  friend class Feed;
+
+  void check(const GroupName& group, GroupRight right, const std::string& token,
+             Freshness freshness, GroupAccess::Handler done) const;
+  void check_sender(const GroupName& group, const std::string& token,
+                    GroupAccess::Handler done) const;
+
+  Hub& hub_;
+  const Client client_;
+  const SessionLimits limits_;
+  std::shared_ptr<QueueRoom> room_;
+  std::map<std::string, std::shared_ptr<Feed>> feeds_;
+};
+
+}  // namespace canopy::clients

@@ -1,0 +1,178 @@
+// The table of verbs, and those that manage a group.
+#include "clients/session/verbs.hpp"
+
+#include <algorithm>
+#include <sstream>
+
+#include "base/option_value.hpp"
+#include "clients/session/id_text.hpp"
+#include "overlay/node/convert/replay_text.hpp"
+
+namespace canopy::clients {
+namespace {
+
+constexpr std::pair<const char*, Grant AccessList::*> grant_fields[] = {
+    {"publish", &AccessList::publish},
+    {"join", &AccessList::join},
+    {"manage", &AccessList::manage}};
+
+using GrantChanges = std::vector<std::pair<Grant AccessList::*, Grant>>;
+
+// The form token:FILE is left out, because it would read the daemon's files and environment.
+GrantChanges read_grants(Fields& fields) {
+  GrantChanges changes;
+  for (const auto& [name, member] : grant_fields) {
+    const auto text = fields.text(name);
+    if (!text) continue;
+    Grant& grant = changes.emplace_back(member, Grant{.everybody = false}).second;
+    std::istringstream entries(*text + ',');
+    for (std::string entry; std::getline(entries >> std::ws, entry, ',');) {
+      const bool is_known = entry.starts_with("peer:") || entry.starts_with("id:") ||
+                            entry.starts_with("key:") || *text == "anyone" || *text == "nobody";
+      if (!is_known)
+        fields.refuse(name, "must be anyone, nobody, or a list of peer:NAME, id:HEX and key:HEX");
+      if (const std::string problem = add_to(grant, entry); !problem.empty())
+        fields.refuse(name, "is invalid: " + problem);
+    }
+  }
+  return changes;
+}
+
+AccessList list_of(const GroupDefinition& group) {
+  return group.access.value_or(AccessList{{}, {}, {}});
+}
+
+json::object describe_access(const GroupDefinition& group) {
+  json::object result{{"mode", to_string(group.mode)}, {"created", group.created}};
+  for (const auto& [name, member] : grant_fields) result[name] = to_text(list_of(group).*member);
+  return result;
+}
+
+Retention read_retention(Fields& fields) {
+  Retention retention;
+  if (const auto text = fields.text("max_age")) {
+    const auto age = node::parse_age(*text);
+    if (!age) fields.refuse("max_age", "must be a duration such as 12h or 7d, or 0");
+    retention.age = *age;
+  }
+  const auto bytes = parse_byte_size(fields.text("max_size").value_or("0"));
+  if (!bytes) fields.refuse("max_size", "must be a size such as 500MiB, or 0");
+  retention.bytes = *bytes;
+  return retention;
+}
+
+VerbAction create_verb(Fields& parameters) {
+  constexpr GroupMode modes[] = {GroupMode::best_effort, GroupMode::ordered, GroupMode::durable};
+  CreateOptions options;
+  options.mode = modes[parameters.choice("mode", {"best-effort", "ordered", "durable"})];
+  if (options.mode == GroupMode::durable) options.retention = read_retention(parameters);
+  for (const auto& [member, grant] : read_grants(parameters)) options.access.*member = grant;
+  return [options](const VerbCall& call) mutable {
+    options.token = call.token;
+    call.hub.node.async_create(call.group, options, call.answer([](const CreateResult& created) {
+      return json::object{{"existed", created.existed}};
+    }));
+  };
+}
+
+VerbAction delete_verb(Fields& /*parameters*/) {
+  return [](const VerbCall& call) {
+    call.hub.node.async_delete_group(call.group, call.token, call.answer());
+  };
+}
+
+VerbAction access_verb(Fields& /*parameters*/) {
+  return [](const VerbCall& call) {
+    call.hub.node.async_access(call.group, call.answer(describe_access));
+  };
+}
+
+// The client's right is checked against the very list that the change is based on.
+VerbAction set_access_verb(Fields& parameters) {
+  return [changes = read_grants(parameters)](const VerbCall& call) {
+    call.hub.node.async_access(call.group, [=](error_code error, const GroupDefinition& group) {
+      AccessList list = list_of(group);
+      if (!error && !call.client.is_local &&
+          !call.hub.access.allows(list, GroupRight::manage, call.token))
+        error = errc::denied;
+      if (error) return call.done(failure(error));
+      for (const auto& [member, grant] : changes) list.*member = grant;
+      call.hub.node.async_set_access(call.group, group.access_version, list, call.token,
+                                     call.answer(describe_access));
+    });
+  };
+}
+
+VerbAction members_verb(Fields& /*parameters*/) {
+  return [](const VerbCall& call) {
+    call.hub.node.async_member_count(
+        call.group, call.token, call.answer([](const MemberCount& count) {
+          return json::object{{"members", count.members}, {"complete", count.complete}};
+        }));
+  };
+}
+
+VerbAction history_verb(Fields& /*parameters*/) {
+  return [](const VerbCall& call) {
+    call.hub.node.async_history(call.group, call.token,
+                                call.answer([](const GroupHistory& history) {
+                                  json::object consumers;
+                                  for (const auto& [name, position] : history.consumers)
+                                    consumers[name] = position;
+                                  return json::object{{"epoch", history.epoch},
+                                                      {"first", history.first},
+                                                      {"last", history.last},
+                                                      {"bytes", history.bytes},
+                                                      {"max_age_ms", history.retention.age.count()},
+                                                      {"max_size", history.retention.bytes},
+                                                      {"consumers", std::move(consumers)}};
+                                }));
+  };
+}
+
+VerbAction set_consumer(Fields& parameters, const std::optional<StreamPosition>& position) {
+  return [position, consumer = parameters.required_text("consumer")](const VerbCall& call) {
+    call.hub.node.async_commit(call.group, consumer, position, call.token, call.answer());
+  };
+}
+
+VerbAction commit_verb(Fields& parameters) {
+  const auto position = parse_position(parameters.required_text("position"));
+  if (!position) parameters.refuse("position", "must be EPOCH-POSITION, as in an event's id");
+  return set_consumer(parameters, position);
+}
+
+VerbAction forget_verb(Fields& parameters) { return set_consumer(parameters, std::nullopt); }
+
+// Each verb is also described in src/clients/web/assets/openapi.yaml.
+constexpr Verb verb_table[] = {
+    {"status", Verb::Kind::reads_daemon, Rights::read, {}, status_verb},
+    {"ring", Verb::Kind::reads_daemon, Rights::read, {}, ring_verb},
+    {"groups", Verb::Kind::reads_daemon, Rights::read, {}, groups_verb},
+    {"tree", Verb::Kind::reads_group, Rights::read, GroupRight::inspect, tree_verb},
+    {"members", Verb::Kind::reads_group, Rights::read, GroupRight::inspect, members_verb},
+    {"access", Verb::Kind::reads_group, Rights::read, GroupRight::inspect, access_verb},
+    {"history", Verb::Kind::reads_group, Rights::read, GroupRight::join, history_verb},
+    {"create", Verb::Kind::changes_group, Rights::admin, {}, create_verb},
+    {"set-access", Verb::Kind::changes_group, Rights::admin, {}, set_access_verb},
+    {"delete", Verb::Kind::changes_group, Rights::admin, GroupRight::manage, delete_verb},
+    {"commit", Verb::Kind::changes_group, Rights::read, GroupRight::join, commit_verb},
+    {"forget", Verb::Kind::changes_group, Rights::admin, GroupRight::join, forget_verb},
+};
+
+}  // namespace
+
+std::span<const Verb> all_verbs() { return verb_table; }
+
+const Verb* find_verb(std::string_view name) {
+  const Verb* found = std::ranges::find(verb_table, name, &Verb::name);
+  return found == std::end(verb_table) ? nullptr : found;
+}
+
+std::string verb_names() {
+  std::string names;
+  for (const Verb& verb : verb_table) names.append(names.empty() ? "" : ", ").append(verb.name);
+  return names;
+}
+
+}  // namespace canopy::clients

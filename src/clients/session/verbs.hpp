@@ -1,0 +1,59 @@
+// The administrative verbs. One row of the table in verbs.cpp offers a verb over HTTP, WebSocket
+// and the control socket.
+#pragma once
+
+#include <optional>
+#include <span>
+
+#include "clients/session/fields.hpp"
+#include "clients/session/hub.hpp"
+#include "clients/session/tokens.hpp"
+
+namespace canopy::clients {
+
+struct VerbCall {
+  Hub& hub;
+  Client client;
+  GroupName group;
+  std::string token;  // for the group's access list
+  ResultHandler done;
+
+  // A completion handler of the node that reports an error, or else `describe(results...)`.
+  template <class Describe>
+  auto answer(Describe describe) const {
+    return [report = done, describe](error_code error, const auto&... results) {
+      report(error ? failure(error) : Result{describe(results...)});
+    };
+  }
+  auto answer() const {
+    return answer([] { return json::object(); });
+  }
+};
+using VerbAction = std::function<void(const VerbCall& call)>;
+
+struct Verb {
+  enum class Kind : std::uint8_t { reads_daemon, reads_group, changes_group };
+
+  std::string_view name;
+  Kind kind;
+  Rights rights;
+  std::optional<GroupRight> group_right;
+  // Reads the parameters, or throws InvalidRequest. The action runs once access has been granted.
+  VerbAction (*prepare)(Fields& parameters);
+
+  bool has_group() const noexcept { return kind != Kind::reads_daemon; }
+};
+
+std::span<const Verb> all_verbs();
+// Null if there is none of this name.
+const Verb* find_verb(std::string_view name);
+// Their names, for error messages.
+std::string verb_names();
+
+// inspection_verbs.cpp
+VerbAction status_verb(Fields& parameters);
+VerbAction ring_verb(Fields& parameters);
+VerbAction groups_verb(Fields& parameters);
+VerbAction tree_verb(Fields& parameters);
+
+}  // namespace canopy::clients

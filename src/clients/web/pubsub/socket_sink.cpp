@@ -1,0 +1,77 @@
+#include "clients/web/pubsub/socket_sink.hpp"
+
+#include <utility>
+
+#include <boost/json/serialize.hpp>
+
+#include "clients/web/pubsub/event_json.hpp"
+#include "clients/web/transport/websocket.hpp"
+#include "gateway/aws/json_writer.hpp"
+
+namespace canopy::clients::web {
+
+void write_json_frame(Connection& connection, const json::object& object) {
+  const std::string text = json::serialize(object);
+  connection.write(frame_header(Opcode::text, text.size()));
+  connection.write(text);
+}
+
+SocketSink::SocketSink(WebContext& context, std::shared_ptr<Connection> connection, std::string id,
+                       bool binary, ResultHandler started)
+    : ConnectionSink(context, std::move(connection)),
+      id_(std::move(id)),
+      binary_(binary),
+      started_(std::move(started)),
+      opening_(R"({"subscription":)") {
+  gateway::append_json_string(opening_, id_);
+  opening_ += ',';
+}
+
+void SocketSink::on_started(error_code error, const Subscription& subscription) {
+  Result result = error ? failure(error) : Result{};
+  result.body["subscription"] = id_;
+  if (!error) {
+    result.body["mode"] = to_string(subscription.mode());
+    result.body["after"] = format_position(subscription.position());
+  }
+  started_(std::move(result));
+}
+
+void SocketSink::on_messages(const Message& run, std::uint32_t count,
+                             const StreamPosition& /*position*/) {
+  context_.counts.delivered += count;
+  const auto encoded = context_.encoder.encode(run, count, binary_);
+  if (count > 1) return connection_->write(frames_of(*encoded));
+  // A single message may be large, so it is shared whatever the subscription's name.
+  const Payload& fields = encoded->messages.front();
+  connection_->write(frame_header(opcode(), opening_.size() + fields.size()));
+  connection_->write(opening_);
+  connection_->write(fields);
+}
+
+// Subscriptions with the same name, which is the default, send the same bytes.
+Payload SocketSink::frames_of(const EncodedRun& run) const {
+  constexpr std::size_t shared_names_max = 4;
+  constexpr std::size_t header_bytes_max = 10;
+  if (const auto found = run.frames.find(id_); found != run.frames.end())
+    if (const auto shared = found->second.lock()) return {shared, *shared};
+  std::size_t size = 0;
+  for (const Payload& fields : run.messages)
+    size += header_bytes_max + opening_.size() + fields.size();
+  const auto frames = std::make_shared<std::string>();
+  frames->reserve(size);
+  for (const Payload& fields : run.messages)
+    frames->append(frame_header(opcode(), opening_.size() + fields.size()))
+        .append(opening_)
+        .append(fields.view());
+  if (run.frames.size() < shared_names_max) run.frames[id_] = frames;
+  return {frames, *frames};
+}
+
+void SocketSink::on_notice(const Event& event, const StreamPosition& /*position*/) {
+  json::object notice = notice_json(event);
+  notice["subscription"] = id_;
+  write_json_frame(*connection_, notice);
+}
+
+}  // namespace canopy::clients::web

@@ -1,0 +1,32 @@
+// Encodes one subscription of a WebSocket client. Used on the node's executor only.
+#pragma once
+
+#include "clients/web/pubsub/web_context.hpp"
+#include "clients/web/transport/websocket.hpp"
+
+namespace canopy::clients::web {
+
+void write_json_frame(Connection& connection, const json::object& object);
+
+class SocketSink final : public ConnectionSink {
+ public:
+  // `id` is the client's name for the subscription. With `binary`, messages are binary frames.
+  SocketSink(WebContext& context, std::shared_ptr<Connection> connection, std::string id,
+             bool binary, ResultHandler started);
+
+ private:
+  void on_started(error_code error, const Subscription& subscription) override;
+  void on_messages(const Message& run, std::uint32_t count,
+                   const StreamPosition& position) override;
+  void on_notice(const Event& event, const StreamPosition& position) override;
+
+  Opcode opcode() const noexcept { return binary_ ? Opcode::binary : Opcode::text; }
+  Payload frames_of(const EncodedRun& run) const;
+
+  const std::string id_;
+  const bool binary_;
+  const ResultHandler started_;
+  std::string opening_;  // the start of each message's JSON
+};
+
+}  // namespace canopy::clients::web

@@ -1,0 +1,54 @@
+// An optional part of the daemon, with its own options and listener. The daemon calls a module on
+// its loop's thread, in the order of these functions.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include <boost/asio/io_context.hpp>
+
+#include "clients/session/hub.hpp"
+#include "daemon/daemon_settings.hpp"
+
+namespace canopy::node {
+
+class Module {
+ public:
+  struct Listen {
+    std::string_view option;
+    std::optional<Endpoint> endpoint;
+  };
+  // All of it outlives close().
+  struct Host {
+    boost::asio::io_context& io;
+    const DaemonSettings& settings;
+    clients::Hub& hub;
+  };
+
+  virtual ~Module() = default;
+
+  virtual void declare(OptionTable& table) = 0;
+  // The other functions are called only if it has an endpoint.
+  virtual Listen listen() const = 0;
+
+  // Before the process uses OpenSSL or starts a thread. Throws.
+  virtual void prepare() const {}
+  // Throws std::runtime_error for what would keep start() from working.
+  virtual void check(const DaemonSettings& settings) const = 0;
+  // Throws. Returns the lines that the daemon prints once it has started.
+  virtual std::string start(const Host& host) = 0;
+  // Reads its files again. Returns false if it has none.
+  virtual bool reload() = 0;
+  // Finishes its work in progress, before the node leaves the ring.
+  virtual void drain(const std::function<void()>& done) { done(); }
+  // The loop then runs until clients have their output.
+  virtual void stop() {}
+  // Releases everything. It may come at any time, and the loop does not run again.
+  virtual void close() = 0;
+};
+
+using Modules = std::vector<Module*>;
+
+}  // namespace canopy::node

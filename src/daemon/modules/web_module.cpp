@@ -1,0 +1,35 @@
+#include "clients/web/web_server.hpp"
+#include "daemon/modules/modules.hpp"
+
+namespace canopy::node {
+namespace {
+
+class WebModule final : public Module {
+  void declare(OptionTable& table) override { clients::web::declare_options(table, settings_); }
+  Listen listen() const override { return {"--http", settings_.listen}; }
+  void check(const DaemonSettings& /*settings*/) const override {
+    clients::web::check_files(settings_);
+  }
+
+  std::string start(const Host& host) override {
+    server_.emplace(host.io, settings_, host.hub, host.settings.data);
+    return "console and metrics at " + server_->url() + '\n';
+  }
+
+  bool reload() override {
+    server_->reload();
+    return settings_.has_files();
+  }
+
+  void stop() override { server_->stop(); }
+  void close() override { server_.reset(); }
+
+  clients::web::Settings settings_;
+  std::optional<clients::web::Server> server_;
+};
+
+}  // namespace
+
+std::unique_ptr<Module> make_web_module() { return std::make_unique<WebModule>(); }
+
+}  // namespace canopy::node

@@ -1,0 +1,68 @@
+// The public operations on the log of a durable group.
+#include "base/text.hpp"
+#include "overlay/durable/calls.hpp"
+#include "overlay/durable/epochs.hpp"
+#include "overlay/durable/peer.hpp"
+#include "overlay/node/convert/access_text.hpp"
+#include "overlay/node/start_operation.hpp"
+
+namespace canopy::node {
+namespace {
+
+wire::ProofRef proof_to_join(const OperationContext& node, const wire::GroupName& name,
+                             const std::string& secret) {
+  return node.scribe().access_control().prove(scribe::group_id(name, Id::bits), wire::Right::join,
+                                              token_key(secret));
+}
+
+}  // namespace
+
+void perform(Overlay& overlay, const detail::CommitQuery& query,
+             const std::shared_ptr<Operation<>>& done) {
+  const auto& [group, consumer, position, secret] = query;
+  const OperationContext& node = overlay.context();
+  const wire::GroupName name = node.full_name(group);
+  if (node.refuse(done, &name) || !done->commit()) return;
+  if (!is_valid_name(consumer)) return done->fail(errc::bad_name);
+  durable::Call call = durable::make_call(position ? durable::Call::COMMIT : durable::Call::FORGET,
+                                          name, proof_to_join(node, name, secret));
+  call.set_consumer(consumer);
+  if (position) {
+    call.set_epoch(position->epoch);
+    call.set_position(position->sequence);
+  }
+  overlay.durable_peer().client.commit(call, [done](durable::Answer&& answer) {
+    if (answer.error() != 0) return done->fail(error_of(answer));
+    done->complete({});
+  });
+  node.after_input();
+}
+
+void perform(Overlay& overlay, const detail::HistoryQuery& query,
+             const std::shared_ptr<Operation<GroupHistory>>& done) {
+  const auto& [group, secret] = query;
+  const OperationContext& node = overlay.context();
+  const wire::GroupName name = node.full_name(group);
+  if (node.refuse(done, &name)) return;
+  const auto described = [done](durable::Answer&& answer) {
+    if (answer.error() != 0) return done->fail(error_of(answer));
+    const durable::Head& head = answer.head();
+    const Retention retention{std::chrono::milliseconds(head.age_ms_max()), head.bytes_max()};
+    const std::uint64_t epoch = durable::position_in(head, head.last()).epoch;
+    GroupHistory found{epoch, head.first(), head.last(), head.bytes(), retention, {}};
+    for (const auto& consumer : answer.consumers())
+      found.consumers[consumer.name()] = consumer.position();
+    done->complete({}, std::move(found));
+  };
+  overlay.durable_peer().client.call(
+      durable::make_call(durable::Call::DESCRIBE, name, proof_to_join(node, name, secret)),
+      described);
+  node.after_input();
+}
+
+}  // namespace canopy::node
+
+namespace canopy::detail {
+template void NodeRef::run(CommitQuery, Completion<>) const;
+template void NodeRef::run(HistoryQuery, Completion<GroupHistory>) const;
+}  // namespace canopy::detail

@@ -1,0 +1,43 @@
+// Carries an operation of the public API to the overlay's thread. Any thread.
+#pragma once
+
+#include <canopy/node.hpp>
+
+#include "overlay/node/node_core.hpp"
+
+namespace canopy::detail {
+
+// Starts an operation: `call` runs on the overlay's thread, unless the node is
+// gone or its mailbox has no room for `bytes` more.
+template <class... Results, class Call>
+node::Mailbox::Posted start_on(const std::weak_ptr<NodeCore>& node,
+                               const boost::asio::any_io_executor& executor,
+                               Completion<Results...> done, std::size_t bytes, Call call,
+                               std::function<void()> cancelled = nullptr) {
+  auto operation =
+      node::Operation<Results...>::start(executor, std::move(done), std::move(cancelled));
+  const std::shared_ptr<NodeCore> core = node.lock();
+  if (!core) {
+    operation->fail(errc::shutting_down);
+    return node::Mailbox::Posted::closed;
+  }
+  core->intake().seal();
+  // The mailbox is closed before the core goes.
+  const auto posted = core->mailbox().post(
+      [raw = core.get(), operation, call = std::move(call)] { call(raw->overlay(), operation); },
+      bytes);
+  if (posted == node::Mailbox::Posted::full) operation->fail(errc::queue_full);
+  if (posted == node::Mailbox::Posted::closed) operation->fail(errc::shutting_down);
+  return posted;
+}
+
+// Calls perform(overlay, query, operation), which is defined in the namespace canopy::node.
+template <class Query, class... Results>
+void NodeRef::run(Query query, Completion<Results...> done) const {
+  start_on(core_, executor_, std::move(done), 0,
+           [query = std::move(query)](node::Overlay& overlay, const auto& operation) {
+             perform(overlay, query, operation);
+           });
+}
+
+}  // namespace canopy::detail
