@@ -13,7 +13,7 @@
 
 #include "base/assert.hpp"
 #include "overlay.pb.h"
-#include "overlay/wire/codec_messages.hpp"
+#include "overlay/wire/codec_fields.hpp"
 #include "overlay/wire/kinds.hpp"
 #include "overlay/wire/proto_frame.hpp"
 
@@ -26,19 +26,13 @@ using detail::Writer;
 
 // These are converted here, as they hold messages of other types.
 overlay::Routed to_proto(Writer& writer, const Routed& from);
-Routed from_proto(Reader& reader, const overlay::Routed& from);
+void from_proto(Reader& reader, Routed& to, const overlay::Routed& from);
 overlay::Relay to_proto(Writer& writer, const Relay& from);
-Relay from_proto(Reader& reader, const overlay::Relay& from);
+void from_proto(Reader& reader, Relay& to, const overlay::Relay& from);
 
-overlay::GatewayData to_proto(Writer& writer, const GatewayData& from) {
-  writer.body = from.body;
-  overlay::GatewayData to;
-  to.set_durable(from.durable);
-  return to;
-}
-
-GatewayData from_proto(Reader& reader, const overlay::GatewayData& from) {
-  return {reader.body, from.durable()};
+template <class T, class Proto>
+void from_proto(Reader& reader, T& to, const Proto& from) {
+  fields(reader, to, from);
 }
 
 // --- Bodies of routed messages ---
@@ -76,7 +70,8 @@ void decode_as(std::string_view header, Reader& reader, std::optional<Variant>& 
   if (!proto.ParseFromArray(header.data(), static_cast<int>(header.size()))) {
     return reader.fail("its header is not valid Protobuf");
   }
-  T message = from_proto(reader, proto);
+  T message;
+  from_proto(reader, message, proto);
   if (reader.problem().empty() && !reader.is_foreign()) to = std::move(message);
 }
 
@@ -111,21 +106,20 @@ overlay::Routed to_proto(Writer& writer, const Routed& from) {
   return to;
 }
 
-Routed from_proto(Reader& reader, const overlay::Routed& from) {
-  Routed to;
+void from_proto(Reader& reader, Routed& to, const overlay::Routed& from) {
   to.key = reader.id(from.key(), "key");
   to.hop_id = from.hop_id();
-  to.hops = reader.number<std::uint8_t>(from.hops(), "hops");
-  to.leaving = reader.list<PeerRef>(from.leaving(), limit::leaving, "leaving");
+  reader.get(to.hops, from.hops(), "hops");
+  reader.get_list(to.leaving, from.leaving(), limit::leaving, "leaving");
   to.waited_ms = from.waited_ms();
-  const auto kind = reader.number<std::uint8_t>(from.body_kind(), "body kind");
+  std::uint8_t kind = 0;
+  reader.get(kind, from.body_kind(), "body kind");
   if (kind == 0) reader.fail("body has no kind");
-  if (!reader.problem().empty()) return to;
+  if (!reader.problem().empty()) return;
   to.body = decode_body(reader, kind, from.body_header());
   if (!std::holds_alternative<OpaqueBody>(*to.body)) {
     to.received = std::make_shared<const ReceivedBody>(ReceivedBody{to.body, from.body_header()});
   }
-  return to;
 }
 
 // --- Relayed messages ---
@@ -156,13 +150,13 @@ overlay::Relay to_proto(Writer& writer, const Relay& from) {
   return to;
 }
 
-Relay from_proto(Reader& reader, const overlay::Relay& from) {
-  Relay to;
-  to.from = reader.needed_peer(from.from(), from.has_from(), "from");
-  to.to = reader.needed_peer(from.to(), from.has_to(), "to");
-  const auto kind = reader.number<std::uint8_t>(from.kind(), "kind");
+void from_proto(Reader& reader, Relay& to, const overlay::Relay& from) {
+  reader.get_required(to.from, from.from(), from.has_from(), "from");
+  reader.get_required(to.to, from.to(), from.has_to(), "to");
+  std::uint8_t kind = 0;
+  reader.get(kind, from.kind(), "kind");
   if (kind == static_cast<std::uint8_t>(Kind::relay)) reader.fail("it contains a nested relay");
-  if (!reader.problem().empty()) return to;
+  if (!reader.problem().empty()) return;
   to.received = std::make_shared<const OpaqueBody>(
       OpaqueBody{kind, Buffer::copy_of(from.header()), reader.body});
   Reader inner(reader.peers(), nullptr, reader.body);
@@ -170,7 +164,6 @@ Relay from_proto(Reader& reader, const overlay::Relay& from) {
   const std::string_view name = decode_kind<Message>(kind, from.header(), inner, message);
   if (!inner.problem().empty()) reader.fail(fmt::format("{}: {}", name, inner.problem()));
   if (message) to.message = std::make_shared<const Message>(std::move(*message));
-  return to;
 }
 
 // --- Messages ---

@@ -46,69 +46,22 @@ void Writer::put(overlay::Peer* to, PeerRef from) {
   if (check(fits(peer))) put_descriptor(to, peer);
 }
 
-void Writer::put(overlay::TableRow* to, const TableRow& from) {
-  to->set_row(from.row);
-  put_list(to->mutable_peers(), from.peers, limit::peers);
+const std::string& Writer::scalar(const std::string& text) {
+  check(text.size() <= limit::name);
+  check(is_printable(text), errc::bad_name);
+  return text;
 }
 
-void Writer::put(overlay::GroupName* to, const GroupName& from) {
-  check(from.name.size() <= limit::name && from.creator.size() <= limit::name);
-  check(is_printable(from.name) && is_printable(from.creator), errc::bad_name);
-  to->set_name(from.name);
-  to->set_creator(from.creator);
+void Writer::ids_as_body(const std::vector<Id>& ids) {
+  check(ids.size() <= limit::groups);
+  std::string bytes;
+  for (const Id& id : ids) bytes += bytes_of(id);
+  body = Buffer::copy_of(bytes);
 }
 
-void Writer::put(overlay::MessageId* to, const MessageId& from) {
-  to->set_publisher(bytes_of(from.publisher));
-  to->set_incarnation(from.incarnation);
-  to->set_sequence(from.sequence);
-}
-
-void Writer::put(overlay::GroupState* to, const GroupState& from) {
-  to->set_group(bytes_of(from.group));
-  put(to->mutable_name(), from.name);
-  to->set_mode(static_cast<std::uint32_t>(from.mode));
-  to->set_epoch(from.epoch);
-  to->set_version(from.version);
-  to->set_created(from.created);
-  put_position(from.closed, [&] { return to->mutable_closed(); });
-  put_shared(from.access, [&] { return to->mutable_access(); });
-  to->set_life(from.life);
-  to->set_deleted_for_ms(from.deleted_for_ms);
-  to->set_first_store(from.first_store);
-  to->set_log_removed_life(from.log_removed.life);
-  to->set_log_removed_store(from.log_removed.store);
-  to->set_ignore_subscribers(from.ignore_subscribers);
-  to->set_last_number(from.last_number);
-}
-
-void Writer::put(overlay::SlowConsumer* to, const SlowConsumer& from) {
-  to->set_name(from.name);
-  to->set_lagging(from.lagging);
-}
-
-void Writer::put(overlay::Position* to, const Position& from) {
-  to->set_epoch(from.epoch);
-  to->set_sequence(from.sequence);
-}
-
-void Writer::put(overlay::LostSubtree* to, const LostSubtree& from) {
-  if (from.peer) put(to->mutable_peer(), from.peer);
-  put_position(from.up_to, [&] { return to->mutable_up_to(); });
-  to->set_for_ms(from.for_ms);
-  to->set_count(from.count);
-}
-
-void Writer::put(overlay::Reach* to, const Reach& from) {
-  to->set_members(from.members);
-  to->set_complete(from.complete);
-  put_list(to->mutable_unreachable(), from.unreachable, limit::peers);
-  to->set_more(from.more);
-}
-
-Id Reader::id(const std::string& bytes, std::string_view field) {
+Id Reader::id(std::string_view bytes, std::string_view field) {
   if (bytes.size() != Id::byte_count) {
-    fail(fmt::format("{} is an id of {} bytes", field, bytes.size()));
+    fail(fmt::format("{} is an id of {} bytes", name(field), bytes.size()));
     return {};
   }
   return Id::from_bytes(std::span<const std::uint8_t, Id::byte_count>(
@@ -117,10 +70,11 @@ Id Reader::id(const std::string& bytes, std::string_view field) {
 
 std::string Reader::text(const std::string& bytes, std::string_view field) {
   if (bytes.size() > limit::name) {
-    fail(fmt::format("{} has a text of {} bytes, more than {}", field, bytes.size(), limit::name));
+    fail(fmt::format("{} has a text of {} bytes, more than {}", name(field), bytes.size(),
+                     limit::name));
     return {};
   }
-  if (!is_printable(bytes)) fail(fmt::format("{} has a text that is not printable", field));
+  if (!is_printable(bytes)) fail(fmt::format("{} has a text that is not printable", name(field)));
   return bytes;
 }
 
@@ -134,8 +88,8 @@ PeerDescriptor Reader::descriptor(const overlay::Peer& from, std::string_view fi
   peer.incarnation = from.incarnation();
   peer.name = text(from.name(), field);
   for (const auto& address : from.addresses()) {
-    peer.addresses.push_back(
-        {text(address.host(), field), number<std::uint16_t>(address.port(), field)});
+    Endpoint& endpoint = peer.addresses.emplace_back(Endpoint{text(address.host(), field)});
+    get(endpoint.port, address.port(), field);
     if (address.host().empty()) fail(fmt::format("{} has a peer with an empty address", field));
   }
   peer.roles = static_cast<std::uint8_t>(from.roles());  // roles of later versions are not kept
@@ -148,62 +102,27 @@ void Reader::get(PeerRef& to, const overlay::Peer& from, std::string_view field)
   if (problem_.empty()) to = peers_.intern(std::move(peer));
 }
 
-void Reader::get(TableRow& to, const overlay::TableRow& from, std::string_view field) {
-  to.row = number<std::uint8_t>(from.row(), field);
-  if (to.row >= Id::bits) fail(fmt::format("{} has a row {}", field, from.row()));
-  to.peers = list<PeerRef>(from.peers(), limit::peers, field);
+void Reader::ids_as_body(std::vector<Id>& ids) {
+  const std::string_view bytes = body.view();
+  if (bytes.size() % Id::byte_count != 0)
+    fail(fmt::format("groups have {} bytes, not a whole number of ids", bytes.size()));
+  limit_size(bytes.size() / Id::byte_count, limit::groups, "groups");
+  for (std::size_t at = 0; at < bytes.size() && problem_.empty(); at += Id::byte_count)
+    ids.push_back(id(bytes.substr(at, Id::byte_count), "groups"));
 }
 
-void Reader::get(GroupName& to, const overlay::GroupName& from, std::string_view field) {
-  to = {text(from.name(), field), text(from.creator(), field)};
+void Reader::limit_size(std::size_t size, std::size_t size_max, std::string_view field) {
+  if (size > size_max)
+    fail(fmt::format("{} has the size {}, more than {}", name(field), size, size_max));
 }
 
-void Reader::get(MessageId& to, const overlay::MessageId& from, std::string_view field) {
-  to = {id(from.publisher(), field), from.incarnation(), from.sequence()};
+void Reader::bound(std::uint64_t number, std::uint64_t max, std::string_view field) {
+  if (number > max) fail(fmt::format("{} is {}", name(field), number));
 }
 
-void Reader::get(GroupState& to, const overlay::GroupState& from, std::string_view field) {
-  to.group = id(from.group(), field);
-  get(to.name, from.name(), field);
-  to.mode = enumeration(from.mode(), GroupMode::best_effort, GroupMode::durable);
-  to.epoch = from.epoch();
-  to.version = from.version();
-  to.created = from.created();
-  to.closed = position(from.closed());
-  to.access = access(from.access(), from.has_access());
-  to.life = from.life();
-  to.deleted_for_ms = from.deleted_for_ms();
-  to.first_store = from.first_store();
-  to.log_removed = {from.log_removed_life(), from.log_removed_store()};
-  to.ignore_subscribers = from.ignore_subscribers();
-  to.last_number = from.last_number();
-}
-
-void Reader::get(SlowConsumer& to, const overlay::SlowConsumer& from, std::string_view field) {
-  to = {text(from.name(), field), from.lagging()};
-}
-
-std::uint32_t Reader::batch_count(std::uint32_t preceding, std::uint64_t last) {
-  if (preceding != 0 && (preceding >= last || !is_batch(body.view(), preceding + 1))) {
+void Reader::expect_batch(std::uint32_t count, std::uint64_t last) {
+  if (count != 1 && (count - 1 >= last || !is_batch(body.view(), count)))
     fail("its batch does not match its message count");
-  }
-  return preceding + 1;
-}
-
-void Reader::get(LostSubtree& to, const overlay::LostSubtree& from, std::string_view field) {
-  to.peer = optional_peer(from.peer(), from.has_peer(), field);
-  to.up_to = position(from.up_to());
-  to.for_ms = from.for_ms();
-  to.count = from.count();
-}
-
-Reach Reader::reach(const overlay::Reach& from) {
-  return {from.members(), from.complete(),
-          list<PeerRef>(from.unreachable(), limit::peers, "unreachable"), from.more()};
-}
-
-Position Reader::position(const overlay::Position& from) const noexcept {
-  return {from.epoch(), from.sequence()};
 }
 
 Id Reader::group(const std::string& bytes, std::uint32_t number) {

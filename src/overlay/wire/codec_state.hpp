@@ -3,6 +3,7 @@
 // codec's own source files only; Protobuf types are merely named here.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <concepts>
 #include <cstddef>
@@ -24,17 +25,6 @@
 
 namespace canopy::overlay {
 class Peer;
-class TableRow;
-class GroupName;
-class MessageId;
-class GroupState;
-class Position;
-class Reach;
-class LostSubtree;
-class Grant;
-class AccessList;
-class Proof;
-class SlowConsumer;
 }  // namespace canopy::overlay
 
 namespace canopy::wire::detail {
@@ -42,9 +32,44 @@ namespace canopy::wire::detail {
 std::string bytes_of(const Id& id);
 std::string bytes_of(const Buffer& buffer);
 
+// The first and the last value of each enumeration. Others may mean something to a later version.
+template <class E>
+using Range = std::pair<E, E>;
+constexpr Range<StatePart> range_of(StatePart) { return {StatePart::leaf_set, StatePart::entry}; }
+constexpr Range<GroupMode> range_of(GroupMode) {
+  return {GroupMode::best_effort, GroupMode::durable};
+}
+constexpr Range<AckMode> range_of(AckMode) { return {AckMode::none, AckMode::members}; }
+constexpr Range<Claim> range_of(Claim) { return {Claim::none, Claim::member}; }
+constexpr Range<ChangeKind> range_of(ChangeKind) { return {ChangeKind::look, ChangeKind::offer}; }
+constexpr Range<JoinRefusal> range_of(JoinRefusal) {
+  return {JoinRefusal::loop, JoinRefusal::no_such_group};
+}
+constexpr Range<LeaveReason> range_of(LeaveReason) {
+  return {LeaveReason::gone, LeaveReason::orphaned};
+}
+constexpr Range<TrackState> range_of(TrackState) {
+  return {TrackState::under_way, TrackState::stranger};
+}
+constexpr Range<AnycastPhase> range_of(AnycastPhase) {
+  return {AnycastPhase::search, AnycastPhase::compare};
+}
+constexpr Range<ReplyKind> range_of(ReplyKind) { return {ReplyKind::given, ReplyKind::declined}; }
+constexpr Range<AskerState> range_of(AskerState) { return {AskerState::waits, AskerState::over}; }
+constexpr Range<PlanStatus> range_of(PlanStatus) { return {PlanStatus::present, PlanStatus::gone}; }
+constexpr Range<BarrierKind> range_of(BarrierKind) {
+  return {BarrierKind::passed, BarrierKind::overflowed};
+}
+
 // From structs to Protobuf. Without dictionary, group ids go as they are.
 class Writer {
  public:
+  static constexpr bool writes = true;
+  template <class T>
+  using Struct = const T;
+  template <class T>
+  using Proto = T;
+
   Writer(const PeerTable& peers, SendDictionary* groups) noexcept
       : peers_(peers), groups_(groups) {}
 
@@ -58,28 +83,33 @@ class Writer {
 
   const PeerTable& peers() const noexcept { return peers_; }
 
-  void put(overlay::Peer* to, PeerRef from);
-  void put(overlay::TableRow* to, const TableRow& from);
-  void put(overlay::GroupName* to, const GroupName& from);
-  void put(overlay::MessageId* to, const MessageId& from);
-  void put(overlay::GroupState* to, const GroupState& from);
-  void put(overlay::Position* to, const Position& from);
-  void put(overlay::LostSubtree* to, const LostSubtree& from);
-  void put(overlay::Reach* to, const Reach& from);
-  void put(overlay::Grant* to, const Grant& from);
-  void put(overlay::AccessList* to, const AccessList& from);
-  void put(overlay::Proof* to, const Proof& from);
-  void put(overlay::SlowConsumer* to, const SlowConsumer& from);
-
-  // Not at all if there is none.
-  template <class T, class Mutable>
-  void put_shared(const std::shared_ptr<const T>& from, Mutable to) {
-    if (from) put(to(), *from);
+  template <class T>
+  requires std::integral<T> || std::is_enum_v<T>
+  auto scalar(T value) const {
+    return static_cast<std::conditional_t<std::is_enum_v<T>, std::uint32_t, T>>(value);
   }
+  template <std::size_t size>
+  std::string scalar(const std::array<std::uint8_t, size>& bytes) const {
+    return {bytes.begin(), bytes.end()};
+  }
+  std::string scalar(const Id& id) const { return bytes_of(id); }
+  std::string scalar(const Buffer& bytes) const { return bytes_of(bytes); }
+  const std::string& scalar(const std::string& text);
 
-  template <class Mutable>
-  void put_position(const Position& from, Mutable to) {
-    if (from != Position{}) put(to(), from);
+  void put(overlay::Peer* to, PeerRef from);
+  template <class Field, class T>
+  void put(Field* to, const std::shared_ptr<const T>& from) {
+    put(to, *from);
+  }
+  template <class Field, class T>
+  void put(Field* to, const T& from) {
+    if constexpr (requires { scalar(from); }) {
+      *to = scalar(from);
+    } else {
+      ++depth_;
+      fields(*this, from, *to);
+      --depth_;
+    }
   }
 
   // Lists of any of the above, up to a bound.
@@ -90,8 +120,9 @@ class Writer {
     for (const T& element : from) put(to->Add(), element);
   }
 
-  template <class Proto>
-  void put_group(Proto& to, const Id& group) {
+  // A link replaces the id with a number after its first use.
+  template <class Message>
+  void aliased_group(const Id& group, Message& to) {
     if (groups_ == nullptr) return to.set_group(bytes_of(group));
     const auto use = groups_->use(group);
     to.set_group_number(use.number);
@@ -99,6 +130,18 @@ class Writer {
     to.set_group(bytes_of(group));
     defined_ = group;
   }
+
+  void frame_body(const Buffer& from) { body = from; }
+  void ids_as_body(const std::vector<Id>& ids);
+  bool is_in_part() const noexcept { return depth_ != 0; }
+  void limit_size(std::size_t size, std::size_t size_max, std::string_view) {
+    check(size <= size_max);
+  }
+
+  // Only a Reader checks these.
+  void bound(std::uint64_t, std::uint64_t, std::string_view) {}
+  void expect(bool, const char*) {}
+  void expect_batch(std::uint32_t, std::uint64_t) {}
 
   // Remembers the first limit that is passed.
   bool check(bool holds, errc otherwise = errc::too_large) noexcept {
@@ -111,12 +154,19 @@ class Writer {
   SendDictionary* groups_;
   std::optional<Id> defined_;
   std::optional<errc> error_;
+  unsigned depth_ = 0;
 };
 
 // From Protobuf to structs. The first error sticks; what is returned after it
 // has no meaning.
 class Reader {
  public:
+  static constexpr bool writes = false;
+  template <class T>
+  using Struct = T;
+  template <class T>
+  using Proto = const T;
+
   Reader(PeerTable& peers, ReceiveDictionary* groups, Buffer frame_body) noexcept
       : body(std::move(frame_body)), peers_(peers), groups_(groups) {}
 
@@ -130,80 +180,81 @@ class Reader {
 
   PeerTable& peers() noexcept { return peers_; }
 
-  Id id(const std::string& bytes, std::string_view field);
+  Id id(std::string_view bytes, std::string_view field);
   std::string text(const std::string& bytes, std::string_view field);
   PeerDescriptor descriptor(const overlay::Peer& from, std::string_view field);
 
   void get(PeerRef& to, const overlay::Peer& from, std::string_view field);
-  void get(TableRow& to, const overlay::TableRow& from, std::string_view field);
-  void get(GroupName& to, const overlay::GroupName& from, std::string_view field);
-  void get(MessageId& to, const overlay::MessageId& from, std::string_view field);
-  void get(GroupState& to, const overlay::GroupState& from, std::string_view field);
-  void get(LostSubtree& to, const overlay::LostSubtree& from, std::string_view field);
-  void get(SlowConsumer& to, const overlay::SlowConsumer& from, std::string_view field);
-  // Checks that the body is a batch with `preceding` messages before the one numbered `last`.
-  std::uint32_t batch_count(std::uint32_t preceding, std::uint64_t last);
-  Reach reach(const overlay::Reach& from);
-  AccessRef access(const overlay::AccessList& from, bool present);
-  ProofRef proof(const overlay::Proof& from, bool present);
-  Position position(const overlay::Position& from) const noexcept;
+  void get(Id& to, const std::string& from, std::string_view field) { to = id(from, field); }
+  void get(std::string& to, const std::string& from, std::string_view field) {
+    to = text(from, field);
+  }
+  void get(Buffer& to, const std::string& from, std::string_view) { to = Buffer::copy_of(from); }
 
-  // A peer that the message cannot do without.
-  template <class Proto>
-  PeerRef needed_peer(const Proto& from, bool present, std::string_view field) {
-    PeerRef peer;
-    if (present) {
-      get(peer, from, field);
-    } else {
-      fail(fmt::format("{} is missing", field));
-    }
-    return peer;
+  template <std::size_t size>
+  void get(std::array<std::uint8_t, size>& to, const std::string& from, std::string_view field) {
+    if (from.size() == size)
+      std::ranges::copy(from, to.begin());
+    else
+      fail(fmt::format("{} has {} bytes, not {}", name(field), from.size(), size));
   }
 
-  template <class Proto>
-  PeerRef optional_peer(const Proto& from, bool present, std::string_view field) {
-    PeerRef peer;
-    if (present) get(peer, from, field);
-    return peer;
+  template <class T, class Field>
+  void get(std::shared_ptr<const T>& to, const Field& from, std::string_view field) {
+    auto made = std::make_shared<T>();
+    get(*made, from, field);
+    to = std::move(made);
+  }
+
+  template <class T, class Field>
+  void get(T& to, const Field& from, std::string_view field) {
+    if constexpr (std::is_enum_v<T>) {
+      const auto [first, last] = range_of(to);
+      const bool is_known = from >= static_cast<Field>(first) && from <= static_cast<Field>(last);
+      to = is_known ? static_cast<T>(from) : first;
+      foreign_ |= !is_known;
+    } else if constexpr (std::integral<T>) {
+      if constexpr (sizeof(T) < sizeof(Field)) bound(from, std::numeric_limits<T>::max(), field);
+      to = static_cast<T>(from);
+    } else {
+      const std::string_view outer = std::exchange(part_, field);
+      fields(*this, to, from);
+      part_ = outer;
+    }
+  }
+
+  // A struct that is missing counts as empty.
+  template <class T, class Field>
+  void get_required(T& to, const Field& from, bool present, std::string_view field) {
+    if (std::is_same_v<T, PeerRef> && !present) return fail(fmt::format("{} is missing", field));
+    get(to, from, field);
   }
 
   template <class T, class List>
-  std::vector<T> list(const List& from, std::size_t bound, std::string_view field) {
-    std::vector<T> to;
+  void get_list(std::vector<T>& to, const List& from, std::size_t size_max,
+                std::string_view field) {
     const auto size = static_cast<std::size_t>(from.size());
-    if (size > bound) {
-      fail(fmt::format("{} has {} entries, more than {}", field, size, bound));
-      return to;
-    }
-    to.resize(size);
-    for (std::size_t i = 0; i < size && problem_.empty(); ++i) {
+    limit_size(size, size_max, field);
+    if (problem_.empty()) to.resize(size);
+    for (std::size_t i = 0; i < size && problem_.empty(); ++i)
       get(to[i], from[static_cast<int>(i)], field);
-    }
-    return to;
   }
 
-  template <class Proto>
-  Id group(const Proto& from) {
-    return group(from.group(), from.group_number());
+  template <class Message>
+  void aliased_group(Id& to, const Message& from) {
+    to = group(from.group(), from.group_number());
   }
 
-  template <std::unsigned_integral T>
-  T number(std::uint32_t value, std::string_view field) {
-    if (value > std::numeric_limits<T>::max()) fail(fmt::format("{} is {}", field, value));
-    return static_cast<T>(value);
+  void frame_body(Buffer& to) const { to = body; }
+  void ids_as_body(std::vector<Id>& ids);
+  bool is_in_part() const noexcept { return !part_.empty(); }
+  void limit_size(std::size_t size, std::size_t size_max, std::string_view field);
+  void bound(std::uint64_t number, std::uint64_t max, std::string_view field);
+  void expect(bool holds, const char* problem) {
+    if (!holds) fail(problem);
   }
-
-  // Values run from `first` to `last` without holes; larger ones may mean
-  // something to a later version.
-  template <class E>
-  E enumeration(std::uint32_t value, E first, E last) noexcept {
-    const auto is_within = [value](E low, E high) {
-      return value >= static_cast<std::uint32_t>(low) && value <= static_cast<std::uint32_t>(high);
-    };
-    if (is_within(first, last)) return static_cast<E>(value);
-    foreign_ = true;
-    return first;
-  }
+  // The body must be a batch of `count` messages, the last of which has the number `last`.
+  void expect_batch(std::uint32_t count, std::uint64_t last);
 
   void fail(std::string problem) {
     if (problem_.empty()) problem_ = std::move(problem);
@@ -211,13 +262,14 @@ class Reader {
 
  private:
   Id group(const std::string& bytes, std::uint32_t number);
-  Grant grant(const overlay::Grant& from);
-  template <std::size_t size>
-  std::array<std::uint8_t, size> bytes(const std::string& from, std::string_view field);
+  std::string name(std::string_view field) const {
+    return part_.empty() ? std::string(field) : fmt::format("{}.{}", part_, field);
+  }
 
   PeerTable& peers_;
   ReceiveDictionary* groups_;
   std::string problem_;
+  std::string_view part_;  // the innermost struct that is being read
   bool foreign_ = false;
 };
 

@@ -184,14 +184,15 @@ Decoded<Hello> decode_hello(const Frame& frame) {
   }
   to.cluster_name = reader.text(from.cluster_name(), "cluster name");
   to.peer = reader.descriptor(from.peer(), "peer");
-  to.version_min = reader.number<std::uint16_t>(from.version_min(), "version_min");
-  to.version_max = reader.number<std::uint16_t>(from.version_max(), "version_max");
+  reader.get(to.version_min, from.version_min(), "version_min");
+  reader.get(to.version_max, from.version_max(), "version_max");
   if (to.version_min > to.version_max) reader.fail("its range of versions is empty");
   to.features = from.features();
-  to.digit_bits = reader.number<std::uint8_t>(from.digit_bits(), "digit_bits");
-  to.leaf_set_size = reader.number<std::uint16_t>(from.leaf_set_size(), "leaf_set_size");
+  reader.get(to.digit_bits, from.digit_bits(), "digit_bits");
+  reader.get(to.leaf_set_size, from.leaf_set_size(), "leaf_set_size");
   to.candidates = read_candidates(reader, from);
-  to.check = static_cast<Check>(reader.number<std::uint8_t>(from.check(), "check"));
+  reader.bound(from.check(), UINT8_MAX, "check");
+  to.check = static_cast<Check>(from.check());
   if (!reader.problem().empty()) return malformed("Hello", reader.problem());
   return to;
 }

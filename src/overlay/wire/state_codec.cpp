@@ -1,8 +1,7 @@
 #include "overlay/wire/state_codec.hpp"
 
 #include "base/assert.hpp"
-#include "overlay.pb.h"
-#include "overlay/wire/codec_state.hpp"
+#include "overlay/wire/codec_fields.hpp"
 
 namespace canopy::wire {
 

@@ -382,27 +382,28 @@ TEST(Codec, AMalformedMessageIsRefusedWithItsReason) {
       {Kind::departure, peer_with(bytes_field(4, "")), "empty address"},
       {Kind::departure, peer_with(bytes_field(4, bytes_field(1, "h") + number_field(2, 70000))),
        "leaves is 70000"},
-      {Kind::row_announce, bytes_field(1, number_field(1, 160)), "row has a row 160"},
+      {Kind::row_announce, bytes_field(1, number_field(1, 160)), "row.row is 160"},
       {Kind::tree_request, bytes_field(2, id_bytes('g')), "origin is missing"},
       {Kind::root_address, group, "root is missing"},
       {Kind::publish, group + bytes_field(4, message_id), "Publish: origin is missing"},
-      {Kind::publish_ack, "", "id is an id of 0 bytes"},
-      {Kind::reply, "", "Reply: id is an id of 0 bytes"},
-      {Kind::request_check, bytes_field(1, bytes_field(1, "x")), "id is an id of 1 bytes"},
+      {Kind::publish_ack, "", "id.publisher is an id of 0 bytes"},
+      {Kind::reply, "", "Reply: id.publisher is an id of 0 bytes"},
+      {Kind::request_check, bytes_field(1, bytes_field(1, "x")),
+       "id.publisher is an id of 1 bytes"},
       {Kind::multicast, group + bytes_field(3, message_id) + bytes_field(20, ""),
        "asker is an id of 0 bytes"},
       {Kind::multicast, group + bytes_field(3, message_id) + number_field(6, 256), "stripe is 256"},
       {Kind::multicast, group + bytes_field(3, message_id) + bytes_field(7, std::string(256, 'k')),
-       "key has 256 bytes"},
+       "key has the size 256"},
       {Kind::group_set_page, bytes_field(3, id_bytes('a')) + bytes_field(4, id_bytes('z')),
        "groups have 21 bytes", std::string(21, 'g')},
       {Kind::group_set_page, bytes_field(3, id_bytes('a')) + bytes_field(4, id_bytes('z')),
-       "there are 4097 groups, more than 4096", std::string(20 * 4097, 'g')},
-      {Kind::member_words, bytes_field(1, ""), "MemberWords: group is an id of 0 bytes"},
+       "groups has the size 4097, more than 4096", std::string(20 * 4097, 'g')},
+      {Kind::member_words, bytes_field(1, ""), "MemberWords: words.group is an id of 0 bytes"},
       {Kind::presence_update, group + bytes_field(4, bytes_field(1, "")),
        "joined is an id of 0 bytes"},
       {Kind::last_request, "", "LastRequest: group is an id of 0 bytes"},
-      {Kind::last_reply, group + bytes_field(5, ""), "LastReply: id is an id of 0 bytes"},
+      {Kind::last_reply, group + bytes_field(5, ""), "LastReply: id.publisher is an id of 0 bytes"},
       {Kind::routed, bytes_field(1, id_bytes('k')), "body has no kind"},
       {Kind::routed, routed_header(0x40, ""), "Routed: GroupJoin: group is an id of 0 bytes"},
       {Kind::routed, routed_header(0x40, group), "Routed: GroupJoin: child is missing"},
@@ -432,7 +433,7 @@ TEST(Codec, AnOverlongListIsRefusedBeforeItsPeersAreTakenIn) {
   for (unsigned i = 0; i <= limit::peers; ++i) header += bytes_field(1, peer_bytes('p'));
   const auto decoded = decode(frame_of_kind(Kind::departure, header), peers, groups);
   ASSERT_FALSE(decoded);
-  EXPECT_EQ(decoded.error().reason, "Departure: leaves has 1025 entries, more than 1024");
+  EXPECT_EQ(decoded.error().reason, "Departure: leaves has the size 1025, more than 1024");
   EXPECT_EQ(peers.size(), 0U);
 }
 
@@ -453,24 +454,25 @@ TEST(Codec, AccessListsAndProofsAreBoundedAndWhole) {
   };
   EXPECT_EQ(problem(Kind::access_update, list(peers, peers)), "");
   EXPECT_EQ(problem(Kind::access_update, list(peers + peer, peers)),
-            "AccessUpdate: access lists 65, more than 64");
+            "AccessUpdate: access.grants has the size 65, more than 64");
   EXPECT_EQ(problem(Kind::access_update, list(peers + peers + peer, "")),
-            "AccessUpdate: access lists 65, more than 64");
+            "AccessUpdate: publish.peers has the size 65, more than 64");
   EXPECT_EQ(problem(Kind::access_update, list(bytes_field(2, "short"), "")),
-            "AccessUpdate: access is an id of 5 bytes");
+            "AccessUpdate: publish.peers is an id of 5 bytes");
   EXPECT_EQ(problem(Kind::access_update, list(bytes_field(3, "short"), "")),
-            "AccessUpdate: a key has 5 bytes, not 32");
+            "AccessUpdate: publish.keys has 5 bytes, not 32");
   EXPECT_EQ(problem(Kind::access_update,
                     bytes_field(2, bytes_field(5, std::string(8 * (ancestors_max + 1), 'm')))),
-            "AccessUpdate: access has 33 ancestors, more than 32");
+            "AccessUpdate: access.ancestors has the size 33, more than 32");
   const auto proof = [](std::size_t key, std::size_t signature) {
     return bytes_field(
         4, bytes_field(1, std::string(key, 'k')) + bytes_field(2, std::string(signature, 's')));
   };
   EXPECT_EQ(problem(Kind::access_claim, proof(32, 64)), "");
-  EXPECT_EQ(problem(Kind::access_claim, proof(31, 64)), "AccessClaim: a key has 31 bytes, not 32");
+  EXPECT_EQ(problem(Kind::access_claim, proof(31, 64)),
+            "AccessClaim: proof.key has 31 bytes, not 32");
   EXPECT_EQ(problem(Kind::access_claim, proof(32, 0)),
-            "AccessClaim: a signature has 0 bytes, not 64");
+            "AccessClaim: proof.signature has 0 bytes, not 64");
 }
 
 TEST(Codec, WhatTheOtherSideWouldRefuseIsNotSent) {
