@@ -3,6 +3,7 @@
 #include <random>
 
 #include "gateway/durable/logs.hpp"
+#include "io/handoff.hpp"
 #include "overlay/durable/peer.hpp"
 #include "overlay/node/node_core.hpp"
 #include "overlay/wire/state_codec.hpp"
@@ -14,7 +15,7 @@
 namespace canopy::node {
 
 // Lets the overlay's thread call a service that another thread may destroy.
-class ServiceLink : public std::enable_shared_from_this<ServiceLink> {
+class ServiceLink {
  public:
   ServiceLink(detail::NodeCore& node, gateway::Service& service)
       : node_(node), mailbox_(node.mailbox().shared_from_this()), service_(&service) {}
@@ -30,7 +31,7 @@ class ServiceLink : public std::enable_shared_from_this<ServiceLink> {
 
   // Completes on the overlay's thread, even if the service drops the call.
   void call(queue::Action action, journal::OnOutcome done) {
-    const auto reply = std::make_shared<Reply>(shared_from_this(), std::move(done));
+    const auto reply = reply_to(std::move(done));
     const std::lock_guard lock(mutex_);
     if (service_)
       service_->call(queue::Caller::local_root(journal::account), std::move(action), reply);
@@ -39,7 +40,7 @@ class ServiceLink : public std::enable_shared_from_this<ServiceLink> {
   // `copies` must outlive the service. `done` may be null.
   void copy_definition(routing::DefinitionCopies* copies, const std::string& group,
                        const std::string& definition, const journal::OnOutcome& done) {
-    const auto reply = done ? std::make_shared<Reply>(shared_from_this(), done) : nullptr;
+    const auto reply = done ? reply_to(done) : nullptr;
     const std::lock_guard lock(mutex_);
     if (service_) copies->save(group, definition, reply);
   }
@@ -62,23 +63,14 @@ class ServiceLink : public std::enable_shared_from_this<ServiceLink> {
   }
 
  private:
-  class Reply final : public gateway::Call {
-   public:
-    Reply(std::shared_ptr<ServiceLink> link, journal::OnOutcome then)
-        : link_(std::move(link)), then_(std::move(then)) {}
-    ~Reply() override {
-      if (then_) done(queue::unavailable_because("the storage is closing"));
-    }
-    bool cancelled() const noexcept override { return false; }
-    void done(queue::Outcome outcome) override {
-      link_->post([then = std::exchange(then_, nullptr), outcome = std::move(outcome)](
-                      durable::Peer&) mutable { then(std::move(outcome)); });
-    }
-
-   private:
-    const std::shared_ptr<ServiceLink> link_;
-    journal::OnOutcome then_;
-  };
+  std::shared_ptr<gateway::Call> reply_to(journal::OnOutcome done) const {
+    auto then = [&node = node_, done = std::move(done)](queue::Outcome outcome) {
+      done(std::move(outcome));
+      node.overlay().durable_peer().host.scribe.flush();
+    };
+    return gateway::make_call(Handoff<queue::Outcome>(
+        mailbox_, std::move(then), queue::unavailable_because("the storage is closing")));
+  }
 
   detail::NodeCore& node_;
   const std::shared_ptr<Mailbox> mailbox_;

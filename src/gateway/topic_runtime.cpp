@@ -35,7 +35,7 @@ class TopicExtension final : public Extension {
  public:
   TopicExtension(std::shared_ptr<TopicResources> resources, gateway::Service& local)
       : resources_(std::move(resources)), host_(std::make_shared<TopicHost>(*resources_, local)) {
-    resources_->inbox->post([shared = resources_, host = host_] {
+    resources_->inbox->post_always([shared = resources_, host = host_] {
       shared->hosts.insert(host);
       host->start();
     });
@@ -43,7 +43,7 @@ class TopicExtension final : public Extension {
 
   ~TopicExtension() override {
     host_->detach();
-    resources_->inbox->post([shared = resources_, host = host_] {
+    resources_->inbox->post_always([shared = resources_, host = host_] {
       host->stop();
       shared->hosts.erase(host);
     });
@@ -56,7 +56,7 @@ class TopicExtension final : public Extension {
     const auto pending = std::make_shared<TopicRequest>(
         resources_, request.body.size() + overhead_bytes, std::move(call));
     if (overloaded) return;
-    resources_->inbox->post(
+    resources_->inbox->post_always(
         [host = host_, caller = std::move(caller), request = std::move(request), pending] {
           host->call(caller, request,
                      [pending](queue::Outcome outcome) { pending->answer(std::move(outcome)); });
@@ -119,7 +119,7 @@ MakeExtensions TopicRuntime::extensions() const {
 }
 
 void TopicRuntime::start_deliveries(std::string base_url) {
-  resources_->inbox->post([this, url = std::move(base_url)] { resources_->base_url = url; });
+  resources_->inbox->post_always([this, url = std::move(base_url)] { resources_->base_url = url; });
 }
 
 void TopicRuntime::add_counters(std::vector<Counter>& counters) const {

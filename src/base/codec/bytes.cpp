@@ -2,13 +2,13 @@
 
 #include <array>
 
+#include "base/codec/big_endian.hpp"
+
 namespace canopy::queue {
 
 void ByteWriter::u64(std::uint64_t value) {
   std::array<char, 8> bytes;
-  for (std::size_t i = bytes.size(); i-- > 0; value >>= 8) {
-    bytes[i] = static_cast<char>(value & 0xff);
-  }
+  wire::store_big_endian(bytes.data(), value);
   out_.append(bytes.data(), bytes.size());
 }
 
@@ -43,9 +43,8 @@ std::uint8_t ByteReader::u8() noexcept {
 }
 
 std::uint64_t ByteReader::u64() noexcept {
-  std::uint64_t value = 0;
-  for (const char byte : raw(8)) value = value << 8 | static_cast<std::uint8_t>(byte);
-  return value;
+  const std::string_view bytes = raw(8);
+  return bytes.empty() ? 0 : wire::load_big_endian<std::uint64_t>(bytes.data());
 }
 
 std::uint64_t ByteReader::varint() noexcept {

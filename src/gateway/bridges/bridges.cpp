@@ -43,25 +43,15 @@ JoinOptions join_options() {
   return options;
 }
 
-// The outcome of an action, on the executor.
-class AskedOfQueues final : public gateway::Call {
- public:
-  using Done = std::function<void(queue::Outcome)>;
-
-  AskedOfQueues(const asio::any_io_executor& executor, Done done)
-      : executor_(asio::prefer(executor, asio::execution::outstanding_work.tracked)),
-        done_(std::move(done)) {}
-  bool cancelled() const noexcept override { return false; }
-  void done(queue::Outcome outcome) override {
-    asio::post(executor_, [done = std::move(done_), outcome = std::move(outcome)]() mutable {
-      done(std::move(outcome));
-    });
-  }
-
- private:
-  const asio::any_io_executor executor_;
-  Done done_;
-};
+// A call that completes on the executor.
+std::shared_ptr<gateway::Call> call_on(const asio::any_io_executor& executor,
+                                       std::function<void(queue::Outcome)> done) {
+  return gateway::make_call(
+      [tracked = asio::prefer(executor, asio::execution::outstanding_work.tracked),
+       done = std::move(done)](queue::Outcome outcome) mutable {
+        asio::post(tracked, std::bind_front(std::move(done), std::move(outcome)));
+      });
+}
 
 errc to_errc(queue::ErrorCode code) {
   switch (code) {
@@ -199,7 +189,7 @@ void Bridges::ask(queue::Action action, Then then) {
     if (self->service_ != nullptr) then(*self, std::move(outcome));
   };
   service_->call(queue::Caller::local_root(account), std::move(action),
-                 std::make_shared<AskedOfQueues>(in_order_, std::move(done)));
+                 call_on(in_order_, std::move(done)));
 }
 
 std::optional<queue::BridgeName> Bridges::name_of(const GroupName& group,

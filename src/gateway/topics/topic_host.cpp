@@ -6,24 +6,17 @@
 #include "gateway/bridges/topic_groups.hpp"
 #include "io/clock.hpp"
 #include "io/entropy.hpp"
+#include "io/handoff.hpp"
 #include "io/log.hpp"
 
 namespace canopy::node {
 
 namespace {
 
-class CallOfTopic final : public gateway::Call {
- public:
-  CallOfTopic(std::shared_ptr<TopicInbox> inbox, topic::OnOutcome done)
-      : handoff_(std::move(inbox), std::move(done),
-                 queue::Error{queue::ErrorCode::service_unavailable, {}}) {}
-
-  bool cancelled() const noexcept override { return false; }
-  void done(queue::Outcome outcome) override { handoff_.complete(std::move(outcome)); }
-
- private:
-  Handoff<queue::Outcome> handoff_;
-};
+std::shared_ptr<gateway::Call> call_on(std::shared_ptr<Mailbox> inbox, topic::OnOutcome done) {
+  return gateway::make_call(Handoff<queue::Outcome>(
+      std::move(inbox), std::move(done), queue::Error{queue::ErrorCode::service_unavailable, {}}));
+}
 
 }  // namespace
 
@@ -67,12 +60,12 @@ void TopicHost::call_local(const queue::AccountId& account, queue::Action action
                            topic::OnOutcome done) {
   const std::size_t writes = std::holds_alternative<queue::WriteRecords>(action) ? 1 : 0;
   writes_ += writes;
-  auto call = std::make_shared<CallOfTopic>(
-      resources_.inbox,
-      lifetime_->guard([this, writes, done = std::move(done)](queue::Outcome outcome) {
-        writes_ -= writes;
-        done(std::move(outcome));
-      }));
+  auto call =
+      call_on(resources_.inbox,
+              lifetime_->guard([this, writes, done = std::move(done)](queue::Outcome outcome) {
+                writes_ -= writes;
+                done(std::move(outcome));
+              }));
   const std::lock_guard lock(local_mutex_);
   if (local_ != nullptr)
     local_->call(queue::Caller::local_root(account), std::move(action), std::move(call));
@@ -84,9 +77,8 @@ std::string TopicHost::storage_problem() {
 }
 
 void TopicHost::call_gateway(queue::Caller caller, queue::Action action, topic::OnOutcome done) {
-  asks_.push_back(
-      {std::move(caller), std::move(action),
-       std::make_shared<CallOfTopic>(resources_.inbox, lifetime_->guard(std::move(done)))});
+  asks_.push_back({std::move(caller), std::move(action),
+                   call_on(resources_.inbox, lifetime_->guard(std::move(done)))});
   if (asks_.size() > 1) return;
   after(0, [this] {
     resources_.queues.call_all(asks_);
@@ -99,7 +91,7 @@ void TopicHost::post(topic::HttpPost request, topic::OnAttempt done) {
   const auto handoff = std::make_shared<Handoff<topic::Attempt>>(
       resources_.inbox, lifetime_->guard(std::move(done)), topic::Attempt{topic::Attempt::retry});
   resources_.http->post(std::move(request),
-                        [handoff](const topic::Attempt& attempt) { handoff->complete(attempt); });
+                        [handoff](const topic::Attempt& attempt) { (*handoff)(attempt); });
 }
 
 void TopicHost::publish(topic::GroupBatch batch, topic::OnAttempts done) {
@@ -109,7 +101,7 @@ void TopicHost::publish(topic::GroupBatch batch, topic::OnAttempts done) {
       Attempts(batch.deliveries.size(), {topic::Attempt::retry}));
   if (resources_.node)
     publish_to_group(*resources_.node, std::move(batch),
-                     [handoff](const Attempts& attempts) { handoff->complete(attempts); });
+                     [handoff](const Attempts& attempts) { (*handoff)(attempts); });
 }
 
 std::string TopicHost::full_group_name(const std::string& group) {

@@ -12,8 +12,8 @@
 #include <canopy/detail/node_ref.hpp>
 
 #include "gateway/topics/client.hpp"
-#include "gateway/topics/topic_inbox.hpp"
 #include "io/log_limit.hpp"
+#include "io/mailbox.hpp"
 #include "storage/partition/service.hpp"
 #include "storage/topic/service.hpp"
 #include "storage/topic/state/lifetime.hpp"
@@ -33,7 +33,7 @@ struct TopicResources {
   const std::size_t request_bytes_max;
 
   // Thread-safe.
-  const std::shared_ptr<TopicInbox> inbox = std::make_shared<TopicInbox>(loop);
+  const std::shared_ptr<Mailbox> inbox = std::make_shared<Mailbox>(loop, Mailbox::Limits{});
   std::array<std::atomic<std::uint64_t>, topic::count_names.size()> counts = {};
   std::atomic<std::size_t> request_bytes = 0;  // of the requests that are under way
 

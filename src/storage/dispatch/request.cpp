@@ -4,18 +4,6 @@ namespace canopy::routing {
 
 namespace {
 
-class FunctionCall final : public gateway::Call {
- public:
-  FunctionCall(Reply reply, std::shared_ptr<gateway::Call> client)
-      : reply_(std::move(reply)), client_(std::move(client)) {}
-  bool cancelled() const noexcept override { return client_ && client_->cancelled(); }
-  void done(Outcome outcome) override { reply_(std::move(outcome)); }
-
- private:
-  const Reply reply_;
-  const std::shared_ptr<gateway::Call> client_;
-};
-
 template <class... T>
 bool is_any_of(const op::Any& what) {
   return (std::holds_alternative<T>(what) || ...);
@@ -101,10 +89,6 @@ const Outcome* first_failure(const std::vector<Outcome>& outcomes) {
   for (const Outcome& outcome : outcomes)
     if (outcome.has_error()) return &outcome;
   return nullptr;
-}
-
-std::shared_ptr<gateway::Call> make_call(Reply reply, std::shared_ptr<gateway::Call> client) {
-  return std::make_shared<FunctionCall>(std::move(reply), std::move(client));
 }
 
 }  // namespace canopy::routing

@@ -14,6 +14,7 @@
 namespace canopy::routing {
 
 namespace op = queue::op;
+using gateway::make_call;
 using placement::GatewayAddress;
 using placement::GatewayId;
 using queue::ErrorCode;
@@ -60,9 +61,6 @@ void gather(std::size_t count, const std::function<void(std::size_t, Reply)>& st
             std::function<void(std::vector<Outcome>)> done);
 // Null if all succeeded.
 const Outcome* first_failure(const std::vector<Outcome>& outcomes);
-
-// A gateway::Call that runs a function, on whichever thread completes it.
-std::shared_ptr<gateway::Call> make_call(Reply reply, std::shared_ptr<gateway::Call> client = {});
 
 // Stands for a client that routing itself can cancel.
 class Cancellation final : public gateway::Call {

@@ -6,24 +6,14 @@
 
 namespace canopy::node {
 
-namespace {
-
-class PromisedCall final : public gateway::Call {
- public:
-  bool cancelled() const noexcept override { return false; }
-  void done(queue::Outcome outcome) override { outcome_.set_value(std::move(outcome)); }
-  std::future<queue::Outcome> future() { return outcome_.get_future(); }
-
- private:
-  std::promise<queue::Outcome> outcome_;
-};
-
-}  // namespace
-
 queue::Outcome call_and_wait(gateway::Service& service, const std::string& account,
                              queue::Action action) {
-  const auto call = std::make_shared<PromisedCall>();
-  auto outcome = call->future();
+  std::promise<queue::Outcome> promise;
+  auto outcome = promise.get_future();
+  const auto call =
+      gateway::make_call([promise = std::move(promise)](queue::Outcome result) mutable {
+        promise.set_value(std::move(result));
+      });
   service.call(queue::Caller::local_root(account), std::move(action), call);
   return outcome.get();
 }

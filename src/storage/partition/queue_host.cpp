@@ -45,21 +45,6 @@ bool takes_room(const queue::Command& command) {
 
 }  // namespace
 
-// The creation of a queue for a request, which comes again after it.
-class QueueHost::FirstUse final : public gateway::Call {
- public:
-  FirstUse(QueueHost& host, gateway::Ask request) : host_(host), request_(std::move(request)) {}
-  bool cancelled() const noexcept override { return false; }
-  void done(queue::Outcome outcome) override {
-    if (outcome.has_error()) return request_.call->done(outcome.error());
-    host_.again_.push_back(std::move(request_));
-  }
-
- private:
-  QueueHost& host_;
-  gateway::Ask request_;
-};
-
 QueueHost::QueueHost(QueueHostOptions options) : options_(std::move(options)) {}
 QueueHost::~QueueHost() = default;
 
@@ -167,7 +152,11 @@ bool QueueHost::creates_first(gateway::Ask& request) {
   if (!missing || !ready()) return false;
   queue::CreateQueue create = queue::default_creation(*name);
   const queue::Caller caller = request.caller;
-  prepare(caller, std::move(create), std::make_shared<FirstUse>(*this, std::move(request)));
+  auto repeat = [this, request = std::move(request)](const queue::Outcome& created) mutable {
+    if (created.has_error()) return request.call->done(created.error());
+    again_.push_back(std::move(request));
+  };
+  prepare(caller, std::move(create), gateway::make_call(std::move(repeat)));
   return true;
 }
 

@@ -128,7 +128,6 @@ class QueueHost final : public store::LogEvents, private queue::Host {
     CallPtr call;          // none: the machine's own
     bool foreign = false;  // made by a machine that is gone
   };
-  class FirstUse;
 
   // --- queue::Host ---
   void submit(queue::Command command) override;

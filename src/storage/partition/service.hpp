@@ -24,6 +24,24 @@ class Call {
   virtual void done(queue::Outcome outcome) = 0;
 };
 
+// A Call that runs `then(outcome)` on the thread that completes it. It counts as cancelled when
+// `client` does.
+template <class Then>
+std::shared_ptr<Call> make_call(Then then, std::shared_ptr<Call> client = {}) {
+  class Adapter final : public Call {
+   public:
+    Adapter(Then function, std::shared_ptr<Call> origin)
+        : then_(std::move(function)), client_(std::move(origin)) {}
+    bool cancelled() const noexcept override { return client_ && client_->cancelled(); }
+    void done(queue::Outcome outcome) override { then_(std::move(outcome)); }
+
+   private:
+    Then then_;
+    const std::shared_ptr<Call> client_;
+  };
+  return std::make_shared<Adapter>(std::move(then), std::move(client));
+}
+
 struct Ask {
   queue::Caller caller;
   queue::Action action;

@@ -3,20 +3,19 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "base/codec/big_endian.hpp"
+
 namespace canopy::store {
 
 std::string encode_index(std::uint64_t index) {
   std::string bytes(sizeof index, '\0');
-  for (std::size_t i = bytes.size(); i-- > 0; index >>= 8)
-    bytes[i] = static_cast<char>(index & 0xff);
+  wire::store_big_endian(bytes.data(), index);
   return bytes;
 }
 
 std::optional<std::uint64_t> decode_index(std::string_view bytes) {
   if (bytes.size() != sizeof(std::uint64_t)) return std::nullopt;
-  std::uint64_t index = 0;
-  for (char byte : bytes) index = index << 8 | static_cast<unsigned char>(byte);
-  return index;
+  return wire::load_big_endian<std::uint64_t>(bytes.data());
 }
 
 std::string encode_owner(const Owner& owner) {

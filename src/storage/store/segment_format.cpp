@@ -7,6 +7,7 @@
 #include <libdeflate.h>
 
 #include "base/assert.hpp"
+#include "base/codec/big_endian.hpp"
 
 namespace canopy::store {
 namespace {
@@ -17,17 +18,8 @@ constexpr std::size_t record_header_size = 4;
 constexpr std::size_t covered_from = 8;  // the checksum covers a frame from here
 
 template <typename Number>
-void put(char* to, Number number) {
-  for (std::size_t i = sizeof number; i-- > 0; number = static_cast<Number>(number >> 8))
-    to[i] = static_cast<char>(number & 0xff);
-}
-
-template <typename Number>
 Number get(std::string_view from, std::size_t offset) {
-  Number number = 0;
-  for (std::size_t i = 0; i < sizeof number; ++i)
-    number = static_cast<Number>(number << 8 | static_cast<unsigned char>(from[offset + i]));
-  return number;
+  return wire::load_big_endian<Number>(from.data() + offset);
 }
 
 std::uint32_t checksum(std::uint32_t start, std::string_view bytes) {
@@ -36,7 +28,7 @@ std::uint32_t checksum(std::uint32_t start, std::string_view bytes) {
 
 std::uint32_t checksum_start(std::uint64_t number) {
   std::array<char, sizeof number> bytes;
-  put(bytes.data(), number);
+  wire::store_big_endian(bytes.data(), number);
   return checksum(0, {bytes.data(), bytes.size()});
 }
 
@@ -69,12 +61,12 @@ bool was_synced(std::string_view segment, std::size_t from, std::uint64_t number
 std::string encode(const SegmentHeader& header) {
   std::string bytes(segment_header_size, '\0');
   std::copy(segment_magic.begin(), segment_magic.end(), bytes.begin());
-  put(bytes.data() + 8, header.number);
-  put(bytes.data() + 16, header.first);
+  wire::store_big_endian(bytes.data() + 8, header.number);
+  wire::store_big_endian(bytes.data() + 16, header.first);
   std::copy(header.owner.cluster.bytes.begin(), header.owner.cluster.bytes.end(),
             bytes.begin() + 24);
   std::copy(header.owner.node.bytes.begin(), header.owner.node.bytes.end(), bytes.begin() + 40);
-  put(bytes.data() + 60, checksum(0, std::string_view(bytes).substr(0, 60)));
+  wire::store_big_endian(bytes.data() + 60, checksum(0, std::string_view(bytes).substr(0, 60)));
   return bytes;
 }
 
@@ -159,7 +151,7 @@ void FrameBuilder::copy(std::string_view bytes) {
 void FrameBuilder::add(std::string_view record) {
   CANOPY_ASSERT(!is_full());
   std::array<char, record_header_size> size;
-  put(size.data(), static_cast<std::uint32_t>(record.size()));
+  wire::store_big_endian(size.data(), static_cast<std::uint32_t>(record.size()));
   copy({size.data(), size.size()});
   if (record.size() <= copied_max)
     copy(record);
@@ -172,14 +164,14 @@ void FrameBuilder::add(std::string_view record) {
 std::span<const std::string_view> FrameBuilder::finish(std::uint64_t number, std::uint64_t first,
                                                        std::uint64_t synced) {
   char* header = copies_.data();
-  put(header, frame_magic);
-  put(header + 8, static_cast<std::uint32_t>(body_size_));
-  put(header + 12, count_);
-  put(header + 16, first);
-  put(header + 24, synced);
+  wire::store_big_endian(header, frame_magic);
+  wire::store_big_endian(header + 8, static_cast<std::uint32_t>(body_size_));
+  wire::store_big_endian(header + 12, count_);
+  wire::store_big_endian(header + 16, first);
+  wire::store_big_endian(header + 24, synced);
   std::uint32_t sum = checksum(checksum_start(number), pieces_.front().substr(covered_from));
   for (std::size_t i = 1; i < pieces_.size(); ++i) sum = checksum(sum, pieces_[i]);
-  put(header + 4, sum);
+  wire::store_big_endian(header + 4, sum);
   std::size_t size = frame_header_size + body_size_;
   copy(std::string_view("\0\0\0\0\0\0\0", padded(size) - size));
   return pieces_;

@@ -13,6 +13,7 @@
 
 #include <canopy/options.hpp>
 
+#include "base/codec/big_endian.hpp"
 #include "base/ed25519.hpp"
 #include "io/directories.hpp"
 #include "io/durable_file.hpp"
@@ -43,8 +44,8 @@ std::string to_bytes(const wire::GroupState& state, WallTime now) {
   const std::uint64_t forget_at =
       state.deleted() ? millis(now + std::chrono::milliseconds(state.deleted_for_ms)) : 0;
   std::string bytes(file_magic);
-  for (unsigned shift = 64; shift > 0; shift -= 8)
-    bytes += static_cast<char>(forget_at >> (shift - 8) & 0xff);
+  bytes.append(time_size, 0);
+  wire::store_big_endian(bytes.data() + file_magic.size(), forget_at);
   bytes += wire::encode_state(state);
   return bytes + digest_of(bytes);
 }
@@ -70,9 +71,7 @@ Kept from_bytes(const fs::path& file, std::string_view bytes, WallTime now) {
     damaged("it is truncated or not a group file");
   const std::string_view content = bytes.substr(0, bytes.size() - digest_size);
   if (digest_of(content) != bytes.substr(content.size())) damaged("its checksum is wrong");
-  std::uint64_t forget_at = 0;
-  for (std::size_t i = 0; i < time_size; ++i)
-    forget_at = forget_at << 8 | static_cast<std::uint8_t>(content[file_magic.size() + i]);
+  const auto forget_at = wire::load_big_endian<std::uint64_t>(content.data() + file_magic.size());
   auto state = wire::decode_state(content.substr(file_magic.size() + time_size));
   if (!state) damaged(state.error().reason);
   if (file.stem().string() != state->group.to_hex()) damaged("it belongs to another group");
