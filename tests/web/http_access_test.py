@@ -26,6 +26,10 @@ class Access(WebCase):
         described = yaml.safe_load(self.a.ok("/openapi.yaml"))["paths"]
         router = (SOURCE / "src/clients/web/routes/router.cpp").read_text()
         routes = re.findall(r'"(GET|POST)", "(/v1/.*?)"', router)
+        verbs = (SOURCE / "src/clients/session/verbs.cpp").read_text()
+        for verb, kind in re.findall(r'"([a-z-]+)", Verb::Kind::(\w+)', verbs):
+            routes.append(("POST" if kind == "changes_group" else "GET",
+                           "/v1/" + ("" if kind == "reads_daemon" else "groups/{name}/") + verb))
         self.assertCountEqual([path for _, path in routes], [p for p in described if "/v1/" in p])
         for method, path in routes:
             right = described[path][method.lower()].get("x-right")

@@ -8,35 +8,55 @@
 namespace canopy::tools {
 namespace {
 
-void print_history(const boost::json::object& history) {
-  const auto number = [&history](const char* name) {
-    return history.at(name).to_number<std::uint64_t>();
-  };
-  const std::uint64_t first = number("first"), last = number("last");
-  const std::uint64_t age_ms = number("max_age_ms"), size = number("max_size");
-  print_line(first > last
-                 ? fmt::format("messages   none; the next is #{}", first)
-                 : fmt::format("messages   #{} to #{}, {} bytes", first, last, number("bytes")));
-  print_line("max age    " +
-             (age_ms == 0 ? "unlimited" : format_duration(std::chrono::milliseconds(age_ms))));
-  print_line("max size   " + (size == 0 ? "unlimited" : format_byte_size(size)));
-  for (const auto& consumer : history.at("consumers").as_object()) {
-    const auto position = consumer.value().to_number<std::uint64_t>();
-    print_line(fmt::format("consumer   {}: at #{}, {} behind", consumer.key_c_str(), position,
-                           last - position));
-  }
+void print_history(const control::History& history) {
+  print_line(history.first() > history.last()
+                 ? fmt::format("messages   none; the next is #{}", history.first())
+                 : fmt::format("messages   #{} to #{}, {} bytes", history.first(), history.last(),
+                               history.bytes()));
+  const control::Retention& limits = history.retention();
+  print_line("max age    " + (limits.age_ms() == 0
+                                  ? "unlimited"
+                                  : format_duration(std::chrono::milliseconds(limits.age_ms()))));
+  print_line("max size   " +
+             (limits.bytes() == 0 ? "unlimited" : format_byte_size(limits.bytes())));
+  for (const control::Counter& consumer : history.consumers())
+    print_line(fmt::format("consumer   {}: at #{}, {} behind", consumer.name(), consumer.value(),
+                           history.last() - consumer.value()));
 }
 
+void print_history_json(const wire::GroupName& group, const control::History& history) {
+  boost::json::object object;
+  put_group(object, group);
+  object["epoch"] = history.epoch();
+  object["first"] = history.first();
+  object["last"] = history.last();
+  object["bytes"] = history.bytes();
+  object["max_age_ms"] = history.retention().age_ms();
+  object["max_size"] = history.retention().bytes();
+  boost::json::object& consumers = object["consumers"].emplace_object();
+  for (const control::Counter& consumer : history.consumers())
+    consumers[consumer.name()] = consumer.value();
+  print_json(object);
+}
+
+// Uses typed requests instead of call_verb, so that it works with a daemon not yet upgraded.
 int show_history(Context& context, const GroupCommand& command, const std::string& forget) {
   const wire::GroupName group = group_of(context, command.group);
-  const boost::json::object history = about(command.group, [&] {
-    if (!forget.empty()) call_verb(context, "forget", group, command.token, {{"consumer", forget}});
-    return call_verb(context, "history", group, command.token);
+  const auto history = about(command.group, [&] {
+    if (!forget.empty()) {
+      auto request =
+          control::group_request(&control::Request::mutable_commit, group, command.token);
+      request.header.mutable_commit()->set_consumer(forget);
+      context.client.ask<control::Done>(request, context.deadline());
+    }
+    return context.client.ask<control::History>(
+        control::group_request(&control::Request::mutable_history, group, command.token),
+        context.deadline());
   });
-  boost::json::object named;
-  put_group(named, group);
-  named.insert(history.begin(), history.end());
-  context.json ? print_json(named) : print_history(history);
+  if (context.json)
+    print_history_json(group, history);
+  else
+    print_history(history);
   return 0;
 }
 

@@ -12,7 +12,7 @@
 
 #include <spdlog/spdlog.h>
 
-#include "../fake_service.hpp"
+#include "../aws/fake_service.hpp"
 #include "gateway/aws/http_server.hpp"
 
 int main(int count, char** arguments) try {

@@ -16,7 +16,8 @@ TEST(OutputBuffer, KeepsEveryByteInOrderAcrossPartialWrites) {
     for (auto appends = random.below(4); appends > 0; --appends) {
       const std::string bytes(random.below(9000), static_cast<char>(random.next()));
       expected += bytes;
-      random.chance(0.5) ? buffer.append(bytes) : buffer.append(Payload(bytes));
+      const auto shared = std::make_shared<const std::string>(bytes);
+      random.chance(0.5) ? buffer.append(bytes) : buffer.append(Payload(shared, *shared));
     }
     std::string offered;
     for (const std::string_view piece : pieces) offered += piece;

@@ -113,7 +113,7 @@ paths:
   /v1/groups/{name}/create:
     post:
       operationId: createGroup
-      summary: Create a group that is open to anyone
+      summary: Create a group, by default open to anyone
       x-right: admin
       parameters:
         - *group
@@ -121,11 +121,69 @@ paths:
         - {name: mode, in: query, schema: {type: string, enum: [best-effort, ordered, durable]}}
         - {name: max_age, in: query, description: Durable only., schema: {type: string}}
         - {name: max_size, in: query, description: Durable only., schema: {type: string}}
+        - &publishGrant
+          name: publish
+          in: query
+          description: "`anyone`, `nobody`, or a list of `peer:NAME`, `id:HEX` and `key:HEX`."
+          schema: {type: string}
+        - &joinGrant {name: join, in: query, description: Like publish., schema: {type: string}}
+        - &manageGrant {name: manage, in: query, description: Like publish., schema: {type: string}}
       responses:
         "200":
           description: The group exists. One that existed before keeps its settings.
           content:
             application/json: {schema: {type: object, properties: {existed: {type: boolean}}}}
+        default: *error
+  /v1/groups/{name}/access:
+    get:
+      operationId: getAccess
+      summary: Read a group's mode and access list
+      x-right: read
+      parameters: [*group, *groupToken]
+      responses: &access
+        "200":
+          description: The group's definition.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  mode: {type: string}
+                  created: {type: boolean}
+                  publish: {type: string}
+                  join: {type: string}
+                  manage: {type: string}
+        default: *error
+  /v1/groups/{name}/set-access:
+    post:
+      operationId: setAccess
+      summary: Replace the given grants of a group's access list
+      x-right: admin
+      parameters: [*group, *groupToken, *publishGrant, *joinGrant, *manageGrant]
+      responses: *access
+  /v1/groups/{name}/delete:
+    post:
+      operationId: deleteGroup
+      summary: Delete a group, and the log of a durable group
+      x-right: admin
+      parameters: [*group, *groupToken]
+      responses:
+        "200": {description: Deleted., content: {application/json: {schema: {type: object}}}}
+        default: *error
+  /v1/groups/{name}/members:
+    get:
+      operationId: countMembers
+      summary: Count the peers that have joined a group
+      x-right: read
+      parameters: [*group, *groupToken]
+      responses:
+        "200":
+          description: The count, which is a lower bound unless `complete` is true.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {members: {type: integer}, complete: {type: boolean}}
         default: *error
   /v1/groups/{name}/history:
     get:
