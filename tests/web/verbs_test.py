@@ -52,7 +52,7 @@ class Verbs(WebCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.a = cls.start("a", *GATEWAY, "--data", cls.folder / "a-data")
+        cls.a = cls.start("a", *GATEWAY)
         cls.b = cls.start("b", "--join", cls.a.address)
 
     def test_the_life_of_a_durable_group(self):
@@ -69,7 +69,7 @@ class Verbs(WebCase):
                 self.assertEqual(call(self.b, "history", group)["consumers"], {})
                 self.assertEqual(call(self.b, "members", group), {"members": 0, "complete": True})
                 self.assertEqual(call(self.b, "delete", group), {})
-                self.assertEqual(call(self.b, "history", group)["error"], "no_such_group")
+                self.assertIn("no such group", call(self.b, "history", group)["message"])
 
     def test_verbs_without_a_group(self):
         for call in PROTOCOLS:
