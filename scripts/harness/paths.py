@@ -1,9 +1,18 @@
-"""Where the sources and the built programs are."""
+"""Where the sources, the built programs and temporary files are."""
 
+import contextlib
 import os
+import tempfile
+from collections.abc import Iterator
 from pathlib import Path
 
 SOURCE = Path(__file__).resolve().parents[2]
 RELEASE_BIN = SOURCE / "build/release/bin"
 # The programs under test. ctest sets the variable.
 BIN = Path(os.environ.get("CANOPY_BIN_DIR", RELEASE_BIN)).resolve()
+
+
+@contextlib.contextmanager
+def temporary_folder(parent: Path | None = None) -> Iterator[Path]:
+    with tempfile.TemporaryDirectory(prefix="canopy-", dir=parent) as name:
+        yield Path(name)

@@ -4,11 +4,11 @@ import json
 import os
 import re
 import subprocess
-import tempfile
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from pathlib import Path
 
-from harness.demo.local_ring import Daemon, Ring
+from harness.cluster.ring import Ring
+from harness.paths import temporary_folder
 
 SOURCE_DIR = Path(__file__).resolve().parents[2]
 
@@ -53,19 +53,14 @@ class Client:
 
 @contextmanager
 def temporary_ring():
-    with tempfile.TemporaryDirectory(prefix="compat-") as folder:
-        ring = Ring(CURRENT, Path(folder))
-        try:
-            yield ring
-        finally:
-            ring.stop()
+    with temporary_folder() as folder, closing(Ring(CURRENT, folder)) as ring:
+        yield ring
 
 
 def start_peer(ring, programs, name, arguments, before=()):
     """Adds a daemon whose data directory is ring.folder / name, and returns its client."""
     ring.programs = programs
-    daemon = Daemon(name, ring.folder, programs / "canopyd", arguments, before=before)
-    ring.daemons.append(daemon)
+    daemon = ring.launch(name, arguments, before=before)
     ring.wait_for(daemon.has_announced_its_address, TIMEOUT_S, f"{name} to listen")
     ring.wait_for(ring.is_complete, TIMEOUT_S, f"{name} to join")
     return Client(programs, daemon)

@@ -9,7 +9,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from compat_support import FIRST_RELEASE, RELEASES
-from harness.demo.local_ring import Failure, ask_queues
+from harness.demo.local_ring import ask_queues
+from harness.errors import Failure
 from harness.paths import BIN
 from lib.peer_case import FULL, PeerCase, joins
 from released_build import released_programs

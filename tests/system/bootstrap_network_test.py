@@ -4,6 +4,7 @@ import sys
 import unittest
 
 from harness.cluster import network as chaos_network
+from harness.errors import NotAllowed
 from lib.peer_case import PeerCase, joins, run
 
 
@@ -12,7 +13,7 @@ class NetworkTest(PeerCase):
     def setUpClass(cls):
         try:
             cls.network = chaos_network.Network(4, 0, 0)
-        except chaos_network.NotAllowed as error:
+        except NotAllowed as error:
             raise unittest.SkipTest(str(error)) from error
 
     def hosts(self, names):
@@ -78,6 +79,6 @@ if __name__ == "__main__":
         unittest.main()
     try:
         sys.exit(chaos_network.enter(sys.argv))
-    except chaos_network.NotAllowed as reason:
+    except NotAllowed as reason:
         print(f"skipped: {reason}")
         sys.exit(77)

@@ -43,7 +43,7 @@ class BackupTest(FlowCase):
         source, acks = self.spawn(["seq", "30000"], stdout=subprocess.PIPE), self.new_file()
         with acks.open("w") as out:
             sender = self.spawn(
-                self.ring.client(self.first, "queue", "send", "jobs", "-", "--lines", "--json"),
+                self.first.client("queue", "send", "jobs", "-", "--lines", "--json"),
                 stdin=source.stdout, stdout=out)
         eventually(acks.read_text, "traffic")
         acknowledged = acks.read_text().count("\n")
@@ -73,7 +73,7 @@ class BackupTest(FlowCase):
         self.assertTrue(got == [*large[1:], "new"])
 
     def test_failures_leave_nothing_and_overwrite_nothing(self):
-        backup = self.ring.client(self.first, "backup", str(self.copy))
+        backup = self.first.client("backup", str(self.copy))
         self.output_of(["prlimit", "--fsize=500", *backup], status=1)
         self.assertIn("no backup was made: cannot write", self.complaint)
         self.assertFalse(self.copy.exists())

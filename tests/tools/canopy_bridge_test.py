@@ -190,7 +190,7 @@ class BridgeTest(DaemonCase):
             ring, daemon = start(folder)
             try:
                 for words in (("list",), ("add", "g", "q"), ("remove", "g", "q")):
-                    result = subprocess.run(ring.client(daemon, "bridge", *words),
+                    result = subprocess.run(daemon.client("bridge", *words),
                                             capture_output=True, text=True, timeout=DEADLINE_S,
                                             check=False)
                     self.assertEqual(result.returncode, 1)

@@ -381,7 +381,7 @@ class QueueTest(DaemonCase):
         with tempfile.TemporaryDirectory(prefix="canopy-test-") as folder:
             ring, daemon = start(folder)
             try:
-                result = subprocess.run(ring.client(daemon, "queue", "ls", "--json"),
+                result = subprocess.run(daemon.client("queue", "ls", "--json"),
                                         capture_output=True, text=True, timeout=DEADLINE_S,
                                         check=False)
             finally:
@@ -394,7 +394,7 @@ class QueueTest(DaemonCase):
         with tempfile.TemporaryDirectory(prefix="canopy-test-") as folder:
             ring, daemon = start(folder, "--gateway", "127.0.0.1:0", "--queue", "jobs",
                                  "--queue", "others")
-            queue = [*ring.client(daemon, "queue")]
+            queue = [*daemon.client("queue")]
             subprocess.run([*queue, "send", "jobs", "kept"], check=True, timeout=DEADLINE_S,
                            capture_output=True)
             with subprocess.Popen([*queue, "receive", "others", "--wait", "60", "--reconnect", "0"],
@@ -409,7 +409,7 @@ class QueueTest(DaemonCase):
                 self.assertIn("shutting down", complaint.decode())
             ring, daemon = start(folder, "--gateway", "127.0.0.1:0")
             try:
-                result = subprocess.run(ring.client(daemon, "queue", "receive", "jobs", "--delete"),
+                result = subprocess.run(daemon.client("queue", "receive", "jobs", "--delete"),
                                         capture_output=True, text=True, timeout=DEADLINE_S,
                                         check=False)
                 self.assertEqual(result.stdout, "kept\n", result)

@@ -5,7 +5,7 @@ import select
 import subprocess
 import unittest
 
-from harness.demo.local_ring import UP_TIMEOUT_S
+from harness.cluster.ring import UP_TIMEOUT_S
 from lib.daemon_case import DEADLINE_S, RingCase
 
 LINES = [f"line {number}" for number in range(1, 61)]
@@ -27,7 +27,7 @@ class RateCase(RingCase):
 
     def joined(self, group, *options):
         member = subprocess.Popen(
-            self.ring.client(self.ring.daemons[1], "--json", "join", group, *options),
+            self.ring.daemons[1].client("--json", "join", group, *options),
             stdout=subprocess.PIPE)
         self.addCleanup(member.stdout.close)
         self.addCleanup(member.wait)
@@ -37,12 +37,12 @@ class RateCase(RingCase):
         return member
 
     def publish(self, group, lines, *options, status=0):
-        command = self.ring.client(self.ring.daemons[0], "publish", group, "--lines", *options)
+        command = self.ring.daemons[0].client("publish", group, "--lines", *options)
         return self.output_of(command, status, "\n".join(lines).encode())
 
     def create(self, mode):
         group = f"{mode}-group"
-        self.output_of(self.ring.client(self.ring.daemons[0], "create", group, "--mode", mode))
+        self.output_of(self.ring.daemons[0].client("create", group, "--mode", mode))
         return group
 
     @staticmethod

@@ -28,7 +28,7 @@ class ReconnectTest(RestartCase):
     def launch(self, *arguments, daemon=None, stdin=subprocess.PIPE):
         out, err = self.new_file(), self.new_file()
         with out.open("wb") as stdout, err.open("wb") as stderr:
-            process = self.spawn(self.ring.client(daemon or self.last, *arguments),
+            process = self.spawn((daemon or self.last).client(*arguments),
                                  stdin=stdin, stdout=stdout, stderr=stderr)
         process.out, process.err = out, err
         return process

@@ -72,10 +72,10 @@ class RequestTest(CanopyCase):
         return self.canopy(self.first, "request", self.group, *arguments, **options)
 
     def running(self, daemon, word, *arguments):
-        return Running(self.ring.client(daemon, word, self.group, *arguments))
+        return Running(daemon.client(word, self.group, *arguments))
 
     def start_request(self, *arguments):
-        return subprocess.Popen(self.ring.client(self.first, "request", self.group, *arguments),
+        return subprocess.Popen(self.first.client("request", self.group, *arguments),
                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 
     # --- Messages to one member ---
@@ -118,7 +118,7 @@ class RequestTest(CanopyCase):
             self.assertIn("no member", self.complaint)
 
     def test_a_member_can_be_waited_for(self):
-        command = self.ring.client(self.first, "publish", self.group, "x", "--to-one", "--wait",
+        command = self.first.client("publish", self.group, "x", "--to-one", "--wait",
                                    "--timeout", str(DEADLINE_S))
         with subprocess.Popen(command, stdout=subprocess.PIPE) as publish:
             with self.running(self.second, "join", "--count", "1") as member:
@@ -183,7 +183,7 @@ class RequestTest(CanopyCase):
             reply, _ = self.objects(self.first, "request", self.group, "-", data=payload)
             self.assertEqual(base64.b64decode(reply["payload_base64"]), payload)
             self.assertTrue(all(character.isprintable() for character in replier.line()))
-            told = subprocess.run(self.ring.client(self.first, "request", self.group, "-"),
+            told = subprocess.run(self.first.client("request", self.group, "-"),
                                   input=payload, capture_output=True, timeout=DEADLINE_S,
                                   check=True)
             self.assertEqual(told.stdout, payload)
@@ -191,7 +191,7 @@ class RequestTest(CanopyCase):
     def test_a_terminal_is_told_printable_text(self):
         ours, theirs = os.openpty()
         with self.running(self.second, "reply", "--exec", r"printf 'a\n\033b\n'"):
-            subprocess.run(self.ring.client(self.first, "request", self.group, "x"),
+            subprocess.run(self.first.client("request", self.group, "x"),
                            stdout=theirs, timeout=DEADLINE_S, check=True)
         os.close(theirs)
         with open(ours, "rb", buffering=0) as terminal:
@@ -317,7 +317,7 @@ class RequestTest(CanopyCase):
 
     def test_closed_standard_input_harms_no_command(self):
         self.assertEqual(os.system(" ".join(
-            f"'{word}'" for word in self.ring.client(self.first, "reply", self.group, "--exec",
+            f"'{word}'" for word in self.first.client("reply", self.group, "--exec",
                                                      "cat", "--timeout", "1")) + " <&-"), 0)
 
 

@@ -70,7 +70,7 @@ class ScriptingTest(FlowCase):
         for daemon in self.ring.daemons:
             self.assertIn("discarded 20000 while",
                           self.finish(self.publish(daemon, self.lines(20_000), "--allow-empty")))
-        publisher = self.spawn(self.ring.client(self.first, *publish, "--lines", "--json"),
+        publisher = self.spawn(self.first.client(*publish, "--lines", "--json"),
                                stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         publisher.stdin.write(b"early\n")
         self.assertTrue(json.loads(publisher.stdout.readline())["discarded"])

@@ -247,7 +247,7 @@ class CanopyTest(CanopyCase):
     def test_members_can_be_watched(self):
         group = self.group()
         self.canopy(self.first, "create", group)
-        with subprocess.Popen(self.ring.client(self.last, "members", group, "--watch"),
+        with subprocess.Popen(self.last.client("members", group, "--watch"),
                               stdout=subprocess.PIPE) as watch:
             self.assertEqual(watch.stdout.readline(), b"0 members\n")
             with self.join(self.first, group):
@@ -315,7 +315,7 @@ class CanopyTest(CanopyCase):
         path = pathlib.Path(self.folder.name) / "lines"
         path.write_text("one\ntwo\n", encoding="utf-8")
         with self.join(self.last, group, "--count", "3") as joined:
-            command = self.ring.client(self.first, "publish", group, "--lines")
+            command = self.first.client("publish", group, "--lines")
             with path.open("rb") as lines:
                 subprocess.run(command, stdin=lines, check=True, timeout=DEADLINE_S,
                                stdout=subprocess.DEVNULL)
@@ -326,8 +326,8 @@ class CanopyTest(CanopyCase):
             self.assertIn(b"published 1 message ", slow.communicate(timeout=DEADLINE_S)[0])
 
     def test_closed_standard_files_are_no_input_and_no_output(self):
-        publish = self.ring.client(self.first, "publish", "closed", "-")
-        status = self.ring.client(self.first, "status")
+        publish = self.first.client("publish", "closed", "-")
+        status = self.first.client("status")
         for closed, command, complaint in [
                 ("<&-", publish, b"cannot read standard input"),
                 ("<&-", [*publish, "--lines"], b"cannot read standard input"),
@@ -401,7 +401,7 @@ class CanopyTest(CanopyCase):
                     "--allow-manage", "anyone")
         with contextlib.ExitStack() as stack:
             changes = [stack.enter_context(subprocess.Popen(
-                self.ring.client(daemon, "access", group, "--allow-publish", f"peer:{number}"),
+                daemon.client("access", group, "--allow-publish", f"peer:{number}"),
                 stdout=subprocess.DEVNULL))
                        for number, daemon in enumerate(self.ring.daemons)]
             self.assertEqual([change.wait(DEADLINE_S) for change in changes], [0] * PEERS)
@@ -536,7 +536,7 @@ class CanopyTest(CanopyCase):
     def test_a_line_that_fails_says_that_the_rest_was_not_read(self):
         group = self.group()
         self.canopy(self.first, "create", group)
-        command = self.ring.client(self.first, "publish", group, "--lines")
+        command = self.first.client("publish", group, "--lines")
         with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE) as publish:
             publish.stdin.write(b"one\n" + b"x" * ((1 << 20) + 1) + b"\nthree\n")
             publish.stdin.flush()  # and may write more
@@ -682,7 +682,7 @@ class ShutdownTest(unittest.TestCase):
             try:
                 ring.start(2)
                 daemon = ring.daemons[1]
-                result = subprocess.run(ring.client(daemon, "shutdown"), capture_output=True,
+                result = subprocess.run(daemon.client("shutdown"), capture_output=True,
                                         text=True, timeout=DEADLINE_S, check=False)
                 self.assertEqual((result.returncode, result.stdout), (0, "peer-2 has stopped\n"))
                 self.assertEqual(daemon.process.wait(DEADLINE_S), 0)

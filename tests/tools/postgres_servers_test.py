@@ -2,7 +2,7 @@
 import unittest
 
 from harness.cluster.postgres import Cluster, psql
-from harness.demo.local_ring import Failure
+from harness.errors import Failure
 
 
 class Servers(unittest.TestCase):

@@ -162,8 +162,8 @@ class Commands(DaemonCase):
                              "--queue", "q", "--bridge-token-file", file)
         self.addCleanup(ring.stop)
         for group, who in (("old", VERBATIM_KEY), ("new", f"token:{file}")):
-            self.output_of(ring.client(daemon, "create", group, "--allow-join", who))
-            self.output_of(ring.client(daemon, "bridge", "add", group, "q"))
+            self.output_of(daemon.client("create", group, "--allow-join", who))
+            self.output_of(daemon.client("bridge", "add", group, "q"))
             self.assertEqual(self.complaint, "")
 
 

@@ -11,7 +11,8 @@ import unittest
 import urllib.request
 
 from harness.paths import SOURCE
-from web_case import FULL, GATEWAY, WebCase, free_port, until
+from harness.process import free_port
+from web_case import FULL, GATEWAY, WebCase, until
 
 RULES = SOURCE / "docs/examples/prometheus/alerts.yml"
 needs_prometheus = unittest.skipUnless(shutil.which("promtool"), "prometheus is not installed")

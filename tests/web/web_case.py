@@ -6,7 +6,6 @@ import json
 import os
 import pathlib
 import re
-import socket
 import subprocess
 import sys
 import tempfile
@@ -14,6 +13,7 @@ import time
 import unittest
 import urllib.parse
 
+from harness.cluster.daemon import Daemon
 from harness.demo import local_ring
 from harness.paths import BIN
 
@@ -43,11 +43,6 @@ def until(condition, describe=lambda: ""):
             raise AssertionError(f"timed out: {describe()}")
         time.sleep(0.05)
     return result
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return probe.getsockname()[1]
 
 
 def group_path(group, route):
@@ -83,12 +78,12 @@ class Events:
         self.response.close()
 
 
-class Peer(local_ring.Daemon):
+class Peer(Daemon):
     tls = None
 
     def wait_until_listening(self):
-        until(lambda: "metrics at" in self.log.read_text() or not self.is_running())
-        assert self.is_running() and self.has_announced_its_address(), self.log_tail()
+        self.wait_for_log(r"metrics at .*\n")
+        assert self.has_announced_its_address(), self.log_tail()
         self.url = self.console_url()
         self.port = urllib.parse.urlsplit(self.url).port
 
@@ -125,8 +120,7 @@ class Peer(local_ring.Daemon):
         return {name: float(value) for name, value in samples}
 
     def canopy(self, *arguments):
-        return subprocess.check_output([BIN / "canopy", "--control", self.control, *arguments],
-                                       text=True, timeout=DEADLINE_S)
+        return subprocess.check_output(self.client(*arguments), text=True, timeout=DEADLINE_S)
 
     def sqs(self, action, **parameters):
         until(lambda: "queues at" in self.log.read_text())
@@ -144,10 +138,6 @@ class Peer(local_ring.Daemon):
               .get("Messages") and self.sqs("PeekMessage", QueueUrl=dead).get("Messages"))
         return url
 
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-
 
 class WebCase(unittest.TestCase):
     @classmethod
@@ -159,9 +149,10 @@ class WebCase(unittest.TestCase):
     @classmethod
     def start(cls, name, *arguments, tokens=True, ready=True, before=()):
         access = ["--http-token-file", cls.token_file] if tokens else []
-        peer = Peer(name, cls.folder, BIN / "canopyd",
-                    ["--http", "127.0.0.1:0", *access, *arguments], before=before)
-        cls.addClassCleanup(peer.kill)
+        peer = cls.enterClassContext(Peer(
+            name, cls.folder, BIN,
+            ["--data", cls.folder / name, "--http", "127.0.0.1:0", *access, *arguments],
+            before=before, start_new_session=True))
         peer.wait_until_listening()
         if ready:
             until(lambda: peer.call("/readyz")[0] == 200, peer.log_tail)

@@ -3,38 +3,23 @@
 import concurrent.futures
 import contextlib
 import json
-import pathlib
 import statistics
-import tempfile
 import threading
 import time
 from argparse import Namespace
 from typing import Any, Callable, Iterator
 
-from harness.bench.sqs_servers import Server, run_bench, start_canopy, start_fauxqs
+from harness.bench.sqs_servers import Server, run_load, serving, start_canopy, start_fauxqs
 from harness.clients.sns import TIMEOUT_S, Client, form_of
 from harness.clients.sns_endpoint import HANG, Endpoint
-from harness.demo.local_ring import Failure
+from harness.errors import Failure
+from harness.waiting import wait_until
 
 
 Figures = Iterator[tuple[str, float]]
 SIZE = 100
 QUEUES = 100
 CONNECTIONS = 16
-
-
-@contextlib.contextmanager
-def serving(options: Namespace, fauxqs: bool = False) -> Iterator[Server]:
-    with tempfile.TemporaryDirectory(prefix="bench-topics-", dir=options.directory) as name:
-        folder = pathlib.Path(name)
-        server = (start_fauxqs(options, folder, "fauxqs") if fauxqs
-                  else start_canopy(options, folder))
-        try:
-            server.wait_until_up()
-            yield server
-        finally:
-            server.process.kill()
-            server.process.wait()
 
 
 def in_parallel(url: str, count: int, call: Callable[[Client, int], object]) -> None:
@@ -79,21 +64,17 @@ def length(client: Client, queue: str) -> int:
 
 
 def wait_for_fan_out(client: Client, topic: str) -> None:
-    deadline = time.monotonic() + TIMEOUT_S
-    while client.sns("GetTopicStats", TopicArn=topic)["jobs"] != "0":
-        if time.monotonic() > deadline:
-            raise Failure(f"the fan-out of {topic} does not finish")
-        time.sleep(0.005)
+    wait_until(lambda: client.sns("GetTopicStats", TopicArn=topic)["jobs"] == "0",
+               f"the fan-out of {topic} to finish", TIMEOUT_S, 0.005)
 
 
 def sends(options: Namespace, server: Server, *more: Any) -> Any:
-    return run_bench(options, "queue", "--endpoint", server.url, "--seconds", options.seconds,
-                     "--warm-up", 0.1, *more)[0][0]
+    return run_load(options, server.url, "--warm-up", 0.1, *more)
 
 
 def deliveries_per_second(options: Namespace, raw: bool, fauxqs: bool) -> tuple[float, int]:
     """Also returns the size of a delivered message."""
-    with serving(options, fauxqs) as server:
+    with serving(options, start_fauxqs if fauxqs else start_canopy) as server:
         client = Client(server.url)
         topic = topic_with_queues(client, QUEUES, raw)
         batches = max(1, int(options.seconds * (40 if fauxqs else 250)))
@@ -188,6 +169,5 @@ def memory(options: Namespace) -> Figures:
             for batch in [batch_of_ten(topic)] * int(50 * options.seconds):
                 client.post(batch)
             wait_for_fan_out(client, topic)
-            status = pathlib.Path(f"/proc/{server.process.pid}/status").read_text(encoding="ascii")
-            yield (f"resident_mib_at_backlog_{client.undelivered(topic)}",
-                   int(status.partition("VmRSS:")[2].split()[0]) / 1024)
+            resident_mib = server.process.memory_mib()
+            yield f"resident_mib_at_backlog_{client.undelivered(topic)}", resident_mib

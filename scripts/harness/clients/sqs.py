@@ -4,8 +4,10 @@ import http.client
 import json
 from typing import Any
 
-from harness.demo.local_ring import ACCOUNT, Failure
+from harness.errors import Failure
 
+
+ACCOUNT = "000000000000"
 
 Json = dict[str, Any]
 

@@ -3,11 +3,13 @@
 from collections import Counter
 
 from harness.clients.sqs import Json, http_get
-from harness.demo.local_ring import QUEUES_LINE, RING_TIMEOUT_S, Daemon, Failure, Ring
+from harness.cluster.daemon import ANY_PORT, Daemon
+from harness.cluster.ring import RING_TIMEOUT_S, Ring
+from harness.errors import Failure
 
 
 class GatewayRing(Ring):
-    def add_gateway(self, arguments: list[str], address: str = "127.0.0.1:0") -> Daemon:
+    def add_gateway(self, arguments: list[str], address: str = ANY_PORT) -> Daemon:
         """Starts a gateway and waits until it is ready."""
         seed = ["--join", self.daemons[0].address] if self.daemons else []
         daemon = self.add(len(self.daemons) + 1,
@@ -47,6 +49,5 @@ class GatewayRing(Ring):
 
 
 def is_ready(daemon: Daemon) -> bool:
-    return bool(daemon.has_announced_its_address()
-                and QUEUES_LINE.search(daemon.log.read_text(errors="replace"))
+    return bool(daemon.has_announced_its_address() and daemon.announced("queues at")
                 and http_get(daemon.queues_url(), "/health"))

@@ -3,24 +3,20 @@
 Everything is in the namespaces of this process, which enter() makes; it all ends with it.
 """
 
-import ctypes
 import os
-import signal
 import subprocess
 import sys
 
+from harness.errors import NotAllowed
+from harness.process import stop_with_parent
+
 INSIDE = "CANOPY_CHAOS_INSIDE"
 NOT_ALLOWED = 77
+CLONE_NEWNET = 0x40000000
 BRIDGE = "bridge"
 TABLE = "bridge chaos"
-PR_SET_PDEATHSIG = 1
-LIBC = ctypes.CDLL(None)
 
 UNSHARE = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
-
-
-class NotAllowed(Exception):
-    """There can be no namespaces here; the message says why."""
 
 
 def command_to_enter():
@@ -38,10 +34,6 @@ def command_to_enter():
     raise NotAllowed(problem)
 
 
-def die_with_parent():
-    LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
-
-
 def enter(arguments):
     """Runs this program again, in namespaces of its own; its exit status.
 
@@ -49,7 +41,7 @@ def enter(arguments):
     """
     command = [*command_to_enter(), sys.executable, "-B", *arguments]
     with subprocess.Popen(command, env={**os.environ, INSIDE: "1"}, stdin=subprocess.DEVNULL,
-                          start_new_session=True, preexec_fn=die_with_parent) as inner:
+                          start_new_session=True, preexec_fn=stop_with_parent) as inner:
         try:
             return inner.wait()
         finally:

@@ -8,18 +8,20 @@ import http.client
 import json
 import shutil
 import signal
-import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 from harness.clients.sqs import Json, http_get
 from harness.cluster import postgres
 from harness.cluster.network import Network
-from harness.cluster.postgres import DATABASE, ROLE, SUPERUSER, wait_until
-from harness.demo.local_ring import Failure
+from harness.cluster.postgres import DATABASE, ROLE, SUPERUSER
+from harness.errors import Failure
+from harness.paths import SOURCE
+from harness.process import Process
+from harness.waiting import wait_until
 
 PATRONI = "/usr/bin/patroni"
-PRIVATE_ETCD = Path(__file__).resolve().parents[3] / "build/deps/etcd/usr/bin/etcd"
+PRIVATE_ETCD = SOURCE / "build/deps/etcd/usr/bin/etcd"
 API_PORT = 8008
 SHARED_SETTINGS = {
     "ttl": 12, "loop_wait": 2, "retry_timeout": 5,
@@ -36,7 +38,7 @@ class PatroniCluster:
         self.hosts = hosts
         self.etcd_host = etcd_host
         self.etcd_address = f"{Network.address(etcd_host)}:2379"
-        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        self.processes: dict[int, Process] = {}
 
     def url(self, database: str = DATABASE, first: int | None = None) -> str:
         hosts = sorted(self.hosts, key=lambda host: host != first)
@@ -51,29 +53,29 @@ class PatroniCluster:
         if not etcd or not shutil.which(PATRONI):
             raise Failure("Patroni or etcd is missing: run scripts/setup --patroni")
         url = f"http://{self.etcd_address}"
-        self._spawn(self.etcd_host, "etcd", [
+        self._process(self.etcd_host, "etcd", [
             etcd, "--data-dir", str(self.folder / "etcd"), "--enable-v2",
-            "--listen-client-urls", url, "--advertise-client-urls", url])
+            "--listen-client-urls", url, "--advertise-client-urls", url]).start()
         wait_until(lambda: http_get(url, "/health"), "etcd to start")
         for host in self.hosts:
+            file = self.folder / f"{self.name(host)}.yml"
+            file.write_text(json.dumps(self._configuration(host)))
+            file.chmod(0o644)
+            self.processes[host] = self._process(host, self.name(host),
+                                                 [*postgres.unprivileged(), PATRONI, str(file)])
             self.start_member(host)
         self.wait_until_healthy()
         self.sql(f"create role {ROLE} login; create database {DATABASE} owner {ROLE}", "postgres")
 
-    def _spawn(self, host: int, name: str, command: list[str]) -> None:
-        with (self.logs / f"{name}.log").open("ab") as log:
-            self.processes[host] = subprocess.Popen(
-                [*Network.before(host), *command], stdin=subprocess.DEVNULL, stdout=log,
-                stderr=log, cwd=self.folder, env=postgres.environment())
+    def _process(self, host: int, name: str, command: list[str]) -> Process:
+        return Process(self.logs / f"{name}.log", [*Network.before(host), *command],
+                       cwd=self.folder, env=postgres.environment())
 
     def name(self, host: int) -> str:
         return f"pg-{self.hosts.index(host) + 1}"
 
     def start_member(self, host: int) -> None:
-        file = self.folder / f"{self.name(host)}.yml"
-        file.write_text(json.dumps(self._configuration(host)))
-        file.chmod(0o644)
-        self._spawn(host, self.name(host), [*postgres.unprivileged(), PATRONI, str(file)])
+        self.processes[host].start()
 
     def _configuration(self, host: int) -> Json:
         def endpoint(port: int) -> Json:
@@ -100,7 +102,6 @@ class PatroniCluster:
         postmaster = (self.data(host) / "postmaster.pid").read_text().split()[0]
         self.processes[host].kill()
         postgres.signal_server(int(postmaster), signal.SIGKILL)
-        self.processes[host].wait()
 
     def kill_all_members(self) -> None:
         for host in self.hosts:
@@ -136,17 +137,14 @@ class PatroniCluster:
     @contextlib.contextmanager
     def unmanaged_server(self, host: int) -> Iterator[None]:
         """Runs a killed member's server without Patroni, as Debian does at boot."""
-        def answers() -> bool:
-            with contextlib.suppress(Failure):
-                return bool(self.sql("select 1", host=host))
-            return False
-
-        command = [str(postgres.program("postgres")), "-D", str(self.data(host))]
-        self._spawn(host, self.name(host), [*postgres.unprivileged(), *command])
-        wait_until(answers, f"{self.name(host)} to start")
-        yield
-        self.processes[host].send_signal(signal.SIGQUIT)
-        self.processes[host].wait()
+        command = [*postgres.unprivileged(), str(postgres.program("postgres")),
+                   "-D", str(self.data(host))]
+        with self._process(host, f"{self.name(host)}-unmanaged", command) as server:
+            wait_until(lambda: self.sql("select 1", host=host), f"{server.name} to start",
+                       ignoring=(Failure,))
+            yield
+            server.signal(signal.SIGQUIT)
+            server.process.wait()
 
     def asynchronous_standby(self) -> int:
         """Returns its host once it has everything that was committed before the call."""
@@ -161,15 +159,9 @@ class PatroniCluster:
 
     def primary(self, other_than: int | None = None) -> int:
         """Waits until there is a primary, and returns its host."""
-        found: list[int] = []
-
-        def exists() -> bool:
-            found.extend(host for host in self.hosts
-                         if host != other_than and self.has_role(host, "primary"))
-            return bool(found)
-
-        wait_until(exists, "Patroni to elect a primary")
-        return found[0]
+        return wait_until(lambda: [host for host in self.hosts
+                                   if host != other_than and self.has_role(host, "primary")],
+                          "Patroni to elect a primary")[0]
 
     def sql(self, statements: str, database: str = DATABASE, host: int | None = None) -> str:
         address = Network.address(self.primary() if host is None else host)

@@ -17,11 +17,12 @@ import signal
 import socket
 import subprocess
 import tempfile
-import time
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 
-from harness.demo.local_ring import Failure
+from harness.errors import Failure
+from harness.process import Process
+from harness.waiting import wait_until
 
 ROLE = DATABASE = "canopy"
 SUPERUSER = "postgres"
@@ -81,15 +82,6 @@ def psql(connection: str, statements: str, timeout_s: float = TIMEOUT_S) -> str:
                timeout_s=timeout_s)
 
 
-def wait_until(condition: Callable[[], object], what: str, timeout_s: float = TIMEOUT_S) -> None:
-    started = time.monotonic()
-    while not condition():
-        waited_s = time.monotonic() - started
-        if waited_s > timeout_s:
-            raise Failure(f"waited {timeout_s:g} s for {what}")
-        time.sleep(min(0.5, 0.02 + waited_s / 10))
-
-
 def unused_port() -> int:
     for port in random.SystemRandom().sample(PORTS, 100):
         with socket.socket() as probe, contextlib.suppress(OSError):
@@ -127,17 +119,17 @@ def signal_server(postmaster: int, number: int) -> set[int]:
     return {*children, postmaster}
 
 
-class Server:
+class Server(Process):
     """One server, which keeps its port and data across restarts."""
 
     def __init__(self, data: Path, sockets: Path) -> None:
-        self.name = data.name
         self.data = data
-        self.log = data.with_suffix(".log")
         self.port = unused_port()
         self.sockets = sockets
         self.admin_connection = f"host='{sockets}' port={self.port} user={SUPERUSER}"
-        self.process: subprocess.Popen[bytes] | None = None
+        super().__init__(data.with_suffix(".log"), [
+            *unprivileged(), program("postgres"), "-D", data, "-p", str(self.port), "-k", sockets,
+            f"--cluster-name={data.name}"], cwd="/", env=environment(), start_new_session=True)
 
     def configure(self, settings: Mapping[str, str]) -> None:
         """Changes settings. A running server reloads them asynchronously."""
@@ -145,37 +137,27 @@ class Server:
             for name, value in settings.items():
                 escaped = value.replace("\\", "\\\\").replace("'", "''")
                 file.write(f"{name} = '{escaped}'\n")
-        if self.process:
-            self.process.send_signal(signal.SIGHUP)
+        self.signal(signal.SIGHUP)
 
     def follow(self, primary: "Server") -> None:
         run(*unprivileged(), "touch", self.data / "standby.signal")
         self.configure({"primary_conninfo": primary.admin_connection})
 
-    def is_running(self) -> bool:
-        return self.process is not None and self.process.poll() is None
-
     def start(self) -> None:
         if self.is_running():
             return
         (self.data / "postmaster.pid").unlink(missing_ok=True)
-        with self.log.open("ab") as log:
-            self.process = subprocess.Popen(
-                [*unprivileged(), str(program("postgres")), "-D", str(self.data),
-                 "-p", str(self.port), "-k", str(self.sockets), f"--cluster-name={self.name}"],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd="/", env=environment(),
-                start_new_session=True)
+        super().start()
         wait_until(self._is_ready, f"PostgreSQL server {self.name} to start")
 
     def _is_ready(self) -> bool:
-        if not self.is_running():
-            raise Failure(f"PostgreSQL exited:\n{self.log.read_text(errors='replace')[-2000:]}")
+        self.check_running()
         status = self.data / "postmaster.pid"
         return status.exists() and status.read_text().split()[-1:] == ["ready"]
 
     def stop(self, immediate: bool = False) -> None:
         """Disconnects the clients and shuts down, with a checkpoint unless `immediate` is set."""
-        if self.process:
+        if self.started:
             self.resume()
             self.process.send_signal(signal.SIGQUIT if immediate else signal.SIGINT)
             self.process.wait(TIMEOUT_S)
@@ -185,20 +167,18 @@ class Server:
         self.start()
 
     def kill(self) -> None:
-        killed = self._signal(signal.SIGKILL)
+        killed = self._signal_all(signal.SIGKILL)
         wait_until(lambda: killed.isdisjoint(running_processes()) and not self.is_running(),
                    f"PostgreSQL server {self.name} to exit")
 
     def pause(self) -> None:
-        self._signal(signal.SIGSTOP)
+        self._signal_all(signal.SIGSTOP)
 
     def resume(self) -> None:
-        self._signal(signal.SIGCONT)
+        self._signal_all(signal.SIGCONT)
 
-    def _signal(self, number: int) -> set[int]:
-        if self.process and self.is_running():
-            return signal_server(self.process.pid, number)
-        return set()
+    def _signal_all(self, number: int) -> set[int]:
+        return signal_server(self.process.pid, number) if self.is_running() else set()
 
     def sql(self, statements: str, database: str = DATABASE) -> str:
         """Runs psql() as the superuser."""

@@ -5,11 +5,9 @@ its log in one temporary folder, which is removed at the end.
 """
 
 import argparse
-import ctypes
 import json
 import os
 import pathlib
-import re
 import shutil
 import signal
 import socket
@@ -21,161 +19,18 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-UP_TIMEOUT_S = 10
-RING_TIMEOUT_S = 60
-STOP_TIMEOUT_S = 10
+from harness.clients.sqs import ACCOUNT
+from harness.cluster.ring import STOP_TIMEOUT_S, UP_TIMEOUT_S, Ring
+from harness.errors import Failure, Stopped
+
 DELIVERY_TIMEOUT_S = 20
-POLL_S = 0.05
-LOG_TAIL_LINES = 15
 # sockaddr_un has room for this many bytes, the final zero included.
 SOCKET_PATH_MAX = 108
 
 GATEWAY_PORT = 9324
 CONSOLE_PORT = 7480
-ACCOUNT = "000000000000"
-
-QUEUES_LINE = re.compile(r"^queues at (\S+)", re.MULTILINE)
-CONSOLE_LINE = re.compile(r"^console and metrics at (\S+)", re.MULTILINE)
-UP_LINE = re.compile(r"^canopyd .+ listening on (\S+)", re.MULTILINE)
 
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
-
-PR_SET_PDEATHSIG = 1
-LIBC = ctypes.CDLL(None)
-
-
-class Failure(Exception):
-    """The ring cannot be shown; the message says why and what to do."""
-
-
-class Stopped(Exception):
-    """The user asked for the end."""
-
-
-def stop_with_parent():
-    """Runs in the child: a daemon never outlives this program, not even its kill -9."""
-    LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
-
-
-class Daemon:
-    """One canopyd process with its files; `before` is what to run it by, as nsenter."""
-
-    def __init__(self, name, folder, program, arguments, listen="127.0.0.1:0", before=()):
-        self.name = name
-        self.control = folder / f"{name}.sock"
-        self.log = folder / f"{name}.log"
-        self.address = None
-        self.command = [*before, program, "--name", name, "--listen", listen,
-                        "--control", self.control, "--data", folder / name, *arguments]
-        self.log.write_bytes(b"")  # it says when the daemon is up
-        self.start()
-
-    def start(self):
-        """Also again, after its end."""
-        with self.log.open("ab") as log:
-            # A session of its own: Ctrl-C must reach this program alone.
-            self.process = subprocess.Popen(
-                self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
-                start_new_session=True, preexec_fn=stop_with_parent)
-
-    def is_running(self):
-        return self.process.poll() is None
-
-    def log_tail(self):
-        lines = self.log.read_text(encoding="utf-8", errors="replace").splitlines()
-        return "\n".join(f"  {self.name}: {line}" for line in lines[-LOG_TAIL_LINES:])
-
-    def has_announced_its_address(self):
-        match = UP_LINE.search(self.log.read_text(encoding="utf-8", errors="replace"))
-        if match:
-            self.address = match.group(1)
-        return match is not None
-
-    def console_url(self) -> str:
-        """Where its --http listener is."""
-        return CONSOLE_LINE.findall(self.log.read_text(encoding="utf-8", errors="replace"))[-1]
-
-    def queues_url(self):
-        """Where its gateway listens."""
-        match = QUEUES_LINE.search(self.log.read_text(encoding="utf-8", errors="replace"))
-        if not match:
-            raise Failure(f"{self.name} has no gateway; its log ends:\n{self.log_tail()}")
-        return match.group(1)
-
-
-class Ring:
-    """The daemons, and the commands that talk to them."""
-
-    def __init__(self, programs, folder):
-        self.programs = programs
-        self.folder = folder
-        self.daemons = []
-        self.console = None  # the address for the first daemon's web console
-
-    def start(self, peers, gateway=None):
-        """With queues at the address `gateway` of the first daemon, if one is given."""
-        first = self.add(1, ["--gateway", gateway, "--allow-anonymous"] if gateway else [])
-        self.wait_for(first.has_announced_its_address, UP_TIMEOUT_S, "the first daemon to listen")
-        for number in range(2, peers + 1):
-            self.add(number, ["--join", first.address])
-        self.wait_for(lambda: all(daemon.has_announced_its_address() for daemon in self.daemons),
-                      UP_TIMEOUT_S + peers, "every daemon to listen")
-        self.wait_for(self.is_complete, RING_TIMEOUT_S + peers, f"a ring of {peers} peers")
-
-    def add(self, number, arguments):
-        if number == 1 and self.console:
-            arguments = [*arguments, "--http", self.console, "--http-allow-anonymous"]
-        daemon = Daemon(f"peer-{number}", self.folder, self.programs / "canopyd", arguments)
-        self.daemons.append(daemon)
-        return daemon
-
-    def is_complete(self):
-        """Whether every daemon sees every other in the ring."""
-        return all(self.peers_seen_by(daemon) == len(self.daemons) for daemon in self.daemons)
-
-    def peers_seen_by(self, daemon):
-        answer = self.ask(daemon, "ring")
-        return len(answer["peers"]) if answer and answer["complete"] else 0
-
-    def ask(self, daemon, *command):
-        """The JSON that `canopy` prints, or None while it cannot be asked."""
-        try:
-            result = subprocess.run(self.client(daemon, *command, "--json"), capture_output=True,
-                                    text=True, timeout=UP_TIMEOUT_S, check=False)
-        except subprocess.TimeoutExpired:
-            return None
-        return json.loads(result.stdout) if result.returncode == 0 else None
-
-    def client(self, daemon, *command):
-        return [str(self.programs / "canopy"), "--control", str(daemon.control), *command]
-
-    def wait_for(self, condition, timeout_s, what):
-        deadline = time.monotonic() + timeout_s
-        while not condition():
-            for daemon in self.daemons:
-                if not daemon.is_running():
-                    raise Failure(f"{daemon.name} ended with status {daemon.process.returncode} "
-                                  f"while waiting for {what}; its log ends:\n{daemon.log_tail()}")
-            if time.monotonic() > deadline:
-                tails = "\n".join(daemon.log_tail() for daemon in self.daemons[:5])
-                raise Failure(f"waited {timeout_s} s for {what}; the logs end:\n{tails}")
-            time.sleep(POLL_S)
-
-    def stop(self):
-        """SIGTERM for all, SIGKILL for those that do not heed it; their names."""
-        for daemon in self.daemons:
-            if daemon.is_running():
-                daemon.process.terminate()
-        deadline = time.monotonic() + STOP_TIMEOUT_S
-        stubborn = []
-        for daemon in self.daemons:
-            try:
-                daemon.process.wait(max(0.0, deadline - time.monotonic()))
-            except subprocess.TimeoutExpired:
-                daemon.process.kill()
-                daemon.process.wait()
-                stubborn.append(daemon.name)
-        return stubborn
 
 
 def show_once(ring):
@@ -184,12 +39,12 @@ def show_once(ring):
     group, text = "demo", f"hello from {publisher.name}"
     print(f"{member.name} joins the group {group}, {publisher.name} publishes into it")
     join = subprocess.Popen(
-        ring.client(member, "join", group, "--count", "1", "--timeout", str(DELIVERY_TIMEOUT_S)),
+        member.client("join", group, "--count", "1", "--timeout", str(DELIVERY_TIMEOUT_S)),
         stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     try:
         ring.wait_for(lambda: join.poll() is not None or is_member(ring, member, group),
                       DELIVERY_TIMEOUT_S, f"{member.name} to become a member of {group}")
-        publish = subprocess.run(ring.client(publisher, "publish", group, text),
+        publish = subprocess.run(publisher.client("publish", group, text),
                                  capture_output=True, text=True, timeout=DELIVERY_TIMEOUT_S,
                                  check=False)
         if publish.returncode != 0:
@@ -311,9 +166,8 @@ def stay(ring):
         for daemon in ring.daemons:
             if daemon not in ended and not daemon.is_running():
                 ended.add(daemon)
-                print(f"{daemon.name} ended with status {daemon.process.returncode}; "
-                      f"its log ends:\n{daemon.log_tail()}", flush=True)
-        time.sleep(POLL_S * 4)
+                print(daemon.failure(f"ended with status {daemon.process.returncode}"), flush=True)
+        time.sleep(0.2)
     raise Failure("no daemon is left")
 
 

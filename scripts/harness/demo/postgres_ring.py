@@ -3,21 +3,24 @@
 import sys
 import time
 
-from harness.clients.sqs import Json, SqsClient, Unavailable
+from harness.clients.sqs import SqsClient, Unavailable
+from harness.cluster.daemon import ANY_PORT
 from harness.cluster.gateway_ring import GatewayRing
-from harness.cluster.postgres import Cluster, wait_until
+from harness.cluster.postgres import Cluster
 from harness.demo import local_ring
-from harness.demo.local_ring import DELIVERY_TIMEOUT_S, Failure
+from harness.demo.local_ring import DELIVERY_TIMEOUT_S
+from harness.errors import Failure
+from harness.waiting import wait_until
 
 
 class PostgresRing(GatewayRing):
     cluster: Cluster | None = None
 
-    def start(self, peers: int, gateway: str = "127.0.0.1:0") -> None:
+    def start(self, peers: int, gateway: str | None = None) -> None:
         print("starting a PostgreSQL primary and two synchronous standbys", flush=True)
         self.cluster = Cluster(standbys=2)
         print(f"storage is at {self.cluster.url()}; it is deleted on exit", flush=True)
-        for address in [gateway] + ["127.0.0.1:0"] * (peers - 1):
+        for address in [gateway or ANY_PORT] + [ANY_PORT] * (peers - 1):
             daemon = self.add_gateway(self.cluster.storage_arguments(), address)
             print(f"{daemon.name} (pid {daemon.process.pid}) serves every queue at "
                   f"{daemon.queues_url()}", flush=True)
@@ -41,20 +44,12 @@ def show_takeover(ring: PostgresRing) -> None:
     text = "still here"
     SqsClient(owner.queues_url()).call("SendMessage", "demo", MessageBody=text)
     print(f"{owner.name}, which owns the queue, accepts another message and is killed", flush=True)
-    owner.process.kill()
-    owner.process.wait()
+    owner.kill()
     killed_at = time.monotonic()
     client = SqsClient(survivor.queues_url())
-    messages: list[Json] = []
-
-    def has_arrived() -> bool:
-        try:
-            messages.extend(client.receive("demo", VisibilityTimeout=1))
-        except Unavailable:
-            return False
-        return bool(messages)
-
-    wait_until(has_arrived, "another gateway to take over the queue", DELIVERY_TIMEOUT_S)
+    messages = wait_until(lambda: client.receive("demo", VisibilityTimeout=1),
+                          "another gateway to take over the queue", DELIVERY_TIMEOUT_S,
+                          ignoring=(Unavailable,))
     if (bodies := [message["Body"] for message in messages]) != [text]:
         raise Failure(f"the queue returned {bodies} instead of {[text]}")
     print(f"{survivor.name} delivered it {time.monotonic() - killed_at:.1f} s later: {text}")

@@ -10,8 +10,8 @@ import time
 import unittest
 from pathlib import Path
 
-from harness.demo.local_ring import stop_with_parent
 from harness.paths import BIN
+from harness.process import stop_with_parent
 
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"

@@ -7,7 +7,8 @@ import re
 import ssl
 import uuid
 
-from harness.cluster.postgres import psql, wait_until
+from harness.cluster.postgres import psql
+from harness.waiting import wait_until
 
 # The URL of a database on a server where the tests may create more databases.
 SERVER_URL = os.environ.get("CANOPY_TEST_POSTGRES")

@@ -10,8 +10,8 @@ import subprocess
 import threading
 import unittest
 
-from harness.cluster.postgres import (ROLE, run, server_directory, unprivileged, unused_port,
-                                      wait_until)
+from harness.cluster.postgres import ROLE, run, server_directory, unprivileged, unused_port
+from harness.waiting import wait_until
 
 
 PGBOUNCERS = ["/usr/sbin/pgbouncer", pathlib.Path(__file__).resolve().parents[3]

@@ -53,10 +53,10 @@ class CanopyCase(RingCase):
         self.first, self.last = self.ring.daemons[0], self.ring.daemons[-1]
 
     def canopy(self, daemon, *arguments, **options):
-        return self.output_of(self.ring.client(daemon, *arguments), **options)
+        return self.output_of(daemon.client(*arguments), **options)
 
     def ask(self, daemon, *arguments, **options):
         return json.loads(self.canopy(daemon, *arguments, "--json", **options))
 
     def join(self, daemon, *arguments, **options):
-        return Joined(self.ring.client(daemon, "join", *arguments), **options)
+        return Joined(daemon.client("join", *arguments), **options)

@@ -7,7 +7,7 @@ import tempfile
 import time
 import unittest
 
-from harness.demo.local_ring import UP_TIMEOUT_S, Ring
+from harness.cluster.ring import UP_TIMEOUT_S, Ring
 from harness.paths import BIN
 
 DEADLINE_S = 60
@@ -75,7 +75,7 @@ class DaemonCase(RingCase):
         cls.daemon = add_daemon(cls.ring, cls.arguments)
 
     def command(self, *arguments):
-        return self.ring.client(self.daemon, *self.words, *arguments)
+        return self.daemon.client(*self.words, *arguments)
 
     def output(self, *arguments, **options):
         return self.output_of(self.command(*arguments), **options)

@@ -49,7 +49,7 @@ class FlowCase(CanopyCase):
         out, err = self.new_file(), self.new_file()
         with out.open("wb") as stdout, err.open("wb") as stderr:
             process = self.spawn(
-                self.ring.client(daemon, "join", group or self.group, *map(str, options)),
+                daemon.client("join", group or self.group, *map(str, options)),
                 stdout=subprocess.PIPE if pipe else stdout, stderr=stderr, bufsize=0)
         process.out, process.err = out, err
         eventually(lambda: "joined" in (out if "--json" in options else err).read_text(), "a join")
@@ -58,7 +58,7 @@ class FlowCase(CanopyCase):
     def publish(self, daemon, path, *options, group=None):
         with path.open("rb") as lines:
             return self.spawn(
-                self.ring.client(daemon, "publish", group or self.group, "--lines", *options),
+                daemon.client("publish", group or self.group, "--lines", *options),
                 stdin=lines, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
     def finish(self, publisher):

@@ -3,9 +3,10 @@
 from collections import Counter
 from typing import Any
 
-from harness.bench.fanout.processes import TIMEOUT_S, ask_all, wait_until
 from harness.bench.fanout.systems import Deployment
-from harness.demo.local_ring import Failure
+from harness.bench.workers import ANSWER_TIMEOUT_S, ask_all
+from harness.errors import Failure
+from harness.waiting import wait_until
 
 
 def connect(run: Deployment) -> None:
@@ -16,17 +17,17 @@ def connect(run: Deployment) -> None:
 
     ask_all(run.publishers, "prepare")
     ask_all(run.subscribers, "prepare")
-    wait_until(probe, "a probe to reach every subscriber")
+    wait_until(probe, "a probe to reach every subscriber", interval_s=0.01)
 
 
 def measure(run: Deployment) -> dict[str, Any]:
     connect(run)
     cpu_before = Counter({process.name: process.cpu_ns() for process in run.processes})
-    sent = ask_all(run.publishers, "publish", run.seconds + TIMEOUT_S)
+    sent = ask_all(run.publishers, "publish", run.seconds + ANSWER_TIMEOUT_S)
     published = sum(result["published"] for result in sent)
     ask_all(run.subscribers, f"wait {published}")
     cpu_ns = Counter({process.name: process.cpu_ns() for process in run.processes}) - cpu_before
-    memory = [process.peak_memory_mib() for process in run.processes]
+    memory = [process.memory_mib("VmHWM") for process in run.processes]
     reports = ask_all(run.subscribers, "report")
 
     deliveries = sum(report["received"] for report in reports)

@@ -1,7 +1,6 @@
 """Deploys each system of scripts/bench-fanout on the loopback interface."""
 
 import os
-import shutil
 import socket
 import subprocess
 from collections.abc import Sequence
@@ -10,16 +9,13 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from harness.bench.fanout.processes import Process, wait_until
 from harness.bench.fanout.rows import CANOPY, TLS, Row
-from harness.demo.local_ring import Failure
-
-# These limits keep the server from disconnecting a subscriber as a slow consumer.
-NATS_CONFIG = 'max_pending: 1GB\nwrite_deadline: "60s"\n'
-
-
-def nats_server() -> str | None:
-    return shutil.which("nats-server") or shutil.which("/usr/sbin/nats-server")
+from harness.bench.workers import Worker
+from harness.cluster.daemon import Daemon
+from harness.cluster.nats import Nats, nats_server
+from harness.errors import Failure
+from harness.process import AnyProcess, Process, Words, free_port
+from harness.waiting import wait_until
 
 
 def worker_program(row: Row, system: str) -> str:
@@ -46,16 +42,20 @@ class Deployment:
     scratch: Path
     seconds: float
     processes: list[Process] = field(default_factory=list)
-    publishers: list[Process] = field(default_factory=list)
-    subscribers: list[Process] = field(default_factory=list)
+    publishers: list[Worker] = field(default_factory=list)
+    subscribers: list[Worker] = field(default_factory=list)
 
     def start(self) -> None:
         canopy = start_attached if self.row.daemons else start_embedded
         {"nats": start_nats, "zenoh": start_zenoh, "tcp": start_tcp}.get(self.system, canopy)(self)
 
-    def spawn(self, name: str, command: Sequence[str | Path], **redirections: Any) -> Process:
-        self.processes.append(Process(self.logs / f"{name}.log", command, **redirections))
-        return self.processes[-1]
+    def add(self, process: AnyProcess) -> AnyProcess:
+        process.start()
+        self.processes.append(process)
+        return process
+
+    def spawn(self, name: str, command: Words, **redirections: Any) -> Process:
+        return self.add(Process(self.logs / f"{name}.log", command, **redirections))
 
     def add_worker(self, role: str, endpoints: Sequence[str | int]) -> str:
         """Starts a worker and returns its address. Integer endpoints are file descriptors."""
@@ -69,15 +69,13 @@ class Deployment:
                     "duration_ms": self.seconds * 1000, "rate": self.row.rate,
                     "ordered": self.system == "ordered"}
         command = [str(self.programs / worker_program(self.row, self.system)),
-                   *(f"{key}={int(value)}" for key, value in settings.items()),
                    *(f"group={group}" for group in groups),
                    *(f"endpoint={endpoint}" for endpoint in endpoints)]
         name = f"{role}-{len(workers)}"
         if self.system == TLS:
             command += [f"tls_file={path}" for path in self.issue_certificate(name)]
-        workers.append(self.spawn(
-            name, command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            pass_fds=[endpoint for endpoint in endpoints if isinstance(endpoint, int)]))
+        descriptors = [endpoint for endpoint in endpoints if isinstance(endpoint, int)]
+        workers.append(self.add(Worker(self.logs / f"{name}.log", command, settings, descriptors)))
         return str(workers[-1].answer())
 
     def issue_certificate(self, name: str) -> list[Path]:
@@ -100,19 +98,16 @@ def start_embedded(run: Deployment) -> None:
     run.add_remaining_workers([seed])
 
 
-def start_daemons(run: Deployment) -> list[list[str]]:
-    """Starts a ring and returns, for each daemon, the command of a client that uses it."""
-    clients = []
+def start_daemons(run: Deployment) -> list[Daemon]:
+    daemons = []
     seeds: list[str] = []
     for number in range(run.row.daemons):
-        name = f"daemon-{number}"
-        control = ["--control", str(run.scratch / f"{name}.sock")]
-        daemon = run.spawn(name, [run.programs / "canopyd", "--name", name,
-                                  "--listen", "127.0.0.1:0", *control, *seeds])
-        seeds = ["--join", daemon.wait_for_log(r"canopyd \S+ listening on (\S+)\s")[1]]
-        clients.append([str(run.programs / "canopy"), *control])
-        wait_until(lambda: succeeds([*clients[-1], "ring"]), f"{name} to join")
-    return clients
+        daemon = run.add(Daemon(f"daemon-{number}", run.scratch, run.programs, seeds,
+                                logs=run.logs))
+        seeds = ["--join", daemon.wait_for_log(r"listening on (\S+)\s")[1]]
+        wait_until(lambda: daemon.succeeds("ring"), f"{daemon.name} to join")
+        daemons.append(daemon)
+    return daemons
 
 
 def succeeds(command: list[str]) -> bool:
@@ -120,14 +115,13 @@ def succeeds(command: list[str]) -> bool:
 
 
 def start_attached(run: Deployment) -> None:
-    clients = start_daemons(run)
+    daemons = start_daemons(run)
     (group,) = run.row.group_names()
-    if not succeeds([*clients[0], "create", group, "--mode", run.system]):
-        raise Failure(f"cannot create {group}")
+    daemons[0].query("create", group, "--mode", run.system)
     if run.row.pattern:
-        for number, client in enumerate(clients):
+        for number, daemon in enumerate(daemons):
             run.spawn(f"pattern-{number}",
-                      [*client, "join", "--pattern", run.row.pattern]).wait_for_log("joined")
+                      daemon.client("join", "--pattern", run.row.pattern)).wait_for_log("joined")
     with ExitStack() as descriptors:
         def pipe() -> tuple[int, int]:
             ends = os.pipe()
@@ -137,28 +131,22 @@ def start_attached(run: Deployment) -> None:
 
         for number in range(run.row.subscribers):
             reader, writer = pipe()
-            run.spawn(f"join-{number}", [*clients[number % len(clients)], "join", group],
+            run.spawn(f"join-{number}", daemons[number % len(daemons)].client("join", group),
                       stdout=writer).wait_for_log("joined")
             run.add_worker("subscriber", [reader])
         reader, writer = pipe()
-        run.spawn("publish", [*clients[0], "publish", group, "--lines"], stdin=reader)
+        run.spawn("publish", daemons[0].client("publish", group, "--lines"), stdin=reader)
         run.add_worker("publisher", [writer])
 
 
 def start_nats(run: Deployment) -> None:
-    config = run.scratch / "nats.conf"
-    config.write_text(NATS_CONFIG)
-    server = run.spawn("nats-server", [str(nats_server()), "--config", config,
-                                       "--addr", "127.0.0.1", "--port", "-1"])
-    address = server.wait_for_log(r"client connections on (\S+)\s")[1]
-    run.add_remaining_workers([f"nats://{address}"])
+    run.add_remaining_workers([f"nats://127.0.0.1:{run.add(Nats(run.logs)).port()}"])
 
 
 def start_zenoh(run: Deployment) -> None:
     endpoints = []
     for _ in range(run.row.publishers):
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            endpoints.append(f"tcp/127.0.0.1:{free.getsockname()[1]}")
+        endpoints.append(f"tcp/127.0.0.1:{free_port()}")
         run.add_worker("publisher", endpoints[-1:])
     run.add_remaining_workers(endpoints)
 

@@ -6,21 +6,21 @@ import signal
 import time
 from typing import Any
 
-from harness.bench.fanout.processes import wait_until
 from harness.bench.links.network import unplug
 from harness.bench.links.rows import host_name
 from harness.bench.links.systems import Deployment
 from harness.bench.links.traffic import Progress
+from harness.waiting import wait_until
 
 EVICTION = re.compile(r"neighbour 'host-(\d+)'.* declared dead")
+POLL_S = 0.01
 IDLE_S = 3
 REFERENCE_S = 2
 AT_SPEED = 0.75
 
 
 def evicted_by(run: Deployment, host: int) -> list[int]:
-    return [int(number) for number in
-            EVICTION.findall(run.peers[host].log.read_text(errors="replace"))]
+    return [int(number) for number in EVICTION.findall(run.peers[host].output())]
 
 
 def count_live_evictions(run: Deployment, statuses: dict[int, Any]) -> int:
@@ -61,15 +61,15 @@ def silence_root(run: Deployment, victim: int, group: str) -> dict[str, float]:
     run.dead.append(victim)
     start = time.monotonic()
     if run.row.silence == "stop":
-        run.peers[victim].child.send_signal(signal.SIGSTOP)
+        run.peers[victim].signal(signal.SIGSTOP)
     else:
         unplug(victim)
     # A request would reveal the failure sooner, so only the logs are read until the eviction.
     wait_until(lambda: all(victim in evicted_by(run, host) for host in neighbours),
-               f"every neighbour to evict {name}")
+               f"every neighbour to evict {name}", 60, POLL_S)
     evicted_s = time.monotonic() - start
     wait_until(lambda: run.ask(neighbours[0], "route", "--group", group)["root"]["name"] != name,
-               f"another peer to take over the keys of {name}")
+               f"another peer to take over the keys of {name}", 60, POLL_S)
     replaced_s = time.monotonic() - start
     run.kill(victim)
     del run.peers[victim]  # its own view of the others does not count

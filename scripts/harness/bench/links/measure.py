@@ -6,18 +6,17 @@ import subprocess
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from pathlib import Path
 from statistics import mean
 from typing import Any
 
-from harness.bench.fanout.processes import Process
 from harness.bench.links.failures import (busiest_relays, count_live_evictions, longest_pause_s,
                                           recovery_s, silence_root)
-from harness.bench.links.network import ByteCounters
+from harness.bench.links.network import SCRATCH, ByteCounters
 from harness.bench.links.rows import COMPETITORS, host_name, root_of
-from harness.bench.links.systems import COMMAND_TIMEOUT_S, Deployment, control_socket
+from harness.bench.links.systems import COMMAND_TIMEOUT_S, Deployment
 from harness.bench.links.traffic import Traffic
-from harness.demo.local_ring import Failure
+from harness.errors import Failure
+from harness.process import Process, machine_cpu_seconds
 
 
 Figures = dict[str, Any]
@@ -28,15 +27,10 @@ COMMANDS_AT = 0.5
 
 def find_roots(run: Deployment) -> list[int]:
     if run.daemons:
-        names = [run.ask(run.daemons[0], "route", "--group", stream.group)["root"]["name"]
+        names = [run.ask(min(run.daemons), "route", "--group", stream.group)["root"]["name"]
                  for stream in run.busy]
         return [int(name.removeprefix("host-")) for name in names]
     return [root_of(stream.group, run.row.hosts) for stream in run.busy if run.peers]
-
-
-def machine_busy_s() -> float:
-    user, nice, system, _, _, irq, softirq = Path("/proc/stat").read_text().split()[1:8]
-    return sum(map(int, (user, nice, system, irq, softirq))) / os.sysconf("SC_CLK_TCK")
 
 
 def inspect_peers(run: Deployment) -> Figures:
@@ -77,18 +71,18 @@ class Measurement:
         self.traffic = Traffic(self.row, run.busy, run.quiet, paced=run.system in COMPETITORS)
 
     def measure(self, drain_s: float) -> Figures:
-        machine_s, own_s = machine_busy_s(), time.process_time()
+        machine_s, own_s = machine_cpu_seconds(), time.process_time()
         self.traffic.run(drain_s, self.on_tick)
         elapsed = self.traffic.now()
         figures: Figures = {
             "groups": [stream.group for stream in self.run.busy], "roots": self.roots,
-            "cores": (machine_busy_s() - machine_s) / elapsed,
+            "cores": (machine_cpu_seconds() - machine_s) / elapsed,
             "harness_cores": (time.process_time() - own_s) / elapsed,
             **self.rates(), **self.faults(), **self.latencies(), **self.recovery()}
         self.write_timeline()
         for command in self.commands:
             with suppress(subprocess.TimeoutExpired):
-                command.child.wait(COMMAND_TIMEOUT_S)
+                command.process.wait(COMMAND_TIMEOUT_S)
         figures |= inspect_peers(self.run)
         figures["failures"] += self.failed_processes()
         return figures
@@ -109,7 +103,8 @@ class Measurement:
 
     def start_commands(self) -> None:
         environment = {**os.environ, "PATH": f"{self.run.programs}:{os.environ['PATH']}",
-                       "CANOPY_CONTROL": str(control_socket(0)), "GROUP": self.run.busy[0].group}
+                       "CANOPY_CONTROL": str(SCRATCH / f"{host_name(0)}.sock"),
+                       "GROUP": self.run.busy[0].group}
         self.commands = [self.run.spawn(0, f"during-{number}", ["sh", "-c", command],
                                         env=environment, cwd=self.run.logs)
                          for number, command in enumerate(self.due_commands, 1)]
@@ -170,14 +165,13 @@ class Measurement:
         if all(stream.is_complete() for stream in self.run.streams):
             for publisher in self.run.publishers:
                 try:
-                    publisher.child.wait(COMMAND_TIMEOUT_S)
+                    publisher.process.wait(COMMAND_TIMEOUT_S)
                 except subprocess.TimeoutExpired:
                     failures.append(f"{publisher.name} did not exit")
-        for process in self.run.processes:
-            expected = process in self.commands or self.run.hosts[process.name] in self.run.dead
-            if process.child.poll() and not expected:
-                failures.append(str(process.failure(
-                    f"exited with status {process.child.returncode}")))
+        for each in self.run.processes:
+            expected = each in self.commands or self.run.hosts[each.name] in self.run.dead
+            if (status := each.process.poll()) and not expected:
+                failures.append(str(each.failure(f"exited with status {status}")))
         return failures
 
     def write_timeline(self) -> None:

@@ -12,9 +12,10 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from harness.bench.links.rows import WEAK_UPLINK, Row, host_name
-from harness.cluster.network import Network, NotAllowed, run
+from harness.cluster.network import CLONE_NEWNET, Network, run
+from harness.errors import NotAllowed
+from harness.process import LIBC
 
-CLONE_NEWNET = 0x40000000
 SCRATCH = Path("/run")  # a private tmpfs during a run
 
 
@@ -80,7 +81,7 @@ def shape_ports(row: Row, delay_ms: float) -> Iterator[str]:
 @contextmanager
 def test_bed(row: Row, congestion: str | None, delay_ms: float) -> Iterator[None]:
     """Moves this process into a new network namespace, which holds the bridges."""
-    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
+    if LIBC.unshare(CLONE_NEWNET) != 0:
         raise NotAllowed(f"cannot create a network namespace: {os.strerror(ctypes.get_errno())}")
     run("mount", "-t", "tmpfs", "tmpfs", str(SCRATCH))
     try:

@@ -4,7 +4,7 @@ import hashlib
 import random
 from dataclasses import dataclass, field
 
-from harness.demo.local_ring import Failure
+from harness.errors import Failure
 
 CANOPY = ("canopy", "embedded")
 COMPETITORS = ("nats", "zenoh")

@@ -7,7 +7,7 @@ from contextlib import ExitStack, suppress
 from typing import BinaryIO
 
 from harness.bench.links.lines import Comparison, Lines
-from harness.demo.local_ring import Failure
+from harness.errors import Failure
 
 PIPE_BYTES = 1 << 20
 PROBE = b"probe\n"  # is repeated until it has reached every subscriber

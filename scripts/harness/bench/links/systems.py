@@ -1,21 +1,23 @@
 """Deploys each system of scripts/bench-links on the test bed, and connects it to the streams."""
 
-import json
 import os
-import subprocess
+import signal
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from harness.bench.fanout.processes import Process, ask_all, wait_until
-from harness.bench.fanout.systems import NATS_CONFIG, nats_server
 from harness.bench.links.network import SCRATCH
 from harness.bench.links.rows import Row, host_name
 from harness.bench.links.streams import PROBE, START, Stream
+from harness.bench.workers import Worker, ask_all
+from harness.cluster.daemon import ANY_PORT, Daemon
+from harness.cluster.nats import Nats, nats_server
 from harness.cluster.network import Network
-from harness.demo.local_ring import Failure
+from harness.errors import Failure
+from harness.process import AnyProcess, Process, Words
+from harness.waiting import wait_until
 
 PORT = 7400
 COMMAND_TIMEOUT_S = 20
@@ -38,10 +40,6 @@ def endpoint(host: int, port: int = PORT) -> str:
     return f"{Network.address(host)}:{port}"
 
 
-def control_socket(host: int) -> Path:
-    return SCRATCH / f"{host_name(host)}.sock"
-
-
 @dataclass
 class Deployment:
     """The processes of one system in one run. The caller stops `processes`."""
@@ -56,9 +54,9 @@ class Deployment:
     processes: list[Process] = field(default_factory=list)
     hosts: dict[str, int] = field(default_factory=dict)  # of the processes, by name
     peers: dict[int, Process] = field(default_factory=dict)  # daemons and embedded nodes
-    daemons: list[int] = field(default_factory=list)
+    daemons: dict[int, Daemon] = field(default_factory=dict)
     publishers: list[Process] = field(default_factory=list)
-    publishing_workers: list[Process] = field(default_factory=list)
+    publishing_workers: list[Worker] = field(default_factory=list)
     dead: list[int] = field(default_factory=list)
 
     @property
@@ -80,44 +78,40 @@ class Deployment:
             waiting = [stream for stream in self.streams if not stream.all_have_seen(PROBE)]
             for stream in waiting:
                 stream.write_marker(PROBE)
-            time.sleep(PROBE_INTERVAL_S)
             return not waiting
 
-        wait_until(probe, "a probe to reach every subscriber")
+        wait_until(probe, "a probe to reach every subscriber", interval_s=PROBE_INTERVAL_S)
         for stream in self.streams:
             stream.write_marker(START)
         wait_until(lambda: all(stream.all_have_seen(START) for stream in self.streams),
                    "the last probe to reach every subscriber")
 
-    def spawn(self, host: int, name: str, command: Sequence[str | Path], **options: Any) -> Process:
+    def add(self, host: int, process: AnyProcess) -> AnyProcess:
+        """Starts a process on a host."""
         core = str(max(os.sched_getaffinity(0)))
         pin = ["taskset", "--cpu-list", core] if self.row.busy_loops else []
-        self.processes.append(Process(self.logs / f"{name}.log",
-                                      [*pin, *Network.before(host), *command], **options))
-        self.hosts[name] = host
-        return self.processes[-1]
+        process.command[:0] = [*pin, *Network.before(host)]
+        process.start()
+        self.processes.append(process)
+        self.hosts[process.name] = host
+        return process
+
+    def spawn(self, host: int, name: str, command: Words, **options: Any) -> Process:
+        return self.add(host, Process(self.logs / f"{name}.log", command, **options))
 
     def kill(self, host: int) -> None:
         self.dead.append(host)
         for process in self.processes:  # a daemon precedes its clients, so they cannot leave first
             if self.hosts[process.name] == host:
-                process.child.kill()
-
-    def client(self, host: int, *words: str) -> list[str | Path]:
-        return [self.programs / "canopy", "--control", control_socket(host), *words]
+                process.signal(signal.SIGKILL)
 
     def ask(self, host: int, *words: str) -> Any:
-        """The JSON that `canopy` prints."""
-        command = self.client(host, *words, "--json", "--timeout", str(COMMAND_TIMEOUT_S))
-        result = subprocess.run(command, capture_output=True, text=True, check=False)
-        if result.returncode != 0:
-            raise self.peers[host].failure(f"failed `canopy {words[0]}`: {result.stderr.strip()}")
-        return json.loads(result.stdout)
+        return self.daemons[host].query(*words, "--timeout", COMMAND_TIMEOUT_S)
 
     def statuses(self) -> dict[int, Any]:
         return {host: self.ask(host, "status", "--counters") for host in self.daemons}
 
-    def add_worker(self, stream: Stream, host: int, settings: list[str]) -> Process:
+    def add_worker(self, stream: Stream, host: int, settings: list[str]) -> Worker:
         """Starts the stream's publisher or subscriber on a host."""
         is_publisher = host == stream.publisher
         pipe = (stream.child_end if is_publisher else
@@ -125,11 +119,9 @@ class Deployment:
         numbers = {"is_publisher": is_publisher, "index": host, "publishers": 1, "duration_ms": 0,
                    "message_bytes": stream.lines.message_bytes, "rate": stream is self.quiet,
                    "ordered": self.row.mode == "ordered", "lines": pipe}
-        command = [str(self.programs / WORKERS[self.system]), f"group={stream.group}", *settings,
-                   *(f"{key}={int(value)}" for key, value in numbers.items())]
+        command = [str(self.programs / WORKERS[self.system]), f"group={stream.group}", *settings]
         name = host_name(host) if self.system == "embedded" else client_name(stream, host)
-        worker = self.spawn(host, name, command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                            pass_fds=[pipe])
+        worker = self.add(host, Worker(self.logs / f"{name}.log", command, numbers, [pipe]))
         worker.answer()
         try:
             ask_all([worker], "lines")
@@ -150,17 +142,14 @@ def zone_name(row: Row, host: int) -> str:
 
 def start_daemons(run: Deployment, hosts: Sequence[int]) -> None:
     for host in hosts:
-        flags: list[str | Path] = ["--name", host_name(host), "--listen", endpoint(host),
-                                   "--control", control_socket(host)]
-        if host != hosts[0]:
-            flags += ["--join", endpoint(hosts[0])]
+        flags = [] if host == hosts[0] else ["--join", endpoint(hosts[0])]
         if zone := zone_name(run.row, host):
             flags += ["--zone", zone]
         if host in run.row.gateway_hosts():
-            flags += ["--gateway", "127.0.0.1:0", "--data", SCRATCH / host_name(host)]
-        run.peers[host] = run.spawn(host, host_name(host),
-                                    [run.programs / "canopyd", *flags, *run.daemon_flags])
-        run.daemons.append(host)
+            flags += ["--gateway", ANY_PORT, "--data", str(SCRATCH / host_name(host))]
+        run.peers[host] = run.daemons[host] = run.add(host, Daemon(
+            host_name(host), SCRATCH, run.programs, [*flags, *run.daemon_flags], endpoint(host),
+            logs=run.logs))
         run.peers[host].wait_for_log("control socket")
     wait_until(lambda: all(status["state"] == "active" for status in run.statuses().values()),
                "every daemon to enter the ring")
@@ -169,18 +158,19 @@ def start_daemons(run: Deployment, hosts: Sequence[int]) -> None:
 
 def attach_clients(run: Deployment) -> None:
     """Creates the groups, and starts `canopy join` and `canopy publish` where daemons run."""
-    creators = run.row.gateway_hosts() or run.daemons
+    creators = run.row.gateway_hosts() or list(run.daemons)
     for number, stream in enumerate(run.streams):
         run.ask(creators[number % len(creators)], "create", stream.group, "--mode", run.row.mode)
         joins = [run.spawn(each.host, client_name(stream, each.host),
-                           run.client(each.host, "join", stream.group), stdout=each.child_end)
+                           run.daemons[each.host].client("join", stream.group),
+                           stdout=each.child_end)
                  for each in stream.subscribers if each.host in run.daemons]
         for join in joins:
             join.wait_for_log("joined")
         if (host := stream.publisher) in run.daemons:
-            run.publishers.append(run.spawn(
-                host, client_name(stream, host),
-                run.client(host, "publish", stream.group, "--lines"), stdin=stream.child_end))
+            command = run.daemons[host].client("publish", stream.group, "--lines")
+            run.publishers.append(
+                run.spawn(host, client_name(stream, host), command, stdin=stream.child_end))
 
 
 def start_canopy(run: Deployment) -> None:
@@ -217,12 +207,9 @@ def start_clients(run: Deployment, stream: Stream, address: str) -> None:
 
 def start_nats(run: Deployment) -> None:
     """The server shares the first publisher's host, which saves that stream one link."""
-    config = SCRATCH / "nats.conf"
-    config.write_text(NATS_CONFIG)
-    run.spawn(0, "nats-server", [str(nats_server()), "--config", config, "--addr",
-                                 Network.address(0), "--port", str(PORT)]).wait_for_log("is ready")
+    port = run.add(0, Nats(run.logs, address=Network.address(0))).port()
     for stream in run.streams:
-        start_clients(run, stream, f"nats://{endpoint(0)}")
+        start_clients(run, stream, f"nats://{endpoint(0, port)}")
 
 
 def start_zenoh(run: Deployment) -> None:

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness.bench.placement.pools import Bench
 from harness.bench.sqs_servers import say
 from harness.clients.sqs import Json, SqsClient
-from harness.demo.local_ring import Failure
+from harness.errors import Failure
 
 QUEUE = "large.fifo"
 GROUPS = 100

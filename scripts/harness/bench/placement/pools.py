@@ -2,20 +2,18 @@
 
 import argparse
 import contextlib
-import json
-import os
-import subprocess
-import tempfile
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 from statistics import median
 
-from harness.bench.sqs_servers import run_bench, say
+from harness.bench.sqs_servers import checked_rate, run_load, say
 from harness.clients.sqs import Json, SqsClient
+from harness.cluster.daemon import Daemon
 from harness.cluster.gateway_ring import GatewayRing
-from harness.cluster.postgres import Cluster, wait_until
-from harness.demo.local_ring import Daemon, Failure
+from harness.cluster.postgres import Cluster
+from harness.paths import temporary_folder
+from harness.process import machine_cpu_seconds
+from harness.waiting import wait_until
 
 
 class Bench:
@@ -23,32 +21,23 @@ class Bench:
 
     def __init__(self, options: argparse.Namespace, stack: contextlib.ExitStack) -> None:
         self.options = options
-        self.stack = stack
         self._servers = stack.enter_context(contextlib.ExitStack())  # these outlive the gateways
-        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="canopy-bench-"))
-        self.ring = GatewayRing(options.bin.resolve(), Path(folder))
+        self.ring = GatewayRing(options.bin.resolve(), stack.enter_context(temporary_folder()))
         stack.callback(self.ring.stop)
 
     def server(self, **settings: str) -> Cluster:
         return self._servers.enter_context(Cluster(settings=settings))
 
-    def command(self, *words: str, at: Daemon | None = None) -> Json:
-        result = subprocess.run(self.ring.client(at or self.ring.daemons[0], *words, "--json"),
-                                capture_output=True, text=True, timeout=600, check=False)
-        if result.returncode:
-            raise Failure(result.stderr)
-        return json.loads(result.stdout)
+    def command(self, *words: str) -> Json:
+        return self.ring.daemons[0].query(*words)
 
-    def counter(self, daemon: Daemon, name: str) -> int:
-        return self.command("status", "--counters", at=daemon)["counters"][name]
+    def load(self, daemon: Daemon, *arguments: object) -> float:
+        """Returns the messages per second."""
+        return checked_rate(run_load(self.options, daemon.queues_url(), "--batch", 10,
+                                     "--mode", "mixed", *arguments))
 
-    def load(self, daemon: Daemon, *arguments: object) -> Json:
-        (result,), _ = run_bench(self.options, "queue", "--endpoint", daemon.queues_url(),
-                                 "--seconds", self.options.seconds, "--batch", 10,
-                                 "--mode", "mixed", *arguments)
-        if result["errors"] or not result["right"]:
-            raise Failure(f"the load failed: {result}")
-        return result
+    def gateways_cpu_seconds(self) -> float:
+        return sum(daemon.cpu_ns() for daemon in self.ring.daemons) / 1e9
 
 
 def measure_weights(bench: Bench) -> Json:
@@ -90,26 +79,16 @@ def measure_catalogue(bench: Bench) -> Json:
         say(f"the catalogue is {state}")
         with ThreadPoolExecutor() as threads:
             # The load creates its queue first, and the server stops during the warm-up.
-            calls = bench.counter(gateway, "gateway.calls")
+            calls = gateway.counters()["gateway.calls"]
             load = threads.submit(bench.load, gateway, "--warm-up", 1)
-            wait_until(lambda: bench.counter(gateway, "gateway.calls") > calls + 100, "the load")
+            wait_until(lambda: gateway.counters()["gateway.calls"] > calls + 100, "the load")
             if state == "stopped":
                 first.primary.stop(immediate=True)
-            rates[state].append(load.result()["messages_per_second"])
+            rates[state].append(load.result())
         first.primary.start()
         wait_until(lambda: not any(row["problem"] for row in bench.ring.partitions()), "the pool")
     ratio = median(rates["stopped"]) / median(rates["running"])
     return {"messages_per_second": rates, "ratio": round(ratio, 2), "passed": ratio >= 0.9}
-
-
-def cpu_seconds(daemon: Daemon) -> float:
-    fields = Path(f"/proc/{daemon.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
-def machine_cpu_seconds() -> float:
-    user, nice, system, _, _, irq, soft = map(int, Path("/proc/stat").read_text().split()[1:8])
-    return (user + nice + system + irq + soft) / os.sysconf("SC_CLK_TCK")
 
 
 def measure_shards(bench: Bench) -> Json:
@@ -121,14 +100,14 @@ def measure_shards(bench: Bench) -> Json:
 
     def sample(shards: int) -> Json:
         say(f"{shards} shards")
-        before = [bench.counter(owner, "storage.log_bytes") for owner in owners]
-        gateways, machine = sum(map(cpu_seconds, bench.ring.daemons)), machine_cpu_seconds()
-        result = bench.load(entry, "--shards", shards, "--warm-up", 0,
-                            "--connections", bench.options.connections)
-        millions = result["messages_per_second"] * bench.options.seconds / 1e6
-        costs = {"gateways_us": (sum(map(cpu_seconds, bench.ring.daemons)) - gateways) / millions,
+        before = [owner.counters()["storage.log_bytes"] for owner in owners]
+        gateways, machine = bench.gateways_cpu_seconds(), machine_cpu_seconds()
+        rate = bench.load(entry, "--shards", shards, "--warm-up", 0,
+                          "--connections", bench.options.connections)
+        millions = rate * bench.options.seconds / 1e6
+        costs = {"gateways_us": (bench.gateways_cpu_seconds() - gateways) / millions,
                  "machine_us": (machine_cpu_seconds() - machine) / millions}
-        work = [bench.counter(owner, "storage.log_bytes") - start
+        work = [owner.counters()["storage.log_bytes"] - start
                 for owner, start in zip(owners, before)]
         return {"largest_share": max(work) / sum(work), **costs}
 

@@ -18,12 +18,14 @@ from harness.bench.placement.pools import Bench
 from harness.bench.sqs_servers import say
 from harness.clients.sqs import Json, SqsClient, Unavailable
 from harness.cluster.gateway_ring import is_ready
-from harness.cluster.network import LIBC, run
-from harness.cluster.postgres import ROLE, wait_until
-from harness.demo.local_ring import Daemon, Failure
+from harness.cluster.network import CLONE_NEWNET, run
+from harness.cluster.postgres import ROLE
+from harness.errors import Failure
+from harness.process import LIBC
+from harness.waiting import wait_until
 
 
-CLONE_NEWNET, TUNSETIFF, IFF_TUN_NO_PI = 0x40000000, 0x400454CA, 0x1001
+TUNSETIFF, IFF_TUN_NO_PI = 0x400454CA, 0x1001
 ONE_WAY_S = 0.020
 CUT_S = 15
 
@@ -51,10 +53,9 @@ class Site:
     def start_gateway(self, bench: Bench, first: "Site") -> None:
         LIBC.setns(self.namespace, CLONE_NEWNET)
         seed = [] if first is self else ["--join", f"{first.address}:7400"]
-        gateway = Daemon(self.name, bench.ring.folder, bench.ring.programs / "canopyd", [
+        gateway = bench.ring.launch(self.name, [
             "--gateway", "127.0.0.1:9324", "--allow-anonymous", "--zone", self.name, "--storage",
             first.url, "--storage-allow-unreplicated", *seed], f"{self.address}:7400")
-        bench.ring.daemons.append(gateway)
         bench.ring.wait_for(lambda: is_ready(gateway), 60, f"the gateway {self.name}")
 
     def round_trip(self, queue: str) -> float:

@@ -14,21 +14,13 @@ from harness.bench.sqs_servers import print_columns, say
 from harness.bench.storage.traffic import SAMPLE_INTERVAL_S, QueueTraffic, Traffic
 from harness.clients.sqs import Json, SqsClient, Unavailable
 from harness.cluster.gateway_ring import GatewayRing
-from harness.cluster.postgres import Cluster, wait_until
-from harness.demo.local_ring import Daemon, Failure
+from harness.cluster.postgres import Cluster
+from harness.waiting import wait_until
 
 GATEWAYS = 3
 MB = 1_000_000
 LIMITS = {"wal_per_payload_byte": 6, "steady_wal_per_payload_byte": 6, "lease_losses": 0,
           "peak_memory_mib": 1024, "resume_s": 5, "missing_messages": 0}
-
-
-def memory_mib(daemon: Daemon, field: str) -> int:
-    """Returns a field of the process's status, such as VmRSS."""
-    if not daemon.is_running():
-        raise Failure(f"{daemon.name} exited unexpectedly:\n{daemon.log_tail()}")
-    status = Path(f"/proc/{daemon.process.pid}/status").read_text()
-    return int(status.partition(f"{field}:")[2].split()[0]) // 1024
 
 
 def database_mb(cluster: Cluster) -> int:
@@ -40,13 +32,10 @@ def wait_for_service(url: str, queue: str) -> None:
     client = SqsClient(url)
 
     def is_served() -> bool:
-        try:
-            client.call("TagQueue", queue, Tags={"probe": str(time.time())})
-            return bool(client.receive(queue, 1, VisibilityTimeout=0))
-        except Unavailable:
-            return False
+        client.call("TagQueue", queue, Tags={"probe": str(time.time())})
+        return bool(client.receive(queue, 1, VisibilityTimeout=0))
 
-    wait_until(is_served, f"{queue} to be served again")
+    wait_until(is_served, f"{queue} to be served again", ignoring=(Unavailable,))
 
 
 class Backlog:
@@ -129,7 +118,8 @@ class Backlog:
     def _sample(self) -> bool:
         size_mb = database_mb(self.cluster)
         self.sizes_mb.setdefault(self.current_phase, []).append(size_mb)
-        self.peak_mib = max(self.peak_mib, *(memory_mib(one, "VmHWM") for one in self.ring.daemons))
+        self.peak_mib = max(self.peak_mib,
+                            *(int(one.memory_mib("VmHWM")) for one in self.ring.daemons))
         say(f"{self.current_phase}: {self.traffic.total('sent')} sent, "
             f"{self.traffic.total('deleted')} deleted, database {size_mb} MB")
         return True
@@ -178,14 +168,11 @@ class Backlog:
 @contextlib.contextmanager
 def balanced_ring(options: argparse.Namespace, cluster: Cluster,
                   folder: Path) -> Iterator[GatewayRing]:
-    ring = GatewayRing(options.bin, folder)
-    try:
+    with contextlib.closing(GatewayRing(options.bin, folder)) as ring:
         for _ in range(GATEWAYS):
             ring.add_gateway([*cluster.storage_arguments(), *options.canopyd])
         ring.wait_until_balanced()
         yield ring
-    finally:
-        ring.stop()
 
 
 def run(options: argparse.Namespace, cluster: Cluster, folder: Path) -> Json:

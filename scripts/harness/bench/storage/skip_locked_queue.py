@@ -10,7 +10,7 @@ import re
 
 from harness.bench.storage.traffic import random_body
 from harness.cluster import postgres
-from harness.demo.local_ring import Failure
+from harness.errors import Failure
 
 BACKLOG = 1000  # keeps consumers from finding the queue empty
 CONNECT_S = 2  # pgbench counts connecting towards its time limit, but not towards the rate

@@ -8,7 +8,7 @@ import time
 from pathlib import Path
 
 from harness.bench.sqs_servers import print_columns
-from harness.bench.storage.backlog import MB, balanced_ring, database_mb, memory_mib
+from harness.bench.storage.backlog import MB, balanced_ring, database_mb
 from harness.bench.storage.traffic import QueueTraffic, Traffic
 from harness.clients.sqs import Json
 from harness.cluster.gateway_ring import GatewayRing
@@ -70,7 +70,7 @@ class Steady:
             self.samples.append({
                 "minute": round(minutes, 1), "replaced_mb": round(self._replaced_mb()),
                 "database_mb": database_mb(self.cluster),
-                **{f"{one.name}_mib": memory_mib(one, "VmRSS") for one in self.ring.daemons}})
+                **{f"{one.name}_mib": int(one.memory_mib()) for one in self.ring.daemons}})
             print(json.dumps(self.samples[-1]), file=sys.stderr, flush=True)
         return minutes < self.options.minutes
 

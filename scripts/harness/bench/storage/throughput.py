@@ -8,7 +8,7 @@ from collections import defaultdict
 from pathlib import Path
 from typing import NamedTuple
 
-from harness.bench.sqs_servers import print_columns, run_bench, say
+from harness.bench.sqs_servers import print_columns, run_load, say
 from harness.bench.storage import skip_locked_queue
 from harness.clients.sqs import Json
 from harness.cluster.gateway_ring import GatewayRing
@@ -47,9 +47,7 @@ def start_gateways(options: argparse.Namespace, cluster: Cluster, folder: Path,
     """Returns the URL of each system. The direct gateway owns all partitions."""
     def new_ring(name: str, programs: Path) -> GatewayRing:
         (folder / name).mkdir()
-        ring = GatewayRing(programs, folder / name)
-        stack.callback(ring.stop)
-        return ring
+        return stack.enter_context(contextlib.closing(GatewayRing(programs, folder / name)))
 
     daemons = {name: new_ring(name, programs).add_gateway([]) for name, programs
                in (("baseline", options.baseline), ("embedded", options.bin)) if programs}
@@ -72,11 +70,10 @@ def measure(options: argparse.Namespace, cluster: Cluster, urls: dict[str, str],
     for _ in range(options.rounds):
         for system, url in urls.items():
             say(f"{name}: {system}")
-            (result,), _ = run_bench(
-                options, "queue", "--endpoint", url, "--mode", workload.mode,
-                "--batch", workload.batch, "--size", options.message_size,
-                "--queues", options.queues, "--connections", options.connections,
-                "--seconds", options.seconds, "--warm-up", WARM_UP_S,
+            result = run_load(
+                options, url, "--mode", workload.mode, "--batch", workload.batch,
+                "--size", options.message_size, "--queues", options.queues,
+                "--connections", options.connections, "--warm-up", WARM_UP_S,
                 *(["--fifo"] if workload.fifo else []))
             samples[system].append(result["messages_per_second"])
             if result["errors"] or not result["right"]:

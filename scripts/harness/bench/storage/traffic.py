@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
 
 from harness.clients.sqs import SqsClient, Unavailable
-from harness.demo.local_ring import Failure
+from harness.errors import Failure
 
 BATCH_BYTES_MAX = 1 << 20
 STALL_TIMEOUT_S = 120

@@ -132,14 +132,13 @@ class Injector:
         for host in hosts:
             daemon = self.daemons[host]
             if on:
-                daemon.process.kill()
-                daemon.process.wait()
+                daemon.kill()
             else:
                 daemon.start()
 
     def stop(self, hosts, on):
         for host in hosts:
-            self.daemons[host].process.send_signal(signal.SIGSTOP if on else signal.SIGCONT)
+            self.daemons[host].signal(signal.SIGSTOP if on else signal.SIGCONT)
 
     def unplug(self, hosts, on):
         for host in hosts:

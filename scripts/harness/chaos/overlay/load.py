@@ -8,7 +8,7 @@ import subprocess
 import threading
 import time
 
-from harness.demo.local_ring import stop_with_parent
+from harness.process import stop_with_parent
 
 AGAIN_S = 0.5  # after the end of such a process
 PIPE_ROOM = 4096
@@ -31,7 +31,7 @@ def follow(stream, take):
 class Session:
     """One `canopy join` at a daemon, from its beginning to its end."""
 
-    def __init__(self, ring, daemon, groups):
+    def __init__(self, daemon, groups):
         self.daemon = daemon
         self.begun = time.monotonic()
         self.ended = None
@@ -39,8 +39,7 @@ class Session:
         self.delivered = {group: {} for group in groups}  # id -> when first
         self.complaints = []
         self.process = subprocess.Popen(
-            ring.client(daemon, "--json", "join", "--reconnect", "0", *groups),
-            stdin=subprocess.DEVNULL,
+            daemon.client("--json", "join", "--reconnect", "0", *groups), stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, preexec_fn=stop_with_parent)
         self.reader = follow(self.process.stdout, self.take)
 
@@ -89,8 +88,8 @@ def key_of(message_id):
 class Member:
     """Joins the groups at a daemon, again whenever that has ended."""
 
-    def __init__(self, ring, daemon, groups):
-        self.ring, self.daemon, self.groups = ring, daemon, groups
+    def __init__(self, daemon, groups):
+        self.daemon, self.groups = daemon, groups
         self.sessions = []
         self.next_try = 0
 
@@ -104,7 +103,7 @@ class Member:
         # One that never got anywhere tells nothing.
         if self.sessions and not any(self.sessions[-1].events.values()):
             self.sessions.pop()
-        self.sessions.append(Session(self.ring, self.daemon, self.groups))
+        self.sessions.append(Session(self.daemon, self.groups))
 
     def live(self):
         return self.sessions[-1] if self.sessions and not self.sessions[-1].has_ended() else None
@@ -113,8 +112,8 @@ class Member:
 class Publisher:
     """Publishes to a group through a daemon, a line at a time, and keeps what was acknowledged."""
 
-    def __init__(self, ring, daemon, group, rate):
-        self.ring, self.daemon, self.group, self.rate = ring, daemon, group, rate
+    def __init__(self, daemon, group, rate):
+        self.daemon, self.group, self.rate = daemon, group, rate
         self.process = None
         self.ended = False
         self.number = 0
@@ -140,9 +139,8 @@ class Publisher:
         self.next_try = now + AGAIN_S
         self.close()
         self.process = subprocess.Popen(
-            self.ring.client(self.daemon, "--json", "--timeout", "20", "publish", self.group, "-",
-                             "--reconnect", "0",
-                             "--lines", "--ack", "root"),
+            self.daemon.client("--json", "--timeout", "20", "publish", self.group, "-",
+                               "--reconnect", "0", "--lines", "--ack", "root"),
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
             preexec_fn=stop_with_parent)
         os.set_blocking(self.process.stdin.fileno(), False)

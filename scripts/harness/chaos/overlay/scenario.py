@@ -27,7 +27,9 @@ from harness.chaos.overlay.faults import WORDS, Injector, plan
 from harness.chaos.overlay.load import Member, Publisher
 from harness.chaos.overlay.verdict import Verdict
 from harness.cluster import network
-from harness.demo.local_ring import Daemon, Failure, Ring
+from harness.cluster.ring import Ring
+from harness.errors import Failure, NotAllowed, Stopped
+from harness.waiting import poll
 
 
 ORDERED, BEST_EFFORT = "ticks", "news"
@@ -71,12 +73,10 @@ class HostedRing(Ring):
     def add_host(self, host):
         joins = [word for seed in range(min(SEEDS, self.network.hosts)) if seed != host
                  for word in ("--join", self.address(seed))]
-        daemon = Daemon(f"d{host}", self.folder, self.programs / "canopyd",
-                        [*joins, *(["--found"] if host == 0 else []),
-                         "--digit-bits", "2", "--leaf-set", "4"],
-                        self.address(host), self.network.before(host))
+        daemon = self.launch(f"d{host}", [*joins, *(["--found"] if host == 0 else []),
+                                          "--digit-bits", "2", "--leaf-set", "4"],
+                             self.address(host), self.network.before(host))
         daemon.host = host
-        self.daemons.append(daemon)
         return daemon
 
     def start_all(self):
@@ -139,19 +139,16 @@ class Chaos:
 
     def create_groups(self):
         for group, mode in ((ORDERED, "ordered"), (BEST_EFFORT, "best-effort")):
-            if self.ring.ask(self.ring.daemons[0], "create", group, "--mode", mode) is None:
-                raise Failure(f"{group} could not be created")
+            self.ring.daemons[0].query("create", group, "--mode", mode)
 
     def join(self):
         # Two of three are members: so there are forwarders, and publishers that are no members.
-        self.members = [Member(self.ring, daemon, GROUPS) for daemon in self.ring.daemons
+        self.members = [Member(daemon, GROUPS) for daemon in self.ring.daemons
                         if daemon.host % 3 != 1]
         self.load.start()
-        self.turn(lambda: all(member.live() and all(map(member.live().joined, GROUPS))
-                              for member in self.members), START_S, "members join",
-                  "not all members could join")
+        self.turn(self.all_joined, START_S, "members join", "not all members could join")
         step = max(1, self.options.daemons // PUBLISHERS)
-        self.publishers = [Publisher(self.ring, daemon, group, self.options.rate / PUBLISHERS)
+        self.publishers = [Publisher(daemon, group, self.options.rate / PUBLISHERS)
                            for daemon in self.ring.daemons[1::step][:PUBLISHERS]
                            for group in GROUPS]
         self.turn(lambda: all(publisher.acked for publisher in self.publishers), START_S,
@@ -174,11 +171,10 @@ class Chaos:
 
     def heal(self):
         begin = time.monotonic()
-        whole = self.turn(self.is_one_ring, WHOLE_S, "one ring again?",
+        whole = self.turn(self.ring.is_complete, WHOLE_S, "one ring again?",
                           f"after {WHOLE_S} s not all daemons see all others", every=1.0)
         self.figures["ring_whole_s"] = round(time.monotonic() - begin, 1) if whole else None
-        joined = self.turn(lambda: all(member.live() and all(map(member.live().joined, GROUPS))
-                                       for member in self.members), WHOLE_S, "all joined again?",
+        joined = self.turn(self.all_joined, WHOLE_S, "all joined again?",
                            f"after {WHOLE_S} s more not all members are joined")
         self.figures["members_joined_s"] = round(time.monotonic() - begin, 1) if joined else None
         time.sleep(2)
@@ -203,10 +199,8 @@ class Chaos:
         self.figures["last_message_s"] = {}
         for group in GROUPS:
             text, begin = f"last of {group}", time.monotonic()
-            answer = None
-            while answer is None and time.monotonic() < begin + LAST_S:
-                answer = self.ring.ask(self.ring.daemons[0], "publish", group, text)
-            if answer is None:
+            if not poll(lambda: self.ring.ask(self.ring.daemons[0], "publish", group, text),
+                        LAST_S, 0):
                 self.broken.append(f"{group}: nothing can be published at the end")
                 continue
             lacking = self.await_last(group, text, begin)
@@ -231,18 +225,14 @@ class Chaos:
 
     def turn(self, done, seconds, doing, problem, every=0.1):
         """Lets everything run until `done`; false, and a broken promise, if it takes too long."""
-        deadline, next_check = time.monotonic() + seconds, 0
-        while True:
-            time.sleep(LOOK_S)
+        def is_done():
             self.check_daemons()
             self.progress.show(doing)
-            if time.monotonic() >= next_check:
-                if done():
-                    return True
-                next_check = time.monotonic() + every
-            if time.monotonic() > deadline:
-                self.broken.append(problem)
-                return False
+            return done()
+
+        if not (in_time := poll(is_done, seconds, every)):
+            self.broken.append(problem)
+        return bool(in_time)
 
     def keep_looking(self):
         """In a thread of its own: nothing that is asked holds up the load."""
@@ -257,12 +247,12 @@ class Chaos:
         for daemon in self.ring.daemons:
             if daemon.host not in killed and not daemon.is_running():
                 status = daemon.process.returncode
-                self.broken.append(f"{daemon.name} ended by itself with status {status}; its log "
-                                   f"ends:\n{daemon.log_tail()}")
+                self.broken.append(str(daemon.failure(f"ended by itself with status {status}")))
                 daemon.start()
 
-    def is_one_ring(self):
-        return self.ring.is_complete()
+    def all_joined(self):
+        return all(member.live() and all(map(member.live().joined, GROUPS))
+                   for member in self.members)
 
     def roles(self):
         """Hosts by their place in the trees, as the first daemon that answers tells it."""
@@ -440,7 +430,7 @@ def inside(options):
     """In the namespaces: the folder is this one's parent's to remove."""
     try:
         chaos = Chaos(options, options.folder)
-    except network.NotAllowed as problem:
+    except NotAllowed as problem:
         print(f"chaos: skipped, cannot create network namespaces: {problem}", file=sys.stderr)
         return network.NOT_ALLOWED
     if options.tries:
@@ -465,10 +455,6 @@ def inside(options):
     return STATUS_BROKEN if chaos.broken else 0
 
 
-class Stopped(Exception):
-    """A signal asks for the end."""
-
-
 def on_signal(number, _frame):
     raise Stopped(number)
 
@@ -479,7 +465,7 @@ def outside(options):
         signal.signal(number, on_signal)
     try:
         return network.enter([*sys.orig_argv[1:], "--folder", str(folder)])
-    except network.NotAllowed as problem:
+    except NotAllowed as problem:
         print(f"chaos: skipped, no namespaces here: {problem}", file=sys.stderr)
         return network.NOT_ALLOWED
     except Stopped as stopped:

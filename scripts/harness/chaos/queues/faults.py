@@ -1,15 +1,13 @@
 """The faults of `scripts/chaos queues`. Each one returns after its cause has been removed."""
 
-import contextlib
 import random
 import signal
-import subprocess
 import time
 from collections.abc import Callable
 
 from harness.chaos.queues.load import Load
 from harness.chaos.queues.testbed import ETCD, GATEWAYS, SERVERS, Testbed
-from harness.demo.local_ring import STOP_TIMEOUT_S, Failure
+from harness.cluster.ring import STOP_TIMEOUT_S
 
 
 class Faults:
@@ -40,19 +38,16 @@ class Faults:
 
     def terminate(self, host: int) -> None:
         daemon = self.testbed.ring.daemons[host]
-        daemon.process.terminate()
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            daemon.process.wait(3 * STOP_TIMEOUT_S)
-        if daemon.process.returncode != 0:
-            raise Failure(f"{daemon.name} did not shut down cleanly:\n{daemon.log_tail()}")
+        if not daemon.terminate(3 * STOP_TIMEOUT_S) or daemon.process.returncode != 0:
+            raise daemon.failure("did not shut down cleanly")
         self._await_takeover(host)
         self.testbed.restart_gateway(host)
 
     def pause(self, host: int) -> None:
-        process = self.testbed.ring.daemons[host].process
-        process.send_signal(signal.SIGSTOP)
+        daemon = self.testbed.ring.daemons[host]
+        daemon.signal(signal.SIGSTOP)
         self._await_takeover(host)
-        process.send_signal(signal.SIGCONT)
+        daemon.signal(signal.SIGCONT)
 
     def cut_database(self, host: int) -> None:
         self.testbed.disconnect(host, SERVERS)

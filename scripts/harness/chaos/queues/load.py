@@ -10,8 +10,7 @@ from collections.abc import Callable, Iterator
 from harness.chaos.queues.history import (PUBLISHED, Delete, History, Message, Receive, Send,
                                           Violation, is_fifo)
 from harness.clients.sns import ARN_SCOPE, Client, Refused, queue_arn
-from harness.clients.sqs import Json, Rejected, SqsClient, Unavailable
-from harness.demo.local_ring import ACCOUNT
+from harness.clients.sqs import ACCOUNT, Json, Rejected, SqsClient, Unavailable
 
 DEAD_LETTER_QUEUES = {"jobs": "dead", "jobs.fifo": "dead.fifo"}
 # These are read only at the end, so their messages have to survive every later fault.

@@ -10,7 +10,6 @@ The exit status is 0 if all checks pass, 1 if not, and 77 without root or networ
 """
 
 import argparse
-import contextlib
 import itertools
 import json
 import os
@@ -31,8 +30,9 @@ from harness.chaos.queues.testbed import GATEWAYS, Testbed
 from harness.clients.sns import Client
 from harness.clients.sqs import Json, SqsClient, Unavailable
 from harness.cluster import network as chaos_network
-from harness.cluster.postgres import wait_until
-from harness.demo.local_ring import Failure
+from harness.errors import Failure, NotAllowed
+from harness.process import LIBC
+from harness.waiting import poll, wait_until
 
 
 FAULTS: dict[str, Callable[[StorageFaults, int], None]] = {**GATEWAY_FAULTS, **STORAGE_FAULTS}
@@ -110,17 +110,11 @@ class Experiment:
         self._wait_for_service()
         self.load.drain()
         client = SqsClient(self.testbed.urls[0])
-
-        def is_empty() -> bool:
-            try:
-                return not any(client.depth(queue) for queue in reversed(QUEUES))
-            except Unavailable:
-                return False
-
-        wait_until(is_empty, "the queues to become empty", 120 + self.options.seconds)
+        wait_until(lambda: not any(client.depth(queue) for queue in reversed(QUEUES)),
+                   "the queues to become empty", 120 + self.options.seconds,
+                   ignoring=(Unavailable,))
         # Dead letters that are between two partitions are counted in neither queue.
-        with contextlib.suppress(Failure):
-            wait_until(lambda: not self.load.history.outstanding(), "the last messages", 30)
+        poll(lambda: not self.load.history.outstanding(), 30)
         self.testbed.wait_until_recovered()
 
     def _report(self, violations: list[Violation]) -> Json:
@@ -186,7 +180,7 @@ def fork_below_init() -> None:
 
 
 def run_in_namespaces(options: argparse.Namespace) -> Json:
-    chaos_network.LIBC.unshare(CLONE_NEWIPC)  # frees the shared memory of killed servers on exit
+    LIBC.unshare(CLONE_NEWIPC)  # frees the shared memory of killed servers on exit
     fork_below_init()
     options.folder.chmod(0o711)
     say("starting etcd, Patroni and the gateways")
@@ -202,11 +196,11 @@ def main() -> int:
     options = parse_arguments()
     try:
         if os.geteuid() != 0:
-            raise chaos_network.NotAllowed("the queue scenario must run as root")
+            raise NotAllowed("the queue scenario must run as root")
         if not chaos_network.is_inside():
             return chaos_overlay.outside(options)
         report = run_in_namespaces(options)
-    except chaos_network.NotAllowed as problem:
+    except NotAllowed as problem:
         print(f"chaos: skipped: {problem}", file=sys.stderr)
         return chaos_network.NOT_ALLOWED
     except Failure as failure:

@@ -12,10 +12,10 @@ from harness.chaos.queues.faults import Faults
 from harness.chaos.queues.history import Violation
 from harness.chaos.queues.load import QUEUES
 from harness.chaos.queues.testbed import GATEWAYS, POOLS, SERVERS
-from harness.clients.sqs import SqsClient, Unavailable
+from harness.clients.sqs import Json, SqsClient, Unavailable
 from harness.cluster.network import Network
-from harness.cluster.postgres import wait_until
-from harness.demo.local_ring import Failure
+from harness.errors import Failure
+from harness.waiting import wait_until
 
 RECOVERY_S = 30
 COMMAND_TIMEOUT_S = 120
@@ -25,27 +25,17 @@ SMALL_POOL_MIB = 96
 class StorageFaults(Faults):
     def _require(self, kind: str, condition: Callable[[], object], what: str) -> None:
         try:
-            wait_until(condition, what, RECOVERY_S)
+            wait_until(condition, what, RECOVERY_S, ignoring=(Unavailable,))
         except Failure as failure:
             self.load.errors.append(Violation(kind, f"{failure}, until {self.load.now():.0f} s"))
 
-    def _command(self, host: int, *words: str) -> "subprocess.Popen[str]":
-        ring = self.testbed.ring
-        return subprocess.Popen(ring.client(ring.daemons[host], *words), text=True,
-                                stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
-
-    def _operate(self, host: int, *words: str) -> None:
+    def _operate(self, host: int, *words: str) -> Json:
         """Repeats a command as an operator would, because a migration may abort under load."""
-        for _ in range(3):
-            command = self._command(host, *words)
-            try:
-                problem = command.communicate(timeout=COMMAND_TIMEOUT_S)[1]
-            except subprocess.TimeoutExpired:
-                command.kill()
-                problem = "it did not finish"
-            if command.wait() == 0:
-                return
-        raise Failure(f"canopy {' '.join(words)} failed: {problem}")
+        daemon = self.testbed.ring.daemons[host]
+        for _ in range(2):
+            with contextlib.suppress(Failure):
+                return daemon.query(*words, timeout_s=COMMAND_TIMEOUT_S)
+        return daemon.query(*words, timeout_s=COMMAND_TIMEOUT_S)
 
     def migrate(self, host: int) -> None:
         """Kills a gateway while queues are moving to the other pool."""
@@ -54,12 +44,14 @@ class StorageFaults(Faults):
             pool = self.testbed.ring.query("queue", "where", queue).get("pool")
             target = next(name for name in POOLS if name != pool)
             commands.append(["queue", "migrate", queue, "--to", target])
-        running = [self._command(self.random.choice(GATEWAYS), *words) for words in commands]
+        running = [subprocess.Popen(self.random.choice(self.testbed.ring.daemons).client(*words),
+                                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+                   for words in commands]
         time.sleep(self.random.uniform(0, 0.5))
         self.kill(host)
         for command in running:
             command.kill()
-            command.communicate()
+            command.wait()
 
     def drain(self, host: int) -> None:
         """Moves the queues, shards, topics and the durable group out of each pool in turn."""
@@ -81,9 +73,7 @@ class StorageFaults(Faults):
             return succeeds("SendMessage", MessageBody=self.random.randbytes(100_000).hex())
 
         def take() -> bool:
-            with contextlib.suppress(Unavailable):
-                return bool(client.delete("filler", client.receive("filler", 1)))
-            return False
+            return bool(client.delete("filler", client.receive("filler", 1)))
 
         start = self.load.now()
         with self.testbed.small_database(SMALL_POOL_MIB) as url:

@@ -7,12 +7,12 @@ from pathlib import Path
 
 from harness.chaos.queues.history import Violation
 from harness.clients.sqs import http_get
-from harness.cluster import network as chaos_network
 from harness.cluster.gateway_ring import GatewayRing
-from harness.cluster.network import Network
+from harness.cluster.network import BRIDGE, Network, run
 from harness.cluster.patroni import PatroniCluster
-from harness.cluster.postgres import DATABASE, ROLE, SUPERUSER, wait_until
-from harness.demo.local_ring import Daemon, Failure
+from harness.cluster.postgres import DATABASE, ROLE, SUPERUSER
+from harness.process import Words
+from harness.waiting import wait_until
 
 
 GATEWAYS, SERVERS, ETCD, CLIENT = [0, 1, 2], [3, 4, 5], 6, 7
@@ -60,25 +60,23 @@ class Testbed:
     def __init__(self, programs: Path, folder: Path, daemon_arguments: list[str]) -> None:
         self.network = Network(CLIENT, delay_ms=0, loss_percent=0)
         # Clients use the bridge's own address, so they can reach gateways that are cut off.
-        chaos_network.run("ip", "address", "add", f"{Network.address(CLIENT)}/16",
-                          "dev", chaos_network.BRIDGE)
+        run("ip", "address", "add", f"{Network.address(CLIENT)}/16", "dev", BRIDGE)
         self.database = PatroniCluster(folder, SERVERS, ETCD)
         self.ring = GatewayRing(programs, folder)
         self.urls = [f"{Network.address(host)}:9324" for host in GATEWAYS]
         self._arguments = daemon_arguments
-        self._commands: list[list[str]] = []
+        self._commands: list[Words] = []
         self._small_disk = Path()
 
     def start(self, remove_fencing: bool) -> None:
         self.database.start()
         for host in GATEWAYS:
             seed = ["--join", peer_address(0)] if host else []
-            daemon = Daemon(
-                f"gateway-{host + 1}", self.ring.folder, self.ring.programs / "canopyd",
+            daemon = self.ring.launch(
+                f"gateway-{host + 1}",
                 ["--gateway", self.urls[host], "--allow-anonymous", "--storage",
                  self.database.url(), "--sqs-deduplication", "24h", *self._arguments, *seed],
                 peer_address(host), Network.before(host))
-            self.ring.daemons.append(daemon)
             self._commands.append(daemon.command[:len(daemon.command) - len(seed)])
             self._wait_until_ready(host)
         self.database.sql(f"create database {POOLS['spare']} owner {ROLE}")
@@ -94,15 +92,9 @@ class Testbed:
     def is_serving(self) -> bool:
         return all(http_get(url, "/health") is not None for url in self.urls)
 
-    def _require_running(self, host: int) -> None:
-        daemon = self.ring.daemons[host]
-        if not daemon.is_running():
-            raise Failure(f"{daemon.name} exited with status {daemon.process.returncode}:\n"
-                          f"{daemon.log_tail()}")
-
     def _wait_until_ready(self, host: int) -> None:
         def is_ready() -> bool:
-            self._require_running(host)
+            self.ring.daemons[host].check_running()
             return http_get(self.urls[host], "/health") is not None
 
         wait_until(is_ready, f"{self.ring.daemons[host].name} to become ready")
@@ -115,10 +107,9 @@ class Testbed:
 
     def destroy_gateway(self, host: int) -> None:
         """Kills a gateway and deletes its data directory."""
-        self._require_running(host)
         daemon = self.ring.daemons[host]
-        daemon.process.kill()
-        daemon.process.wait()
+        daemon.check_running()
+        daemon.kill()
         shutil.rmtree(self.ring.folder / daemon.name)
 
     def launch_gateway(self, host: int, first_server: int | None = None) -> None:
@@ -144,17 +135,17 @@ class Testbed:
             "select oid from pg_tablespace where spcname = 'small'")
         self._small_disk, = (self.database.data(self.database.primary())
                              / "pg_tblspc" / number).iterdir()
-        chaos_network.run("mount", "-t", "tmpfs", "-o", f"size={size_mib}m,mode=700", "tmpfs",
-                          str(self._small_disk))
+        run("mount", "-t", "tmpfs", "-o", f"size={size_mib}m,mode=700", "tmpfs",
+            str(self._small_disk))
         shutil.chown(self._small_disk, SUPERUSER, SUPERUSER)
         self.database.sql(f"create database small owner {ROLE} tablespace small")
         yield self.database.url("small")
         self.database.sql("drop database small with (force)")
-        chaos_network.run("umount", "--lazy", str(self._small_disk))
+        run("umount", "--lazy", str(self._small_disk))
         self.database.sql("drop tablespace small")
 
     def enlarge_small_database(self) -> None:
-        chaos_network.run("mount", "-o", "remount,size=1g", str(self._small_disk))
+        run("mount", "-o", "remount,size=1g", str(self._small_disk))
 
     def disconnect(self, host: int, others: list[int]) -> None:
         self.network.severed += [(host, other) for other in others if other != host]

@@ -1,0 +1,139 @@
+"""Child processes that write to a log file and never outlive their parent."""
+
+import contextlib
+import ctypes
+import os
+import re
+import signal
+import socket
+import subprocess
+import time
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any, TypeVar
+
+from harness.errors import Failure
+from harness.waiting import wait_until
+
+LOG_TAIL_LINES = 15
+PR_SET_PDEATHSIG = 1
+LIBC = ctypes.CDLL(None, use_errno=True)
+
+Words = Sequence[str | Path]
+AnyProcess = TypeVar("AnyProcess", bound="Process")
+
+
+def stop_with_parent() -> None:
+    """Runs in a child, which is then killed when the thread that started it ends in any way."""
+    LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+
+
+def free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        return probe.getsockname()[1]
+
+
+def memory_mib(pid: int, field: str = "VmRSS") -> float:
+    """The resident memory of a process, or with the field VmHWM its peak."""
+    if match := re.search(rf"{field}:\s*(\d+)", Path(f"/proc/{pid}/status").read_text()):
+        return int(match[1]) / 1024
+    raise Failure(f"the process {pid} has exited")
+
+
+def machine_cpu_seconds() -> float:
+    user, nice, system, _, _, irq, soft = map(int, Path("/proc/stat").read_text().split()[1:8])
+    return (user + nice + system + irq + soft) / os.sysconf("SC_CLK_TCK")
+
+
+class Process:
+    """Is named after its log. A `with` block starts it and kills it.
+
+    Standard error goes to the log too, unless `error_log` names a file to append it to. The other
+    options are those of subprocess.Popen, and can redirect any stream.
+    """
+
+    process: "subprocess.Popen[bytes]"
+
+    def __init__(self, log: Path, command: Words, error_log: Path | None = None,
+                 **options: Any) -> None:
+        self.name = log.stem
+        self.log = log
+        self.error_log = error_log or log
+        self.command = list(command)
+        self.options = options
+        self.started = False
+
+    def __enter__(self: AnyProcess) -> AnyProcess:
+        self.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.kill()
+
+    def start(self) -> None:
+        """A process that is started again continues its log."""
+        if not self.started:
+            self.log.write_bytes(b"")
+        with self.log.open("ab") as log, self.error_log.open("ab") as errors:
+            options: dict[str, Any] = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": errors}
+            self.process = subprocess.Popen(self.command, preexec_fn=stop_with_parent,
+                                            **options | self.options)
+        self.started = True
+
+    def is_running(self) -> bool:
+        return self.started and self.process.poll() is None
+
+    def signal(self, number: int) -> None:
+        if self.started:
+            self.process.send_signal(number)
+
+    def kill(self) -> None:
+        if self.started:
+            self.process.kill()
+            self.process.wait()
+
+    def wait_or_kill(self, timeout_s: float) -> bool:
+        """Returns whether the process has exited by itself."""
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            self.process.wait(timeout_s)
+            return True
+        self.kill()
+        return False
+
+    def terminate(self, timeout_s: float = 60) -> bool:
+        """Returns whether SIGTERM was enough."""
+        self.process.terminate()
+        return self.wait_or_kill(timeout_s)
+
+    def output(self) -> str:
+        return self.log.read_text(encoding="utf-8", errors="replace")
+
+    def log_tail(self) -> str:
+        lines = self.error_log.read_text(encoding="utf-8", errors="replace").splitlines()
+        return "\n".join(f"  {self.name}: {line}" for line in lines[-LOG_TAIL_LINES:])
+
+    def failure(self, problem: str) -> Failure:
+        return Failure(f"{self.name} {problem}; its log ends:\n{self.log_tail()}")
+
+    def check_running(self) -> None:
+        if not self.is_running():
+            raise self.failure(f"exited with status {self.process.returncode}")
+
+    def wait_for_log(self, pattern: str) -> re.Match[str]:
+        def search() -> re.Match[str] | None:
+            self.check_running()
+            return re.search(pattern, self.output())
+
+        return wait_until(search, f"{self.name} to start", 60, 0.01)
+
+    def cpu_ns(self) -> int:
+        """User and system time of all threads. The ticks in /proc are too coarse."""
+        self.check_running()
+        clock = ctypes.c_int()
+        if LIBC.clock_getcpuclockid(self.process.pid, ctypes.byref(clock)) != 0:
+            raise self.failure("has no CPU clock")
+        return time.clock_gettime_ns(clock.value)
+
+    def memory_mib(self, field: str = "VmRSS") -> float:
+        self.check_running()
+        return memory_mib(self.process.pid, field)
