@@ -1,6 +1,5 @@
 """A cluster under load is upgraded and switched to TLS, one peer at a time."""
 
-import http.client
 import itertools
 import json
 import subprocess
@@ -9,7 +8,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from compat_support import FIRST_RELEASE, RELEASES
-from harness.demo.local_ring import ask_queues
+from harness.clients.sqs import ask_queues
 from harness.errors import Failure
 from harness.paths import BIN
 from lib.peer_case import FULL, PeerCase, joins
@@ -49,7 +48,7 @@ class Load:
             try:
                 sqs(peer, "SendMessage", MessageBody=str(number))
                 self.queued.add(number)
-            except (Failure, http.client.HTTPException):
+            except Failure:
                 pass  # the peer is restarting
 
 

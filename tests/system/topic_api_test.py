@@ -5,7 +5,8 @@ import json
 import unittest
 import uuid
 
-from harness.clients.sns import Refused, queue_arn
+from harness.clients.sns import queue_arn
+from harness.clients.sqs import Rejected
 from lib.gateway_daemon import ACCOUNT
 from lib.topic_case import FIFO, TOPIC, TOPICS, TopicCase, attribute, redrive
 
@@ -149,7 +150,7 @@ class Topics(TopicCase):
         self.start("--sns-topics=1", "--sns-fifo-topics=1", "--sns-subscriptions=2",
                    "--sns-filter-policies=1", "--sns-jobs-size=4KiB")
         for suffix in ("", ".fifo"):
-            with self.assertRaisesRegex(Refused, "403.*TopicLimitExceeded"):
+            with self.assertRaisesRegex(Rejected, "403.*TopicLimitExceeded"):
                 for i in range(100):  # each storage partition counts separately
                     self.raw.create_topic(f"more{i}{suffix}")
         self.subscribe("a", FilterPolicy='{"a": [1]}')

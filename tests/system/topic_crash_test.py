@@ -6,8 +6,9 @@ import tempfile
 import threading
 import unittest
 
-from harness.clients.sns import Client, Refused
+from harness.clients.sns import SnsClient
 from harness.clients.sns_endpoint import Endpoint
+from harness.clients.sqs import Unanswered, Unavailable
 from lib.gateway_daemon import Daemon, eventually
 
 KILLS = 50 if os.environ.get("CANOPY_TEST_FULL") == "1" else 3
@@ -28,9 +29,9 @@ class Publisher:
             client.sns("PublishBatch", TopicArn=self.topic, PublishBatchRequestEntries=[
                 {"Id": str(i), "Message": str(self.acknowledged + i), "MessageGroupId": "g"}
                 for i in range(4)])
-        except Refused as error:
-            if error.status != 503:
-                raise
+        except Unanswered:
+            raise
+        except Unavailable:
             return False
         self.acknowledged += 4
         return True
@@ -41,7 +42,7 @@ class Publisher:
 
 class Crashes(unittest.TestCase):
     def connect(self, daemon):
-        client = Client(daemon.url)
+        client = SnsClient(daemon.url)
         self.addCleanup(client.close)
         return client
 
@@ -57,7 +58,7 @@ class Crashes(unittest.TestCase):
         try:
             for publisher in publishers * BATCHES_PER_RUN:
                 publisher.publish_batch(client)
-        except ConnectionError:
+        except Unanswered:
             pass
         killer.join()
 

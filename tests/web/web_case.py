@@ -13,8 +13,8 @@ import time
 import unittest
 import urllib.parse
 
+from harness.clients.sqs import ask_queues
 from harness.cluster.daemon import Daemon
-from harness.demo import local_ring
 from harness.paths import BIN
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
@@ -124,7 +124,7 @@ class Peer(Daemon):
 
     def sqs(self, action, **parameters):
         until(lambda: "queues at" in self.log.read_text())
-        return local_ring.ask_queues(self.queues_url(), action, **parameters)
+        return ask_queues(self.queues_url(), action, **parameters)
 
     def make_dead_letter(self, name, body):
         """Creates a queue and NAME-dead, which gets the message. Returns the first one's URL."""

@@ -10,7 +10,7 @@ from argparse import Namespace
 from typing import Any, Callable, Iterator
 
 from harness.bench.sqs_servers import Server, run_load, serving, start_canopy, start_fauxqs
-from harness.clients.sns import TIMEOUT_S, Client, form_of
+from harness.clients.sns import TIMEOUT_S, SnsClient, form_of
 from harness.clients.sns_endpoint import HANG, Endpoint
 from harness.errors import Failure
 from harness.waiting import wait_until
@@ -22,10 +22,10 @@ QUEUES = 100
 CONNECTIONS = 16
 
 
-def in_parallel(url: str, count: int, call: Callable[[Client, int], object]) -> None:
+def in_parallel(url: str, count: int, call: Callable[[SnsClient, int], object]) -> None:
     """Spreads call(client, 0) to call(client, count - 1) over several connections."""
     def work(first: int) -> None:
-        with contextlib.closing(Client(url)) as client:
+        with contextlib.closing(SnsClient(url)) as client:
             for number in range(first, count, CONNECTIONS):
                 call(client, number)
 
@@ -33,7 +33,7 @@ def in_parallel(url: str, count: int, call: Callable[[Client, int], object]) -> 
         list(pool.map(work, range(CONNECTIONS)))
 
 
-def topic_with_queues(client: Client, count: int, raw: bool) -> str:
+def topic_with_queues(client: SnsClient, count: int, raw: bool) -> str:
     """`client` subscribes the last queues, in order."""
     topic = client.create_topic("queues")
     in_parallel(client.url, count - QUEUES,
@@ -45,7 +45,7 @@ def topic_with_queues(client: Client, count: int, raw: bool) -> str:
     return topic
 
 
-def topic_with_hanging_endpoints(client: Client, endpoint: Endpoint) -> str:
+def topic_with_hanging_endpoints(client: SnsClient, endpoint: Endpoint) -> str:
     topic = client.create_topic("endpoints")
     for number in range(100):
         endpoint.subscribe(client, topic, f"/{number}")
@@ -58,12 +58,12 @@ def batch_of_ten(topic: str) -> bytes:
         {"Id": str(number), "Message": "x" * SIZE} for number in range(10)])
 
 
-def length(client: Client, queue: str) -> int:
-    attributes = client.sqs("GetQueueAttributes", queue, AttributeNames=["All"])["Attributes"]
+def length(client: SnsClient, queue: str) -> int:
+    attributes = client.call("GetQueueAttributes", queue, AttributeNames=["All"])["Attributes"]
     return int(attributes["ApproximateNumberOfMessages"])
 
 
-def wait_for_fan_out(client: Client, topic: str) -> None:
+def wait_for_fan_out(client: SnsClient, topic: str) -> None:
     wait_until(lambda: client.sns("GetTopicStats", TopicArn=topic)["jobs"] == "0",
                f"the fan-out of {topic} to finish", TIMEOUT_S, 0.005)
 
@@ -75,12 +75,12 @@ def sends(options: Namespace, server: Server, *more: Any) -> Any:
 def deliveries_per_second(options: Namespace, raw: bool, fauxqs: bool) -> tuple[float, int]:
     """Also returns the size of a delivered message."""
     with serving(options, start_fauxqs if fauxqs else start_canopy) as server:
-        client = Client(server.url)
+        client = SnsClient(server.url)
         topic = topic_with_queues(client, QUEUES, raw)
         batches = max(1, int(options.seconds * (40 if fauxqs else 250)))
         batch = batch_of_ten(topic)
         start = time.monotonic()
-        in_parallel(server.url, batches, lambda own, _: own.post(batch))
+        in_parallel(server.url, batches, lambda own, _: own.post_form(batch))
         if not fauxqs:  # which delivers before it responds
             wait_for_fan_out(client, topic)
         seconds = time.monotonic() - start
@@ -111,9 +111,9 @@ def publishing(url: str, topic: str, rate: float) -> Iterator[None]:
 
     def publish() -> None:
         due = time.monotonic()
-        with contextlib.closing(Client(url)) as client:
+        with contextlib.closing(SnsClient(url)) as client:
             while not stop.wait(due - time.monotonic()):
-                client.post(form_of("Publish", TopicArn=topic, Message=str(due).ljust(SIZE)))
+                client.post_form(form_of("Publish", TopicArn=topic, Message=str(due).ljust(SIZE)))
                 due += 1 / rate
 
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -129,12 +129,14 @@ def latency(options: Namespace) -> Figures:
     """Receives from the queue that is served last."""
     rate = 8000 / QUEUES
     with serving(options) as server:
-        client = Client(server.url)
+        client = SnsClient(server.url)
         delays_ms: list[float] = []
         with publishing(server.url, topic_with_queues(client, QUEUES, raw=False), rate):
             while len(delays_ms) < 2 * options.seconds * rate:
-                messages = client.sqs("ReceiveMessage", f"q{QUEUES - 1}", MaxNumberOfMessages=10,
-                                      WaitTimeSeconds=20, VisibilityTimeout=3600)["Messages"]
+                messages = client.receive(f"q{QUEUES - 1}", WaitTimeSeconds=20,
+                                          VisibilityTimeout=3600)
+                if not messages:
+                    raise Failure("no message was delivered for 20 s")
                 delays_ms += [1000 * (time.monotonic() - float(json.loads(one["Body"])["Message"]))
                               for one in messages]
     yield "end_to_end_p50_ms", statistics.median(delays_ms)
@@ -144,7 +146,7 @@ def latency(options: Namespace) -> Figures:
 def isolation(options: Namespace) -> Figures:
     """The median of three alternating runs. Each topic gets 10,000 deliveries a second."""
     with serving(options) as server, Endpoint() as endpoint:
-        client = Client(server.url)
+        client = SnsClient(server.url)
         loads = {"10000_queues": (topic_with_queues(client, 10_000, raw=False), 1),
                  "100_hanging_endpoints": (topic_with_hanging_endpoints(client, endpoint), 100)}
         runs: dict[str, list[float]] = {name: [] for name in ("nothing", *loads)}
@@ -163,11 +165,11 @@ def memory(options: Namespace) -> Figures:
     options = Namespace(**vars(options))
     options.canopyd = [*options.canopyd, "--limit-storage-memory=16MiB"]
     with serving(options) as server, Endpoint() as endpoint:
-        client = Client(server.url)
+        client = SnsClient(server.url)
         topic = topic_with_hanging_endpoints(client, endpoint)
         for _ in range(4):
             for batch in [batch_of_ten(topic)] * int(50 * options.seconds):
-                client.post(batch)
+                client.post_form(batch)
             wait_for_fan_out(client, topic)
             resident_mib = server.process.memory_mib()
             yield f"resident_mib_at_backlog_{client.undelivered(topic)}", resident_mib

@@ -9,7 +9,7 @@ import threading
 import time
 from typing import Any
 
-from harness.clients.sns import TIMEOUT_S, Client
+from harness.clients.sns import TIMEOUT_S, SnsClient
 
 # These stand in for a status.
 HANG = 0
@@ -87,7 +87,7 @@ class Endpoint(http.server.ThreadingHTTPServer):
                 raise TimeoutError(f"nothing was posted to {path}")
             return self.posts[path].pop(0)
 
-    def subscribe(self, client: Client, topic: str, path: str, **attributes: str) -> str:
+    def subscribe(self, client: SnsClient, topic: str, path: str, **attributes: str) -> str:
         """Subscribes and confirms the path, and returns the subscription's ARN."""
         client.sns("Subscribe", TopicArn=topic, Protocol=self.protocol, Endpoint=self.url + path,
                    Attributes=attributes)

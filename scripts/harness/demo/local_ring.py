@@ -15,11 +15,9 @@ import subprocess
 import sys
 import tempfile
 import time
-import urllib.error
-import urllib.parse
-import urllib.request
 
-from harness.clients.sqs import ACCOUNT
+from harness.clients.sns import SnsClient
+from harness.clients.sqs import ACCOUNT, SqsClient
 from harness.cluster.ring import STOP_TIMEOUT_S, UP_TIMEOUT_S, Ring
 from harness.errors import Failure, Stopped
 
@@ -61,54 +59,28 @@ def show_once(ring):
     print(f"{member.name} received: {arrived.strip()}")
 
 
-def ask_queues(url, action, **members):
-    """One call of the SQS API, as an SDK makes it."""
-    request = urllib.request.Request(url, json.dumps(members).encode(), {
-        "Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": f"AmazonSQS.{action}"})
-    try:
-        with urllib.request.urlopen(request, timeout=DELIVERY_TIMEOUT_S) as answer:
-            return json.loads(answer.read() or b"{}")
-    except urllib.error.HTTPError as error:
-        with error:
-            raise Failure(f"{action} failed: {error.read().decode()}") from error
-    except OSError as error:
-        raise Failure(f"{action} failed: {error}") from error
-
-
 def show_queue_once(ring):
     """Sends a message to a queue, receives and deletes it."""
-    url = ring.daemons[0].queues_url()
-    queue = ask_queues(url, "CreateQueue", QueueName="demo")["QueueUrl"]
+    client = SqsClient(ring.daemons[0].queues_url())
+    queue = client.create_queue("demo")
     text = "hello from the queue"
     print(f"a message is sent to the queue {queue}")
-    ask_queues(url, "SendMessage", QueueUrl=queue, MessageBody=text)
-    messages = ask_queues(url, "ReceiveMessage", QueueUrl=queue, WaitTimeSeconds=5)
-    bodies = [message["Body"] for message in messages.get("Messages", [])]
+    client.call("SendMessage", "demo", MessageBody=text)
+    bodies = [message["Body"] for message in client.take("demo", wait_s=5)]
     if bodies != [text]:
         raise Failure(f"the queue gave {bodies} instead of what was sent to it")
-    ask_queues(url, "DeleteMessage", QueueUrl=queue,
-               ReceiptHandle=messages["Messages"][0]["ReceiptHandle"])
     print(f"and received from it: {bodies[0]}")
 
 
 def show_topic_once(ring):
     """Subscribes a queue to a topic, publishes a message and receives it from the queue."""
-    url = ring.daemons[0].queues_url()
-    queue = ask_queues(url, "CreateQueue", QueueName="inbox")["QueueUrl"]
-    topic = f"arn:aws:sns:us-east-1:{ACCOUNT}:news"
+    client = SnsClient(ring.daemons[0].queues_url())
+    topic = client.create_topic("news")
+    client.subscribe_new_queue(topic, "inbox", raw=False)
     text = "hello from the topic"
     print(f"a message is published to the topic {topic}")
-    for form in ({"Action": "CreateTopic", "Name": "news"},
-                 {"Action": "Subscribe", "TopicArn": topic, "Protocol": "sqs",
-                  "Endpoint": f"arn:aws:sqs:us-east-1:{ACCOUNT}:inbox"},
-                 {"Action": "Publish", "TopicArn": topic, "Message": text}):
-        try:
-            urllib.request.urlopen(url, urllib.parse.urlencode(form).encode(),
-                                   DELIVERY_TIMEOUT_S).close()
-        except OSError as error:
-            raise Failure(f"{form['Action']} failed: {error}") from error
-    messages = ask_queues(url, "ReceiveMessage", QueueUrl=queue, WaitTimeSeconds=20)
-    texts = [json.loads(message["Body"])["Message"] for message in messages.get("Messages", [])]
+    client.sns("Publish", TopicArn=topic, Message=text)
+    texts = [json.loads(message["Body"])["Message"] for message in client.take("inbox", wait_s=20)]
     if texts != [text]:
         raise Failure(f"the subscribed queue gave {texts} instead of what was published")
     print(f"and delivered to a subscribed queue: {text}")

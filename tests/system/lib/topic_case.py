@@ -3,7 +3,7 @@
 import base64
 import json
 
-from harness.clients.sns import Client, queue_arn
+from harness.clients.sns import SnsClient, queue_arn
 from lib import sdk
 from lib.gateway_case import SECRET, GatewayCase
 from lib.gateway_daemon import ACCOUNT, eventually
@@ -30,7 +30,7 @@ class TopicCase(GatewayCase):
         """The daemon has the queue q and the topics t and t.fifo."""
         super().start("--topic", "t", "--topic", "t.fifo", *arguments, **more)
         self.sns = self.sns_client()
-        self.raw = Client(self.daemon.url)
+        self.raw = SnsClient(self.daemon.url)
         self.addCleanup(self.raw.close)
 
     def sns_client(self, key="ROOT", region="us-east-1", secret=SECRET):

@@ -35,7 +35,7 @@ class QueueTraffic:
         self.owed = 0  # messages still to send
 
     def use(self, url: str) -> None:
-        self.client.http.close()
+        self.client.close()
         self.client = SqsClient(url)
 
     @contextlib.contextmanager

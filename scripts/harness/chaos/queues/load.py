@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterator
 
 from harness.chaos.queues.history import (PUBLISHED, Delete, History, Message, Receive, Send,
                                           Violation, is_fifo)
-from harness.clients.sns import ARN_SCOPE, Client, Refused, queue_arn
-from harness.clients.sqs import ACCOUNT, Json, Rejected, SqsClient, Unavailable
+from harness.clients.sns import ARN_SCOPE, SnsClient, queue_arn
+from harness.clients.sqs import Json, Rejected, Unavailable
 
 DEAD_LETTER_QUEUES = {"jobs": "dead", "jobs.fifo": "dead.fifo"}
 # These are read only at the end, so their messages have to survive every later fault.
@@ -43,37 +43,20 @@ def decode(body: str) -> Message:
     return Message("corrupt", body[:60], 0)
 
 
-def create_queues(client: SqsClient) -> None:
+def create_queues_and_topics(client: SnsClient) -> None:
     for queue in QUEUES:
         attributes = {"VisibilityTimeout": str(VISIBILITY_S)}
-        if is_fifo(queue):
-            attributes["FifoQueue"] = "true"
         if queue in SHARDED:
             attributes["NumberOfShards"] = "3"
             if is_fifo(queue):
                 attributes["DeduplicationScope"] = "messageGroup"
         if target := DEAD_LETTER_QUEUES.get(queue):
-            attributes["RedrivePolicy"] = json.dumps({
-                "deadLetterTargetArn": f"arn:aws:sqs:us-east-1:{ACCOUNT}:{target}",
-                "maxReceiveCount": 2})
-        client.call("CreateQueue", QueueName=queue, Attributes=attributes)
-
-
-def create_topics(client: Client) -> None:
+            attributes["RedrivePolicy"] = json.dumps({"deadLetterTargetArn": queue_arn(target),
+                                                      "maxReceiveCount": 2})
+        client.create_queue(queue, **attributes)
     for name in SUBSCRIBED:
         client.sns("Subscribe", TopicArn=client.create_topic(name), Protocol="sqs",
                    Endpoint=queue_arn(name), Attributes={"RawMessageDelivery": "true"})
-
-
-def publish_to_topic(url: str, name: str, **members: str) -> None:
-    """Fails like SqsClient.call()."""
-    with contextlib.closing(Client(url)) as client:
-        client.http.timeout = CALL_TIMEOUT_S
-        try:
-            client.sns("Publish", TopicArn=f"arn:aws:sns:{ARN_SCOPE}:{name}", **members)
-        except (ConnectionError, Refused) as error:
-            rejected = isinstance(error, Refused) and error.status != 503
-            raise (Rejected if rejected else Unavailable)(f"Publish {name}: {error}") from error
 
 
 class Load:
@@ -121,7 +104,7 @@ class Load:
     def _spawn(self, work: Callable[..., None], *arguments: str) -> threading.Thread:
         def run() -> None:
             try:
-                work([SqsClient(url, CALL_TIMEOUT_S) for url in self._urls], *arguments)
+                work([SnsClient(url, CALL_TIMEOUT_S) for url in self._urls], *arguments)
             except Exception as error:
                 self.errors.append(Violation("client failed", repr(error)))
                 raise
@@ -131,7 +114,7 @@ class Load:
         return thread
 
     @contextlib.contextmanager
-    def _attempt(self, clients: list[SqsClient]) -> Iterator[SqsClient]:
+    def _attempt(self, clients: list[SnsClient]) -> Iterator[SnsClient]:
         try:
             yield self._random.choice(clients)
         except Unavailable:
@@ -139,7 +122,7 @@ class Load:
         except Rejected as error:
             self.errors.append(Violation("wrong error", f"{error} at {self.now():.3f} s"))
 
-    def _produce(self, clients: list[SqsClient], queue: str, group: str) -> None:
+    def _produce(self, clients: list[SnsClient], queue: str, group: str) -> None:
         number = 0
         while not self._draining.wait(self._random.uniform(0, 2 * self._interval_s)):
             if self._suspended:
@@ -150,18 +133,18 @@ class Load:
             elif self._send(clients, Message(queue, group, number)) or not is_fifo(queue):
                 number += 1
 
-    def _send(self, clients: list[SqsClient], message: Message) -> bool:
+    def _send(self, clients: list[SnsClient], message: Message) -> bool:
         members: Json = {}
         if is_fifo(message.queue):
             members = {"MessageGroupId": message.group,
                        "MessageDeduplicationId": f"{message.group}-{message.number}"}
         identity, body, start = None, encode(message), self.now()
         with self._attempt(clients) as client:
-            gateway = clients.index(client)
             if message.queue == BRIDGED:
-                identity = PUBLISHED if self._publish(gateway, body) else None
+                identity = PUBLISHED if self._publish(clients.index(client), body) else None
             elif message.queue in SUBSCRIBED:
-                publish_to_topic(self._urls[gateway], message.queue, Message=body, **members)
+                client.sns("Publish", TopicArn=f"arn:aws:sns:{ARN_SCOPE}:{message.queue}",
+                           Message=body, **members)
                 identity = PUBLISHED
             else:
                 members = members or {"DelaySeconds": self._random.choice((0, 0, 3))}
@@ -171,7 +154,7 @@ class Load:
         self.history.sends.append(Send(message, end, identity, end - start))
         return identity is not None
 
-    def _consume(self, clients: list[SqsClient], queue: str) -> None:
+    def _consume(self, clients: list[SnsClient], queue: str) -> None:
         if queue in ARCHIVES:
             self._draining.wait()
         while not self._stopping.is_set():
@@ -189,7 +172,7 @@ class Load:
             if not (received and self._draining.is_set()):
                 self._stopping.wait(self._random.uniform(0, 4 * self._interval_s))
 
-    def _process(self, clients: list[SqsClient], received: list[Json], receive: Receive) -> None:
+    def _process(self, clients: list[SnsClient], received: list[Json], receive: Receive) -> None:
         """Deletes ordinary messages, and returns poison messages until they become dead letters."""
         self.history.receives.append(receive)
         ordinary, poison = [], []

@@ -24,10 +24,10 @@ from harness.chaos.overlay import scenario as chaos_overlay
 from harness.chaos.queues.faults import FAILOVERS, GATEWAY_FAULTS
 from harness.chaos.queues.group_load import DurableGroup
 from harness.chaos.queues.history import Violation, check
-from harness.chaos.queues.load import QUEUES, SOURCES, Load, create_queues, create_topics
+from harness.chaos.queues.load import QUEUES, SOURCES, Load, create_queues_and_topics
 from harness.chaos.queues.storage_faults import STORAGE_FAULTS, StorageFaults
 from harness.chaos.queues.testbed import GATEWAYS, Testbed
-from harness.clients.sns import Client
+from harness.clients.sns import SnsClient
 from harness.clients.sqs import Json, SqsClient, Unavailable
 from harness.cluster import network as chaos_network
 from harness.errors import Failure, NotAllowed
@@ -45,8 +45,7 @@ class Experiment:
     def __init__(self, options: argparse.Namespace, testbed: Testbed) -> None:
         self.options = options
         self.testbed = testbed
-        create_queues(SqsClient(testbed.urls[0]))
-        create_topics(Client(testbed.urls[0]))
+        create_queues_and_topics(SnsClient(testbed.urls[0]))
         self.group = DurableGroup(testbed.ring)
         self.load = Load(testbed.urls, options.rate, options.seed, self.group.publish)
         self.faults = StorageFaults(testbed, self.load, options.seed)
