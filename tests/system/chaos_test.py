@@ -14,11 +14,9 @@ from unittest import mock
 from harness.chaos.overlay import scenario as chaos_overlay
 from harness.chaos.overlay.load import Event
 from harness.chaos.overlay.verdict import covers
+from harness.command import NOT_ALLOWED
 from harness.paths import BIN, SOURCE
 
-
-
-NOT_ALLOWED = 77
 MARK = b"CANOPY_CHAOS_INSIDE="
 DEADLINE_S = 30
 RUN_S = 40 if os.environ.get("CANOPY_TEST_FULL") == "1" else 20

@@ -14,7 +14,7 @@ from harness.bench.links.lines import Comparison, Lines
 from harness.bench.links.report import FAULTS, check_targets, fails_benchmark
 from harness.bench.links.rows import ROWS
 from harness.bench.links.traffic import Progress
-from harness.cluster.network import NOT_ALLOWED
+from harness.command import NOT_ALLOWED
 
 SCRIPTS = Path(__file__).resolve().parents[2] / "scripts"
 

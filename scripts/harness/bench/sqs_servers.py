@@ -5,11 +5,11 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 import urllib.error
 import urllib.request
 
 from harness.cluster.daemon import Daemon
+from harness.command import make_parser
 from harness.errors import Failure
 from harness.paths import temporary_folder
 from harness.process import Process, free_port
@@ -19,6 +19,7 @@ UP_TIMEOUT_S = 60
 POLL_S = 0.01
 # Filling a slow server's queues, and its last answers.
 RUN_TIMEOUT_S = 600
+PROGRAMS = ("canopyd", "canopy-bench")
 KEY_ID, SECRET = "AKIDEXAMPLE", "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY"
 
 FAUXQS = """
@@ -123,32 +124,10 @@ def checked_rate(report):
     return report["messages_per_second"]
 
 
-def say(what):
-    """Tells a person who waits what is being done; nothing clears the line."""
-    if sys.stderr.isatty():
-        print(f"\r{what}\033[K", end="", file=sys.stderr, flush=True)
-
-
-def add_bench_options(parser):
-    build = pathlib.Path(__file__).resolve().parents[3] / "build/release/bin"
-    parser.add_argument("--bin", type=pathlib.Path, default=build,
-                        help="the folder of canopyd and canopy-bench (build/release/bin)")
+def bench_parser(description):
+    parser = make_parser(description)
     parser.add_argument("--directory", type=pathlib.Path, default=pathlib.Path.cwd(),
                         help="where to put temporary data, on the disk to measure (.)")
     parser.add_argument("--canopyd", action="append", default=[], metavar="OPTION",
                         help="one more word for canopyd, as in --canopyd=--gateway-threads=2")
-    parser.add_argument("--json", action="store_true", help="one object with every figure")
-
-
-def find_programs(parser, options):
-    for program in ("canopyd", "canopy-bench"):
-        if not (options.bin / program).exists():
-            parser.error(f"{options.bin} has no {program}: build it, or name --bin")
-
-
-def print_columns(rows):
-    """A table: words to the left, figures to the right, remarks in the last column."""
-    widths = [max(len(row[column]) for row in rows) for column in range(len(rows[0]))]
-    for first, *figures, last in rows:
-        cells = [text.rjust(width) for text, width in zip(figures, widths[1:-1])]
-        print("  ".join([first.ljust(widths[0]), *cells, last]).rstrip())
+    return parser

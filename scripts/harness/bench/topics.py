@@ -9,6 +9,7 @@ import time
 from argparse import Namespace
 from typing import Any, Callable, Iterator
 
+from harness.bench.rounds import take_turns
 from harness.bench.sqs_servers import Server, run_load, serving, start_canopy, start_fauxqs
 from harness.clients.sns import TIMEOUT_S, SnsClient, form_of
 from harness.clients.sns_endpoint import HANG, Endpoint
@@ -149,13 +150,16 @@ def isolation(options: Namespace) -> Figures:
         client = SnsClient(server.url)
         loads = {"10000_queues": (topic_with_queues(client, 10_000, raw=False), 1),
                  "100_hanging_endpoints": (topic_with_hanging_endpoints(client, endpoint), 100)}
-        runs: dict[str, list[float]] = {name: [] for name in ("nothing", *loads)}
-        for name in list(runs) * 3:
+
+        def p99_ms_beside(name: str) -> float:
             with contextlib.ExitStack() as load:
                 if name in loads:
                     load.callback(wait_for_fan_out, client, loads[name][0])
                     load.enter_context(publishing(server.url, *loads[name]))
-                runs[name].append(sends(options, server, "--size", SIZE)["p99_ms"])
+                report = sends(options, server, "--size", SIZE)
+            return report["p99_ms"]
+
+        runs = take_turns(["nothing", *loads], 3, p99_ms_beside)
     for name, values in runs.items():
         yield f"queue_p99_ms_beside_{name}", statistics.median(values)
 

@@ -11,7 +11,6 @@ from harness.errors import NotAllowed
 from harness.process import stop_with_parent
 
 INSIDE = "CANOPY_CHAOS_INSIDE"
-NOT_ALLOWED = 77
 CLONE_NEWNET = 0x40000000
 BRIDGE = "bridge"
 TABLE = "bridge chaos"
@@ -46,6 +45,11 @@ def enter(arguments):
             return inner.wait()
         finally:
             inner.kill()
+
+
+def require_root():
+    if os.geteuid() != 0:
+        raise NotAllowed("it needs root")
 
 
 def is_inside():

@@ -19,6 +19,7 @@ import time
 from harness.clients.sns import SnsClient
 from harness.clients.sqs import ACCOUNT, SqsClient
 from harness.cluster.ring import STOP_TIMEOUT_S, UP_TIMEOUT_S, Ring
+from harness.command import stop_on
 from harness.errors import Failure, Stopped
 
 DELIVERY_TIMEOUT_S = 20
@@ -172,10 +173,6 @@ def run(args, ring_type, show_queue):
                       f"{', '.join(stubborn)}")
 
 
-def on_signal(_number, _frame):
-    raise Stopped
-
-
 def main(ring_type=Ring, show_queue=show_queue_once, peers=5):
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--bin", type=pathlib.Path, required=True, help="folder of the programs")
@@ -185,8 +182,7 @@ def main(ring_type=Ring, show_queue=show_queue_once, peers=5):
     parser.add_argument("--once", action="store_true")
     args = parser.parse_args()
     args.bin = args.bin.resolve()
-    for number in STOP_SIGNALS:
-        signal.signal(number, on_signal)
+    stop_on(*STOP_SIGNALS)
     try:
         run(args, ring_type, show_queue)
     except Stopped:

@@ -1,13 +1,8 @@
 """Combines the rounds of scripts/bench-fanout, checks the targets and formats the result."""
 
-from statistics import median
-from typing import Any
-
 from harness.bench.fanout.rows import (CANOPY, COMPETITORS, LATENCY_RATIO_MAX, SHARE_SPREAD_MAX,
                                        TLS, Row)
-
-
-Figures = dict[str, Any]
+from harness.bench.rounds import Figures, medians, target
 
 MEDIANS = ("deliveries_per_s", "cpu_ns_per_delivery", "memory_max_mib", "memory_total_mib",
            "cores", "p50_ms", "p99_ms")
@@ -18,8 +13,7 @@ def combine(rounds: list[Figures]) -> Figures:
     """Takes the medians of the figures, the totals of the faults and the least even shares."""
     if errors := [run["error"] for run in rounds if "error" in run]:
         return {"error": errors[0], "rounds": rounds}
-    result = {key: median(run[key] for run in rounds) for key in MEDIANS if key in rounds[0]}
-    result |= {key: sum(run[key] for run in rounds) for key in FAULTS}
+    result = medians(rounds, MEDIANS) | {key: sum(run[key] for run in rounds) for key in FAULTS}
     shares = min((run["shares"] for run in rounds), key=lambda each: min(each) / max(each))
     return result | {"shares": shares, "rounds": rounds}
 
@@ -30,9 +24,7 @@ def check_targets(row: Row, system: str, measured: dict[str, Figures]) -> list[F
     targets = []
 
     def add(name: str, value: float, relation: str, bound: float) -> None:
-        within = value >= bound if relation == ">=" else value <= bound
-        targets.append({"name": name, "value": value, "relation": relation, "bound": bound,
-                        "met": within and not any(own[fault] for fault in FAULTS)})
+        targets.append(target(name, value, relation, bound, not any(own[key] for key in FAULTS)))
 
     if system == TLS:
         if row.tls_ratio_min and "best-effort" in measured:
@@ -70,8 +62,8 @@ def notes(result: Figures) -> list[str]:
         parts.append(f"p50 {result['p50_ms']:.3f} ms, p99 {result['p99_ms']:.3f} ms")
     if len(result["shares"]) > 1:
         parts.append("shares " + " ".join(f"{share:.0%}" for share in result["shares"]))
-    return parts + ["{name} {value:.2f} (target {relation} {bound}) ".format(**target)
-                    + ("met" if target["met"] else "MISSED") for target in result["targets"]]
+    return parts + ["{name} {value:.2f} (target {relation} {bound}) ".format(**each)
+                    + ("met" if each["met"] else "MISSED") for each in result["targets"]]
 
 
 def format_summary(summary: Figures) -> str:

@@ -15,11 +15,9 @@ from harness.bench.links.network import SCRATCH, ByteCounters
 from harness.bench.links.rows import COMPETITORS, host_name, root_of
 from harness.bench.links.systems import COMMAND_TIMEOUT_S, Deployment
 from harness.bench.links.traffic import Traffic
+from harness.bench.rounds import Figures
 from harness.errors import Failure
 from harness.process import Process, machine_cpu_seconds
-
-
-Figures = dict[str, Any]
 
 KILL_AT = 0.4  # of the feeding time
 COMMANDS_AT = 0.5

@@ -4,12 +4,11 @@ import argparse
 import dataclasses
 import re
 import shlex
-from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
-from harness.bench.fanout.command import list_of
+from harness.bench.build import add_build_option
 from harness.bench.links.rows import COMPETITORS, ROOTS, ROWS, SYSTEMS, Row, root_candidates
+from harness.command import between, list_of, make_parser
 
 HOSTS_MAX = 250
 
@@ -38,15 +37,6 @@ files in each run's directory under --logs, which is named after row, system, ro
                                     the fastest subscriber, and bytes that each host sent
   result.json, during-N.log         all figures, and the output of each --during
 """
-
-
-def between(kind: type, low: float, high: float) -> Callable[[str], Any]:
-    def number(text: str) -> Any:
-        if not low <= (value := kind(text)) <= high:
-            raise argparse.ArgumentTypeError(f"must be between {low} and {high}")
-        return value
-
-    return number
 
 
 def host_numbers(text: str) -> tuple[int, ...]:
@@ -84,10 +74,10 @@ def add_row_options(parser: argparse.ArgumentParser) -> None:
         help="in durable mode, the hosts whose daemons store groups, on tmpfs (default: 1)")
 
 
-def make_parser(description: str) -> argparse.ArgumentParser:
+def links_parser(description: str) -> argparse.ArgumentParser:
     rows = "".join(f"  {row.name:<11}{row.title}\n" for row in ROWS.values())
-    parser = argparse.ArgumentParser(description=description, epilog=f"rows:\n{rows}\n{FIGURES}",
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = make_parser(description, epilog=f"rows:\n{rows}\n{FIGURES}")
+    add_build_option(parser)
     add = parser.add_argument
     add("--rows", type=list_of([*ROWS, "all"]), default=["16-hosts"], metavar="A,B",
         help="rows from the list below, or all (default: 16-hosts)")
@@ -115,17 +105,14 @@ def make_parser(description: str) -> argparse.ArgumentParser:
         help="shell command to run on host 0 after half of the feeding time, such as "
         "'canopy tree $GROUP'; host N's control socket is /run/host-N.sock; needs --logs; "
         "repeatable")
-    add("--bin", type=Path, metavar="DIR", help="use canopyd, canopy and the fanout-* workers in "
-        "DIR instead of building the release preset")
     add("--logs", type=Path, metavar="DIR", help="keep logs, counters and timelines in DIR")
-    add("--json", action="store_true", help="print one JSON object per run")
     add_row_options(parser)
     return parser
 
 
 def parse_arguments(description: str) -> argparse.Namespace:
     """In the result, `rows` holds the Row objects with all changes applied."""
-    parser = make_parser(description)
+    parser = links_parser(description)
     args = parser.parse_args()
     changes = {field.name: value for field in dataclasses.fields(Row) if field.name != "systems"
                and (value := getattr(args, field.name, None)) is not None}
@@ -140,6 +127,4 @@ def parse_arguments(description: str) -> argparse.Namespace:
                              f"or one of {', '.join(ROOTS)}")
     if args.during and not args.logs:
         parser.error("--during needs --logs")
-    if args.bin and not args.bin.is_dir():
-        parser.error(f"--bin: {args.bin} is not a directory")
     return args

@@ -1,11 +1,7 @@
 """Checks the runs of scripts/bench-links against their targets, and formats them."""
 
-from typing import Any
-
 from harness.bench.links.rows import CANOPY, Row
-
-
-Figures = dict[str, Any]
+from harness.bench.rounds import Figures, target
 
 FAULTS = ("lost", "pending", "duplicates", "reordered", "malformed")
 COLUMNS = "  {:<9}{:>5}{:>7}{:>8}{:>7}{:>8}{:>8}{:>9}{:>8}{:>8}{:>7}".format
@@ -26,15 +22,9 @@ def check_targets(row: Row, run: Figures) -> list[Figures]:
     if run["system"] not in CANOPY or "error" in run:
         return []
     clean = not is_faulty(run) and not run["evictions"]
-    targets = []
-    for relation, bounds in ((">=", row.at_least), ("<=", row.at_most)):
-        for name, bound in bounds.items():
-            if name in run:
-                value = run[name]
-                met = value is not None and (value >= bound if relation == ">=" else value <= bound)
-                targets.append({"name": name, "value": value, "relation": relation,
-                                "bound": bound, "met": met and clean})
-    return targets
+    return [target(name, run[name], relation, bound, clean)
+            for relation, bounds in ((">=", row.at_least), ("<=", row.at_most))
+            for name, bound in bounds.items() if name in run]
 
 
 def format_heading(row: Row) -> str:
@@ -74,8 +64,8 @@ def notes(run: Figures) -> list[str]:
     if "replaced_s" in run:
         lines.append(f"evicted after {run['evicted_s']:.2f} s, "
                      f"replaced after {run['replaced_s']:.2f} s")
-    lines += ["target {name} {relation} {bound} in a clean run: ".format(**target)
-              + ("met" if target["met"] else "MISSED") for target in run["targets"]]
+    lines += ["target {name} {relation} {bound} in a clean run: ".format(**each)
+              + ("met" if each["met"] else "MISSED") for each in run["targets"]]
     return lines + run.get("failures", [])
 
 

@@ -5,8 +5,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from harness.bench.placement.pools import Bench
-from harness.bench.sqs_servers import say
 from harness.clients.sqs import Json, SqsClient
+from harness.command import say
 from harness.errors import Failure
 
 QUEUE = "large.fifo"

@@ -6,11 +6,13 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from statistics import median
 
-from harness.bench.sqs_servers import checked_rate, run_load, say
+from harness.bench.rounds import medians, take_turns
+from harness.bench.sqs_servers import checked_rate, run_load
 from harness.clients.sqs import Json, SqsClient
 from harness.cluster.daemon import Daemon
 from harness.cluster.gateway_ring import GatewayRing
 from harness.cluster.postgres import Cluster
+from harness.command import say
 from harness.paths import temporary_folder
 from harness.process import machine_cpu_seconds
 from harness.waiting import wait_until
@@ -22,7 +24,7 @@ class Bench:
     def __init__(self, options: argparse.Namespace, stack: contextlib.ExitStack) -> None:
         self.options = options
         self._servers = stack.enter_context(contextlib.ExitStack())  # these outlive the gateways
-        self.ring = GatewayRing(options.bin.resolve(), stack.enter_context(temporary_folder()))
+        self.ring = GatewayRing(options.bin, stack.enter_context(temporary_folder()))
         stack.callback(self.ring.stop)
 
     def server(self, **settings: str) -> Cluster:
@@ -74,8 +76,8 @@ def measure_catalogue(bench: Bench) -> Json:
     gateway = bench.ring.add_gateway(first.storage_arguments())
     bench.command("storage", "add", "other", bench.server().url())
     bench.command("storage", "weight", "default", "0")
-    rates: dict[str, list[float]] = {"running": [], "stopped": []}
-    for state in ["running", "stopped"] * 3:
+
+    def rate_while(state: str) -> float:
         say(f"the catalogue is {state}")
         with ThreadPoolExecutor() as threads:
             # The load creates its queue first, and the server stops during the warm-up.
@@ -84,9 +86,12 @@ def measure_catalogue(bench: Bench) -> Json:
             wait_until(lambda: gateway.counters()["gateway.calls"] > calls + 100, "the load")
             if state == "stopped":
                 first.primary.stop(immediate=True)
-            rates[state].append(load.result())
+            rate = load.result()
         first.primary.start()
         wait_until(lambda: not any(row["problem"] for row in bench.ring.partitions()), "the pool")
+        return rate
+
+    rates = take_turns(["running", "stopped"], 3, rate_while)
     ratio = median(rates["stopped"]) / median(rates["running"])
     return {"messages_per_second": rates, "ratio": round(ratio, 2), "passed": ratio >= 0.9}
 
@@ -111,9 +116,8 @@ def measure_shards(bench: Bench) -> Json:
                 for owner, start in zip(owners, before)]
         return {"largest_share": max(work) / sum(work), **costs}
 
-    rounds = [(sample(1), sample(4)) for _ in range(3)]
-    one, four = ({name: round(median(run[name] for run in runs), 2) for name in runs[0]}
-                 for runs in zip(*rounds))
+    one, four = ({name: round(value, 2) for name, value in medians(runs).items()}
+                 for runs in take_turns([1, 4], 3, sample).values())
     ratio = four["machine_us"] / one["machine_us"]
     return {"one_shard": one, "four_shards": four, "cpu_ratio": round(ratio, 2),
             "passed": ratio <= 1.3 and four["largest_share"] <= 0.3}

@@ -15,11 +15,11 @@ from collections import deque
 from statistics import median
 
 from harness.bench.placement.pools import Bench
-from harness.bench.sqs_servers import say
 from harness.clients.sqs import Json, SqsClient, Unavailable
 from harness.cluster.gateway_ring import is_ready
 from harness.cluster.network import CLONE_NEWNET, run
 from harness.cluster.postgres import ROLE
+from harness.command import say
 from harness.errors import Failure
 from harness.process import LIBC
 from harness.waiting import wait_until

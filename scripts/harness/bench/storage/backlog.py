@@ -3,28 +3,22 @@
 import argparse
 import contextlib
 import json
-import math
 import sys
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from harness.bench.sqs_servers import print_columns, say
-from harness.bench.storage.traffic import SAMPLE_INTERVAL_S, QueueTraffic, Traffic
+from harness.bench.storage.gateways import MB, Measurement, format_series
+from harness.bench.storage.traffic import SAMPLE_INTERVAL_S, QueueTraffic
 from harness.clients.sqs import Json, SqsClient, Unavailable
 from harness.cluster.gateway_ring import GatewayRing
 from harness.cluster.postgres import Cluster
+from harness.command import say
 from harness.waiting import wait_until
 
-GATEWAYS = 3
-MB = 1_000_000
 LIMITS = {"wal_per_payload_byte": 6, "steady_wal_per_payload_byte": 6, "lease_losses": 0,
           "peak_memory_mib": 1024, "resume_s": 5, "missing_messages": 0}
-
-
-def database_mb(cluster: Cluster) -> int:
-    return int(cluster.sql("select pg_database_size(current_database())")) // MB
 
 
 def wait_for_service(url: str, queue: str) -> None:
@@ -38,16 +32,9 @@ def wait_for_service(url: str, queue: str) -> None:
     wait_until(is_served, f"{queue} to be served again", ignoring=(Unavailable,))
 
 
-class Backlog:
+class Backlog(Measurement):
     def __init__(self, options: argparse.Namespace, cluster: Cluster, ring: GatewayRing) -> None:
-        self.options = options
-        self.cluster = cluster
-        self.ring = ring
-        self.messages = math.ceil(options.gigabytes * 1e9 / options.message_size)
-        self.urls = [daemon.queues_url() for daemon in ring.daemons]
-        self.traffic = Traffic(
-            [QueueTraffic(f"backlog-{number}", self.urls[0], self.urls, options.message_size)
-             for number in range(options.queues)], options.connections)
+        super().__init__(options, cluster, ring)
         self.phases: dict[str, Json] = {}
         self.sizes_mb: dict[str, list[int]] = {}
         self.current_phase = ""
@@ -55,11 +42,9 @@ class Backlog:
         self.resume_s = 0.0
 
     def run(self) -> Json:
-        for queue in self.traffic.queues:
-            queue.client.call("CreateQueue", QueueName=queue.name)
         self._connect_to_owners()
         with self._phase("fill"):
-            self._fill(1)
+            self.fill(1, self._sample)
         with self._phase("steady"):
             goal = self.messages * self.options.turnover
             self.traffic.run(QueueTraffic.turn_over,
@@ -76,17 +61,12 @@ class Backlog:
                 time.sleep(SAMPLE_INTERVAL_S)
         self._connect_to_owners()
         with self._phase("refill"):
-            self._fill(self.options.refill)
+            self.fill(self.options.refill, self._sample)
         return self._report(missing)
 
     def _connect_to_owners(self) -> None:
         for queue in self.traffic.queues:
             queue.use(self.ring.owner_of(queue.name).queues_url())
-
-    def _fill(self, share: float) -> None:
-        for queue in self.traffic.queues:
-            queue.owed = math.ceil(share * self.messages / self.options.queues)
-        self.traffic.run(QueueTraffic.fill, self._sample)
 
     def _take_over(self) -> None:
         """Kills an owner under load, and probes one queue in each of its partitions."""
@@ -116,7 +96,7 @@ class Backlog:
         self._connect_to_owners()
 
     def _sample(self) -> bool:
-        size_mb = database_mb(self.cluster)
+        size_mb = self.database_mb()
         self.sizes_mb.setdefault(self.current_phase, []).append(size_mb)
         self.peak_mib = max(self.peak_mib,
                             *(int(one.memory_mib("VmHWM")) for one in self.ring.daemons))
@@ -165,26 +145,10 @@ class Backlog:
         return {"phases": self.phases, "summary": summary, "missed": missed, "passed": not missed}
 
 
-@contextlib.contextmanager
-def balanced_ring(options: argparse.Namespace, cluster: Cluster,
-                  folder: Path) -> Iterator[GatewayRing]:
-    with contextlib.closing(GatewayRing(options.bin, folder)) as ring:
-        for _ in range(GATEWAYS):
-            ring.add_gateway([*cluster.storage_arguments(), *options.canopyd])
-        ring.wait_until_balanced()
-        yield ring
-
-
 def run(options: argparse.Namespace, cluster: Cluster, folder: Path) -> Json:
-    with balanced_ring(options, cluster, folder) as ring:
+    with contextlib.closing(GatewayRing(options.bin, folder)) as ring:
         return Backlog(options, cluster, ring).run()
 
 
-def print_report(report: Json) -> None:
-    phases = report["phases"]
-    print_columns([["phase", *phases["fill"], ""],
-                   *([name, *map(str, row.values()), ""] for name, row in phases.items())])
-    print()
-    for name, value in report["summary"].items():
-        print(f"{name:29}{value}")
-    print("missed targets:", "; ".join(report["missed"]) or "none")
+def format_report(report: Json) -> str:
+    return format_series([{"phase": name, **row} for name, row in report["phases"].items()], report)

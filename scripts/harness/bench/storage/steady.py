@@ -1,15 +1,14 @@
 """Runs steady traffic at a constant backlog, and checks that disk and memory use level off."""
 
 import argparse
+import contextlib
 import json
-import math
 import sys
 import time
 from pathlib import Path
 
-from harness.bench.sqs_servers import print_columns
-from harness.bench.storage.backlog import MB, balanced_ring, database_mb
-from harness.bench.storage.traffic import QueueTraffic, Traffic
+from harness.bench.storage.gateways import MB, Measurement, format_series
+from harness.bench.storage.traffic import QueueTraffic
 from harness.clients.sqs import Json
 from harness.cluster.gateway_ring import GatewayRing
 from harness.cluster.postgres import Cluster
@@ -31,24 +30,14 @@ def growth(series: list[int]) -> float:
     return round(max(series[split:], default=0) / max(series[:split]), 2)
 
 
-class Steady:
+class Steady(Measurement):
     def __init__(self, options: argparse.Namespace, cluster: Cluster, ring: GatewayRing) -> None:
-        self.options = options
-        self.cluster = cluster
-        self.ring = ring
-        urls = [daemon.queues_url() for daemon in ring.daemons]
-        self.traffic = Traffic(
-            [QueueTraffic(f"steady-{number}", urls[number % len(urls)], urls, options.message_size)
-             for number in range(options.queues)], options.connections)
+        super().__init__(options, cluster, ring)
         self.samples: list[Json] = []
         self.started = 0.0
 
     def run(self) -> Json:
-        messages = self.options.gigabytes * 1e9 / self.options.message_size
-        for queue in self.traffic.queues:
-            queue.client.call("CreateQueue", QueueName=queue.name)
-            queue.owed = math.ceil(messages / self.options.queues)
-        self.traffic.run(QueueTraffic.fill, lambda: True)
+        self.fill(1, lambda: True)
         self.started = time.monotonic()
         self.traffic.run(self._turn_over, self._sample)
         return self._report()
@@ -69,7 +58,7 @@ class Steady:
         if minutes >= self.options.minutes * len(self.samples) / INTERVALS:
             self.samples.append({
                 "minute": round(minutes, 1), "replaced_mb": round(self._replaced_mb()),
-                "database_mb": database_mb(self.cluster),
+                "database_mb": self.database_mb(),
                 **{f"{one.name}_mib": int(one.memory_mib()) for one in self.ring.daemons}})
             print(json.dumps(self.samples[-1]), file=sys.stderr, flush=True)
         return minutes < self.options.minutes
@@ -92,14 +81,9 @@ class Steady:
 
 
 def run(options: argparse.Namespace, cluster: Cluster, folder: Path) -> Json:
-    with balanced_ring(options, cluster, folder) as ring:
+    with contextlib.closing(GatewayRing(options.bin, folder)) as ring:
         return Steady(options, cluster, ring).run()
 
 
-def print_report(report: Json) -> None:
-    samples = report["samples"]
-    print_columns([[*samples[0], ""], *([*map(str, sample.values()), ""] for sample in samples)])
-    print()
-    for name, value in report["summary"].items():
-        print(f"{name:29}{value}")
-    print("missed targets:", "; ".join(report["missed"]) or "none")
+def format_report(report: Json) -> str:
+    return format_series(report["samples"], report)

@@ -4,15 +4,17 @@ import argparse
 import contextlib
 import statistics
 import subprocess
-from collections import defaultdict
 from pathlib import Path
 from typing import NamedTuple
 
-from harness.bench.sqs_servers import print_columns, run_load, say
+from harness.bench.rounds import take_turns
+from harness.bench.sqs_servers import run_load
 from harness.bench.storage import skip_locked_queue
 from harness.clients.sqs import Json
 from harness.cluster.gateway_ring import GatewayRing
 from harness.cluster.postgres import DATABASE, Cluster
+from harness.command import say
+from harness.tables import format_table
 
 
 class Workload(NamedTuple):
@@ -65,27 +67,26 @@ def start_gateways(options: argparse.Namespace, cluster: Cluster, folder: Path,
 
 def measure(options: argparse.Namespace, cluster: Cluster, urls: dict[str, str], name: str) -> Json:
     workload = WORKLOADS[name]
-    samples: dict[str, list[float]] = defaultdict(list)
     missed = []
-    for _ in range(options.rounds):
-        for system, url in urls.items():
-            say(f"{name}: {system}")
-            result = run_load(
-                options, url, "--mode", workload.mode, "--batch", workload.batch,
-                "--size", options.message_size, "--queues", options.queues,
-                "--connections", options.connections, "--warm-up", WARM_UP_S,
-                *(["--fifo"] if workload.fifo else []))
-            samples[system].append(result["messages_per_second"])
-            if result["errors"] or not result["right"]:
-                missed.append(f"{system}: {result['errors_by_code'] or 'wrong messages'}")
-        if workload.mode == "mixed":
-            say(f"{name}: sql")
+
+    def rate_of(system: str) -> float:
+        say(f"{name}: {system}")
+        if system == "sql":
             # Fewer clients contend less for the head of the queue. The better result counts.
-            samples["sql"].append(max(
-                skip_locked_queue.measure(cluster, workload.batch, options.message_size, clients,
-                                          options.seconds)
-                for clients in (max(1, options.connections // 4), options.connections)))
-    rates = {system: round(statistics.median(values)) for system, values in samples.items()}
+            return max(skip_locked_queue.measure(cluster, workload.batch, options.message_size,
+                                                 clients, options.seconds)
+                       for clients in (max(1, options.connections // 4), options.connections))
+        result = run_load(options, urls[system], "--mode", workload.mode, "--batch", workload.batch,
+                          "--size", options.message_size, "--queues", options.queues,
+                          "--connections", options.connections, "--warm-up", WARM_UP_S,
+                          *(["--fifo"] if workload.fifo else []))
+        if result["errors"] or not result["right"]:
+            missed.append(f"{system}: {result['errors_by_code'] or 'wrong messages'}")
+        return result["messages_per_second"]
+
+    systems = [*urls, "sql"] if workload.mode == "mixed" else list(urls)
+    rates = {system: round(statistics.median(values))
+             for system, values in take_turns(systems, options.rounds, rate_of).items()}
     ratios = {}
     for ratio, target in {"direct/embedded": workload.target, **TARGETS}.items():
         system, reference = ratio.split("/")
@@ -103,7 +104,7 @@ def run(options: argparse.Namespace, cluster: Cluster, folder: Path) -> Json:
     return {"workloads": rows, "passed": not any(row["missed"] for row in rows.values())}
 
 
-def print_report(report: Json) -> None:
+def format_report(report: Json) -> str:
     rows = report["workloads"]
     columns = dict.fromkeys((part, key) for part in ("messages_per_second", "ratios")
                             for row in rows.values() for key in row[part])
@@ -111,4 +112,4 @@ def print_report(report: Json) -> None:
     for name, row in rows.items():
         table.append([name, *(str(row[part].get(key, "-")) for part, key in columns),
                       "; ".join(row["missed"])])
-    print_columns(table)
+    return format_table(table)

@@ -13,22 +13,19 @@ the cluster is split in two. All faults are healed at the end.
 The longest pause excludes a daemon that is itself the target of the fault.
 """
 
-import argparse
 import json
-import pathlib
-import shutil
-import signal
 import sys
-import tempfile
 import threading
 import time
 
+from harness.chaos.frame import run_scenario, scenario_parser
 from harness.chaos.overlay.faults import WORDS, Injector, plan
 from harness.chaos.overlay.load import Member, Publisher
 from harness.chaos.overlay.verdict import Verdict
 from harness.cluster import network
 from harness.cluster.ring import Ring
-from harness.errors import Failure, NotAllowed, Stopped
+from harness.command import between, say
+from harness.errors import Failure, NotAllowed
 from harness.waiting import poll
 
 
@@ -41,10 +38,8 @@ LOOK_S = 0.02
 START_S = 90
 WHOLE_S = 90        # after healing: the ring, and the trees
 QUIET_S = 15        # after the last message: what is missing is filled in, or told
-REMOVE_S = 5
 LAST_S = 20         # for the last message
 
-STATUS_BROKEN = 1
 
 EPILOG = """
 Needs Linux, ip, nft and unshare (scripts/setup installs them), and root, or the right to make user
@@ -101,12 +96,10 @@ class Progress:
             return
         self.text = text
         self.next = time.monotonic() + (0.5 if self.terminal else 30)
-        print(f"\r\033[K{text}" if self.terminal else text, end="" if self.terminal else "\n",
-              file=sys.stderr, flush=True)
-
-    def end(self):
         if self.terminal:
-            print("\r\033[K", end="", file=sys.stderr, flush=True)
+            say(text)
+        else:
+            print(text, file=sys.stderr, flush=True)
 
 
 class Chaos:
@@ -392,59 +385,36 @@ def print_report(figures, note):
 
 
 def parse():
-    def number(kind, least, most):
-        def convert(text):
-            value = kind(text)
-            if not least <= value <= most:
-                raise argparse.ArgumentTypeError(f"{text} is not in {least} to {most}")
-            return value
-        convert.__name__ = "number"
-        return convert
-
-    parser = argparse.ArgumentParser(prog="scripts/chaos overlay", description=__doc__,
-                                     epilog=EPILOG,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--bin", type=pathlib.Path, default=pathlib.Path("build/release/bin"),
-                        metavar="DIR", help="the folder of canopyd and canopy; else they are built")
-    parser.add_argument("--daemons", type=number(int, 5, 200), default=30, metavar="N",
+    parser = scenario_parser("overlay", __doc__, epilog=EPILOG)
+    parser.add_argument("--daemons", type=between(int, 5, 200), default=30, metavar="N",
                         help="number of daemons (30)")
-    parser.add_argument("--seconds", type=number(float, 10, 86_400), default=300, metavar="S",
+    parser.add_argument("--seconds", type=between(float, 10, 86_400), default=300, metavar="S",
                         help="duration of the fault schedule (300)")
-    parser.add_argument("--seed", type=int, default=1, metavar="N", help="schedule seed (1)")
-    parser.add_argument("--rate", type=number(float, 1, 1000), default=20, metavar="R",
+    parser.add_argument("--rate", type=between(float, 1, 1000), default=20, metavar="R",
                         help="messages a second to each group (20)")
-    parser.add_argument("--loss", type=number(float, 0, 50), default=0.5, metavar="P",
+    parser.add_argument("--loss", type=between(float, 0, 50), default=0.5, metavar="P",
                         help="percent of packets that get lost (0.5)")
-    parser.add_argument("--delay", type=number(int, 0, 1000), default=5, metavar="MS",
+    parser.add_argument("--delay", type=between(int, 0, 1000), default=5, metavar="MS",
                         help="one-way packet delay, if the kernel supports it (5)")
-    parser.add_argument("--json", action="store_true", help="print one JSON object")
-    parser.add_argument("--keep", action="store_true",
-                        help="keep logs and events and print their directory")
     parser.add_argument("--try", dest="tries", action="store_true",
                         help="only check that this machine can run it (exit status)")
-    parser.add_argument("--folder", type=pathlib.Path, help=argparse.SUPPRESS)
     return parser.parse_args()
 
 
 def inside(options):
     """In the namespaces: the folder is this one's parent's to remove."""
-    try:
-        chaos = Chaos(options, options.folder)
-    except NotAllowed as problem:
-        print(f"chaos: skipped, cannot create network namespaces: {problem}", file=sys.stderr)
-        return network.NOT_ALLOWED
+    chaos = Chaos(options, options.folder)
     if options.tries:
-        return 0
+        return True
     try:
         figures = chaos.run()
-    except Failure as failure:
-        print(f"chaos: {failure}", file=sys.stderr)
-        return STATUS_BROKEN
+    except NotAllowed as problem:
+        raise Failure(problem) from problem  # the network was built, so this is no reason to skip
     finally:
         try:
             chaos.progress.show("daemons end", now=True)
             chaos.stop()
-            chaos.progress.end()
+            say("")
         finally:
             if options.keep:
                 chaos.dump(options.folder)
@@ -452,44 +422,8 @@ def inside(options):
         print(json.dumps(figures))
     else:
         print_report(figures, chaos.network.note)
-    return STATUS_BROKEN if chaos.broken else 0
-
-
-def on_signal(number, _frame):
-    raise Stopped(number)
-
-
-def outside(options):
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="canopy-chaos-"))
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, on_signal)
-    try:
-        return network.enter([*sys.orig_argv[1:], "--folder", str(folder)])
-    except NotAllowed as problem:
-        print(f"chaos: skipped, no namespaces here: {problem}", file=sys.stderr)
-        return network.NOT_ALLOWED
-    except Stopped as stopped:
-        return 128 + stopped.args[0]
-    finally:
-        if options.keep:
-            print(f"chaos: logs and events are in {folder}", file=sys.stderr)
-        else:
-            remove(folder)
-
-
-def remove(folder):
-    """Also while those who write there are only just ending."""
-    deadline = time.monotonic() + REMOVE_S
-    while folder.exists() and time.monotonic() < deadline:
-        shutil.rmtree(folder, ignore_errors=True)
-        time.sleep(LOOK_S)
-
-
-def main():
-    options = parse()
-    options.bin = options.bin.resolve()
-    return inside(options) if network.is_inside() else outside(options)
+    return not chaos.broken
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    run_scenario(parse(), inside)

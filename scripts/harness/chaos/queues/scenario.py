@@ -17,10 +17,8 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Callable
-from pathlib import Path
 
-from harness.bench.sqs_servers import say
-from harness.chaos.overlay import scenario as chaos_overlay
+from harness.chaos.frame import run_scenario, scenario_parser
 from harness.chaos.queues.faults import FAILOVERS, GATEWAY_FAULTS
 from harness.chaos.queues.group_load import DurableGroup
 from harness.chaos.queues.history import Violation, check
@@ -29,9 +27,10 @@ from harness.chaos.queues.storage_faults import STORAGE_FAULTS, StorageFaults
 from harness.chaos.queues.testbed import GATEWAYS, Testbed
 from harness.clients.sns import SnsClient
 from harness.clients.sqs import Json, SqsClient, Unavailable
-from harness.cluster import network as chaos_network
-from harness.errors import Failure, NotAllowed
+from harness.command import COUNT, between, parse_options, say, show
+from harness.errors import Failure
 from harness.process import LIBC
+from harness.tables import format_figures
 from harness.waiting import poll, wait_until
 
 
@@ -137,37 +136,26 @@ class Experiment:
                                      if delete.receive.queue != delete.message.queue})}}
 
 
-def print_report(report: Json) -> None:
-    for name, value in report["totals"].items():
-        print(f"{name.replace('_', ' '):28}{value:8}")
-    for kind, count in report["violations"].items():
-        print(f"{kind}: {count}", *report["examples"][kind], sep="\n  ")
-    print("passed" if report["passed"] else "FAILED")
+def format_report(report: Json) -> str:
+    totals = {name.replace("_", " "): value for name, value in report["totals"].items()}
+    found = ["\n  ".join([f"{kind}: {count}", *report["examples"][kind]])
+             for kind, count in report["violations"].items()]
+    return "\n".join([format_figures(totals, "8"), *found, "FAILED" if found else "passed"])
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="scripts/chaos queues", description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--bin", type=Path, required=True, help="directory of canopyd and canopy")
-    parser.add_argument("--seconds", type=int, default=600, help="duration of the faults (600)")
-    parser.add_argument("--failovers", type=int, default=3, help="failovers of the primary (3)")
-    parser.add_argument("--rate", type=int, default=50, help="maximum sends per second (50)")
-    parser.add_argument("--seed", type=int, default=1, help="seed for the order of faults (1)")
-    parser.add_argument("--fault", action="append", choices=list(FAULTS),
-                        help="inject only this fault besides failovers (repeatable)")
-    parser.add_argument("--remove-fencing", action="store_true",
-                        help="let former owners append to the log; the run should then fail")
-    parser.add_argument("--canopyd", action="append", default=[], metavar="OPTION",
-                        help="extra daemon argument, as in --canopyd=--log-level=debug")
-    parser.add_argument("--json", action="store_true", help="print one JSON object")
-    parser.add_argument("--keep", action="store_true", help="keep the logs, data and history")
-    parser.add_argument("--folder", type=Path, help=argparse.SUPPRESS)
-    options = parser.parse_args()
-    if not 0 <= options.seconds <= 36_000 or options.failovers < 0 or options.rate < 1:
-        parser.error("--seconds must be 0 to 36000, --failovers at least 0 and --rate at least 1")
-    if not all((options.bin / name).exists() for name in ("canopyd", "canopy")):
-        parser.error(f"--bin: {options.bin} must contain canopyd and canopy")
-    return options
+    parser = scenario_parser("queues", __doc__)
+    add = parser.add_argument
+    add("--seconds", type=between(int, 0, 36_000), default=600, help="duration of the faults (600)")
+    add("--failovers", type=between(int, 0), default=3, help="failovers of the primary (3)")
+    add("--rate", type=COUNT, default=50, help="maximum sends per second (50)")
+    add("--fault", action="append", choices=list(FAULTS),
+        help="inject only this fault besides failovers (repeatable)")
+    add("--remove-fencing", action="store_true",
+        help="let former owners append to the log; the run should then fail")
+    add("--canopyd", action="append", default=[], metavar="OPTION",
+        help="extra daemon argument, as in --canopyd=--log-level=debug")
+    return parse_options(parser, "canopyd", "canopy")
 
 
 def fork_below_init() -> None:
@@ -178,39 +166,17 @@ def fork_below_init() -> None:
         sys.exit(os.waitstatus_to_exitcode(exited[1]))
 
 
-def run_in_namespaces(options: argparse.Namespace) -> Json:
+def run_in_namespaces(options: argparse.Namespace) -> bool:
     LIBC.unshare(CLONE_NEWIPC)  # frees the shared memory of killed servers on exit
     fork_below_init()
     options.folder.chmod(0o711)
     say("starting etcd, Patroni and the gateways")
-    try:
-        testbed = Testbed(options.bin.resolve(), options.folder, options.canopyd)
-        testbed.start(options.remove_fencing)
-        return Experiment(options, testbed).run()
-    finally:
-        say("")
-
-
-def main() -> int:
-    options = parse_arguments()
-    try:
-        if os.geteuid() != 0:
-            raise NotAllowed("the queue scenario must run as root")
-        if not chaos_network.is_inside():
-            return chaos_overlay.outside(options)
-        report = run_in_namespaces(options)
-    except NotAllowed as problem:
-        print(f"chaos: skipped: {problem}", file=sys.stderr)
-        return chaos_network.NOT_ALLOWED
-    except Failure as failure:
-        print(f"chaos: {failure}", file=sys.stderr)
-        return 1
-    if options.json:
-        print(json.dumps(report))
-    else:
-        print_report(report)
-    return 0 if report["passed"] else 1
+    testbed = Testbed(options.bin, options.folder, options.canopyd)
+    testbed.start(options.remove_fencing)
+    report = Experiment(options, testbed).run()
+    show(options, report, format_report)
+    return report["passed"]
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    run_scenario(parse_arguments(), run_in_namespaces, needs_root=True)
