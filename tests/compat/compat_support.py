@@ -1,22 +1,19 @@
 """Daemons and commands of any version, for the compatibility tests."""
 
 import json
-import os
 import re
 import subprocess
 from contextlib import closing, contextmanager
-from pathlib import Path
 
 from harness.cluster.ring import Ring
-from harness.paths import temporary_folder
+from harness.paths import BIN, SOURCE, temporary_folder
 
-SOURCE_DIR = Path(__file__).resolve().parents[2]
 
 # The first release has no topics, durable groups, patterns, PostgreSQL storage or HTTP API.
 FIRST_RELEASE = "93d299f"
 RELEASES = (FIRST_RELEASE, "8ee1399")
-FIXTURES = SOURCE_DIR / "tests/data/compat"
-CURRENT = Path(os.environ.get("CANOPY_BIN_DIR", SOURCE_DIR / "build/release/bin")).resolve()
+FIXTURES = SOURCE / "tests/data/compat"
+CURRENT = BIN
 GATEWAY = ["--gateway", "127.0.0.1:0", "--allow-anonymous"]
 TIMEOUT_S = 120
 

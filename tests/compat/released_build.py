@@ -4,7 +4,8 @@ import os
 import subprocess
 from pathlib import Path
 
-from compat_support import FIRST_RELEASE, SOURCE_DIR
+from compat_support import FIRST_RELEASE
+from harness.paths import SOURCE
 
 
 def given_programs(release):
@@ -17,10 +18,10 @@ def released_programs(release):
     if given := given_programs(release):
         return Path(given).resolve()
     try:
-        archive = subprocess.check_output(["git", "archive", release], cwd=SOURCE_DIR)
+        archive = subprocess.check_output(["git", "archive", release], cwd=SOURCE)
     except (FileNotFoundError, subprocess.CalledProcessError):
         return None
-    tree = SOURCE_DIR / "build" / f"released-{release}"
+    tree = SOURCE / "build" / f"released-{release}"
     dependencies = tree / "build/deps"
     dependencies.parent.mkdir(parents=True, exist_ok=True)
     if not dependencies.is_symlink():

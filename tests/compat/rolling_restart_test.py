@@ -71,8 +71,8 @@ class RollingRestartTest(PeerCase):
         peer.events = self.folder / f"{peer.name}.events"
         with peer.events.open("w") as output:
             process = self.enterContext(subprocess.Popen(
-                [BIN / "canopy", *peer.control, "join", "orders", "--json", "--reconnect",
-                 "forever"], stdout=output, stderr=subprocess.DEVNULL))
+                [BIN / "canopy", "--control", peer.control, "join", "orders", "--json",
+                 "--reconnect", "forever"], stdout=output, stderr=subprocess.DEVNULL))
         self.addCleanup(process.kill)
         self.wait_for(lambda: "joined" in peer.events.read_text(), "the subscription")
 

@@ -9,6 +9,7 @@ import time
 import unittest
 import urllib.request
 
+from harness.waiting import wait_until
 from lib.gateway_server import DEADLINE_S, Server, queue_url, request
 
 
@@ -52,11 +53,6 @@ class Http(unittest.TestCase):
     def stats(self):
         _, _, body = self.ask(request("GetAPIStats", "{}"))
         return json.loads(body)["CallStats"]
-
-    def wait_until(self, condition):
-        deadline = time.monotonic() + DEADLINE_S
-        while not condition():
-            self.assertLess(time.monotonic(), deadline)
 
     def peek(self, name):
         with urllib.request.urlopen(
@@ -158,7 +154,8 @@ class Http(unittest.TestCase):
             before = self.stats().get("ReceiveMessage", 0)
             connection = self.server.connect()
             connection.send(receive(queue, 20))
-            self.wait_until(lambda b=before: self.stats().get("ReceiveMessage", 0) > b)
+            wait_until(lambda b=before: self.stats().get("ReceiveMessage", 0) > b, "the poll",
+                       DEADLINE_S, 0)
             connection.socket.close()
             self.assertEqual(self.ask(send(queue))[0], 200)
             deadline = time.monotonic() + DEADLINE_S

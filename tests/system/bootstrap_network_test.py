@@ -18,14 +18,14 @@ class NetworkTest(PeerCase):
 
     def hosts(self, names):
         for host, peer in enumerate(self.peers(names)):
-            peer.prefix = self.network.before(host)
+            peer.before = self.network.before(host)
             peer.address = peer.listen = f"{self.network.address(host)}:7400"
         return self.all_peers
 
     def override_hosts_file(self, peer):
         peer.hosts_file = self.folder / f"{peer.name}.hosts"
         script = 'mount --bind "$0" /etc/hosts && exec "$@"'
-        peer.prefix += ["unshare", "--mount", "sh", "-c", script, peer.hosts_file,
+        peer.before += ["unshare", "--mount", "sh", "-c", script, peer.hosts_file,
                         "env", "RESOLV_MULTI=on"]
 
     def resolve_to(self, peer, seeds):
@@ -49,7 +49,7 @@ class NetworkTest(PeerCase):
     def test_a_wildcard_is_advertised_as_a_real_interface(self):
         for peer, wildcard in zip(self.hosts("ab"), ("0.0.0.0:7400", "[::]:7400")):
             peer.listen = wildcard
-            self.wait_for(lambda: "state UP" in run(*peer.prefix, "ip", "link").stdout, "the link")
+            self.wait_for(lambda: "state UP" in run(*peer.before, "ip", "link").stdout, "the link")
             peer.start()
             self.wait_for_log(peer, f"bound to {wildcard}, advertised as {peer.address}\n")
             self.wait_for_log(peer, "TLS is off")
@@ -71,7 +71,7 @@ class NetworkTest(PeerCase):
         self.network.plug(1, False)
         self.wait_for_log(a, f"neighbour 'b' ({b.address}) does not answer and is declared dead")
         self.network.plug(1, True)
-        self.wait_for(lambda: a.log().count(f"'b' ({b.address}) joined") >= 2, "the return of b")
+        self.wait_for(lambda: a.output().count(f"'b' ({b.address}) joined") >= 2, "the return of b")
 
 
 if __name__ == "__main__":

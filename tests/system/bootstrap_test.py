@@ -99,7 +99,7 @@ class BootstrapTest(PeerCase):
         for peer, end in ((b, "left"), (c, "does not answer and is declared dead")):
             label = f"neighbour '{peer.name}' ({peer.address}) "
             self.wait_for_log(a, label + end)
-            events = re.findall(re.escape(label) + "([a-z ]+)", a.log())
+            events = re.findall(re.escape(label) + "([a-z ]+)", a.output())
             self.assertEqual(events, ["joined", end])
         self.assertIn("former neighbour 'c'", a.problems()["outbound", "warning"])
         self.assertEqual(a.canopy("doctor").returncode, 0)
@@ -110,7 +110,7 @@ class BootstrapTest(PeerCase):
         a.start()
         b.start(*joins([a]), "--advertise", absent.address)
         self.wait_for_ring(a, b)
-        self.assertIn(f"bound to {b.address}, advertised as {absent.address}\n", b.log())
+        self.assertIn(f"bound to {b.address}, advertised as {absent.address}\n", b.output())
         self.wait_for_log(b, f"peer 'a' cannot connect to the advertised address {absent.address}")
         self.assertEqual(list(a.problems()), [("outbound", "error")])
         self.assertEqual(list(b.problems()), [("inbound", "error")])

@@ -11,17 +11,14 @@ import tempfile
 import threading
 import unittest
 
-from harness.paths import BIN
 from lib.gateway_daemon import DEADLINE_S, Daemon, eventually
 
 MESSAGES_A_ROUND = 200
 
 
 def canopy(daemon, *words, data=None):
-    return subprocess.run([str(BIN / "canopy"), "--control",
-                           str(daemon.folder / f"{daemon.command[2]}.sock"), *words],
-                          input=data, capture_output=True, text=True, timeout=DEADLINE_S,
-                          check=False)
+    return subprocess.run(daemon.client(*words), input=data, capture_output=True, text=True,
+                          timeout=DEADLINE_S, check=False)
 
 
 def ask(daemon, *words):
@@ -68,7 +65,7 @@ class BridgeOfAPeer(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.folder = pathlib.Path(folder.name)
         self.founder = self.started("f")
-        address = re.search(r"listening on (\S+)", self.founder.out_path.read_text("utf-8"))[1]
+        address = self.founder.peer_address()
         self.member = self.started("m", "--join", address)
         self.gateway = self.started("g", "--join", address, "--queue", "jobs", "--queue",
                                     "ordered.fifo")

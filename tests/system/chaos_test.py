@@ -7,7 +7,6 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 from unittest import mock
 
@@ -16,6 +15,7 @@ from harness.chaos.overlay.load import Event
 from harness.chaos.overlay.verdict import covers
 from harness.command import NOT_ALLOWED
 from harness.paths import BIN, SOURCE
+from harness.waiting import poll
 
 MARK = b"CANOPY_CHAOS_INSIDE="
 DEADLINE_S = 30
@@ -57,10 +57,7 @@ class ChaosTest(unittest.TestCase):
         return run
 
     def eventually(self, condition):
-        deadline = time.monotonic() + DEADLINE_S
-        while not condition():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.05)
+        self.assertTrue(poll(condition, DEADLINE_S, 0.05))
 
     def test_what_is_promised_holds(self):
         with chaos(self.folder, "--daemons", "9", "--seconds", str(RUN_S), "--json") as run:

@@ -3,8 +3,9 @@
 import json
 import unittest
 
+from harness.clients.sqs import ACCOUNT
 from lib.gateway_case import OTHER_ACCOUNT, QUEUE_PATH, GatewayCase, outcome, statement
-from lib.gateway_daemon import ACCOUNT, eventually
+from lib.gateway_daemon import eventually
 from lib.protocols import ARN
 from lib.sdk import botocore, error_of
 

@@ -12,7 +12,8 @@ import time
 import unittest
 import urllib.parse
 
-from lib.gateway_daemon import ACCOUNT, Daemon, url_of
+from harness.clients.sqs import ACCOUNT
+from lib.gateway_daemon import Daemon, url_of
 from lib.protocols import (ARN, NAMESPACE, Json, Query, exchange, flattened, in_namespace, parsed,
                            text)
 
@@ -49,7 +50,7 @@ class Answers(unittest.TestCase):
         cls.addClassCleanup(folder.cleanup)
         cls.daemon = Daemon(folder.name)
         cls.daemon.start()
-        cls.addClassCleanup(cls.daemon.close)
+        cls.addClassCleanup(cls.daemon.kill)
         cls.json, cls.query = Json(cls.daemon.port), Query(cls.daemon.port)
 
     def ask(self, action, **members):

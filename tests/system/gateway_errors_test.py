@@ -6,7 +6,8 @@ import tempfile
 import unittest
 import uuid
 
-from lib.gateway_daemon import ACCOUNT, Daemon, url_of
+from harness.clients.sqs import ACCOUNT
+from lib.gateway_daemon import Daemon, url_of
 from lib.protocols import ARN, Json, Query, text
 
 QUERY = "AWS.SimpleQueueService."
@@ -58,7 +59,7 @@ class Refusals(unittest.TestCase):
         arguments = [word for queue in queues for word in ("--queue", queue)]
         cls.daemon = Daemon(folder.name, *arguments, data=False)
         cls.daemon.start()
-        cls.addClassCleanup(cls.daemon.close)
+        cls.addClassCleanup(cls.daemon.kill)
         cls.protocols = (Json(cls.daemon.port), Query(cls.daemon.port))
 
     @staticmethod

@@ -6,8 +6,9 @@ import socket
 import ssl
 import unittest
 
+from harness.clients.sqs import ACCOUNT
 from lib.gateway_case import OTHER_ACCOUNT, QUEUE_PATH, GatewayCase, outcome, policy, statement
-from lib.gateway_daemon import ACCOUNT, DEADLINE_S, Daemon
+from lib.gateway_daemon import DEADLINE_S, Daemon
 from lib.protocols import ARN, Json, Query, text
 
 

@@ -10,8 +10,10 @@ import subprocess
 import unittest
 import urllib.request
 
+from harness.clients.sqs import ACCOUNT
+from harness.process import stop_with_parent
 from lib.gateway_case import QUEUE_PATH, GatewayCase, outcome, statement
-from lib.gateway_daemon import ACCOUNT, DEADLINE_S, end_with_parent, eventually
+from lib.gateway_daemon import DEADLINE_S, eventually
 from lib.protocols import Json, Query
 from lib.sdk import error_of
 
@@ -50,7 +52,7 @@ class BehindNginx(GatewayCase):
                 }} }} }}""", encoding="utf-8")
         nginx = self.enterContext(subprocess.Popen(
             [NGINX, "-p", self.folder, "-c", "nginx.conf", "-e", "stderr"],
-            preexec_fn=end_with_parent))
+            preexec_fn=stop_with_parent))
         self.addCleanup(nginx.kill)
         eventually(lambda: (self.folder / "nginx.pid").exists() or nginx.poll() is not None)
         self.assertIsNone(nginx.poll())

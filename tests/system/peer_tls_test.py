@@ -59,7 +59,7 @@ class TlsCase(PeerCase):
 class LinkTest(TlsCase):
     def test_identical_seeds_give_one_encrypted_ring(self):
         a, b, c = peers = self.peers(["a", "b.example", "Größe, " + "x" * 58])
-        c.control = ["--control", self.folder / "c.sock"]
+        c.control = self.folder / "c.sock"
         for peer in peers:
             peer.start(*self.certify(peer.name), *joins(peers))
         self.wait_for_ring(*peers)
@@ -97,7 +97,7 @@ class LinkTest(TlsCase):
             self.wait_for_log(bad, text)
             self.assertIn(("outbound", "error"), bad.problems())
             if arguments:
-                self.assertIn(text, run(*bad.command(*arguments, "--check-config")).stderr)
+                self.assertIn(text, run(*bad.command_with(*arguments, "--check-config")).stderr)
         self.assertEqual([peer.counter("link.established") for peer in (server, client)], [0, 0])
 
     def connect(self, peer):
@@ -167,7 +167,7 @@ class LinkTest(TlsCase):
         (a,) = self.peers("a")
         complete = self.certify("a")
         for arguments in (complete[:4], complete[2:], complete[6:], ["--tls-mode", "required"]):
-            result = run(*a.command(*arguments))
+            result = run(*a.command_with(*arguments))
             self.assertEqual(result.returncode, 2)
             self.assertIn("--tls-certificate and --tls-key", result.stderr)
 

@@ -8,8 +8,8 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+from harness.clients.sqs import ACCOUNT
 from lib.cluster_case import PostgresCase, arn_of, redrive_to
-from lib.gateway_daemon import ACCOUNT
 
 
 class Pools(PostgresCase):

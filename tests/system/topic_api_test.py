@@ -6,8 +6,7 @@ import unittest
 import uuid
 
 from harness.clients.sns import queue_arn
-from harness.clients.sqs import Rejected
-from lib.gateway_daemon import ACCOUNT
+from harness.clients.sqs import ACCOUNT, Rejected
 from lib.topic_case import FIFO, TOPIC, TOPICS, TopicCase, attribute, redrive
 
 RETRIES = {"minDelayTarget": 20, "maxDelayTarget": 20, "numRetries": 3, "numMaxDelayRetries": 0,

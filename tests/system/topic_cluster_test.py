@@ -4,8 +4,8 @@ import json
 import unittest
 import urllib.parse
 
+from harness.clients.sqs import ACCOUNT
 from lib.cluster_case import PostgresCase
-from lib.gateway_daemon import ACCOUNT
 
 
 def manage(gateway, task):

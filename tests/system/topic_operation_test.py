@@ -3,8 +3,9 @@
 import json
 import unittest
 
+from harness.clients.sqs import ACCOUNT
 from lib.gateway_case import statement
-from lib.gateway_daemon import ACCOUNT, Daemon, eventually
+from lib.gateway_daemon import Daemon, eventually
 from lib.topic_case import FIFO, TOPIC, TOPICS, TopicCase, attribute
 
 

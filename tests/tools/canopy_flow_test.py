@@ -9,7 +9,7 @@ import time
 import unittest
 
 from lib.daemon_case import DEADLINE_S, add_daemon, eventually
-from lib.flow_case import FULL, FlowCase, peak_mib
+from lib.flow_case import FULL, FlowCase
 
 
 class BurstTest(FlowCase):
@@ -24,7 +24,7 @@ class BurstTest(FlowCase):
             self.assert_received(subscriber, lines)
         lines.unlink()
         if FULL:
-            peak = max(map(peak_mib, self.ring.daemons))
+            peak = max(daemon.memory_mib("VmHWM") for daemon in self.ring.daemons)
             print(f"{count} lines of {width} B {' '.join(options)}: {took:.1f} s, {peak:.0f} MiB")
             self.assertLess(peak, 128)
         return said

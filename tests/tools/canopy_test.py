@@ -13,6 +13,7 @@ import subprocess
 import tempfile
 import unittest
 
+from harness.process import memory_mib
 from lib.canopy_case import PEERS, CanopyCase
 from lib.daemon_case import BIN, DEADLINE_S, Ring, eventually
 
@@ -24,8 +25,7 @@ def ring_distance(a, b):
 
 
 def resident_bytes(pid):
-    fields = pathlib.Path(f"/proc/{pid}/statm").read_text(encoding="ascii").split()
-    return int(fields[1]) * os.sysconf("SC_PAGE_SIZE")
+    return memory_mib(pid) * 2**20
 
 
 class CanopyTest(CanopyCase):

@@ -7,10 +7,10 @@ import stat
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 from harness.paths import BIN, SOURCE
+from harness.waiting import wait_until
 
 TIMEOUT_S = 120
 
@@ -111,16 +111,11 @@ class LocalRingTest(unittest.TestCase):
         programs = self.stand_in("canopyd", "exec tail -f /dev/null")
         ring = self.start("--once", programs=programs)
         self.assertIn("starting", ring.stdout.readline())
-        self.wait_for_a_daemon()
+        wait_until(lambda: list(self.rings.glob("*/*.log")), "a daemon to be started", TIMEOUT_S)
         ring.send_signal(signal.SIGTERM)
         ring.communicate(timeout=TIMEOUT_S)
         self.assertEqual(ring.returncode, 1)
         self.assert_nothing_left()
-
-    def wait_for_a_daemon(self):
-        deadline = time.monotonic() + TIMEOUT_S
-        while not list(self.rings.glob("*/*.log")):
-            self.assertLess(time.monotonic(), deadline, "no daemon was started")
 
 
 class ArgumentsTest(unittest.TestCase):

@@ -4,7 +4,6 @@ import contextlib
 import subprocess
 import threading
 
-from harness.paths import BIN
 from web_case import DEADLINE_S, group_path, until
 
 STRIPES = 4
@@ -32,8 +31,8 @@ class BusyGroup:
         self.root = self.peers[self.tree()["nodes"][0]["name"]]
 
     def run(self, peer, *command, **options):
-        return subprocess.Popen([BIN / "canopy", "--control", peer.control, *command, self.name],
-                                stdout=subprocess.DEVNULL, **options)
+        return subprocess.Popen(peer.client(*command, self.name), stdout=subprocess.DEVNULL,
+                                **options)
 
     def tree(self):
         return self.first.ok(group_path(self.name, "tree"))

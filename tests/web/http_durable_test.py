@@ -2,11 +2,9 @@
 """Durable groups through the HTTP API."""
 import shutil
 import subprocess
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-from web_case import GATEWAY, WebCase, group_path  # noqa: E402
+from web_case import GATEWAY, WebCase, group_path
 
 
 class Durable(WebCase):

@@ -16,6 +16,7 @@ import urllib.parse
 from harness.clients.sqs import ask_queues
 from harness.cluster.daemon import Daemon
 from harness.paths import BIN
+from harness.waiting import poll
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 DEADLINE_S = 60
@@ -37,12 +38,9 @@ def require(name):
 
 
 def until(condition, describe=lambda: ""):
-    deadline = time.monotonic() + DEADLINE_S
-    while not (result := condition()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f"timed out: {describe()}")
-        time.sleep(0.05)
-    return result
+    if result := poll(condition, DEADLINE_S, 0.05):
+        return result
+    raise AssertionError(f"timed out: {describe()}")
 
 
 def group_path(group, route):
@@ -123,7 +121,7 @@ class Peer(Daemon):
         return subprocess.check_output(self.client(*arguments), text=True, timeout=DEADLINE_S)
 
     def sqs(self, action, **parameters):
-        until(lambda: "queues at" in self.log.read_text())
+        until(lambda: "queues at" in self.output())
         return ask_queues(self.queues_url(), action, **parameters)
 
     def make_dead_letter(self, name, body):

@@ -38,8 +38,11 @@ class Daemon(Process):
         """The address in the latest line that starts with these words, or an empty string."""
         return ["", *re.findall(rf"^{words} (\S+).*\n", self.output(), re.MULTILINE)][-1]
 
+    def peer_address(self) -> str:
+        return self.announced("canopyd .+ listening on")
+
     def has_announced_its_address(self) -> bool:
-        self.address = self.announced("canopyd .+ listening on")
+        self.address = self.peer_address()
         return bool(self.address)
 
     def console_url(self) -> str:

@@ -1,12 +1,12 @@
 """Starts gateway_test_server, and talks to it in raw HTTP."""
 
 import contextlib
-import pathlib
 import select
 import socket
 import subprocess
 
 from harness.paths import BIN
+from harness.process import memory_mib
 
 DEADLINE_S = 60
 
@@ -42,9 +42,7 @@ class Server:
         return Connection(self.port)
 
     def resident_bytes(self):
-        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text(encoding="utf-8")
-        line, = (line for line in status.splitlines() if line.startswith("VmRSS:"))
-        return int(line.split()[1]) * 1024
+        return memory_mib(self.process.pid) * 2**20
 
 
 class Connection:

@@ -7,7 +7,8 @@ import re
 import subprocess
 import tempfile
 
-from lib.gateway_daemon import ACCOUNT, DEADLINE_S, Daemon
+from harness.clients.sqs import ACCOUNT
+from lib.gateway_daemon import DEADLINE_S, Daemon
 
 MANUAL = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"]) / "docs/queues.md"
 MANUAL_PORT = "9324"
@@ -41,7 +42,7 @@ class CliCases:
         cls.folder = pathlib.Path(folder.name)
         cls.daemon = Daemon(cls.folder)
         cls.daemon.start()
-        cls.addClassCleanup(cls.daemon.close)
+        cls.addClassCleanup(cls.daemon.kill)
 
     def run_cli(self, *arguments):
         return subprocess.run(

@@ -2,15 +2,13 @@
 
 import itertools
 import json
-import pathlib
-import re
 import subprocess
-import tempfile
 import unittest
 
+from harness.clients.sqs import ACCOUNT
 from harness.cluster.postgres import Cluster
-from harness.paths import BIN
-from lib.gateway_daemon import ACCOUNT, DEADLINE_S, Daemon, Failed, eventually, url_of
+from harness.paths import temporary_folder
+from lib.gateway_daemon import DEADLINE_S, Daemon, Failed, eventually, url_of
 
 
 def arn_of(queue):
@@ -23,9 +21,8 @@ def redrive_to(queue):
 
 class Gateway(Daemon):
     def cli(self, *words, status=0):
-        result = subprocess.run([BIN / "canopy", "--control", self.out_path.with_suffix(".sock"),
-                                 *map(str, words)],
-                                capture_output=True, text=True, timeout=DEADLINE_S, check=False)
+        result = subprocess.run(self.client(*words), capture_output=True, text=True,
+                                timeout=DEADLINE_S, check=False)
         assert result.returncode == status, f"{words}: {result}"
         return result.stderr if status else result.stdout
 
@@ -81,12 +78,11 @@ class RingCase(unittest.TestCase):
     arguments = ["--queue-scope", "ring"]
 
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="canopy-")))
+        self.folder = self.enterContext(temporary_folder())
         self.gateways = {}
 
     def start(self, name, *more, data=False, arguments=None):
-        seeds = [re.search(r"listening on (\S+)", other.out_path.read_text())[1]
-                 for other in self.gateways.values() if other.process.poll() is None]
+        seeds = [other.peer_address() for other in self.gateways.values() if other.is_running()]
         gateway = Gateway(self.folder, *(self.arguments if arguments is None else arguments), *more,
                           *(["--join", seeds[0]] if seeds else []), name=name, data=data)
         self.gateways[name] = self.enterContext(gateway)

@@ -1,17 +1,15 @@
 """Daemons, publishers and subscribers for the tests of durable groups."""
 
 import json
-import re
 import socket
 import subprocess
 
-from harness.paths import BIN
 from lib.cluster_case import Gateway
 from lib.gateway_daemon import DEADLINE_S
 
 
 def command(peer, *words):
-    return [BIN / "canopy", "--control", peer.out_path.with_suffix(".sock"), *map(str, words)]
+    return peer.client(*words)
 
 
 def numbers(first, last, width=0):
@@ -57,8 +55,7 @@ class Peers:
         if not gateway:
             del peer.command[peer.command.index("--gateway"):]
         for other in self.gateways.values():
-            peer.command += ["--join", re.search(r"listening on (\S+)",
-                                                 other.out_path.read_text())[1]]
+            peer.command += ["--join", other.peer_address()]
         self.gateways[name] = peer
         self.addCleanup(peer.kill)
         self.restart(peer)
@@ -72,7 +69,7 @@ class Peers:
             self.wait(peer.find_url)
 
     def succeeds(self, peer, *words):
-        return subprocess.run(command(peer, *words), capture_output=True).returncode == 0
+        return peer.succeeds(*words)
 
     def create_definitions(self, peer):
         for group in ("g", "closed", "deleted"):

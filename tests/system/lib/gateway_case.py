@@ -7,9 +7,9 @@ import tempfile
 import unittest
 import urllib.parse
 
-from harness.paths import BIN
+from harness.clients.sqs import ACCOUNT
 from lib import sdk
-from lib.gateway_daemon import ACCOUNT, DEADLINE_S, Daemon
+from lib.gateway_daemon import DEADLINE_S, Daemon
 from lib.protocols import exchange
 
 OTHER_ACCOUNT = "444455556666"
@@ -60,8 +60,8 @@ class GatewayCase(unittest.TestCase):
     def assert_refused_at_start(self, text, *arguments, data=False, **more):
         for name, mode in (("check", ["--check-config"]), ("start", [])):
             daemon = Daemon(self.folder, *arguments, *mode, data=data, name=name, **more)
-            self.addCleanup(daemon.close)
-            daemon.error_path.unlink(missing_ok=True)
+            self.addCleanup(daemon.kill)
+            daemon.error_log.unlink(missing_ok=True)
             self.assertIn(daemon.run(), (1, 2), daemon.errors())
             self.assertIn(text, daemon.errors())
 
@@ -97,8 +97,8 @@ class GatewayCase(unittest.TestCase):
                                            Attributes={"Policy": policy(*statements)})
 
     def canopy(self, *arguments):
-        result = subprocess.run([BIN / "canopy", "--control", self.folder / "a.sock", *arguments],
-                                capture_output=True, text=True, timeout=DEADLINE_S, check=False)
+        result = subprocess.run(self.daemon.client(*arguments), capture_output=True, text=True,
+                                timeout=DEADLINE_S, check=False)
         self.assertEqual(result.returncode, 0, result.stderr)
         return result.stdout
 

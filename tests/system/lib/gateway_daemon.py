@@ -1,21 +1,18 @@
 """Starts canopyd with a gateway in a folder of its own, and asks it in AWS JSON."""
 
-import ctypes
 import http.client
 import json
 import os
 import pathlib
-import re
 import signal
 import subprocess
-import time
 
+from harness.clients.sqs import ACCOUNT
+from harness.cluster import daemon
 from harness.paths import BIN
+from harness.waiting import poll
 
 DEADLINE_S = 60
-ACCOUNT = "000000000000"
-PR_SET_PDEATHSIG = 1
-LIBC = ctypes.CDLL(None)
 
 
 class Failed(Exception):
@@ -27,17 +24,8 @@ class Failed(Exception):
         self.code = code
 
 
-def end_with_parent():
-    LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
-
-
 def eventually(condition, seconds=DEADLINE_S):
-    deadline = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > deadline:
-            return False
-        time.sleep(0.01)
-    return True
+    return bool(poll(condition, seconds, 0.01))
 
 
 class Connection:
@@ -93,17 +81,15 @@ def url_of(queue):
     return f"http://localhost/{ACCOUNT}/{queue}"
 
 
-class Daemon:
+class Daemon(daemon.Daemon):
     """canopyd with its files in `folder`; its data, too, unless `data` is another directory or
     False: then it has none."""
 
-    def __init__(self, folder, *arguments, data=True, prefix=(), name="a", program="canopyd",
-                 environment=None):
-        self.folder = pathlib.Path(folder)
-        self.data = self.folder / f"{name}.data" if data is True else data
+    def __init__(self, folder, *arguments, data=True, prefix=(), name="a", environment=None):
+        folder = pathlib.Path(folder)
+        self.data = folder / f"{name}.data" if data is True else data
         self.environment = {} if environment is None else environment
-        self.command = [*prefix, str(BIN / program), "--name", name, "--listen", "127.0.0.1:0",
-                        "--control", str(self.folder / f"{name}.sock")]
+        super().__init__(name, folder, BIN, before=prefix, error_log=folder / f"{name}.err")
         if data:
             self.command += ["--data", str(self.data)]
         self.command += [str(argument) for argument in arguments]
@@ -111,40 +97,28 @@ class Daemon:
             self.command += ["--gateway", "127.0.0.1:0"]
         if "--credentials" not in arguments:
             self.command += ["--allow-anonymous"]
-        self.out_path = self.folder / f"{name}.out"
-        self.error_path = self.folder / f"{name}.err"
-        self.process = None
+        self.log = self.out_path = folder / f"{name}.out"
         self.url = None
         self.port = None
 
-    def __enter__(self):
-        self.start()
-        return self
-
-    def __exit__(self, *_):
-        self.close()
-
     def launch(self):
         # The keys of whoever runs the tests are not the daemon's.
-        environment = {name: value for name, value in os.environ.items()
-                       if not name.startswith(("AWS_", "CANOPY_"))} | self.environment
-        with self.out_path.open("wb") as out, self.error_path.open("ab") as error:
-            self.process = subprocess.Popen(
-                self.command, stdin=subprocess.DEVNULL, stdout=out, stderr=error, env=environment,
-                preexec_fn=end_with_parent)
+        self.options["env"] = {name: value for name, value in os.environ.items()
+                               if not name.startswith(("AWS_", "CANOPY_"))} | self.environment
+        self.log.write_bytes(b"")
+        super().start()
 
     def start(self):
         self.launch()
-        if not eventually(lambda: self.find_url() or self.process.poll() is not None):
+        if not eventually(lambda: self.find_url() or not self.is_running()):
             raise AssertionError(f"not up: {self.errors()}")
         if self.url is None:
             raise AssertionError(f"ended with {self.process.returncode}: {self.errors()}")
 
     def find_url(self):
-        match = re.search(r"^queues at (\S+:(\d+))$", self.out_path.read_text(encoding="utf-8"),
-                          re.MULTILINE)
-        self.url, self.port = (match.group(1), int(match.group(2))) if match else (None, None)
-        return match is not None
+        self.url = self.announced("queues at") or None
+        self.port = self.url and int(self.url.rpartition(":")[2])
+        return self.url is not None
 
     def run(self):
         """For daemons that end by themselves: their status."""
@@ -153,17 +127,6 @@ class Daemon:
 
     def wait(self, seconds=DEADLINE_S):
         return self.process.wait(seconds)
-
-    def kill(self):
-        if self.process and self.process.poll() is None:
-            self.process.kill()
-            self.process.wait(DEADLINE_S)
-
-    def close(self):
-        self.kill()
-
-    def signal(self, number):
-        self.process.send_signal(number)
 
     def stop(self):
         self.signal(signal.SIGTERM)
@@ -174,7 +137,7 @@ class Daemon:
         self.start()
 
     def errors(self):
-        return self.error_path.read_text(encoding="utf-8", errors="replace")
+        return self.error_log.read_text(encoding="utf-8", errors="replace")
 
     def says(self, text, seconds=DEADLINE_S):
         return eventually(lambda: text in self.errors(), seconds)

@@ -5,13 +5,11 @@ import os
 import random
 import signal
 import subprocess
-import tempfile
-import time
 import unittest
-from pathlib import Path
 
-from harness.paths import BIN
-from harness.process import stop_with_parent
+from harness.cluster.daemon import Daemon
+from harness.paths import BIN, temporary_folder
+from harness.waiting import poll
 
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
@@ -31,43 +29,33 @@ def tls_arguments(folder, name):
             "--tls-key", folder / f"{name}.key"]
 
 
-class Peer:
-    def __init__(self, folder, name, address):
-        self.name = name
-        self.address = self.listen = address
-        self.data = ["--data", folder / f"{name}.data"]
-        self.control = ["--control", folder / f"{name}.sock"]
-        self.log_file = folder / f"{name}.log"
-        self.log_file.write_text("")
-        self.programs = BIN
-        self.prefix = []
-        self.arguments = ()
-        self.process = None
+class Peer(Daemon):
+    """Each start has its own arguments and a new log. The client is always the current one."""
 
-    def command(self, *arguments):
-        return [*self.prefix, self.programs / "canopyd", "--name", self.name,
-                "--listen", self.listen, *self.control, *arguments]
+    def __init__(self, folder, name, address):
+        super().__init__(name, folder, BIN, listen=address)
+        self.address = address
+        self.data = ["--data", folder / f"{name}.data"]
+        self.arguments = ()
+        self.log.write_text("")
 
     def start(self, *arguments):
         self.arguments = arguments
-        with self.log_file.open("w") as log:
-            self.process = subprocess.Popen(self.command(*arguments), stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log, preexec_fn=stop_with_parent)
+        self.command = self.command_with(*arguments)
+        self.log.write_text("")
+        super().start()
 
     def stop(self, number=signal.SIGTERM):
-        if self.process:
-            self.process.send_signal(number)
+        if self.started:
+            self.signal(number)
             self.process.wait(DEADLINE_S)
 
     def restart(self, number=signal.SIGTERM):
         self.stop(number)
         self.start(*self.arguments)
 
-    def log(self):
-        return self.log_file.read_text()
-
     def canopy(self, *arguments, **options):
-        return run(BIN / "canopy", *self.control, *arguments, **options)
+        return run(BIN / "canopy", "--control", self.control, *arguments, **options)
 
     def status(self):
         return json.loads(self.canopy("status", "--json").stdout)
@@ -90,7 +78,7 @@ class Peer:
 
 class PeerCase(unittest.TestCase):
     def setUp(self):
-        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="canopy-test-")))
+        self.folder = self.enterContext(temporary_folder())
         self.pki = self.folder / "pki"
         # A loopback address of its own keeps this test's ports free of other tests' daemons.
         self.host = "127." + ".".join(str(random.randint(2, 254)) for _ in range(3))
@@ -104,15 +92,12 @@ class PeerCase(unittest.TestCase):
         return self.all_peers[-len(names):]
 
     def wait_for(self, condition, what):
-        deadline = time.monotonic() + DEADLINE_S
-        while not condition():
-            if time.monotonic() > deadline:
-                logs = "\n".join(peer.log()[-2000:] for peer in self.all_peers[-9:])
-                self.fail(f"timed out waiting for {what}\n{logs}")
-            time.sleep(0.1)
+        if not poll(condition, DEADLINE_S, 0.1):
+            logs = "\n".join(peer.output()[-2000:] for peer in self.all_peers[-9:])
+            self.fail(f"timed out waiting for {what}\n{logs}")
 
     def wait_for_log(self, peer, text):
-        self.wait_for(lambda: text in peer.log(), f"'{text}' in the log of {peer.name}")
+        self.wait_for(lambda: text in peer.output(), f"'{text}' in the log of {peer.name}")
 
     def wait_for_ring(self, *peers):
         for peer in peers:

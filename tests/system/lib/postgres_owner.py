@@ -3,7 +3,6 @@
 import contextlib
 import http.client
 import os
-import re
 import ssl
 import uuid
 
@@ -70,15 +69,15 @@ def with_separate_owner(base):
 
         def start_owner(self, arguments):
             """The owner has the same settings and log file. Returns its peer address."""
-            self.owner = base(self.folder, data=False, name=f"{self.out_path.stem}-owner",
+            self.owner = base(self.folder, data=False, name=f"{self.name}-owner",
                               environment=self.environment)
             self.owner.command.remove("--allow-anonymous")
             self.owner.command += without(arguments, "--name", "--listen", "--control",
                                           "--gateway", "--queue")
-            self.owner.error_path = self.error_path
+            self.owner.error_log = self.error_log
             self.owner.start()
             wait_until(lambda: is_ready(self.owner), "the owner to become ready")
-            return re.search(r"listening on (\S+)", self.owner.out_path.read_text())[1]
+            return self.owner.peer_address()
 
         def kill(self):
             super().kill()

@@ -10,7 +10,8 @@ import json
 import urllib.parse
 import xml.etree.ElementTree as ElementTree
 
-from lib.gateway_daemon import ACCOUNT, DEADLINE_S
+from harness.clients.sqs import ACCOUNT
+from lib.gateway_daemon import DEADLINE_S
 
 NAMESPACE = "http://queue.amazonaws.com/doc/2012-11-05/"
 TARGET = "AmazonSQS."

@@ -4,9 +4,10 @@ import base64
 import json
 
 from harness.clients.sns import SnsClient, queue_arn
+from harness.clients.sqs import ACCOUNT
 from lib import sdk
 from lib.gateway_case import SECRET, GatewayCase
-from lib.gateway_daemon import ACCOUNT, eventually
+from lib.gateway_daemon import eventually
 
 TOPICS = f"arn:aws:sns:us-east-1:{ACCOUNT}:"
 TOPIC = TOPICS + "t"

@@ -4,21 +4,17 @@ import json
 import pathlib
 import subprocess
 import tempfile
-import time
 import unittest
 
 from harness.cluster.ring import UP_TIMEOUT_S, Ring
 from harness.paths import BIN
+from harness.waiting import wait_until
 
 DEADLINE_S = 60
 
 
 def eventually(condition, what):
-    deadline = time.monotonic() + DEADLINE_S
-    while not condition():
-        if time.monotonic() > deadline:
-            raise AssertionError(f"not within {DEADLINE_S} s: {what}")
-        time.sleep(0.02)
+    wait_until(condition, what, DEADLINE_S, 0.02)
 
 
 def start(folder, *arguments):

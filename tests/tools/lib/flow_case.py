@@ -2,8 +2,6 @@
 
 import json
 import os
-import pathlib
-import re
 import subprocess
 
 from lib.canopy_case import CanopyCase
@@ -11,11 +9,6 @@ from lib.daemon_case import eventually
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1" and not os.environ.get("CANOPY_SANITIZE")
 TRANSFER_S = 300
-
-
-def peak_mib(daemon):
-    status = pathlib.Path(f"/proc/{daemon.process.pid}/status").read_text()
-    return int(re.search(r"VmHWM:\s+(\d+)", status).group(1)) / 1024
 
 
 class FlowCase(CanopyCase):

@@ -11,7 +11,6 @@ import time
 from harness.process import stop_with_parent
 
 AGAIN_S = 0.5  # after the end of such a process
-PIPE_ROOM = 4096
 
 Event = collections.namedtuple("Event", "at kind data")
 
