@@ -44,7 +44,7 @@ def between(kind: type, low: float, high: float = math.inf) -> Callable[[str], A
     def number(text: str) -> Any:
         if not low <= (value := kind(text)) <= high:
             raise argparse.ArgumentTypeError(
-                f"must be at least {low}" if high == math.inf else f"must be {low} to {high}")
+                f"at least {low} is needed" if high == math.inf else f"must be {low} to {high}")
         return value
 
     return number
