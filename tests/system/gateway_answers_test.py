@@ -50,7 +50,7 @@ class Answers(unittest.TestCase):
         cls.addClassCleanup(folder.cleanup)
         cls.daemon = Daemon(folder.name)
         cls.daemon.start()
-        cls.addClassCleanup(cls.daemon.kill)
+        cls.addClassCleanup(cls.daemon.close)
         cls.json, cls.query = Json(cls.daemon.port), Query(cls.daemon.port)
 
     def ask(self, action, **members):

@@ -59,7 +59,7 @@ class Refusals(unittest.TestCase):
         arguments = [word for queue in queues for word in ("--queue", queue)]
         cls.daemon = Daemon(folder.name, *arguments, data=False)
         cls.daemon.start()
-        cls.addClassCleanup(cls.daemon.kill)
+        cls.addClassCleanup(cls.daemon.close)
         cls.protocols = (Json(cls.daemon.port), Query(cls.daemon.port))
 
     @staticmethod

@@ -42,7 +42,7 @@ class CliCases:
         cls.folder = pathlib.Path(folder.name)
         cls.daemon = Daemon(cls.folder)
         cls.daemon.start()
-        cls.addClassCleanup(cls.daemon.kill)
+        cls.addClassCleanup(cls.daemon.close)
 
     def run_cli(self, *arguments):
         return subprocess.run(

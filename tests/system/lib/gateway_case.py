@@ -60,7 +60,7 @@ class GatewayCase(unittest.TestCase):
     def assert_refused_at_start(self, text, *arguments, data=False, **more):
         for name, mode in (("check", ["--check-config"]), ("start", [])):
             daemon = Daemon(self.folder, *arguments, *mode, data=data, name=name, **more)
-            self.addCleanup(daemon.kill)
+            self.addCleanup(daemon.close)
             daemon.error_log.unlink(missing_ok=True)
             self.assertIn(daemon.run(), (1, 2), daemon.errors())
             self.assertIn(text, daemon.errors())

@@ -128,6 +128,9 @@ class Daemon(daemon.Daemon):
     def wait(self, seconds=DEADLINE_S):
         return self.process.wait(seconds)
 
+    def close(self):
+        self.kill()
+
     def stop(self):
         self.signal(signal.SIGTERM)
         return self.wait()
