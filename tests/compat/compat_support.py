@@ -1,22 +1,19 @@
 """Daemons and commands of any version, for the compatibility tests."""
 
 import json
-import os
 import re
 import subprocess
-import tempfile
-from contextlib import contextmanager
-from pathlib import Path
+from contextlib import closing, contextmanager
 
-from harness.demo.local_ring import Daemon, Ring
+from harness.cluster.ring import Ring
+from harness.paths import BIN, SOURCE, temporary_folder
 
-SOURCE_DIR = Path(__file__).resolve().parents[2]
 
 # The first release has no topics, durable groups, patterns, PostgreSQL storage or HTTP API.
 FIRST_RELEASE = "93d299f"
 RELEASES = (FIRST_RELEASE, "8ee1399")
-FIXTURES = SOURCE_DIR / "tests/data/compat"
-CURRENT = Path(os.environ.get("CANOPY_BIN_DIR", SOURCE_DIR / "build/release/bin")).resolve()
+FIXTURES = SOURCE / "tests/data/compat"
+CURRENT = BIN
 GATEWAY = ["--gateway", "127.0.0.1:0", "--allow-anonymous"]
 TIMEOUT_S = 120
 
@@ -53,19 +50,14 @@ class Client:
 
 @contextmanager
 def temporary_ring():
-    with tempfile.TemporaryDirectory(prefix="compat-") as folder:
-        ring = Ring(CURRENT, Path(folder))
-        try:
-            yield ring
-        finally:
-            ring.stop()
+    with temporary_folder() as folder, closing(Ring(CURRENT, folder)) as ring:
+        yield ring
 
 
 def start_peer(ring, programs, name, arguments, before=()):
     """Adds a daemon whose data directory is ring.folder / name, and returns its client."""
     ring.programs = programs
-    daemon = Daemon(name, ring.folder, programs / "canopyd", arguments, before=before)
-    ring.daemons.append(daemon)
+    daemon = ring.launch(name, arguments, before=before)
     ring.wait_for(daemon.has_announced_its_address, TIMEOUT_S, f"{name} to listen")
     ring.wait_for(ring.is_complete, TIMEOUT_S, f"{name} to join")
     return Client(programs, daemon)

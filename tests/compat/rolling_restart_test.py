@@ -1,6 +1,5 @@
 """A cluster under load is upgraded and switched to TLS, one peer at a time."""
 
-import http.client
 import itertools
 import json
 import subprocess
@@ -9,7 +8,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from compat_support import FIRST_RELEASE, RELEASES
-from harness.demo.local_ring import Failure, ask_queues
+from harness.clients.sqs import ask_queues
+from harness.errors import Failure
 from harness.paths import BIN
 from lib.peer_case import FULL, PeerCase, joins
 from released_build import released_programs
@@ -48,7 +48,7 @@ class Load:
             try:
                 sqs(peer, "SendMessage", MessageBody=str(number))
                 self.queued.add(number)
-            except (Failure, http.client.HTTPException):
+            except Failure:
                 pass  # the peer is restarting
 
 
@@ -71,8 +71,8 @@ class RollingRestartTest(PeerCase):
         peer.events = self.folder / f"{peer.name}.events"
         with peer.events.open("w") as output:
             process = self.enterContext(subprocess.Popen(
-                [BIN / "canopy", *peer.control, "join", "orders", "--json", "--reconnect",
-                 "forever"], stdout=output, stderr=subprocess.DEVNULL))
+                [BIN / "canopy", "--control", peer.control, "join", "orders", "--json",
+                 "--reconnect", "forever"], stdout=output, stderr=subprocess.DEVNULL))
         self.addCleanup(process.kill)
         self.wait_for(lambda: "joined" in peer.events.read_text(), "the subscription")
 

@@ -12,7 +12,8 @@ import time
 import unittest
 import urllib.parse
 
-from lib.gateway_daemon import ACCOUNT, Daemon, url_of
+from harness.clients.sqs import ACCOUNT
+from lib.gateway_daemon import Daemon, url_of
 from lib.protocols import (ARN, NAMESPACE, Json, Query, exchange, flattened, in_namespace, parsed,
                            text)
 

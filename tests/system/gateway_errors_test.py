@@ -6,7 +6,8 @@ import tempfile
 import unittest
 import uuid
 
-from lib.gateway_daemon import ACCOUNT, Daemon, url_of
+from harness.clients.sqs import ACCOUNT
+from lib.gateway_daemon import Daemon, url_of
 from lib.protocols import ARN, Json, Query, text
 
 QUERY = "AWS.SimpleQueueService."

@@ -3,18 +3,18 @@
 import concurrent.futures
 import contextlib
 import json
-import pathlib
 import statistics
-import tempfile
 import threading
 import time
 from argparse import Namespace
 from typing import Any, Callable, Iterator
 
-from harness.bench.sqs_servers import Server, run_bench, start_canopy, start_fauxqs
-from harness.clients.sns import TIMEOUT_S, Client, form_of
+from harness.bench.rounds import take_turns
+from harness.bench.sqs_servers import Server, run_load, serving, start_canopy, start_fauxqs
+from harness.clients.sns import TIMEOUT_S, SnsClient, form_of
 from harness.clients.sns_endpoint import HANG, Endpoint
-from harness.demo.local_ring import Failure
+from harness.errors import Failure
+from harness.waiting import wait_until
 
 
 Figures = Iterator[tuple[str, float]]
@@ -23,24 +23,10 @@ QUEUES = 100
 CONNECTIONS = 16
 
 
-@contextlib.contextmanager
-def serving(options: Namespace, fauxqs: bool = False) -> Iterator[Server]:
-    with tempfile.TemporaryDirectory(prefix="bench-topics-", dir=options.directory) as name:
-        folder = pathlib.Path(name)
-        server = (start_fauxqs(options, folder, "fauxqs") if fauxqs
-                  else start_canopy(options, folder))
-        try:
-            server.wait_until_up()
-            yield server
-        finally:
-            server.process.kill()
-            server.process.wait()
-
-
-def in_parallel(url: str, count: int, call: Callable[[Client, int], object]) -> None:
+def in_parallel(url: str, count: int, call: Callable[[SnsClient, int], object]) -> None:
     """Spreads call(client, 0) to call(client, count - 1) over several connections."""
     def work(first: int) -> None:
-        with contextlib.closing(Client(url)) as client:
+        with contextlib.closing(SnsClient(url)) as client:
             for number in range(first, count, CONNECTIONS):
                 call(client, number)
 
@@ -48,7 +34,7 @@ def in_parallel(url: str, count: int, call: Callable[[Client, int], object]) -> 
         list(pool.map(work, range(CONNECTIONS)))
 
 
-def topic_with_queues(client: Client, count: int, raw: bool) -> str:
+def topic_with_queues(client: SnsClient, count: int, raw: bool) -> str:
     """`client` subscribes the last queues, in order."""
     topic = client.create_topic("queues")
     in_parallel(client.url, count - QUEUES,
@@ -60,7 +46,7 @@ def topic_with_queues(client: Client, count: int, raw: bool) -> str:
     return topic
 
 
-def topic_with_hanging_endpoints(client: Client, endpoint: Endpoint) -> str:
+def topic_with_hanging_endpoints(client: SnsClient, endpoint: Endpoint) -> str:
     topic = client.create_topic("endpoints")
     for number in range(100):
         endpoint.subscribe(client, topic, f"/{number}")
@@ -73,33 +59,29 @@ def batch_of_ten(topic: str) -> bytes:
         {"Id": str(number), "Message": "x" * SIZE} for number in range(10)])
 
 
-def length(client: Client, queue: str) -> int:
-    attributes = client.sqs("GetQueueAttributes", queue, AttributeNames=["All"])["Attributes"]
+def length(client: SnsClient, queue: str) -> int:
+    attributes = client.call("GetQueueAttributes", queue, AttributeNames=["All"])["Attributes"]
     return int(attributes["ApproximateNumberOfMessages"])
 
 
-def wait_for_fan_out(client: Client, topic: str) -> None:
-    deadline = time.monotonic() + TIMEOUT_S
-    while client.sns("GetTopicStats", TopicArn=topic)["jobs"] != "0":
-        if time.monotonic() > deadline:
-            raise Failure(f"the fan-out of {topic} does not finish")
-        time.sleep(0.005)
+def wait_for_fan_out(client: SnsClient, topic: str) -> None:
+    wait_until(lambda: client.sns("GetTopicStats", TopicArn=topic)["jobs"] == "0",
+               f"the fan-out of {topic} to finish", TIMEOUT_S, 0.005)
 
 
 def sends(options: Namespace, server: Server, *more: Any) -> Any:
-    return run_bench(options, "queue", "--endpoint", server.url, "--seconds", options.seconds,
-                     "--warm-up", 0.1, *more)[0][0]
+    return run_load(options, server.url, "--warm-up", 0.1, *more)
 
 
 def deliveries_per_second(options: Namespace, raw: bool, fauxqs: bool) -> tuple[float, int]:
     """Also returns the size of a delivered message."""
-    with serving(options, fauxqs) as server:
-        client = Client(server.url)
+    with serving(options, start_fauxqs if fauxqs else start_canopy) as server:
+        client = SnsClient(server.url)
         topic = topic_with_queues(client, QUEUES, raw)
         batches = max(1, int(options.seconds * (40 if fauxqs else 250)))
         batch = batch_of_ten(topic)
         start = time.monotonic()
-        in_parallel(server.url, batches, lambda own, _: own.post(batch))
+        in_parallel(server.url, batches, lambda own, _: own.post_form(batch))
         if not fauxqs:  # which delivers before it responds
             wait_for_fan_out(client, topic)
         seconds = time.monotonic() - start
@@ -130,9 +112,9 @@ def publishing(url: str, topic: str, rate: float) -> Iterator[None]:
 
     def publish() -> None:
         due = time.monotonic()
-        with contextlib.closing(Client(url)) as client:
+        with contextlib.closing(SnsClient(url)) as client:
             while not stop.wait(due - time.monotonic()):
-                client.post(form_of("Publish", TopicArn=topic, Message=str(due).ljust(SIZE)))
+                client.post_form(form_of("Publish", TopicArn=topic, Message=str(due).ljust(SIZE)))
                 due += 1 / rate
 
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -148,12 +130,14 @@ def latency(options: Namespace) -> Figures:
     """Receives from the queue that is served last."""
     rate = 8000 / QUEUES
     with serving(options) as server:
-        client = Client(server.url)
+        client = SnsClient(server.url)
         delays_ms: list[float] = []
         with publishing(server.url, topic_with_queues(client, QUEUES, raw=False), rate):
             while len(delays_ms) < 2 * options.seconds * rate:
-                messages = client.sqs("ReceiveMessage", f"q{QUEUES - 1}", MaxNumberOfMessages=10,
-                                      WaitTimeSeconds=20, VisibilityTimeout=3600)["Messages"]
+                messages = client.receive(f"q{QUEUES - 1}", WaitTimeSeconds=20,
+                                          VisibilityTimeout=3600)
+                if not messages:
+                    raise Failure("no message was delivered for 20 s")
                 delays_ms += [1000 * (time.monotonic() - float(json.loads(one["Body"])["Message"]))
                               for one in messages]
     yield "end_to_end_p50_ms", statistics.median(delays_ms)
@@ -163,16 +147,19 @@ def latency(options: Namespace) -> Figures:
 def isolation(options: Namespace) -> Figures:
     """The median of three alternating runs. Each topic gets 10,000 deliveries a second."""
     with serving(options) as server, Endpoint() as endpoint:
-        client = Client(server.url)
+        client = SnsClient(server.url)
         loads = {"10000_queues": (topic_with_queues(client, 10_000, raw=False), 1),
                  "100_hanging_endpoints": (topic_with_hanging_endpoints(client, endpoint), 100)}
-        runs: dict[str, list[float]] = {name: [] for name in ("nothing", *loads)}
-        for name in list(runs) * 3:
+
+        def p99_ms_beside(name: str) -> float:
             with contextlib.ExitStack() as load:
                 if name in loads:
                     load.callback(wait_for_fan_out, client, loads[name][0])
                     load.enter_context(publishing(server.url, *loads[name]))
-                runs[name].append(sends(options, server, "--size", SIZE)["p99_ms"])
+                report = sends(options, server, "--size", SIZE)
+            return report["p99_ms"]
+
+        runs = take_turns(["nothing", *loads], 3, p99_ms_beside)
     for name, values in runs.items():
         yield f"queue_p99_ms_beside_{name}", statistics.median(values)
 
@@ -182,12 +169,11 @@ def memory(options: Namespace) -> Figures:
     options = Namespace(**vars(options))
     options.canopyd = [*options.canopyd, "--limit-storage-memory=16MiB"]
     with serving(options) as server, Endpoint() as endpoint:
-        client = Client(server.url)
+        client = SnsClient(server.url)
         topic = topic_with_hanging_endpoints(client, endpoint)
         for _ in range(4):
             for batch in [batch_of_ten(topic)] * int(50 * options.seconds):
-                client.post(batch)
+                client.post_form(batch)
             wait_for_fan_out(client, topic)
-            status = pathlib.Path(f"/proc/{server.process.pid}/status").read_text(encoding="ascii")
-            yield (f"resident_mib_at_backlog_{client.undelivered(topic)}",
-                   int(status.partition("VmRSS:")[2].split()[0]) / 1024)
+            resident_mib = server.process.memory_mib()
+            yield f"resident_mib_at_backlog_{client.undelivered(topic)}", resident_mib

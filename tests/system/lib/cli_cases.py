@@ -7,7 +7,8 @@ import re
 import subprocess
 import tempfile
 
-from lib.gateway_daemon import ACCOUNT, DEADLINE_S, Daemon
+from harness.clients.sqs import ACCOUNT
+from lib.gateway_daemon import DEADLINE_S, Daemon
 
 MANUAL = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"]) / "docs/queues.md"
 MANUAL_PORT = "9324"

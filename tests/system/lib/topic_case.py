@@ -3,10 +3,11 @@
 import base64
 import json
 
-from harness.clients.sns import Client, queue_arn
+from harness.clients.sns import SnsClient, queue_arn
+from harness.clients.sqs import ACCOUNT
 from lib import sdk
 from lib.gateway_case import SECRET, GatewayCase
-from lib.gateway_daemon import ACCOUNT, eventually
+from lib.gateway_daemon import eventually
 
 TOPICS = f"arn:aws:sns:us-east-1:{ACCOUNT}:"
 TOPIC = TOPICS + "t"
@@ -30,7 +31,7 @@ class TopicCase(GatewayCase):
         """The daemon has the queue q and the topics t and t.fifo."""
         super().start("--topic", "t", "--topic", "t.fifo", *arguments, **more)
         self.sns = self.sns_client()
-        self.raw = Client(self.daemon.url)
+        self.raw = SnsClient(self.daemon.url)
         self.addCleanup(self.raw.close)
 
     def sns_client(self, key="ROOT", region="us-east-1", secret=SECRET):

@@ -2,8 +2,6 @@
 
 import json
 import os
-import pathlib
-import re
 import subprocess
 
 from lib.canopy_case import CanopyCase
@@ -11,11 +9,6 @@ from lib.daemon_case import eventually
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1" and not os.environ.get("CANOPY_SANITIZE")
 TRANSFER_S = 300
-
-
-def peak_mib(daemon):
-    status = pathlib.Path(f"/proc/{daemon.process.pid}/status").read_text()
-    return int(re.search(r"VmHWM:\s+(\d+)", status).group(1)) / 1024
 
 
 class FlowCase(CanopyCase):
@@ -49,7 +42,7 @@ class FlowCase(CanopyCase):
         out, err = self.new_file(), self.new_file()
         with out.open("wb") as stdout, err.open("wb") as stderr:
             process = self.spawn(
-                self.ring.client(daemon, "join", group or self.group, *map(str, options)),
+                daemon.client("join", group or self.group, *map(str, options)),
                 stdout=subprocess.PIPE if pipe else stdout, stderr=stderr, bufsize=0)
         process.out, process.err = out, err
         eventually(lambda: "joined" in (out if "--json" in options else err).read_text(), "a join")
@@ -58,7 +51,7 @@ class FlowCase(CanopyCase):
     def publish(self, daemon, path, *options, group=None):
         with path.open("rb") as lines:
             return self.spawn(
-                self.ring.client(daemon, "publish", group or self.group, "--lines", *options),
+                daemon.client("publish", group or self.group, "--lines", *options),
                 stdin=lines, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
     def finish(self, publisher):

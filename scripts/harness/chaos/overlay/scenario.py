@@ -13,21 +13,20 @@ the cluster is split in two. All faults are healed at the end.
 The longest pause excludes a daemon that is itself the target of the fault.
 """
 
-import argparse
 import json
-import pathlib
-import shutil
-import signal
 import sys
-import tempfile
 import threading
 import time
 
+from harness.chaos.frame import run_scenario, scenario_parser
 from harness.chaos.overlay.faults import WORDS, Injector, plan
 from harness.chaos.overlay.load import Member, Publisher
 from harness.chaos.overlay.verdict import Verdict
 from harness.cluster import network
-from harness.demo.local_ring import Daemon, Failure, Ring
+from harness.cluster.ring import Ring
+from harness.command import between, say
+from harness.errors import Failure, NotAllowed
+from harness.waiting import poll
 
 
 ORDERED, BEST_EFFORT = "ticks", "news"
@@ -39,10 +38,8 @@ LOOK_S = 0.02
 START_S = 90
 WHOLE_S = 90        # after healing: the ring, and the trees
 QUIET_S = 15        # after the last message: what is missing is filled in, or told
-REMOVE_S = 5
 LAST_S = 20         # for the last message
 
-STATUS_BROKEN = 1
 
 EPILOG = """
 Needs Linux, ip, nft and unshare (scripts/setup installs them), and root, or the right to make user
@@ -71,12 +68,10 @@ class HostedRing(Ring):
     def add_host(self, host):
         joins = [word for seed in range(min(SEEDS, self.network.hosts)) if seed != host
                  for word in ("--join", self.address(seed))]
-        daemon = Daemon(f"d{host}", self.folder, self.programs / "canopyd",
-                        [*joins, *(["--found"] if host == 0 else []),
-                         "--digit-bits", "2", "--leaf-set", "4"],
-                        self.address(host), self.network.before(host))
+        daemon = self.launch(f"d{host}", [*joins, *(["--found"] if host == 0 else []),
+                                          "--digit-bits", "2", "--leaf-set", "4"],
+                             self.address(host), self.network.before(host))
         daemon.host = host
-        self.daemons.append(daemon)
         return daemon
 
     def start_all(self):
@@ -101,12 +96,10 @@ class Progress:
             return
         self.text = text
         self.next = time.monotonic() + (0.5 if self.terminal else 30)
-        print(f"\r\033[K{text}" if self.terminal else text, end="" if self.terminal else "\n",
-              file=sys.stderr, flush=True)
-
-    def end(self):
         if self.terminal:
-            print("\r\033[K", end="", file=sys.stderr, flush=True)
+            say(text)
+        else:
+            print(text, file=sys.stderr, flush=True)
 
 
 class Chaos:
@@ -139,19 +132,16 @@ class Chaos:
 
     def create_groups(self):
         for group, mode in ((ORDERED, "ordered"), (BEST_EFFORT, "best-effort")):
-            if self.ring.ask(self.ring.daemons[0], "create", group, "--mode", mode) is None:
-                raise Failure(f"{group} could not be created")
+            self.ring.daemons[0].query("create", group, "--mode", mode)
 
     def join(self):
         # Two of three are members: so there are forwarders, and publishers that are no members.
-        self.members = [Member(self.ring, daemon, GROUPS) for daemon in self.ring.daemons
+        self.members = [Member(daemon, GROUPS) for daemon in self.ring.daemons
                         if daemon.host % 3 != 1]
         self.load.start()
-        self.turn(lambda: all(member.live() and all(map(member.live().joined, GROUPS))
-                              for member in self.members), START_S, "members join",
-                  "not all members could join")
+        self.turn(self.all_joined, START_S, "members join", "not all members could join")
         step = max(1, self.options.daemons // PUBLISHERS)
-        self.publishers = [Publisher(self.ring, daemon, group, self.options.rate / PUBLISHERS)
+        self.publishers = [Publisher(daemon, group, self.options.rate / PUBLISHERS)
                            for daemon in self.ring.daemons[1::step][:PUBLISHERS]
                            for group in GROUPS]
         self.turn(lambda: all(publisher.acked for publisher in self.publishers), START_S,
@@ -174,11 +164,10 @@ class Chaos:
 
     def heal(self):
         begin = time.monotonic()
-        whole = self.turn(self.is_one_ring, WHOLE_S, "one ring again?",
+        whole = self.turn(self.ring.is_complete, WHOLE_S, "one ring again?",
                           f"after {WHOLE_S} s not all daemons see all others", every=1.0)
         self.figures["ring_whole_s"] = round(time.monotonic() - begin, 1) if whole else None
-        joined = self.turn(lambda: all(member.live() and all(map(member.live().joined, GROUPS))
-                                       for member in self.members), WHOLE_S, "all joined again?",
+        joined = self.turn(self.all_joined, WHOLE_S, "all joined again?",
                            f"after {WHOLE_S} s more not all members are joined")
         self.figures["members_joined_s"] = round(time.monotonic() - begin, 1) if joined else None
         time.sleep(2)
@@ -203,10 +192,8 @@ class Chaos:
         self.figures["last_message_s"] = {}
         for group in GROUPS:
             text, begin = f"last of {group}", time.monotonic()
-            answer = None
-            while answer is None and time.monotonic() < begin + LAST_S:
-                answer = self.ring.ask(self.ring.daemons[0], "publish", group, text)
-            if answer is None:
+            if not poll(lambda: self.ring.ask(self.ring.daemons[0], "publish", group, text),
+                        LAST_S, 0):
                 self.broken.append(f"{group}: nothing can be published at the end")
                 continue
             lacking = self.await_last(group, text, begin)
@@ -231,18 +218,14 @@ class Chaos:
 
     def turn(self, done, seconds, doing, problem, every=0.1):
         """Lets everything run until `done`; false, and a broken promise, if it takes too long."""
-        deadline, next_check = time.monotonic() + seconds, 0
-        while True:
-            time.sleep(LOOK_S)
+        def is_done():
             self.check_daemons()
             self.progress.show(doing)
-            if time.monotonic() >= next_check:
-                if done():
-                    return True
-                next_check = time.monotonic() + every
-            if time.monotonic() > deadline:
-                self.broken.append(problem)
-                return False
+            return done()
+
+        if not (in_time := poll(is_done, seconds, every)):
+            self.broken.append(problem)
+        return bool(in_time)
 
     def keep_looking(self):
         """In a thread of its own: nothing that is asked holds up the load."""
@@ -257,12 +240,12 @@ class Chaos:
         for daemon in self.ring.daemons:
             if daemon.host not in killed and not daemon.is_running():
                 status = daemon.process.returncode
-                self.broken.append(f"{daemon.name} ended by itself with status {status}; its log "
-                                   f"ends:\n{daemon.log_tail()}")
+                self.broken.append(str(daemon.failure(f"ended by itself with status {status}")))
                 daemon.start()
 
-    def is_one_ring(self):
-        return self.ring.is_complete()
+    def all_joined(self):
+        return all(member.live() and all(map(member.live().joined, GROUPS))
+                   for member in self.members)
 
     def roles(self):
         """Hosts by their place in the trees, as the first daemon that answers tells it."""
@@ -402,59 +385,36 @@ def print_report(figures, note):
 
 
 def parse():
-    def number(kind, least, most):
-        def convert(text):
-            value = kind(text)
-            if not least <= value <= most:
-                raise argparse.ArgumentTypeError(f"{text} is not in {least} to {most}")
-            return value
-        convert.__name__ = "number"
-        return convert
-
-    parser = argparse.ArgumentParser(prog="scripts/chaos overlay", description=__doc__,
-                                     epilog=EPILOG,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--bin", type=pathlib.Path, default=pathlib.Path("build/release/bin"),
-                        metavar="DIR", help="the folder of canopyd and canopy; else they are built")
-    parser.add_argument("--daemons", type=number(int, 5, 200), default=30, metavar="N",
+    parser = scenario_parser("overlay", __doc__, epilog=EPILOG)
+    parser.add_argument("--daemons", type=between(int, 5, 200), default=30, metavar="N",
                         help="number of daemons (30)")
-    parser.add_argument("--seconds", type=number(float, 10, 86_400), default=300, metavar="S",
+    parser.add_argument("--seconds", type=between(float, 10, 86_400), default=300, metavar="S",
                         help="duration of the fault schedule (300)")
-    parser.add_argument("--seed", type=int, default=1, metavar="N", help="schedule seed (1)")
-    parser.add_argument("--rate", type=number(float, 1, 1000), default=20, metavar="R",
+    parser.add_argument("--rate", type=between(float, 1, 1000), default=20, metavar="R",
                         help="messages a second to each group (20)")
-    parser.add_argument("--loss", type=number(float, 0, 50), default=0.5, metavar="P",
+    parser.add_argument("--loss", type=between(float, 0, 50), default=0.5, metavar="P",
                         help="percent of packets that get lost (0.5)")
-    parser.add_argument("--delay", type=number(int, 0, 1000), default=5, metavar="MS",
+    parser.add_argument("--delay", type=between(int, 0, 1000), default=5, metavar="MS",
                         help="one-way packet delay, if the kernel supports it (5)")
-    parser.add_argument("--json", action="store_true", help="print one JSON object")
-    parser.add_argument("--keep", action="store_true",
-                        help="keep logs and events and print their directory")
     parser.add_argument("--try", dest="tries", action="store_true",
                         help="only check that this machine can run it (exit status)")
-    parser.add_argument("--folder", type=pathlib.Path, help=argparse.SUPPRESS)
     return parser.parse_args()
 
 
 def inside(options):
     """In the namespaces: the folder is this one's parent's to remove."""
-    try:
-        chaos = Chaos(options, options.folder)
-    except network.NotAllowed as problem:
-        print(f"chaos: skipped, cannot create network namespaces: {problem}", file=sys.stderr)
-        return network.NOT_ALLOWED
+    chaos = Chaos(options, options.folder)
     if options.tries:
-        return 0
+        return True
     try:
         figures = chaos.run()
-    except Failure as failure:
-        print(f"chaos: {failure}", file=sys.stderr)
-        return STATUS_BROKEN
+    except NotAllowed as problem:
+        raise Failure(problem) from problem  # the network was built, so this is no reason to skip
     finally:
         try:
             chaos.progress.show("daemons end", now=True)
             chaos.stop()
-            chaos.progress.end()
+            say("")
         finally:
             if options.keep:
                 chaos.dump(options.folder)
@@ -462,48 +422,8 @@ def inside(options):
         print(json.dumps(figures))
     else:
         print_report(figures, chaos.network.note)
-    return STATUS_BROKEN if chaos.broken else 0
-
-
-class Stopped(Exception):
-    """A signal asks for the end."""
-
-
-def on_signal(number, _frame):
-    raise Stopped(number)
-
-
-def outside(options):
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="canopy-chaos-"))
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, on_signal)
-    try:
-        return network.enter([*sys.orig_argv[1:], "--folder", str(folder)])
-    except network.NotAllowed as problem:
-        print(f"chaos: skipped, no namespaces here: {problem}", file=sys.stderr)
-        return network.NOT_ALLOWED
-    except Stopped as stopped:
-        return 128 + stopped.args[0]
-    finally:
-        if options.keep:
-            print(f"chaos: logs and events are in {folder}", file=sys.stderr)
-        else:
-            remove(folder)
-
-
-def remove(folder):
-    """Also while those who write there are only just ending."""
-    deadline = time.monotonic() + REMOVE_S
-    while folder.exists() and time.monotonic() < deadline:
-        shutil.rmtree(folder, ignore_errors=True)
-        time.sleep(LOOK_S)
-
-
-def main():
-    options = parse()
-    options.bin = options.bin.resolve()
-    return inside(options) if network.is_inside() else outside(options)
+    return not chaos.broken
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    run_scenario(parse(), inside)
