@@ -62,6 +62,24 @@ class LocalRingTest(unittest.TestCase):
         self.assertIn("received from it: hello from the queue", output)
         self.assert_nothing_left()
 
+    def test_groups_only_passes_no_option_of_a_module(self):
+        programs = self.stand_in("canopyd", f"""case "$*" in *--gateway* | *--http*) exit 2 ;; esac
+            exec {BIN}/canopyd "$@" """)
+        (programs / "canopy").symlink_to(BIN / "canopy")
+        status, output, errors = self.run_ring("--once", "--groups-only", programs=programs)
+        self.assertEqual(status, 0, output + errors)
+        self.assertIn("hello from peer-1", output)
+
+    def test_a_silent_build_step_still_reports_progress_and_errors_pass_through(self):
+        # SECONDS is the function's clock, and the stand-in for read advances it.
+        script = """source scripts/lib/build.sh
+            read() { SECONDS=$((SECONDS + 7)); builtin read "$@"; }
+            { echo '[3/9] Building'; sleep 2.5; echo 'error: x'; } | report_progress"""
+        output = subprocess.check_output(["bash", "-ec", script], cwd=SOURCE, text=True)
+        self.assertRegex(output, r"building: \d+ s, 3 of 9 steps done\n")
+        self.assertIn("error: x\n", output)
+        self.assertNotIn("Building", output)
+
     def test_once_works_with_a_single_daemon(self):
         status, output, errors = self.run_ring("--once", "--peers", "1")
         self.assertEqual(status, 0, output + errors)

@@ -106,12 +106,8 @@ def is_member(ring, daemon, group):
 
 def explain(ring, program):
     first, last = ring.daemons[0], ring.daemons[-1]
-    url = first.queues_url()
-    queue = f"{url}/{ACCOUNT}/demo"
     print(f"""
 A ring of {len(ring.daemons)} peers is up; logs are in {ring.folder}.
-
-The web console is at {first.console_url()}
 
 Join a group in another terminal, and leave it with Ctrl-C:
   {program} --control {last.control} join demo
@@ -121,15 +117,20 @@ Publish into it from a third:
 
 Inspect the cluster:
   {program} --control {first.control} ring
-  {program} --control {first.control} tree demo
+  {program} --control {first.control} tree demo""")
+
+
+def explain_gateway(daemon):
+    url = daemon.queues_url()
+    queue = f"{url}/{ACCOUNT}/demo"
+    print(f"""
+The web console is at {daemon.console_url()}
 
 Queues are at {url}, for any AWS SDK (any keys, any region), or the AWS CLI:
   export AWS_ACCESS_KEY_ID=x AWS_SECRET_ACCESS_KEY=x AWS_DEFAULT_REGION=us-east-1
   aws --endpoint-url {url} sqs create-queue --queue-name demo
   aws --endpoint-url {url} sqs send-message --queue-url {queue} --message-body hello
-  aws --endpoint-url {url} sqs receive-message --queue-url {queue}
-
-Ctrl-C here stops the ring.""", flush=True)
+  aws --endpoint-url {url} sqs receive-message --queue-url {queue}""")
 
 
 def stay(ring):
@@ -152,15 +153,22 @@ def run(args, ring_type, show_queue):
         longest = folder / f"peer-{args.peers}.sock"
         if len(os.fsencode(longest)) >= SOCKET_PATH_MAX:
             raise Failure(f"{longest} is too long for a socket: set TMPDIR to a shorter folder")
-        ring.console = None if args.once else gateway_address(CONSOLE_PORT)
+        gateway = None
+        if not args.groups_only:
+            gateway = "127.0.0.1:0" if args.once else gateway_address()
+            ring.console = None if args.once else gateway_address(CONSOLE_PORT)
         print(f"starting {args.peers} daemon{'s' if args.peers > 1 else ''}", flush=True)
-        ring.start(args.peers, "127.0.0.1:0" if args.once else gateway_address())
+        ring.start(args.peers, gateway)
         if args.once:
             show_once(ring)
-            show_queue(ring)
-            show_topic_once(ring)
+            if gateway:
+                show_queue(ring)
+                show_topic_once(ring)
         else:
             explain(ring, program)
+            if gateway:
+                explain_gateway(ring.daemons[0])
+            print("\nCtrl-C here stops the ring.", flush=True)
             stay(ring)
     finally:
         for number in STOP_SIGNALS:
@@ -180,6 +188,7 @@ def main(ring_type=Ring, show_queue=show_queue_once, peers=5):
                         help="folder that printed commands are relative to")
     parser.add_argument("--peers", type=int, default=peers)
     parser.add_argument("--once", action="store_true")
+    parser.add_argument("--groups-only", action="store_true")
     args = parser.parse_args()
     args.bin = args.bin.resolve()
     stop_on(*STOP_SIGNALS)
