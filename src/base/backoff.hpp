@@ -17,11 +17,14 @@ class Backoff {
   template <class TimePoint>
   Pause after_failure(TimePoint now) {
     const auto time = std::chrono::duration_cast<Pause>(now.time_since_epoch());
-    const bool recent = time - last_failure_ <= 2 * longest_;
-    pause_ = recent ? std::clamp(2 * pause_, first_, longest_) : first_;
+    if (time - last_failure_ > 2 * longest_) reset();
     last_failure_ = time;
-    return pause_;
+    return next();
   }
+
+  // For a caller that knows when an attempt has succeeded, and then calls reset().
+  Pause next() { return pause_ = std::clamp(2 * pause_, first_, longest_); }
+  void reset() { pause_ = {}; }
 
  private:
   Pause first_;

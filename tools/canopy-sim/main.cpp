@@ -51,6 +51,17 @@ cli::Option add_number(cli::Command command, const std::string& name, Number& va
   return command.option_read_by(name, read, help).value_name("N");
 }
 
+// Shows the current value as the default.
+template <class Number>
+void add_setting(cli::Command command, const std::string& name, Number& value,
+                 Range<std::type_identity_t<Number>> range, const std::string& help) {
+  add_number(command, name, value, range, help).show_default(fmt::format("{}", value));
+}
+
+void add_trace(cli::Command command, auto& file) {
+  command.option("--trace", file, "Write every message to this file: time_us from to type bytes");
+}
+
 // The option of one of a few words; `value` holds the default.
 cli::Option add_choice(cli::Command command, const std::string& name, std::string& value,
                        const std::vector<std::string>& choices, const std::string& help) {
@@ -72,8 +83,7 @@ void add_scenario_command(cli::Command program, int& status) {
       program.command("scenario", "Run a scenario file and print one JSON line per step");
   parser.option("FILE", command->file, "A scenario in JSON, as in tests/data/scenarios/")
       .required();
-  parser.option("--trace", command->trace,
-                "Write every message to this file: time_us from to type bytes");
+  add_trace(parser, command->trace);
   parser.flag("--encode", command->encode, "Pass every message through the wire format");
   parser.footer(
       "Exit status: 0 if all steps ran and routes and trees were correct, 1 if not,\n"
@@ -87,10 +97,8 @@ void add_ring_command(cli::Command program, int& status) {
   cli::Command parser = program.command(
       "ring", "Grow a ring by the join protocol, check it, and measure hops, delay and cost");
   sim::RingOptions& options = command->options;
-  add_number(parser, "--nodes", options.nodes, {1, nodes_max}, "How many nodes join")
-      .show_default(fmt::format("{}", options.nodes));
-  add_number(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run")
-      .show_default(fmt::format("{}", options.seed));
+  add_setting(parser, "--nodes", options.nodes, {1, nodes_max}, "How many nodes join");
+  add_setting(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run");
   add_number(parser, "--join-rate", options.join_rate, {0.001, 1'000'000},
              "Joins per second, capped at a tenth of the current ring size\n"
              "(default: nodes / 300)");
@@ -98,8 +106,7 @@ void add_ring_command(cli::Command program, int& status) {
              "Divide nodes into this many zones by router (10: one per transit domain), and\n"
              "count routing table entries in each node's own zone (default: no zones)");
   parser.flag("--json", command->json, "Print one JSON object instead of a table");
-  parser.option("--trace", command->trace,
-                "Write every message to this file: time_us from to type bytes");
+  add_trace(parser, command->trace);
   parser.flag("--encode", options.encode, "Pass every message through the wire format");
   parser.footer(
       "Nodes live on a transit-stub internet of 5,050 routers and use the WAN profile.\n"
@@ -128,10 +135,8 @@ void add_scribe_command(cli::Command program, int& status) {
   cli::Command parser =
       program.command("scribe", "Compare modelled or simulated trees with the Scribe paper");
   sim::ScribeOptions& options = command->options;
-  add_number(parser, "--nodes", options.nodes, {1, nodes_max}, "Number of nodes")
-      .show_default(fmt::format("{}", options.nodes));
-  add_number(parser, "--groups", options.groups, {1, 1'000'000}, "Number of groups")
-      .show_default(fmt::format("{}", options.groups));
+  add_setting(parser, "--nodes", options.nodes, {1, nodes_max}, "Number of nodes");
+  add_setting(parser, "--groups", options.groups, {1, 1'000'000}, "Number of groups");
   parser
       .option_read_by(
           "--sizes",
@@ -156,8 +161,8 @@ void add_scribe_command(cli::Command program, int& status) {
              "protocol the survivors repair the trees; the model rebuilds them. Failed\n"
              "nodes are excluded from the figures")
       .value_name("P");
-  add_number(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same trees")
-      .show_default(fmt::format("{}", options.seed));
+  add_setting(parser, "--seed", options.seed, {0, UINT64_MAX},
+              "The same seed gives the same trees");
   parser.flag("--json", command->json, "Print one JSON object instead of a table");
   parser
       .option("--plot", command->plot,
@@ -224,8 +229,7 @@ void add_churn_command(cli::Command program, int& status) {
         .value_name("TIME")
         .show_default(by_default);
   };
-  add_number(parser, "--nodes", options.nodes, {8, 200'000}, "Average number of nodes")
-      .show_default(fmt::format("{}", options.nodes));
+  add_setting(parser, "--nodes", options.nodes, {8, 200'000}, "Average number of nodes");
   add_time("--session", options.session, "Average lifetime of a node", "2.3h");
   add_number(parser, "--hours", command->hours, {0.01, 1'000}, "How long to measure")
       .show_default("10");
@@ -234,16 +238,14 @@ void add_churn_command(cli::Command program, int& status) {
       .show_default("0");
   add_number(parser, "--lookups", options.lookups, {0.00001, 1'000}, "Lookups per second per node")
       .show_default("0.01");
-  add_number(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run")
-      .show_default(fmt::format("{}", options.seed));
+  add_setting(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run");
   parser.flag("--json", command->json, "Print one JSON object instead of a table");
   parser
       .option("--plot", command->plot,
               "Draw live nodes, lost and wrong deliveries, and control traffic over time\n"
               "into this SVG file")
       .value_name("FILE");
-  parser.option("--trace", command->trace,
-                "Write every message to this file: time_us from to type bytes");
+  add_trace(parser, command->trace);
   parser.flag("--encode", options.encode, "Pass every message through the wire format");
   parser.footer(
       "Nodes live on a transit-stub internet and use the WAN profile. They stay for an\n"
@@ -273,8 +275,7 @@ void add_disaster_command(cli::Command program, int& status) {
           "stuck: a node hangs, then resumes.\n"
           "calm: no failure, as a baseline")
       .required();
-  add_number(parser, "--nodes", options.nodes, {20, 200'000}, "Initial number of nodes")
-      .show_default(fmt::format("{}", options.nodes));
+  add_setting(parser, "--nodes", options.nodes, {20, 200'000}, "Initial number of nodes");
   add_choice(parser, "--profile", command->profile, {"lan", "wan"},
              "lan: one data centre. wan: an internet of 5,050 routers");
   add_number(parser, "--groups", options.groups, {0, 100'000},
@@ -285,11 +286,9 @@ void add_disaster_command(cli::Command program, int& status) {
           "--span", [&options](const std::string& text) { return read_time(text, options.span); },
           "Duration of partition (default 10m), stuck or calm (default 1h)")
       .value_name("TIME");
-  add_number(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run")
-      .show_default(fmt::format("{}", options.seed));
+  add_setting(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run");
   parser.flag("--json", command->json, "Print one JSON object instead of a table");
-  parser.option("--trace", command->trace,
-                "Write every message to this file: time_us from to type bytes");
+  add_trace(parser, command->trace);
   parser.flag("--encode", options.encode, "Pass every message through the wire format");
   parser.footer(
       "The ring is sampled ten times a second for 3 minutes (lan), or once a second for\n"
@@ -306,21 +305,21 @@ void add_links_command(cli::Command program, int& status) {
       "links",
       "Stream to one group over links of limited rate, and measure the share of that rate");
   sim::LinksOptions& options = command->options;
-  const auto add = [&]<class Number>(const std::string& name, Number& value,
-                                     Range<std::type_identity_t<Number>> range,
-                                     const std::string& help) {
-    add_number(parser, name, value, range, help).show_default(fmt::format("{}", value));
-  };
-  add("--members", options.members, {1, 20'000}, "Subscribed nodes; the publisher is one more");
-  add("--rate", options.rate_mbit, {0.1, 100'000}, "Mbit/s of each uplink and downlink");
-  add("--seconds", options.seconds, {0.01, 3600}, "Time that one link needs for the stream");
-  add("--message-bytes", options.message_bytes, {1, 1U << 20}, "Size of a message");
-  add("--zones", options.zones, {1, 1000}, "Zones, each two joined by a link of the same rate");
-  add("--weak", options.weak, {0, 20'000}, "Members with a tenth of the uplink");
-  add("--crashes", options.crashes, {0, 20'000}, "Relays that crash after 40 % of the stream");
-  add("--publishers", options.publishers, {1, 1000},
-      "Nodes that publish equal parts of the stream");
-  add("--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run");
+  add_setting(parser, "--members", options.members, {1, 20'000},
+              "Subscribed nodes; the publisher is one more");
+  add_setting(parser, "--rate", options.rate_mbit, {0.1, 100'000},
+              "Mbit/s of each uplink and downlink");
+  add_setting(parser, "--seconds", options.seconds, {0.01, 3600},
+              "Time that one link needs for the stream");
+  add_setting(parser, "--message-bytes", options.message_bytes, {1, 1U << 20}, "Size of a message");
+  add_setting(parser, "--zones", options.zones, {1, 1000},
+              "Zones, each two joined by a link of the same rate");
+  add_setting(parser, "--weak", options.weak, {0, 20'000}, "Members with a tenth of the uplink");
+  add_setting(parser, "--crashes", options.crashes, {0, 20'000},
+              "Relays that crash after 40 % of the stream");
+  add_setting(parser, "--publishers", options.publishers, {1, 1000},
+              "Nodes that publish equal parts of the stream");
+  add_setting(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run");
   parser.flag("--ordered", options.ordered, "Use an ordered group");
   parser.flag("--json", command->json, "Print one JSON object instead of text");
   parser.footer(

@@ -1,10 +1,12 @@
-// Serialises plain aggregates field by field, for calls between gateways and for the records of
-// partition operations.
+// Serialises values field by field, for stored records and for calls between gateways.
 //
 // Integers are varints; strings and containers start with their length, optionals with a flag and
 // variants with their index. A struct starts with its size in four bytes, so a reader skips fields
 // that a later version appended and leaves missing ones at their defaults. Therefore fields and
 // variant alternatives must only ever be appended. No type is recursive, which bounds the depth.
+//
+// With a `Lists` type, a struct has no size. It consists of what `fields(codec, value)` passes to
+// the codec, and that function is looked up in the namespace of `Lists`.
 #pragma once
 
 #include <array>
@@ -25,20 +27,34 @@
 
 namespace canopy::queue {
 
+inline constexpr std::size_t struct_size_bytes = 4;
+
+// Fills in the size that precedes `start`.
+void put_struct_size(ByteWriter& out, std::size_t start);
+// Returns a reader of the struct's fields.
+ByteReader take_struct(ByteReader& in);
+
+template <class Lists = void>
 class Packer {
  public:
-  void operator()(const std::string& value) { out_.text(value); }
-  void operator()(const Buffer& value) { out_.text(value.view()); }
+  template <class... T>
+  requires(sizeof...(T) > 1) void operator()(const T&... values) { ((*this)(values), ...); }
+  // A later addition at the end of a record, which a reader may find missing.
+  void added(const auto& value, bool is_written = true) {
+    if (is_written) (*this)(value);
+  }
+
+  void operator()(const std::string& value) { out.text(value); }
+  void operator()(const Buffer& value) { out.text(value.view()); }
   void operator()(const Id& value) { (*this)(value.to_bytes()); }
   template <class T, std::size_t Size>
   void operator()(const std::array<T, Size>& bytes) {
     static_assert(sizeof(T) == 1);
-    for (const T byte : bytes) out_.u8(static_cast<std::uint8_t>(byte));
+    out.raw({reinterpret_cast<const char*>(bytes.data()), Size});
   }
   template <class A, class B>
   void operator()(const std::pair<A, B>& value) {
-    (*this)(value.first);
-    (*this)(value.second);
+    (*this)(value.first, value.second);
   }
   template <class T>
   void operator()(const std::optional<T>& value) {
@@ -47,64 +63,78 @@ class Packer {
   }
   template <class... T>
   void operator()(const std::variant<T...>& value) {
-    out_.varint(value.index());
+    out.varint(value.index());
     std::visit(*this, value);
   }
   template <class T>
   void operator()(const T& value) {
     if constexpr (std::is_enum_v<T> || std::is_unsigned_v<T>) {
-      out_.varint(static_cast<std::uint64_t>(value));
+      out.varint(static_cast<std::uint64_t>(value));
     } else if constexpr (std::is_integral_v<T>) {
-      out_.zigzag(value);
+      out.zigzag(value);
     } else if constexpr (requires { typename T::variant; }) {
       (*this)(static_cast<const typename T::variant&>(value));
-    } else if constexpr (std::is_aggregate_v<T>) {
-      const std::size_t start = begin_struct();
-      boost::pfr::for_each_field(value, [this](const auto& field) { (*this)(field); });
-      end_struct(start);
-    } else {
-      out_.varint(value.size());
+    } else if constexpr (!std::is_aggregate_v<T>) {
+      out.varint(value.size());
       for (const auto& element : value) (*this)(element);
+    } else if constexpr (!std::is_void_v<Lists>) {
+      fields(*this, const_cast<T&>(value));  // one list serves both directions
+    } else {
+      out.raw({"\0\0\0\0", struct_size_bytes});
+      const std::size_t start = out.size();
+      boost::pfr::for_each_field(value, [this](const auto& field) { (*this)(field); });
+      put_struct_size(out, start);
     }
   }
 
-  std::string take() { return out_.take(); }
-
- private:
-  std::size_t begin_struct();
-  void end_struct(std::size_t start);
-
-  ByteWriter out_;
+  ByteWriter out;
 };
 
+template <class Lists = void>
 class Unpacker {
  public:
   // Unpacked Buffers share the memory of `bytes`, which must outlive the Unpacker.
-  explicit Unpacker(const Buffer& bytes) : bytes_(bytes), in_(bytes.view()) {}
+  explicit Unpacker(const Buffer& bytes) : in(bytes.view()), shared_(&bytes) {}
+  explicit Unpacker(std::string_view bytes) : in(bytes) {}
 
-  void operator()(std::string& value) { value = in_.text(); }
-  void operator()(Buffer& value);
-  void operator()(Id& value);
+  template <class... T>
+  requires(sizeof...(T) > 1) void operator()(T&... values) { ((*this)(values), ...); }
+  void added(auto& value, bool /*is_written*/ = true) {
+    if (!in.rest().empty()) (*this)(value);
+  }
+
+  void operator()(std::string& value) { value = in.text(); }
+  void operator()(Buffer& value) {
+    const std::string_view text = in.text();
+    if (text.empty()) return;
+    value = shared_ ? shared_->slice(static_cast<std::size_t>(text.data() - shared_->data()),
+                                     text.size())
+                    : Buffer::copy_of(text);
+  }
+  void operator()(Id& value) {
+    Id::Bytes bytes{};
+    (*this)(bytes);
+    value = Id::from_bytes(bytes);
+  }
   template <class T, std::size_t Size>
   void operator()(std::array<T, Size>& bytes) {
-    for (T& byte : bytes) byte = static_cast<T>(in_.u8());
+    in.raw(Size).copy(reinterpret_cast<char*>(bytes.data()), Size);
   }
   template <class A, class B>
   void operator()(std::pair<A, B>& value) {
-    (*this)(value.first);
-    (*this)(value.second);
+    (*this)(value.first, value.second);
   }
   template <class T>
   void operator()(std::optional<T>& value) {
-    if (in_.u8() != 0) (*this)(value.emplace());
+    if (in.u8() != 0) (*this)(value.emplace());
   }
   template <class T>
   void operator()(std::vector<T>& values) {
-    for (std::size_t left = in_.count(); left > 0 && ok(); --left) (*this)(values.emplace_back());
+    for (std::size_t left = in.count(); left > 0 && ok(); --left) (*this)(values.emplace_back());
   }
   template <class K, class V>
   void operator()(std::map<K, V>& values) {
-    for (std::size_t left = in_.count(); left > 0 && ok(); --left) {
+    for (std::size_t left = in.count(); left > 0 && ok(); --left) {
       K key{};
       (*this)(key);
       (*this)(values[std::move(key)]);
@@ -112,7 +142,7 @@ class Unpacker {
   }
   template <class... T>
   void operator()(std::variant<T...>& value) {
-    const std::uint64_t wanted = in_.varint();
+    const std::uint64_t wanted = in.varint();
     std::uint64_t index = 0;
     ((index++ == wanted ? (*this)(value.template emplace<T>()) : void()), ...);
     if (wanted >= sizeof...(T)) ok_ = false;
@@ -120,30 +150,28 @@ class Unpacker {
   template <class T>
   void operator()(T& value) {
     if constexpr (std::is_enum_v<T> || std::is_unsigned_v<T>) {
-      value = static_cast<T>(in_.varint());
+      value = static_cast<T>(in.varint());
     } else if constexpr (std::is_integral_v<T>) {
-      value = static_cast<T>(in_.zigzag());
+      value = static_cast<T>(in.zigzag());
     } else if constexpr (requires { typename T::variant; }) {
       (*this)(static_cast<typename T::variant&>(value));
+    } else if constexpr (!std::is_void_v<Lists>) {
+      fields(*this, value);
     } else {
-      const ByteReader outer = begin_struct();
-      boost::pfr::for_each_field(value, [this](auto& field) {
-        if (!in_.rest().empty()) (*this)(field);
-      });
+      const ByteReader outer = std::exchange(in, take_struct(in));
+      boost::pfr::for_each_field(value, [this](auto& field) { added(field); });
       ok_ = ok();
-      in_ = outer;
+      in = outer;
     }
   }
 
-  bool ok() const { return ok_ && in_.ok(); }
-  bool finished() const { return in_.rest().empty(); }
+  bool ok() const { return ok_ && in.ok(); }
+  bool finished() const { return in.rest().empty(); }
+
+  ByteReader in;
 
  private:
-  // Narrows the reader to one struct. Returns the reader for what follows it.
-  ByteReader begin_struct();
-
-  const Buffer& bytes_;
-  ByteReader in_;
+  const Buffer* shared_ = nullptr;
   bool ok_ = true;
 };
 
@@ -152,16 +180,16 @@ Buffer buffer_from(std::string bytes);
 
 template <class... T>
 std::string pack(const T&... values) {
-  Packer packer;
+  Packer<> packer;
   (packer(values), ...);
-  return packer.take();
+  return packer.out.take();
 }
 
 // Returns nothing if the bytes are malformed.
 template <class T>
 std::optional<T> unpack(const Buffer& bytes) {
   std::optional<T> value(std::in_place);
-  Unpacker unpacker(bytes);
+  Unpacker<> unpacker(bytes);
   unpacker(*value);
   if (!unpacker.ok()) value.reset();
   return value;

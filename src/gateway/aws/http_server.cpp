@@ -3,6 +3,7 @@
 #include <thread>
 #include <vector>
 
+#include <boost/asio/post.hpp>
 #include <fmt/format.h>
 
 #include "base/option_value.hpp"
@@ -50,7 +51,8 @@ class HttpServer::Impl {
   }
 
   ~Impl() {
-    for (const auto& loop : loops_) loop->mailbag->close();
+    for (const auto& loop : loops_)
+      boost::asio::post(*loop->io, [mailbag = loop->mailbag] { mailbag->close(); });
     listener_->close();
     // The first loop passes that on to the others, so it must end first.
     for (std::size_t i = 0; i < threads_.size(); ++i) {

@@ -18,31 +18,53 @@ namespace canopy::gateway {
 // With its quotes.
 void append_json_string(std::string& out, std::string_view text);
 
-class JsonWriter {
+// An open object, and the members that every dialect writes alike.
+class JsonObject {
  public:
-  explicit JsonWriter(std::string& out) : out_(out) { out_ += '{'; }
-  JsonWriter(const JsonWriter&) = delete;
-  JsonWriter& operator=(const JsonWriter&) = delete;
-  ~JsonWriter() { out_ += '}'; }
+  explicit JsonObject(std::string& out) : out_(out) { out_ += '{'; }
+  JsonObject(const JsonObject&) = delete;
+  JsonObject& operator=(const JsonObject&) = delete;
+  ~JsonObject() { out_ += '}'; }
 
   void text(std::string_view name, std::string_view value) {
-    begin(name);
-    append_json_string(out_, value);
+    append_json_string(begin(name), value);
   }
-  void none(std::string_view) {}
-  void empty_list(std::string_view name) {
-    begin(name);
-    out_ += "[]";
-  }
-  void number(std::string_view name, std::int64_t value) {
-    begin(name);
-    out_ += std::to_string(value);
-  }
-  void boolean(std::string_view name, bool value) {
-    begin(name);
-    out_ += value ? "true" : "false";
-  }
+  void number(std::string_view name, std::int64_t value) { begin(name) += std::to_string(value); }
+  void boolean(std::string_view name, bool value) { begin(name) += value ? "true" : "false"; }
   void blob(std::string_view name, std::string_view bytes) { text(name, to_base64(bytes)); }
+
+ protected:
+  // The name must need no escaping.
+  std::string& begin(std::string_view name) {
+    if (!first_) out_ += ',';
+    first_ = false;
+    out_ += '"';
+    out_ += name;
+    return out_ += "\":";
+  }
+
+  template <class List, class Write>
+  void separated(const List& elements, Write write) {
+    bool first = true;
+    for (const auto& element : elements) {
+      if (!first) out_ += ',';
+      first = false;
+      write(element);
+    }
+  }
+
+  std::string& out_;
+
+ private:
+  bool first_ = true;
+};
+
+class JsonWriter : public JsonObject {
+ public:
+  using JsonObject::JsonObject;
+
+  void none(std::string_view) {}
+  void empty_list(std::string_view name) { begin(name) += "[]"; }
 
   template <class Texts>
   void texts(MemberName name, const Texts& texts) {
@@ -79,30 +101,13 @@ class JsonWriter {
   }
 
  private:
-  void begin(std::string_view name) {
-    if (!first_) out_ += ',';
-    first_ = false;
-    out_ += '"';
-    out_ += name;
-    out_ += "\":";
-  }
-
   template <class List, class Write>
   void list(std::string_view name, const List& elements, char open, char close, Write write) {
     if (elements.empty()) return;
-    begin(name);
-    out_ += open;
-    bool first = true;
-    for (const auto& element : elements) {
-      if (!first) out_ += ',';
-      first = false;
-      write(element);
-    }
+    begin(name) += open;
+    separated(elements, write);
     out_ += close;
   }
-
-  std::string& out_;
-  bool first_ = true;
 };
 
 // One whole object: write(JsonWriter&). A writer closes its object when it goes

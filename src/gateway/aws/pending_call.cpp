@@ -22,34 +22,10 @@ void Mailbag::send() {
 }
 
 void Mailbag::put(std::shared_ptr<PendingCall> call, queue::Outcome outcome) {
-  bool first = false;
-  {
-    const std::lock_guard lock(mutex_);
-    if (closed_) return;
-    first = waiting_.empty();
-    waiting_.emplace_back(std::move(call), std::move(outcome));
-  }
-  // The loop wakes at once, and would run into the lock.
-  if (!first) return;
-  boost::asio::post(*loop_, [mailbag = weak_from_this()] {
-    if (const auto self = mailbag.lock()) self->run();
-  });
-}
-
-void Mailbag::close() {
-  std::vector<Entry> dropped;
-  const std::lock_guard lock(mutex_);
-  closed_ = true;
-  dropped.swap(waiting_);
-}
-
-void Mailbag::run() {
-  {
-    const std::lock_guard lock(mutex_);
-    batch_.swap(waiting_);
-  }
-  for (auto& [call, outcome] : batch_) call->deliver(std::move(outcome));
-  batch_.clear();
+  auto task = [call = std::move(call), outcome = std::move(outcome)]() mutable {
+    call->deliver(std::move(outcome));
+  };
+  if (outcomes_->enqueue(std::move(task))) outcomes_->wake();
 }
 
 void PendingCall::begin(Owner& owner, queue::Caller caller, queue::Action action) {
@@ -73,13 +49,9 @@ void PendingCall::deliver(queue::Outcome outcome) {
 }
 
 void PendingCall::give_back(const queue::Outcome& outcome) {
-  if (!received_from_ || outcome.has_error()) return;
-  const auto* received = std::get_if<queue::ReceiveMessageResult>(&*outcome);
-  if (!received || received->messages.empty()) return;
-  std::vector<std::string> handles;
-  for (const queue::Message& message : received->messages)
-    handles.push_back(message.receipt_handle);
-  service_.give_back(*received_from_, std::move(handles));
+  if (!received_from_) return;
+  if (auto handles = receipt_handles(outcome); !handles.empty())
+    service_.give_back(*received_from_, std::move(handles));
 }
 
 }  // namespace canopy::gateway

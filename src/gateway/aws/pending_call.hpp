@@ -4,7 +4,6 @@
 
 #include <atomic>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,6 +11,7 @@
 
 #include <boost/asio/io_context.hpp>
 
+#include "io/mailbox.hpp"
 #include "storage/partition/service.hpp"
 #include "storage/queue/api/actions.hpp"
 
@@ -30,21 +30,16 @@ class Mailbag : public std::enable_shared_from_this<Mailbag> {
   void ask(Ask ask);
   // Dropped once it is closed.
   void put(std::shared_ptr<PendingCall> call, queue::Outcome outcome);
-  void close();
+  void close() { outcomes_->close(); }
 
  private:
   void send();
-  void run();
-
-  using Entry = std::pair<std::shared_ptr<PendingCall>, queue::Outcome>;
 
   const std::shared_ptr<boost::asio::io_context> loop_;
   Service& service_;
   std::vector<Ask> asks_;
-  std::mutex mutex_;
-  bool closed_ = false;
-  std::vector<Entry> waiting_;
-  std::vector<Entry> batch_;  // of the loop's thread
+  const std::shared_ptr<node::Mailbox> outcomes_ =
+      std::make_shared<node::Mailbox>(*loop_, node::Mailbox::Limits{});
 };
 
 // A call of one connection: the service may keep it longer than the connection

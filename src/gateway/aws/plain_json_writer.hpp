@@ -12,37 +12,19 @@
 
 namespace canopy::gateway {
 
-class PlainJsonWriter {
+class PlainJsonWriter : public JsonObject {
  public:
   enum class Style : std::uint8_t {
     aws,      // lists are arrays under their own names; what is not there is null
     elements  // an element that comes once is a value, one that repeats an array
   };
 
-  PlainJsonWriter(std::string& out, Style style) : out_(out), style_(style) { out_ += '{'; }
-  PlainJsonWriter(const PlainJsonWriter&) = delete;
-  PlainJsonWriter& operator=(const PlainJsonWriter&) = delete;
-  ~PlainJsonWriter() { out_ += '}'; }
+  PlainJsonWriter(std::string& out, Style style) : JsonObject(out), style_(style) {}
 
-  void text(std::string_view name, std::string_view value) {
-    begin(name);
-    append_json_string(out_, value);
-  }
   void none(std::string_view name) {
-    if (style_ != Style::aws) return;
-    begin(name);
-    out_ += "null";
+    if (style_ == Style::aws) begin(name) += "null";
   }
   void empty_list(std::string_view) {}
-  void number(std::string_view name, std::int64_t value) {
-    begin(name);
-    out_ += std::to_string(value);
-  }
-  void boolean(std::string_view name, bool value) {
-    begin(name);
-    out_ += value ? "true" : "false";
-  }
-  void blob(std::string_view name, std::string_view bytes) { text(name, to_base64(bytes)); }
 
   template <class Texts>
   void texts(MemberName name, const Texts& texts) {
@@ -76,13 +58,6 @@ class PlainJsonWriter {
   }
 
  private:
-  void begin(std::string_view name) {
-    if (!first_) out_ += ',';
-    first_ = false;
-    append_json_string(out_, name);
-    out_ += ':';
-  }
-
   // Which AWS spells otherwise here.
   static std::string_view list_name(std::string_view name) {
     if (name == "Messages") return "messages";
@@ -97,18 +72,11 @@ class PlainJsonWriter {
     begin(written);
     const bool array = aws || list.size() > 1;
     if (array) out_ += '[';
-    bool first = true;
-    for (const auto& element : list) {
-      if (!first) out_ += ',';
-      first = false;
-      write(element);
-    }
+    separated(list, write);
     if (array) out_ += ']';
   }
 
-  std::string& out_;
   Style style_;
-  bool first_ = true;
 };
 
 }  // namespace canopy::gateway

@@ -5,6 +5,9 @@
 
 #include <algorithm>
 
+#include <boost/preprocessor/seq/for_each.hpp>
+#include <boost/preprocessor/variadic/to_seq.hpp>
+
 #include "overlay.pb.h"
 #include "overlay/wire/codec_state.hpp"
 #include "overlay/wire/message.hpp"
@@ -18,8 +21,9 @@
   void fields([[maybe_unused]] Codec& codec, typename Codec::template Struct<Type>& value, \
               typename Codec::template Proto<overlay::Type>& proto)
 
-// A number, Boolean, enumeration, id or text.
-#define SCALAR(name) SCALAR_AS(name, name)
+// Numbers, Booleans, enumerations, ids and texts.
+#define SCALARS(...) BOOST_PP_SEQ_FOR_EACH(SCALAR, _, BOOST_PP_VARIADIC_TO_SEQ(__VA_ARGS__))
+#define SCALAR(repetition, unused, name) SCALAR_AS(name, name);
 #define SCALAR_AS(name, member)                   \
   if constexpr (Codec::writes)                    \
     proto.set_##name(codec.scalar(value.member)); \
@@ -89,70 +93,46 @@ void life_field(Codec& /*codec*/, Struct& value, Proto& proto) {
 // --- Parts of messages ---
 
 FIELDS_OF(TableRow) {
-  SCALAR(row);
+  SCALARS(row);
   codec.bound(value.row, Id::bits - 1, "row");
   LIST(peers, limit::peers);
 }
 
-FIELDS_OF(GroupName) {
-  SCALAR(name);
-  SCALAR(creator);
-}
+FIELDS_OF(GroupName) { SCALARS(name, creator); }
 
-FIELDS_OF(MessageId) {
-  SCALAR(publisher);
-  SCALAR(incarnation);
-  SCALAR(sequence);
-}
+FIELDS_OF(MessageId) { SCALARS(publisher, incarnation, sequence); }
 
-FIELDS_OF(Position) {
-  SCALAR(epoch);
-  SCALAR(sequence);
-}
+FIELDS_OF(Position) { SCALARS(epoch, sequence); }
 
-FIELDS_OF(SlowConsumer) {
-  SCALAR(name);
-  SCALAR(lagging);
-}
+FIELDS_OF(SlowConsumer) { SCALARS(name, lagging); }
 
 FIELDS_OF(LostSubtree) {
   OPTIONAL(peer);
   OPTIONAL(up_to);
-  SCALAR(for_ms);
-  SCALAR(count);
+  SCALARS(for_ms, count);
 }
 
 FIELDS_OF(Reach) {
-  SCALAR(members);
-  SCALAR(complete);
+  SCALARS(members, complete);
   LIST(unreachable, limit::peers);
-  SCALAR(more);
+  SCALARS(more);
 }
 
-FIELDS_OF(Membership) {
-  SCALAR(members);
-  SCALAR(complete);
-  SCALAR(itself);
-  SCALAR(watched);
-}
+FIELDS_OF(Membership) { SCALARS(members, complete, itself, watched); }
 
 FIELDS_OF(MemberChanges) {
   LIST(joined, limit::member_names);
   LIST(left, limit::member_names);
-  SCALAR(more_joined);
-  SCALAR(more_left);
+  SCALARS(more_joined, more_left);
 }
 
 FIELDS_OF(MemberWord) {
-  SCALAR(group);
+  SCALARS(group);
   OPTIONAL(below);
   OPTIONAL(changes);
 }
 
-FIELDS_OF(Proof) {
-  SCALAR(key);
-  SCALAR(signature);
-}
+FIELDS_OF(Proof) { SCALARS(key, signature); }
 
 FIELDS_OF(Grant) {
   if constexpr (Codec::writes)
@@ -168,32 +148,24 @@ FIELDS_OF(AccessList) {
   PART(join);
   PART(manage);
   codec.limit_size(grants_of(value), grants_max, "grants");
-  SCALAR(mark);
+  SCALARS(mark);
   LIST(ancestors, ancestors_max);
 }
 
 FIELDS_OF(GroupState) {
-  SCALAR(group);
+  SCALARS(group);
   PART(name);
-  SCALAR(mode);
-  SCALAR(epoch);
-  SCALAR(version);
-  SCALAR(created);
+  SCALARS(mode, epoch, version, created);
   OPTIONAL(closed);
   OPTIONAL(access);
-  SCALAR(life);
-  SCALAR(deleted_for_ms);
-  SCALAR(first_store);
+  SCALARS(life, deleted_for_ms, first_store);
   SCALAR_AS(log_removed_life, log_removed.life);
   SCALAR_AS(log_removed_store, log_removed.store);
-  SCALAR(ignore_subscribers);
-  SCALAR(last_number);
+  SCALARS(ignore_subscribers, last_number);
 }
 
 FIELDS_OF(ChunkRange) {
-  SCALAR(stream);
-  SCALAR(first);
-  SCALAR(count);
+  SCALARS(stream, first, count);
   codec.expect(value.stream == 0 || (value.first != 0 && value.count != 0 &&
                                      value.count <= chunks_per_multicast_max),
                "its range of chunks is invalid");
@@ -202,43 +174,25 @@ FIELDS_OF(ChunkRange) {
 
 // --- Pastry ---
 
-FIELDS_OF(Heartbeat) {
-  SCALAR(number);
-  SCALAR(echo);
-  SCALAR(lease_ms);
-  SCALAR(mark);
-}
+FIELDS_OF(Heartbeat) { SCALARS(number, echo, lease_ms, mark); }
 
-FIELDS_OF(Probe) { SCALAR(nonce); }
+FIELDS_OF(Probe) { SCALARS(nonce); }
 
-FIELDS_OF(ProbeReply) {
-  SCALAR(nonce);
-  SCALAR(tuning_s);
-}
+FIELDS_OF(ProbeReply) { SCALARS(nonce, tuning_s); }
 
-FIELDS_OF(DistanceReport) { SCALAR(round_trip_us); }
+FIELDS_OF(DistanceReport) { SCALARS(round_trip_us); }
 
 FIELDS_OF(LeafProbe) {
-  SCALAR(nonce);
-  SCALAR(reply);
-  SCALAR(active);
+  SCALARS(nonce, reply, active);
   LIST(leaves, limit::peers);
   LIST(failed, limit::peers);
-  SCALAR(tuning_s);
+  SCALARS(tuning_s);
 }
 
-FIELDS_OF(StateRequest) {
-  SCALAR(nonce);
-  SCALAR(part);
-  SCALAR(row);
-  SCALAR(column);
-}
+FIELDS_OF(StateRequest) { SCALARS(nonce, part, row, column); }
 
 FIELDS_OF(StateReply) {
-  SCALAR(nonce);
-  SCALAR(part);
-  SCALAR(row);
-  SCALAR(column);
+  SCALARS(nonce, part, row, column);
   LIST(peers, limit::peers);
 }
 
@@ -246,40 +200,37 @@ FIELDS_OF(RowAnnounce) { PART(row); }
 
 FIELDS_OF(JoinRequest) {
   PART(joiner);
-  SCALAR(nonce);
+  SCALARS(nonce);
   LIST(rows, limit::rows);
 }
 
 FIELDS_OF(JoinReply) {
-  SCALAR(nonce);
+  SCALARS(nonce);
   LIST(leaves, limit::peers);
   LIST(rows, limit::rows);
 }
 
-FIELDS_OF(JoinDeferred) {
-  SCALAR(nonce);
-  SCALAR(retry_after_ms);
-}
+FIELDS_OF(JoinDeferred) { SCALARS(nonce, retry_after_ms); }
 
-FIELDS_OF(JoinDone) { SCALAR(nonce); }
+FIELDS_OF(JoinDone) { SCALARS(nonce); }
 
 FIELDS_OF(Departure) { LIST(leaves, limit::peers); }
 
-FIELDS_OF(HopAck) { SCALAR(hop_id); }
+FIELDS_OF(HopAck) { SCALARS(hop_id); }
 
 FIELDS_OF(RouteTrace) {
-  SCALAR(nonce);
+  SCALARS(nonce);
   PART(origin);
   LIST(hops, limit::peers);
 }
 
 FIELDS_OF(RouteTraceReply) {
-  SCALAR(nonce);
+  SCALARS(nonce);
   LIST(hops, limit::peers);
 }
 
 FIELDS_OF(GatewayData) {
-  SCALAR(durable);
+  SCALARS(durable);
   codec.frame_body(value.body);
 }
 
@@ -289,18 +240,16 @@ FIELDS_OF(GroupJoin) {
   codec.aliased_group(value.group, proto);
   PART(name);
   PART(child);
-  SCALAR(nonce);
-  SCALAR(entries);
+  SCALARS(nonce, entries);
   OPTIONAL(position);
-  SCALAR(straight);
-  SCALAR(claim);
+  SCALARS(straight, claim);
   OPTIONAL(proof);
   OPTIONAL(last);
 }
 
 FIELDS_OF(JoinAck) {
   codec.aliased_group(value.group, proto);
-  SCALAR(nonce);
+  SCALARS(nonce);
   LIST(root_path, limit::peers);
   OPTIONAL(position);
   OPTIONAL(tracked);
@@ -310,19 +259,17 @@ FIELDS_OF(JoinAck) {
   SCALAR_AS(stream_previous, stream.previous);
   OPTIONAL(last);
   life_field(codec, value, proto);
-  SCALAR(durable);
+  SCALARS(durable);
 }
 
 FIELDS_OF(JoinRefused) {
   codec.aliased_group(value.group, proto);
-  SCALAR(nonce);
-  SCALAR(reason);
+  SCALARS(nonce, reason);
 }
 
 FIELDS_OF(Leave) {
   codec.aliased_group(value.group, proto);
-  SCALAR(nonce);
-  SCALAR(reason);
+  SCALARS(nonce, reason);
   OPTIONAL(since);
   LIST(lost, limit::lost);
 }
@@ -335,65 +282,52 @@ FIELDS_OF(RootPathUpdate) {
 }
 
 FIELDS_OF(TreeHeartbeat) {
-  SCALAR(parent_hash);
-  SCALAR(parent_count);
-  SCALAR(child_hash);
-  SCALAR(child_count);
-  SCALAR(parent_words);
+  SCALARS(parent_hash, parent_count, child_hash, child_count, parent_words);
 }
 
 FIELDS_OF(GroupSetPage) {
-  SCALAR(as_parent);
-  SCALAR(reply);
-  SCALAR(first);
-  SCALAR(last);
+  SCALARS(as_parent, reply, first, last);
   codec.ids_as_body(value.groups);
 }
 
 FIELDS_OF(TreeRequest) {
-  SCALAR(nonce);
+  SCALARS(nonce);
   codec.aliased_group(value.group, proto);
   PART(origin);
-  SCALAR(brief);
+  SCALARS(brief);
   OPTIONAL(proof);
 }
 
 FIELDS_OF(TreeReply) {
-  SCALAR(nonce);
+  SCALARS(nonce);
   codec.aliased_group(value.group, proto);
-  SCALAR(in_tree);
-  SCALAR(root);
-  SCALAR(member);
+  SCALARS(in_tree, root, member);
   LIST(root_path, limit::peers);
   LIST(children, limit::peers);
-  SCALAR(more_children);
+  SCALARS(more_children);
   LIST(slow_consumers, limit::slow_consumers);
-  SCALAR(messages);
-  SCALAR(plan_stream);
+  SCALARS(messages, plan_stream);
   LIST(plan_sources, stripes_max);
-  SCALAR(round_trip_us);
+  SCALARS(round_trip_us);
   OPTIONAL(position);
   OPTIONAL(below);
-  SCALAR(error);
-  SCALAR(durable);
+  SCALARS(error, durable);
 }
 
 FIELDS_OF(Relocation) {
   codec.aliased_group(value.group, proto);
-  SCALAR(entries);
+  SCALARS(entries);
   LIST(candidates, limit::peers);
   LIST(round_trips_us, limit::peers);
 }
 
 FIELDS_OF(MemberWords) {
   LIST(words, limit::groups);
-  SCALAR(again);
+  SCALARS(again);
 }
 
 FIELDS_OF(PresenceUpdate) {
-  SCALAR(group);
-  SCALAR(members);
-  SCALAR(complete);
+  SCALARS(group, members, complete);
   OPTIONAL(changes);
 }
 
@@ -402,49 +336,37 @@ FIELDS_OF(PresenceUpdate) {
 FIELDS_OF(GroupCreate) {
   PART(state);
   PART(origin);
-  SCALAR(nonce);
+  SCALARS(nonce);
   OPTIONAL(proof);
-  SCALAR(within_ms);
+  SCALARS(within_ms);
 }
 
-FIELDS_OF(GroupCreateReply) {
-  SCALAR(nonce);
-  SCALAR(error);
-  SCALAR(existed);
-  SCALAR(mode);
-}
+FIELDS_OF(GroupCreateReply) { SCALARS(nonce, error, existed, mode); }
 
 FIELDS_OF(GroupChange) {
-  SCALAR(group);
+  SCALARS(group);
   PART(name);
   PART(origin);
-  SCALAR(nonce);
-  SCALAR(kind);
-  SCALAR(expected);
+  SCALARS(nonce, kind, expected);
   OPTIONAL(access);
   OPTIONAL(proof);
   LIST(states, limit::states);
-  SCALAR(within_ms);
-  SCALAR(repeated);
+  SCALARS(within_ms, repeated);
 }
 
 FIELDS_OF(GroupChangeReply) {
-  SCALAR(nonce);
-  SCALAR(group);
-  SCALAR(error);
+  SCALARS(nonce, group, error);
   LIST(states, limit::states);
 }
 
 FIELDS_OF(AccessUpdate) {
-  SCALAR(group);
+  SCALARS(group);
   OPTIONAL(access);
   life_field(codec, value, proto);
 }
 
 FIELDS_OF(AccessClaim) {
-  SCALAR(group);
-  SCALAR(claim);
-  SCALAR(mark);
+  SCALARS(group, claim, mark);
   OPTIONAL(proof);
 }
 
@@ -454,35 +376,26 @@ FIELDS_OF(RootAddress) {
 }
 
 FIELDS_OF(RootStates) {
-  SCALAR(nonce);
-  SCALAR(handover);
+  SCALARS(nonce, handover);
   LIST(states, limit::states);
 }
 
-FIELDS_OF(RootStatesAck) {
-  SCALAR(nonce);
-  SCALAR(leaving);
-  SCALAR(differs);
-}
+FIELDS_OF(RootStatesAck) { SCALARS(nonce, leaving, differs); }
 
 FIELDS_OF(RootStateRequest) {
-  SCALAR(nonce);
+  SCALARS(nonce);
   codec.aliased_group(value.group, proto);
 }
 
 FIELDS_OF(RootStateReply) {
-  SCALAR(nonce);
+  SCALARS(nonce);
   codec.aliased_group(value.group, proto);
-  SCALAR(root);
+  SCALARS(root);
   LIST(states, limit::states);
-  SCALAR(bereft_for_ms);
-  SCALAR(handover);
+  SCALARS(bereft_for_ms, handover);
 }
 
-FIELDS_OF(ReplicaDigest) {
-  SCALAR(hash);
-  SCALAR(count);
-}
+FIELDS_OF(ReplicaDigest) { SCALARS(hash, count); }
 
 // --- Publishing and flow control ---
 
@@ -491,45 +404,37 @@ FIELDS_OF(Publish) {
   PART(name);
   PART(id);
   PART(origin);
-  SCALAR(ack);
-  SCALAR(after);
+  SCALARS(ack, after);
   count_field(codec, value, proto);
   codec.expect_batch(value.count, value.id.sequence);
-  SCALAR(waits_for_credit);
-  SCALAR(within_ms);
+  SCALARS(waits_for_credit, within_ms);
   OPTIONAL(proof);
-  SCALAR(reply_within_ms);
+  SCALARS(reply_within_ms);
   OPTIONAL(stored);
   codec.frame_body(value.body);
 }
 
 FIELDS_OF(PublishAck) {
   PART(id);
-  SCALAR(error);
+  SCALARS(error);
   OPTIONAL(root);
-  SCALAR(epoch);
-  SCALAR(sequence);
-  SCALAR(ordered);
-  SCALAR(pending);
+  SCALARS(epoch, sequence, ordered, pending);
   count_field(codec, value, proto);
-  SCALAR(window);
+  SCALARS(window);
   OPTIONAL(reach);
-  SCALAR(retry_after_ms);
+  SCALARS(retry_after_ms);
 }
 
 FIELDS_OF(Multicast) {
   codec.aliased_group(value.group, proto);
   PART(id);
-  SCALAR(epoch);
-  SCALAR(sequence);
-  SCALAR(stripe);
+  SCALARS(epoch, sequence, stripe);
   count_field(codec, value, proto);
-  SCALAR(after_congestion);
-  SCALAR(key);
+  SCALARS(after_congestion, key);
   codec.limit_size(value.key.size(), limit::key, "key");
   SCALAR_AS(ack_within_ms, tracking.within_ms);
   OPTIONAL_AS(round, tracking.round);
-  SCALAR(reign);
+  SCALARS(reign);
   OPTIONAL_AS(asker, asking.asker);
   SCALAR_AS(reply_within_ms, asking.within_ms);
   OPTIONAL(stored);
@@ -540,41 +445,28 @@ FIELDS_OF(Multicast) {
 }
 
 FIELDS_OF(MulticastAck) {
-  SCALAR(group);
+  SCALARS(group);
   PART(id);
   OPTIONAL(round);
-  SCALAR(state);
+  SCALARS(state);
   OPTIONAL(reach);
   OPTIONAL(latest);
 }
 
 FIELDS_OF(AckRequest) {
-  SCALAR(group);
+  SCALARS(group);
   PART(id);
   OPTIONAL(round);
 }
 
-FIELDS_OF(CreditRequest) {
-  SCALAR(group);
-  SCALAR(mark);
-  SCALAR(ignore_subscribers);
-}
+FIELDS_OF(CreditRequest) { SCALARS(group, mark, ignore_subscribers); }
 
-FIELDS_OF(Credit) {
-  SCALAR(group);
-  SCALAR(mark);
-  SCALAR(window);
-  SCALAR(slow);
-}
+FIELDS_OF(Credit) { SCALARS(group, mark, window, slow); }
 
-FIELDS_OF(PublishHeld) {
-  SCALAR(group);
-  SCALAR(first);
-  SCALAR(overflow);
-}
+FIELDS_OF(PublishHeld) { SCALARS(group, first, overflow); }
 
 FIELDS_OF(StreamUpdate) {
-  SCALAR(group);
+  SCALARS(group);
   SCALAR_AS(latest, stream.latest);
   SCALAR_AS(previous, stream.previous);
 }
@@ -582,40 +474,36 @@ FIELDS_OF(StreamUpdate) {
 // --- Order and last messages ---
 
 FIELDS_OF(EpochStart) {
-  SCALAR(group);
-  SCALAR(epoch);
+  SCALARS(group, epoch);
   OPTIONAL(previous);
-  SCALAR(exact);
+  SCALARS(exact);
 }
 
 FIELDS_OF(LostUpTo) {
-  SCALAR(group);
+  SCALARS(group);
   OPTIONAL(position);
-  SCALAR(congestion);
+  SCALARS(congestion);
 }
 
 FIELDS_OF(LatestPosition) {
-  SCALAR(group);
+  SCALARS(group);
   OPTIONAL(position);
 }
 
 FIELDS_OF(RefillRequest) {
-  SCALAR(group);
+  SCALARS(group);
   OPTIONAL(after);
   OPTIONAL(before);
 }
 
-FIELDS_OF(LastRequest) { SCALAR(group); }
+FIELDS_OF(LastRequest) { SCALARS(group); }
 
 FIELDS_OF(LastReply) {
-  SCALAR(group);
+  SCALARS(group);
   OPTIONAL(stamp);
-  SCALAR(found);
-  SCALAR(hint);
+  SCALARS(found, hint);
   OPTIONAL(id);
-  SCALAR(epoch);
-  SCALAR(sequence);
-  SCALAR(reign);
+  SCALARS(epoch, sequence, reign);
   codec.frame_body(value.body);
 }
 
@@ -628,10 +516,9 @@ FIELDS_OF(Anycast) {
   LIST(visited, limit::peers);
   LIST(to_visit, limit::peers);
   OPTIONAL(proof);
-  SCALAR(within_ms);
-  SCALAR(wants_reply);
+  SCALARS(within_ms, wants_reply);
   LIST(passed_over, limit::passed_over);
-  SCALAR(met_busy);
+  SCALARS(met_busy);
   SCALAR_AS(phase, balance.phase);
   SCALAR_AS(turn, balance.turn);
   SCALAR_AS(hops, balance.hops);
@@ -643,25 +530,20 @@ FIELDS_OF(Anycast) {
 
 FIELDS_OF(AnycastReply) {
   PART(id);
-  SCALAR(error);
+  SCALARS(error);
   OPTIONAL(member);
-  SCALAR(searching);
-  SCALAR(retry_after_ms);
+  SCALARS(searching, retry_after_ms);
 }
 
 FIELDS_OF(Reply) {
   PART(id);
-  SCALAR(number);
-  SCALAR(kind);
-  SCALAR(last);
-  SCALAR(status);
+  SCALARS(number, kind, last, status);
   codec.frame_body(value.body);
 }
 
 FIELDS_OF(ReplyAck) {
   PART(id);
-  SCALAR(number);
-  SCALAR(state);
+  SCALARS(number, state);
 }
 
 FIELDS_OF(RequestCheck) { PART(id); }
@@ -673,8 +555,7 @@ FIELDS_OF(RequestCancel) { PART(id); }
 // Except in a Chunk, the group's id is sent whole, because an older peer skips these messages.
 FIELDS_OF(PlanPlace) {
   PART(peer);
-  SCALAR(version);
-  SCALAR(from);
+  SCALARS(version, from);
   codec.bound(value.from, chunk_number_max, "from");
   LIST(sources, stripes_max);
   LIST(sinks, limit::peers);
@@ -682,10 +563,7 @@ FIELDS_OF(PlanPlace) {
 }
 
 FIELDS_OF(PlanUpdate) {
-  SCALAR(group);
-  SCALAR(stream);
-  SCALAR(stripes);
-  SCALAR(wants_reports);
+  SCALARS(group, stream, stripes, wants_reports);
   codec.expect(value.stripes != 0 && value.stripes <= stripes_max, "stripes is out of range");
   LIST(places, limit::peers);
   for (const PlanPlace& place : value.places)
@@ -696,28 +574,21 @@ FIELDS_OF(PlanUpdate) {
 
 FIELDS_OF(PlanEntry) {
   PART(peer);
-  SCALAR(status);
-  SCALAR(version);
-  SCALAR(from);
+  SCALARS(status, version, from);
   codec.bound(value.from, chunk_number_max, "from");
-  SCALAR(invited);
-  SCALAR(relays);
-  SCALAR(uplink);
-  SCALAR(saturated);
+  SCALARS(invited, relays, uplink, saturated);
 }
 
 FIELDS_OF(PlanReport) {
-  SCALAR(group);
-  SCALAR(stream);
+  SCALARS(group, stream);
   LIST(entries, limit::peers);
 }
 
 FIELDS_OF(Chunk) {
   codec.aliased_group(value.group, proto);
-  SCALAR(stream);
-  SCALAR(number);
+  SCALARS(stream, number);
   codec.bound(value.number, chunk_number_max, "number");
-  SCALAR(floor);
+  SCALARS(floor);
   OPTIONAL(head);
   codec.frame_body(value.body);
   const Multicast* head = value.head.get();
@@ -728,24 +599,18 @@ FIELDS_OF(Chunk) {
 }
 
 FIELDS_OF(ChunkRequest) {
-  SCALAR(group);
-  SCALAR(stream);
-  SCALAR(from);
+  SCALARS(group, stream, from);
   codec.bound(value.from, chunk_number_max, "from");
   LIST(missing, limit::peers);
   for (const std::uint64_t number : value.missing) codec.bound(number, chunk_number_max, "missing");
 }
 
 FIELDS_OF(ChunkBarrier) {
-  SCALAR(group);
-  SCALAR(stream);
-  SCALAR(kind);
-  SCALAR(first);
+  SCALARS(group, stream, kind, first);
   codec.bound(value.first, chunk_number_max, "first");
-  SCALAR(last);
+  SCALARS(last);
   codec.bound(value.last, chunk_number_max, "last");
-  SCALAR(ack_within_ms);
-  SCALAR(tracked);
+  SCALARS(ack_within_ms, tracked);
   codec.bound(value.tracked, chunk_number_max, "tracked");
 }
 
@@ -759,6 +624,7 @@ auto to_proto(Writer& writer, const T& from) {
 }  // namespace canopy::wire::detail
 
 #undef FIELDS_OF
+#undef SCALARS
 #undef SCALAR
 #undef SCALAR_AS
 #undef PART

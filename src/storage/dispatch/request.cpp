@@ -54,15 +54,6 @@ bool failed_with(const Outcome& outcome, ErrorCode code) {
   return outcome.has_error() && outcome.error().code == code;
 }
 
-std::vector<std::string> receipt_handles(const Outcome& outcome) {
-  std::vector<std::string> handles;
-  if (const auto* received =
-          outcome ? std::get_if<queue::ReceiveMessageResult>(&*outcome) : nullptr)
-    for (const queue::Message& message : received->messages)
-      handles.push_back(message.receipt_handle);
-  return handles;
-}
-
 std::string to_string(const PartitionId& partition) {
   if (placement::is_embedded(partition.pool)) return "the store of " + partition.pool;
   return "partition " + std::to_string(partition.index) + " of the pool " + partition.pool;

@@ -15,6 +15,7 @@ namespace canopy::routing {
 
 namespace op = queue::op;
 using gateway::make_call;
+using gateway::receipt_handles;
 using placement::GatewayAddress;
 using placement::GatewayId;
 using queue::ErrorCode;
@@ -53,7 +54,6 @@ QueueName* queue_of(queue::Action& action);
 inline bool is_durable_log(const QueueName& name) { return name.region == "durable/groups"; }
 
 bool failed_with(const Outcome& outcome, ErrorCode code);
-std::vector<std::string> receipt_handles(const Outcome& outcome);
 std::string to_string(const PartitionId& partition);
 
 // Calls `start` for each index, and then `done` with all outcomes in that order.

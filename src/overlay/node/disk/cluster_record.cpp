@@ -22,8 +22,7 @@ void ClusterRecord::tried(const Uuid& cluster, boost::system::error_code error) 
   }
   if (failures_++ == 0)
     log::error("{}: cannot save the cluster's UUID: {}: retrying", name_, error.message());
-  retry_ = timers_.after(pause_, [this, cluster] { store(cluster); });
-  pause_ = std::min(2 * pause_, pause_max);
+  retry_ = timers_.after(backoff_.next(), [this, cluster] { store(cluster); });
 }
 
 }  // namespace canopy::node

@@ -11,6 +11,7 @@
 
 #include <boost/system/error_code.hpp>
 
+#include "base/backoff.hpp"
 #include "base/time.hpp"
 #include "base/uuid.hpp"
 #include "io/timer_queue.hpp"
@@ -36,14 +37,11 @@ class ClusterRecord {
  private:
   void tried(const Uuid& cluster, boost::system::error_code error);
 
-  static constexpr Duration pause_min = std::chrono::seconds(1);
-  static constexpr Duration pause_max = std::chrono::seconds(60);
-
   const std::string name_;
   TimerQueue& timers_;
   const Keep keep_;
   TimerQueue::Entry retry_ = TimerQueue::none;
-  Duration pause_ = pause_min;
+  canopy::store::Backoff backoff_{std::chrono::seconds(1), std::chrono::seconds(60)};
   std::uint64_t failures_ = 0;
 };
 

@@ -37,12 +37,11 @@ void GroupRecord::tried(boost::system::error_code error) {
     ++failures_;
     if (!std::exchange(failing_, true))
       log::error("{}: cannot save groups: {}: retrying", name_, error.message());
-    retry_ = timers_.after(pause_, [this] { write(); });
-    pause_ = std::min(2 * pause_, pause_max);
+    retry_ = timers_.after(backoff_.next(), [this] { write(); });
     return;
   }
   if (std::exchange(failing_, false)) log::info("{}: saved groups after an earlier failure", name_);
-  pause_ = pause_min;
+  backoff_.reset();
   for (const GroupFiles::Change& change : std::exchange(under_way_, {}))
     if (change.state) written_(*change.state);
   // What has come within these calls may be under way by now.

@@ -14,6 +14,7 @@
 
 #include <boost/system/error_code.hpp>
 
+#include "base/backoff.hpp"
 #include "base/time.hpp"
 #include "io/timer_queue.hpp"
 #include "overlay/node/disk/group_files.hpp"
@@ -41,8 +42,6 @@ class GroupRecord {
 
  private:
   static constexpr std::size_t batch_max = 256;
-  static constexpr Duration pause_min = std::chrono::seconds(1);
-  static constexpr Duration pause_max = std::chrono::seconds(60);
 
   void change(const Id& id, std::optional<wire::GroupState> state);
   void write();
@@ -55,7 +54,7 @@ class GroupRecord {
   std::map<Id, std::optional<wire::GroupState>> waiting_;
   std::vector<GroupFiles::Change> under_way_;
   TimerQueue::Entry retry_ = TimerQueue::none;
-  Duration pause_ = pause_min;
+  store::Backoff backoff_{std::chrono::seconds(1), std::chrono::seconds(60)};
   bool failing_ = false;
   std::uint64_t failures_ = 0;
 };

@@ -1,14 +1,12 @@
 #include "overlay/scribe/root/administration.hpp"
 
-#include <algorithm>
-#include <map>
 #include <utility>
 
 #include <canopy/error.hpp>
 
 #include "overlay/scribe/common/answers.hpp"
-#include "overlay/scribe/common/deadline_set.hpp"
 #include "overlay/scribe/common/group_name.hpp"
+#include "overlay/scribe/common/pending_calls.hpp"
 #include "overlay/scribe/common/time_left.hpp"
 
 namespace canopy::scribe {
@@ -25,9 +23,7 @@ struct Administration::State {
     StateCompletion done;
     MonoTime deadline;
   };
-  std::map<std::uint32_t, Pending> pending;
-  DeadlineSet<std::uint32_t> timers;
-  std::uint32_t last_nonce = 0;
+  PendingCalls<Pending> pending;
   Answers<wire::GroupChangeReply> answers;
 };
 
@@ -76,7 +72,7 @@ void Administration::ask(wire::GroupChange change, const wire::GroupName& name,
   errc error{};
   if (!valid_name(name)) error = errc::bad_name;
   if (change.access && grants_of(*change.access) > wire::grants_max) error = errc::limit;
-  if (state().pending.size() >= changes_max) error = errc::queue_full;
+  if (state().pending.all().size() >= changes_max) error = errc::queue_full;
   if (!core_.pastry.active()) error = errc::not_active;
   if (core_.departing) error = errc::shutting_down;
   if (error != errc{}) {
@@ -88,60 +84,49 @@ void Administration::ask(wire::GroupChange change, const wire::GroupName& name,
   change.origin = core_.self;
   const MonoTime deadline = core_.now() + core_.config.change_timeout;
   change.within_ms = time_left(deadline, core_.now());
-  const std::uint32_t nonce = change.nonce = ++state_->last_nonce;
-  core_.start_timer(state_->timers, nonce, core_.now() + core_.config.request_retry_interval);
-  state_->pending.emplace(nonce, State::Pending{change, std::move(done), deadline});
+  change.nonce = state_->pending.new_nonce();
+  state_->pending.add(core_, change.nonce, {change, std::move(done), deadline});
   core_.pastry.route(change.group, change);
 }
 
 void Administration::tick() {
   if (!state_) return;
-  for (const std::uint32_t nonce : state_->timers.take_due(core_.now())) {
-    const auto found = state_->pending.find(nonce);
-    if (found == state_->pending.end()) continue;
-    const MonoTime deadline = found->second.deadline;
-    if (core_.now() >= deadline) {
-      end(nonce, errc::timed_out);
-      continue;
-    }
-    state_->timers.schedule(nonce,
-                            std::min(core_.now() + core_.config.request_retry_interval, deadline));
-    found->second.message.repeated = true;
-    found->second.message.within_ms = time_left(deadline, core_.now());
-    const wire::GroupChange message = found->second.message;  // answered within the call, maybe
+  const auto repeat = [this](State::Pending& pending) {
+    pending.message.repeated = true;
+    pending.message.within_ms = time_left(pending.deadline, core_.now());
+    const wire::GroupChange message = pending.message;  // answered within the call, maybe
     core_.pastry.route(message.group, message);
-  }
+  };
+  state_->pending.tick(core_, repeat, [this](std::uint32_t nonce) { end(nonce, errc::timed_out); });
 }
 
-MonoTime Administration::next_deadline() const { return state_ ? state_->timers.next() : never; }
+MonoTime Administration::next_deadline() const {
+  return state_ ? state_->pending.next_deadline() : never;
+}
 
 void Administration::end(std::uint32_t nonce, boost::system::error_code error,
                          const wire::GroupState& result) {
-  const auto found = state_->pending.find(nonce);
-  if (found == state_->pending.end()) return;
   core_.upcalls.call(
-      [done = std::move(found->second.done), error, result] { done(error, result); });
-  state_->timers.cancel(nonce);
-  state_->pending.erase(found);
+      [done = state_->pending.take(nonce).done, error, result] { done(error, result); });
 }
 
 void Administration::on_reply(const wire::GroupChangeReply& reply) {
   if (reply.nonce == 0) return roots_.on_offered(reply);
   if (!state_) return;
-  const auto found = state_->pending.find(reply.nonce);
-  if (found == state_->pending.end() || found->second.message.group != reply.group) return;
+  const State::Pending* found = state_->pending.find(reply.nonce);
+  if (!found || found->message.group != reply.group) return;
   boost::system::error_code error;
   if (reply.error != 0) error = static_cast<errc>(reply.error);
   // By a root that has been replaced since, it seems; anyhow it is gone.
-  const wire::GroupChange& asked = found->second.message;
+  const wire::GroupChange& asked = found->message;
   const bool removes = asked.kind == wire::ChangeKind::remove;
   if (removes && asked.repeated && error == errc::no_such_group) error = {};
   end(reply.nonce, error, reply.states.empty() ? wire::GroupState{} : reply.states.front());
 }
 
 void Administration::shut_down() {
-  while (state_ && !state_->pending.empty()) {
-    end(state_->pending.begin()->first, errc::shutting_down);
+  while (state_ && !state_->pending.all().empty()) {
+    end(state_->pending.all().begin()->first, errc::shutting_down);
   }
 }
 

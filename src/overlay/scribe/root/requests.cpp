@@ -42,7 +42,7 @@ void Requests::create(const wire::GroupName& name, wire::GroupMode mode, wire::A
   message.state.access = std::move(access);
   message.proof = core_.access.prove(message.state.group, wire::Right::create, key);
   message.origin = core_.self;
-  message.nonce = ++last_nonce_;
+  message.nonce = pending_.new_nonce();
   ask(message.nonce, Creation{message, std::move(done)});
 }
 
@@ -76,7 +76,7 @@ void Requests::look(const wire::TreeRequest& request, PeerRef peer, TreeCompleti
     return;
   }
   wire::TreeRequest message = request;
-  message.nonce = ++last_nonce_;
+  message.nonce = pending_.new_nonce();
   ask(message.nonce, Look{message, peer, std::move(done)});
 }
 
@@ -85,7 +85,7 @@ bool Requests::acceptable(errc& error) const {
     error = errc::shutting_down;
   } else if (!core_.pastry.active()) {
     error = errc::not_active;
-  } else if (pending_.size() >= pending_max) {
+  } else if (pending_.all().size() >= pending_max) {
     error = errc::queue_full;
   } else {
     return true;
@@ -94,11 +94,9 @@ bool Requests::acceptable(errc& error) const {
 }
 
 void Requests::ask(std::uint32_t nonce, std::variant<Creation, Look> what) {
-  core_.start_timer(timers_, nonce, core_.now() + core_.config.request_retry_interval);
   const bool creates = std::holds_alternative<Creation>(what);
   const Duration within = creates ? core_.config.change_timeout : core_.config.request_timeout;
-  const auto entry = pending_.emplace(nonce, Pending{std::move(what), core_.now() + within});
-  send(entry.first->second);
+  send(pending_.add(core_, nonce, {std::move(what), core_.now() + within}));
 }
 
 void Requests::send(Pending& pending) {
@@ -121,33 +119,21 @@ void Requests::send(Pending& pending) {
 }
 
 void Requests::tick() {
-  for (const std::uint32_t nonce : timers_.take_due(core_.now())) {
-    const auto found = pending_.find(nonce);
-    if (found == pending_.end()) continue;  // another's retry has ended it
-    Pending& pending = found->second;
-    if (core_.now() >= pending.deadline) {
-      end(nonce, errc::timed_out);
-      continue;
-    }
-    timers_.schedule(nonce,
-                     std::min(core_.now() + core_.config.request_retry_interval, pending.deadline));
-    send(pending);
-  }
+  pending_.tick(
+      core_, [this](Pending& pending) { send(pending); },
+      [this](std::uint32_t nonce) { end(nonce, errc::timed_out); });
 }
 
 void Requests::end(std::uint32_t nonce, boost::system::error_code error,
                    const CreateOutcome& created) {
-  const auto found = pending_.find(nonce);
-  if (found == pending_.end()) return;
-  if (auto* creation = std::get_if<Creation>(&found->second.what)) {
+  Pending ended = pending_.take(nonce);
+  if (auto* creation = std::get_if<Creation>(&ended.what)) {
     core_.upcalls.call(
         [done = std::move(creation->done), error, created] { done(error, created); });
   } else {
-    auto& look = std::get<Look>(found->second.what);
+    auto& look = std::get<Look>(ended.what);
     core_.upcalls.call([done = std::move(look.done), error] { done(error, {}); });
   }
-  timers_.cancel(nonce);
-  pending_.erase(found);
 }
 
 // --- Answering ---
@@ -237,11 +223,11 @@ wire::TreeReply Requests::place_in(const wire::TreeRequest& request) {
 // --- Answers ---
 
 void Requests::on_create_reply(const wire::GroupCreateReply& reply) {
-  const auto found = pending_.find(reply.nonce);
-  if (found == pending_.end() || !std::holds_alternative<Creation>(found->second.what)) return;
+  Pending* found = pending_.find(reply.nonce);
+  if (!found || !std::holds_alternative<Creation>(found->what)) return;
   boost::system::error_code error;
   if (reply.error != 0) error = static_cast<errc>(reply.error);
-  const auto& creation = std::get<Creation>(found->second.what);
+  const auto& creation = std::get<Creation>(found->what);
   const wire::AccessRef& asked = creation.message.state.access;
   const bool closed = asked && !(asked->publish.everybody && asked->join.everybody);
   // The root is of a version that knows no lists: the group is open.
@@ -254,9 +240,9 @@ void Requests::on_create_reply(const wire::GroupCreateReply& reply) {
 }
 
 void Requests::on_tree_reply(const wire::TreeReply& reply) {
-  const auto found = pending_.find(reply.nonce);
-  if (found == pending_.end()) return;
-  auto* look = std::get_if<Look>(&found->second.what);
+  Pending* found = pending_.find(reply.nonce);
+  if (!found) return;
+  auto* look = std::get_if<Look>(&found->what);
   if (!look || look->message.group != reply.group) return;
   boost::system::error_code error;
   if (reply.error != 0) {
@@ -265,13 +251,12 @@ void Requests::on_tree_reply(const wire::TreeReply& reply) {
     error = errc::no_such_group;
   }
   core_.upcalls.call([done = std::move(look->done), error, reply] { done(error, reply); });
-  timers_.cancel(reply.nonce);
-  pending_.erase(found);
+  pending_.take(reply.nonce);
 }
 
 void Requests::peer_failed(PeerRef peer) {
   std::vector<std::uint32_t> vain;
-  for (const auto& [nonce, pending] : pending_) {
+  for (const auto& [nonce, pending] : pending_.all()) {
     const auto* look = std::get_if<Look>(&pending.what);
     if (look && look->peer == peer) vain.push_back(nonce);
   }
@@ -279,11 +264,11 @@ void Requests::peer_failed(PeerRef peer) {
 }
 
 void Requests::shut_down() {
-  while (!pending_.empty()) end(pending_.begin()->first, errc::shutting_down);
+  while (!pending_.all().empty()) end(pending_.all().begin()->first, errc::shutting_down);
 }
 
 void Requests::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [nonce, pending] : pending_) {
+  for (const auto& [nonce, pending] : pending_.all()) {
     const auto* look = std::get_if<Look>(&pending.what);
     if (look && look->peer) in_use.push_back(look->peer);
   }

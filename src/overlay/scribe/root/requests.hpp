@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <variant>
 #include <vector>
@@ -12,8 +11,8 @@
 #include <canopy/error.hpp>
 
 #include "overlay/scribe/common/answers.hpp"
-#include "overlay/scribe/common/deadline_set.hpp"
 #include "overlay/scribe/common/operations.hpp"
+#include "overlay/scribe/common/pending_calls.hpp"
 #include "overlay/scribe/flow/flow_control.hpp"
 #include "overlay/scribe/root/root_administration.hpp"
 #include "overlay/scribe/state/group_table.hpp"
@@ -49,7 +48,7 @@ class Requests {
   void peer_failed(PeerRef peer);
   void shut_down();
   void tick();
-  MonoTime next_deadline() const { return timers_.next(); }
+  MonoTime next_deadline() const { return pending_.next_deadline(); }
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
@@ -84,9 +83,7 @@ class Requests {
   RootAdministration& changes_;
   Keeping& keeping_;
   const FlowControl& flow_;
-  std::map<std::uint32_t, Pending> pending_;
-  DeadlineSet<std::uint32_t> timers_;
-  std::uint32_t last_nonce_ = 0;
+  PendingCalls<Pending> pending_;
   std::unique_ptr<Answers<wire::GroupCreateReply>> answers_;  // once this is a root
 };
 

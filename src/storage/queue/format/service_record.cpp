@@ -2,13 +2,17 @@
 
 #include <algorithm>
 
-#include "base/codec/bytes.hpp"
+#include "base/codec/archive.hpp"
 
 namespace canopy::queue {
 
 namespace {
 constexpr std::uint8_t service_record_version = 1;
 constexpr std::size_t origins_max = 64;
+
+void service_fields(auto& f, auto& r) {
+  f(r.queues, r.tasks, r.outbox, r.outbox_delivered, r.term, r.time, r.key_id, r.key);
+}
 }  // namespace
 
 bool ServiceRecord::take(const Command& command) {
@@ -25,43 +29,27 @@ bool ServiceRecord::take(const Command& command) {
 }
 
 std::string encode(const ServiceRecord& record) {
-  ByteWriter out;
-  out.u8(service_record_version);
-  out.varint(record.queues);
-  out.varint(record.tasks);
-  out.varint(record.outbox);
-  out.varint(record.outbox_delivered);
-  out.varint(record.term);
-  out.zigzag(record.time);
-  out.varint(record.key_id);
-  out.raw({record.key.data(), record.key.size()});
-  out.varint(record.last_commands.size());
+  Packer packer;
+  packer(service_record_version);
+  service_fields(packer, record);
+  packer(record.last_commands.size());
   for (const auto& last : record.last_commands) {
-    out.u64(last.origin.peer);
-    out.varint(last.origin.incarnation);
-    out.varint(last.sequence);
+    packer.out.u64(last.origin.peer);
+    packer(last.origin.incarnation, last.sequence);
   }
-  return out.take();
+  return packer.out.take();
 }
 
 std::optional<ServiceRecord> decode_service_record(std::string_view bytes) {
-  ByteReader in(bytes);
+  Unpacker unpacker(bytes);
+  ByteReader& in = unpacker.in;
   if (in.u8() != service_record_version) return std::nullopt;
   ServiceRecord record;
-  record.queues = in.varint();
-  record.tasks = in.varint();
-  record.outbox = in.varint();
-  record.outbox_delivered = in.varint();
-  record.term = in.varint();
-  record.time = in.zigzag();
-  record.key_id = in.varint();
-  std::ranges::copy(in.raw(record.key.size()), record.key.begin());
+  service_fields(unpacker, record);
   for (std::size_t left = in.count(); left > 0 && in.ok(); --left) {
-    ServiceRecord::LastCommand last;
+    ServiceRecord::LastCommand& last = record.last_commands.emplace_back();
     last.origin.peer = in.u64();
-    last.origin.incarnation = in.varint();
-    last.sequence = in.varint();
-    record.last_commands.push_back(last);
+    unpacker(last.origin.incarnation, last.sequence);
   }
   return in.finished() ? std::optional(record) : std::nullopt;
 }

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/base64.hpp"
-#include "base/codec/bytes.hpp"
+#include "base/codec/archive.hpp"
 #include "base/crypto.hpp"
 #include "base/uuid.hpp"
 #include "storage/queue/api/arn.hpp"
@@ -71,32 +71,20 @@ std::optional<QueueName> source_of_task(std::string_view task_handle) {
 }
 
 std::string MoveTasks::encode(const Task& task) {
-  ByteWriter out;
-  out.u8(move_tasks_version);
-  out.varint(task.number);
-  out.text(task.status);
-  out.text(task.destination_arn);
-  out.zigzag(task.messages_per_second_max.value_or(0));
-  out.varint(task.moved);
-  out.varint(task.to_move);
-  out.text(task.failure_reason);
-  out.zigzag(task.started);
-  return out.take();
+  return pack(move_tasks_version, task.number, task.status, task.destination_arn,
+              task.messages_per_second_max.value_or(0), task.moved, task.to_move,
+              task.failure_reason, task.started);
 }
 
 MoveTasks::Task MoveTasks::decode(std::string_view bytes) {
-  ByteReader in(bytes);
+  Unpacker read(bytes);
   Task task;
-  const std::uint8_t written_by = in.u8();
-  task.number = in.varint();
-  task.status = in.text();
-  task.destination_arn = in.text();
-  if (const std::int64_t rate = in.zigzag(); rate != 0) task.messages_per_second_max = rate;
-  task.moved = in.varint();
-  task.to_move = in.varint();
-  task.failure_reason = in.text();
-  task.started = in.zigzag();
-  if (written_by != move_tasks_version || !in.finished()) damaged("move task");
+  std::int64_t rate = 0;
+  const std::uint8_t written_by = read.in.u8();
+  read(task.number, task.status, task.destination_arn, rate, task.moved, task.to_move,
+       task.failure_reason, task.started);
+  if (written_by != move_tasks_version || !read.in.finished()) damaged("move task");
+  if (rate != 0) task.messages_per_second_max = rate;
   return task;
 }
 

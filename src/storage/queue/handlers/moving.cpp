@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/codec/bytes.hpp"
+#include "base/codec/archive.hpp"
 #include "storage/queue/api/arn.hpp"
 #include "storage/queue/format/keys.hpp"
 #include "storage/queue/format/message_record.hpp"
@@ -104,25 +104,17 @@ void Moving::emit_notes(Queue& queue) {
 }
 
 std::string Moving::encode(QueueNumber source, const command::MovedMessage& message) {
-  ByteWriter out;
-  out.varint(source);
-  out.text(message.target.region);
-  out.text(message.target.account);
-  out.text(message.target.name);
-  out.raw(message.record.view());
-  return out.take();
+  const QueueName& target = message.target;
+  return pack(source, target.region, target.account, target.name).append(message.record.view());
 }
 
 Moving::Entry Moving::decode(std::uint64_t sequence, std::string_view bytes) {
-  ByteReader in(bytes);
+  Unpacker read(bytes);
   Entry entry;
   entry.sequence = sequence;
-  entry.source = in.varint();
-  entry.target.region = in.text();
-  entry.target.account = in.text();
-  entry.target.name = in.text();
-  if (!in.ok()) damaged("outbox");
-  entry.record = Buffer::copy_of(in.rest());
+  read(entry.source, entry.target.region, entry.target.account, entry.target.name);
+  if (!read.ok()) damaged("outbox");
+  entry.record = Buffer::copy_of(read.in.rest());
   return entry;
 }
 

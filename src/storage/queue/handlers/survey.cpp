@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "base/codec/bytes.hpp"
+#include "base/codec/archive.hpp"
 #include "storage/queue/api/shard_name.hpp"
 #include "storage/queue/format/keys.hpp"
 #include "storage/queue/format/message_record.hpp"
@@ -75,17 +75,12 @@ Outcome survey_queues(State& state) {
   ByteWriter out;
   for (Queue* queue : queues) {
     const QueueName name = unsharded(queue->definition.name);
-    ByteWriter record;  // has its own length, so that later versions can append fields
-    record.text(name.region);
-    record.text(name.account);
-    record.text(name.name);
-    record.varint(queue->visible(state.now));
-    record.varint(queue->in_flight(state.now));
-    record.varint(queue->delayed.count(state.now));
-    record.varint(static_cast<std::uint64_t>(
-        state.now - oldest_sent_time(state, *queue, survey_groups_max / queues.size())));
-    record.text(queue->settings.redrive ? queue->settings.redrive->target_arn : std::string());
-    out.text(record.view());
+    const auto age_ms = static_cast<std::uint64_t>(
+        state.now - oldest_sent_time(state, *queue, survey_groups_max / queues.size()));
+    // A record has its own length, so that later versions can append fields.
+    out.text(pack(name.region, name.account, name.name, queue->visible(state.now),
+                  queue->in_flight(state.now), queue->delayed.count(state.now), age_ms,
+                  queue->settings.redrive ? queue->settings.redrive->target_arn : std::string()));
   }
   return ExtensionResult{{Buffer::copy_of(out.view())}};
 }
@@ -94,16 +89,10 @@ Survey decode_survey(const ExtensionResult& result) {
   Survey survey;
   for (const Buffer& body : result.bodies) {
     for (ByteReader in(body.view()); in.ok() && !in.finished();) {
-      ByteReader record(in.text());
+      Unpacker record(in.text());
       QueueSummary summary;
-      summary.name.region = record.text();
-      summary.name.account = record.text();
-      summary.name.name = record.text();
-      summary.visible = record.varint();
-      summary.in_flight = record.varint();
-      summary.delayed = record.varint();
-      summary.oldest_age_ms = record.varint();
-      summary.dead_letter_arn = record.text();
+      record(summary.name.region, summary.name.account, summary.name.name, summary.visible,
+             summary.in_flight, summary.delayed, summary.oldest_age_ms, summary.dead_letter_arn);
       survey.complete &= record.ok();
       if (record.ok()) survey.queues.push_back(std::move(summary));
     }

@@ -4,7 +4,7 @@
 #include <limits>
 
 #include "base/assert.hpp"
-#include "base/codec/bytes.hpp"
+#include "base/codec/archive.hpp"
 #include "storage/queue/format/keys.hpp"
 #include "storage/queue/format/message_record.hpp"
 
@@ -38,55 +38,33 @@ FifoMessages::FifoMessages(QueueNumber queue, const Limits& limits, const store:
 // --- Stored values. ---
 
 std::string FifoMessages::encode(const Group& group) {
-  ByteWriter out;
-  out.varint(group.messages);
-  out.zigzag(group.available);
-  out.varint(group.tag);
-  out.varint(group.first);
-  out.varint(group.received_upto);
-  return out.take();
+  return pack(group.messages, group.available, group.tag, group.first, group.received_upto);
 }
 
 std::optional<FifoMessages::Group> FifoMessages::decode_group(
     const std::optional<std::string>& bytes) {
   if (!bytes) return std::nullopt;
-  ByteReader in(*bytes);
+  Unpacker read(std::string_view{*bytes});
   Group group;
-  group.messages = in.varint();
-  group.available = in.zigzag();
-  group.tag = in.varint();
-  group.first = in.varint();
-  group.received_upto = in.varint();
-  if (!in.finished()) damaged("message group");
+  read(group.messages, group.available, group.tag, group.first, group.received_upto);
+  if (!read.in.finished()) damaged("message group");
   return group;
 }
 
 std::string FifoMessages::encode(const Flight& flight) {
-  ByteWriter out;
-  out.text(flight.group);
-  out.zigzag(flight.visible_at);
-  out.zigzag(flight.received_at);
-  out.zigzag(flight.first_received);
-  out.varint(flight.receive);
-  out.varint(flight.count);
-  if (flight.attempt.id.empty()) return out.take();
-  out.text(flight.attempt.id);
-  out.varint(flight.attempt.number);
-  out.varint(flight.attempt.messages);
-  return out.take();
+  const AttemptId& attempt = flight.attempt;
+  return pack(flight.group, flight.visible_at, flight.received_at, flight.first_received,
+              flight.receive, flight.count) +
+         (attempt.id.empty() ? "" : pack(attempt.id, attempt.number, attempt.messages));
 }
 
 FifoMessages::Flight FifoMessages::decode_flight(std::string_view bytes) {
-  ByteReader in(bytes);
+  Unpacker read(bytes);
   Flight flight;
-  flight.group = in.text();
-  flight.visible_at = in.zigzag();
-  flight.received_at = in.zigzag();
-  flight.first_received = in.zigzag();
-  flight.receive = in.varint();
-  flight.count = static_cast<std::uint32_t>(in.varint());
-  if (!in.rest().empty()) flight.attempt = {std::string(in.text()), in.varint(), in.varint()};
-  if (!in.finished()) damaged("receive of a message");
+  read(flight.group, flight.visible_at, flight.received_at, flight.first_received, flight.receive,
+       flight.count);
+  if (!read.finished()) read(flight.attempt.id, flight.attempt.number, flight.attempt.messages);
+  if (!read.in.finished()) damaged("receive of a message");
   return flight;
 }
 
