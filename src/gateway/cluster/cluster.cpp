@@ -58,7 +58,7 @@ class StartupService final : public gateway::Service {
             std::shared_ptr<gateway::Call> call) override {
     const auto request = std::make_shared<Request>(Request{std::move(caller), std::move(action)});
     call->done(loop_.await<Outcome>(
-        [&router = router_, request](const Reply& done) { router.route(request, done); }));
+        [&router = router_, request](const Reply& done) { router.declare(request, done); }));
   }
   void cancelled(const std::shared_ptr<gateway::Call>& /*call*/) override {}
   void give_back(QueueName /*queue*/, std::vector<std::string> /*handles*/) override {}

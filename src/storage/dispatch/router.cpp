@@ -110,8 +110,16 @@ void Router::set_problem(std::string problem) {
   problem_ = std::move(problem);
 }
 
+void Router::declare(const std::shared_ptr<Request>& request, Reply reply) {
+  declaring_ = true;
+  route(request, std::move(reply));
+}
+
 void Router::route_when_open(const std::shared_ptr<Request>& request, Reply reply) {
-  if (open_ || admitted_.contains(subject_of(request->action)))
+  // The declaration of a subscription waits for its topic to check the queue.
+  const bool is_check = declaring_ && !request->caller.source_arn.empty() &&
+                        holds_any<queue::ReadRecords>(request->action);
+  if (open_ || is_check || admitted_.contains(subject_of(request->action)))
     return route(request, std::move(reply));
   if (loop_.now() - request->started > owner_wait_max)
     return reply(queue::unavailable_because(problem()));

@@ -35,10 +35,11 @@ class Router final : public gateway::Service {
   // Lets the calls on these queues pass before open().
   void admit(std::set<QueueName> names) { admitted_ = std::move(names); }
   bool is_open() const { return open_; }
-  // Does not wait for open().
-  void route(const std::shared_ptr<Request>& request, Reply reply);
+  // For the start-up's declarations, which do not wait for open().
+  void declare(const std::shared_ptr<Request>& request, Reply reply);
 
  private:
+  void route(const std::shared_ptr<Request>& request, Reply reply);
   void route_when_open(const std::shared_ptr<Request>& request, Reply reply);
   void add_sources(const QueueName& name, const std::shared_ptr<Request>& request,
                    const Reply& reply);
@@ -53,6 +54,7 @@ class Router final : public gateway::Service {
   const RouterOptions options_;
   Shards shards_;
   bool open_ = false;
+  bool declaring_ = false;
   std::set<QueueName> admitted_;
   std::uint64_t attempts_ = 0;
 
