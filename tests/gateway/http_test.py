@@ -2,6 +2,7 @@
 """The gateway's HTTP server, where client libraries hide what matters."""
 import contextlib
 import json
+import socket
 import ssl
 import subprocess
 import tempfile
@@ -166,6 +167,18 @@ class Http(unittest.TestCase):
                 messages = json.loads(body).get("Messages", [])
             self.ask(request("DeleteMessage", json.dumps(
                 {"QueueUrl": queue_url(queue), "ReceiptHandle": messages[0]["ReceiptHandle"]})))
+
+    def test_an_end_of_input_that_comes_with_a_request_closes_after_the_answer(self):
+        queue = self.make_queue()
+        for requests in (1, 3) * 10:
+            connection = self.server.connect()
+            connection.send(send(queue))
+            self.assertEqual(connection.answer()[0], 200)
+            connection.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
+            connection.send(send(queue) * requests)
+            connection.socket.shutdown(socket.SHUT_WR)
+            self.assertEqual([connection.answer()[0] for _ in range(requests)], [200] * requests)
+            self.assertTrue(connection.closed())
 
     def test_a_parked_receive_holds_up_nobody(self):
         queue = self.make_queue()

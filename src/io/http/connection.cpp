@@ -100,10 +100,14 @@ void Connection::read() {
   auto done = [self = shared_from_this()](error_code error, std::size_t bytes) {
     self->reading_ = false;
     if (!error) return self->received(bytes);
-    if (error != boost::asio::error::eof || !self->is_open() ||
+    self->input_ended_ = error == boost::asio::error::eof;
+    if (!self->input_ended_ || !self->is_open() ||
         !std::shared_ptr(self->protocol_)->on_end_of_input())
       self->hang_up();
   };
+  // Asio would wait for another event, and the socket reports its end only once.
+  if (input_ended_)
+    return boost::asio::post(executor(), [done] { done(boost::asio::error::eof, 0); });
   const boost::asio::mutable_buffer room(input_.get() + end_, capacity_ - end_);
   if (tls_)
     tls_->async_read_some(room, std::move(done));

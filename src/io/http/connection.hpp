@@ -120,6 +120,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   MonoTime deadline_ = never;  // of the handshake, the current write, or lingering
   State state_ = State::open;
   bool reading_ = false;
+  bool input_ended_ = false;
   bool writing_ = false;
   bool tls_ended_ = false;
   bool may_linger_ = true;
