@@ -109,9 +109,11 @@ class Verbs(WebCase):
         for call in PROTOCOLS:
             for parameters, text in (({"join": f"token:{self.token_file}"}, "join"),
                                      ({"publish": "peer:a,anyone"}, "publish"),
-                                     ({"manage": ""}, "manage"), ({"mode": "fast"}, "mode"),
+                                     ({"manage": ""}, "manage"), ({"manage": "nobody"}, "manager"),
+                                     ({"mode": "fast"}, "mode"),
                                      ({"colour": "red"}, "colour")):
                 self.assertIn(text, call(self.b, "create", "refused", **parameters)["message"])
+            self.assertIn("at least one", call(self.b, "set-access", "refused")["message"])
         self.assertFalse(over_control(self.b, "access", "refused").get("created"))
         for call in (over_websocket, over_control):
             self.assertIn("set-access", call(self.b, "unknown", "g")["message"])

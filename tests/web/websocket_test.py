@@ -160,6 +160,17 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         await client.send("decline", subscription="rpc", id=(await client.next())["id"])
         self.assertEqual((await client.next())["error"], "no_member")
 
+    async def test_disconnecting_cancels_the_open_requests(self):
+        responder, asker = await self.connect(self.a), await self.connect(self.b)
+        await responder.ok("subscribe", group="abandoned", requests=3)
+        for _ in range(3):
+            await asker.send("request", group="abandoned", payload="", timeout_ms=600_000)
+        taken = [(await responder.next())["id"] for _ in range(3)]
+        await asker.socket.close()
+        ended = [await responder.next() for _ in taken]
+        self.assertCountEqual([(event["event"], event["id"]) for event in ended],
+                              [("request_ended", request) for request in taken])
+
     async def test_each_command_needs_its_rights(self):
         self.a.canopy("create", "own", "--allow-join", "peer:a", "--allow-publish", "peer:a")
         for token, op, fields, error in [

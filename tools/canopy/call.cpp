@@ -27,7 +27,8 @@ int run(Context& context, const CallCommand& command) {
   for (const std::string& parameter : command.parameters) {
     const std::size_t equals = parameter.find('=');
     if (equals == std::string::npos) throw UsageError("call: --set needs NAME=VALUE");
-    parameters[parameter.substr(0, equals)] = parameter.substr(equals + 1);
+    if (!parameters.emplace(parameter.substr(0, equals), parameter.substr(equals + 1)).second)
+      throw UsageError("call: --set gives a parameter twice");
   }
   const auto group = command.group.empty() ? wire::GroupName() : group_of(context, command.group);
   print_json(call_verb(context, command.verb, group, command.group_token, parameters));

@@ -22,7 +22,10 @@ constexpr const char* examples =
     "Examples:\n"
     "  canopyd --name a --listen 10.0.0.1:7400 --data /var/lib/canopy\n"
     "  canopyd --name b --listen 10.0.0.2:7400 --join 10.0.0.1:7400\n"
-    "  canopyd --gateway 127.0.0.1:9324 --allow-anonymous --data /var/lib/canopy\n";
+#ifndef CANOPY_GROUPS_ONLY
+    "  canopyd --gateway 127.0.0.1:9324 --allow-anonymous --data /var/lib/canopy\n"
+#endif
+    ;
 
 // What cannot be told without files is looked at, too.
 int check_config(const canopy::OptionTable& table, const canopy::node::DaemonSettings& settings,
@@ -45,7 +48,14 @@ int main(int argc, char** argv) {
   canopy::OptionTable table("canopyd");
   canopy::node::declare_options(table, settings);
   std::vector<std::unique_ptr<canopy::node::Module>> built_in;
-#ifndef CANOPY_GROUPS_ONLY
+#ifdef CANOPY_GROUPS_ONLY
+  std::string left_out;
+  for (const char* name : {"gateway", "http"})
+    table.add(name, left_out, "not available, because this build is for groups only")
+        .check([](const std::string& text) {
+          return text.empty() ? std::nullopt : std::optional("this build is for groups only");
+        });
+#else
   built_in.push_back(canopy::node::make_gateway_module());
   built_in.push_back(canopy::node::make_web_module());
 #endif

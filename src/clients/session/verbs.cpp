@@ -34,6 +34,8 @@ GrantChanges read_grants(Fields& fields) {
       if (const std::string problem = add_to(grant, entry); !problem.empty())
         fields.refuse(name, "is invalid: " + problem);
     }
+    if (member == &AccessList::manage && *text == "nobody")
+      fields.refuse(name, "must keep at least one manager");
   }
   return changes;
 }
@@ -89,7 +91,10 @@ VerbAction access_verb(Fields& /*parameters*/) {
 
 // The client's right is checked against the very list that the change is based on.
 VerbAction set_access_verb(Fields& parameters) {
-  return [changes = read_grants(parameters)](const VerbCall& call) {
+  const GrantChanges changes = read_grants(parameters);
+  if (changes.empty())
+    throw InvalidRequest("give at least one of the parameters publish, join and manage");
+  return [changes](const VerbCall& call) {
     call.hub.node.async_access(call.group, [=](error_code error, const GroupDefinition& group) {
       AccessList list = list_of(group);
       if (!error && !call.client.is_local &&

@@ -108,11 +108,13 @@ void publish(WebContext& context, Session& session, PublishCommand command, Resu
 }
 
 void send_request(Session& session, const GroupName& group, Content content, RequestOptions options,
-                  ResultHandler done) {
-  session.request(group, std::move(options), std::move(content),
-                  [done = std::move(done)](error_code error, const RequestResult& outcome) {
-                    done(replies_result(error, outcome));
-                  });
+                  ResultHandler done, Session::Slot slot) {
+  session.request(
+      group, std::move(options), std::move(content),
+      [done = std::move(done)](error_code error, const RequestResult& outcome) {
+        done(replies_result(error, outcome));
+      },
+      slot);
 }
 
 }  // namespace canopy::clients::web

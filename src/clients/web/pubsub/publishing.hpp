@@ -10,6 +10,6 @@ namespace canopy::clients::web {
 void publish(WebContext& context, Session& session, PublishCommand command, ResultHandler done);
 
 void send_request(Session& session, const GroupName& group, Content content, RequestOptions options,
-                  ResultHandler done);
+                  ResultHandler done, Session::Slot slot = {});
 
 }  // namespace canopy::clients::web

@@ -1,5 +1,6 @@
 #include "clients/web/pubsub/socket_session.hpp"
 
+#include <list>
 #include <utility>
 
 #include "base/text.hpp"
@@ -64,6 +65,7 @@ class SocketSession final : public net::Protocol,
   void on_closed() override {
     --context_.counts.websockets;
     session_.close();
+    for (auto& signal : cancellations_) signal.emit(boost::asio::cancellation_type::terminal);
     reader_->wake();
   }
 
@@ -153,7 +155,13 @@ class SocketSession final : public net::Protocol,
     RequestOptions options = read_request_options(command.fields);
     Content content = content_of(command);
     command.fields.refuse_unknown();
-    send_request(session_, group, std::move(content), std::move(options), count_request(command));
+    auto answer = [this, counted = count_request(command),
+                   cancel = cancellations_.emplace(cancellations_.end())](Result result) {
+      cancellations_.erase(cancel);
+      counted(std::move(result));
+    };
+    send_request(session_, group, std::move(content), std::move(options), std::move(answer),
+                 cancellations_.back().slot());
   }
 
   void on_verb(const Verb& verb, Command& command) {
@@ -239,6 +247,7 @@ class SocketSession final : public net::Protocol,
   Session session_;
   const Client& client_ = session_.client();
   std::shared_ptr<WebSocketReader> reader_;
+  std::list<boost::asio::cancellation_signal> cancellations_;  // of the open requests
   std::size_t unacknowledged_bytes_ = 0;
   std::size_t requests_ = 0;
   std::size_t request_bytes_ = 0;
