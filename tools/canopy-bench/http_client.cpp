@@ -12,20 +12,14 @@
 #include <netdb.h>
 #include <unistd.h>
 
+#include "io/http/http_request.hpp"
+
 namespace canopy::tools {
 
 namespace {
 
 constexpr std::string_view line_end = "\r\n";
 constexpr std::size_t head_max = 64 * 1024;
-
-bool same_word(std::string_view text, std::string_view lower_case) {
-  const auto same = [](char a, char b) {
-    return (a >= 'A' && a <= 'Z' ? static_cast<char>(a + 'a' - 'A') : a) == b;
-  };
-  return text.size() == lower_case.size() &&
-         std::equal(text.begin(), text.end(), lower_case.begin(), same);
-}
 
 std::size_t number(std::string_view text, int base) {
   std::size_t value = 0;
@@ -50,12 +44,12 @@ void read_field(std::string_view line, Head& head) {
     text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
     return text;
   };
-  if (same_word(name, "content-length"))
+  if (gateway::equal_ignoring_case(name, "content-length"))
     head.body_size = number(value(), 10);
-  else if (same_word(name, "transfer-encoding"))
-    head.chunked = same_word(value(), "chunked");
-  else if (same_word(name, "connection"))
-    head.closes = same_word(value(), "close");
+  else if (gateway::equal_ignoring_case(name, "transfer-encoding"))
+    head.chunked = gateway::equal_ignoring_case(value(), "chunked");
+  else if (gateway::equal_ignoring_case(name, "connection"))
+    head.closes = gateway::equal_ignoring_case(value(), "close");
 }
 
 std::optional<Head> read_head(std::string_view bytes) {

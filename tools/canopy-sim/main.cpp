@@ -1,6 +1,5 @@
 // canopy-sim: the overlay's protocol code in virtual time.
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -12,6 +11,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/number.hpp"
 #include "canopy-sim/commands.hpp"
 #include "common/cli.hpp"
 #include "common/standard_files.hpp"
@@ -32,13 +32,10 @@ struct Range {
 template <class Number>
 std::string read_number(const std::string& text, Number& value,
                         Range<std::type_identity_t<Number>> range) {
-  const char* const end = text.data() + text.size();
-  Number number{};
-  const auto [stop, error] = std::from_chars(text.data(), end, number);
-  const bool within = number >= range.min && number <= range.max;  // nan is not
-  if (error != std::errc() || stop != end || !within)
+  const auto number = read_decimal<Number>(text);
+  if (!(number >= range.min && number <= range.max))  // also refuses nan
     return fmt::format("'{}' is not a number from {} to {}", text, range.min, range.max);
-  value = number;
+  value = *number;
   return {};
 }
 

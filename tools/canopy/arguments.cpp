@@ -1,6 +1,5 @@
 #include "canopy/arguments.hpp"
 
-#include <charconv>
 #include <functional>
 #include <system_error>
 #include <utility>
@@ -10,6 +9,7 @@
 #include <canopy/message.hpp>
 #include <canopy/pattern.hpp>
 
+#include "base/number.hpp"
 #include "base/option_value.hpp"
 #include "base/text.hpp"
 #include "canopy/failure.hpp"
@@ -55,10 +55,7 @@ constexpr const char* examples =
 // What is wrong with a --timeout. A third of a year is longer than anybody
 // waits, and can be added to any time.
 std::string seconds(const std::string& text) {
-  const char* const end = text.data() + text.size();
-  double value = 0;
-  const auto [stop, error] = std::from_chars(text.data(), end, value);
-  if (error == std::errc() && stop == end && value >= 0.001 && value <= 1e7) return "";
+  if (const auto value = read_decimal<double>(text); value >= 0.001 && value <= 1e7) return "";
   return "'" + text + "' is not a valid time: give seconds, from 0.001 to 10000000";
 }
 
@@ -239,7 +236,9 @@ class Parser {
           call_.group_token = presented_token(token_file_);
           arguments_.command = call_;
         });
-    command.option("verb", call_.verb, "As in the HTTP API, such as members")
+    command
+        .option("verb", call_.verb,
+                "Such as members, access or commit; an unknown verb lists them all")
         .required()
         .value_name("VERB");
     command.option("group", call_.group, "NAME or NAME@CREATOR").value_name("GROUP");

@@ -1,6 +1,5 @@
 #include "canopy/marked_processes.hpp"
 
-#include <charconv>
 #include <csignal>
 #include <filesystem>
 #include <fstream>
@@ -10,6 +9,8 @@
 #include <system_error>
 
 #include <unistd.h>
+
+#include "base/number.hpp"
 
 namespace canopy::tools {
 
@@ -44,11 +45,8 @@ bool kill_some(std::string_view entry) {
   std::error_code error;
   for (std::filesystem::directory_iterator next("/proc", error), end; !error && next != end;
        next.increment(error)) {
-    const std::string name = next->path().filename();
-    pid_t pid = 0;
-    const auto [stop, failed] = std::from_chars(name.data(), name.data() + name.size(), pid);
-    if (failed != std::errc() || stop != name.data() + name.size() || pid == ::getpid()) continue;
-    some |= kill_if_marked(next->path(), pid, entry);
+    const auto pid = read_decimal<pid_t>(next->path().filename().native());
+    if (pid && *pid != ::getpid()) some |= kill_if_marked(next->path(), *pid, entry);
   }
   return some;
 }

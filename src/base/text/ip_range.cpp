@@ -1,11 +1,12 @@
 #include "base/text/ip_range.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <memory>
 #include <string>
 
 #include <openssl/x509v3.h>
+
+#include "base/number.hpp"
 
 namespace canopy::queue {
 
@@ -50,11 +51,9 @@ std::optional<IpRange> IpRange::parse(std::string_view text) {
   if (!base) return std::nullopt;
   if (slash == std::string_view::npos) return IpRange(*base, ipv6_bits);
   const unsigned width = text.find(':') == std::string_view::npos ? ipv4_bits : ipv6_bits;
-  const char* last = text.data() + text.size();
-  unsigned bits = 0;
-  const auto [end, error] = std::from_chars(text.data() + slash + 1, last, bits);
-  if (error != std::errc() || end != last || bits > width) return std::nullopt;
-  return IpRange(*base, ipv6_bits - width + bits);
+  const auto bits = read_decimal<unsigned>(text.substr(slash + 1));
+  if (!bits || *bits > width) return std::nullopt;
+  return IpRange(*base, ipv6_bits - width + *bits);
 }
 
 bool IpRange::contains(const IpAddress& address) const noexcept {

@@ -4,10 +4,19 @@
 #include <memory>
 #include <set>
 
+#include "base/for_each_name.hpp"
 #include "overlay/node/convert/access_text.hpp"
 #include "overlay/node/convert/shared_content.hpp"
 #include "overlay/node/convert/values.hpp"
 #include "overlay/wire/control_requests.hpp"
+
+// Copies members of `source` to the fields of `out` that have the same names.
+#define COPY(source, ...)                          \
+  {                                                \
+    const auto& from = (source);                   \
+    CANOPY_FOR_EACH_NAME(COPY_MEMBER, __VA_ARGS__) \
+  }
+#define COPY_MEMBER(name) out.set_##name(from.name)
 
 namespace canopy::node {
 
@@ -28,15 +37,13 @@ control::Peer to_answer(const PeerInfo& peer) {
   out.set_id(to_answer(peer.id));
   out.set_name(peer.name);
   for (const std::string& address : peer.addresses) out.add_addresses(address);
-  out.set_incarnation(peer.incarnation);
-  out.set_zone(peer.zone);
+  COPY(peer, incarnation, zone);
   return out;
 }
 
 control::Counter to_answer(const Counter& counter) {
   control::Counter out;
-  out.set_name(counter.name);
-  out.set_value(counter.value);
+  COPY(counter, name, value);
   return out;
 }
 
@@ -49,8 +56,7 @@ control::MemberName to_answer(const MemberName& member) {
 
 control::SlowConsumer to_answer(const SlowConsumer& consumer) {
   control::SlowConsumer out;
-  out.set_name(consumer.name);
-  out.set_lagging(consumer.lagging);
+  COPY(consumer, name, lagging);
   return out;
 }
 
@@ -58,9 +64,7 @@ control::Group to_answer(const GroupInfo& group) {
   control::Group out;
   *out.mutable_name() = to_answer(group.name);
   out.set_id(to_answer(group.id));
-  out.set_member(group.member);
-  out.set_root(group.root);
-  out.set_attached(group.attached);
+  COPY(group, member, root, attached);
   if (group.parent) *out.mutable_parent() = to_answer(*group.parent);
   out.set_depth(static_cast<std::uint32_t>(group.root_path.size()));
   out.set_children(group.children.size());
@@ -73,9 +77,7 @@ control::TreeNode to_answer(const TreeNode& node) {
   control::TreeNode out;
   *out.mutable_peer() = to_answer(node.peer);
   if (node.parent) out.set_parent(static_cast<std::uint32_t>(*node.parent));
-  out.set_member(node.member);
-  out.set_answered(node.answered);
-  out.set_denied(node.denied);
+  COPY(node, member, answered, denied);
   for (const auto& item : node.slow_consumers) *out.add_slow_consumers() = to_answer(item);
   if (node.round_trip) out.set_round_trip_us(static_cast<std::uint32_t>(node.round_trip->count()));
   for (const auto& source : node.sources)
@@ -86,24 +88,14 @@ control::TreeNode to_answer(const TreeNode& node) {
 
 control::BridgeCounts to_answer(const BridgeCounts& counts) {
   control::BridgeCounts out;
-  out.set_sent(counts.sent);
-  out.set_duplicates(counts.duplicates);
-  out.set_late(counts.late);
-  out.set_unseen(counts.unseen);
-  out.set_lost(counts.lost);
-  out.set_refused(counts.refused);
-  out.set_encoded(counts.encoded);
-  out.set_headers_left_out(counts.headers_left_out);
+  COPY(counts, sent, duplicates, late, unseen, lost, refused, encoded, headers_left_out);
   return out;
 }
 
 control::Bridge to_answer(const BridgeInfo& bridge) {
   control::Bridge out;
   *out.mutable_group() = to_answer(bridge.group);
-  out.set_queue(bridge.queue);
-  out.set_queue_url(bridge.queue_url);
-  out.set_joined(bridge.joined);
-  out.set_problem(bridge.problem);
+  COPY(bridge, queue, queue_url, joined, problem);
   *out.mutable_counts() = to_answer(bridge.counts);
   return out;
 }
@@ -152,21 +144,13 @@ control::Status to_answer(const NodeStatus& status) {
   *out.mutable_self() = to_answer(status.self);
   out.set_state(std::string(to_string(status.state)));
   out.set_version(CANOPY_VERSION);
-  out.set_cluster(status.cluster);
-  out.set_cluster_uuid(status.cluster_uuid);
-  out.set_founded(status.founded);
-  out.set_digit_bits(status.digit_bits);
-  out.set_leaf_set_size(status.leaf_set_size);
+  COPY(status, cluster, cluster_uuid, founded, digit_bits, leaf_set_size);
   out.set_uptime_ms(static_cast<std::uint64_t>(status.uptime.count()));
   // In a small ring a peer may stand on both sides.
   std::set<Id> listed;
   for (const PeerInfo& leaf : status.leaves)
     if (listed.insert(to_id(leaf.id)).second) *out.add_leaves() = to_answer(leaf);
-  out.set_table_entries(status.table_entries);
-  out.set_neighbors(status.neighbors);
-  out.set_links(status.links);
-  out.set_groups(status.groups);
-  out.set_subscriptions(status.subscriptions);
+  COPY(status, table_entries, neighbors, links, groups, subscriptions);
   for (const auto& item : status.counters) *out.add_counters() = to_answer(item);
   return out;
 }
@@ -175,8 +159,7 @@ control::Published to_answer(const PublishResult& result) {
   control::Published out;
   *out.mutable_id() = to_answer(result.id);
   if (result.root) *out.mutable_root() = to_answer(*result.root);
-  out.set_epoch(result.epoch);
-  out.set_position(result.position);
+  COPY(result, epoch, position);
   if (result.members_reached) out.set_members(*result.members_reached);
   out.set_complete(result.complete);
   for (const UnreachableSubtree& subtree : result.unreachable)
@@ -196,10 +179,7 @@ control::Route to_answer(const Route& route, const PeerInfo& self) {
 control::AnswerEnvelope to_answer(const Message& message) {
   control::Message out;
   *out.mutable_id() = to_answer(message.id);
-  out.set_epoch(message.epoch);
-  out.set_position(message.position);
-  out.set_anycast(message.anycast);
-  out.set_last(message.last);
+  COPY(message, epoch, position, anycast, last);
   if (message.request) out.set_reply_within_ms(control::to_ms(message.request->within));
   return with_content(std::move(out), message.headers, message.payload);
 }
@@ -207,8 +187,7 @@ control::AnswerEnvelope to_answer(const Message& message) {
 control::AnswerEnvelope to_answer(const Message& run, std::uint32_t count) {
   control::MessageBatch out;
   *out.mutable_id() = to_answer(run.id);
-  out.set_epoch(run.epoch);
-  out.set_position(run.position);
+  COPY(run, epoch, position);
   out.set_count(count);
   const std::string_view bytes = run.payload.view();
   Buffer batch(std::shared_ptr<const char[]>(run.payload.owner(), bytes.data()), 0, bytes.size());
@@ -228,12 +207,10 @@ control::Access to_answer(const GroupDefinition& group) {
 
 control::Presence to_answer(const Presence& presence) {
   control::Presence out;
-  out.set_members(presence.members);
-  out.set_complete(presence.complete);
+  COPY(presence, members, complete);
   for (const auto& item : presence.joined) *out.add_joined() = to_answer(item);
   for (const auto& item : presence.left) *out.add_left() = to_answer(item);
-  out.set_more_joined(presence.more_joined);
-  out.set_more_left(presence.more_left);
+  COPY(presence, more_joined, more_left);
   return out;
 }
 
@@ -254,17 +231,14 @@ control::RequestEnded to_answer(const RequestEnded& ended) {
 
 control::Gap to_answer(const Gap& gap) {
   control::Gap out;
-  out.set_epoch(gap.epoch);
-  out.set_first(gap.first);
-  out.set_last(gap.last);
+  COPY(gap, epoch, first, last);
   out.set_cause(static_cast<std::uint32_t>(gap.cause));
   return out;
 }
 
 control::Lost to_answer(const Lost& lost) {
   control::Lost out;
-  out.set_count(lost.count);
-  out.set_on_the_way(lost.on_the_way);
+  COPY(lost, count, on_the_way);
   out.set_cause(static_cast<std::uint32_t>(lost.cause));
   return out;
 }
@@ -337,3 +311,6 @@ std::vector<control::AnswerEnvelope> to_answers(const std::vector<BridgeInfo>& b
 }
 
 }  // namespace canopy::node
+
+#undef COPY
+#undef COPY_MEMBER

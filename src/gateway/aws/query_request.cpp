@@ -1,11 +1,11 @@
 #include "gateway/aws/query_request.hpp"
 
-#include <charconv>
 #include <cstdint>
 #include <map>
 #include <utility>
 
 #include "base/base64.hpp"
+#include "base/number.hpp"
 
 namespace canopy::gateway {
 
@@ -13,21 +13,13 @@ namespace {
 
 using Node = QueryTree::Node;
 
-template <class Number>
-std::optional<Number> number_of(std::string_view text) {
-  Number number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error == std::errc() && end == text.data() + text.size()) return number;
-  return std::nullopt;
-}
-
 // The elements of a list, or the entries of a map, by their numbers.
 std::vector<const Node*> elements_of(const Node* list) {
   if (!list) return {};
   if (const Node* member = list->child("member")) list = member;
   std::vector<std::pair<std::uint32_t, const Node*>> numbered;
   for (const Node& child : list->children)
-    if (const auto number = number_of<std::uint32_t>(child.name))
+    if (const auto number = read_decimal<std::uint32_t>(child.name))
       numbered.emplace_back(*number, &child);
   std::stable_sort(numbered.begin(), numbered.end(),
                    [](const auto& a, const auto& b) { return a.first < b.first; });
@@ -55,7 +47,7 @@ class QueryFields {
   std::optional<std::int64_t> integer(MemberName name) const {
     const auto value = text(name);
     if (!value || value->empty()) return std::nullopt;
-    const auto number = number_of<std::int64_t>(*value);
+    const auto number = read_decimal<std::int64_t>(*value);
     if (!number) errors_->add(invalid_parameter(*value, name.query, "Must be an integer."));
     return number;
   }

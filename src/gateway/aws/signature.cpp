@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <map>
 #include <utility>
@@ -10,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/crypto.hpp"
+#include "base/number.hpp"
 #include "base/text.hpp"
 #include "io/http/http_answer.hpp"
 #include "io/http/http_text.hpp"
@@ -114,13 +114,9 @@ boost::system::result<std::optional<Signature>, Failure> from_query(std::string_
   if (!set_credential(*credential, signature)) return malformed_credential();
   if (!set_signed_headers(*headers, signature)) return incomplete_signature("Too many headers.");
   if (expires) {
-    std::int64_t seconds = 0;
-    const auto [end, error] =
-        std::from_chars(expires->data(), expires->data() + expires->size(), seconds);
-    if (error != std::errc() || end != expires->data() + expires->size() || seconds < 0 ||
-        seconds > 604'800)
+    signature.expires = read_decimal<std::int64_t>(*expires);
+    if (!signature.expires || *signature.expires < 0 || *signature.expires > 604'800)
       return incomplete_signature("X-Amz-Expires must be between 0 and 604800 seconds.");
-    signature.expires = seconds;
   }
   return std::optional(std::move(signature));
 }

@@ -1,8 +1,8 @@
 #include "io/http/http_text.hpp"
 
-#include <charconv>
 #include <cstdint>
 
+#include "base/number.hpp"
 #include "base/text.hpp"
 #include "io/http/percent.hpp"
 
@@ -42,11 +42,7 @@ bool is_authority(std::string_view text) {
   return !host.empty() && is_host(host) && (host == text || is_port(text.substr(host.size() + 1)));
 }
 
-bool is_port(std::string_view text) {
-  std::uint16_t port = 0;
-  const char* last = text.data() + text.size();
-  return std::from_chars(text.data(), last, port).ptr == last && port != 0;
-}
+bool is_port(std::string_view text) { return read_decimal<std::uint16_t>(text).value_or(0) != 0; }
 
 std::string_view without_port(std::string_view authority) {
   return authority.substr(

@@ -1,12 +1,13 @@
 #include "overlay/links/local_access.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <sys/socket.h>
 #include <vector>
 
 #include <grp.h>
 #include <unistd.h>
+
+#include "base/number.hpp"
 
 namespace canopy::net {
 namespace {
@@ -23,11 +24,8 @@ bool has_supplementary_group(int socket, gid_t group) {
 
 std::optional<gid_t> find_user_group(const std::string& name) {
   if (const auto* entry = ::getgrnam(name.c_str())) return entry->gr_gid;
-  gid_t id = 0;
-  const char* const end = name.data() + name.size();
-  const auto [stop, error] = std::from_chars(name.data(), end, id);
-  if (error != std::errc() || stop != end || id == static_cast<gid_t>(-1)) return std::nullopt;
-  return id;
+  const auto id = read_decimal<gid_t>(name);
+  return id == static_cast<gid_t>(-1) ? std::nullopt : id;
 }
 
 LocalClient identify_client(int socket, std::optional<gid_t> group) {

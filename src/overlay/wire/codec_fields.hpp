@@ -5,9 +5,7 @@
 
 #include <algorithm>
 
-#include <boost/preprocessor/seq/for_each.hpp>
-#include <boost/preprocessor/variadic/to_seq.hpp>
-
+#include "base/for_each_name.hpp"
 #include "overlay.pb.h"
 #include "overlay/wire/codec_state.hpp"
 #include "overlay/wire/message.hpp"
@@ -22,8 +20,8 @@
               typename Codec::template Proto<overlay::Type>& proto)
 
 // Numbers, Booleans, enumerations, ids and texts.
-#define SCALARS(...) BOOST_PP_SEQ_FOR_EACH(SCALAR, _, BOOST_PP_VARIADIC_TO_SEQ(__VA_ARGS__))
-#define SCALAR(repetition, unused, name) SCALAR_AS(name, name);
+#define SCALARS(...) CANOPY_FOR_EACH_NAME(SCALAR, __VA_ARGS__)
+#define SCALAR(name) SCALAR_AS(name, name)
 #define SCALAR_AS(name, member)                   \
   if constexpr (Codec::writes)                    \
     proto.set_##name(codec.scalar(value.member)); \

@@ -1,11 +1,11 @@
 #include "sim/engine/trace.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <istream>
 #include <ostream>
 #include <sstream>
 
+#include "base/number.hpp"
 #include "base/text_reader.hpp"
 
 namespace canopy::sim {
@@ -15,13 +15,6 @@ namespace {
 std::uint64_t mixed(std::uint64_t hash, std::uint64_t value) noexcept {
   hash = (hash ^ value) * 0x9e3779b97f4a7c15;
   return hash ^ hash >> 32;
-}
-
-std::optional<std::uint64_t> number(std::string_view text) {
-  std::uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
 }
 
 std::optional<std::uint64_t> id_head(std::string_view hex) {
@@ -71,10 +64,10 @@ std::optional<std::uint64_t> Trace::hash_of_text(std::istream& text, std::string
     std::istringstream fields(line);
     std::string time_us, from, to, type, bytes, more;
     fields >> time_us >> from >> to >> type >> bytes;
-    const auto time = number(time_us);
+    const auto time = read_decimal<std::uint64_t>(time_us);
     const auto from_head = id_head(from);
     const auto to_head = id_head(to);
-    const auto size = number(bytes);
+    const auto size = read_decimal<std::uint64_t>(bytes);
     if (!time || !from_head || !to_head || !size || fields >> more) {
       error = "line " + std::to_string(at) + " is not 'time_us from to type bytes'";
       return std::nullopt;

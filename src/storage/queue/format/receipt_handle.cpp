@@ -31,15 +31,6 @@ std::string seal(const ReceiptHandle& handle, std::uint64_t key_id, const Secret
   return to_base64url(out.view());
 }
 
-std::optional<std::uint64_t> key_of_handle(std::string_view text) {
-  const auto bytes = from_base64url(text);
-  if (!bytes || bytes->size() < mac_size) return std::nullopt;
-  ByteReader in(*bytes);
-  if (in.u8() != receipt_handle_version) return std::nullopt;
-  const std::uint64_t id = in.varint();
-  return in.ok() ? std::optional(id) : std::nullopt;
-}
-
 std::uint64_t shard_of_handle(std::string_view text) {
   const std::string bytes = from_base64url(text.substr(0, 16)).value_or("");
   ByteReader in(bytes);

@@ -28,9 +28,6 @@ struct ReceiptHandle {
 // Text in base64url.
 std::string seal(const ReceiptHandle& handle, std::uint64_t key_id, const SecretKey& key);
 
-// The key's id; nothing if it is no handle at all.
-std::optional<std::uint64_t> key_of_handle(std::string_view text);
-
 // The shard that a handle names, without checking its seal; 0 if it is malformed.
 std::uint64_t shard_of_handle(std::string_view text);
 

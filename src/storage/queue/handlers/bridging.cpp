@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/codec/bytes.hpp"
+#include "base/codec/archive.hpp"
 #include "storage/queue/format/multicast_entry.hpp"
 #include "storage/queue/validation/message_checks.hpp"
 
@@ -31,28 +31,22 @@ Bridging::Bridging(State& state, Sending& sending) : state_(state), sending_(sen
 }
 
 std::string Bridging::encode(const Record& record) {
-  ByteWriter out;
-  out.u8(bridge_version);
-  out.varint(record.generation);
-  out.varint(record.publishers);
-  for_each_count([&](const char*, auto count) { out.varint(record.counts.*count); });
-  if (record.position != StreamPosition{}) {
-    out.varint(record.position.epoch);
-    out.varint(record.position.sequence);
-  }
-  return out.take();
+  Packer write;
+  write(bridge_version, record.generation, record.publishers);
+  for_each_count([&](const char*, auto count) { write(record.counts.*count); });
+  if (record.position != StreamPosition{}) write(record.position.epoch, record.position.sequence);
+  return write.out.take();
 }
 
 Bridging::Record Bridging::decode(std::string_view bytes) {
-  ByteReader in(bytes);
+  Unpacker read(bytes);
   Record record;
-  const bool known = in.u8() == bridge_version;
-  record.generation = in.varint();
-  record.publishers = in.varint();
-  for_each_count([&](const char*, auto count) { record.counts.*count = in.varint(); });
+  const bool known = read.in.u8() == bridge_version;
+  read(record.generation, record.publishers);
+  for_each_count([&](const char*, auto count) { read(record.counts.*count); });
   // Records from earlier versions end here.
-  if (!in.rest().empty()) record.position = {in.varint(), in.varint()};
-  if (!known || !in.finished()) damaged("bridge of a queue");
+  if (!read.finished()) read(record.position.epoch, record.position.sequence);
+  if (!known || !read.in.finished()) damaged("bridge of a queue");
   return record;
 }
 

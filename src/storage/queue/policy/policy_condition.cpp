@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <functional>
 #include <utility>
 
 #include "base/iso_time.hpp"
+#include "base/number.hpp"
 #include "base/text/wildcard.hpp"
 #include "storage/queue/api/arn.hpp"
 
@@ -35,11 +35,9 @@ std::optional<Operand> as_boolean(const std::string& text) {
 }
 
 std::optional<Operand> as_number(const std::string& text) {
-  double number = 0;
-  const char* last = text.data() + text.size();
-  const auto [end, error] = std::from_chars(text.data(), last, number);
-  if (error != std::errc() || end != last || !std::isfinite(number)) return std::nullopt;
-  return number;
+  const auto number = read_decimal<double>(text);
+  if (!number || !std::isfinite(*number)) return std::nullopt;
+  return *number;
 }
 
 std::optional<Operand> as_date(const std::string& text) {

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
+#include "base/number.hpp"
 #include "base/text/wildcard.hpp"
 #include "storage/queue/api/shard_name.hpp"
 #include "storage/queue/policy/policy.hpp"
@@ -84,13 +84,6 @@ std::string usual_value(const Row& row, const Limits& limits) {
                               : std::string(row.usual);
 }
 
-std::optional<std::int64_t> parse_number(std::string_view text) {
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (text.empty() || error != std::errc() || end != text.data() + text.size()) return {};
-  return number;
-}
-
 Error invalid_value(std::string_view name) {
   return {ErrorCode::invalid_attribute_value,
           "Invalid value for the parameter " + std::string(name) + "."};
@@ -149,7 +142,7 @@ std::optional<Error> check_size(const Row& row, const std::string& value, const 
 std::optional<Error> check_value(const Row& row, const std::string& value, const Limits& limits) {
   switch (row.kind) {
     case Kind::number: {
-      const auto number = parse_number(value);
+      const auto number = read_decimal<std::int64_t>(value);
       if (!number || !range_of(row, limits).contains(*number)) return invalid_value(row.name);
       return {};
     }
@@ -186,7 +179,7 @@ std::string value_of(const Attributes& set, std::string_view name, const Limits&
 }
 
 std::int64_t number_of(const Attributes& set, std::string_view name, const Limits& limits) {
-  return parse_number(value_of(set, name, limits)).value_or(0);
+  return read_decimal<std::int64_t>(value_of(set, name, limits)).value_or(0);
 }
 
 // What JSON says, whatever its spelling.

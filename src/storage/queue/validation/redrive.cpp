@@ -1,11 +1,11 @@
 #include "storage/queue/validation/redrive.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <initializer_list>
 
 #include <boost/json.hpp>
 
+#include "base/number.hpp"
 #include "storage/queue/api/arn.hpp"
 
 namespace canopy::queue {
@@ -50,11 +50,7 @@ std::string string_of(const json::value& value) {
 // Numbers come as numbers or as text.
 std::optional<std::int64_t> number_of(const json::value& value) {
   if (value.is_int64()) return value.get_int64();
-  const std::string text = string_of(value);
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (text.empty() || error != std::errc() || end != text.data() + text.size()) return {};
-  return number;
+  return read_decimal<std::int64_t>(string_of(value));
 }
 
 }  // namespace

@@ -52,7 +52,6 @@ TEST(SipHash, IsTheOneOfItsPaper) {
 TEST(ReceiptHandle, OpensOnlyWithItsKeyAndUnaltered) {
   const ReceiptHandle handle{7, 0, {0, 1'700'000'000'000, 9}, 3, 12};
   const std::string text = seal(handle, 1, some_key());
-  EXPECT_EQ(key_of_handle(text), 1U);
   EXPECT_EQ(open_handle(text, some_key()), handle);
   EXPECT_EQ(text, "AQEHAAAAAAAAAAAAgNCV_7wxCQMMBlfYx_3dPPg");
   SecretKey other = some_key();
