@@ -250,6 +250,12 @@ class OneServer(ServersCase):
         self.assertEqual(a.errors().count("PostgreSQL warns: keepalives after 5 s"), 1)
         self.assertNotIn("unavailable", a.errors())
 
+    def test_an_idle_gateway_gives_back_its_spare_connections(self):
+        self.start("a", "--storage-partitions", 16, arguments=self.arguments[:-2])
+        self.wait(lambda: self.sql(
+            "select count(*) from pg_stat_activity where datname = current_database()"
+            " and backend_type = 'client backend' and pid <> pg_backend_pid()") == "3")
+
     def test_a_connection_limit_is_reported_and_causes_no_claims(self):
         self.sql(f"alter database {self.database} connection limit 2")
         a = self.launch("a", *self.arguments, "--queue", "q")

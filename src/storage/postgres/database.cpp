@@ -81,7 +81,7 @@ std::unique_ptr<Connection> Database::open_shared() {
 void Database::use(const std::function<void(Connection&)>& statements) {
   std::unique_lock lock(mutex_);
   released_.wait(lock, [this] { return busy_ < shared_connections_max; });
-  ++busy_;
+  if (++busy_ > 1) overlapped_ = net::mono_now();
   if (const std::uint64_t choice = servers_->choices(); std::exchange(choice_, choice) != choice) {
     idle_.clear();
     ++generation_;
@@ -129,6 +129,11 @@ Rows Database::run(std::string_view sql, const Parameters& parameters) {
 std::string Database::refusal() const {
   const std::lock_guard lock(mutex_);
   return net::mono_now() < refused_ + refusal_lifetime ? refusal_ : std::string();
+}
+
+void Database::close_spare_connections() {
+  const std::lock_guard lock(mutex_);
+  if (idle_.size() > 1 && net::mono_now() > overlapped_ + std::chrono::seconds(5)) idle_.resize(1);
 }
 
 void Database::drop_connections() {

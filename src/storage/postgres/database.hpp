@@ -33,6 +33,8 @@ class Database {
   Room& room() { return room_; }
   const std::shared_ptr<Servers>& servers() const { return servers_; }
 
+  // Keeps one idle connection once no two were needed for 5 s. Others may be waiting for a slot.
+  void close_spare_connections();
   void drop_connections();
   // Makes running and future statements fail.
   void close() { closed_ = true; }
@@ -54,6 +56,7 @@ class Database {
   std::uint64_t choice_ = 0;  // of the server that the idle connections lead to
   std::string refusal_;
   MonoTime refused_;
+  MonoTime overlapped_;  // when a second connection was last needed
 
   Servers::Attempts attempts_;
   MonoTime next_look_;

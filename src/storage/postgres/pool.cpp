@@ -215,6 +215,7 @@ void Pool::report() {
   if (std::exchange(view_.warning, writer_.warning()) != writer_.warning() &&
       !view_.warning.empty())
     log::warn("pool {}: {}. {}", options_.name, view_.warning, standby_names_remedy);
+  database_.close_spare_connections();
   std::string problem = database_.refusal();
   view_.lacks_connections = !problem.empty();
   if (view_.lacks_connections)
