@@ -15,7 +15,7 @@ def manage(gateway, task):
 class Topics(PostgresCase):
     def test_declared_subscriptions_are_checked_before_the_gateway_opens(self):
         a = self.start("a", "--topic", "t", "--subscription", "t sqs missing")
-        self.wait(lambda: "the queue 'missing' does not exist" in a.log.read_text())
+        self.wait(lambda: "the queue 'missing' does not exist" in a.errors())
 
     def test_a_survivor_delivers_the_jobs_of_a_killed_gateway_with_the_same_key(self):
         a, b = self.start_pair()

@@ -264,8 +264,7 @@ void ControlSession::on_anycast(RequestId id, const control::Anycast& request,
         self.end(id);
         error ? self.fail(id, error) : self.send(id, to_answer(result));
       });
-  session_.anycast(group_named_by(request.group()), std::move(options), {std::move(content)}, done,
-                   slot(id));
+  session_.anycast(group_named_by(request.group()), options, {std::move(content)}, done, slot(id));
 }
 
 // Replies are worth telling also where they are too few.

@@ -54,8 +54,8 @@ void Session::check_sender(const GroupName& group, const std::string& token,
   check(group, GroupRight::publish, token, limits_.freshness, std::move(done));
 }
 
-void Session::publish(GroupName group, PublishOptions options, std::vector<Content> messages,
-                      OnEach<PublishResult> done, Slot slot) {
+void Session::publish(const GroupName& group, const PublishOptions& options,
+                      std::vector<Content> messages, OnEach<PublishResult> done, Slot slot) {
   const auto send = [&node = hub_.node, group](const auto& each, Payload payload, auto sent) {
     node.async_publish(group, std::move(payload), each, std::move(sent));
   };
@@ -63,8 +63,8 @@ void Session::publish(GroupName group, PublishOptions options, std::vector<Conte
                sending_each(options, std::move(messages), std::move(done), slot, send));
 }
 
-void Session::anycast(GroupName group, AnycastOptions options, std::vector<Content> messages,
-                      OnEach<AnycastResult> done, Slot slot) {
+void Session::anycast(const GroupName& group, const AnycastOptions& options,
+                      std::vector<Content> messages, OnEach<AnycastResult> done, Slot slot) {
   const auto send = [&node = hub_.node, group](const auto& each, Payload payload, auto sent) {
     node.async_anycast(group, std::move(payload), each, std::move(sent));
   };
@@ -72,8 +72,8 @@ void Session::anycast(GroupName group, AnycastOptions options, std::vector<Conte
                sending_each(options, std::move(messages), std::move(done), slot, send));
 }
 
-void Session::publish(GroupName group, PublishOptions options, wire::Batch batch,
-                      node::BatchCompletion done) {
+void Session::publish(const GroupName& group, const PublishOptions& options,
+                      const wire::Batch& batch, node::BatchCompletion done) {
   const auto report = [executor = hub_.node.get_executor(),
                        done = std::move(done)](node::BatchOutcome outcome) {
     boost::asio::post(executor, [done, outcome = std::move(outcome)] { done(outcome); });
@@ -87,8 +87,9 @@ void Session::publish(GroupName group, PublishOptions options, wire::Batch batch
   });
 }
 
-void Session::request(GroupName group, RequestOptions options, Content content,
-                      std::function<void(error_code, const RequestResult&)> done, Slot slot) {
+void Session::request(const GroupName& group, RequestOptions options, Content content,
+                      const std::function<void(error_code, const RequestResult&)>& done,
+                      Slot slot) {
   options.headers = std::move(content.headers);
   check_sender(group, options.token, [=, &node = hub_.node](error_code refusal) {
     if (refusal) return done(refusal, {});

@@ -72,15 +72,15 @@ class Session {
   const Client& client() const noexcept { return client_; }
 
   // A slot can cancel only a single message.
-  void publish(GroupName group, PublishOptions options, std::vector<Content> messages,
+  void publish(const GroupName& group, const PublishOptions& options, std::vector<Content> messages,
                OnEach<PublishResult> done, Slot slot = {});
-  void anycast(GroupName group, AnycastOptions options, std::vector<Content> messages,
+  void anycast(const GroupName& group, const AnycastOptions& options, std::vector<Content> messages,
                OnEach<AnycastResult> done, Slot slot = {});
   // The fastest way. `done` is called as by PublishIntake.
-  void publish(GroupName group, PublishOptions options, wire::Batch batch,
+  void publish(const GroupName& group, const PublishOptions& options, const wire::Batch& batch,
                node::BatchCompletion done);
-  void request(GroupName group, RequestOptions options, Content content,
-               std::function<void(error_code, const RequestResult&)> done, Slot slot = {});
+  void request(const GroupName& group, RequestOptions options, Content content,
+               const std::function<void(error_code, const RequestResult&)>& done, Slot slot = {});
 
   // Runs an administrative verb. Throws InvalidRequest. Verbs without a group ignore it.
   void call(const Verb& verb, GroupName group, std::string token, Fields& parameters,

@@ -91,15 +91,15 @@ Result replies_result(error_code error, const RequestResult& outcome) {
 void publish(WebContext& context, Session& session, PublishCommand command, ResultHandler done) {
   const auto all = std::make_shared<Publication>(context.counts, command, std::move(done));
   if (!command.to_one)
-    return session.publish(
-        std::move(command.group), std::move(command.options), std::move(command.messages),
-        [all, quiet = command.quiet](std::size_t index, error_code error,
-                                     const PublishResult& result) {
-          all->record(index, error, quiet ? json::object() : receipt_json(result));
-        });
+    return session.publish(command.group, command.options, std::move(command.messages),
+                           [all, quiet = command.quiet](std::size_t index, error_code error,
+                                                        const PublishResult& result) {
+                             all->record(index, error,
+                                         quiet ? json::object() : receipt_json(result));
+                           });
   const auto within = command.options.members_time;
   session.anycast(
-      std::move(command.group),
+      command.group,
       {.within = within, .wait_for_member = within.count() != 0, .token = command.options.token},
       std::move(command.messages),
       [all](std::size_t index, error_code error, const AnycastResult& result) {
