@@ -15,7 +15,7 @@
 namespace canopy::net {
 namespace {
 
-constexpr std::size_t read_bytes_min = 2048;
+constexpr std::size_t read_bytes_min = 512;
 constexpr std::size_t read_bytes_max = std::size_t{64} << 10;
 constexpr std::size_t write_pieces_max = 64;
 constexpr auto handshake_timeout = std::chrono::seconds(10);
@@ -81,7 +81,7 @@ void Connection::make_room() {
   const std::size_t wanted = held + std::max(held, read_bytes_);
   const bool fits = capacity_ <= 2 * wanted;
   if (held == 0) begin_ = end_ = 0;
-  if (fits && capacity_ - end_ >= read_bytes_ / 2) return;
+  if (fits && capacity_ - end_ > read_bytes_ / 2) return;  // a read that filled it makes it grow
   if (fits && capacity_ >= wanted) {
     std::memmove(input_.get(), input_.get() + begin_, held);
   } else {
