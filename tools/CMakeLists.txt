@@ -1,5 +1,9 @@
 # The programs: each a thin main over a library. tools/common holds what several of them share.
 
+# It takes longest to compile, so it comes first and in two units, which keeps both cores busy.
+canopy_program(canopy DEPENDS clients LIBS canopy_tools_common)
+set_target_properties(canopy PROPERTIES UNITY_BUILD_BATCH_SIZE 26)
+
 file(GLOB common CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tools/common/*.cpp)
 if(common)
   canopy_existing(below canopy_base)
@@ -13,7 +17,6 @@ endif()
 canopy_existing(shared canopy_tools_common)
 
 canopy_program(canopyd DEPENDS daemon web LIBS ${shared})
-canopy_program(canopy DEPENDS clients LIBS ${shared})
 canopy_program(canopy-sim DEPENDS sim LIBS ${shared})
 if(CANOPY_GROUPS_ONLY)
   target_compile_definitions(canopyd PRIVATE CANOPY_GROUPS_ONLY)
