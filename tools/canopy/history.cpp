@@ -5,6 +5,11 @@
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
 
+template <>
+struct canopy::control::AnswerField<canopy::control::History> {
+  static auto get(const Answer& from) { return from.has_history() ? &from.history() : nullptr; }
+};
+
 namespace canopy::tools {
 namespace {
 

@@ -76,7 +76,6 @@ CANOPY_ANSWER_FIELD(Replied, replied);
 CANOPY_ANSWER_FIELD(RequestEnded, request_ended);
 CANOPY_ANSWER_FIELD(BatchOutcome, batch_outcome);
 CANOPY_ANSWER_FIELD(MessageBatch, message_batch);
-CANOPY_ANSWER_FIELD(History, history);
 #undef CANOPY_ANSWER_FIELD
 
 // Returns null if the answer is of another kind.

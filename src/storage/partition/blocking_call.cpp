@@ -1,7 +1,6 @@
 #include "storage/partition/blocking_call.hpp"
 
 #include <future>
-#include <memory>
 #include <utility>
 
 namespace canopy::node {

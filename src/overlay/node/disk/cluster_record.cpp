@@ -1,6 +1,5 @@
 #include "overlay/node/disk/cluster_record.hpp"
 
-#include <algorithm>
 #include <utility>
 
 #include "io/log.hpp"
