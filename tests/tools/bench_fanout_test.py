@@ -2,6 +2,7 @@
 
 import unittest
 
+from harness.bench.fanout.measure import count_distinct
 from harness.bench.fanout.report import FAULTS, MEDIANS, format_summary, summarize
 from harness.bench.fanout.rows import ROWS
 
@@ -35,6 +36,18 @@ class ReportTest(unittest.TestCase):
                          [(1, True), (2, False)])
         rounds = [run(shares=[0.5, 0.5]), run(shares=[0.25, 0.75])]
         self.assertEqual(verdicts("publishers", ordered=rounds), [(3, False)])
+
+    def test_compares_a_burst_with_the_same_requests_in_turn(self):
+        summary = summarize(ROWS["burst"], {"best-effort": [run(10)], "in-turn": [run(20)]}, {})
+        self.assertIn("burst/in turn 2.00 (target <= 1.5) MISSED", format_summary(summary))
+
+    def test_a_message_that_two_workers_got_counts_once(self):
+        self.assertEqual(count_distinct(["0011", "10010", "0"]), 3)
+
+    def test_order_is_checked_per_group_but_across_the_names_of_a_pattern(self):
+        lanes = [ROWS[row].order_lanes()
+                 for row in ("small-10", "many-groups", "pattern", "anycast", "burst")]
+        self.assertEqual(lanes, [1, 1000, 1, 0, 1])
 
     def test_failed_and_skipped_competitors_give_no_verdict(self):
         rounds = {"nats": [run(), {"error": "crashed"}], "ordered": [run()]}

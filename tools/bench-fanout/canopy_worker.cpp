@@ -1,7 +1,8 @@
-// A worker with an embedded node in its default configuration. Apart from TLS it uses only the API
-// of release 0.1.0, so it measures what existing programs get. Endpoints are seeds.
+// A worker with an embedded node in its default configuration. It uses only the API of release
+// 8ee1399, so it measures what existing programs get. Endpoints are seeds.
 #include <algorithm>
 #include <deque>
+#include <functional>
 #include <iostream>
 #include <thread>
 
@@ -21,6 +22,8 @@ using boost::system::error_code;
 
 constexpr std::size_t in_flight_messages_max = 4000;
 constexpr std::size_t in_flight_bytes_max = 16U << 20;
+constexpr std::size_t setup_in_flight_max = 64;
+constexpr std::size_t parsed_names_max = 1'000'000;
 constexpr std::size_t events_per_receive = 1024;
 
 void check(error_code error, const char* operation) {
@@ -43,12 +46,21 @@ NodeOptions node_options(const Settings& settings) {
   return options;
 }
 
+JoinOptions join_options(const Settings& settings) {
+  JoinOptions options;
+  options.pattern = settings.pattern;
+  options.requests = settings.requests_max;
+  return options;
+}
+
 class CanopyTransport : public Transport {
  public:
   explicit CanopyTransport(const Settings& settings)
       : settings_(settings),
-        group_(GroupName::parse(settings.groups.at(0))),
-        window_(std::min(in_flight_messages_max, in_flight_bytes_max / settings.message_bytes)),
+        window_(
+            settings.in_flight_max != 0
+                ? settings.in_flight_max
+                : std::min(in_flight_messages_max, in_flight_bytes_max / settings.message_bytes)),
         node_(io_.get_executor(), node_options(settings)) {
     node_.async_start([this](error_code error) { complete(error, "start"); });
     run_until_complete();
@@ -57,19 +69,29 @@ class CanopyTransport : public Transport {
   std::string address() const override { return node_.self().addresses.at(0); }
 
   void prepare_publisher() override {
-    node_.async_create(group_, settings_.ordered ? GroupMode::ordered : GroupMode::best_effort,
-                       [this](error_code error) { complete(error, "create"); });
-    run_until_complete();
+    if (settings_.names <= parsed_names_max)
+      for (std::size_t number = 0; number < std::max<std::size_t>(settings_.names, 1); ++number)
+        groups_.push_back(GroupName::parse(settings_.name_of(number)));
+    if (settings_.pattern) return;
+    const GroupMode mode = settings_.ordered ? GroupMode::ordered : GroupMode::best_effort;
+    run_all(groups_.size(), [&](std::size_t number, const Done& done) {
+      node_.async_create(groups_[number], mode, [&done](error_code error) {
+        check(error, "create");
+        done();
+      });
+    });
   }
 
   void subscribe(Tally& tally) override {
-    for (const std::string& group : settings_.groups) {
-      node_.async_join(GroupName::parse(group), {}, [&](error_code error, Subscription joined) {
-        complete(error, "join");
-        receive(subscriptions_.emplace_back(std::move(joined)), tally);
-      });
-      run_until_complete();
-    }
+    const std::vector<std::string> names = settings_.subscribed_names();
+    run_all(names.size(), [&](std::size_t number, const Done& done) {
+      node_.async_join(GroupName::parse(names[number]), join_options(settings_),
+                       [this, &tally, &done](error_code error, Subscription joined) {
+                         check(error, "join");
+                         receive(subscriptions_.emplace_back(std::move(joined)), tally);
+                         done();
+                       });
+    });
     std::thread([this] { io_.run(); }).detach();
   }
 
@@ -90,6 +112,8 @@ class CanopyTransport : public Transport {
   }
 
  private:
+  using Done = std::function<void()>;
+
   void run_until_complete() {
     io_.run();
     io_.restart();
@@ -100,17 +124,52 @@ class CanopyTransport : public Transport {
     io_.stop();
   }
 
+  // Calls `start` for each number below `count`, a few at a time, and waits for all of them.
+  void run_all(std::size_t count, const std::function<void(std::size_t, const Done&)>& start) {
+    std::size_t started = 0;
+    std::size_t finished = 0;
+    const Done done = [&] {
+      if (started < count) start(started++, done);
+      if (++finished == count) io_.stop();
+    };
+    while (started < std::min(count, setup_in_flight_max)) start(started++, done);
+    run_until_complete();
+  }
+
+  GroupName group_of(std::uint64_t sequence) const {
+    if (groups_.size() == 1) return groups_[0];
+    return groups_.empty() ? GroupName::parse(settings_.name_of(sequence))
+                           : groups_[sequence % groups_.size()];
+  }
+
   // Unless the source is paced, each acknowledgement starts the next publish.
   void publish_next(MessageSource& source) {
     ++in_flight_;
-    node_.async_publish(group_, Payload(source.next()), {},
-                        [this, &source](error_code error, const PublishResult&) {
-                          --in_flight_;
-                          if (error && failed_++ == 0)
-                            std::cerr << "publish: " << error.message() << '\n';
-                          if (!source.done() && !source.paced()) publish_next(source);
-                          if (source.done() && in_flight_ == 0) io_.stop();
-                        });
+    GroupName group = group_of(source.count());
+    Payload payload(source.next());
+    const auto done = [this, &source](error_code error, const auto&) {
+      --in_flight_;
+      if (error && failed_++ == 0) std::cerr << "publish: " << error.message() << '\n';
+      if (!source.done() && !source.paced()) publish_next(source);
+      if (source.done() && in_flight_ == 0) io_.stop();
+    };
+    switch (source.is_probe() ? Delivery::all : settings_.delivery) {
+      case Delivery::anycast:
+        return node_.async_anycast(std::move(group), std::move(payload), {.wait_for_member = true},
+                                   done);
+      case Delivery::request:
+        return node_.async_request(std::move(group), std::move(payload), {}, done);
+      case Delivery::all:
+      case Delivery::queue_group:
+        return node_.async_publish(std::move(group), std::move(payload), {}, done);
+    }
+  }
+
+  void take(const Message& message, Tally& tally) {
+    tally.record(message.payload.view());
+    if (!message.request) return;
+    // The requester counts a reply that does not reach it.
+    node_.async_reply(message, message.payload, {}, [](error_code) {});
   }
 
   void receive(Subscription& subscription, Tally& tally) {
@@ -119,14 +178,14 @@ class CanopyTransport : public Transport {
                                  check(error, "receive");
                                  for (const Event& event : events)
                                    if (const auto* message = std::get_if<Message>(&event))
-                                     tally.record(message->payload.view());
+                                     take(*message, tally);
                                  tally.flush();
                                  receive(subscription, tally);
                                });
   }
 
   const Settings& settings_;
-  const GroupName group_;
+  std::vector<GroupName> groups_;  // a publisher's; empty if there are too many to keep
   const std::size_t window_;
   boost::asio::io_context io_{1};
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_{

@@ -11,7 +11,9 @@ namespace canopy::fanout {
 
 MessageSource::MessageSource(const Settings& settings, bool probe)
     : message_(settings.message_bytes, 'x'),
-      deadline_ns_(now_ns() + settings.duration_ms * 1'000'000) {
+      deadline_ns_(now_ns() + settings.duration_ms * 1'000'000),
+      count_max_(settings.messages),
+      probe_(probe) {
   if (settings.lines) {
     input_.emplace(*settings.lines);
     return;
@@ -44,7 +46,10 @@ std::string_view MessageSource::next() {
     write_number(&message_[time_offset], now_ns());
   }
   write_number(&message_[sequence_offset], count_++);
-  if (count_ % messages_per_clock_read == 0 && now_ns() >= deadline_ns_) message_[0] = kind_last;
+  const bool last = count_max_ != 0
+                        ? count_ == count_max_
+                        : count_ % messages_per_clock_read == 0 && now_ns() >= deadline_ns_;
+  if (last && !probe_) message_[0] = kind_last;
   done_ = message_[0] != kind_data;
   return message_;
 }

@@ -1,4 +1,5 @@
-// Generates a publisher's numbered messages for a fixed time, or reads them. Not thread-safe.
+// Generates a publisher's numbered messages for a fixed time or count, or reads them.
+// Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +25,7 @@ class MessageSource {
 
   // A source that reads lines blocks until it has one, and invalidates the last view.
   bool done() { return input_ ? input_->at_end() : done_; }
+  bool is_probe() const { return probe_; }
   bool paced() const { return timer_ >= 0; }
   std::uint64_t count() const { return count_; }
 
@@ -31,6 +33,8 @@ class MessageSource {
   std::optional<LineInput> input_;
   std::string message_;
   std::uint64_t deadline_ns_;
+  const std::uint64_t count_max_;  // 0 if the deadline applies
+  const bool probe_;
   std::uint64_t count_ = 0;
   std::uint64_t ticks_due_ = 0;
   int timer_ = -1;

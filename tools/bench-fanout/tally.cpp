@@ -8,6 +8,18 @@
 
 namespace canopy::fanout {
 
+bool Tally::Stream::mark_seen(std::uint64_t sequence) {
+  if (sequence < in_order) return false;
+  if (sequence == in_order && seen.empty()) {
+    ++in_order;
+    return true;
+  }
+  if (sequence >= seen.size()) seen.resize(2 * sequence + 1);
+  if (seen[sequence]) return false;
+  seen[sequence] = true;
+  return true;
+}
+
 void Tally::record(std::string_view start, std::size_t size) {
   constexpr std::uint64_t sequence_max = std::uint64_t{1} << 32;
   constexpr std::uint64_t messages_per_clock_read = 256;
@@ -26,22 +38,26 @@ void Tally::record(std::string_view start, std::size_t size) {
     stream.probed = true;
     return;
   }
-  if (sequence >= stream.seen.size()) stream.seen.resize(2 * sequence + 1);
-  if (stream.seen[sequence]) {
+  if (!stream.mark_seen(sequence)) {
     ++duplicates_;
     return;
   }
-  stream.seen[sequence] = true;
-  const bool late = sequence < stream.highest;
-  if (late) ++reordered_;
-  stream.highest = std::max(stream.highest, sequence);
+  bool late = false;
+  if (const std::size_t lanes = stream.highest.size(); lanes != 0) {
+    std::uint64_t& highest = stream.highest[lanes == 1 ? 0 : sequence % lanes];
+    late = sequence < highest;
+    if (late) ++reordered_;
+    highest = std::max(highest, sequence);
+  }
   if (timed_) {
     const std::lock_guard lock(mutex_);
     latencies_ns_.push_back(now_ns() - read_number(&start[time_offset]));
   }
 
   // The periodic clock reads give an approximate end time if the last message is lost.
-  const bool last = start[0] == kind_last;
+  // Across lanes, the last message may overtake others.
+  const bool last = start[0] == kind_last || (stream.ended && stream.highest.size() != 1);
+  stream.ended |= last;
   const std::uint64_t count = stream.received.load(std::memory_order_relaxed);
   if (last || late || count % messages_per_clock_read == 0) end_ns_ = now_ns();
   stream.received.store(count + 1, std::memory_order_release);
@@ -64,6 +80,14 @@ void Tally::wait_for(std::uint64_t expected) {
     if (stream_ended_.wait_for(lock, std::chrono::seconds(4), complete) || received() == before)
       return;
   }
+}
+
+std::string Tally::sequences() const {
+  const Stream& stream = streams_.at(0);
+  std::string digits = "0";
+  for (std::uint64_t bit = std::max(stream.in_order, stream.seen.size()); bit-- > 0;)
+    digits += bit < stream.in_order || stream.seen[bit] ? '1' : '0';
+  return digits;
 }
 
 std::string Tally::to_json() {

@@ -25,7 +25,9 @@ class Tally {
       : message_bytes_(settings.message_bytes),
         timed_(settings.rate != 0),
         streams_(settings.publishers),
-        output_(settings.lines) {}
+        output_(settings.lines) {
+    for (Stream& stream : streams_) stream.highest.resize(settings.order_lanes);
+  }
 
   // `start` holds at least the header of a message of `size` bytes.
   void record(std::string_view start, std::size_t size);
@@ -47,17 +49,27 @@ class Tally {
   // Blocks until `expected` distinct messages have arrived or none has for four seconds.
   void wait_for(std::uint64_t expected);
 
+  std::uint64_t received() const;
+
+  // A binary number in which bit N is set if message N of the first publisher has arrived. Call it
+  // only after the last message.
+  std::string sequences() const;
+
   std::string to_json();
 
  private:
   struct Stream {
-    std::vector<bool> seen;
-    std::uint64_t highest = 0;
+    // Returns false for a duplicate.
+    bool mark_seen(std::uint64_t sequence);
+
+    // Messages that arrive in order take no memory, which would distort the process's peak.
+    std::uint64_t in_order = 0;          // all lower sequences have arrived
+    std::vector<bool> seen;              // the others
+    std::vector<std::uint64_t> highest;  // per lane
+    bool ended = false;                  // the last message has arrived
     std::atomic<std::uint64_t> received = 0;
     std::atomic<bool> probed = false;
   };
-
-  std::uint64_t received() const;
 
   const std::size_t message_bytes_;
   const bool timed_;

@@ -30,6 +30,9 @@ Settings parse_settings(int argc, char** argv) {
   const auto text = [&](const std::string& key) {
     return values[key].empty() ? std::string() : values[key].back();
   };
+  const auto number_or = [&](const std::string& key, std::size_t otherwise) {
+    return values[key].empty() ? otherwise : number(key);
+  };
   return {.is_publisher = number("is_publisher") != 0,
           .index = number("index"),
           .publishers = number("publishers"),
@@ -40,6 +43,13 @@ Settings parse_settings(int argc, char** argv) {
           .groups = values["group"],
           .endpoints = values["endpoint"],
           .tls_files = values["tls_file"],
+          .delivery = static_cast<Delivery>(number_or("delivery", 0)),
+          .messages = number_or("messages", 0),
+          .in_flight_max = number_or("in_flight_max", 0),
+          .requests_max = number_or("requests_max", 0),
+          .order_lanes = number_or("order_lanes", 1),
+          .names = number_or("names", 0),
+          .pattern = number_or("pattern", 0) != 0,
           .lines = values["lines"].empty() ? std::nullopt : std::optional(std::stoi(text("lines"))),
           .name = text("name"),
           .listen = text("listen"),
@@ -52,11 +62,13 @@ std::string execute(const std::string& command, const Settings& settings, Transp
     const std::uint64_t start_ns = now_ns();
     MessageSource source(settings, command == "probe");
     const std::uint64_t failed = transport.publish(source);
-    return fmt::format(R"({{"start_ns":{},"published":{},"failed":{}}})", start_ns,
-                       source.count() - failed, failed);
+    return fmt::format(R"({{"start_ns":{},"end_ns":{},"published":{},"failed":{}}})", start_ns,
+                       now_ns(), source.count() - failed, failed);
   }
   if (command == "connected") return tally.connected() ? "true" : "false";
   if (command == "lines") return settings.lines ? "true" : "false";
+  if (command == "received") return std::to_string(tally.received());
+  if (command == "sequences") return '"' + tally.sequences() + '"';
   if (command == "report") return tally.to_json();
   if (command == "prepare" && settings.is_publisher) {
     transport.prepare_publisher();

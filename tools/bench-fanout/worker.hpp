@@ -6,6 +6,8 @@
 //   connected  tells whether a probe has arrived from every publisher
 //   publish    publishes for the configured time, or to the end of the lines
 //   wait N     waits for N messages
+//   received   tells how many distinct messages have arrived
+//   sequences  tells which messages of the first publisher have arrived
 //   report     prints what has arrived
 //   lines      tells whether messages pass through a descriptor; older workers fail instead
 #pragma once

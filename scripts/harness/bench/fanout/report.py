@@ -1,7 +1,7 @@
 """Combines the rounds of scripts/bench-fanout, checks the targets and formats the result."""
 
-from harness.bench.fanout.rows import (CANOPY, COMPETITORS, LATENCY_RATIO_MAX, SHARE_SPREAD_MAX,
-                                       TLS, Row)
+from harness.bench.fanout.rows import (BURST_RATIO_MAX, CANOPY, COMPETITORS, IN_TURN,
+                                       LATENCY_RATIO_MAX, SHARE_SPREAD_MAX, TLS, Row)
 from harness.bench.rounds import Figures, medians, target
 
 MEDIANS = ("deliveries_per_s", "cpu_ns_per_delivery", "memory_max_mib", "memory_total_mib",
@@ -33,6 +33,9 @@ def check_targets(row: Row, system: str, measured: dict[str, Figures]) -> list[F
         return targets
     if system in row.targets and "ratio" in own:
         add("ratio", own["ratio"], ">=", row.targets[system])
+    if IN_TURN in measured:
+        add("burst/in turn", measured[IN_TURN]["deliveries_per_s"] / own["deliveries_per_s"], "<=",
+            BURST_RATIO_MAX)
     if row.rate and "nats" in measured:
         for key, bound in LATENCY_RATIO_MAX.items():
             add(key.replace("_ms", "/nats"), own[key] / measured["nats"][key], "<=", bound)
@@ -66,7 +69,13 @@ def notes(result: Figures) -> list[str]:
                     + ("met" if each["met"] else "MISSED") for each in result["targets"]]
 
 
-def format_summary(summary: Figures) -> str:
+def format_memory(rounds: list[Figures]) -> str:
+    peaks = [run["memory_mib_by_process"] for run in rounds]
+    return "    peak MiB: " + ", ".join(f"{name} {max(each[name] for each in peaks):.1f}"
+                                        for name in peaks[0])
+
+
+def format_summary(summary: Figures, memory: bool = False) -> str:
     columns = "  {:<12}{:>13}{:>7}{:>7}{:>9}{:>7}{:>9}{:>11}{:>8}  {}".format
     baseline = f" (ratios to {summary['baseline']})" if summary["baseline"] else ""
     lines = [f"{summary['row']}: {summary['title']}{baseline}",
@@ -84,5 +93,7 @@ def format_summary(summary: Figures) -> str:
             f"{result['cpu_ns_per_delivery']:,.0f}", f"{result['cores']:.1f}",
             f"{result['memory_max_mib']:.0f}",
             f"{result['lost']:,}", f"{result['duplicates']:,}", "; ".join(notes(result))))
+        if memory:
+            lines.append(format_memory(result["rounds"]))
     lines += [f"  {system:<12} skipped: {reason}" for system, reason in summary["skipped"].items()]
     return "".join(line.rstrip() + "\n" for line in lines)

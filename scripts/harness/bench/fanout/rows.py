@@ -1,16 +1,32 @@
 """The workloads of scripts/bench-fanout and Canopy's targets for them."""
 
 from dataclasses import dataclass, field
+from enum import IntEnum
+from typing import Any
 
 CANOPY = ("best-effort", "ordered")
 COMPETITORS = ("nats", "zenoh")
 TLS = "tls"  # best-effort over TLS links
-SYSTEMS = (*COMPETITORS, *CANOPY, TLS, "tcp")
+IN_TURN = "in-turn"  # best-effort with one request at a time
+FAN_OUT_SYSTEMS = (*COMPETITORS, *CANOPY, TLS, "tcp")
+SYSTEMS = (*FAN_OUT_SYSTEMS, IN_TURN)
 
 # Upper bounds for Canopy's latency, as multiples of NATS's.
 LATENCY_RATIO_MAX = {"p50_ms": 1.25, "p99_ms": 1.5}
 # Upper bound for the largest publisher's share of a group divided by the smallest.
 SHARE_SPREAD_MAX = 2.0
+# Upper bound for the time of a burst of requests, as a multiple of the same requests in turn.
+BURST_RATIO_MAX = 1.5
+DISTINCT = 2**40  # so many names that none is used twice
+
+
+class Delivery(IntEnum):
+    """Who gets a message; see tools/bench-fanout/settings.hpp."""
+
+    ALL = 0
+    ANYCAST = 1
+    REQUEST = 2
+    QUEUE_GROUP = 3
 
 
 @dataclass(frozen=True)
@@ -24,14 +40,35 @@ class Row:
     rate: int = 0  # messages per second; 0 means as fast as possible
     daemons: int = 0  # 0 means that every worker embeds a node
     pattern: str = ""  # that a further client of each daemon subscribes to
-    systems: tuple[str, ...] = SYSTEMS
+    systems: tuple[str, ...] = FAN_OUT_SYSTEMS
     # Lower bounds for throughput, as multiples of the fastest competitor's.
     targets: dict[str, float] = field(default_factory=dict)
     tls_ratio_min: float = 0  # lower bound for throughput with TLS, as a multiple of plain links'
+    delivery: Delivery = Delivery.ALL
+    names: int = 0  # if not 0, the publisher uses this many names in turn
+    wildcard: bool = False  # subscribers join one pattern instead of each name
+    messages: int = 0  # if not 0, a run sends this many, however long it takes
+    in_flight_max: int = 0  # 0 means 4,000 publishes or 16 MiB
+    requests_max: int = 0  # that a responder takes at a time
+
+    def order_lanes(self) -> int:
+        """Order is checked among messages whose numbers are equal modulo this, unless it is 0."""
+        if self.delivery != Delivery.ALL:
+            return int(self.requests_max == 1)
+        return 1 if self.wildcard else max(self.names, 1)
 
     def group_names(self) -> list[str]:
+        if self.names:
+            return ["orders"]
         stem = "group.busy" if self.pattern else "group"  # both have their root on the same daemon
         return [f"{stem}-{number}" for number in range(self.groups)]
+
+
+def nats_row(name: str, title: str, ratio_min: float, **settings: Any) -> Row:
+    """A row that compares best-effort groups with NATS, by default with four subscribers."""
+    defaults: dict[str, Any] = {"subscribers": 4, "systems": ("nats", "best-effort")}
+    return Row(name, title, targets={"best-effort": ratio_min} if ratio_min else {},
+               **defaults | settings)
 
 
 ROWS = {row.name: row for row in [
@@ -50,4 +87,19 @@ ROWS = {row.name: row for row in [
         systems=(*COMPETITORS, *CANOPY)),
     Row("groups", "100 B, 10 subscribers of 8 groups with one publisher each", publishers=8,
         groups=8, systems=(*COMPETITORS, *CANOPY)),
+    nats_row("many-groups", "100 B, groups in turn, each joined by 4 subscribers", 0.5,
+             names=1000, systems=("nats", *CANOPY)),
+    nats_row("pattern", "100 B, names in turn, 4 subscribers of orders.>", 1.0, names=1000,
+             wildcard=True),
+    nats_row("new-names", "100 B, a new name for each message, 4 subscribers of orders.>", 1.0,
+             names=DISTINCT, wildcard=True),
+    nats_row("anycast", "100 B, each to one of 4 subscribers", 0.5, delivery=Delivery.ANYCAST,
+             in_flight_max=1000),
+    nats_row("requests-1", "100 B, one request at a time, 4 responders", 0.8,
+             delivery=Delivery.REQUEST, in_flight_max=1, requests_max=64),
+    nats_row("requests-64", "100 B, 64 requests at a time, 4 responders", 1.0,
+             delivery=Delivery.REQUEST, in_flight_max=64, requests_max=64),
+    nats_row("burst", "100 B, 1,000 requests at once, a responder that takes one at a time", 0,
+             delivery=Delivery.REQUEST, in_flight_max=1000, requests_max=1, messages=1000,
+             subscribers=1, systems=("nats", "best-effort", IN_TURN)),
 ]}

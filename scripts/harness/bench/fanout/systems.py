@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from harness.bench.fanout.rows import CANOPY, TLS, Row
+from harness.bench.fanout.rows import CANOPY, IN_TURN, TLS, Row
 from harness.bench.workers import Worker
 from harness.cluster.daemon import Daemon
 from harness.cluster.nats import Nats, nats_server
@@ -19,7 +19,7 @@ from harness.waiting import wait_until
 
 
 def worker_program(row: Row, system: str) -> str:
-    if system in (*CANOPY, TLS):
+    if system in (*CANOPY, TLS, IN_TURN):
         return "fanout-stream" if row.daemons else "fanout-canopy"
     return "fanout-stream" if system == "tcp" else f"fanout-{system}"
 
@@ -67,7 +67,11 @@ class Deployment:
         settings = {"is_publisher": is_publisher, "index": len(workers),
                     "publishers": self.row.publishers, "message_bytes": self.row.message_bytes,
                     "duration_ms": self.seconds * 1000, "rate": self.row.rate,
-                    "ordered": self.system == "ordered"}
+                    "ordered": self.system == "ordered", "delivery": self.row.delivery,
+                    "names": self.row.names, "pattern": self.row.wildcard,
+                    "messages": self.row.messages, "requests_max": self.row.requests_max,
+                    "in_flight_max": 1 if self.system == IN_TURN else self.row.in_flight_max,
+                    "order_lanes": self.row.order_lanes()}
         command = [str(self.programs / worker_program(self.row, self.system)),
                    *(f"group={group}" for group in groups),
                    *(f"endpoint={endpoint}" for endpoint in endpoints)]
