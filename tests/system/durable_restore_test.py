@@ -15,13 +15,6 @@ from lib.gateway_daemon import DEADLINE_S
 OLD, NEW = numbers(1, 6), numbers(101, 108)
 
 
-def delete(peer, group):
-    """A deletion counts as applied also if a replica has not confirmed it in time."""
-    result = subprocess.run(peer.client("delete", group), capture_output=True, text=True,
-                            timeout=DEADLINE_S, check=False)
-    assert result.returncode == 0 or "the change was applied" in result.stderr, result
-
-
 class Restoring(Peers):
     def check_restore(self, back_up, restore):
         """Five of six messages are lost, and eight follow before one of the readers looks again."""
@@ -53,20 +46,20 @@ class Restoring(Peers):
             plain.cli("create", group, "--mode", "durable")
             publish(plain, OLD, group=group)
         take(plain, 2, "--from", 1, "--consumer", "c")
-        delete(plain, "gone")
+        plain.cli("delete", "gone")
         back_up()
         for group in groups[:-1]:
-            delete(plain, group)
+            plain.cli("delete", group)
         plain.cli("create", "replaced", "--mode", "ordered")
         gateway = restore()
         self.assertTrue(gateway.says("'replaced', but another group has that name now"))
-        delete(plain, "replaced")
+        plain.cli("delete", "replaced")
         for group in groups[:-1]:
             self.assertEqual(plain.query("history", group)["last"], len(OLD))
             publish(plain, NEW, group=group)
             self.assertEqual(take(plain, 14, "--from", 1, group=group), OLD + NEW)
         self.assertEqual(take(plain, 1, "--consumer", "c"), ["3"])
-        delete(plain, "g")
+        plain.cli("delete", "g")
         for group in ("g", "gone"):
             self.assertFalse(plain.query("create", group, "--mode", "durable")["existed"])
             self.assertEqual(plain.query("history", group)["last"], 0)

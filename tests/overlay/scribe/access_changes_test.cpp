@@ -463,6 +463,33 @@ TEST_F(AccessTest, ACreateThatARootHeldWhenItWasStoppedIsNotMade) {
   EXPECT_EQ(net.look(others[1], prices).first, errc::no_such_group);
 }
 
+// A gateway looks its durable groups up every second.
+TEST_F(AccessTest, ALookBetweenTheReplicasAnswersDoesNotLeaveADeletionUnconfirmed) {
+  build(3);
+  ASSERT_FALSE(net.create(others[0], prices));
+  net.run_for(1s);
+  net.lag = [&](PeerRef from, PeerRef, const wire::Message& message) -> Duration {
+    return from == others[1] && std::holds_alternative<wire::RootStatesAck>(message) ? 200ms : 0ms;
+  };
+  std::optional<boost::system::error_code> told;
+  net[others[0]].scribe().remove(prices, nullptr, [&](auto error, const auto&) { told = error; });
+  net.run_for(100ms);
+  ASSERT_FALSE(told);
+  EXPECT_EQ(net.look(others[0], prices).first, errc::no_such_group);
+  net.run_for(10s);
+  EXPECT_EQ(told, boost::system::error_code{});
+}
+
+TEST_F(AccessTest, ADeletionGoesToThePeerThatReplacesAFailedReplica) {
+  net.config.scribe.root_replicas = 2;
+  net.config.scribe.request_timeout = net.config.scribe.change_timeout = 30s;
+  build(4);
+  ASSERT_FALSE(net.create(others[0], prices));
+  const PeerRef replica = net[root()].peer->pastry().closest(group, 2).back();
+  net.kill(replica);
+  EXPECT_FALSE(net.remove(root(), prices));
+}
+
 TEST_F(AccessTest, ACreateThatARootCannotKeepSaysSo) {
   net.config.scribe.keeps_states = true;
   build(10);

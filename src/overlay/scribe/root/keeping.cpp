@@ -37,6 +37,8 @@ void Keeping::look_after_kept() {
     if (!record) {
       error = errc::unconfirmed;
     } else if (!is_kept(wait.group, *record)) {
+      // A deleted group has no root that would follow changes of the ring or of the state.
+      if (record->state.deleted()) states_.spread_deletion(wait.group, *record);
       if (core_.now() < wait.deadline) return false;
       error = errc::unconfirmed;
     }

@@ -13,7 +13,7 @@ namespace canopy::scribe {
 
 class Keeping {
  public:
-  Keeping(Environment& core, const RootStates& states) : core_(core), states_(states) {}
+  Keeping(Environment& core, RootStates& states) : core_(core), states_(states) {}
 
   // Calls it when this node's disk and the replicas have the state as it is now, or
   // with errc::unconfirmed after a while.
@@ -50,7 +50,7 @@ class Keeping {
   bool is_kept(const Id& id, const RootRecord& record) const;
 
   Environment& core_;
-  const RootStates& states_;
+  RootStates& states_;
   std::vector<Wait> waits_;
   std::set<Id> changed_;           // since the host was told last
   std::map<Id, Version> written_;  // what the host's disk has confirmed

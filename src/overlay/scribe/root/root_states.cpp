@@ -48,6 +48,16 @@ void RootStates::send_to_closest(const Id& id) {
   core_.wake_at(core_.now());
 }
 
+void RootStates::spread_deletion(const Id& id, const RootRecord& record) {
+  for (const PeerRef peer : core_.pastry.closest(id, core_.config.root_replicas)) {
+    if (peer == core_.self || is_leaving(peer) || RootRegistry::holds(record, peer) ||
+        transfers_.queued(peer, Purpose::replica, id))
+      continue;
+    transfers_.enqueue(peer, Purpose::replica, id, core_.now());
+    core_.wake_at(core_.now());
+  }
+}
+
 void RootStates::send_transfers() {
   for (const StateTransfers::Batch& batch : transfers_.take_due(core_.now())) {
     wire::RootStates message;

@@ -31,6 +31,8 @@ class RootStates {
   void replicate(const Id& id, RootRecord& record);
   // Also for a deleted group, which no root serves.
   void send_to_closest(const Id& id);
+  // Sends a deletion to the replicas that neither have it nor are about to get it.
+  void spread_deletion(const Id& id, const RootRecord& record);
   void send_transfers();
   void send_digests();
   void on_digest(PeerRef from, const wire::ReplicaDigest& digest);

@@ -563,8 +563,10 @@ bool Roots::withdraw_deleted(const Id& id, RootRecord& record) {
   if (!record.state.deleted()) return false;
   if (record.successor) transfers_.cancel(record.successor, Purpose::handover, id);
   record.successor = record.predecessor = {};
+  // Every later message for the group comes here too, and must not undo the replicas'
+  // confirmations.
+  if (record.own) record.holders.clear();
   record.own = record.doubted = false;
-  record.holders.clear();
   if (table_.find(id)) tree_.fail(id, wire::JoinRefusal::no_such_group);
   return true;
 }
