@@ -28,6 +28,8 @@
 #include <canopy/detail/initiate.hpp>
 #include <canopy/error.hpp>
 
+#include "io/completion_scope.hpp"
+
 namespace canopy::node {
 
 template <class... Results>
@@ -74,12 +76,13 @@ class Operation : public std::enable_shared_from_this<Operation<Results...>> {
       std::apply([&](auto&&... value) { std::move(handler)(error, std::move(value)...); },
                  std::move(values));
     };
-    if (handler_executor_) {
-      executor_->execute([executor = std::move(*handler_executor_),
-                          call = std::move(call)]() mutable { executor.execute(std::move(call)); });
-    } else {
-      executor_->execute(std::move(call));
-    }
+    CompletionScope::run([executor = std::move(*executor_), own = std::move(handler_executor_),
+                          call = std::move(call)]() mutable {
+      if (!own) return executor.execute(std::move(call));
+      executor.execute([target = std::move(*own), call = std::move(call)]() mutable {
+        target.execute(std::move(call));
+      });
+    });
     executor_.reset();
     handler_executor_.reset();
   }

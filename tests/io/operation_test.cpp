@@ -42,6 +42,23 @@ class OperationTest : public testing::Test {
   std::thread::id thread_;
 };
 
+TEST_F(OperationTest, CompletionsWithinAScopeArePostedAtItsEndInOrder) {
+  {
+    const CompletionScope outer;
+    start(handler());
+    operation_->complete({}, "first");
+    {
+      const CompletionScope inner;
+      start(handler());
+      operation_->complete({}, "second");
+    }
+    EXPECT_EQ(io_.poll(), 0U);
+  }
+  io_.run();
+  EXPECT_EQ(completions_, 2);
+  EXPECT_EQ(text_, "second");
+}
+
 TEST_F(OperationTest, CompletesOnceOnTheExecutor) {
   start(handler());
   operation_->complete({}, "first");

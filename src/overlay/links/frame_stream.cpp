@@ -8,6 +8,7 @@
 
 #include "base/assert.hpp"
 #include "io/clock.hpp"
+#include "io/completion_scope.hpp"
 #include "overlay/links/tls/session.hpp"
 
 namespace canopy::net {
@@ -155,6 +156,7 @@ void FrameStream::read_turn() {
 
 // Whether reading may go on now; if not, whoever stopped it arranged the rest.
 bool FrameStream::deliver_parsed() {
+  const node::CompletionScope completions;
   for (int frames = 0; !paused_; ++frames) {
     if (frames == frames_per_turn) {
       post_read_turn();

@@ -40,7 +40,7 @@ void Outbox::push_bulk(Waiting item) {
   bulk_bytes_ += item.bytes;
   lane->second.bytes += item.bytes;
   lane->second.next_turn = turn + (bulk_bytes_ > in_order_bytes_max ? item.bytes : 0);
-  bulk_.emplace_hint(bulk_.end(), turn, Bulk{std::move(item), lane});
+  bulk_.emplace_hint(bulk_.end(), turn, Bulk{std::move(item), &*lane});
 }
 
 wire::Message Outbox::take_bulk(Turns::iterator turn) {
@@ -49,7 +49,7 @@ wire::Message Outbox::take_bulk(Turns::iterator turn) {
   wire::Message message = std::move(waiting.message);
   bulk_bytes_ -= waiting.bytes;
   lane->second.bytes -= waiting.bytes;
-  if (lane->second.bytes == 0) lanes_.erase(lane);
+  if (lane->second.bytes == 0) lanes_.erase(Id(lane->first));
   bulk_.erase(turn);
   return message;
 }

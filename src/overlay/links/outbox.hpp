@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <unordered_map>
 
 #include "base/fifo.hpp"
 #include "overlay/links/counters.hpp"
@@ -73,11 +74,11 @@ class Outbox {
     std::uint64_t next_turn = 0;
     std::size_t bytes = 0;
   };
-  using Lanes = std::map<Id, Lane>;
+  using Lanes = std::unordered_map<Id, Lane>;  // looked up, never iterated
 
   struct Bulk {
     Waiting waiting;
-    Lanes::iterator lane;
+    Lanes::value_type* lane = nullptr;
   };
   using Turns = std::multimap<std::uint64_t, Bulk>;
 

@@ -7,7 +7,7 @@
 namespace canopy::net {
 
 namespace {
-constexpr std::size_t heads_kept_bytes_max = std::size_t{64} << 10;
+constexpr std::size_t heads_kept_bytes_max = 2 * WriteBatch::bytes_max;
 }
 
 void WriteBatch::add(const wire::EncodedFrame& frame) {
@@ -15,7 +15,12 @@ void WriteBatch::add(const wire::EncodedFrame& frame) {
   if (parts_.empty() || !parts_.back().body.empty()) parts_.push_back({heads_.size(), 0, {}});
   heads_.append(frame.head);
   parts_.back().head_size += frame.head.size();
-  if (!frame.body.empty()) parts_.push_back({0, 0, frame.body});
+  if (frame.body.size() >= shared_body_bytes_min) {
+    parts_.push_back({0, 0, frame.body});
+  } else {
+    heads_.append(frame.body.view());
+    parts_.back().head_size += frame.body.size();
+  }
   ++frames_;
   bytes_ += frame.size();
 }

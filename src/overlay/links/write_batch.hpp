@@ -1,9 +1,8 @@
 // What leaves a stream in one gathered write.
 //
-// Heads (prefix and header) are put side by side; bodies stay where they are
-// and are kept alive until they are written, so that a payload that goes to
-// many peers is never copied. Bounded in frames, pieces and bytes. Used by one
-// thread.
+// Heads (prefix and header) are put side by side with small bodies. Other bodies stay where they
+// are and are kept alive until they are written, so that a large payload that goes to many peers is
+// never copied. Bounded in frames, pieces and bytes. Used by one thread.
 #pragma once
 
 #include <cstddef>
@@ -19,9 +18,12 @@ namespace canopy::net {
 
 class WriteBatch {
  public:
-  static constexpr std::size_t frames_max = 256;
+  static constexpr std::size_t frames_max = 1024;
   static constexpr std::size_t pieces_max = 64;  // as many as one system call takes
   static constexpr std::size_t bytes_max = std::size_t{256} << 10;
+
+  // Smaller bodies are copied, or a write would carry only 32 messages.
+  static constexpr std::size_t shared_body_bytes_min = 1024;
 
   // Frames are added first, then all are written; then clear() starts anew.
   void add(const wire::EncodedFrame& frame);

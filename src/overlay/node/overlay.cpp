@@ -337,8 +337,10 @@ void Overlay::received(PeerRef from, wire::Message message) {
     return;
   }
   if (name_guard_.hold(from, message)) return;
+  message_time_ = net::mono_now();
   peer_.receive(from, std::move(message));
   after_input();
+  message_time_ = never;
 }
 
 void Overlay::connected(PeerRef peer, const wire::Hello& hello) {
@@ -405,6 +407,12 @@ void Overlay::give_up(boost::system::error_code error, const std::string& text) 
 
 void Overlay::departure_over(boost::system::error_code error) {
   timers_.cancel(stop_timer_);
+  if (const std::size_t left = peer_.scribe().groups_left_behind(); left != 0) {
+    log::warn(
+        "{}: left the ring before it had handed over {} of its groups, whose subscribers may be "
+        "told of a loss. If its neighbours were running, raise --limit-departure",
+        options_.name, left);
+  }
   stopped({});
   for (const auto& done : std::exchange(stop_done_, {})) done->complete(error);
 }

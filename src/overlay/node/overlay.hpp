@@ -117,7 +117,7 @@ class Overlay final : private wire::Env,
 
  private:
   // wire::Env
-  MonoTime now() const override { return net::mono_now(); }
+  MonoTime now() const override { return message_time_ != never ? message_time_ : net::mono_now(); }
   Random& random() override { return random_; }
   PeerTable& peers() override { return peers_; }
   void send(PeerRef to, wire::Message message) override;
@@ -184,6 +184,8 @@ class Overlay final : private wire::Env,
   std::shared_ptr<durable::Peer> make_durable_peer();
   std::vector<Counter> counters(const net::LinkCounters& links) const;
 
+  // Handling a message asks for the time dozens of times, so the clock is read once for each.
+  MonoTime message_time_ = never;
   boost::asio::io_context& loop_;
   const NodeOptions options_;
   const scribe::OverlayConfig config_;

@@ -62,8 +62,11 @@ void PublishHandlers::complete(BatchOutcome outcome, std::function<void()> then)
     plain.push_back(std::move(handler.plain));
   }
   incomplete_ -= std::min<std::size_t>(incomplete_, outcome.count);
-  boost::asio::post(executor_,
-                    HandlerRun{executor_, std::move(plain), std::move(outcome), std::move(then)});
+  CompletionScope::run([run = HandlerRun{executor_, std::move(plain), std::move(outcome),
+                                         std::move(then)}]() mutable {
+    const auto target = run.executor;
+    boost::asio::post(target, std::move(run));
+  });
 }
 
 }  // namespace canopy::node

@@ -8,7 +8,14 @@ namespace {
 
 constexpr std::size_t defer_from_messages = 16;
 constexpr Duration deferral_max = std::chrono::milliseconds(1);
-constexpr std::size_t open_batches_max = 64;
+// Publishes that are spread over many groups form batches only if many are handed over together.
+// After a round of this many batches, the next one therefore waits until nearly all have completed.
+constexpr std::size_t wide_round_batches = 64;
+constexpr std::size_t straggler_share = 64;
+constexpr Duration deferral_per_batch = std::chrono::microseconds(50);
+constexpr Duration wide_deferral_max = std::chrono::milliseconds(50);
+
+std::size_t hash_of(const GroupName& group) { return std::hash<std::string>{}(group.name); }
 
 bool same_terms(const PublishOptions& a, const PublishOptions& b) {
   return a.ack == b.ack && a.members_time == b.members_time && a.token == b.token &&
@@ -96,18 +103,27 @@ PublishIntake::OpenBatch* PublishIntake::find_batch(const GroupName& group,
                                                     const PublishOptions& options,
                                                     std::size_t size) {
   auto& batches = round_->batches;
-  for (std::size_t back = 1; back <= std::min(batches.size(), open_batches_max); ++back) {
-    OpenBatch& batch = batches[batches.size() - back];
-    // With and without the default creator, a name may mean the same group.
-    const bool related = batch.group.name == group.name ||
-                         (options.chain != 0 && batch.options.chain == options.chain);
-    if (!related) continue;
-    return batch.group == group && same_terms(batch.options, options) &&
-                   batch.writer.has_room_for(size)
-               ? &batch
-               : nullptr;
+  if (batches.empty()) return nullptr;
+  std::size_t index = batches.size() - 1;
+  // With and without the default creator, a name may mean the same group.
+  if (batches[index].group.name != group.name) {
+    auto& latest = round_->latest;
+    for (std::size_t& next = round_->indexed; next < batches.size(); ++next) {
+      latest[hash_of(batches[next].group)] = next;
+      if (const std::uint64_t chain = batches[next].options.chain) latest[chain] = next;
+    }
+    const auto found = latest.find(hash_of(group));
+    if (found == latest.end()) return nullptr;
+    index = found->second;
+    if (options.chain != 0) {
+      const auto of_chain = latest.find(options.chain);
+      if (of_chain == latest.end() || of_chain->second != index) return nullptr;
+    }
   }
-  return nullptr;
+  OpenBatch& batch = batches[index];
+  const bool fits =
+      batch.group == group && same_terms(batch.options, options) && batch.writer.has_room_for(size);
+  return fits ? &batch : nullptr;
 }
 
 void PublishIntake::publish(GroupName group, wire::Batch batch, PublishOptions options,
@@ -162,33 +178,50 @@ void PublishIntake::close() {
 
 void PublishIntake::run(Round& round) {
   bool deferring = false;
+  bool awaiting = false;
+  std::uint64_t wide_round = 0;
   {
     const std::lock_guard lock(mutex_);
     if (round_.get() == &round) round_.reset();
     queued_messages_ -= round.messages;
     queued_bytes_ -= round.bytes;
     incomplete_ += round.messages;
-    deferring = deferring_ = incomplete_ >= defer_from_messages;
+    if (const std::size_t batches = round.batches.size(); batches >= wide_round_batches) {
+      wide_round = ++wide_rounds_;
+      awaited_batches_ = batches - batches / straggler_share;
+    }
+    awaiting = awaited_batches_ != 0;
+    deferring = deferring_ = awaiting || incomplete_ >= defer_from_messages;
   }
-  if (deferring && !std::exchange(timer_set_, true))
-    overlay_.timers().after(deferral_max, [this] { end_deferral(); });
-  for (OpenBatch& open : round.batches) submit(open);
+  if (wide_round != 0) {
+    const auto batches = static_cast<Duration::rep>(round.batches.size());
+    end_deferral_after(std::min(batches * deferral_per_batch, wide_deferral_max));
+  } else if (deferring && !awaiting && timer_.first > net::mono_now() + deferral_max) {
+    end_deferral_after(deferral_max);
+  }
+  const CompletionScope completions;
+  for (OpenBatch& open : round.batches) submit(open, wide_round);
 }
 
-void PublishIntake::end_deferral() {
-  timer_set_ = false;
-  std::unique_lock lock(mutex_);
-  deferring_ = false;
-  post_round(lock);
+void PublishIntake::end_deferral_after(Duration time) {
+  overlay_.timers().cancel(timer_);
+  timer_ = overlay_.timers().after(time, [this] {
+    timer_ = TimerQueue::none;
+    std::unique_lock lock(mutex_);
+    deferring_ = false;
+    awaited_batches_ = 0;
+    post_round(lock);
+  });
 }
 
-void PublishIntake::submit(OpenBatch& open) {
-  const BatchCompletion done = [weak = weak_from_this(),
+void PublishIntake::submit(OpenBatch& open, std::uint64_t wide_round) {
+  const BatchCompletion done = [weak = weak_from_this(), wide_round,
                                 handlers = open.handlers](BatchOutcome outcome) {
     const std::size_t count = outcome.count;
     if (count == 0) return;
-    handlers->complete(std::move(outcome), [weak, count] {
-      if (const auto self = weak.lock()) self->completed(count);
+    const std::uint64_t counts_for = outcome.offset == 0 ? wide_round : 0;
+    handlers->complete(std::move(outcome), [weak, count, counts_for] {
+      if (const auto self = weak.lock()) self->completed(count, counts_for);
     });
   };
   publish_accepted(
@@ -196,9 +229,13 @@ void PublishIntake::submit(OpenBatch& open) {
       [&](std::uint32_t index) { return open.handlers->commit(index) ? errc{} : errc::cancelled; });
 }
 
-void PublishIntake::completed(std::size_t messages) {
+void PublishIntake::completed(std::size_t messages, std::uint64_t wide_round) {
   const std::lock_guard lock(mutex_);
   incomplete_ -= messages;
+  if (awaited_batches_ != 0) {
+    if (wide_round != wide_rounds_ || --awaited_batches_ != 0) return;
+    deferring_ = false;
+  }
   if (incomplete_ < defer_from_messages) deferring_ = false;
   // Sending a large share at once keeps batches from fragmenting.
   if (!round_ || round_->posted || (deferring_ && round_->messages < incomplete_ / 4)) return;

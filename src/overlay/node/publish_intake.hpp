@@ -3,7 +3,8 @@
 // A message is encoded once, on the caller's thread, into the open batch of its group. A lone
 // message wakes the overlay at once. While many publishes await completion, new ones wait until
 // the next completions have run, or for one millisecond at most: waking the overlay for each would
-// cost more than sending it.
+// cost more than sending it. After publishes to very many groups at once, they wait for those to
+// complete, or for 50 ms at most.
 //
 // Thread-safe. It uses the overlay only from mailbox calls, so it may outlive the overlay.
 #pragma once
@@ -12,9 +13,12 @@
 #include <mutex>
 #include <vector>
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <canopy/node.hpp>
 
 #include "io/mailbox.hpp"
+#include "io/timer_queue.hpp"
 #include "overlay/node/publish_handlers.hpp"
 #include "overlay/wire/batch.hpp"
 
@@ -53,20 +57,24 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   // The batches that one mailbox call hands over.
   struct Round {
     std::vector<OpenBatch> batches;
+    // The latest batch by chain and by hash of the name. A collision only closes a batch early.
+    boost::unordered_flat_map<std::uint64_t, std::size_t> latest;
+    std::size_t indexed = 0;  // batches that `latest` knows
     std::size_t messages = 0;
     std::size_t bytes = 0;
     bool posted = false;
   };
 
   void break_chain(std::uint64_t chain);
-  void completed(std::size_t messages);
+  void completed(std::size_t messages, std::uint64_t wide_round);
   // With the lock held:
   OpenBatch* find_batch(const GroupName& group, const PublishOptions& options, std::size_t size);
   void post_round(std::unique_lock<std::mutex>& lock);
   // On the overlay's thread:
   void run(Round& round);
-  void submit(OpenBatch& open);
-  void end_deferral();
+  // `wide_round` is the number of the batch's round if that has very many batches, and otherwise 0.
+  void submit(OpenBatch& open, std::uint64_t wide_round);
+  void end_deferral_after(Duration time);
 
   Overlay& overlay_;
   const std::shared_ptr<Mailbox> mailbox_;
@@ -74,13 +82,15 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   const boost::asio::any_completion_executor handler_executor_;
   const Mailbox::Limits limits_;
   const std::size_t payload_bytes_max_;
-  bool timer_set_ = false;  // of the overlay's thread
+  TimerQueue::Entry timer_ = TimerQueue::none;  // of the overlay's thread
 
   std::mutex mutex_;
   std::shared_ptr<Round> round_;  // still open
   std::size_t queued_messages_ = 0;
   std::size_t queued_bytes_ = 0;
   std::size_t incomplete_ = 0;  // messages that were handed over
+  std::uint64_t wide_rounds_ = 0;
+  std::size_t awaited_batches_ = 0;  // of the latest wide round
   bool deferring_ = false;
   bool closed_ = false;
 };

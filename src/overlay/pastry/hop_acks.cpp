@@ -1,7 +1,6 @@
 #include "overlay/pastry/hop_acks.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <limits>
 #include <utility>
 
@@ -17,9 +16,9 @@ Duration burst_timeout(const Config& config) { return config.hop_patience / 5; }
 
 // A surplus acknowledgement shows that a message was resent although its hop was only slow. Each
 // copy is forwarded and resent in turn, so a burst would multiply until the ring breaks down.
-void back_off_burst(std::vector<HopAcks::Pending>& waiting, const Config& config) {
+void back_off_burst(std::map<std::uint32_t, HopAcks::Pending>& waiting, const Config& config) {
   if (waiting.size() < hop_burst_min) return;
-  for (HopAcks::Pending& pending : waiting) {
+  for (auto& [hop_id, pending] : waiting) {
     pending.deadline = std::max(pending.deadline, pending.sent + burst_timeout(config));
   }
 }
@@ -48,10 +47,15 @@ bool HopAcks::keep_waiting(Pending& overdue) {
     return false;
   overdue.deadline = state_.now() + state_.config.hop_ack_timeout_max;
   overdue.tries = std::max<std::uint8_t>(overdue.tries, 2);  // its receipt measures no round trip
-  deadline_ = std::min(deadline_, overdue.deadline);
-  room_.take(wire::size_estimate(*overdue.message.body));
-  pending_.push_back(std::move(overdue));
+  keep(std::move(overdue));
   return true;
+}
+
+void HopAcks::keep(Pending pending) {
+  deadline_ = std::min(deadline_, pending.deadline);
+  room_.take(wire::size_estimate(*pending.message.body));
+  const std::uint32_t hop_id = pending.message.hop_id;
+  pending_.emplace_hint(pending_.end(), hop_id, std::move(pending));
 }
 
 void HopAcks::add(PeerRef to, PeerRef from, wire::Routed& message) {
@@ -72,51 +76,46 @@ void HopAcks::await(PeerRef to, PeerRef from, wire::Routed& message, MonoTime be
   if (++last_hop_id_ == 0) ++last_hop_id_;
   message.hop_id = last_hop_id_;
   const MonoTime now = state_.now();
-  const MonoTime deadline = now + timeout(to, 1);
-  room_.take(bytes);
-  pending_.push_back({to, from, 1, begun, now, deadline, message});
-  deadline_ = std::min(deadline_, deadline);
+  keep({to, from, 1, begun, now, now + timeout(to, 1), message});
 }
 
 void HopAcks::add_again(Pending pending) {
   if (pending.tries < std::numeric_limits<std::uint8_t>::max()) ++pending.tries;
   pending.sent = state_.now();
   pending.deadline = pending.sent + timeout(pending.to, pending.tries);
-  deadline_ = std::min(deadline_, pending.deadline);
-  room_.take(wire::size_estimate(*pending.message.body));
-  pending_.push_back(std::move(pending));
+  keep(std::move(pending));
 }
 
 std::optional<Duration> HopAcks::acked(PeerRef from, std::uint32_t hop_id) {
-  const auto at = std::find_if(pending_.begin(), pending_.end(), [&](const Pending& pending) {
-    return pending.message.hop_id == hop_id && pending.to == from;
-  });
-  if (at == pending_.end()) {
+  const auto at = pending_.find(hop_id);
+  if (at == pending_.end() || at->second.to != from) {
     back_off_burst(pending_, state_.config);
     return std::nullopt;
   }
+  const Pending& pending = at->second;
   std::optional<Duration> round_trip;
-  if (at->tries == 1) round_trip = state_.now() - at->sent;
-  room_.give_back(wire::size_estimate(*at->message.body));
+  if (pending.tries == 1) round_trip = state_.now() - pending.sent;
+  room_.give_back(wire::size_estimate(*pending.message.body));
   pending_.erase(at);
-  if (pending_.empty()) {
-    deadline_ = never;
-    pending_.shrink_to_fit();
-  }
+  if (pending_.empty()) deadline_ = never;
   return round_trip;
 }
 
 template <typename Condition>
 std::vector<HopAcks::Pending> HopAcks::take_if(Condition condition) {
-  const auto kept =
-      std::stable_partition(pending_.begin(), pending_.end(),
-                            [&](const Pending& pending) { return !condition(pending); });
-  std::vector<Pending> taken(std::make_move_iterator(kept),
-                             std::make_move_iterator(pending_.end()));
-  for (const Pending& pending : taken) room_.give_back(wire::size_estimate(*pending.message.body));
-  pending_.erase(kept, pending_.end());
+  std::vector<Pending> taken;
   deadline_ = never;
-  for (const Pending& pending : pending_) deadline_ = std::min(deadline_, pending.deadline);
+  for (auto at = pending_.begin(); at != pending_.end();) {
+    Pending& pending = at->second;
+    if (condition(pending)) {
+      room_.give_back(wire::size_estimate(*pending.message.body));
+      taken.push_back(std::move(pending));
+      at = pending_.erase(at);
+    } else {
+      deadline_ = std::min(deadline_, pending.deadline);
+      ++at;
+    }
+  }
   return taken;
 }
 
@@ -133,7 +132,7 @@ std::vector<HopAcks::Pending> HopAcks::take(PeerRef to) {
 
 void HopAcks::start_over() {
   deadline_ = never;
-  for (Pending& pending : pending_) {
+  for (auto& [hop_id, pending] : pending_) {
     pending.begun = state_.now();
     pending.deadline = state_.now() + timeout(pending.to, pending.tries);
     deadline_ = std::min(deadline_, pending.deadline);
@@ -141,7 +140,7 @@ void HopAcks::start_over() {
 }
 
 void HopAcks::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const Pending& pending : pending_) {
+  for (const auto& [hop_id, pending] : pending_) {
     in_use.push_back(pending.to);
     if (pending.from) in_use.push_back(pending.from);
     collect_body_peers(pending.message, in_use);

@@ -10,6 +10,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -60,14 +61,15 @@ class HopAcks {
  private:
   Duration timeout(PeerRef to, unsigned tries) const;
   void await(PeerRef to, PeerRef from, wire::Routed& message, MonoTime begun);
+  void keep(Pending pending);
   template <typename Condition>
   std::vector<Pending> take_if(Condition condition);
 
   NodeState& state_;
   Quota room_;
   std::uint32_t last_hop_id_ = 0;
-  std::vector<Pending> pending_;  // in the order of sending
-  MonoTime deadline_ = never;     // the earliest of them, or earlier
+  std::map<std::uint32_t, Pending> pending_;  // by hop id
+  MonoTime deadline_ = never;                 // the earliest of them, or earlier
 };
 
 // The last few hops received, so that one sent again because its receipt got

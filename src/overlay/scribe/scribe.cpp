@@ -31,6 +31,17 @@ namespace canopy::scribe {
 
 using pastry::ForwardAction;
 
+namespace {
+
+Duration departure_time(const Config& config, std::size_t groups) {
+  constexpr Duration per_slice = std::chrono::milliseconds(250);
+  const Duration wanted =
+      config.departure_timeout + per_slice * static_cast<Duration::rep>(groups / slice_items_max);
+  return std::max(config.departure_timeout, std::min(wanted, config.departure_time_max));
+}
+
+}  // namespace
+
 // Each part refers only to parts declared before it. Calls in the other direction go through the
 // callbacks and interfaces that are connected here.
 struct Scribe::Parts final : Tree::Listener, Ordering::Root {
@@ -185,6 +196,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
     do {
       publisher.send_queued();
     } while (dissemination.admit());
+    tree.send_waiting_joins();
     if (!remover && table.neighbors.children_entries() != 0)
       remover = std::make_unique<BottleneckRemover>(core, table);
     if (remover) remover->watch();
@@ -224,6 +236,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   std::unique_ptr<BottleneckRemover> remover;  // from the first child on, to keep idle nodes small
   PathCollapse collapse;
   MonoTime departure_deadline = never;
+  std::size_t left_behind = 0;  // at that deadline
 };
 
 Scribe::Scribe(const Config& config, pastry::Pastry& pastry, wire::Env& env, Events& events)
@@ -397,7 +410,8 @@ void Scribe::depart() {
   if (core.departing) return;
   parts_->publisher.stop_waiting_for_host();
   core.departing = true;
-  parts_->departure_deadline = core.now() + core.config.departure_timeout;
+  parts_->departure_deadline =
+      core.now() + departure_time(core.config, parts_->table.groups.size());
   core.wake_at(parts_->departure_deadline);
   parts_->roots.depart();
   parts_->tree.depart();
@@ -416,6 +430,12 @@ bool Scribe::departed() const {
          (parts_->departure_deadline == never || !parts_->plans.has_backlog());
 }
 
+std::size_t Scribe::groups_left_behind() const {
+  if (!parts_->core.departing) return 0;
+  const auto is_root = [](const Group& group) { return group.serves_as_root(); };
+  return parts_->left_behind + parts_->table.groups_where(is_root).size();
+}
+
 // --- Input from the host ---
 
 void Scribe::receive(PeerRef from, wire::Message message) {
@@ -427,6 +447,7 @@ void Scribe::tick() {
   Parts& parts = *parts_;
   parts.core.look_at_clock();
   parts.core.clock.clear_wake();
+  parts.core.chores.tick(parts.core.now());
   parts.repair.tick();
   parts.relocations.tick();
   if (parts.remover) parts.remover->tick();
@@ -449,11 +470,13 @@ void Scribe::tick() {
   parts.administration.tick();
   if (parts.departure_deadline <= parts.core.now()) {
     parts.departure_deadline = never;
+    parts.left_behind = groups_left_behind();
     parts.tree.leave_all();
     parts.tracking.give_up_all();
   }
   flush();
   parts.core.wake_at(std::min({parts.core.due_at(parts.table.neighbors.next_deadline()),
+                               parts.core.chores.next_deadline(),
                                parts.tree.next_deadline(),
                                parts.roots.next_deadline(),
                                parts.ordering.next_deadline(),
@@ -590,6 +613,7 @@ ForwardAction Scribe::forward(PeerRef from, wire::Routed& message, PeerRef& next
 void Scribe::deliver(PeerRef from, const wire::Routed& message) {
   if (!parts_->well_formed(message)) return;
   if (parts_->core.departing) {
+    parts_->roots.send_state_ahead(message.key);
     parts_->core.pastry.hand_over(from, message);
   } else if (const auto body = parts_->aged(message)) {
     parts_->deliver(*body);

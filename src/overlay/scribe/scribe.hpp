@@ -125,9 +125,11 @@ class Scribe final : public pastry::Application {
   void tree(const Id& group, PeerRef peer, const TokenKey& key, TreeCompletion done);
   // Hands root states over and tells children to look for another parent, but
   // serves them until they have moved: departed() turns true then, or after
-  // Config::departure_timeout. Pastry's goodbye comes after that.
+  // Config::departure_timeout, which many groups extend. Pastry's goodbye comes after that.
   void depart();
   bool departed() const;
+  // The groups whose next root has not confirmed the handover of this departing node.
+  std::size_t groups_left_behind() const;
 
   // --- Config::keeps_states ---
   // Takes a state from the disk or a gateway's storage, normally before the ring is joined.

@@ -21,15 +21,16 @@ std::string bytes_of(WriteBatch& batch) {
   return all;
 }
 
-TEST(WriteBatch, PutsHeadsTogetherAndLeavesBodiesWhereTheyAre) {
+TEST(WriteBatch, PutsHeadsTogetherAndLeavesLargeBodiesWhereTheyAre) {
   WriteBatch batch;
-  const auto with_body = frame("two", "the body");
+  const std::string body(WriteBatch::shared_body_bytes_min, 'b');
+  const auto with_body = frame("two", body);
   batch.add(frame("one"));
   batch.add(with_body);
   batch.add(frame("three"));
   batch.add(frame("four"));
   const std::string expected =
-      frame("one").head + with_body.head + "the body" + frame("three").head + frame("four").head;
+      frame("one").head + with_body.head + body + frame("three").head + frame("four").head;
   EXPECT_EQ(bytes_of(batch), expected);
   ASSERT_EQ(batch.pieces().size(), 3u);
   EXPECT_EQ(batch.pieces()[1].data(), with_body.body.data());
@@ -38,11 +39,12 @@ TEST(WriteBatch, PutsHeadsTogetherAndLeavesBodiesWhereTheyAre) {
 }
 
 TEST(WriteBatch, CanBeWrittenInAnyParts) {
-  const std::string whole = frame("one", "body one").head + "body one" + frame("two").head;
+  const std::string large(WriteBatch::shared_body_bytes_min, 'b');
+  const std::string whole = frame("one", large).head + large + frame("two", "small").head + "small";
   for (std::size_t step = 1; step <= whole.size(); ++step) {
     WriteBatch batch;
-    batch.add(frame("one", "body one"));
-    batch.add(frame("two"));
+    batch.add(frame("one", large));
+    batch.add(frame("two", "small"));
     std::string written;
     while (!batch.written()) {
       const std::string left = bytes_of(batch);
@@ -56,12 +58,13 @@ TEST(WriteBatch, CanBeWrittenInAnyParts) {
 
 TEST(WriteBatch, IsBoundedInFramesPiecesAndBytes) {
   WriteBatch small;
-  while (!small.full()) small.add(frame("x"));
+  while (!small.full()) small.add(frame("x", "y"));
   EXPECT_EQ(small.frames(), WriteBatch::frames_max);
   EXPECT_EQ(small.pieces().size(), 1u);
 
   WriteBatch bodies;
-  while (!bodies.full()) bodies.add(frame("x", "y"));
+  while (!bodies.full())
+    bodies.add(frame("x", std::string(WriteBatch::shared_body_bytes_min, 'y')));
   EXPECT_LE(bodies.pieces().size(), WriteBatch::pieces_max);
   EXPECT_GE(bodies.frames(), WriteBatch::pieces_max / 2 - 1);
 
@@ -71,7 +74,7 @@ TEST(WriteBatch, IsBoundedInFramesPiecesAndBytes) {
 }
 
 TEST(WriteBatch, LetsGoOfBodiesWhenCleared) {
-  auto bytes = std::make_shared<std::string>("payload");
+  auto bytes = std::make_shared<std::string>(WriteBatch::shared_body_bytes_min, 'b');
   const std::shared_ptr<const char[]> slab(bytes, bytes->data());
   WriteBatch batch;
   batch.add({std::string(8, '\0'), Buffer(slab, 0, bytes->size())});

@@ -127,6 +127,10 @@ class MiniNet {
   // How much longer than its link's delay a message takes; later ones of its class wait.
   std::function<Duration(PeerRef from, PeerRef to, const wire::Message&)> lag;
 
+  // Whether bulk messages wait for the control messages that were sent before them, as on a real
+  // link.
+  bool control_goes_first = false;
+
   void run_for(Duration span);
   // Whether it came true before the deadline.
   bool run_until(const std::function<bool()>& done, Duration limit);

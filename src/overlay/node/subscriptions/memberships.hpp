@@ -7,7 +7,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -28,6 +27,7 @@
 #include "overlay/node/subscriptions/group_observer.hpp"
 #include "overlay/node/subscriptions/log_reader.hpp"
 #include "overlay/node/subscriptions/request_book.hpp"
+#include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/scribe.hpp"
 #include "overlay/wire/scribe_messages.hpp"
 
@@ -140,7 +140,7 @@ class Memberships {
   boost::asio::any_io_executor executor_;
   Limits limits_;
   RequestBook requests_;
-  std::map<Id, Group> groups_;
+  scribe::IdMap<Group> groups_;
   std::set<Id> under_pressure_;  // groups to review when the timer fires
   net::LogLimit lag_log_;
   std::uint64_t times_lagging_ = 0;

@@ -41,7 +41,8 @@ struct Config {
   // Look at, create, change or delete a group: time for its root to be replaced.
   Duration change_timeout = 10s;
   Duration request_retry_interval = 1s;
-  Duration departure_timeout = 2s;  // how long children may take to move
+  Duration departure_timeout = 2s;       // how long children may take to move
+  Duration departure_time_max = 4500ms;  // a node with many groups extends that up to this
 
   // Whether a node that is no member and has one child leaves the way to it.
   bool path_collapse = true;
@@ -55,7 +56,7 @@ struct Config {
   // Over all groups; a node with more relieves itself of some. 0: it does not.
   std::uint32_t children_entries_max = 64;
   std::uint32_t pending_publishes_max = 4096;             // awaiting an ack
-  std::uint32_t root_cache_max = 1024;                    // groups whose root's address is cached
+  std::uint32_t root_cache_max = 100'000;                 // groups whose root's address is cached
   std::uint32_t duplicate_window = 1024;                  // batches a root remembers per publisher
   std::uint32_t tree_duplicate_window = 128;              // the same at every other node of a tree
   std::uint32_t held_publishes_max = 1024;                // at a root that is asking around

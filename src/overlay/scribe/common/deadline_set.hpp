@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/time.hpp"
+#include "overlay/scribe/common/chores.hpp"
 
 namespace canopy::scribe {
 
@@ -25,12 +26,13 @@ class DeadlineSet {
       entries_->order.erase({entry->second, key});
       entry->second = deadline;
     }
-    entries_->order.insert({deadline, key});
+    entries_->order.emplace_hint(entries_->order.end(), deadline, key);
   }
 
   void cancel(const Key& key) {
-    if (!contains(key)) return;
+    if (!entries_) return;
     const auto entry = entries_->deadlines.find(key);
+    if (entry == entries_->deadlines.end()) return;
     entries_->order.erase({entry->second, key});
     entries_->deadlines.erase(entry);
   }
@@ -40,15 +42,17 @@ class DeadlineSet {
 
   // The key's; never if it has none.
   MonoTime deadline_of(const Key& key) const {
-    return contains(key) ? entries_->deadlines.at(key) : never;
+    if (!entries_) return never;
+    const auto entry = entries_->deadlines.find(key);
+    return entry == entries_->deadlines.end() ? never : entry->second;
   }
 
   MonoTime next() const { return size() == 0 ? never : entries_->order.begin()->first; }
 
-  // Takes out everything that is due now.
-  std::vector<Key> take_due(MonoTime now) {
+  // Takes out what is due now. The rest of a large number stays due for the next tick.
+  std::vector<Key> take_due(MonoTime now, std::size_t count_max = slice_items_max) {
     std::vector<Key> due;
-    while (size() > 0 && next() <= now) {
+    while (due.size() < count_max && size() > 0 && next() <= now) {
       const auto first = entries_->order.begin();
       due.push_back(first->second);
       entries_->deadlines.erase(first->second);

@@ -4,6 +4,7 @@
 
 #include "overlay/pastry/pastry.hpp"
 #include "overlay/scribe/common/access_control.hpp"
+#include "overlay/scribe/common/chores.hpp"
 #include "overlay/scribe/common/config.hpp"
 #include "overlay/scribe/common/counters.hpp"
 #include "overlay/scribe/common/deadline_set.hpp"
@@ -25,6 +26,7 @@ struct Environment {
 
   Counters counters{};
   Upcalls upcalls{};
+  Chores chores{};
   AccessControl access{config, env, self};
   StallClock clock{pastry.config().probe_timeout};
   bool departing = false;
@@ -70,6 +72,13 @@ struct Environment {
     if (deadline == never) return;
     clock.expect_wake(deadline);
     env.wake_at(deadline);
+  }
+
+  // Calls `step` for each item: for the first ones now, and for the others in later ticks.
+  template <class Item, class Step>
+  void in_slices(std::vector<Item> items, Step step) {
+    chores.start(std::move(items), std::move(step), now());
+    wake_at(chores.next_deadline());
   }
 
   // --- Retries, timeouts and refreshes. They never fall due if Config::maintenance is off. ---

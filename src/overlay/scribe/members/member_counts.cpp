@@ -18,6 +18,8 @@ constexpr int show_delay_share = 2;
 // For so many intervals it may be that who is missing has only lost its parent; who
 // moves has settled before.
 constexpr int show_patience_intervals = 6;
+// A tick handles more news than the slices of the other parts can cause.
+constexpr std::size_t news_per_look_max = 8 * slice_items_max;
 constexpr std::size_t member_words_max = 1024;  // in a message
 constexpr std::size_t names_per_message_max = 128;
 constexpr std::size_t repeated_messages_max = 16;  // of one repetition
@@ -60,9 +62,13 @@ std::optional<Presence> MemberCounts::shown(const Id& id) const {
 }
 
 void MemberCounts::look() {
-  if (table_.member_news.empty()) return;
-  const auto news = std::exchange(table_.member_news, {});
-  for (const auto& [id, left] : news) {
+  if (table_.member_news.size() <= news_per_look_max) return take_news();
+  core_.wake_at(core_.now());
+}
+
+void MemberCounts::take_news() {
+  for (std::size_t taken = 0; taken < news_per_look_max && !table_.member_news.empty(); ++taken) {
+    const auto [id, left] = table_.member_news.pop();
     Group* group = table_.find(id);
     if (!group) {
       if (state_) state_->changes.erase(id);
@@ -84,6 +90,7 @@ void MemberCounts::look() {
     if (revokes(*group, id)) state_->paused.cancel(id);
     look_at(id, core_.config.heartbeat_interval / share);
   }
+  if (table_.member_news.empty()) table_.member_news = {};  // an idle node keeps no buffer
 }
 
 // The parent takes a sum for complete, and it is not: that is told without a pause.
@@ -102,10 +109,10 @@ void MemberCounts::look_at(const Id& id, Duration delay) {
 }
 
 void MemberCounts::tick() {
-  look();  // so that numbers and names go together
+  take_news();  // so that numbers and names go together
   if (!state_) return;
   Batches batches;
-  state_->paused.take_due(core_.now());
+  state_->paused.take_due(core_.now(), news_per_look_max);
   for (const Id& id : state_->due.take_due(core_.now())) review(id, batches);
   for (auto& [parent, words] : batches) send(parent, words);
 }

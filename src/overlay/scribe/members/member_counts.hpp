@@ -58,7 +58,7 @@ class MemberCounts {
 
   // This node is about to leave the tree.
   void take_leave(const Id& id);
-  // Takes up what has changed.
+  // Takes up what has changed, or leaves that to the next ticks if it is much.
   void look();
   void tick();
   MonoTime next_deadline() const;
@@ -77,6 +77,7 @@ class MemberCounts {
   using Batches = std::map<PeerRef, wire::MemberWords>;
 
   State& state();
+  void take_news();
   Change& change_of(const Id& id);
   wire::MemberChanges take_changes(const Id& id);
   void look_at(const Id& id, Duration delay);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <unordered_map>
 
 #include "overlay/scribe/plan/chunker.hpp"
 #include "overlay/scribe/plan/group_load.hpp"
@@ -61,7 +62,7 @@ class Planner {
   const FlowControl& flow_;
   Signalling& signalling_;
   Relaying& relaying_;
-  std::map<Id, GroupLoad> loads_;
+  std::unordered_map<Id, GroupLoad> loads_;
   std::map<Id, Plan> plans_;
   std::map<Id, MonoTime> not_before_;  // for groups whose last plan could not be made
   MonoTime sweep_at_{};

@@ -10,10 +10,13 @@
 #include <optional>
 #include <vector>
 
+#include <boost/container/small_vector.hpp>
+
 #include "base/peer.hpp"
 #include "base/quota.hpp"
 #include "base/time.hpp"
 #include "overlay/scribe/common/deadline_set.hpp"
+#include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/common/operations.hpp"
 #include "overlay/wire/scribe_messages.hpp"
 
@@ -70,7 +73,8 @@ class PublishTable {
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
-  std::map<std::uint64_t, PendingPublish> pending_;  // by sequence
+  std::map<std::uint64_t, PendingPublish> pending_;                       // by sequence
+  IdHashMap<boost::container::small_vector<std::uint64_t, 2>> by_group_;  // sorted sequences
   DeadlineSet<std::uint64_t> timers_;
   Quota room_;
 };

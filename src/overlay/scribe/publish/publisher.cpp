@@ -72,10 +72,9 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
   }
 
   core_.counters.publishes += terms.count;
-  if (!latest_group_ || latest_group_->first != name) {
-    latest_group_ = std::make_unique<std::pair<wire::GroupName, Id>>(
-        name, group_id(name, core_.pastry.config().id_bits));
-  }
+  if (!latest_group_) latest_group_ = std::make_unique<std::pair<wire::GroupName, Id>>();
+  if (latest_group_->first != name)
+    *latest_group_ = {name, group_id(name, core_.pastry.config().id_bits)};
   const Id group = latest_group_->second;
   const wire::MessageId id = core_.next_message_id(terms.count);
   PendingPublish publish;
@@ -165,7 +164,21 @@ void Publisher::store_all(const Id& group) {
 
 void Publisher::send_queued() {
   while (!lanes_to_review_.empty()) {
+    share_room();
     for (const Id& group : std::exchange(lanes_to_review_, {})) send_queued(group);
+  }
+}
+
+// The lanes that found the table full get their turns before those that have just made room.
+void Publisher::share_room() {
+  while (!lanes_without_room_.empty()) {
+    const auto found = lanes_.find(lanes_without_room_.front());
+    if (found != lanes_.end()) {
+      Lane& lane = found->second;
+      if (!lane.queued.empty() && !pending_.has_room_for(lane.queued.front().message.body)) return;
+      lane.waits_for_room = false;
+    }
+    send_queued(lanes_without_room_.pop());
   }
 }
 
@@ -235,9 +248,12 @@ std::size_t Publisher::batch_window(const Id& group) {
   return std::min<std::size_t>(cached->window, std::max(usual, distant));
 }
 
-bool Publisher::has_room(const Id& group, const Lane& lane, std::size_t window) {
+bool Publisher::has_room(const Id& group, Lane& lane, std::size_t window) {
   const wire::Publish& next = lane.queued.front().message;
-  if (!pending_.has_room_for(next.body)) return false;
+  if (!pending_.has_room_for(next.body)) {
+    if (!std::exchange(lane.waits_for_room, true)) lanes_without_room_.push(group);
+    return false;
+  }
   // A line paces its publishes itself.
   if (lane.batches_in_flight == 0 || lines_.any(group) || !core_.config.uses_windows) return true;
   if (lane.bytes_in_flight >= (window != 0 ? window : core_.config.window_min)) return false;

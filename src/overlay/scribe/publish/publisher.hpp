@@ -20,11 +20,12 @@
 
 #include <functional>
 #include <list>
-#include <map>
 #include <vector>
 
 #include <canopy/error.hpp>
 
+#include "base/fifo.hpp"
+#include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/common/operations.hpp"
 #include "overlay/scribe/publish/link_transit.hpp"
 #include "overlay/scribe/publish/publish_chains.hpp"
@@ -78,11 +79,13 @@ class Publisher {
     std::uint64_t progress_from = 0;
     LinkTransit transit;
     bool waits_for_host = false;
+    bool waits_for_room = false;  // it is in lanes_without_room_
   };
 
   void send_queued(const Id& group);
+  void share_room();
   std::size_t batch_window(const Id& group);
-  bool has_room(const Id& group, const Lane& lane, std::size_t window);
+  bool has_room(const Id& group, Lane& lane, std::size_t window);
   bool host_is_ready(const Id& group, Lane& lane);
   PendingPublish dequeue(Lane& lane, bool whole);
   void launch(Lane& lane, PendingPublish publish);
@@ -123,8 +126,9 @@ class Publisher {
   LocalRoot local_root_;
   // Hashing a group's name would be a large part of a lone publish's latency.
   std::unique_ptr<std::pair<wire::GroupName, Id>> latest_group_;
-  std::map<Id, Lane> lanes_;
+  IdMap<Lane> lanes_;
   std::vector<Id> lanes_to_review_;
+  Fifo<Id> lanes_without_room_;  // in the table of pending publishes
   std::size_t queued_bytes_ = 0;
   MonoTime expire_at_ = never;
   bool asks_host_ = true;

@@ -1,15 +1,15 @@
 // The addresses of groups' roots, as a publisher has learned them.
 //
-// Bounded: the one that was used least recently makes room. Not thread-safe.
+// Bounded: the ones that were used least recently make room. Not thread-safe.
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <vector>
 
 #include "base/id.hpp"
 #include "base/peer.hpp"
 #include "base/time.hpp"
+#include "overlay/scribe/common/id_map.hpp"
 
 namespace canopy::scribe {
 
@@ -26,7 +26,7 @@ class RootCache {
  public:
   explicit RootCache(std::size_t capacity) : capacity_(capacity) {}
 
-  // The entry, now the most recently used one; nothing if there is none.
+  // The entry, now the most recently used one; nothing if there is none. Valid until set().
   CachedRoot* use(const Id& group);
   void set(const Id& group, PeerRef root, MonoTime now, bool ordered = false,
            std::uint32_t window = 0);
@@ -39,7 +39,9 @@ class RootCache {
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
-  std::map<Id, CachedRoot> roots_;
+  void make_room();
+
+  IdHashMap<CachedRoot> roots_;
   std::size_t capacity_;
   std::uint64_t uses_ = 0;
 };

@@ -55,6 +55,14 @@ wire::GroupState RootRegistry::told(const RootRecord& record, MonoTime now) {
   return state;
 }
 
+std::vector<Id> RootRegistry::own_groups() const {
+  std::vector<Id> ids;
+  for (const auto& [id, record] : records_) {
+    if (record.own) ids.push_back(id);
+  }
+  return ids;
+}
+
 std::vector<Id> RootRegistry::expired(MonoTime untouched_since, MonoTime now) const {
   std::vector<Id> ids;
   for (const auto& [id, record] : records_) {

@@ -15,6 +15,7 @@
 #include "base/id.hpp"
 #include "base/peer.hpp"
 #include "base/time.hpp"
+#include "overlay/scribe/common/id_map.hpp"
 #include "overlay/wire/scribe_messages.hpp"
 
 namespace canopy::scribe {
@@ -30,9 +31,10 @@ struct RootRecord {
   PeerRef root;                // a replica: who sent it, and takes this node to keep it
   PeerRef predecessor;         // own: who handed it over; it may be closer for a while yet
   MonoTime predecessor_until{};
-  PeerRef given_by;      // own: the same, also when that has gone
-  wire::Position taken;  // own, ordered: where the predecessor had ended
-  PeerRef successor;     // own: to whom it is being handed over
+  PeerRef given_by;         // own: the same, also when that has gone
+  wire::Position taken;     // own, ordered: where the predecessor had ended
+  PeerRef successor;        // own: to whom it is being handed over
+  bool sent_ahead = false;  // the successor was sent the state outside the queue of transfers
   struct Holder {
     PeerRef peer;
     std::uint64_t epoch = 0;
@@ -52,7 +54,7 @@ struct ReplicaSet {
 
 class RootRegistry {
  public:
-  using Map = std::map<Id, RootRecord>;
+  using Map = IdMap<RootRecord>;
 
   RootRegistry(std::size_t states_max, Duration deletion_memory)
       : states_max_(states_max), deletion_memory_(deletion_memory) {}
@@ -67,6 +69,8 @@ class RootRegistry {
   RootRecord* merge(const wire::GroupState& state, MonoTime now);
   // As others are told it.
   static wire::GroupState told(const RootRecord& record, MonoTime now);
+
+  std::vector<Id> own_groups() const;
 
   void erase(const Id& group) { records_.erase(group); }
 

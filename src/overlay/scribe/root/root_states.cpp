@@ -59,22 +59,28 @@ void RootStates::spread_deletion(const Id& id, const RootRecord& record) {
 }
 
 void RootStates::send_transfers() {
-  for (const StateTransfers::Batch& batch : transfers_.take_due(core_.now())) {
-    wire::RootStates message;
-    message.nonce = batch.nonce;
-    message.handover = batch.purpose == Purpose::handover;
-    for (const Id& id : batch.groups) {
-      const RootRecord* record = registry_.find(id);
-      if (!record) continue;
-      message.states.push_back(RootRegistry::told(*record, core_.now()));
-      message.states.back().closed =
-          message.handover ? ordering_.last_position(id) : wire::Position{};
-      const Group* group = message.handover ? table_.find(id) : nullptr;
-      if (group) message.states.back().last_number = group->last_number;
-    }
-    ++core_.counters.replica_updates_sent;
-    core_.send(batch.peer, std::move(message));
+  for (const StateTransfers::Batch& batch : transfers_.take_due(core_.now())) send(batch);
+}
+
+void RootStates::send_ahead(PeerRef successor, const Id& id) {
+  if (const auto batch = transfers_.copy_ahead(successor, Purpose::handover, id)) send(*batch);
+}
+
+void RootStates::send(const StateTransfers::Batch& batch) {
+  wire::RootStates message;
+  message.nonce = batch.nonce;
+  message.handover = batch.purpose == Purpose::handover;
+  for (const Id& id : batch.groups) {
+    const RootRecord* record = registry_.find(id);
+    if (!record) continue;
+    message.states.push_back(RootRegistry::told(*record, core_.now()));
+    message.states.back().closed =
+        message.handover ? ordering_.last_position(id) : wire::Position{};
+    const Group* group = message.handover ? table_.find(id) : nullptr;
+    if (group) message.states.back().last_number = group->last_number;
   }
+  ++core_.counters.replica_updates_sent;
+  core_.send(batch.peer, std::move(message));
 }
 
 // A message a holder, however many groups: only where the two differ, the states
@@ -106,7 +112,9 @@ void RootStates::on_digest_answer(PeerRef from, bool differs) {
   rare<"roots: a replica differs">();
   ++core_.counters.replica_mismatches;
   registry_.forget_holder(from);
-  for (auto& [id, record] : registry_.records()) replicate(id, record);
+  core_.in_slices(registry_.own_groups(), [this](const Id& id) {
+    if (RootRecord* record = registry_.find(id)) replicate(id, *record);
+  });
 }
 
 void RootStates::forget_peer(PeerRef peer) {
@@ -155,13 +163,21 @@ void RootStates::offer_list(const Group& group, const Id& id) {
 void RootStates::offer_kept() {
   // Where this node is to keep a replica, the next root has had time to confirm it.
   const MonoTime overdue = core_.now() - 2 * core_.config.child_refresh_interval;
-  for (auto& [id, record] : registry_.records()) {
-    if (record.rootless && record.touched < overdue) {
-      offer_again(record);
-    } else if (!record.offered) {
-      offer(record);
-    }
+  const auto is_overdue = [overdue](const RootRecord& record) {
+    return record.rootless && record.touched < overdue;
+  };
+  std::vector<Id> ids;
+  for (const auto& [id, record] : registry_.records()) {
+    if (is_overdue(record) || !record.offered) ids.push_back(id);
   }
+  core_.in_slices(std::move(ids), [this, is_overdue](const Id& id) {
+    RootRecord* record = registry_.find(id);
+    if (record && is_overdue(*record)) {
+      offer_again(*record);
+    } else if (record && !record->offered) {
+      offer(*record);
+    }
+  });
 }
 
 // The next root may not have it, where all who kept it with this node have gone and

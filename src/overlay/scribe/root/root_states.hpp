@@ -34,6 +34,8 @@ class RootStates {
   // Sends a deletion to the replicas that neither have it nor are about to get it.
   void spread_deletion(const Id& id, const RootRecord& record);
   void send_transfers();
+  // Sends a state whose handover still waits in the queue. The queued copy follows in its turn.
+  void send_ahead(PeerRef successor, const Id& id);
   void send_digests();
   void on_digest(PeerRef from, const wire::ReplicaDigest& digest);
   void on_digest_answer(PeerRef from, bool differs);
@@ -57,6 +59,8 @@ class RootStates {
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
+  void send(const StateTransfers::Batch& batch);
+
   Environment& core_;
   const GroupTable& table_;
   const Ordering& ordering_;

@@ -18,7 +18,8 @@ namespace {
 
 // Replicas are kept for this many refreshes without a root's confirmation.
 constexpr int replica_refreshes = 20;
-constexpr std::size_t states_max = 1024;  // in one message, as the codec carries them
+constexpr std::size_t records_per_interval = 32'768;  // of a periodic review
+constexpr std::size_t states_max = 1024;              // in one message, as the codec carries them
 
 // An old root that departs is closer than its successor until its goodbye; it
 // is not to be given back what it has just handed over.
@@ -232,11 +233,15 @@ void Roots::doubt() {
   search_.drop_held();
 }
 
+// Looks at the next slice of records.
 void Roots::review() {
+  const Id from = *std::exchange(review_from_, std::nullopt);
   if (!core_.pastry.active() || core_.departing) return;
   std::vector<Id> ids;
-  ids.reserve(registry_.records().size());
-  for (const auto& [id, record] : registry_.records()) ids.push_back(id);
+  const auto& records = registry_.records();
+  auto next = records.lower_bound(from);
+  for (; next != records.end() && ids.size() < slice_items_max; ++next) ids.push_back(next->first);
+  if (next != records.end()) review_from_ = next->first;
   for (const Id& id : ids) {
     RootRecord& record = *registry_.find(id);
     if (record.own) {
@@ -300,6 +305,12 @@ void Roots::depart() {
     if (record.own) hand_over_or_drop(id, record);
   }
   states_.send_transfers();
+}
+
+void Roots::send_state_ahead(const Id& id) {
+  RootRecord* record = registry_.find(id);
+  if (record && record->own && record->successor && !std::exchange(record->sent_ahead, true))
+    states_.send_ahead(record->successor, id);
 }
 
 // --- Searches ---
@@ -706,6 +717,7 @@ void Roots::begin_handover(const Id& id, RootRecord& record, PeerRef closer) {
   group->hand_over();
   ordering_.freeze(*group);
   record.successor = closer;
+  record.sent_ahead = false;
   transfers_.enqueue(closer, Purpose::handover, id, core_.now());
   core_.wake_at(core_.now());
 }
@@ -745,22 +757,18 @@ bool Roots::abandoned(const Id& id, RootRecord& record) {
   return !record.state.created && core_.now() - record.touched >= core_.config.empty_group_expiry;
 }
 
+void Roots::refresh_own(const Id& id) {
+  RootRecord* record = registry_.find(id);
+  if (!record || !record->own || core_.departing) return;
+  if (!abandoned(id, *record)) return states_.replicate(id, *record);
+  ++core_.counters.groups_forgotten;
+  forget(id);
+  table_.find(id)->step_down();
+  tree_.prune(id);
+}
+
 void Roots::refresh() {
-  std::vector<Id> forgotten;
-  for (auto& [id, record] : registry_.records()) {
-    if (!record.own) continue;
-    if (abandoned(id, record)) {
-      forgotten.push_back(id);
-    } else {
-      states_.replicate(id, record);
-    }
-  }
-  for (const Id& id : forgotten) {
-    ++core_.counters.groups_forgotten;
-    forget(id);
-    table_.find(id)->step_down();
-    tree_.prune(id);
-  }
+  core_.in_slices(registry_.own_groups(), [this](const Id& id) { refresh_own(id); });
   states_.send_digests();
   const MonoTime since = core_.now() - replica_refreshes * core_.config.child_refresh_interval;
   for (const Id& id : registry_.expired(since, core_.now())) forget(id);
@@ -770,11 +778,16 @@ void Roots::refresh() {
 void Roots::tick() {
   const MonoTime now = core_.now();
   for (const Id& id : search_.due_by(now)) finish_search(id);
-  if (review_at_ <= now) {
-    review_at_ =
-        registry_.records().empty() ? never : core_.due_at(now + core_.config.heartbeat_interval);
-    review();
+  if (!review_from_ && review_at_ <= now) {
+    // Changes of the ring start a review at once, so a node with many groups can wait longer.
+    const auto intervals =
+        static_cast<Duration::rep>(1 + registry_.records().size() / records_per_interval);
+    review_at_ = registry_.records().empty()
+                     ? never
+                     : core_.due_at(now + intervals * core_.config.heartbeat_interval);
+    review_from_ = Id{};
   }
+  if (review_from_) review();
   if (refresh_at_ <= now) {
     refresh_at_ = registry_.records().empty() ? never : now + core_.config.child_refresh_interval;
     if (!core_.departing) refresh();
@@ -784,8 +797,8 @@ void Roots::tick() {
 }
 
 MonoTime Roots::next_deadline() const {
-  return std::min({review_at_, refresh_at_, transfers_.next_deadline(), keeping_.next_deadline(),
-                   search_.next_deadline()});
+  return std::min({review_from_ ? core_.now() : review_at_, refresh_at_, transfers_.next_deadline(),
+                   keeping_.next_deadline(), search_.next_deadline()});
 }
 
 }  // namespace canopy::scribe

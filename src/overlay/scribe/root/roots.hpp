@@ -12,6 +12,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "overlay/scribe/root/keeping.hpp"
@@ -81,6 +82,9 @@ class Roots {
   void leaf_failed(PeerRef peer);
   void peer_failed(PeerRef peer);
   void depart();
+  // This departing node passes a routed message on. The group's state must arrive first, or the
+  // successor would take over as after a failure, and report a loss.
+  void send_state_ahead(const Id& id);
   void tick();
   MonoTime next_deadline() const;
 
@@ -120,6 +124,7 @@ class Roots {
   void handed_over_to(PeerRef peer, const Id& id);
   void plan_refresh();
   void refresh();
+  void refresh_own(const Id& id);
   bool abandoned(const Id& id, RootRecord& record);
 
   Environment& core_;
@@ -135,6 +140,7 @@ class Roots {
   StateTransfers& transfers_;  // of states_
   Replay replay_;
   MonoTime review_at_ = never;
+  std::optional<Id> review_from_;  // where a review that is under way continues
   MonoTime refresh_at_ = never;
 };
 

@@ -49,6 +49,13 @@ std::vector<StateTransfers::Batch> StateTransfers::take_due(MonoTime now) {
   return batches;
 }
 
+std::optional<StateTransfers::Batch> StateTransfers::copy_ahead(PeerRef peer, Purpose purpose,
+                                                                const Id& group) {
+  const auto found = queues_.find({peer, purpose});
+  if (found == queues_.end() || !found->second.waiting.contains(group)) return std::nullopt;
+  return Batch{peer, purpose, ++last_nonce_, {group}};
+}
+
 std::optional<StateTransfers::Batch> StateTransfers::confirmed(PeerRef peer, std::uint32_t nonce,
                                                                MonoTime now) {
   for (const Purpose purpose : {Purpose::replica, Purpose::handover}) {

@@ -46,6 +46,9 @@ class StateTransfers {
   // (its failure or the next refresh decides what then).
   std::vector<Batch> take_due(MonoTime now);
 
+  // A batch of one group that is still waiting, to be sent out of turn. Its answer is ignored.
+  std::optional<Batch> copy_ahead(PeerRef peer, Purpose purpose, const Id& group);
+
   // What the peer has confirmed by this.
   std::optional<Batch> confirmed(PeerRef peer, std::uint32_t nonce, MonoTime now);
 

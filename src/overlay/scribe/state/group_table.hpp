@@ -2,10 +2,11 @@
 // Not thread-safe.
 #pragma once
 
-#include <map>
 #include <vector>
 
+#include "base/fifo.hpp"
 #include "overlay/scribe/common/environment.hpp"
+#include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/state/group.hpp"
 #include "overlay/scribe/state/last_store.hpp"
 #include "overlay/scribe/state/neighbors.hpp"
@@ -22,7 +23,7 @@ class GroupTable {
         env_(env) {}
 
   OrderStream::Room order_room;
-  std::map<Id, Group> groups;
+  IdMap<Group> groups;
   Neighbors neighbors;
   LastStore last;
   PlanHooks* plans = nullptr;
@@ -35,7 +36,7 @@ class GroupTable {
     Id group;
     PeerRef left;
   };
-  std::vector<MemberNews> member_news;  // since MemberCounts looked last
+  Fifo<MemberNews> member_news;  // since MemberCounts looked last
 
   const PeerTable& peers() const { return env_.env.peers(); }
 
@@ -64,7 +65,7 @@ class GroupTable {
   // The members in this node's subtree may be others now. `left`: a child that has.
   void members_changed(const Id& id, PeerRef left = {}) {
     if (!env_.config.counts_members) return;
-    member_news.push_back({id, left});
+    member_news.push({id, left});
   }
 
   // What has changed in a tree is known all the way up after so long: word of it takes

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <list>
-#include <map>
 #include <utility>
 
+#include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/state/loss_meter.hpp"
 #include "overlay/wire/batch.hpp"
 
@@ -80,7 +80,7 @@ struct LastStore::State {
   }
 
   List kept;  // in the order in which their messages came
-  std::map<Id, List::iterator> by_group;
+  IdHashMap<List::iterator> by_group;
   std::size_t bytes = 0;
   MonoTime settle_at = never;
 };

@@ -1,5 +1,7 @@
 #include "overlay/scribe/tree/repair.hpp"
 
+#include <utility>
+
 #include "base/rare.hpp"
 #include "overlay/scribe/members/member_counts.hpp"
 #include "overlay/scribe/tree/group_set_pages.hpp"
@@ -36,9 +38,7 @@ void Repair::tick() {
   }
   for (const PeerRef peer : due.silent_children) {
     ++core_.counters.children_expired;
-    for (const Id& id : shared_groups(peer, Side::parent_of)) {
-      tree_.strike_child(id, peer, Tree::Loss::failed);
-    }
+    tree_.strike_children(shared_groups(peer, Side::parent_of), peer);
   }
 }
 
@@ -105,9 +105,13 @@ void Repair::send_pages(PeerRef to, Side side) {
   }
 }
 
-std::vector<Id> Repair::shared_groups(PeerRef peer, Side side) const {
+std::vector<Id> Repair::shared_groups(PeerRef peer, Side side,
+                                      const wire::GroupSetPage* range) const {
   std::vector<Id> groups;
-  for (const auto& [id, group] : table_.groups) {
+  auto entry =
+      range ? table_.groups.lower_bound(range->first) : std::as_const(table_.groups).begin();
+  for (; entry != table_.groups.end() && (!range || entry->first <= range->last); ++entry) {
+    const auto& [id, group] = *entry;
     if (side == Side::child_of) {
       // A former parent strikes nobody that is still to say goodbye to it.
       if (group.parent() == peer || group.untold_parent() == peer) groups.push_back(id);
@@ -130,7 +134,7 @@ void Repair::on_page(PeerRef from, const wire::GroupSetPage& page) {
 
 // The sender tells in which groups it takes this node for its parent.
 void Repair::settle_as_parent(PeerRef child, const wire::GroupSetPage& page) {
-  const PageComparison groups = compare(page, shared_groups(child, Side::parent_of));
+  const PageComparison groups = compare(page, shared_groups(child, Side::parent_of, &page));
   for (const Id& id : groups.only_theirs) core_.send(child, wire::Orphaned{id});
   // A JoinAck may have crossed the page: entries that are this young stay.
   const Duration guard = 2 * core_.config.heartbeat_interval;
@@ -140,12 +144,15 @@ void Repair::settle_as_parent(PeerRef child, const wire::GroupSetPage& page) {
     tree_.strike_child(id, child, Tree::Loss::silent);
   }
   // Or it is the path that it does not know.
-  for (const Id& id : groups.both) tree_.tell_path(child, id);
+  core_.in_slices(groups.both, [this, child](const Id& id) {
+    const Group* group = table_.find(id);
+    if (group && group->children.contains(child)) tree_.tell_path(child, id);
+  });
 }
 
 // The sender tells in which groups it takes this node for its child.
 void Repair::settle_as_child(PeerRef parent, const wire::GroupSetPage& page) {
-  const PageComparison groups = compare(page, shared_groups(parent, Side::child_of));
+  const PageComparison groups = compare(page, shared_groups(parent, Side::child_of, &page));
   for (const Id& id : groups.only_theirs) tree_.disclaim(parent, id);
   for (const Id& id : groups.only_ours) tree_.give_up_parent(id, parent, Tree::Loss::told);
 }

@@ -31,7 +31,8 @@ class Repair {
   std::vector<Id> groups_below(PeerRef parent) const;
   void doubt(PeerRef parent);
   void send_pages(PeerRef to, Side side);
-  std::vector<Id> shared_groups(PeerRef peer, Side side) const;
+  std::vector<Id> shared_groups(PeerRef peer, Side side,
+                                const wire::GroupSetPage* range = nullptr) const;
   void settle_as_parent(PeerRef child, const wire::GroupSetPage& page);
   void settle_as_child(PeerRef parent, const wire::GroupSetPage& page);
 

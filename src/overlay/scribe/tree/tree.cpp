@@ -283,9 +283,14 @@ void Tree::send_join(const Id& id) {
   if (core_.departing) return;
   const bool root = core_.pastry.active() && core_.pastry.is_root(id);
   if (root && core_.pastry.may_act(id)) {
-    join_timers_.cancel(id);
+    stop_joining(id);
     listener_.reached_root(id);
     return;
+  }
+  if (core_.config.maintenance && !root && core_.pastry.active() &&
+      !join_window_.enter(id, core_.now())) {
+    join_timers_.cancel(id);
+    return core_.wake_at(join_window_.next_deadline());
   }
   const unsigned doublings = std::min<unsigned>(group->join_attempts(), backoff_doublings_max);
   const Duration wait =
@@ -306,6 +311,22 @@ void Tree::send_join(const Id& id) {
   } else {
     core_.pastry.route(id, join);
   }
+}
+
+void Tree::retry_join(const Id& id) {
+  const Group* group = table_.find(id);
+  if (group && group->standing() == Standing::joining) send_join(id);
+}
+
+void Tree::send_waiting_joins() {
+  if (!join_window_.has_waiting()) return;
+  for (const Id& id : join_window_.take_ready(core_.now())) retry_join(id);
+  core_.wake_at(join_window_.next_deadline());
+}
+
+void Tree::stop_joining(const Id& id) {
+  join_timers_.cancel(id);
+  join_window_.leave(id);
 }
 
 // The next hop to a random key: any entry of the routing table may come out.
@@ -357,7 +378,7 @@ void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
   if (had_parent) set_told(table_, *group, id, to_tally(ack.counted));
   switch (group->on_join_ack(from, ack.nonce, path, core_.self)) {
     case AckVerdict::attached: {
-      join_timers_.cancel(id);
+      stop_joining(id);
       group->told = to_tally(ack.counted);
       table_.add_edge(from, Side::child_of, edge_above(*group, id));
       group->answered_from = ack.position ? ack.position : ack.tracked;
@@ -567,7 +588,7 @@ void Tree::on_multicast(const Group& group, const Id& id, PeerRef from, bool fre
 void Tree::prune(const Id& id) {
   Group* group = table_.find(id);
   if (!group || group->needed()) return;
-  join_timers_.cancel(id);
+  stop_joining(id);
   access_.forget(id);
   if (group->parent()) {
     listener_.leaves_parent(id);
@@ -631,10 +652,7 @@ void Tree::tick() {
   for (const Id& id : access_.take_due()) {
     if (access_.deny_silent_children(id)) prune(id);
   }
-  for (const Id& id : join_timers_.take_due(core_.now())) {
-    const Group* group = table_.find(id);
-    if (group && group->standing() == Standing::joining) send_join(id);
-  }
+  for (const Id& id : join_timers_.take_due(core_.now())) retry_join(id);
 }
 
 }  // namespace canopy::scribe

@@ -15,6 +15,7 @@
 #include "overlay/scribe/common/deadline_set.hpp"
 #include "overlay/scribe/common/operations.hpp"
 #include "overlay/scribe/state/group_table.hpp"
+#include "overlay/scribe/tree/join_window.hpp"
 #include "overlay/scribe/tree/tree_access.hpp"
 
 namespace canopy::scribe {
@@ -87,6 +88,8 @@ class Tree {
   // In one group.
   void give_up_parent(const Id& id, PeerRef peer, Loss loss);
   void child_lost(PeerRef peer);
+  // The child has not been heard from for too long, in these groups.
+  void strike_children(const std::vector<Id>& groups, PeerRef peer);
   // One edge only: the child is dead, or found by repair to be none.
   void strike_child(const Id& id, PeerRef peer, Loss loss);
   void tell_path(PeerRef child, const Id& id);
@@ -116,13 +119,15 @@ class Tree {
   // Leaves the tree if nothing keeps this node in it.
   void prune(const Id& id);
 
+  // Sends the JOINs that answers have made room for.
+  void send_waiting_joins();
   void activated();
   void depart();
   void leave_all();  // whoever is still served
   void tick();
   MonoTime next_deadline() const {
-    return std::min(
-        {join_timers_.next(), farewells_.next(), user_joins_.next(), access_.next_deadline()});
+    return std::min({join_timers_.next(), join_window_.next_deadline(), farewells_.next(),
+                     user_joins_.next(), access_.next_deadline()});
   }
 
  private:
@@ -134,6 +139,8 @@ class Tree {
   void look_elsewhere(const Id& id);  // after a loop
   void look_for_room(Group& group, const Id& id);
   void send_join(const Id& id);
+  void retry_join(const Id& id);
+  void stop_joining(const Id& id);
   bool has_room_for(const wire::GroupJoin& join, const Group& group) const;
   void part_with_parent(Group& group, const Id& id, std::uint32_t nonce);
   void acknowledge(Group& group, const Id& id, Child& child);
@@ -177,6 +184,7 @@ class Tree {
   TreeAccess access_;
   std::uint32_t last_nonce_ = 0;  // of JOINs; 0 is never drawn
   DeadlineSet<Id> join_timers_;
+  JoinWindow join_window_;
   DeadlineSet<Id> farewells_;   // LEAVEs that former parents are owed
   DeadlineSet<Id> user_joins_;  // of waiting_joins_, the first's
   std::map<Id, std::vector<Completion>> waiting_joins_;

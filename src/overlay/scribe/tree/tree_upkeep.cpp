@@ -9,6 +9,15 @@
 #include "overlay/scribe/tree/tree.hpp"
 
 namespace canopy::scribe {
+namespace {
+
+// An edge whose removal may be deferred. If a later JOIN has renewed it by then, it stays.
+struct EdgeOfJoin {
+  Id group;
+  std::uint32_t nonce = 0;
+};
+
+}  // namespace
 
 // --- The path from the root ---
 
@@ -189,8 +198,15 @@ void Tree::lose_parent(Group& group, const Id& id, Loss loss, Duration spread) {
 }
 
 void Tree::parent_lost(PeerRef peer, Loss loss, Duration spread) {
-  const auto below = [&](const Group& group) { return group.parent() == peer; };
-  for (const Id& id : table_.groups_where(below)) lose_parent(*table_.find(id), id, loss, spread);
+  std::vector<EdgeOfJoin> edges;
+  for (const auto& [id, group] : table_.groups) {
+    if (group.parent() == peer) edges.push_back({id, group.join_nonce()});
+  }
+  core_.in_slices(std::move(edges), [this, peer, loss, spread](const EdgeOfJoin& edge) {
+    Group* group = table_.find(edge.group);
+    if (group && group->parent() == peer && group->join_nonce() == edge.nonce)
+      lose_parent(*group, edge.group, loss, spread);
+  });
 }
 
 void Tree::give_up_parent(const Id& id, PeerRef peer, Loss loss) {
@@ -200,7 +216,18 @@ void Tree::give_up_parent(const Id& id, PeerRef peer, Loss loss) {
 
 void Tree::child_lost(PeerRef peer) {
   const auto above = [&](const Group& group) { return group.children.contains(peer); };
-  for (const Id& id : table_.groups_where(above)) strike_child(id, peer, Loss::failed);
+  strike_children(table_.groups_where(above), peer);
+}
+
+void Tree::strike_children(const std::vector<Id>& groups, PeerRef peer) {
+  std::vector<EdgeOfJoin> edges;
+  edges.reserve(groups.size());
+  for (const Id& id : groups) edges.push_back({id, table_.find(id)->children.find(peer)->nonce});
+  core_.in_slices(std::move(edges), [this, peer](const EdgeOfJoin& edge) {
+    const Group* group = table_.find(edge.group);
+    const Child* child = group ? group->children.find(peer) : nullptr;
+    if (child && child->nonce == edge.nonce) strike_child(edge.group, peer, Loss::failed);
+  });
 }
 
 void Tree::strike_child(const Id& id, PeerRef peer, Loss loss) {
@@ -220,7 +247,7 @@ void Tree::on_orphaned(PeerRef from, const wire::Orphaned& orphaned) {
 // --- Changing roles ---
 
 void Tree::release_parent(Group& group, const Id& id) {
-  join_timers_.cancel(id);
+  stop_joining(id);
   if (group.parent()) {
     say_farewell(group, id);
     forget_parent(group, id);
@@ -238,20 +265,21 @@ void Tree::step_down_below(Group& group, const Id& id, PeerRef root) {
 
 void Tree::activated() {
   const auto joining = [](const Group& group) { return group.standing() == Standing::joining; };
-  for (const Id& id : table_.groups_where(joining)) send_join(id);
+  core_.in_slices(table_.groups_where(joining), [this](const Id& id) { retry_join(id); });
 }
 
 void Tree::depart() {
-  for (const Id& id : table_.group_ids()) {
+  core_.in_slices(table_.group_ids(), [this](const Id& id) {
+    if (!table_.find(id)) return;
     Group& group = *table_.find(id);
-    join_timers_.cancel(id);
+    stop_joining(id);
     group.member = false;
     group.watching = false;
     table_.members_changed(id);
     complete(id, errc::shutting_down);
     for (const PeerRef peer : group.children.peers()) send_off(group, id, peer);
     prune(id);
-  }
+  });
 }
 
 // Children that are in the tree are served until they have found another
@@ -269,6 +297,8 @@ void Tree::send_off(Group& group, const Id& id, PeerRef peer) {
 void Tree::leave_all() {
   for (const Id& id : table_.group_ids()) {
     Group& group = *table_.find(id);
+    group.member = false;  // if depart() has not come to it yet
+    complete(id, errc::shutting_down);
     for (const PeerRef peer : group.children.peers()) lose_child(group, id, peer);
     if (group.root_role()) group.step_down();
     prune(id);
