@@ -2,6 +2,8 @@
 // network and the application. It gives no access to the trees. Not thread-safe.
 #pragma once
 
+#include <algorithm>
+
 #include "overlay/pastry/pastry.hpp"
 #include "overlay/scribe/common/access_control.hpp"
 #include "overlay/scribe/common/chores.hpp"
@@ -39,7 +41,10 @@ struct Environment {
     return {descriptor.id, descriptor.incarnation, last_sequence += count};
   }
 
-  void send(PeerRef to, wire::Message message) const { pastry.send(to, std::move(message)); }
+  template <class Message>
+  void send(PeerRef to, Message&& message) const {
+    pastry.send(to, std::forward<Message>(message));
+  }
 
   // If the round trip is unknown, starts measuring it for later calls.
   std::optional<Duration> round_trip_to(PeerRef peer) const {
@@ -70,7 +75,8 @@ struct Environment {
   // Requests a tick, even if Config::maintenance is off.
   void wake_at(MonoTime deadline) {
     if (deadline == never) return;
-    clock.expect_wake(deadline);
+    // Work that is overdue because it is done in slices is no sign of a stall.
+    clock.expect_wake(std::max(deadline, now()));
     env.wake_at(deadline);
   }
 
