@@ -204,9 +204,9 @@ class Node {
   // its subscriptions accepts anycasts and has room for it. Equally near members, and a
   // peer's subscriptions, take turns. One with a backlog is passed over if another has none.
   //
-  // A search that is lost with a peer is begun again; a member does not take a
-  // message twice. Two members may have it if the first one dies with it, or its
-  // answer is lost and it is not found again, and so may one if this says timed_out.
+  // Messages that are sent together travel in batches. A member does not take one twice. Two
+  // members may have it if the first is declared dead before it has answered, or if the tree has a
+  // peer of an earlier release. A member may have it although this says timed_out.
   //
   // Completion: void(error_code, AnycastResult). bad_name, too_large, no_member
   // (nobody is willing, or none of the 256 nearest nodes), timed_out.

@@ -24,7 +24,7 @@ struct AnycastOptions {
   Headers headers = {};
   // Until when a member has to have taken it. 0: 5 s, with Profile::wan 15 s.
   std::chrono::milliseconds within{0};
-  // While there is no member that has room, look again until then.
+  // While there is no member that has room, wait in line until then.
   bool wait_for_member = false;
   std::string token = {};  // for the right to publish, where the group's access list asks for one
 };
@@ -44,7 +44,7 @@ struct RequestOptions {
   Headers headers = {};
   // Until when replies are waited for. 0: 10 s, with Profile::wan 30 s.
   std::chrono::milliseconds within{0};
-  // To one member: while there are members, but none has room, look again until then.
+  // To one member: while there are members, but none has room, wait in line until then.
   bool wait_for_member = true;
   // To all: complete after so many that say that all went well; 0: as many as come.
   std::size_t replies = 0;

@@ -70,6 +70,20 @@ class RingCases(MixedCase):
                     client.run("publish", group, sender, "--to-one")
                 self.assertEqual(lines(len(self.clients)), list(self.clients))
 
+    def test_a_burst_to_one_member_is_shared_by_old_and_new_members(self):
+        sent = [str(number) for number in range(400)]
+        for root, sender in itertools.product(ROOTS, ("new-1", "old-1")):
+            group = self.create_group(root, "best-effort")
+            with (self.subTest(root=root, sender=sender),
+                  self.member("old-2", "join", group) as old,
+                  self.member("new-2", "join", group) as new):
+                takers = subprocess.run(
+                    [*self.clients[sender].command, "publish", group, "--lines", "--to-one"],
+                    input="\n".join(sent), capture_output=True, text=True, check=True,
+                    timeout=TIMEOUT_S).stdout.split()
+                received = old(takers.count("old-2")) + new(takers.count("new-2"))
+                self.assertCountEqual(received, sent)
+
     def test_old_cli_uses_the_queues_and_bridges_of_a_new_daemon(self):
         client = self.clients["old-cli"]
         group = self.create_group("old-1", "ordered")

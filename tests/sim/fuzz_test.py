@@ -51,7 +51,8 @@ class Fuzz(unittest.TestCase):
                             (345, "a new parent's barrier skipped the former parent's chunks"),
                             (352, "chunks that were only late were reported as lost"),
                             (431, "a new relay lacked the earlier chunks that its sinks needed"),
-                            (941, "retries postponed each other, to one a second")]:
+                            (941, "retries postponed each other, to one a second"),
+                            (6253, "two members took an anycast whose search was rerouted")]:
             result = fuzz("--plans", "--overload", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")
 

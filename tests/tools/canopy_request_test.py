@@ -125,6 +125,16 @@ class RequestTest(CanopyCase):
                 self.assertIn(b"taken by peer-2", publish.communicate(timeout=DEADLINE_S)[0])
                 self.assertEqual(member.end(), ["x"])
 
+    def test_waiting_lines_reach_a_worker_with_prefetch_in_order(self):
+        lines = [str(number) for number in range(500)]
+        with self.running(self.second, "join", "--prefetch", "1") as member, subprocess.Popen(
+                self.first.client("publish", self.group, "--lines", "--to-one", "--wait"),
+                stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True) as publish:
+            publish.stdin.write("\n".join(lines) + "\n")
+            publish.stdin.close()
+            self.assertEqual([member.line() for _ in lines], lines)
+            self.assertEqual(publish.wait(DEADLINE_S), 0)
+
     # --- Requests ---
 
     def test_a_text_replies(self):

@@ -160,6 +160,19 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         await client.send("decline", subscription="rpc", id=(await client.next())["id"])
         self.assertEqual((await client.next())["error"], "no_member")
 
+    async def test_a_burst_of_requests_waits_in_line(self):
+        responder, asker = await self.connect(self.a), await self.connect(self.b)
+        await responder.ok("subscribe", group="line", requests=1)
+        for number in range(200):
+            await asker.send("request", ref=number, group="line", payload=str(number))
+        for number in range(200):
+            while (request := await responder.next()).get("event") != "message":
+                self.assertNotIn("error", request)
+            self.assertEqual(request["payload"], str(number))
+            await responder.send("reply", subscription="line", id=request["id"], payload="done")
+            answer = await asker.next()
+            self.assertEqual((answer["ref"], answer["replies"][0]["payload"]), (number, "done"))
+
     async def test_disconnecting_cancels_the_open_requests(self):
         responder, asker = await self.connect(self.a), await self.connect(self.b)
         await responder.ok("subscribe", group="abandoned", requests=3)

@@ -71,6 +71,7 @@ class Replying {
       // Requests end with the subscription that they came by.
       running_.clear();
       ended_.clear();
+      unacknowledged_ = 0;
       throw;
     }
   }
@@ -117,6 +118,9 @@ class Replying {
 
   void on(const control::Message& message, const wire::Content& content) {
     if (!message.has_reply_within_ms() || enough()) return;
+    // The daemon sends the next request before the last reply has been acknowledged.
+    if (command_.count > 0 && given_ + unacknowledged_ >= command_.count)
+      return decline(message.id());
     print_request(message, content);
     if (command_.text) return reply(message.id(), 0, *command_.text);
     try {
@@ -196,9 +200,11 @@ class Replying {
   void reply(const control::MessageId& id, std::uint32_t status, std::string_view text) {
     control::Reply reply = reply_to(id);
     reply.set_status(status);
+    ++unacknowledged_;
     context_.client.start(control::request(&control::Request::mutable_reply, std::move(reply),
                                            content_body(command_.headers, text)),
                           [this, id, status](const control::AnswerEnvelope& answer, bool) {
+                            --unacknowledged_;
                             if (const auto* failure = control::get_if<control::Failure>(answer))
                               return tell_end(id, failure->text());
                             ++given_;
@@ -219,6 +225,7 @@ class Replying {
   std::map<wire::MessageId, std::unique_ptr<ShellCommand>> running_;
   std::set<wire::MessageId> ended_;  // of these, those that nobody waits for
   std::uint64_t given_ = 0;
+  std::uint64_t unacknowledged_ = 0;  // replies
   std::size_t reply_bytes_max_ = 0;
   bool joined_ = false;
   bool interrupted_ = false;

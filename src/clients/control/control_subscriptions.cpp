@@ -129,7 +129,7 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
 void ControlSubscriptions::on_progress(const control::Progress& report) {
   if (!progress_) return;
   progress_->consumed += report.bytes();
-  progress_->anycasts -= std::min(progress_->anycasts.load(), report.anycasts());
+  progress_->processed_anycasts(report.anycasts());
 }
 
 }  // namespace canopy::node

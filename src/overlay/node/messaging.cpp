@@ -88,24 +88,23 @@ PublishResult Messaging::result_of(const scribe::PublishOutcome& outcome, Ack ac
   return result;
 }
 
-void Messaging::anycast(const GroupName& group, const Payload& payload,
-                        const AnycastOptions& options,
-                        const std::shared_ptr<Operation<AnycastResult>>& done) {
+void Messaging::anycast(const GroupName& group, wire::Batch batch, std::uint32_t offset,
+                        const PublishOptions& options, bool wait_for_member,
+                        const BatchCompletion& done) {
   const wire::GroupName name = node_.full_name(group);
-  if (node_.refuse(done, &name) || !done->commit()) return;
-  auto body = content_of(options.headers, payload, node_.options.payload_bytes_max);
-  if (!body) return done->fail(body.error());
-  const auto finish = [this, done](const scribe::AnycastOutcome& outcome) {
-    AnycastResult result;
-    result.id = to_message_id(outcome.id);
-    if (outcome.member) result.member = node_.info(outcome.member);
-    done->complete(outcome.error, std::move(result));
+  if (const errc error = node_.refusal(&name); error != errc{})
+    return done({offset, batch.count, error});
+  const auto finish = [this, done, offset](const scribe::AnycastOutcome& outcome) {
+    PublishResult first;
+    first.id = to_message_id(outcome.id);
+    if (outcome.member) first.root = node_.info(outcome.member);
+    done({offset + outcome.offset, outcome.count, outcome.error, std::move(first)});
   };
   node_.scribe().anycast(
-      name, std::move(*body), finish,
-      {bounded(options.within),
-       options.wait_for_member ? scribe::Patience::until_deadline : scribe::Patience::none,
-       token_key(options.token)});
+      name, std::move(batch.body), finish,
+      {bounded(options.members_time),
+       wait_for_member ? scribe::Patience::until_deadline : scribe::Patience::none,
+       token_key(options.token), batch.count});
   node_.after_input();
 }
 
@@ -166,16 +165,20 @@ void Messaging::reply(const std::shared_ptr<detail::OpenRequest>& request, const
   auto body = content_of(options.headers, payload, node_.options.payload_bytes_max);
   if (!body) return done->fail(body.error());
   if (!request || !request->claim()) return done->fail(errc::not_awaited);
-  node_.scribe().reply(request->id(), options.status, std::move(*body),
-                       [this, request, done](boost::system::error_code error) {
-                         if (error == errc::queue_full) {
-                           request->release();
-                         } else {
-                           request->keep();
-                           memberships_.request_settled(request->id());
-                         }
-                         done->complete(error);
-                       });
+  const auto settle = [this, request] {
+    request->keep();
+    memberships_.request_settled(request->id());
+  };
+  const auto finish = [request, done, settle](boost::system::error_code error) {
+    if (error == errc::queue_full) {
+      request->release();
+    } else if (!request->settled()) {
+      settle();
+    }
+    done->complete(error);
+  };
+  // The subscription is free for its next request without waiting for the acknowledgement.
+  if (node_.scribe().reply(request->id(), options.status, std::move(*body), finish)) settle();
   node_.after_input();
 }
 

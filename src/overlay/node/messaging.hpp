@@ -24,8 +24,10 @@ class Messaging {
                const PublishOptions& options, const BatchCompletion& done);
   // One of its publishes has failed before it came here.
   void break_chain(std::uint64_t chain);
-  void anycast(const GroupName& group, const Payload& payload, const AnycastOptions& options,
-               const std::shared_ptr<Operation<AnycastResult>>& done);
+  // As publish(). `options.members_time` is the time within which a member has to take them, and
+  // the root of a result is that member.
+  void anycast(const GroupName& group, wire::Batch batch, std::uint32_t offset,
+               const PublishOptions& options, bool wait_for_member, const BatchCompletion& done);
   // The request's id; zero if it cannot be sent.
   wire::MessageId request(const GroupName& group, const Payload& payload,
                           const RequestOptions& options,

@@ -2,6 +2,7 @@
 
 #include <canopy/node.hpp>
 
+#include "overlay/node/anycast_handler.hpp"
 #include "overlay/node/start_operation.hpp"
 #include "overlay/node/subscriptions/open_request.hpp"
 
@@ -93,12 +94,17 @@ void NodeRef::publish(GroupName group, Payload payload, PublishOptions options,
 
 void NodeRef::anycast(GroupName group, Payload payload, AnycastOptions options,
                       Completion<AnycastResult> done) const {
-  const std::size_t bytes = size_of(payload, options.headers);
-  start_on(core_, executor_, std::move(done), bytes,
-           [group = std::move(group), payload = std::move(payload), options = std::move(options)](
-               node::Overlay& overlay, const auto& operation) {
-             overlay.messaging().anycast(group, payload, options, operation);
-           });
+  const std::shared_ptr<NodeCore> core = core_.lock();
+  if (!core)
+    return node::Operation<AnycastResult>::start(executor_, std::move(done))
+        ->fail(errc::shutting_down);
+  PublishOptions terms;
+  terms.headers = std::move(options.headers);
+  terms.members_time = options.within;
+  terms.token = std::move(options.token);
+  core->intake().publish(
+      std::move(group), payload, std::move(terms), node::AnycastHandler{std::move(done)},
+      options.wait_for_member ? node::Recipients::one_when_free : node::Recipients::one);
 }
 
 void NodeRef::request(GroupName group, Payload payload, RequestOptions options,

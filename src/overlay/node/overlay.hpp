@@ -143,8 +143,12 @@ class Overlay final : private wire::Env,
   std::vector<SlowConsumer> slow_subscribers(const Id& group) override {
     return memberships_.slow_subscribers(group);
   }
-  std::optional<std::uint32_t> anycast_backlog(const Id& group) override {
-    return memberships_.anycast_backlog(group);
+  scribe::AnycastRoom anycast_room(const Id& group, bool wants_reply, bool notify) override {
+    return memberships_.anycast_room(group, wants_reply, notify);
+  }
+  std::optional<std::uint32_t> anycast_batch(const wire::AnycastOffer& batch,
+                                             std::uint32_t count) override {
+    return memberships_.anycast_batch(batch, count);
   }
   void presence(const Id& group, const scribe::Presence& presence) override;
   bool anycast(const wire::Anycast& message) override;

@@ -64,13 +64,13 @@ void add_trees(Names& names, const scribe::Counters& trees) {
   names.push_back({"plan.duplicate_chunks", trees.chunks_duplicate});
   names.push_back({"plan.requests_repeated", trees.chunk_requests_repeated});
   names.push_back({"plan.chunks_fetched", trees.chunks_fetched});
-  ADD_COUNTERS("tree.", trees, epochs_begun, anycasts_handled, anycasts_cut_short, anycasts_taken,
-               anycasts_repeated, anycasts_over_rate, anycasts_late, changes_late, anycasts_known,
-               requests, requests_moved, requests_had, requests_refused, requests_over,
-               replies_sent, replies_received, replies_late, replies_dropped, roots_founded,
-               takeovers, handovers, replica_updates_sent, replica_mismatches, roots_merged,
-               root_states_lost, groups_forgotten, groups_deleted, changes_denied, access_conflicts,
-               malformed, limits_met, child_limits_met);
+  ADD_COUNTERS("tree.", trees, epochs_begun, anycasts_handled, anycast_offers, anycast_calls,
+               anycasts_cut_short, anycasts_taken, anycasts_repeated, anycasts_over_rate,
+               anycasts_late, changes_late, anycasts_known, requests, requests_moved, requests_had,
+               requests_refused, requests_over, replies_sent, replies_received, replies_late,
+               replies_dropped, roots_founded, takeovers, handovers, replica_updates_sent,
+               replica_mismatches, roots_merged, root_states_lost, groups_forgotten, groups_deleted,
+               changes_denied, access_conflicts, malformed, limits_met, child_limits_met);
 }
 
 }  // namespace

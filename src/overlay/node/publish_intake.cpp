@@ -29,13 +29,18 @@ wire::Batch part_of(const wire::Batch& batch, std::uint32_t first, std::uint32_t
 // Publishes the runs of messages that `check` accepts, and fails the others in their places.
 template <class Check>
 void publish_accepted(Overlay& overlay, const GroupName& group, const wire::Batch& batch,
-                      const PublishOptions& options, const BatchCompletion& done, Check check) {
+                      const PublishOptions& options, const BatchCompletion& done, Check check,
+                      Recipients recipients = Recipients::all) {
   std::uint32_t first = 0;
   for (std::uint32_t i = 0; i <= batch.count; ++i) {
     const errc error = i < batch.count ? check(i) : errc{};
     if (i < batch.count && error == errc{}) continue;
-    if (first < i)
+    if (first < i && recipients == Recipients::all) {
       overlay.messaging().publish(group, part_of(batch, first, i), first, options, done);
+    } else if (first < i) {
+      overlay.messaging().anycast(group, part_of(batch, first, i), first, options,
+                                  recipients == Recipients::one_when_free, done);
+    }
     first = i + 1;
     if (error == errc{}) continue;
     overlay.messaging().break_chain(options.chain);
@@ -57,7 +62,7 @@ PublishIntake::PublishIntake(Overlay& overlay, std::shared_ptr<Mailbox> mailbox,
 PublishIntake& PublishIntake::of(Node& node) { return node.core_->intake(); }
 
 void PublishIntake::publish(GroupName group, const Payload& payload, PublishOptions options,
-                            detail::Completion<PublishResult> done) {
+                            detail::Completion<PublishResult> done, Recipients recipients) {
   const auto size = wire::encoded_size(options.headers, payload.view(), payload_bytes_max_);
   const bool plain =
       !boost::asio::get_associated_cancellation_slot(done).is_connected() &&
@@ -83,9 +88,12 @@ void PublishIntake::publish(GroupName group, const Payload& payload, PublishOpti
   if (!round_) round_ = std::make_shared<Round>();
   const Headers headers = std::exchange(options.headers, {});
   OpenBatch* batch = find_batch(group, options, *size);
-  if (!batch) {
-    batch = &round_->batches.emplace_back(OpenBatch{
-        std::move(group), std::move(options), {}, std::make_shared<PublishHandlers>(executor_)});
+  if (!batch || batch->recipients != recipients) {
+    batch = &round_->batches.emplace_back(OpenBatch{std::move(group),
+                                                    std::move(options),
+                                                    {},
+                                                    std::make_shared<PublishHandlers>(executor_),
+                                                    recipients});
   }
   batch->writer.append(headers, payload.view(), *size);
   batch->handlers->add(std::move(handler));
@@ -226,7 +234,8 @@ void PublishIntake::submit(OpenBatch& open, std::uint64_t wide_round) {
   };
   publish_accepted(
       overlay_, open.group, open.writer.finish(), open.options, done,
-      [&](std::uint32_t index) { return open.handlers->commit(index) ? errc{} : errc::cancelled; });
+      [&](std::uint32_t index) { return open.handlers->commit(index) ? errc{} : errc::cancelled; },
+      open.recipients);
 }
 
 void PublishIntake::completed(std::size_t messages, std::uint64_t wide_round) {

@@ -1,4 +1,4 @@
-// Collects the application's publishes into batches and hands them to the overlay's thread.
+// Collects the application's publishes and anycasts into batches for the overlay's thread.
 //
 // A message is encoded once, on the caller's thread, into the open batch of its group. A lone
 // message wakes the overlay at once. While many publishes await completion, new ones wait until
@@ -26,6 +26,9 @@ namespace canopy::node {
 
 class Overlay;
 
+// For the terms of an anycast, see Messaging::anycast.
+enum class Recipients : std::uint8_t { all, one, one_when_free };
+
 class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
  public:
   PublishIntake(Overlay& overlay, std::shared_ptr<Mailbox> mailbox,
@@ -34,7 +37,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   static PublishIntake& of(Node& node);
 
   void publish(GroupName group, const Payload& payload, PublishOptions options,
-               detail::Completion<PublishResult> done);
+               detail::Completion<PublishResult> done, Recipients recipients = Recipients::all);
 
   // Publishes a batch that is encoded already. `done` is called on any thread for each part of the
   // outcome, and with a count of 0 while the batch waits for flow control.
@@ -52,6 +55,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
     PublishOptions options;
     wire::BatchWriter writer;
     std::shared_ptr<PublishHandlers> handlers;
+    Recipients recipients = Recipients::all;
   };
 
   // The batches that one mailbox call hands over.

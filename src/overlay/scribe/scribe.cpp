@@ -72,7 +72,9 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
                 [this](const Replier::ToAsker& message) {
                   std::visit([this](const auto& m) { asker.on(core.self, m); }, message);
                 }),
-        anycasts(core, table, replier),
+        taker(core, table, replier, [this](wire::Message m) { handle(core.self, m); }),
+        visits(core, table, taker),
+        anycasts(core, table, visits, taker),
         asker(core, anycasts, publisher, replier),
         requests(core, table, roots, changes, keeping, flow),
         administration(core, table, roots, changes, keeping),
@@ -132,7 +134,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   }
   void on(PeerRef from, wire::Publish& m);
   void on(PeerRef from, wire::Multicast& m);
-  void on(PeerRef, wire::Anycast& m) { anycasts.visit(std::move(m)); }
+  void on(PeerRef, wire::Anycast& m) { visits.visit(std::move(m)); }
   void on(PeerRef, const wire::TreeRequest& m) { requests.on_tree_request(m); }
   void on(PeerRef, const wire::TreeReply& m) { requests.on_tree_reply(m); }
   void on(PeerRef, const wire::GroupCreateReply& m) { requests.on_create_reply(m); }
@@ -159,7 +161,11 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   void on(PeerRef from, const wire::GroupSetPage& m) { repair.on_page(from, m); }
   void on(PeerRef from, const wire::PublishAck& m) { publisher.on_publish_ack(from, m); }
   void on(PeerRef, const wire::RootAddress& m) { publisher.on_root_address(m); }
-  void on(PeerRef, const wire::AnycastReply& m) { anycasts.on_reply(m); }
+  void on(PeerRef, const wire::AnycastReply& m) { anycasts.on(m); }
+  void on(PeerRef from, const wire::AnycastInvitation& m) { anycasts.on(from, m); }
+  void on(PeerRef from, const wire::AnycastReceipt& m) { anycasts.on(from, m); }
+  void on(PeerRef from, const wire::AnycastOffer& m) { taker.on(from, m); }
+  void on(PeerRef from, const wire::AnycastWithdrawal& m) { taker.on(from, m); }
   void on(PeerRef from, const wire::Reply& m) { asker.on(from, m); }
   void on(PeerRef from, const wire::RequestCheck& m) { asker.on(from, m); }
   void on(PeerRef from, const wire::ReplyAck& m) { replier.on(from, m); }
@@ -225,6 +231,8 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   Publisher publisher;
   Dissemination dissemination;
   Replier replier;
+  AnycastTaker taker;
+  AnycastVisits visits;
   Anycasts anycasts;
   Asker asker;
   Requests requests;
@@ -322,6 +330,11 @@ wire::MessageId Scribe::anycast(const wire::GroupName& name, Buffer body, Anycas
   return id;
 }
 
+void Scribe::resume_anycasts(const Id& group) {
+  parts_->taker.resume(group);
+  parts_->tell_later();
+}
+
 wire::MessageId Scribe::request(const wire::GroupName& name, Buffer body, const RequestTerms& terms,
                                 RequestCompletion done) {
   parts_->core.pastry.look_at_clock();
@@ -340,10 +353,11 @@ void Scribe::expect_replies(const wire::Multicast& request, std::size_t replies)
   parts_->tell_later();
 }
 
-void Scribe::reply(const wire::MessageId& request, std::uint32_t status, Buffer body,
+bool Scribe::reply(const wire::MessageId& request, std::uint32_t status, Buffer body,
                    Completion done) {
-  parts_->replier.reply(request, status, std::move(body), std::move(done));
+  const bool sent = parts_->replier.reply(request, status, std::move(body), std::move(done));
   parts_->tell_later();
+  return sent;
 }
 
 void Scribe::decline(const wire::MessageId& request) {
@@ -464,6 +478,7 @@ void Scribe::tick() {
   parts.dissemination.tick();
   parts.publisher.tick();
   parts.anycasts.tick();
+  parts.taker.tick();
   parts.asker.tick();
   parts.replier.tick();
   parts.requests.tick();
@@ -487,6 +502,7 @@ void Scribe::tick() {
                                parts.losses.next_deadline(),
                                parts.plans.next_deadline(),
                                parts.anycasts.next_deadline(),
+                               parts.taker.next_deadline(),
                                parts.asker.next_deadline(),
                                parts.replier.next_deadline(),
                                parts.requests.next_deadline(),
@@ -502,6 +518,8 @@ void Scribe::tick() {
 void Scribe::unreachable(PeerRef peer) {
   parts_->publisher.avoid(peer);
   parts_->asker.unreachable(peer);
+  parts_->anycasts.unreachable(peer);
+  parts_->taker.forget(peer);
   parts_->plans.unreachable(peer);
   if (is_tree_neighbor(peer)) {
     parts_->losses.link_broken(peer);
@@ -594,6 +612,7 @@ void Scribe::collect_peers(std::vector<PeerRef>& in_use) const {
   parts_->flow.collect_peers(in_use);
   parts_->plans.collect_peers(in_use);
   parts_->anycasts.collect_peers(in_use);
+  parts_->taker.collect_peers(in_use);
   parts_->asker.collect_peers(in_use);
   parts_->replier.collect_peers(in_use);
   parts_->requests.collect_peers(in_use);
@@ -629,6 +648,8 @@ void Scribe::peer_failed(PeerRef peer) {
   parts.publisher.peer_failed(peer);
   parts.roots.peer_failed(peer);
   parts.requests.peer_failed(peer);
+  parts.anycasts.peer_failed(peer);
+  parts.taker.forget(peer);
   parts.asker.peer_failed(peer);
   parts.replier.peer_failed(peer);
   parts.plans.unreachable(peer);
@@ -749,7 +770,7 @@ ForwardAction Scribe::Parts::forward(PeerRef from, wire::Routed& message, PeerRe
     return ForwardAction::stop;
   }
   if (anycast && group->in_tree()) {
-    anycasts.visit(*anycast);
+    visits.visit(*anycast);
     return ForwardAction::stop;
   }
   return ForwardAction::proceed;
@@ -798,9 +819,9 @@ void Scribe::Parts::answer(const wire::RoutedBody& body, bool known) {
     }
   } else if (const auto* anycast = std::get_if<wire::Anycast>(&body)) {
     if (known) {
-      anycasts.visit(*anycast);
+      visits.visit(*anycast);
     } else {
-      anycasts.refuse_unknown(*anycast);
+      visits.refuse_unknown(*anycast);
     }
   } else if (const auto* create = std::get_if<wire::GroupCreate>(&body)) {
     requests.on_create(*create);

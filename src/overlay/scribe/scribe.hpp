@@ -72,9 +72,11 @@ class Scribe final : public pastry::Application {
   void break_chain(std::uint64_t chain);
   // Events::ready_to_publish would now agree.
   void resume_publishing(const Id& group);
-  // The message's id; zero if it cannot be sent, which `done` is told.
+  // The first message's id; zero if it cannot be sent, which `done` is told.
   wire::MessageId anycast(const wire::GroupName& name, Buffer body, AnycastCompletion done,
                           const AnycastTerms& terms = {});
+  // Events::anycast_room may now report more room.
+  void resume_anycasts(const Id& group);
   // Asks members for replies. The request's id; zero if it cannot be sent, which
   // `done` is told.
   wire::MessageId request(const wire::GroupName& name, Buffer body, const RequestTerms& terms,
@@ -117,7 +119,8 @@ class Scribe final : public pastry::Application {
   // Of a multicast that has an asker, from within Events::multicast or after it.
   void expect_replies(const wire::Multicast& request, std::size_t replies);
   // One of them; or that there will be one less. See replier.hpp for errors.
-  void reply(const wire::MessageId& request, std::uint32_t status, Buffer body, Completion done);
+  // Returns whether the reply was sent.
+  bool reply(const wire::MessageId& request, std::uint32_t status, Buffer body, Completion done);
   void decline(const wire::MessageId& request);
 
   // One node's place in the tree: of the root (peer empty) or of this peer. `key` as for

@@ -523,6 +523,12 @@ FIELDS_OF(Anycast) {
   OPTIONAL_AS(fallback, balance.fallback);
   SCALAR_AS(fallback_backlog, balance.fallback_backlog);
   SCALAR_AS(attempt, balance.attempt);
+  SCALAR_AS(sharers, balance.sharers);
+  SCALAR_AS(alone, balance.alone);
+  SCALAR_AS(line, sender.line);
+  SCALAR_AS(patient, sender.patient);
+  SCALAR_AS(waited_us, sender.waited_us);
+  SCALAR_AS(metered, sender.metered);
   codec.frame_body(value.body);
 }
 
@@ -532,6 +538,30 @@ FIELDS_OF(AnycastReply) {
   OPTIONAL(member);
   SCALARS(searching, retry_after_ms);
 }
+
+FIELDS_OF(AnycastInvitation) {
+  SCALARS(group, line, wants_reply);
+  OPTIONAL(search);
+  SCALARS(room, backlog, in_turn, sharers, alone, metered);
+}
+
+FIELDS_OF(AnycastOffer) {
+  SCALARS(group, line, wants_reply);
+  PART(id);
+  count_field(codec, value, proto);
+  codec.expect_batch(value.count, value.id.sequence);
+  OPTIONAL(proof);
+  SCALARS(within_ms, serial, repeated, backlog_max, series);
+  SCALARS(patient, waited_us, next_sequence, next_waited_us);
+  codec.frame_body(value.body);
+}
+
+FIELDS_OF(AnycastReceipt) {
+  PART(id);
+  SCALARS(line, serial, taken, refusal, room, processed);
+}
+
+FIELDS_OF(AnycastWithdrawal) { SCALARS(group, line, wants_reply); }
 
 FIELDS_OF(Reply) {
   PART(id);

@@ -54,6 +54,9 @@ constexpr Range<TrackState> range_of(TrackState) {
 constexpr Range<AnycastPhase> range_of(AnycastPhase) {
   return {AnycastPhase::search, AnycastPhase::compare};
 }
+constexpr Range<AnycastRefusal> range_of(AnycastRefusal) {
+  return {AnycastRefusal::none, AnycastRefusal::denied};
+}
 constexpr Range<ReplyKind> range_of(ReplyKind) { return {ReplyKind::given, ReplyKind::declined}; }
 constexpr Range<AskerState> range_of(AskerState) { return {AskerState::waits, AskerState::over}; }
 constexpr Range<PlanStatus> range_of(PlanStatus) { return {PlanStatus::present, PlanStatus::gone}; }

@@ -86,6 +86,10 @@ namespace canopy::wire {
   KIND(0x71, chunk, Chunk, bulk)                                                     \
   KIND(0x72, chunk_request, ChunkRequest, control)                                   \
   KIND(0x73, chunk_barrier, ChunkBarrier, bulk)                                      \
+  KIND(0x79, anycast_invitation, AnycastInvitation, control)                         \
+  KIND(0x7a, anycast_offer, AnycastOffer, bulk)                                      \
+  KIND(0x7b, anycast_receipt, AnycastReceipt, control)                               \
+  KIND(0x7c, anycast_withdrawal, AnycastWithdrawal, control)                         \
   KIND(0x7d, gateway_data, GatewayData, bulk) /* handled by the gateway */
 
 #define CANOPY_ENUMERATOR(number, kind, Type, traffic) kind = (number),

@@ -142,6 +142,16 @@ std::size_t content_size(const AckRequest&) noexcept {
   return id_bytes + message_id_bytes + 2 * number_bytes;
 }
 std::size_t content_size(const RootAddress&) noexcept { return number_bytes + peer_bytes; }
+std::size_t content_size(const AnycastInvitation&) noexcept {
+  return id_bytes + message_id_bytes + 4 * number_bytes;
+}
+std::size_t content_size(const AnycastOffer& m) noexcept {
+  return id_bytes + message_id_bytes + 8 * number_bytes + m.body.size() + size_of(m.proof);
+}
+std::size_t content_size(const AnycastReceipt&) noexcept {
+  return message_id_bytes + 5 * number_bytes;
+}
+std::size_t content_size(const AnycastWithdrawal&) noexcept { return id_bytes + number_bytes; }
 std::size_t content_size(const AnycastReply&) noexcept { return message_id_bytes + peer_bytes; }
 std::size_t content_size(const RootStates& m) noexcept { return number_bytes + size_of(m.states); }
 std::size_t content_size(const RootStatesAck&) noexcept { return number_bytes; }

@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "base/special_members.hpp"
+#include "overlay/wire/anycast_messages.hpp"
 #include "overlay/wire/pastry_messages.hpp"
 #include "overlay/wire/plan_messages.hpp"
 #include "overlay/wire/scribe_messages.hpp"
@@ -83,7 +84,9 @@ struct Message
                    AccessUpdate, AccessClaim, GroupChangeReply, MemberWords, PresenceUpdate,
                    LastRequest, LastReply, Reply, ReplyAck, RequestCheck, RequestCancel,
                    CreditRequest, Credit, PublishHeld, StreamUpdate, GatewayData, PlanUpdate,
-                   PlanReport, Chunk, ChunkRequest, ChunkBarrier> {
+                   PlanReport, Chunk, ChunkRequest, ChunkBarrier,
+                   // Anycasts, direct
+                   AnycastInvitation, AnycastOffer, AnycastReceipt, AnycastWithdrawal> {
   using variant::variant;
   CANOPY_DECLARE_SPECIAL_MEMBERS(Message);
 };

@@ -191,6 +191,17 @@ struct AnycastBalance {
   PeerRef fallback = {};   // the least loaded member so far
   std::uint32_t fallback_backlog = 0;
   std::uint32_t attempt = 0;  // from 1; a retry after silence keeps it; 0 if not balanced
+  std::uint32_t sharers = 0;  // the near members that take turns
+  bool alone = false;         // the group has only one member
+};
+
+// Asks a willing member for an AnycastInvitation instead of taking the message. An older peer
+// drops or ignores this part, so that the message is taken during the search.
+struct AnycastSender {
+  std::uint64_t line = 0;  // the origin's number for it; 0: no invitation is wanted
+  bool patient = false;    // members without room are to call the origin when they have some
+  std::uint64_t waited_us = 0;
+  bool metered = false;  // a peer on the way limits rates, so each message needs its own search
 };
 
 // Depth-first search for one willing member. The origin sends it again, with the
@@ -208,6 +219,7 @@ struct Anycast {
   Peers passed_over = {};       // members that have had it, and are not to have it again
   bool met_busy = false;        // others that do not take it now
   AnycastBalance balance = {};
+  AnycastSender sender = {};
 };
 
 // --- Direct ---

@@ -30,6 +30,7 @@ class Observer {
   // Of a multicast that asks for replies: how many will come from this node.
   virtual std::size_t asked(NodeIndex /*node*/, const wire::Multicast& /*message*/) { return 0; }
   virtual void request_over(NodeIndex /*node*/, const wire::MessageId& /*id*/) {}
+  virtual scribe::AnycastRoom anycast_room(NodeIndex /*node*/, bool /*wants_reply*/) { return {}; }
   virtual bool anycast(NodeIndex /*node*/, const wire::Anycast& /*message*/) { return true; }
   virtual void detached(NodeIndex /*node*/, const Id& /*group*/,
                         boost::system::error_code /*reason*/) {}

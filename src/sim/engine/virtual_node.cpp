@@ -66,6 +66,15 @@ void VirtualNode::presence(const Id& group, const scribe::Presence& presence) {
   for (Observer* observer : simulation_.observers_) observer->presence(index_, group, presence);
 }
 
+scribe::AnycastRoom VirtualNode::anycast_room(const Id&, bool wants_reply, bool) {
+  scribe::AnycastRoom least;
+  for (Observer* observer : simulation_.observers_) {
+    const scribe::AnycastRoom room = observer->anycast_room(index_, wants_reply);
+    if (room.messages < least.messages) least = room;
+  }
+  return least;
+}
+
 bool VirtualNode::anycast(const wire::Anycast& message) {
   bool taken = true;
   for (Observer* observer : simulation_.observers_) {

@@ -15,6 +15,7 @@
 
 #include "sim/fuzz/fuzz_overload.hpp"
 #include "sim/fuzz/fuzz_runner.hpp"
+#include "sim/fuzz/fuzz_work.hpp"
 #include "sim/topology/plane.hpp"
 #include "sim/topology/transit_stub.hpp"
 
@@ -599,6 +600,7 @@ FuzzOutcome run_fuzz(const FuzzOptions& options) {
   planned.plans = true;
   if (outcome.findings.empty() && !options.plans) run_overload(options, outcome);
   if (outcome.findings.empty()) run_overload(planned, outcome);
+  if (outcome.findings.empty()) run_shared_work(options, outcome);
   return outcome;
 }
 

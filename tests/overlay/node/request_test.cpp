@@ -1,6 +1,7 @@
 // Anycasts, requests and replies between nodes in one process.
 #include <chrono>
 #include <future>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -8,6 +9,7 @@
 #include <vector>
 
 #include <boost/asio/bind_cancellation_slot.hpp>
+#include <boost/asio/bind_executor.hpp>
 #include <boost/asio/cancellation_signal.hpp>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
@@ -149,10 +151,81 @@ TEST_F(RequestTest, WhoIsBusyIsPassedBy) {
   auto three = ask(a, "3");  // waits until one of them is free
   EXPECT_EQ(three.wait_for(100ms), std::future_status::timeout);
   wait(b.async_reply(at_second, Payload("b"), {}, use_future));
+  const Message third = next_message(second);
   wait(a.async_reply(at_first, Payload("a"), {}, use_future));
-  const Message third = next_message(first);
-  wait(a.async_reply(third, Payload("a"), {}, use_future));
+  wait(b.async_reply(third, Payload("b"), {}, use_future));
   for (auto* result : {&one, &two, &three}) EXPECT_EQ(wait(std::move(*result)).replies.size(), 1U);
+}
+
+TEST_F(RequestTest, ABurstIsAnsweredInOrderByAResponderThatTakesOneAtATime) {
+  Node& a = start("a");
+  Node& b = start("b");
+  Subscription replier = join(b, 1);
+  for (Node* asker : {&a, &b}) {
+    std::vector<std::future<RequestResult>> results;
+    for (int i = 0; i < 1000; ++i)
+      results.push_back(ask(*asker, std::to_string(i), {.within = 60s}));
+    for (int i = 0; i < 1000; ++i) {
+      const Message message = next_message(replier);
+      ASSERT_EQ(message.payload.view(), std::to_string(i));
+      b.async_reply(message, message.payload, {}, [](error_code) {});
+    }
+    for (std::size_t i = 0; i < results.size(); ++i)
+      EXPECT_EQ(wait(std::move(results[i])).replies.at(0).payload.view(), std::to_string(i));
+  }
+}
+
+TEST_F(RequestTest, EachAnycastOfABurstIsToldItsOwnIdAndMember) {
+  Node& a = start("a");
+  std::map<std::string, Subscription> members;
+  for (const char* name : {"b", "c"}) members[name] = join(start(name), 0);
+  std::vector<std::future<AnycastResult>> results;
+  for (int i = 0; i < 2000; ++i) {
+    const std::string text = std::to_string(i);
+    results.push_back(a.async_anycast(work, Payload(text), {.headers = {{"n", text}}}, use_future));
+  }
+  std::map<std::string, AnycastResult> told;
+  for (std::size_t i = 0; i < results.size(); ++i)
+    told[std::to_string(i)] = wait(std::move(results[i]));
+  for (const auto& entry : std::map(told)) {
+    const std::string& name = entry.second.member.name;
+    const Message message = next_message(members.at(name));
+    const std::string text(message.payload.view());
+    ASSERT_TRUE(told.contains(text)) << text;
+    EXPECT_TRUE(message.anycast);
+    EXPECT_EQ(message.headers, (Headers{{"n", text}}));
+    EXPECT_EQ(told[text].id, message.id);
+    EXPECT_EQ(told[text].member.name, name);
+    told.erase(text);
+  }
+}
+
+TEST_F(RequestTest, WaitingAnycastsFollowInOrderAsTheQueueEmpties) {
+  Node& a = start("a");
+  Subscription narrow = wait(start("b").async_join(work, {.queue_messages_max = 3}, use_future));
+  std::vector<std::future<AnycastResult>> results;
+  for (int i = 0; i < 1000; ++i)
+    results.push_back(a.async_anycast(work, Payload(std::to_string(i)),
+                                      {.within = 20s, .wait_for_member = true}, use_future));
+  for (int i = 0; i < 1000; ++i) ASSERT_EQ(next_message(narrow).payload.view(), std::to_string(i));
+  for (auto& result : results) EXPECT_EQ(wait(std::move(result)).member.name, "b");
+}
+
+TEST_F(RequestTest, AWaitingAnycastIsCancelledOnItsHandlersExecutor) {
+  Node& a = start("a");
+  boost::asio::io_context own;
+  boost::asio::cancellation_signal cancel;
+  error_code told;
+  const auto done = [&](error_code error, const AnycastResult&) {
+    EXPECT_TRUE(own.get_executor().running_in_this_thread());
+    told = error;
+  };
+  a.async_anycast(
+      work, Payload("x"), {.within = 60s, .wait_for_member = true},
+      boost::asio::bind_executor(own, boost::asio::bind_cancellation_slot(cancel.slot(), done)));
+  cancel.emit(boost::asio::cancellation_type::terminal);
+  own.run_for(30s);
+  EXPECT_EQ(told, errc::cancelled);
 }
 
 TEST_F(RequestTest, SubscriptionsOfAPeerTakeTurns) {

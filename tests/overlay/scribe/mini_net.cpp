@@ -60,10 +60,17 @@ void Box::presence(const Id&, const Presence& presence) { presences.push_back(pr
 
 void Box::gap(const Id&, const Missed& missed) { gaps.push_back(missed); }
 
+AnycastRoom Box::anycast_room(const Id&, bool wants_reply, bool) {
+  const auto unread = static_cast<std::uint32_t>(reads || wants_reply ? 0 : anycasts.size());
+  const auto held = wants_reply ? static_cast<std::uint32_t>(had.size()) : unread;
+  return {willing ? capacity - held : 0, unread, unread};
+}
+
 bool Box::anycast(const wire::Anycast& message) {
-  if (willing) anycasts.emplace_back(message.body.view());
-  if (willing && message.wants_reply) had.push_back(message.id);
-  return willing;
+  if (anycast_room(message.group, message.wants_reply, false).messages == 0) return false;
+  anycasts.emplace_back(message.body.view());
+  if (message.wants_reply) had.push_back(message.id);
+  return true;
 }
 
 void Box::request_over(const wire::MessageId& id, boost::system::error_code reason) {

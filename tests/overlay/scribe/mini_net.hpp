@@ -61,6 +61,7 @@ class Box final : public wire::Env, public Events {
   void gap(const Id& group, const Missed& missed) override;
   void lost(const Id& group, std::uint64_t count, LossCause cause) override;
   void presence(const Id& group, const Presence& presence) override;
+  AnycastRoom anycast_room(const Id& group, bool wants_reply, bool notify) override;
   bool anycast(const wire::Anycast& message) override;
   void request_over(const wire::MessageId& id, boost::system::error_code reason) override;
   void detached(const Id& group, boost::system::error_code reason) override;
@@ -77,7 +78,9 @@ class Box final : public wire::Env, public Events {
   UpperLayer* upper = nullptr;  // if set, it gets the multicasts, losses and detachments
   bool alive = true;
   bool hung = false;
-  bool willing = true;  // to take anycasts
+  bool willing = true;                  // to take anycasts
+  bool reads = true;                    // otherwise its anycasts are a backlog
+  std::uint32_t capacity = UINT32_MAX;  // for that backlog, or for the requests that it has
   std::map<PeerRef, std::size_t> backlogs;
   std::vector<Delivered> delivered;
   std::vector<Missed> gaps;

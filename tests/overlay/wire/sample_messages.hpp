@@ -105,6 +105,7 @@ class Sampler {
   void fill(AskerState& to) { fill_enum(to, AskerState::waits, AskerState::over); }
 
   void fill(AnycastPhase& to) { fill_enum(to, AnycastPhase::search, AnycastPhase::compare); }
+  void fill(AnycastRefusal& to) { fill_enum(to, AnycastRefusal::none, AnycastRefusal::denied); }
   void fill(Claim& to) { fill_enum(to, Claim::none, Claim::member); }
   void fill(ChangeKind& to) { fill_enum(to, ChangeKind::look, ChangeKind::offer); }
   void fill(PlanStatus& to) { fill_enum(to, PlanStatus::present, PlanStatus::gone); }
@@ -217,7 +218,8 @@ class Sampler {
     constrain(to);
     if constexpr (std::is_same_v<T, TreeReply>)
       to.slow_consumers.resize(to.slow_consumers.size() / 2);
-    if constexpr (std::is_same_v<T, Publish> || std::is_same_v<T, Multicast>) {
+    if constexpr (std::is_same_v<T, Publish> || std::is_same_v<T, Multicast> ||
+                  std::is_same_v<T, AnycastOffer>) {
       to.count = 1 + to.count % 4;
       to.id.sequence |= 4;
       if constexpr (std::is_same_v<T, Multicast>) to.sequence |= 4;

@@ -174,6 +174,8 @@ constexpr MetricRow metric_rows[] = {
     {"tree.children_paused", "Times sending to a child paused for a full link."},
     {"tree.epochs_begun", "Epochs of ordered groups started here."},
     {"tree.anycasts_handled", "Anycast searches that visited this peer."},
+    {"tree.anycast_offers", "Batches of anycasts, and requests, sent directly to a member."},
+    {"tree.anycast_calls", "Times that a waiting sender was told of room at this peer."},
     {"tree.anycasts_cut_short", "Anycast searches that reached their limit."},
     {"tree.anycasts_taken", "Anycasts accepted by local subscribers."},
     {"tree.anycasts_repeated", "Anycast searches started again."},

@@ -2,8 +2,14 @@
 // subscriptions share it, and use it in place of what has left their queues. Thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <memory>
+#include <mutex>
+#include <set>
+
+#include "overlay/node/subscriptions/room_signal.hpp"
 
 namespace canopy::detail {
 
@@ -16,9 +22,33 @@ struct ClientProgress {
   std::uint64_t messages_max = 0;
   std::uint32_t prefetch = 0;
 
-  bool wants_anycast() const noexcept {
-    return (messages_max == 0 || messages < messages_max) && (prefetch == 0 || anycasts < prefetch);
+  std::uint64_t anycast_room() const noexcept {
+    const auto left = [](std::uint64_t max, std::uint64_t used) {
+      return max == 0 ? UINT64_MAX : max - std::min(max, used);
+    };
+    return std::min(left(messages_max, messages), left(prefetch, anycasts));
   }
+
+  // The signal is raised when the client has next processed an anycast.
+  void watch(const std::shared_ptr<RoomSignal>& signal) {
+    if (prefetch == 0) return;
+    const std::lock_guard lock(mutex_);
+    watchers_.insert(signal);
+  }
+  void unwatch(const std::shared_ptr<RoomSignal>& signal) {
+    const std::lock_guard lock(mutex_);
+    watchers_.erase(signal);
+  }
+  void processed_anycasts(std::uint32_t count) {
+    if (count == 0) return;
+    anycasts -= std::min(anycasts.load(), count);
+    const std::lock_guard lock(mutex_);
+    for (const auto& signal : std::exchange(watchers_, {})) signal->raise();
+  }
+
+ private:
+  std::mutex mutex_;
+  std::set<std::shared_ptr<RoomSignal>> watchers_;
 };
 
 }  // namespace canopy::detail

@@ -170,7 +170,14 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) 
   subscription->on_drained([this, id, mailbox = mailbox_, weak = std::weak_ptr(subscription)] {
     mailbox->post_always([this, id, weak] { drained(id, weak.lock()); });
   });
+  subscription->on_room([this, id, mailbox = mailbox_] {
+    mailbox->post_always([this, id] {
+      scribe_.resume_anycasts(id);
+      scribe_.flush();
+    });
+  });
   ++subscriptions_;
+  scribe_.resume_anycasts(id);
   if (reads_log) {
     follower.reader = std::make_shared<LogReader>(logs_, group.name, options, subscription, remove);
     follower.reader->start(waiting.join);
@@ -437,15 +444,41 @@ void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
   for (GroupObserver* observer : position->second.observers) observer->lost({count, true, cause});
 }
 
-std::optional<std::uint32_t> Memberships::anycast_backlog(const Id& id) const {
-  std::optional<std::uint32_t> least;
+scribe::AnycastRoom Memberships::anycast_room(const Id& id, bool wants_reply, bool notify) const {
+  scribe::AnycastRoom all{0};
   const auto position = groups_.find(id);
-  if (position == groups_.end()) return least;
+  if (position == groups_.end()) return all;
   for (const Follower& follower : position->second.subscriptions) {
-    const auto backlog = follower.subscription().anycast_backlog();
-    if (backlog && (!least || backlog < least)) least = backlog;
+    const State::Room room = follower.subscription().anycast_room(wants_reply, notify);
+    all.unprocessed += room.unprocessed;
+    if (room.messages == 0) continue;
+    all.backlog = all.messages == 0 ? room.unprocessed : std::min(all.backlog, room.unprocessed);
+    all.messages +=
+        static_cast<std::uint32_t>(std::min<std::size_t>(room.messages, UINT32_MAX - all.messages));
   }
-  return least;
+  return all;
+}
+
+// Several subscriptions take turns message by message.
+std::optional<std::uint32_t> Memberships::anycast_batch(const wire::AnycastOffer& batch,
+                                                        std::uint32_t count) {
+  const auto position = groups_.find(batch.group);
+  if (position == groups_.end()) return 0;
+  const Group& group = position->second;
+  const auto accepts = [](const Follower& one) { return one.subscription().accepts_anycast(); };
+  if (std::ranges::count_if(group.subscriptions, accepts) != 1 ||
+      !wire::has_valid_contents(batch.body.view(), batch.count, limits_.payload_bytes_max))
+    return std::nullopt;
+  Message run;
+  run.group = to_group_name(group.name);
+  run.id = to_message_id(batch.id);
+  run.id.sequence -= batch.count - 1;
+  run.anycast = true;
+  run.payload = to_payload(batch.body);
+  update_access_version(batch.group, group);
+  return std::ranges::find_if(group.subscriptions, accepts)
+      ->subscription()
+      .take(std::move(run), batch.count, count);
 }
 
 bool Memberships::anycast(const wire::Anycast& anycast) {
@@ -458,7 +491,8 @@ bool Memberships::anycast(const wire::Anycast& anycast) {
   message.anycast = true;
   update_access_version(anycast.group, group);
   // The first pass leaves out subscriptions that have much more to do than another.
-  const std::uint32_t backlog_max = 2 * anycast_backlog(anycast.group).value_or(0) + 3;
+  const std::uint32_t backlog_max =
+      anycast.wants_reply ? 0 : 2 * anycast_room(anycast.group, false, false).backlog + 3;
   for (std::size_t n = anycast.wants_reply ? all.size() : 0; n < 2 * all.size(); ++n) {
     Follower& follower = all[(group.next_anycast + n) % all.size()];
     if (n < all.size() && follower.subscription().anycast_backlog() > backlog_max) continue;

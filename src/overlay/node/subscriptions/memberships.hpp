@@ -66,10 +66,11 @@ class Memberships {
   void gap(const Id& group, const scribe::Missed& missed);
   void lost(const Id& group, std::uint64_t count, LossCause cause);
   void replayed(const scribe::OrderItem& item);
-  std::optional<std::uint32_t> anycast_backlog(const Id& group) const;
+  scribe::AnycastRoom anycast_room(const Id& group, bool wants_reply, bool notify) const;
   std::vector<SlowConsumer> slow_subscribers(const Id& group) const;
   void presence(const Id& group, const Presence& presence);
   bool anycast(const wire::Anycast& message);
+  std::optional<std::uint32_t> anycast_batch(const wire::AnycastOffer& batch, std::uint32_t count);
   // Nobody waits for what is still to be replied to it.
   void request_over(const wire::MessageId& id, boost::system::error_code reason);
   // A subscription has replied.

@@ -52,7 +52,10 @@ SubscriptionState::SubscriptionState(boost::asio::any_io_executor executor, Grou
       options_(options),
       client_(options.shared_room ? options.shared_room->client_ : nullptr) {}
 
-SubscriptionState::~SubscriptionState() { release(bytes_); }
+SubscriptionState::~SubscriptionState() {
+  release(bytes_);
+  if (client_) client_->unwatch(room_signal_);
+}
 
 void SubscriptionState::on_end(std::function<void()> ended) {
   std::lock_guard lock(mutex_);
@@ -125,9 +128,38 @@ node::QueueSample SubscriptionState::sample() {
 
 std::optional<std::uint32_t> SubscriptionState::anycast_backlog() {
   std::lock_guard lock(mutex_);
-  if (over_ || !accepts_anycast() || full() || (client_ && !client_->wants_anycast()))
+  if (over_ || !accepts_anycast() || full() || (client_ && client_->anycast_room() == 0))
     return std::nullopt;
   return client_ ? client_->anycasts.load() : static_cast<std::uint32_t>(kept_.size());
+}
+
+void SubscriptionState::on_room(std::function<void()> notify) {
+  room_signal_ = std::make_shared<RoomSignal>(std::move(notify));
+}
+
+SubscriptionState::Room SubscriptionState::anycast_room(bool wants_reply, bool notify) {
+  const std::lock_guard lock(mutex_);
+  if (over_ || !(wants_reply ? replies() : accepts_anycast())) return {};
+  if (notify) room_signal_->arm();
+  if (notify && client_ && !wants_reply) client_->watch(room_signal_);
+  std::uint64_t wanted = UINT64_MAX;
+  if (wants_reply) {
+    wanted = options_.requests - std::min<std::size_t>(options_.requests, requests_);
+  } else if (client_) {
+    wanted = client_->anycast_room();
+  }
+  const std::size_t free =
+      options_.queue_messages_max - std::min(options_.queue_messages_max, size());
+  const std::size_t fitting = empty() ? std::max<std::size_t>(free, 1) : full() ? 0 : free;
+  if (notify && (fitting < wanted || fitting == 0)) queue_limits_room_ = true;
+  const auto unprocessed =
+      client_ ? client_->anycasts.load() : static_cast<std::uint32_t>(kept_.size());
+  return {std::min<std::uint64_t>(wanted, fitting), wants_reply ? 0 : unprocessed};
+}
+
+void SubscriptionState::request_ends() noexcept {
+  --requests_;
+  if (room_signal_) room_signal_->raise();
 }
 
 void SubscriptionState::push(Message message, std::uint32_t count, std::uint64_t loss_number) {
@@ -163,6 +195,26 @@ bool SubscriptionState::take(Message& message) {
   enqueue(kept_, std::move(message), bytes);
   hand_over(lock);
   return true;
+}
+
+std::uint32_t SubscriptionState::take(Message run, std::uint32_t count, std::uint32_t wanted) {
+  std::unique_lock lock(mutex_);
+  if (over_) return 0;
+  copy_if_it_waits(run);
+  const Payload batch = std::exchange(run.payload, {});
+  wire::BatchReader reader(batch.view(), count);
+  std::uint32_t taken = 0;
+  for (; taken < wanted && (!client_ || client_->anycast_room() != 0); ++taken) {
+    Message message = run;
+    message.id.sequence += taken;
+    message.payload = Payload(batch.owner(), reader.next_payload(message.headers));
+    const std::size_t bytes = bytes_of(message);
+    if (!empty() && !fits(bytes)) break;
+    if (client_) ++client_->anycasts;
+    enqueue(kept_, std::move(message), bytes);
+  }
+  if (taken != 0) hand_over(lock);
+  return taken;
 }
 
 bool SubscriptionState::has_room() {
@@ -411,6 +463,7 @@ std::vector<SubscriptionState::Delivery> SubscriptionState::take_runs(std::size_
 }
 
 void SubscriptionState::notify_if_drained() {
+  if (std::exchange(queue_limits_room_, false)) room_signal_->raise();
   if (!(refused_ && half_empty()) && !(reported_full_ && !full())) return;
   refused_ = reported_full_ = false;
   if (drained_) drained_();

@@ -57,9 +57,7 @@ class SubscriptionState {
   bool wants_presence() const noexcept { return options_.presence; }
   bool replies() const noexcept { return options_.requests != 0; }
   // Whether it may have another request to one member.
-  bool takes_request() const noexcept {
-    return requests_.load(std::memory_order_relaxed) < options_.requests;
-  }
+  bool takes_request() const noexcept { return requests_ < options_.requests; }
   std::uint64_t lost() const noexcept { return lost_.load(std::memory_order_relaxed); }
   const boost::asio::any_io_executor& executor() const noexcept { return executor_; }
 
@@ -94,12 +92,23 @@ class SubscriptionState {
   node::QueueSample sample();
   // Its unprocessed anycasts; nothing if it would not take another.
   std::optional<std::uint32_t> anycast_backlog();
+  struct Room {
+    std::size_t messages = 0;
+    std::uint32_t unprocessed = 0;  // anycasts
+  };
+  // For anycasts, or for requests to one member. With `notify`, the function given to on_room() is
+  // called once there may be more.
+  Room anycast_room(bool wants_reply, bool notify);
+  // Set once, before the subscriber has it. Must not block or call back.
+  void on_room(std::function<void()> notify);
 
   // Takes the message if there is room, or nothing else is there.
   bool offer(Message message, std::uint32_t count = 1);
   // The same of an anycast; one that is not taken stays as it is. None is once the
   // subscription is over.
   bool take(Message& message);
+  // Takes up to `wanted` anycasts from the front of a run of `count`, and returns how many.
+  std::uint32_t take(Message run, std::uint32_t count, std::uint32_t wanted);
   bool has_room();
   // What it was too slow for.
   void miss(const Gap& gap);
@@ -117,7 +126,7 @@ class SubscriptionState {
 
   // Requests that it has and has not replied to.
   void request_begins() noexcept { requests_.fetch_add(1, std::memory_order_relaxed); }
-  void request_ends() noexcept { requests_.fetch_sub(1, std::memory_order_relaxed); }
+  void request_ends() noexcept;
 
  private:
   struct Queued {
@@ -157,6 +166,7 @@ class SubscriptionState {
   const GroupName group_;
   const JoinOptions options_;
   const std::shared_ptr<ClientProgress> client_;
+  std::shared_ptr<RoomSignal> room_signal_;
   GroupMode mode_ = GroupMode::best_effort;
   std::atomic<std::uint64_t> lost_ = 0;
   std::atomic<std::size_t> requests_ = 0;
@@ -165,7 +175,8 @@ class SubscriptionState {
   std::mutex mutex_;
   std::function<void()> ended_;
   std::function<void()> drained_;
-  bool refused_ = false;  // has had no room since drained_ was called
+  bool refused_ = false;            // has had no room since drained_ was called
+  bool queue_limits_room_ = false;  // so taking from it raises room_signal_
   bool paced_ = false;
   bool reported_full_ = false;
   bool overflowed_ = false;  // since the last sample

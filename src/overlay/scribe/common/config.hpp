@@ -21,7 +21,7 @@ struct Config {
   bool maintenance = true;
   bool reacts_to_failures = true;  // rejoins and resends as soon as Pastry reports a failure
   bool uses_windows = true;        // publishers wait for acknowledgements, and roots for credit
-  bool balances_anycasts = true;
+  bool balances_anycasts = true;   // otherwise the search delivers each to the nearest member
   bool counts_members = true;
 
   // Leaves only the messages of the Scribe paper, so that a scripted run is in control of each
@@ -64,6 +64,7 @@ struct Config {
   std::size_t pending_bytes_max = std::size_t{64} << 20;  // of those that await an ack
   std::uint32_t anycast_visits_max = 256;                 // nodes that one search may see
   std::uint32_t anycast_window = 16'384;                  // ids of those taken, remembered
+  std::uint32_t anycast_waiters_max = 4096;               // lines that wait for members here
   std::uint32_t root_path_max = 64;                       // nearest ancestors that a path tells
 
   // Ordered groups. The history outlasts twice the time in which a tree mends,

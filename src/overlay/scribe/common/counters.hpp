@@ -45,6 +45,8 @@ struct Counters {
   std::uint64_t duplicates_dropped = 0;
   std::uint64_t strays_dropped = 0;  // multicasts from a peer that is not the parent
   std::uint64_t anycasts_handled = 0;
+  std::uint64_t anycast_offers = 0;      // batches sent directly to a member
+  std::uint64_t anycast_calls = 0;       // waiting senders that were told of room here
   std::uint64_t anycasts_cut_short = 0;  // the search met its bound
   std::uint64_t anycasts_taken = 0;      // by the own member
   std::uint64_t anycasts_repeated = 0;   // searches begun again by this node

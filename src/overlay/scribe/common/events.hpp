@@ -14,6 +14,7 @@
 
 #include "base/id.hpp"
 #include "overlay/scribe/common/order_item.hpp"
+#include "overlay/wire/anycast_messages.hpp"
 #include "overlay/wire/scribe_messages.hpp"
 
 namespace canopy::scribe {
@@ -23,6 +24,13 @@ struct Presence {
   std::uint32_t members = 0;
   bool complete = false;             // about so many, if not
   wire::MemberChanges changes = {};  // since the time before
+};
+
+// What the subscribers of one group can take of anycasts, or of requests to one member.
+struct AnycastRoom {
+  std::uint32_t messages = UINT32_MAX;  // an upper bound: Events::anycast may still refuse
+  std::uint32_t backlog = 0;            // unprocessed anycasts of the least loaded one with room
+  std::uint32_t unprocessed = 0;        // of all together
 };
 
 class Events {
@@ -57,14 +65,22 @@ class Events {
   virtual void child_lagging(const wire::GroupName& /*group*/, PeerRef /*child*/,
                              bool /*lagging*/) {}
   virtual std::vector<SlowConsumer> slow_subscribers(const Id& /*group*/) { return {}; }
-  // Unprocessed anycasts of the least loaded subscriber that would take one; nothing if none would.
-  virtual std::optional<std::uint32_t> anycast_backlog(const Id& /*group*/) { return 0; }
+  // With `notify`, the host calls Scribe::resume_anycasts() once there may be more room.
+  virtual AnycastRoom anycast_room(const Id& /*group*/, bool /*wants_reply*/, bool /*notify*/) {
+    return {};
+  }
   // The group's members have changed, and this node watches them; the first time, how
   // many there are.
   virtual void presence(const Id& /*group*/, const Presence& /*presence*/) {}
   // An anycast reached this node, a member: whether it takes it; if it wants a
   // reply, one has to follow. Must not call Scribe.
   virtual bool anycast(const wire::Anycast& message) = 0;
+  // The same for up to `count` messages from the front of a batch that wants no reply. Returns how
+  // many were taken, or nothing if they are to be offered singly.
+  virtual std::optional<std::uint32_t> anycast_batch(const wire::AnycastOffer& /*batch*/,
+                                                     std::uint32_t /*count*/) {
+    return std::nullopt;
+  }
   // Nobody waits for what has not been replied yet to this request.
   virtual void request_over(const wire::MessageId& /*id*/, boost::system::error_code /*reason*/) {}
   // The membership is over although nobody left: denied, no_such_group (it was

@@ -59,7 +59,7 @@ struct MemberCount {
   bool complete = false;  // else about so many
 };
 
-// When no member is willing: how long to look again and again.
+// When no member is willing: how long to wait for one.
 enum class Patience : std::uint8_t {
   none,
   while_busy,      // until the deadline, but only while there are members
@@ -70,12 +70,17 @@ struct AnycastTerms {
   Duration within = Duration::zero();  // zero: Config::request_timeout
   Patience patience = Patience::none;
   TokenKey key = nullptr;  // where the group's access list asks for one
+  // Messages in the body (overlay/wire/batch.hpp). A batch may complete in several parts.
+  std::uint32_t count = 1;
 };
 
 struct AnycastOutcome {
   boost::system::error_code error;
   wire::MessageId id;  // zero if it never left
   PeerRef member;      // that took the message
+  // The outcome covers `count` messages of the batch from index `offset`. `id` is the first one's.
+  std::uint32_t offset = 0;
+  std::uint32_t count = 1;
 };
 
 struct RequestTerms {

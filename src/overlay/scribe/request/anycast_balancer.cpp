@@ -1,29 +1,22 @@
 #include "overlay/scribe/request/anycast_balancer.hpp"
 
 #include "base/boot_mark.hpp"
+#include "overlay/scribe/request/known_members.hpp"
 
 namespace canopy::scribe {
 namespace {
 
 constexpr Duration near_round_trip = std::chrono::milliseconds(10);
-constexpr std::uint32_t backlog_from = 4;  // unprocessed anycasts
 constexpr std::uint32_t steered_hops_max = 16;
 constexpr std::size_t compared_nodes_max = 8;
 
 }  // namespace
 
-void AnycastBalancer::start(wire::Anycast& message, bool follows_balanced) {
-  if (!core_.config.balances_anycasts) return;
-  message.balance.attempt = 1;
-  const bool own_is_idle =
-      table_.find(message.group) && table_.find(message.group)->member &&
-      core_.events.anycast_backlog(message.group).value_or(unwilling) < backlog_from;
-  if (own_is_idle && !follows_balanced) return;
-  message.balance.phase = wire::AnycastPhase::ascend;
+std::uint32_t AnycastBalancer::next_turn(const Id& group) {
   // Publishers start at different members.
-  const auto offset =
-      static_cast<std::uint16_t>(boot_mark(message.id.publisher, message.id.incarnation));
-  message.balance.turn = offset + turns_[boot_mark(message.group, 0) % turns_.size()]++;
+  const PeerDescriptor& self = core_.env.peers()[core_.self];
+  const auto offset = static_cast<std::uint16_t>(boot_mark(self.id, self.incarnation));
+  return offset + turns_[boot_mark(group, 0) % turns_.size()]++;
 }
 
 bool AnycastBalancer::is_near(PeerRef peer) const {
@@ -73,7 +66,9 @@ PeerRef AnycastBalancer::choose_hop(const Group& group, wire::AnycastBalance& ba
     candidates.push_back(&child);
   }
   // A comparison would only reorder the messages of a sole member.
-  if (all == 1 && group.serves_as_root()) balance.phase = Phase::search;
+  balance.alone = all == 1 && group.serves_as_root();
+  if (balance.alone) balance.phase = Phase::search;
+  if (phase == Phase::ascend) balance.sharers = static_cast<std::uint32_t>(near);
   if (near == 0 || balance.phase == Phase::search) return {};
 
   std::uint64_t turn = balance.turn % near;
@@ -94,9 +89,12 @@ bool AnycastBalancer::should_offer(wire::Anycast& message) {
   if (balance.attempt == 0) return true;
   std::optional<std::uint32_t>& known = decisions_for(message).backlog;
   if (balance.phase != wire::AnycastPhase::compare) return known != unwilling;
-  if (!known) known = core_.events.anycast_backlog(message.group).value_or(unwilling);
+  if (!known) {
+    const AnycastRoom room = core_.events.anycast_room(message.group, false, false);
+    known = room.messages == 0 ? unwilling : room.backlog;
+  }
   const std::uint32_t backlog = *known;
-  if (backlog < backlog_from) return true;
+  if (backlog < anycast_backlog_from) return true;
   // The member whose turn it is keeps the message unless another has much less to do.
   if (backlog != unwilling && (!balance.fallback || backlog < balance.fallback_backlog / 2)) {
     balance.fallback = core_.self;

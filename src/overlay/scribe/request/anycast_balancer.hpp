@@ -18,11 +18,10 @@ namespace canopy::scribe {
 
 class AnycastBalancer {
  public:
-  AnycastBalancer(Environment& core, const GroupTable& table) : core_(core), table_(table) {}
+  explicit AnycastBalancer(Environment& core) : core_(core) {}
 
-  // At the origin. Its own member is the nearest, and is preferred unless it has a backlog or the
-  // message would overtake one that is being balanced.
-  void start(wire::Anycast& message, bool follows_balanced);
+  // At the origin: the turn of its next search.
+  std::uint32_t next_turn(const Id& group);
 
   // The next hop while ascending or descending. Empty if the search goes on at this node.
   PeerRef steer(const Group& group, wire::Anycast& message);
@@ -55,7 +54,6 @@ class AnycastBalancer {
   Decisions& decisions_for(const wire::Anycast& message);
 
   Environment& core_;
-  const GroupTable& table_;
   std::array<std::uint32_t, 64> turns_{};  // by a hash of the group
   std::map<Attempt, Decisions> decisions_;
   Fifo<Attempt> oldest_first_;

@@ -57,7 +57,8 @@ wire::MessageId Asker::start(const wire::GroupName& name, Buffer body, const Req
   asked.terms = terms;
   const Duration within =
       terms.within == Duration::zero() ? core_.config.reply_timeout : terms.within;
-  asked.deadline = core_.now() + within;
+  asked.since = core_.now();
+  asked.deadline = asked.since + within;
   asked.message.body = body;
   if (terms.to_all) {
     ask_all(name, asked, std::move(body));
@@ -99,7 +100,7 @@ void Asker::search(Asked& asked) {
   // Where a member was lost, the tree may be under repair.
   const Patience patience = asked.lost ? Patience::until_deadline : asked.terms.patience;
   anycasts_.begin(
-      {asked.message, asked.deadline, patience,
+      {asked.message, asked.since, asked.deadline, patience,
        [this, sequence](const AnycastOutcome& outcome) { searched(sequence, outcome); }});
 }
 
@@ -251,9 +252,13 @@ void Asker::finish(std::uint64_t sequence, boost::system::error_code error) {
   const auto found = state_->asked.find(sequence);
   Asked& asked = found->second;
   asked.outcome.error = error;
-  auto tell_end = [done = std::move(asked.done), outcome = asked.outcome] { done(outcome); };
+  const PeerRef replied =
+      error || asked.terms.to_all ? PeerRef{} : asked.outcome.replies.front().from;
+  auto tell_end = [done = std::move(asked.done), outcome = std::move(asked.outcome)] {
+    done(outcome);
+  };
   // Before it is told: a member of this node knows it, then, when the asker does.
-  forget(sequence, error || asked.terms.to_all ? PeerRef{} : asked.outcome.replies.front().from);
+  forget(sequence, replied);
   core_.upcalls.call(std::move(tell_end));
 }
 
@@ -273,7 +278,7 @@ void Asker::forget(std::uint64_t sequence, PeerRef replied) {
   const Asked& asked = found->second;
   if (!asked.terms.to_all) anycasts_.forget(sequence);
   for (const PeerRef taker : asked.takers) {
-    if (taker != replied) tell(taker, wire::RequestCancel{asked.outcome.id});
+    if (taker != replied) tell(taker, wire::RequestCancel{asked.message.id});
   }
   state_->room.give_back(asked.message.body.size());
   state_->timers.cancel(sequence);
@@ -297,7 +302,10 @@ void Asker::shut_down() {
 // --- Time and failures ---
 
 void Asker::schedule(std::uint64_t sequence, const Asked& asked) {
-  core_.start_timer(state_->timers, sequence, std::min(asked.deadline, asked.taker_lost_at));
+  // A timer that fires early is set again, so most requests set theirs only once.
+  const MonoTime due =
+      std::min({asked.deadline, asked.taker_lost_at, core_.now() + taker_patience()});
+  if (due < state_->timers.deadline_of(sequence)) core_.start_timer(state_->timers, sequence, due);
 }
 
 void Asker::tick() {

@@ -69,6 +69,7 @@ class Asker {
     RequestTerms terms;
     RequestCompletion done;
     RequestOutcome outcome;  // so far
+    MonoTime since{};
     MonoTime deadline{};
     std::size_t bytes = 0;  // of replies
     std::map<PeerRef, Progress> progress;

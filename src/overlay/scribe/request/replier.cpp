@@ -31,8 +31,10 @@ Replier::Open* Replier::find(const wire::MessageId& id) {
 
 // --- Having them ---
 
-bool Replier::has_room() const {
-  return !state_ || state_->open.size() < core_.config.requests_max;
+std::uint32_t Replier::room() const {
+  const std::size_t open = state_ ? state_->open.size() : 0;
+  const std::uint32_t max = core_.config.requests_max;
+  return max - static_cast<std::uint32_t>(std::min<std::size_t>(open, max));
 }
 
 void Replier::open(const wire::Anycast& request) {
@@ -42,7 +44,7 @@ void Replier::open(const wire::Anycast& request) {
 void Replier::open(const wire::Multicast& request, std::size_t replies) {
   const PeerRef asker = request.asking.asker;
   if (request.asking.within_ms == 0) return;  // it waits no longer
-  if (replies != 0 && has_room()) {
+  if (replies != 0 && room() != 0) {
     return add(request.id, asker, request.asking.within_ms, replies, true);
   }
   if (replies != 0) ++core_.counters.requests_refused;
@@ -70,13 +72,16 @@ void Replier::add(const wire::MessageId& id, PeerRef asker, std::uint32_t within
   schedule(id, open);
 }
 
-void Replier::schedule(const wire::MessageId& id, const Open& open) {
-  core_.start_timer(state_->timers, id, std::min(core_.now() + open.pause, open.deadline));
+// A timer that fires early is set again, so most requests set theirs only once.
+void Replier::schedule(const wire::MessageId& id, Open& open) {
+  const MonoTime before =
+      std::exchange(open.due, std::min(core_.now() + open.pause, open.deadline));
+  if (open.due < before || before <= core_.now()) core_.start_timer(state_->timers, id, open.due);
 }
 
 // --- Replying ---
 
-void Replier::reply(const wire::MessageId& id, std::uint32_t status, Buffer body, Completion done) {
+bool Replier::reply(const wire::MessageId& id, std::uint32_t status, Buffer body, Completion done) {
   Open* open = find(id);
   errc error{};
   if (!open || open->outstanding == 0) {
@@ -87,13 +92,15 @@ void Replier::reply(const wire::MessageId& id, std::uint32_t status, Buffer body
     error = errc::queue_full;
   }
   if (error != errc{}) {
-    return core_.upcalls.call([done = std::move(done), error] { done(error); });
+    core_.upcalls.call([done = std::move(done), error] { done(error); });
+    return false;
   }
   wire::Reply reply;
   reply.id = id;
   reply.status = status;
   reply.body = std::move(body);
   send(*open, std::move(reply), std::move(done));
+  return true;
 }
 
 void Replier::decline(const wire::MessageId& id) {
@@ -188,6 +195,8 @@ void Replier::tick() {
     if (!open) continue;
     if (core_.now() >= open->deadline) {
       close(id, errc::timed_out);
+    } else if (core_.now() < open->due) {
+      core_.start_timer(state_->timers, id, open->due);
     } else if (open->unanswered >= unanswered_max) {
       close(id, errc::unreachable);
     } else {

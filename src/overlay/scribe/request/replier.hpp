@@ -31,15 +31,17 @@ class Replier {
 
   Replier(Environment& core, LocalAsker asker) : core_(core), asker_(std::move(asker)) {}
 
-  bool has_room() const;
+  // How many more requests may be open.
+  std::uint32_t room() const;
   // This node's member has taken it.
   void open(const wire::Anycast& request);
   // This node's members have got it, and so many will reply.
   void open(const wire::Multicast& request, std::size_t replies);
 
   // One of the replies. Done when the asker has it; not_awaited, too_large,
-  // queue_full (nothing has happened), timed_out, unreachable, shutting_down.
-  void reply(const wire::MessageId& id, std::uint32_t status, Buffer body, Completion done);
+  // queue_full (nothing has happened), timed_out, unreachable, shutting_down. Returns
+  // whether it was sent.
+  bool reply(const wire::MessageId& id, std::uint32_t status, Buffer body, Completion done);
   // In place of one.
   void decline(const wire::MessageId& id);
 
@@ -65,6 +67,7 @@ class Replier {
     std::map<std::uint32_t, Unacked> unacked;
     bool shared = false;      // with all members
     Duration pause{};         // until it asks again
+    MonoTime due = never;     // of that; its timer may be earlier
     unsigned unanswered = 0;  // times that it has asked since it heard of the asker
   };
   using Requests = std::map<wire::MessageId, Open>;
@@ -81,7 +84,7 @@ class Replier {
            bool shared);
   void send(Open& open, wire::Reply reply, Completion done);
   void ask_again(const wire::MessageId& id, Open& open);
-  void schedule(const wire::MessageId& id, const Open& open);
+  void schedule(const wire::MessageId& id, Open& open);
   void acknowledged(Open& open, std::uint32_t number);
   void close(const wire::MessageId& id, boost::system::error_code reason);
   template <class Message>

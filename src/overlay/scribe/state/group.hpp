@@ -84,6 +84,7 @@ class Group {
   std::uint64_t last_number = 0;      // the latest loss number that this node assigned as its root
   std::uint64_t attached_number = 0;  // the latest that its parent had when it attached
   std::uint32_t unmarked_bytes = 0;   // at the root: sent since the last CreditRequest
+  std::uint32_t anycasts_taken = 0;   // that want no reply; wraps around
   bool subscribers_full = false;      // a local subscriber wants publishers to wait
   bool ignore_subscribers = false;    // the group's setting, as last heard from the root
   bool durable = false;

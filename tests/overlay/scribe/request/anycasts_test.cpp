@@ -54,13 +54,13 @@ TEST_F(AnycastsTest, ALostSearchIsBegunAgainUnderTheSameId) {
   }
 }
 
-TEST_F(AnycastsTest, AMemberWhoseAnswerGotLostIsFoundAgainAndTakesItOnce) {
+TEST_F(AnycastsTest, AMemberWhoseAnswerGotLostIsAskedAgainAndTakesItOnce) {
   build(20);
   for (std::size_t i = 0; i < 8; ++i) ASSERT_FALSE(net.join(refs[i], prices));
   for (int i = 0; i < 10; ++i) {
     int to_lose = 2;
     net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
-      return std::holds_alternative<wire::AnycastReply>(message) && to_lose-- > 0;
+      return std::holds_alternative<wire::AnycastReceipt>(message) && to_lose-- > 0;
     };
     const std::string text = "a" + std::to_string(i);
     const auto [error, member] = net.anycast(refs[15], prices, text);
@@ -103,7 +103,7 @@ TEST_F(AnycastsTest, TimeRunsOutIfNothingIsHeard) {
   build(10);
   ASSERT_FALSE(net.join(refs[0], prices));
   net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::AnycastReply>(message);
+    return std::holds_alternative<wire::AnycastReceipt>(message);
   };
   const PeerRef asker = refs[5] == net.roots(group)[0] ? refs[6] : refs[5];
   const MonoTime begin = net.now();

@@ -255,7 +255,8 @@ TEST_F(AskerTest, AMemberLearnsThatItsAskerIsGone) {
 
 TEST_F(AskerTest, LostMessagesOfEveryKindAreMadeUpFor) {
   build(20, 6);
-  for (const char* kind : {"Anycast", "AnycastReply", "Reply", "ReplyAck", "RequestCheck"}) {
+  for (const char* kind : {"Anycast", "AnycastInvitation", "AnycastOffer", "AnycastReceipt",
+                           "Reply", "ReplyAck", "RequestCheck"}) {
     int to_lose = 2;
     net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
       return wire::type_name(message) == kind && to_lose-- > 0;
@@ -300,17 +301,17 @@ TEST_F(AskerTest, AReplyThatIsTooLargeEndsTheRequest) {
   EXPECT_EQ(holders().size(), 0U);
 }
 
-TEST_F(AskerTest, WhoHasDeclinedDoesNotHaveTheRequestByAnEarlierSearch) {
+TEST_F(AskerTest, WhoHasDeclinedDoesNotHaveTheRequestByAnEarlierOffer) {
   build(20, 4);
   int to_lose = 1;
   net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
-    return wire::type_name(message) == std::string("AnycastReply") && to_lose-- > 0;
+    return wire::type_name(message) == std::string("AnycastReceipt") && to_lose-- > 0;
   };
   ask(refs[15], to_one());
   const PeerRef first = holder();
   ASSERT_TRUE(first);
   decline(first);
-  // The search is repeated, and comes to the first one again, who knows the request.
+  // The offer is repeated, and the first one knows the request.
   ASSERT_TRUE(net.run_until([&] { return !holders().empty(); }, 2500ms));
   EXPECT_NE(holder(), first);
   reply(holder(), "answer");

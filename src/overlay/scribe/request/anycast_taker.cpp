@@ -1,0 +1,384 @@
+#include "overlay/scribe/request/anycast_taker.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/rare.hpp"
+#include "overlay/scribe/common/planted_bug.hpp"
+#include "overlay/wire/batch.hpp"
+
+namespace canopy::scribe {
+namespace {
+
+constexpr int call_wait_share = 4;  // of a retry interval, beyond two round trips
+constexpr Duration place_kept_max = 1min;
+constexpr std::uint64_t waited_us_max = std::uint64_t{24} * 3600 * 1'000'000;
+
+wire::MessageId id_at(const wire::AnycastOffer& offer, std::uint32_t index) {
+  return {offer.id.publisher, offer.id.incarnation, offer.id.sequence - (offer.count - 1) + index};
+}
+
+}  // namespace
+
+AnycastTaker::State& AnycastTaker::ensure() {
+  if (!state_) state_ = std::make_unique<State>();
+  return *state_;
+}
+
+Group* AnycastTaker::served_group(const Id& id) {
+  Group* group = table_.find(id);
+  return group && group->member && group->been_in_tree() && !core_.departing ? group : nullptr;
+}
+
+AnycastRoom AnycastTaker::room_of(const Service& service, bool notify) {
+  if (!served_group(service.first)) return {0};
+  AnycastRoom room = core_.events.anycast_room(service.first, service.second, notify);
+  if (service.second) room.messages = std::min(room.messages, replier_.room());
+  return room;
+}
+
+void AnycastTaker::tell(PeerRef origin, wire::Message message) {
+  if (origin == core_.self) return local_(std::move(message));
+  core_.send(origin, std::move(message));
+}
+
+// --- Searches ---
+
+bool AnycastTaker::has_taken(const wire::MessageId& id) {
+  if (planted_bug == PlantedBug::anycast_retaken || !state_ || !state_->taken.contains(id))
+    return false;
+  rare<"anycasts: a message that was taken comes again">();
+  ++core_.counters.anycasts_known;
+  return true;
+}
+
+bool AnycastTaker::invite(const wire::Anycast& search) {
+  const Service service{search.group, search.wants_reply};
+  const AnycastRoom room = room_of(service, false);
+  const std::uint32_t free =
+      search.sender.patient ? room_for(service, waiter_for(search), room.messages) : room.messages;
+  if (free == 0) return false;
+  tell(search.origin, wire::AnycastInvitation{.group = search.group,
+                                              .line = search.sender.line,
+                                              .wants_reply = search.wants_reply,
+                                              .search = search.id,
+                                              .room = free,
+                                              .backlog = room.backlog,
+                                              .in_turn = !search.met_busy,
+                                              .sharers = search.balance.sharers,
+                                              .alone = search.balance.alone,
+                                              .metered = search.sender.metered});
+  return true;
+}
+
+void AnycastTaker::note_waiting(const wire::Anycast& search) {
+  if (search.sender.line == 0 || !search.sender.patient) return;
+  const Service service{search.group, search.wants_reply};
+  Waiter waiter = waiter_for(search);
+  if (room_for(service, waiter, room_of(service, false).messages) != 0) return;
+  if (Waiter* known = find(service, waiter.origin, waiter.line)) {
+    if (known->called) return;
+    if (known->sequence <= waiter.sequence) {
+      known->expires = std::max(known->expires, waiter.expires);
+      return;
+    }
+    waiter.refused_series = known->refused_series;
+  }
+  enlist(service, waiter);
+  call_waiters(service);
+}
+
+bool AnycastTaker::take(const wire::Anycast& message) {
+  Group* group = served_group(message.group);
+  if (!group || !hand_to_subscriber(message)) return false;
+  if (!message.wants_reply) ++group->anycasts_taken;
+  ++core_.counters.anycasts_taken;
+  ensure().taken.insert(message.id, core_.config.anycast_window);
+  return true;
+}
+
+bool AnycastTaker::hand_to_subscriber(const wire::Anycast& message) {
+  if (message.wants_reply && replier_.room() == 0) return false;
+  if (!core_.events.anycast(message)) return false;
+  if (message.wants_reply) replier_.open(message);
+  return true;
+}
+
+// --- Offers ---
+
+void AnycastTaker::on(PeerRef from, const wire::AnycastOffer& offer) {
+  if (offer.id.publisher != core_.env.peers().id(from) || offer.within_ms == 0 ||
+      offer.body.size() > core_.config.body_max || (offer.wants_reply && offer.count != 1)) {
+    ++core_.counters.malformed;
+    return;
+  }
+  // It arrived while this process was stopped, and its origin has given up.
+  if (from != core_.self && core_.left_of(offer.within_ms) == 0) {
+    ++core_.counters.anycasts_late;
+    return;
+  }
+  if (is_overtaken(offer)) return;
+  wire::AnycastReceipt receipt{offer.line, id_at(offer, 0), offer.serial};
+  judge(from, offer, receipt);
+  tell(from, receipt);
+  call_waiters({offer.group, offer.wants_reply});
+}
+
+// A copy can arrive after a later one if the link was replaced in between. The origin may by then
+// have given the refused messages to another member.
+bool AnycastTaker::is_overtaken(const wire::AnycastOffer& offer) {
+  State& state = ensure();
+  const wire::MessageId first = id_at(offer, 0);
+  const std::pair copy{offer.line, offer.serial};
+  if (const auto known = state.repeated.find(first); known != state.repeated.end()) {
+    if (copy < known->second) return true;
+    known->second = copy;
+  } else if (offer.repeated) {
+    state.repeated.emplace(first, copy);
+    state.repeated_order.push(first);
+    if (state.repeated.size() > core_.config.anycast_window)
+      state.repeated.erase(state.repeated_order.pop());
+  }
+  return false;
+}
+
+// Returns true if the offer begins with messages that were taken before. Otherwise lowers `count`
+// to the messages in front of the first such one.
+bool AnycastTaker::answer_repeated(const wire::AnycastOffer& offer, std::uint32_t& count,
+                                   wire::AnycastReceipt& receipt) {
+  const DuplicateWindow& taken = state_->taken;
+  if (!taken.contains(offer.id) && !taken.overlaps_partly(offer.id, offer.count)) return false;
+  while (receipt.taken < offer.count && has_taken(id_at(offer, receipt.taken))) ++receipt.taken;
+  if (receipt.taken != 0) return true;
+  count = 1;
+  while (count < offer.count && !taken.contains(id_at(offer, count))) ++count;
+  return false;
+}
+
+void AnycastTaker::judge(PeerRef from, const wire::AnycastOffer& offer,
+                         wire::AnycastReceipt& receipt) {
+  using Refusal = wire::AnycastRefusal;
+  const Service service{offer.group, offer.wants_reply};
+  Group* group = served_group(offer.group);
+  const AnycastRoom room = room_of(service, false);
+  if (group) receipt.processed = group->anycasts_taken - room.unprocessed;
+  std::uint32_t count = offer.count;
+  if (answer_repeated(offer, count, receipt)) return;
+  if (!group ||
+      !core_.access.allows(group->list(), wire::Right::publish, offer.group, from, offer.proof)) {
+    if (group) ++core_.counters.publishes_denied;
+    receipt.refusal = group ? Refusal::denied : Refusal::absent;
+    return strike_line(service, from, offer.line);
+  }
+  const Waiter* known = find(service, from, offer.line);
+  if (known && offer.series <= known->refused_series) {
+    receipt.refusal = Refusal::waits;
+    return;
+  }
+  Waiter waiter =
+      waiter_for(service, from, offer.line, receipt.id.sequence, offer.waited_us, offer.within_ms);
+  strike_line(service, from, offer.line);
+  receipt.room = offer.patient ? room_for(service, waiter, room.messages) : room.messages;
+  const std::uint32_t below_backlog =
+      offer.backlog_max == 0 ? UINT32_MAX
+                             : offer.backlog_max - std::min(offer.backlog_max, room.backlog);
+  count = std::min({count, receipt.room, below_backlog});
+  receipt.taken = count == 0 ? 0 : take(from, offer, count);
+  if (!offer.wants_reply) group->anycasts_taken += receipt.taken;
+
+  const bool all_taken = receipt.taken == offer.count;
+  if (receipt.taken < count && room_of(service, false).messages != 0) {
+    receipt.refusal = Refusal::declined;
+  } else if (receipt.taken < count || receipt.taken == receipt.room) {
+    if (all_taken && (!offer.patient || offer.next_sequence == 0)) return;
+    if (all_taken) {
+      waiter = waiter_for(service, from, offer.line, offer.next_sequence, offer.next_waited_us,
+                          offer.within_ms);
+    } else {
+      waiter.sequence += receipt.taken;
+    }
+    waiter.refused_series = offer.series;
+    receipt.refusal = offer.patient && enlist(service, waiter) ? Refusal::waits : Refusal::full;
+  } else if (!all_taken && receipt.taken == below_backlog) {
+    receipt.refusal = Refusal::backlog;
+  }
+}
+
+std::uint32_t AnycastTaker::take(PeerRef from, const wire::AnycastOffer& offer,
+                                 std::uint32_t count) {
+  std::optional<std::uint32_t> taken;
+  if (count > 1) taken = core_.events.anycast_batch(offer, count);
+  if (!taken) {
+    wire::Anycast message;
+    message.group = offer.group;
+    message.origin = from;
+    message.within_ms = from == core_.self ? offer.within_ms : core_.left_of(offer.within_ms);
+    message.wants_reply = offer.wants_reply;
+    wire::BatchReader reader(offer.body.view(), offer.count);
+    for (taken = 0; *taken < count; ++*taken) {
+      const std::string_view content = reader.next();
+      message.id = id_at(offer, *taken);
+      message.body =
+          offer.count == 1
+              ? offer.body
+              : offer.body.slice(static_cast<std::size_t>(content.data() - offer.body.data()),
+                                 content.size());
+      if (!hand_to_subscriber(message)) break;
+    }
+  }
+  if (*taken == 0) return 0;
+  core_.counters.anycasts_taken += *taken;
+  state_->taken.insert(id_at(offer, *taken - 1), core_.config.anycast_window, false, *taken);
+  return *taken;
+}
+
+// --- The line of waiting origins ---
+
+// A message keeps the age that was first noted for it, because each estimate is off by the time in
+// transit. Otherwise two origins could keep displacing each other.
+AnycastTaker::Waiter AnycastTaker::waiter_for(const Service& service, PeerRef origin,
+                                              std::uint64_t line, std::uint64_t sequence,
+                                              std::uint64_t waited_us, std::uint32_t within_ms) {
+  const MonoTime now = core_.now();
+  const std::chrono::microseconds waited(std::min(waited_us, waited_us_max));
+  Waiter waiter{origin, line, sequence, now - waited,
+                now + std::min<Duration>(std::chrono::milliseconds(within_ms), place_kept_max)};
+  const Waiter* known = find(service, origin, line);
+  if (known && known->sequence == sequence) waiter.since = known->since;
+  return waiter;
+}
+
+AnycastTaker::Waiter AnycastTaker::waiter_for(const wire::Anycast& search) {
+  Waiter waiter = waiter_for({search.group, search.wants_reply}, search.origin, search.sender.line,
+                             search.id.sequence, search.sender.waited_us, search.within_ms);
+  waiter.metered = search.sender.metered;
+  return waiter;
+}
+
+AnycastTaker::Waiter* AnycastTaker::find(const Service& service, PeerRef origin,
+                                         std::uint64_t line) {
+  if (!state_) return nullptr;
+  const auto found = state_->waiting.find(service);
+  if (found == state_->waiting.end()) return nullptr;
+  for (Waiter& waiter : found->second) {
+    if (waiter.origin == origin && waiter.line == line) return &waiter;
+  }
+  return nullptr;
+}
+
+// What is left of `room` after one place for each line that has waited longer.
+std::uint32_t AnycastTaker::room_for(const Service& service, const Waiter& waiter,
+                                     std::uint32_t room) const {
+  if (!state_) return room;
+  const auto found = state_->waiting.find(service);
+  if (found == state_->waiting.end()) return room;
+  for (const Waiter& other : found->second) {
+    if (room == 0 || other.since >= waiter.since) break;
+    if (other.origin != waiter.origin || other.line != waiter.line) --room;
+  }
+  return room;
+}
+
+// Returns false if too many wait. The origin then depends on its own searches.
+bool AnycastTaker::enlist(const Service& service, const Waiter& waiter) {
+  State& state = ensure();
+  strike_line(service, waiter.origin, waiter.line);
+  if (state.waiters >= core_.config.anycast_waiters_max || !core_.config.maintenance) return false;
+  std::vector<Waiter>& line = state.waiting[service];
+  line.insert(std::ranges::upper_bound(line, waiter.since, {}, &Waiter::since), waiter);
+  ++state.waiters;
+  expire_at(service, waiter.expires);
+  return true;
+}
+
+template <class Predicate>
+void AnycastTaker::strike(const Service& service, Predicate is_gone) {
+  const auto found = state_->waiting.find(service);
+  if (found == state_->waiting.end()) return;
+  state_->waiters -= std::erase_if(found->second, is_gone);
+  if (found->second.empty()) state_->waiting.erase(found);
+}
+
+void AnycastTaker::strike_line(const Service& service, PeerRef origin, std::uint64_t line) {
+  strike(service,
+         [&](const Waiter& waiter) { return waiter.origin == origin && waiter.line == line; });
+}
+
+void AnycastTaker::expire_at(const Service& service, MonoTime time) {
+  if (time < state_->timers.deadline_of(service)) core_.start_timer(state_->timers, service, time);
+}
+
+void AnycastTaker::call_waiters(const Service& service) {
+  const auto found = state_->waiting.find(service);
+  if (found == state_->waiting.end()) return;
+  std::vector<Waiter>& line = found->second;
+  const AnycastRoom room = room_of(service, true);
+  const auto served = static_cast<std::uint32_t>(std::min<std::size_t>(room.messages, line.size()));
+  for (std::uint32_t place = 0; place < served; ++place) {
+    Waiter& waiter = line[place];
+    if (std::exchange(waiter.called, true)) continue;
+    // An origin that hangs must not keep the member idle.
+    waiter.expires = core_.now() + core_.config.request_retry_interval / call_wait_share +
+                     2 * core_.pastry.round_trip(waiter.origin).value_or(Duration::zero());
+    expire_at(service, waiter.expires);
+    ++core_.counters.anycast_calls;
+    const wire::AnycastInvitation call{.group = service.first,
+                                       .line = waiter.line,
+                                       .wants_reply = service.second,
+                                       .room = (room.messages - 1 - place) / served + 1,
+                                       .backlog = room.backlog,
+                                       .metered = waiter.metered};
+    if (waiter.origin == core_.self) {
+      core_.upcalls.call([this, call] { local_(call); });
+    } else {
+      core_.send(waiter.origin, call);
+    }
+  }
+}
+
+void AnycastTaker::on(PeerRef from, const wire::AnycastWithdrawal& withdrawal) {
+  const Service service{withdrawal.group, withdrawal.wants_reply};
+  const Waiter* known = find(service, from, withdrawal.line);
+  // It may be late, and the origin in line again for a newer message.
+  if (!known || !known->called) return;
+  strike_line(service, from, withdrawal.line);
+  call_waiters(service);
+}
+
+void AnycastTaker::resume(const Id& group) {
+  if (!state_) return;
+  for (const bool wants_reply : {false, true}) call_waiters({group, wants_reply});
+}
+
+void AnycastTaker::forget(PeerRef peer) {
+  if (!state_) return;
+  std::vector<Service> affected;
+  for (const auto& [service, line] : state_->waiting) {
+    if (std::ranges::find(line, peer, &Waiter::origin) != line.end()) affected.push_back(service);
+  }
+  for (const Service& service : affected) {
+    strike(service, [peer](const Waiter& waiter) { return waiter.origin == peer; });
+    call_waiters(service);
+  }
+}
+
+void AnycastTaker::tick() {
+  if (!state_) return;
+  const MonoTime now = core_.now();
+  for (const Service& service : state_->timers.take_due(now)) {
+    strike(service, [now](const Waiter& waiter) { return waiter.expires <= now; });
+    const auto found = state_->waiting.find(service);
+    if (found == state_->waiting.end()) continue;
+    expire_at(service, std::ranges::min(found->second, {}, &Waiter::expires).expires);
+    call_waiters(service);
+  }
+}
+
+void AnycastTaker::collect_peers(std::vector<PeerRef>& in_use) const {
+  if (!state_) return;
+  for (const auto& [service, line] : state_->waiting) {
+    for (const Waiter& waiter : line) in_use.push_back(waiter.origin);
+  }
+}
+
+}  // namespace canopy::scribe

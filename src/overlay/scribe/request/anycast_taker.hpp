@@ -1,0 +1,104 @@
+// A member's side of anycasts and requests: it invites origins, and takes what they offer.
+//
+// It remembers what it has taken, so a repeated offer or search is acknowledged and not delivered
+// again. An origin that finds no room and is willing to wait is put in line. When there is room,
+// the origins whose messages have waited longest are called, and one place is kept for each until
+// it answers. Senders that do not wait, and those of older releases, are served if there is room.
+//
+// A part of a Scribe node. Takes no memory before it is used. Not thread-safe.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "base/fifo.hpp"
+#include "overlay/scribe/common/duplicate_window.hpp"
+#include "overlay/scribe/request/replier.hpp"
+#include "overlay/scribe/state/group_table.hpp"
+
+namespace canopy::scribe {
+
+class AnycastTaker {
+ public:
+  // Receives the messages that this node sends to itself.
+  using LocalOrigin = std::function<void(wire::Message message)>;
+
+  AnycastTaker(Environment& core, GroupTable& table, Replier& replier, LocalOrigin local)
+      : core_(core), table_(table), replier_(replier), local_(std::move(local)) {}
+
+  // --- For a search that has reached this member ---
+  bool has_taken(const wire::MessageId& id);
+  // These two return false if there is no room.
+  bool invite(const wire::Anycast& search);
+  bool take(const wire::Anycast& message);
+  // The search goes on. Puts its origin in line if that waits and there is no room for it.
+  void note_waiting(const wire::Anycast& search);
+  void tell(PeerRef origin, wire::Message message);
+
+  void on(PeerRef from, const wire::AnycastOffer& offer);
+  void on(PeerRef from, const wire::AnycastWithdrawal& withdrawal);
+  // There may be more room.
+  void resume(const Id& group);
+  // The peer has failed or cannot be reached, and loses its places in line.
+  void forget(PeerRef peer);
+
+  void tick();
+  MonoTime next_deadline() const { return state_ ? state_->timers.next() : never; }
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  using Service = std::pair<Id, bool>;  // the group, and whether a reply is wanted
+
+  // One line of an origin (anycast_line.hpp).
+  struct Waiter {
+    PeerRef origin;
+    std::uint64_t line = 0;
+    std::uint64_t sequence = 0;  // of its oldest message
+    MonoTime since{};
+    MonoTime expires{};
+    std::uint64_t refused_series = 0;
+    bool metered = false;
+    bool called = false;
+  };
+  struct State {
+    DuplicateWindow taken;
+    // The latest line and serial of repeated offers, by their first message.
+    std::map<wire::MessageId, std::pair<std::uint64_t, std::uint64_t>> repeated;
+    Fifo<wire::MessageId> repeated_order;
+    std::map<Service, std::vector<Waiter>> waiting;  // oldest first, and never empty
+    std::size_t waiters = 0;
+    DeadlineSet<Service> timers;
+  };
+
+  State& ensure();
+  Group* served_group(const Id& id);
+  AnycastRoom room_of(const Service& service, bool notify);
+  bool is_overtaken(const wire::AnycastOffer& offer);
+  bool answer_repeated(const wire::AnycastOffer& offer, std::uint32_t& count,
+                       wire::AnycastReceipt& receipt);
+  void judge(PeerRef from, const wire::AnycastOffer& offer, wire::AnycastReceipt& receipt);
+  std::uint32_t take(PeerRef from, const wire::AnycastOffer& offer, std::uint32_t count);
+  bool hand_to_subscriber(const wire::Anycast& message);
+
+  Waiter waiter_for(const Service& service, PeerRef origin, std::uint64_t line,
+                    std::uint64_t sequence, std::uint64_t waited_us, std::uint32_t within_ms);
+  Waiter waiter_for(const wire::Anycast& search);
+  Waiter* find(const Service& service, PeerRef origin, std::uint64_t line);
+  std::uint32_t room_for(const Service& service, const Waiter& waiter, std::uint32_t room) const;
+  bool enlist(const Service& service, const Waiter& waiter);
+  template <class Predicate>
+  void strike(const Service& service, Predicate is_gone);
+  void strike_line(const Service& service, PeerRef origin, std::uint64_t line);
+  void call_waiters(const Service& service);
+  void expire_at(const Service& service, MonoTime time);
+
+  Environment& core_;
+  GroupTable& table_;
+  Replier& replier_;
+  LocalOrigin local_;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace canopy::scribe

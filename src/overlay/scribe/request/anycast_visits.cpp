@@ -1,0 +1,135 @@
+#include "overlay/scribe/request/anycast_visits.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "overlay/scribe/request/anycast_search.hpp"
+
+namespace canopy::scribe {
+
+namespace {
+
+constexpr std::size_t told_every = 8;  // nodes that a search has seen
+
+}  // namespace
+
+AnycastBalancer& AnycastVisits::balancer() {
+  if (!balancer_) balancer_ = std::make_unique<AnycastBalancer>(core_);
+  return *balancer_;
+}
+
+bool AnycastVisits::is_late(const wire::Anycast& message) const {
+  return message.within_ms != 0 && message.origin != core_.self &&
+         core_.left_of(message.within_ms) == 0;
+}
+
+void AnycastVisits::visit(wire::Anycast message) {
+  if (is_late(message)) {
+    ++core_.counters.anycasts_late;
+    return;
+  }
+  ++core_.counters.anycasts_handled;
+  const Group* group = table_.find(message.group);
+  if (group && !may_enter(message)) return;
+  if (group && !core_.access.allows(group->list(), wire::Right::publish, message.group,
+                                    message.origin, message.proof)) {
+    ++core_.counters.publishes_denied;
+    return reply(message, errc::denied, {});
+  }
+  if (message.origin != core_.self && core_.access.limits_rates()) message.sender.metered = true;
+  const bool passed_over = is_among(message.passed_over, core_.self);
+  if (!passed_over && taker_.has_taken(message.id)) return reply(message, {}, core_.self);
+  if (const PeerRef next = group ? balancer().steer(*group, message) : PeerRef{})
+    return core_.send(next, std::move(message));
+  if (group && group->member && group->been_in_tree() && !passed_over &&
+      !is_among(message.visited, core_.self)) {
+    if (balancer().should_offer(message)) {
+      if (message.sender.line != 0 ? taker_.invite(message) : deliver(message)) return;
+      balancer().declined(message);
+    }
+    taker_.note_waiting(message);
+    message.met_busy = true;
+  }
+  // The message was steered here, but this node has left the tree: the search starts again.
+  if (!group && message.balance.hops > 0 && message.visited.empty()) {
+    message.visited.push_back(core_.self);
+    message.balance.phase = wire::AnycastPhase::search;
+    core_.pastry.route(message.group, message);
+    return;
+  }
+  const SearchStep step =
+      next_step(message, core_.self, group ? group->parent() : PeerRef{},
+                group ? nearest_first(*group) : wire::Peers{}, core_.config.anycast_visits_max);
+  // A peer of an earlier version would forget the fallback member.
+  const bool exhausted = !step.next || !core_.pastry.link_status(step.next).flow_control;
+  if (const PeerRef fallback = AnycastBalancer::conclude(message, exhausted)) {
+    return fallback == core_.self ? visit(std::move(message))
+                                  : core_.send(fallback, std::move(message));
+  }
+  if (step.cut_short) ++core_.counters.anycasts_cut_short;
+  if (!step.next) {
+    // An earlier version does not expect the other error.
+    const bool busy = message.met_busy && message.within_ms != 0;
+    return reply(message, busy ? errc::busy : errc::no_member, {});
+  }
+  tell_progress(message);
+  core_.send(step.next, std::move(message));
+}
+
+// Of a search that has seen nobody yet but its origin. Else that is told when to try
+// again.
+bool AnycastVisits::may_enter(const wire::Anycast& message) {
+  const bool enters = std::ranges::all_of(
+      message.visited, [&](PeerRef visited) { return visited == message.origin; });
+  if (!enters || message.balance.hops > 1 || message.origin == core_.self) return true;
+  const Duration wait =
+      core_.access.wait_to_publish(message.origin, message.id, message.body.size());
+  if (wait == Duration::zero()) return true;
+  ++core_.counters.anycasts_over_rate;
+  wire::AnycastReply refusal{message.id, static_cast<std::uint16_t>(errc::limit)};
+  refusal.retry_after_ms =
+      static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(wait).count());
+  taker_.tell(message.origin, refusal);
+  return false;
+}
+
+bool AnycastVisits::deliver(const wire::Anycast& message) {
+  if (!taker_.take(message)) return false;
+  reply(message, {}, core_.self);
+  return true;
+}
+
+void AnycastVisits::tell_progress(const wire::Anycast& message) {
+  const bool due = message.visited.size() % told_every == 0;
+  if (!due || message.within_ms == 0 || message.origin == core_.self) return;
+  wire::AnycastReply progress;
+  progress.id = message.id;
+  progress.searching = true;
+  core_.send(message.origin, progress);
+}
+
+// Children of unknown distance last; ties in the order of adoption.
+wire::Peers AnycastVisits::nearest_first(const Group& group) const {
+  std::vector<std::pair<Duration, PeerRef>> children;
+  for (const Child& child : group.children) {
+    if (!group.may_get(child) || core_.pastry.suspected(child.peer)) continue;
+    children.emplace_back(core_.pastry.round_trip(child.peer).value_or(Duration::max()),
+                          child.peer);
+  }
+  std::ranges::stable_sort(children, {}, [](const auto& child) { return child.first; });
+  wire::Peers peers;
+  for (const auto& [distance, peer] : children) peers.push_back(peer);
+  return peers;
+}
+
+void AnycastVisits::refuse_unknown(const wire::Anycast& message) {
+  reply(message, errc::no_member, {});
+}
+
+void AnycastVisits::reply(const wire::Anycast& message, boost::system::error_code error,
+                          PeerRef member) {
+  taker_.tell(message.origin,
+              wire::AnycastReply{message.id, static_cast<std::uint16_t>(error.value()), member});
+}
+
+}  // namespace canopy::scribe
