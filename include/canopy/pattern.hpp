@@ -1,7 +1,7 @@
 // Patterns of group names, for JoinOptions::pattern. Thread-safe.
 //
 // Dots divide a name into segments. In a pattern, the segment `*` matches any one segment, and a
-// final `>` matches one or more. The first segment must be literal.
+// final `>` matches one or more.
 #pragma once
 
 #include <string_view>

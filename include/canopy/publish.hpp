@@ -33,6 +33,12 @@ struct PublishOptions {
   // before their publisher could know. When all have completed, they can be published again
   // in their order, as another chain. Any number that is not in use will do.
   std::uint64_t chain = 0;
+  // Messages with the same key go to the same member of each queue group, in order, for as long as
+  // that member stays. Empty: the members take turns.
+  std::string key = {};
+  // The name may have 4,096 bytes. One above 255 has no group, and reaches only patterns, queue
+  // groups and JoinOptions::direct.
+  bool long_name = false;
 };
 
 // A part of the tree that did not confirm in time, or was lost within the time
@@ -60,6 +66,11 @@ struct PublishResult {
   std::uint64_t unreachable_more = 0;           // that are not listed
   // With errc::limit: after this time the root takes messages of this node again.
   std::chrono::milliseconds retry_after{0};
+  // The group exists, but nobody was subscribed. Always false with Ack::none.
+  bool no_subscribers = false;
+  // The name has no group, so the message went only to patterns and queue groups. `root` is then
+  // the root of a pattern's tree, or this node.
+  bool without_group = false;
 };
 
 }  // namespace canopy

@@ -84,6 +84,15 @@ struct JoinOptions {
   // next message. A new consumer is stored at that start, and only Node::async_commit moves it.
   std::optional<ReplayStart> from = {};
   std::string consumer = {};
+  // Subscriptions that give the same name here share the messages: each goes to one of them, and
+  // to all plain subscribers too. The group's name may be a pattern. The member is no member of the
+  // group's tree, so the join fails with bad_name if it also asks for `requests`, `presence`,
+  // `last` or `resume_after`, and with unsupported for `from` or `consumer`.
+  std::string queue_group = {};
+  // Publishers send their messages straight to this node. That is quickest for a name with one
+  // subscriber, such as an inbox for replies, and costs no group. The restrictions of `queue_group`
+  // apply. The name may have 4,096 bytes, and `*` and `>` may be part of a pattern's segment.
+  bool direct = false;
 };
 
 class Subscription {
@@ -113,6 +122,10 @@ class Subscription {
   // Ends the membership at once; what is queued is dropped and a receive under
   // way completes with errc::not_joined. Thread-safe.
   void leave() noexcept;
+
+  // Takes no further messages, but keeps those that are queued. They are followed by Detached with
+  // errc::cancelled. A member of a queue group thereby leaves without losing work. Thread-safe.
+  void drain();
 
   // The group, with its creator filled in; empty for a default-constructed one.
   GroupName group() const;

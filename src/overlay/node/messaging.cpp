@@ -76,6 +76,8 @@ PublishResult Messaging::result_of(const scribe::PublishOutcome& outcome, Ack ac
   result.id = to_message_id(outcome.id);
   if (outcome.root) result.root = node_.info(outcome.root);
   result.persisted = outcome.persisted;
+  result.without_group = outcome.without_group;
+  result.no_subscribers = outcome.no_members && ack != Ack::none;
   result.epoch = outcome.epoch;
   result.position = outcome.sequence;
   result.retry_after = std::chrono::duration_cast<std::chrono::milliseconds>(outcome.retry_after);

@@ -192,6 +192,9 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   void on(PeerRef from, const wire::Credit& m) { flow.on_credit(from, m); }
   void on(PeerRef, const wire::PublishHeld& m) { publisher.on_held(m); }
   void on(PeerRef from, const wire::StreamUpdate& m) { losses.on_update(from, m); }
+  void on(PeerRef from, wire::InterestData& m) {
+    core.upcalls.call([this, from, data = std::move(m)] { core.events.interest_data(from, data); });
+  }
   template <class OfPastry>
   void on(PeerRef, const OfPastry&) {
     ++core.counters.malformed;
@@ -309,12 +312,20 @@ void Scribe::leave(const Id& group) {
   parts_->tell_later();
 }
 
-void Scribe::publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
-                     PublishCompletion done, const PublishTerms& terms) {
+wire::MessageId Scribe::publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
+                                PublishCompletion done, const PublishTerms& terms) {
   parts_->core.pastry.look_at_clock();
-  parts_->publisher.publish(name, ack, std::move(body), std::move(done), terms);
+  const wire::MessageId id =
+      parts_->publisher.publish(name, ack, std::move(body), std::move(done), terms);
   parts_->tell_later();
+  return id;
 }
+
+wire::MessageId Scribe::reserve_ids(std::uint32_t count) {
+  return parts_->core.next_message_id(count);
+}
+
+bool Scribe::is_broken(std::uint64_t chain) const { return parts_->publisher.is_broken(chain); }
 
 void Scribe::break_chain(std::uint64_t chain) { parts_->publisher.break_chain(chain); }
 
@@ -591,6 +602,16 @@ bool Scribe::may_join(const Id& id, const TokenKey& key, bool key_only) const {
 bool Scribe::is_durable(const Id& id) const {
   const Group* group = parts_->table.find(id);
   return group && group->durable;
+}
+
+const wire::GroupState* Scribe::root_state(const Id& id) const {
+  const RootRecord* record = parts_->roots.record(id);
+  return record && record->is_authoritative() ? &record->state : nullptr;
+}
+
+void Scribe::for_each_root_state(const std::function<void(const wire::GroupState&)>& visit) const {
+  for (const auto& [id, record] : parts_->states.registry().records())
+    if (record.is_authoritative()) visit(record.state);
 }
 
 AccessControl& Scribe::access_control() { return parts_->core.access; }

@@ -65,9 +65,12 @@ class Scribe final : public pastry::Application {
   void leave(const Id& group);
   // ack none: done when the message has left this node. ack root: when the
   // root has sent it to its children. ack members: when all have answered, or
-  // the terms' time is over.
-  void publish(const wire::GroupName& name, wire::AckMode ack, Buffer body, PublishCompletion done,
-               const PublishTerms& terms = {});
+  // the terms' time is over. Returns the id of the last message; zero if `done` is told a refusal.
+  wire::MessageId publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
+                          PublishCompletion done, const PublishTerms& terms = {});
+  // Returns the last of `count` consecutive ids, for messages that have no group.
+  wire::MessageId reserve_ids(std::uint32_t count);
+  bool is_broken(std::uint64_t chain) const;
   // A publish of this chain has failed before it came here.
   void break_chain(std::uint64_t chain);
   // Events::ready_to_publish would now agree.
@@ -172,6 +175,10 @@ class Scribe final : public pastry::Application {
   bool is_tree_neighbor(PeerRef peer) const;
   // False unless this node is in the group's tree.
   bool is_durable(const Id& group) const;
+  // The state of a group that this node is the root of, or of a created or deleted group that it
+  // keeps a replica of. Otherwise null. It is valid until the next call.
+  const wire::GroupState* root_state(const Id& group) const;
+  void for_each_root_state(const std::function<void(const wire::GroupState&)>& visit) const;
   AccessControl& access_control();
   const Counters& counters() const;
   void collect_peers(std::vector<PeerRef>& in_use) const;

@@ -44,6 +44,10 @@ bool has_valid_contents(std::string_view body, std::uint32_t count, std::size_t 
 }
 
 void BatchWriter::append(const Headers& headers, std::string_view payload, std::size_t size) {
+  write_content(append(size), headers, payload);
+}
+
+char* BatchWriter::append(std::size_t size) {
   const std::size_t needed = size_ + batch_prefix_size + size;
   if (needed > capacity_) {
     capacity_ = std::max(needed, std::min(2 * capacity_, batch_bytes_max));
@@ -52,9 +56,9 @@ void BatchWriter::append(const Headers& headers, std::string_view payload, std::
     slab_ = std::move(larger);
   }
   store_big_endian(slab_.get() + size_, static_cast<std::uint32_t>(size));
-  write_content(slab_.get() + size_ + batch_prefix_size, headers, payload);
   size_ = needed;
   ++count_;
+  return slab_.get() + needed - size;
 }
 
 Batch BatchWriter::finish() {

@@ -91,6 +91,8 @@ class BatchWriter {
   }
 
   void append(const Headers& headers, std::string_view payload, std::size_t size);
+  // Adds a message, and returns the place for its bytes.
+  char* append(std::size_t size);
 
   // Returns the batch, which must not be empty, and starts a new one.
   Batch finish();

@@ -232,6 +232,11 @@ FIELDS_OF(GatewayData) {
   codec.frame_body(value.body);
 }
 
+FIELDS_OF(InterestData) {
+  SCALARS(header);
+  codec.frame_body(value.body);
+}
+
 // --- Trees ---
 
 FIELDS_OF(GroupJoin) {
@@ -407,7 +412,7 @@ FIELDS_OF(Publish) {
   codec.expect_batch(value.count, value.id.sequence);
   SCALARS(waits_for_credit, within_ms);
   OPTIONAL(proof);
-  SCALARS(reply_within_ms);
+  SCALARS(reply_within_ms, in_filters);
   OPTIONAL(stored);
   codec.frame_body(value.body);
 }
@@ -418,7 +423,7 @@ FIELDS_OF(PublishAck) {
   OPTIONAL(root);
   SCALARS(epoch, sequence, ordered, pending);
   count_field(codec, value, proto);
-  SCALARS(window);
+  SCALARS(window, no_members);
   OPTIONAL(reach);
   SCALARS(retry_after_ms);
 }
@@ -428,7 +433,7 @@ FIELDS_OF(Multicast) {
   PART(id);
   SCALARS(epoch, sequence, stripe);
   count_field(codec, value, proto);
-  SCALARS(after_congestion, key);
+  SCALARS(after_congestion, key, in_filters);
   codec.limit_size(value.key.size(), limit::key, "key");
   SCALAR_AS(ack_within_ms, tracking.within_ms);
   OPTIONAL_AS(round, tracking.round);

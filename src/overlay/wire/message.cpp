@@ -57,6 +57,7 @@ std::size_t size_of(const std::vector<GroupState>& states) noexcept {
 std::size_t content_size(const Heartbeat&) noexcept { return 4 * number_bytes; }
 std::size_t content_size(const Probe&) noexcept { return number_bytes; }
 std::size_t content_size(const GatewayData& data) noexcept { return data.body.size(); }
+std::size_t content_size(const InterestData& m) noexcept { return m.header.size() + m.body.size(); }
 std::size_t content_size(const ProbeReply&) noexcept { return 2 * number_bytes; }
 std::size_t content_size(const DistanceReport&) noexcept { return number_bytes; }
 std::size_t content_size(const LeafProbe& m) noexcept {

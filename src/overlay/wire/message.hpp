@@ -59,6 +59,12 @@ struct GatewayData {
   bool durable = false;  // the body is a Frame of durable.proto, to or from any peer
 };
 
+// Between peers with feature::interest_table.
+struct InterestData {
+  Buffer header = {};  // a Frame of interest.proto
+  Buffer body = {};
+};
+
 struct Message;
 
 // A message between two peers that do not reach each other, by way of a third one, which
@@ -84,7 +90,7 @@ struct Message
                    AccessUpdate, AccessClaim, GroupChangeReply, MemberWords, PresenceUpdate,
                    LastRequest, LastReply, Reply, ReplyAck, RequestCheck, RequestCancel,
                    CreditRequest, Credit, PublishHeld, StreamUpdate, GatewayData, PlanUpdate,
-                   PlanReport, Chunk, ChunkRequest, ChunkBarrier,
+                   PlanReport, Chunk, ChunkRequest, ChunkBarrier, InterestData,
                    // Anycasts, direct
                    AnycastInvitation, AnycastOffer, AnycastReceipt, AnycastWithdrawal> {
   using variant::variant;

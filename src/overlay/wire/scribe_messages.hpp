@@ -173,6 +173,7 @@ struct Publish {
   std::uint32_t count = 1;  // messages in `body`; the other fields describe the last (batch.hpp)
   bool waits_for_credit = false;  // the publisher understands PublishHeld
   Position stored = {};           // in a durable group's log
+  bool in_filters = false;        // pattern subscribers get it from their filters' trees
 };
 
 // How an anycast is shared among equally near members
@@ -375,6 +376,7 @@ struct Multicast {
   bool after_congestion = false;  // a congested link dropped the messages just before these
   Position stored = {};           // in a durable group's log
   ChunkRange chunks = {};
+  bool in_filters = false;  // as in Publish
 };
 
 enum class TrackState : std::uint8_t {
@@ -523,6 +525,7 @@ struct PublishAck {
   std::uint32_t retry_after_ms = 0;  // errc::limit: too early; then there is room again
   std::uint32_t count = 1;           // messages with consecutive positions, up to `sequence`
   std::uint32_t window = 0;          // unacknowledged bytes allowed; 0 if the root wants no batches
+  bool no_members = false;           // the root is alone in the tree, and no member
 };
 
 // Tells a publisher who routed, without asking for an ack, where the root is.

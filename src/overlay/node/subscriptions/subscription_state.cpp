@@ -98,6 +98,15 @@ void SubscriptionState::leave() {
   if (ended) ended();
 }
 
+void SubscriptionState::drain() {
+  std::function<void()> ended;
+  {
+    const std::lock_guard lock(mutex_);
+    ended = ended_;
+  }
+  if (detach(errc::cancelled) && ended) ended();
+}
+
 void SubscriptionState::on_drained(std::function<void()> drained) {
   std::lock_guard lock(mutex_);
   drained_ = std::move(drained);
@@ -488,6 +497,10 @@ Subscription::~Subscription() { leave(); }
 
 void Subscription::leave() noexcept {
   if (state_) state_->leave();
+}
+
+void Subscription::drain() {
+  if (state_) state_->drain();
 }
 
 GroupName Subscription::group() const { return state_ ? state_->group() : GroupName{}; }

@@ -75,6 +75,7 @@ class SubscriptionState {
   // --- The subscriber ---
   void receive(std::size_t max_events, std::shared_ptr<Receive> operation);
   void leave();
+  void drain();
   StreamPosition position();
 
   // Takes whole runs, about `bytes_max` of them. If there are none, `ready` is called once there

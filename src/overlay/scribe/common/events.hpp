@@ -14,8 +14,7 @@
 
 #include "base/id.hpp"
 #include "overlay/scribe/common/order_item.hpp"
-#include "overlay/wire/anycast_messages.hpp"
-#include "overlay/wire/scribe_messages.hpp"
+#include "overlay/wire/message.hpp"
 
 namespace canopy::scribe {
 
@@ -93,6 +92,9 @@ class Events {
   // This node is, or was, one of two roots of a group, and something that one of them had is
   // not kept: `what`, in words for people.
   virtual void root_state_lost(const wire::GroupName& /*group*/, const std::string& /*what*/) {}
+  // What Scribe::root_state() returns for the group may have changed. Must not call Scribe.
+  virtual void root_state_changed(const Id& /*group*/) {}
+  virtual void interest_data(PeerRef /*from*/, const wire::InterestData& /*data*/) {}
   // As in pastry::Application.
   virtual void join_stalled(std::string_view /*reason*/) {}
   virtual void superseded(PeerRef /*by*/) {}

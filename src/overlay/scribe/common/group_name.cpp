@@ -5,6 +5,7 @@ namespace canopy::scribe {
 namespace {
 constexpr std::size_t part_max = 255;  // as the codec carries it
 constexpr std::string_view internal_creator = "$canopy-internal";
+constexpr std::string_view filter_prefix = "filter:";
 }  // namespace
 
 Id group_id(const wire::GroupName& name, unsigned id_bits) {
@@ -24,5 +25,14 @@ wire::GroupName internal_group(const std::string& name) {
 }
 
 bool is_internal(const wire::GroupName& name) noexcept { return name.creator == internal_creator; }
+
+wire::GroupName filter_group(const wire::GroupName& pattern) {
+  const Id hash = Id::hash_of(pattern.creator + '\n' + pattern.name, Id::bits);
+  return internal_group(std::string(filter_prefix) + hash.to_hex());
+}
+
+bool is_filter_group(const wire::GroupName& name) noexcept {
+  return is_internal(name) && name.name.starts_with(filter_prefix);
+}
 
 }  // namespace canopy::scribe

@@ -21,4 +21,11 @@ bool names(const wire::GroupName& name, const Id& group, unsigned id_bits);
 wire::GroupName internal_group(const std::string& name);
 bool is_internal(const wire::GroupName& name) noexcept;
 
+// The internal group that carries the messages for a pattern. Limits on publish rates apply to it.
+wire::GroupName filter_group(const wire::GroupName& pattern);
+bool is_filter_group(const wire::GroupName& name) noexcept;
+inline bool is_rate_limited(const wire::GroupName& name) noexcept {
+  return !is_internal(name) || is_filter_group(name);
+}
+
 }  // namespace canopy::scribe

@@ -30,6 +30,8 @@ struct PublishOutcome {
   std::uint32_t offset = 0;
   std::uint32_t count = 1;
   bool persisted = false;
+  bool no_members = false;
+  bool without_group = false;
 };
 
 struct PublishTerms {
@@ -45,6 +47,7 @@ struct PublishTerms {
   std::uint32_t count = 1;
   // Called now and then while the publish waits for credit. Must not call Scribe.
   std::function<void()> on_wait = nullptr;
+  bool in_filters = false;  // as in wire::Publish
 };
 
 // Of a create. `mode`: the group's, also where that is the error.

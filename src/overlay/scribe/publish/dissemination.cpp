@@ -158,7 +158,7 @@ bool Dissemination::may_publish(const wire::Publish& publish, Way way) {
   }
   const wire::AccessRef list = group->list();
   const bool open = grant_of(list, wire::Right::publish).everybody;
-  if (open && (!core_.access.limits_rates() || is_internal(publish.name))) return true;
+  if (open && (!core_.access.limits_rates() || !is_rate_limited(publish.name))) return true;
   if (is_known(*group, publish) && !is_partly_known(*group, publish)) return true;
   const Duration wait =
       core_.access.wait_to_publish(publish.origin, publish.id, publish.body.size(), publish.count);
@@ -210,6 +210,7 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
     message.reign = roots_.record(publish.group)->state.epoch;
     message.body = publish.body;
     message.count = publish.count;
+    message.in_filters = publish.in_filters;
     if (group->durable) message.stored = publish.stored;
     message.asking = asking_of(publish);
     losses_.number(*group, message);
@@ -238,6 +239,7 @@ void Dissemination::acknowledge(const wire::Publish& publish, boost::system::err
     ack.root = core_.self;
     const Group* group = table_.find(publish.group);
     ack.ordered = group && Ordering::serves(*group);
+    ack.no_members = group && !group->member && group->children.empty();
     ack.epoch = position.epoch;
     ack.sequence = position.sequence;
     ack.count = publish.count;

@@ -86,7 +86,8 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
                      .body = std::move(body),
                      .proof = core_.access.prove(group, wire::Right::publish, terms.key),
                      .count = terms.count,
-                     .waits_for_credit = true};
+                     .waits_for_credit = true,
+                     .in_filters = terms.in_filters};
   publish.done = std::move(done);
   publish.time = ack == wire::AckMode::members ? tracked_time(core_.config, terms.within)
                                                : core_.config.request_timeout;
@@ -215,8 +216,9 @@ void Publisher::send_queued(const Id& group) {
 }
 
 bool Publisher::host_is_ready(const Id& group, Lane& lane) {
+  const wire::Publish& next = lane.queued.front().message;
   lane.waits_for_host =
-      asks_host_ && !core_.events.ready_to_publish(group, lane.queued.front().message.name);
+      asks_host_ && !next.in_filters && !core_.events.ready_to_publish(group, next.name);
   return !lane.waits_for_host;
 }
 
@@ -525,6 +527,7 @@ void Publisher::tell(PendingPublish& pending, const wire::PublishAck& ack) {
     outcome.sequence = last.sequence - (outcome.count - 1);
   }
   outcome.reach = ack.reach;
+  outcome.no_members = ack.no_members && !outcome.persisted;
   outcome.retry_after = std::chrono::milliseconds(ack.retry_after_ms);
   // A root that does not track it says nothing of anybody.
   const bool tracked = pending.message.ack == wire::AckMode::members;

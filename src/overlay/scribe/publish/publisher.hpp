@@ -47,6 +47,7 @@ class Publisher {
   wire::MessageId publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
                           PublishCompletion done, const PublishTerms& terms);
   void break_chain(std::uint64_t chain) { chains_.break_at(chain); }
+  bool is_broken(std::uint64_t chain) const { return chains_.is_broken(chain); }
   // Why this cannot be published now; errc{} if it can.
   errc refusal(const wire::GroupName& name, const Buffer& body) const;
 

@@ -49,6 +49,7 @@ void Keeping::look_after_kept() {
 }
 
 void Keeping::note_change(const Id& id) {
+  core_.events.root_state_changed(id);
   if (core_.config.keeps_states) changed_.insert(id);
 }
 

@@ -41,6 +41,9 @@ struct RootRecord {
     std::uint64_t version = 0;
   };
   std::vector<Holder> holders;  // own: peers that confirmed a state, and which
+
+  // A replica of a group that nobody has created may outlive the group.
+  bool is_authoritative() const noexcept { return own || state.created || state.deleted(); }
 };
 
 // Some states as a hash that does not depend on their order, and a number.

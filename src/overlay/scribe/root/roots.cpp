@@ -754,7 +754,11 @@ bool Roots::abandoned(const Id& id, RootRecord& record) {
   const Group* group = table_.find(id);
   CANOPY_ASSERT(group);
   if (group->member || !group->children.empty()) record.touched = core_.now();
-  return !record.state.created && core_.now() - record.touched >= core_.config.empty_group_expiry;
+  const Config& config = core_.config;
+  const Duration expiry = is_filter_group(record.state.name)
+                              ? std::min(config.child_expiry, config.empty_group_expiry)
+                              : config.empty_group_expiry;
+  return !record.state.created && core_.now() - record.touched >= expiry;
 }
 
 void Roots::refresh_own(const Id& id) {

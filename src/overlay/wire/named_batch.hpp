@@ -1,0 +1,48 @@
+// A batch (batch.hpp) whose messages each have their own name. Its entries are
+//
+//     u64 number | u16 name size | name | content
+//
+// Between peers, `number` is the sequence of the message's id. Before the message has an id, it is
+// the hash of its key, or 0.
+#pragma once
+
+#include "overlay/wire/batch.hpp"
+
+namespace canopy::wire {
+
+inline constexpr std::size_t long_name_bytes_max = 4096;
+inline constexpr std::size_t named_prefix_size = sizeof(std::uint64_t) + sizeof(std::uint16_t);
+
+struct NamedEntry {
+  std::uint64_t number = 0;
+  std::string_view name;
+  std::string_view content;
+
+  static bool is_valid(std::string_view entry) noexcept {
+    return entry.size() >= named_prefix_size &&
+           name_size(entry) <= std::min(long_name_bytes_max, entry.size() - named_prefix_size);
+  }
+  // The entry must be valid.
+  static NamedEntry parse(std::string_view entry) noexcept {
+    const std::size_t size = name_size(entry);
+    return {load_big_endian<std::uint64_t>(entry.data()), entry.substr(named_prefix_size, size),
+            entry.substr(named_prefix_size + size)};
+  }
+
+  std::size_t size() const noexcept { return named_prefix_size + name.size() + content.size(); }
+
+  // Appends this entry. Returns the place of `extra` further bytes of content.
+  char* append_to(BatchWriter& batch, std::size_t extra = 0) const {
+    char* to = batch.append(size() + extra);
+    store_big_endian(to, number);
+    store_big_endian(to + sizeof(number), static_cast<std::uint16_t>(name.size()));
+    return std::ranges::copy(content, std::ranges::copy(name, to + named_prefix_size).out).out;
+  }
+
+ private:
+  static std::size_t name_size(std::string_view entry) noexcept {
+    return load_big_endian<std::uint16_t>(entry.data() + sizeof(std::uint64_t));
+  }
+};
+
+}  // namespace canopy::wire
