@@ -108,6 +108,13 @@ class RequestTest(CanopyCase):
             self.assertEqual(event["id"], sent["id"])
             self.assertEqual(event["headers"], [{"key": "k", "value": "v"}])
 
+    def test_json_tells_the_id_of_each_line(self):
+        with self.running(self.last, "join", "--json") as member:
+            lines = "".join(f"{number}\n" for number in range(200)).encode()
+            sent = self.objects(self.first, "publish", self.group, "--to-one", "--lines", data=lines)
+            self.assertEqual([line["member"]["name"] for line in sent], ["peer-3"] * 200)
+            self.assertEqual([member.event()["id"] for _ in sent], [line["id"] for line in sent])
+
     def test_nobody_who_takes_it_is_a_failure(self):
         self.canopy(self.first, "publish", self.group, "x", "--to-one", status=1)
         self.assertIn("no member", self.complaint)

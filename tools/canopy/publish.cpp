@@ -74,7 +74,9 @@ class Publishing {
 
  private:
   bool can_batch() const {
-    return !command_.to_one && context_.client.version(context_.deadline()).batches();
+    if (command_.to_one && !command_.lines) return false;
+    const auto& version = context_.client.version(context_.deadline());
+    return command_.to_one ? version.anycast_batches() : version.batches();
   }
 
   void publish_all() {
@@ -274,12 +276,19 @@ class Publishing {
     if (lines_ && has_room()) lines_->resume();
   }
 
+  // The daemon's line of anycasts is shared, and the time of a line that waits runs from its
+  // sending.
+  std::size_t widest_window() const {
+    if (!command_.to_one) return window_max;
+    return command_.wait ? window_min : wire::batch_count_max;
+  }
+
   void done_with(std::uint64_t number, std::uint32_t count) {
     tally_.published(number, count);
     subscribers_due_.reset();
     progress_until_ = context_.deadline();
     // A root that takes whole batches has no rate limit to probe for.
-    if (count > 1) window_ = std::min(window_ + count, window_max);
+    if (count > 1) window_ = std::min(window_ + count, widest_window());
     if (tally_.published() % window_ == 0 && window_ < window_min) ++window_;
     show_progress();
   }
@@ -327,7 +336,7 @@ class Publishing {
   }
 
   control::RequestEnvelope request(const wire::Batch& batch) const {
-    if (command_.to_one) {
+    if (command_.to_one && !batches_) {
       auto out = control::group_request(&control::Request::mutable_anycast, group_, command_.token,
                                         batch.body);
       out.header.mutable_anycast()->set_within_ms(control::to_ms(daemons_time()));
@@ -339,9 +348,11 @@ class Publishing {
     auto out = control::group_request(verb, group_, command_.token, batch.body);
     control::Publish& publish = *(out.header.*verb)();
     publish.set_ack(static_cast<std::uint32_t>(command_.ack));
-    if (command_.ack == wire::AckMode::members)
+    publish.set_to_one(command_.to_one);
+    publish.set_wait_for_member(command_.wait);
+    if (command_.ack == wire::AckMode::members || command_.to_one)
       publish.set_members_time_ms(control::to_ms(daemons_time()));
-    if (command_.lines) publish.set_chain(chain_);
+    if (command_.lines && !command_.to_one) publish.set_chain(chain_);
     if (batches_) publish.set_count(batch.count);
     return out;
   }
@@ -361,6 +372,7 @@ class Publishing {
       report_.taken(*taken);
     } else if (const auto* published = control::get_if<control::Published>(answer)) {
       done_with(number, lines);
+      if (command_.to_one) return report_.taken(*published, lines);
       report_.published(*published, lines);
       if (const std::string problem = report_.shortfall(*published); !problem.empty() && !failure_)
         failure_.emplace(what(number) + ": " + problem);

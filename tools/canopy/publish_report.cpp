@@ -110,6 +110,21 @@ void PublishReport::print_each(control::Published published, std::uint32_t lines
   }
 }
 
+void PublishReport::taken(const control::Published& first, std::uint32_t lines) const {
+  if (!json_) {
+    std::string names = first.root().name();
+    while (--lines > 0) names.append("\n").append(first.root().name());
+    return print_line(names);
+  }
+  control::Taken each;
+  *each.mutable_id() = first.id();
+  *each.mutable_member() = first.root();
+  for (; lines > 0; --lines) {
+    taken(each);
+    each.mutable_id()->set_sequence(each.id().sequence() + 1);
+  }
+}
+
 void PublishReport::taken(const control::Taken& taken) const {
   if (json_) {
     json::object object;

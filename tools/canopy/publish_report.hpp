@@ -14,6 +14,8 @@ class PublishReport {
 
   void published(const control::Published& first, std::uint32_t count);
   void taken(const control::Taken& taken) const;
+  // Of a batch of anycasts.
+  void taken(const control::Published& first, std::uint32_t lines) const;
   void discarded(std::uint32_t count);  // by --allow-empty
   void finish() const;
 

@@ -54,6 +54,7 @@ control::Version version_answer(const clients::Hub& hub) {
   version.set_version(CANOPY_VERSION);
   version.set_pid(static_cast<std::uint32_t>(::getpid()));
   version.set_batches(true);
+  version.set_anycast_batches(true);
   version.set_payload_bytes_max(static_cast<std::uint32_t>(hub.payload_bytes_max));
   return version;
 }
@@ -221,11 +222,12 @@ PublishOptions ControlSession::options_of(const control::Publish& request) const
 void ControlSession::on_publish_batch(RequestId id, const control::Publish& request,
                                       const Buffer& body) {
   operations_[id].unanswered = request.count();
+  const Recipients one = request.wait_for_member() ? Recipients::one_when_free : Recipients::one;
   session_.publish(group_named_by(request.group()), options_of(request),
                    wire::Batch{body, request.count()},
-                   bound(id, [id](ControlSession& self, const BatchOutcome& outcome) {
-                     self.published(id, outcome);
-                   }));
+                   bound(id, [id](ControlSession& self,
+                                  const BatchOutcome& outcome) { self.published(id, outcome); }),
+                   request.to_one() ? one : Recipients::all);
 }
 
 void ControlSession::published(RequestId id, const BatchOutcome& outcome) {

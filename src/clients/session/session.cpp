@@ -73,13 +73,15 @@ void Session::anycast(const GroupName& group, const AnycastOptions& options,
 }
 
 void Session::publish(const GroupName& group, const PublishOptions& options,
-                      const wire::Batch& batch, node::BatchCompletion done) {
+                      const wire::Batch& batch, node::BatchCompletion done,
+                      node::Recipients recipients) {
   const auto report = [executor = hub_.node.get_executor(),
                        done = std::move(done)](node::BatchOutcome outcome) {
     boost::asio::post(executor, [done, outcome = std::move(outcome)] { done(outcome); });
   };
   check_sender(group, options.token, [=, &node = hub_.node](error_code refusal) {
-    if (!refusal) return node::PublishIntake::of(node).publish(group, batch, options, report);
+    if (!refusal)
+      return node::PublishIntake::of(node).publish(group, batch, options, report, recipients);
     node::BatchOutcome outcome;
     outcome.count = batch.count;
     outcome.error = refusal;

@@ -78,7 +78,7 @@ class Session {
                OnEach<AnycastResult> done, Slot slot = {});
   // The fastest way. `done` is called as by PublishIntake.
   void publish(const GroupName& group, const PublishOptions& options, const wire::Batch& batch,
-               node::BatchCompletion done);
+               node::BatchCompletion done, node::Recipients recipients = node::Recipients::all);
   void request(const GroupName& group, RequestOptions options, Content content,
                const std::function<void(error_code, const RequestResult&)>& done, Slot slot = {});
 

@@ -135,20 +135,23 @@ PublishIntake::OpenBatch* PublishIntake::find_batch(const GroupName& group,
 }
 
 void PublishIntake::publish(GroupName group, wire::Batch batch, PublishOptions options,
-                            const BatchCompletion& done) {
+                            const BatchCompletion& done, Recipients recipients) {
   seal();
   const std::uint64_t chain = options.chain;
   const std::uint32_t count = batch.count;
   const std::size_t bytes = batch.body.size();
   auto call = [this, group = std::move(group), batch = std::move(batch),
-               options = std::move(options), done] {
+               options = std::move(options), done, recipients] {
     wire::BatchReader reader(batch.body.view(), batch.count);
     Headers headers;
-    publish_accepted(overlay_, group, batch, options, done, [&](std::uint32_t) {
-      const bool fits = batch.body.size() <= payload_bytes_max_ ||
-                        reader.next_payload(headers).size() <= payload_bytes_max_;
-      return fits ? errc{} : errc::too_large;
-    });
+    publish_accepted(
+        overlay_, group, batch, options, done,
+        [&](std::uint32_t) {
+          const bool fits = batch.body.size() <= payload_bytes_max_ ||
+                            reader.next_payload(headers).size() <= payload_bytes_max_;
+          return fits ? errc{} : errc::too_large;
+        },
+        recipients);
   };
   const Mailbox::Posted posted =
       mailbox_->post(std::move(call), std::min(bytes, payload_bytes_max_));

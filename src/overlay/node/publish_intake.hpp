@@ -26,9 +26,6 @@ namespace canopy::node {
 
 class Overlay;
 
-// For the terms of an anycast, see Messaging::anycast.
-enum class Recipients : std::uint8_t { all, one, one_when_free };
-
 class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
  public:
   PublishIntake(Overlay& overlay, std::shared_ptr<Mailbox> mailbox,
@@ -42,7 +39,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   // Publishes a batch that is encoded already. `done` is called on any thread for each part of the
   // outcome, and with a count of 0 while the batch waits for flow control.
   void publish(GroupName group, wire::Batch batch, PublishOptions options,
-               const BatchCompletion& done);
+               const BatchCompletion& done, Recipients recipients = Recipients::all);
 
   // Call before posting any other operation, so that it keeps its place among the publishes.
   void seal();
