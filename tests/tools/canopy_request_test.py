@@ -111,7 +111,8 @@ class RequestTest(CanopyCase):
     def test_json_tells_the_id_of_each_line(self):
         with self.running(self.last, "join", "--json") as member:
             lines = "".join(f"{number}\n" for number in range(200)).encode()
-            sent = self.objects(self.first, "publish", self.group, "--to-one", "--lines", data=lines)
+            sent = self.objects(self.first, "publish", self.group, "--to-one", "--lines",
+                                data=lines)
             self.assertEqual([line["member"]["name"] for line in sent], ["peer-3"] * 200)
             self.assertEqual([member.event()["id"] for _ in sent], [line["id"] for line in sent])
 
