@@ -1,50 +1,59 @@
-// Holds back the completions that this thread posts to other threads until the scope ends.
+// Holds back the completions that this thread posts to other threads, and posts them together.
 //
 // Waking a thread costs more than handling a small message. An event loop therefore opens a scope
-// around a bounded run of messages, and the other thread wakes once for all of them. Completions
-// keep their order. Scopes may nest; each belongs to the thread that made it.
+// around a run of messages. Completions are posted in their order when the scope ends or many have
+// gathered. If there are many, one posted function calls those that have the same executor.
+// Scopes may nest; each belongs to the thread that made it.
 #pragma once
 
 #include <memory>
 #include <utility>
 #include <vector>
 
+#include <boost/asio/any_io_executor.hpp>
+
 namespace canopy::node {
 
 class CompletionScope {
  public:
-  CompletionScope() noexcept {
-    if (current == nullptr) current = this;
-  }
+  struct Completion {
+    Completion(boost::asio::any_io_executor target, bool shares)
+        : executor(std::move(target)), may_share(shares) {}
+    virtual ~Completion() = default;
+    virtual void call() = 0;
+
+    boost::asio::any_io_executor executor;
+    bool may_share;
+  };
+
+  CompletionScope() noexcept;
   CompletionScope(const CompletionScope&) = delete;
   CompletionScope& operator=(const CompletionScope&) = delete;
-  ~CompletionScope() {
-    if (current != this) return;
-    current = nullptr;
-    for (const auto& held : held_) held->post();
-  }
+  ~CompletionScope();
 
-  // Calls `post` at the end of this thread's outermost scope, or at once if there is none.
-  template <class Post>
-  static void run(Post post) {
-    if (current == nullptr) return post();
-    current->held_.push_back(std::make_unique<Holder<Post>>(std::move(post)));
+  // Has the executor, which must be non-blocking, call the function. Without `may_share`, the call
+  // is posted on its own, so that an earlier handler on a thread pool may wait for it.
+  template <class Call>
+  static void post(boost::asio::any_io_executor executor, Call call, bool may_share) {
+    CompletionScope* const scope = current();
+    if (scope == nullptr) return executor.execute(std::move(call));
+    scope->hold(std::make_unique<Holder<Call>>(std::move(executor), may_share, std::move(call)));
   }
 
  private:
-  struct Held {
-    virtual ~Held() = default;
-    virtual void post() = 0;
-  };
-  template <class Post>
-  struct Holder final : Held {
-    explicit Holder(Post&& given) : call(std::move(given)) {}
-    void post() override { call(); }
-    Post call;
+  template <class Call>
+  struct Holder final : Completion {
+    Holder(boost::asio::any_io_executor&& target, bool shares, Call&& given)
+        : Completion(std::move(target), shares), function(std::move(given)) {}
+    void call() override { function(); }
+    Call function;
   };
 
-  static inline thread_local CompletionScope* current = nullptr;
-  std::vector<std::unique_ptr<Held>> held_;
+  static CompletionScope*& current() noexcept;
+  void hold(std::unique_ptr<Completion> completion);
+  void post_held();
+
+  std::vector<std::unique_ptr<Completion>> held_;
 };
 
 }  // namespace canopy::node

@@ -53,12 +53,19 @@ void Mailbox::wake() {
   boost::asio::post(*loop_, [self = shared_from_this()] { self->run_turn(); });
 }
 
+void Mailbox::continue_later(Call rest) {
+  if (next_ == 0) return;  // the running call has closed the mailbox
+  batch_[--next_] = {std::move(rest), 0};
+  yielding_ = true;
+}
+
 void Mailbox::run_turn() {
   Entry entry;
   for (std::size_t n = 0; n < turn_calls_max; ++n) {
     if (!take_next(entry)) return;
     entry.call();
     entry.call = nullptr;
+    if (std::exchange(yielding_, false)) break;
   }
   wake();
 }

@@ -46,6 +46,10 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
   bool enqueue(Call call);
   void wake();
 
+  // For a call that is too long for one turn: `rest` runs before every other call, but after the
+  // loop's other work. Only from within a call, and once.
+  void continue_later(Call rest);
+
   // Drops what waits, and everything from now on.
   void close();
 
@@ -78,6 +82,7 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
   std::vector<Entry> batch_;  // of the loop's thread
   std::size_t next_ = 0;      // in batch_
   std::size_t batch_bytes_ = 0;
+  bool yielding_ = false;
 };
 
 }  // namespace canopy::node

@@ -50,9 +50,11 @@ class Operation : public std::enable_shared_from_this<Operation<Results...>> {
   Operation(const boost::asio::any_io_executor& executor, Handler handler)
       : executor_(boost::asio::require(tracked(executor), boost::asio::execution::blocking.never)),
         handler_(std::move(handler)) {
-    const boost::asio::any_completion_executor usual(executor);
-    const auto own = boost::asio::get_associated_executor(handler_, usual);
-    if (own != usual) handler_executor_ = tracked(own);
+    // Converting the node's executor allocates, so that is done only for a handler that has its
+    // own.
+    using Own = boost::asio::any_completion_executor;
+    const auto own = boost::asio::get_associated_executor(handler_, Own());
+    if (own && own != Own(executor)) handler_executor_ = tracked(own);
   }
   Operation(const Operation&) = delete;
   Operation& operator=(const Operation&) = delete;
@@ -70,19 +72,25 @@ class Operation : public std::enable_shared_from_this<Operation<Results...>> {
 
   // Only after claim().
   void finish(Error error, Results... results) {
-    auto call = [handler = std::move(handler_), error,
-                 values = std::tuple<Results...>(std::move(results)...)]() mutable {
-      boost::asio::get_associated_cancellation_slot(handler).clear();
-      std::apply([&](auto&&... value) { std::move(handler)(error, std::move(value)...); },
-                 std::move(values));
-    };
-    CompletionScope::run([executor = std::move(*executor_), own = std::move(handler_executor_),
-                          call = std::move(call)]() mutable {
-      if (!own) return executor.execute(std::move(call));
-      executor.execute([target = std::move(*own), call = std::move(call)]() mutable {
-        target.execute(std::move(call));
-      });
+    finish_with(error, [values = std::tuple<Results...>(std::move(results)...)]() mutable {
+      return std::move(values);
     });
+  }
+  // The same, but `make` returns the results as a tuple, on the handler's executor.
+  template <class Make>
+  void finish_with(Error error, Make make) {
+    auto call = [handler = std::move(handler_), error, make = std::move(make)]() mutable {
+      boost::asio::get_associated_cancellation_slot(handler).clear();
+      std::apply([&](auto&&... value) { std::move(handler)(error, std::move(value)...); }, make());
+    };
+    if (handler_executor_) {
+      auto pass_on = [executor = std::move(*handler_executor_), call = std::move(call)]() mutable {
+        executor.execute(std::move(call));
+      };
+      CompletionScope::post(std::move(*executor_), std::move(pass_on), false);
+    } else {
+      CompletionScope::post(std::move(*executor_), std::move(call), true);
+    }
     executor_.reset();
     handler_executor_.reset();
   }

@@ -32,6 +32,18 @@ TEST_F(MailboxTest, RunsCallsInTheirOrder) {
   for (int i = 0; i < 600; ++i) EXPECT_EQ(order[static_cast<std::size_t>(i)], i);
 }
 
+TEST_F(MailboxTest, TheRestOfACallRunsAfterOtherWorkAndBeforeTheNextCall) {
+  auto mailbox = make(1000, 1000);
+  std::vector<int> order;
+  mailbox->post([&] {
+    boost::asio::post(loop_, [&] { order.push_back(1); });
+    mailbox->continue_later([&] { order.push_back(2); });
+  });
+  mailbox->post([&] { order.push_back(3); });
+  loop_.run();
+  EXPECT_EQ(order, (std::vector{1, 2, 3}));
+}
+
 TEST_F(MailboxTest, OneWakeUpServesABatch) {
   auto mailbox = make(1000, 1000);
   for (int i = 0; i < 100; ++i) mailbox->post([] {});

@@ -1,6 +1,7 @@
 #include "overlay/links/outbox.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -30,26 +31,29 @@ void Outbox::push(wire::Message message) {
     control_.push({std::move(message), bytes});
   } else {
     for (; is_full(bulk_.size(), bulk_bytes_); ++dropped_full_.bulk) take_bulk(bulk_.begin());
-    push_bulk({std::move(message), bytes});
+    push_bulk(std::move(message), bytes);
   }
 }
 
-void Outbox::push_bulk(Waiting item) {
-  const auto lane = lanes_.try_emplace(wire::lane_of(item.message)).first;
-  const std::uint64_t turn = std::max(turn_, lane->second.next_turn);
-  bulk_bytes_ += item.bytes;
-  lane->second.bytes += item.bytes;
-  lane->second.next_turn = turn + (bulk_bytes_ > in_order_bytes_max ? item.bytes : 0);
-  bulk_.emplace_hint(bulk_.end(), turn, Bulk{std::move(item), &*lane});
+void Outbox::push_bulk(wire::Message&& message, std::size_t bytes) {
+  const Id id = wire::lane_of(message);
+  Lane& lane = lanes_[id];
+  const std::uint64_t turn = std::max(turn_, lane.next_turn);
+  bulk_bytes_ += bytes;
+  lane.bytes += bytes;
+  lane.next_turn = turn + (bulk_bytes_ > in_order_bytes_max ? bytes : 0);
+  bulk_.emplace_hint(bulk_.end(), std::piecewise_construct, std::tuple(turn),
+                     std::forward_as_tuple(std::move(message), bytes, id));
 }
 
-wire::Message Outbox::take_bulk(Turns::iterator turn) {
+std::optional<wire::Message> Outbox::take_bulk(Turns::iterator turn) {
   turn_ = bulk_.begin()->first;
-  auto& [waiting, lane] = turn->second;
-  wire::Message message = std::move(waiting.message);
-  bulk_bytes_ -= waiting.bytes;
-  lane->second.bytes -= waiting.bytes;
-  if (lane->second.bytes == 0) lanes_.erase(Id(lane->first));
+  Bulk& bulk = turn->second;
+  std::optional<wire::Message> message = std::move(bulk.message);
+  const auto lane = lanes_.find(bulk.lane);
+  bulk_bytes_ -= bulk.bytes;
+  lane->second.bytes -= bulk.bytes;
+  if (lane->second.bytes == 0) lanes_.erase(lane);
   bulk_.erase(turn);
   return message;
 }
@@ -64,9 +68,9 @@ std::optional<wire::Message> Outbox::pop_beside(const Id& busy, std::size_t byte
   std::vector<Id> blocked{busy};
   std::size_t depth = 0;
   for (auto turn = bulk_.begin(); turn != bulk_.end() && depth++ < overtaking_depth_max; ++turn) {
-    const Id& lane = turn->second.lane->first;
+    const Id& lane = turn->second.lane;
     if (std::ranges::find(blocked, lane) != blocked.end()) continue;
-    if (turn->second.waiting.bytes <= bytes_max) return take_bulk(turn);
+    if (turn->second.bytes <= bytes_max) return take_bulk(turn);
     blocked.push_back(lane);
   }
   return std::nullopt;

@@ -11,7 +11,8 @@
 #include <cstddef>
 #include <map>
 #include <optional>
-#include <unordered_map>
+
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "base/fifo.hpp"
 #include "overlay/links/counters.hpp"
@@ -74,17 +75,20 @@ class Outbox {
     std::uint64_t next_turn = 0;
     std::size_t bytes = 0;
   };
-  using Lanes = std::unordered_map<Id, Lane>;  // looked up, never iterated
+  using Lanes = boost::unordered_flat_map<Id, Lane, std::hash<Id>>;  // looked up, never iterated
 
   struct Bulk {
-    Waiting waiting;
-    Lanes::value_type* lane = nullptr;
+    Bulk(wire::Message&& given, std::size_t size, const Id& of)
+        : message(std::move(given)), bytes(size), lane(of) {}
+    wire::Message message;
+    std::size_t bytes;
+    Id lane;
   };
   using Turns = std::multimap<std::uint64_t, Bulk>;
 
   static std::optional<wire::Message> pop_from(Queue& queue);
-  void push_bulk(Waiting item);
-  wire::Message take_bulk(Turns::iterator turn);
+  void push_bulk(wire::Message&& message, std::size_t bytes);
+  std::optional<wire::Message> take_bulk(Turns::iterator turn);
 
   const OutboxLimits& limits_;
   ClassCounts& dropped_full_;

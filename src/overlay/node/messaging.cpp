@@ -57,15 +57,19 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
     break_chain(options.chain);
     return done({offset, batch.count, error});
   }
-  auto finish = [this, done, offset, ack = options.ack](const scribe::PublishOutcome& outcome) {
-    done({offset + outcome.offset, outcome.count, outcome.error, result_of(outcome, ack)});
+  // Scribe calls `on_wait` only while it still has `finish`, so one copy serves both.
+  auto shared = std::make_shared<const BatchCompletion>(done);
+  const auto on_wait = [report = shared.get()] { (*report)({}); };
+  auto finish = [this, shared = std::move(shared), offset,
+                 ack = options.ack](const scribe::PublishOutcome& outcome) {
+    (*shared)({offset + outcome.offset, outcome.count, outcome.error, result_of(outcome, ack)});
   };
   node_.scribe().publish(name, to_wire(options.ack), std::move(batch.body), std::move(finish),
                          {.within = bounded(options.members_time),
                           .key = token_key(options.token),
                           .chain = options.chain,
                           .count = batch.count,
-                          .on_wait = [done] { done({}); }});
+                          .on_wait = on_wait});
   node_.after_input();
 }
 

@@ -187,7 +187,7 @@ void Overlay::status(const std::shared_ptr<Operation<NodeStatus>>& done) {
     status.leaves.push_back(to_peer_info(peers_[leaf.peer]));
   status.table_entries = pastry.routing_table().size();
   status.neighbors = pastry.neighborhood_set().size();
-  status.groups = peer_.scribe().groups().size();
+  status.groups = peer_.scribe().group_count();
   status.subscriptions = memberships_.subscriptions() + patterns_.size();
   const net::LinkCounters links = links_.counters();
   status.links = links.links;
@@ -337,10 +337,10 @@ void Overlay::received(PeerRef from, wire::Message message) {
     return;
   }
   if (name_guard_.hold(from, message)) return;
-  message_time_ = net::mono_now();
-  peer_.receive(from, std::move(message));
-  after_input();
-  message_time_ = never;
+  at_one_time([&] {
+    peer_.receive(from, std::move(message));
+    after_input();
+  });
 }
 
 void Overlay::connected(PeerRef peer, const wire::Hello& hello) {

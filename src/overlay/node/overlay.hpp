@@ -88,6 +88,13 @@ class Overlay final : private wire::Env,
   const Endpoint& bound() const noexcept { return bound_; }
   PeerTls& tls() noexcept { return tls_; }
   TimerQueue& timers() noexcept { return timers_; }
+  // Runs a short step with one reading of the clock. A message asks for the time dozens of times.
+  template <class Step>
+  void at_one_time(Step step) {
+    const MonoTime outer = std::exchange(step_time_, net::mono_now());
+    step();
+    step_time_ = outer;
+  }
   durable::Peer& durable_peer() noexcept { return *durable_; }
 
   // Best-effort messages between gateways. The receiver is called on the overlay's thread.
@@ -117,7 +124,7 @@ class Overlay final : private wire::Env,
 
  private:
   // wire::Env
-  MonoTime now() const override { return message_time_ != never ? message_time_ : net::mono_now(); }
+  MonoTime now() const override { return step_time_ != never ? step_time_ : net::mono_now(); }
   Random& random() override { return random_; }
   PeerTable& peers() override { return peers_; }
   void send(PeerRef to, wire::Message message) override;
@@ -188,8 +195,7 @@ class Overlay final : private wire::Env,
   std::shared_ptr<durable::Peer> make_durable_peer();
   std::vector<Counter> counters(const net::LinkCounters& links) const;
 
-  // Handling a message asks for the time dozens of times, so the clock is read once for each.
-  MonoTime message_time_ = never;
+  MonoTime step_time_ = never;  // within at_one_time()
   boost::asio::io_context& loop_;
   const NodeOptions options_;
   const scribe::OverlayConfig config_;

@@ -37,7 +37,9 @@ struct HandlerRun {
 }  // namespace
 
 PublishHandlers::PublishHandlers(const boost::asio::any_io_executor& executor)
-    : executor_(boost::asio::prefer(executor, boost::asio::execution::outstanding_work.tracked)) {}
+    : executor_(boost::asio::require(
+          boost::asio::prefer(executor, boost::asio::execution::outstanding_work.tracked),
+          boost::asio::execution::blocking.never)) {}
 
 PublishHandlers::~PublishHandlers() {
   if (incomplete_ != 0)
@@ -45,6 +47,7 @@ PublishHandlers::~PublishHandlers() {
 }
 
 void PublishHandlers::add(Handler handler) {
+  if (handlers_.empty()) handlers_.reserve(4);
   handlers_.push_back(std::move(handler));
   ++incomplete_;
 }
@@ -62,11 +65,9 @@ void PublishHandlers::complete(BatchOutcome outcome, std::function<void()> then)
     plain.push_back(std::move(handler.plain));
   }
   incomplete_ -= std::min<std::size_t>(incomplete_, outcome.count);
-  CompletionScope::run([run = HandlerRun{executor_, std::move(plain), std::move(outcome),
-                                         std::move(then)}]() mutable {
-    const auto target = run.executor;
-    boost::asio::post(target, std::move(run));
-  });
+  CompletionScope::post(
+      executor_, HandlerRun{executor_, std::move(plain), std::move(outcome), std::move(then)},
+      true);
 }
 
 }  // namespace canopy::node

@@ -8,6 +8,7 @@ namespace {
 
 constexpr std::size_t defer_from_messages = 16;
 constexpr Duration deferral_max = std::chrono::milliseconds(1);
+constexpr std::size_t slice_batches_max = 192;
 // Publishes that are spread over many groups form batches only if many are handed over together.
 // After a round of this many batches, the next one therefore waits until nearly all have completed.
 constexpr std::size_t wide_round_batches = 64;
@@ -210,8 +211,19 @@ void PublishIntake::run(Round& round) {
   } else if (deferring && !awaiting && timer_.first > net::mono_now() + deferral_max) {
     end_deferral_after(deferral_max);
   }
+  submit_slice(round, 0, wide_round);
+}
+
+// Between slices the links are written, so the roots start while the rest is being submitted.
+void PublishIntake::submit_slice(Round& round, std::size_t first, std::uint64_t wide_round) {
   const CompletionScope completions;
-  for (OpenBatch& open : round.batches) submit(open, wide_round);
+  const std::size_t end = std::min(first + slice_batches_max, round.batches.size());
+  for (std::size_t i = first; i < end; ++i)
+    overlay_.at_one_time([&] { submit(round.batches[i], wide_round); });
+  if (end == round.batches.size()) return;
+  mailbox_->continue_later([this, rest = round.shared_from_this(), end, wide_round] {
+    submit_slice(*rest, end, wide_round);
+  });
 }
 
 void PublishIntake::end_deferral_after(Duration time) {

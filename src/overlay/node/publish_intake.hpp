@@ -56,7 +56,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   };
 
   // The batches that one mailbox call hands over.
-  struct Round {
+  struct Round : std::enable_shared_from_this<Round> {
     std::vector<OpenBatch> batches;
     // The latest batch by chain and by hash of the name. A collision only closes a batch early.
     boost::unordered_flat_map<std::uint64_t, std::size_t> latest;
@@ -74,6 +74,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   // On the overlay's thread:
   void run(Round& round);
   // `wide_round` is the number of the batch's round if that has very many batches, and otherwise 0.
+  void submit_slice(Round& round, std::size_t first, std::uint64_t wide_round);
   void submit(OpenBatch& open, std::uint64_t wide_round);
   void end_deferral_after(Duration time);
 

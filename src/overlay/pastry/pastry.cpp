@@ -162,7 +162,7 @@ std::optional<Duration> Pastry::round_trip(PeerRef peer) const {
   return state_.proximity.round_trip(peer);
 }
 
-void Pastry::send(PeerRef to, wire::Message message) { state_.send(to, std::move(message)); }
+void Pastry::send(PeerRef to, wire::Message message) { state_.relays.send(to, std::move(message)); }
 
 void Pastry::trace(const Id& key, Duration deadline, PeersHandler handler) {
   const Turn turn(*this);

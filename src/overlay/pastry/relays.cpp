@@ -31,7 +31,7 @@ PeerRef Relays::first_hop(PeerRef peer) const noexcept {
   return relayed == nullptr ? peer : relayed->relay;
 }
 
-void Relays::send(PeerRef to, wire::Message message) {
+void Relays::send(PeerRef to, wire::Message&& message) {
   send_through(first_hop(to), to, std::move(message));
 }
 
@@ -39,7 +39,7 @@ void Relays::answer(PeerRef to, wire::Message message) {
   send_through(came_by_relay(to) ? handled_relay_ : to, to, std::move(message));
 }
 
-void Relays::send_through(PeerRef relay, PeerRef to, wire::Message message) {
+void Relays::send_through(PeerRef relay, PeerRef to, wire::Message&& message) {
   if (relay == to) return env_.send(to, std::move(message));
   env_.send(relay,
             wire::Relay{self_, to, std::make_shared<const wire::Message>(std::move(message)), {}});

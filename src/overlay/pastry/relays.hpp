@@ -31,12 +31,12 @@ class Relays {
       : config_(config), leaves_(leaves), self_(self), env_(env) {}
 
   // --- Sending ---
-  void send(PeerRef to, wire::Message message);
+  void send(PeerRef to, wire::Message&& message);
   // Where what is for the peer goes first.
   PeerRef first_hop(PeerRef peer) const noexcept;
   // An answer to what is being handled: the way that came.
   void answer(PeerRef to, wire::Message message);
-  void send_through(PeerRef relay, PeerRef to, wire::Message message);
+  void send_through(PeerRef relay, PeerRef to, wire::Message&& message);
   // Who may reach a peer that this node does not: the leaves nearest to it, nearest first.
   std::vector<PeerRef> candidates(PeerRef peer) const;
 

@@ -17,6 +17,7 @@
 
 #include "overlay/pattern/directory.hpp"
 #include "overlay/scribe/common/deadline_set.hpp"
+#include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/scribe.hpp"
 
 namespace canopy::pattern {
@@ -94,7 +95,7 @@ class Announcer {
   scribe::Scribe& scribe_;
   wire::Env& env_;
   std::map<Id, Directory> directories_;
-  std::map<Id, Group> groups_;
+  scribe::IdMap<Group> groups_;
   scribe::DeadlineSet<Id> due_;  // directories that have something to announce
   MonoTime sweep_at_ = never;
   std::size_t evict_at_;  // a size of groups_

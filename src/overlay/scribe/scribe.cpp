@@ -565,6 +565,10 @@ std::vector<Id> Scribe::groups() const {
   return parts_->table.groups_where([](const Group& group) { return !is_internal(*group.name()); });
 }
 
+std::size_t Scribe::group_count() const {
+  return parts_->table.groups.size() - parts_->table.internal_groups;
+}
+
 std::optional<GroupView> Scribe::view(const Id& id) const {
   const Group* group = parts_->table.find(id);
   if (!group) return std::nullopt;

@@ -165,6 +165,7 @@ class Scribe final : public pastry::Application {
 
   // The groups whose trees contain this node, in id order, without internal ones.
   std::vector<Id> groups() const;
+  std::size_t group_count() const;
   std::optional<GroupView> view(const Id& group) const;
   // What is kept of an ordered group, for members that are not as far yet; null
   // if the group is not ordered. Not longer than until the next call.

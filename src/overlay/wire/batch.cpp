@@ -50,8 +50,8 @@ void BatchWriter::append(const Headers& headers, std::string_view payload, std::
 char* BatchWriter::append(std::size_t size) {
   const std::size_t needed = size_ + batch_prefix_size + size;
   if (needed > capacity_) {
-    capacity_ = std::max(needed, std::min(2 * capacity_, batch_bytes_max));
-    std::shared_ptr<char[]> larger(new char[capacity_]);
+    capacity_ = std::max(needed, std::min((capacity_ < 1024 ? 4 : 2) * capacity_, batch_bytes_max));
+    auto larger = std::make_shared_for_overwrite<char[]>(capacity_);
     if (size_ != 0) std::memcpy(larger.get(), slab_.get(), size_);
     slab_ = std::move(larger);
   }

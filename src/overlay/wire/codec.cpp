@@ -15,6 +15,7 @@
 #include "overlay.pb.h"
 #include "overlay/wire/codec_fields.hpp"
 #include "overlay/wire/kinds.hpp"
+#include "overlay/wire/plain_codec.hpp"
 #include "overlay/wire/proto_frame.hpp"
 
 namespace canopy::wire {
@@ -187,6 +188,7 @@ std::string_view decode_kind(std::uint8_t kind, std::string_view header, Reader&
 
 boost::system::result<EncodedFrame> encode_frame(const Message& message, const PeerTable& peers,
                                                  SendDictionary* groups, std::size_t max_frame) {
+  if (auto plain = encode_plain(message, peers, groups, max_frame)) return std::move(*plain);
   Writer writer(peers, groups);
   EncodedFrame frame;
   std::visit(
@@ -218,8 +220,9 @@ boost::system::result<EncodedFrame> encode(const Message& message, const PeerTab
 
 Decoded<std::optional<Message>> decode(const Frame& frame, PeerTable& peers,
                                        ReceiveDictionary& groups) {
+  std::optional<Message> message = decode_plain(frame, peers, groups);
+  if (message) return message;
   Reader reader(peers, &groups, frame.body);
-  std::optional<Message> message;
   const std::string_view name = decode_kind<Message>(frame.kind, frame.header, reader, message);
   if (!reader.problem().empty()) {
     return Malformed{errc::protocol, fmt::format("{}: {}", name, reader.problem())};

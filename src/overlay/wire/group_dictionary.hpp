@@ -11,8 +11,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <unordered_map>
 #include <vector>
+
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "base/id.hpp"
 
@@ -34,8 +35,9 @@ class SendDictionary {
   std::size_t size() const noexcept { return numbers_.size(); }
 
  private:
-  std::unordered_map<Id, std::uint32_t> numbers_;  // looked up, never iterated
-  std::vector<Id> ids_;                            // by number - 1: whom it was given to last
+  boost::unordered_flat_map<Id, std::uint32_t, std::hash<Id>>
+      numbers_;          // looked up, never iterated
+  std::vector<Id> ids_;  // by number - 1: whom it was given to last
   std::uint32_t next_ = 0;
 };
 

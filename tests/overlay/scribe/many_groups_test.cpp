@@ -112,6 +112,7 @@ TEST_P(ManyGroups, AFailedParentIsReplacedInSlices) {
   EXPECT_EQ(lost_at_once, slice_items_max);
   EXPECT_LE(joins_at_once, JoinWindow::joins_max);
   expect_delivery_in_all(3000);
+  EXPECT_EQ(member().scribe().group_count(), 3000U);
 }
 
 TEST_P(ManyGroups, PublishesBeyondTheTableOfPendingOnesFollowTheAcknowledgements) {

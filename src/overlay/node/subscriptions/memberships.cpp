@@ -159,6 +159,7 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) 
   }
   Follower& follower = group.subscriptions.emplace_back(make_follower(group.name, options));
   std::shared_ptr<State> subscription = follower.handle();
+  subscription->count_losses_in(lost_);
   subscription->set_access_version(scribe_.access_version(id));
   const wire::Position position = scribe_.position(id);
   subscription->set_position({position.epoch, position.sequence});
@@ -334,7 +335,6 @@ void Memberships::ended(const Id& id, const std::shared_ptr<State>& subscription
   if (position == groups_.end()) return;
   auto found = find(position->second, subscription);
   if (found == position->second.subscriptions.end()) return;
-  lost_before_ += subscription->lost();
   position->second.subscriptions.erase(found);
   --subscriptions_;
   const bool watched = std::ranges::any_of(
@@ -571,7 +571,6 @@ void Memberships::end_group(const Id& id, Group& group, boost::system::error_cod
   for (Follower& follower : group.subscriptions) {
     if (follower.reader) follower.reader->stop(reason);
     follower.detach(reason);
-    lost_before_ += follower.subscription().lost();
   }
   subscriptions_ -= group.subscriptions.size();
 }
@@ -582,13 +581,6 @@ std::size_t Memberships::subscriptions_of(const Id& group) const {
   std::size_t count = position->second.subscriptions.size();
   for (GroupObserver* observer : position->second.observers) count += observer->followers().size();
   return count;
-}
-
-std::uint64_t Memberships::lost() const noexcept {
-  std::uint64_t lost = lost_before_;
-  for (const auto& [id, group] : groups_)
-    for (const Follower& follower : group.subscriptions) lost += follower.subscription().lost();
-  return lost;
 }
 
 }  // namespace canopy::node

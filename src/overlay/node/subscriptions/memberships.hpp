@@ -5,6 +5,7 @@
 // subscriptions in from other threads, must outlive it.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -87,7 +88,7 @@ class Memberships {
   // For want of room for another group or subscription.
   std::uint64_t refused() const noexcept { return refused_; }
   // Messages that subscribers were too slow for.
-  std::uint64_t lost() const noexcept;
+  std::uint64_t lost() const noexcept { return *lost_; }
 
  private:
   using State = detail::SubscriptionState;
@@ -150,7 +151,8 @@ class Memberships {
   std::size_t waiting_ = 0;  // joins, of all groups; cancelled ones stay until the tree answers
   std::uint64_t malformed_ = 0;
   std::uint64_t refused_ = 0;
-  std::uint64_t lost_before_ = 0;  // by subscriptions that are over
+  std::shared_ptr<std::atomic<std::uint64_t>> lost_ =
+      std::make_shared<std::atomic<std::uint64_t>>();
 };
 
 }  // namespace canopy::node

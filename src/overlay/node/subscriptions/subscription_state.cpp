@@ -1,6 +1,7 @@
 #include "overlay/node/subscriptions/subscription_state.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include <boost/asio/system_executor.hpp>
@@ -173,7 +174,7 @@ void SubscriptionState::request_ends() noexcept {
 
 void SubscriptionState::push(Message message, std::uint32_t count, std::uint64_t loss_number) {
   std::unique_lock lock(mutex_);
-  if (over_) return;
+  if (over_ || give_at_once(lock, message, count, loss_number)) return;
   copy_if_it_waits(message);
   const std::size_t bytes = bytes_of(message);
   enqueue(queue_, std::move(message), bytes, count, {0, loss_number});
@@ -183,7 +184,7 @@ void SubscriptionState::push(Message message, std::uint32_t count, std::uint64_t
 
 bool SubscriptionState::offer(Message message, std::uint32_t count) {
   std::unique_lock lock(mutex_);
-  if (over_) return true;
+  if (over_ || give_at_once(lock, message, count, 0)) return true;
   const std::size_t bytes = bytes_of(message);
   if (!empty() && !accepts(bytes, count)) {
     refused_ = overflowed_ = true;
@@ -233,8 +234,13 @@ bool SubscriptionState::has_room() {
   return false;
 }
 
+void SubscriptionState::count_lost(std::uint64_t count) noexcept {
+  lost_.fetch_add(count, std::memory_order_relaxed);
+  if (lost_total_) lost_total_->fetch_add(count, std::memory_order_relaxed);
+}
+
 void SubscriptionState::miss(const Gap& gap) {
-  lost_.fetch_add(messages_in(gap), std::memory_order_relaxed);
+  count_lost(messages_in(gap));
   push(gap);
 }
 
@@ -383,6 +389,28 @@ void SubscriptionState::hand_over(std::unique_lock<std::mutex>& lock) {
   operation->finish({}, std::move(events));
 }
 
+// A waiting receive that has room for a whole run gets it without the queue. The messages are built
+// on the subscriber's thread, which then finds them in its cache.
+bool SubscriptionState::give_at_once(std::unique_lock<std::mutex>& lock, Message& run,
+                                     std::uint32_t count, std::uint64_t loss_number) {
+  if (count == 1 || !waiting_ || count > waiting_max_ || ready_ || client_ || deliverable())
+    return false;
+  const std::size_t bytes = bytes_of(run);
+  if (!accepts(bytes, count) || !waiting_->claim()) return false;
+  Queued whole{std::move(run), bytes, 0, count, {0, loss_number}};
+  advance_position(whole, count);
+  consumed_ += wire::flow_bytes(bytes, count);
+  const auto operation = std::exchange(waiting_, nullptr);
+  lock.unlock();
+  operation->finish_with({}, [first = std::get<Message>(std::move(whole.event)), count]() mutable {
+    std::vector<Event> events;
+    events.reserve(count);
+    node::take_from_run(first, count, count, &events);
+    return std::tuple(std::move(events));
+  });
+  return true;
+}
+
 void SubscriptionState::occupy(std::size_t bytes) {
   bytes_ += bytes;
   if (options_.shared_room) options_.shared_room->bytes_ += bytes;
@@ -421,7 +449,7 @@ void SubscriptionState::shed() {
     if (client_ && is_message) client_->messages -= lost;
     overflowed_ = true;
     lost_here_ += lost;
-    lost_.fetch_add(lost, std::memory_order_relaxed);
+    count_lost(lost);
   }
 }
 
@@ -446,7 +474,7 @@ std::optional<SubscriptionState::Delivery> SubscriptionState::take_next(bool fir
 std::vector<Event> SubscriptionState::take(std::size_t max_events) {
   max_events = std::max<std::size_t>(max_events, 1);
   std::vector<Event> events;
-  events.reserve(std::min(max_events, size() + 1));
+  events.reserve(std::min(max_events, size() + (lost_here_ != 0 ? 1 : 0)));
   while (events.size() < max_events && (lost_here_ != 0 || presence_ || !empty())) {
     const std::size_t run = lost_here_ != 0 || presence_ ? 1 : next_queue().front().count;
     if (run > 1) {

@@ -63,6 +63,10 @@ class SubscriptionState {
 
   // Set once, before the subscriber has it.
   void set_mode(GroupMode mode) noexcept { mode_ = mode; }
+  // Set once, before anything is queued: a total to which lost() is added as it grows.
+  void count_losses_in(std::shared_ptr<std::atomic<std::uint64_t>> total) noexcept {
+    lost_total_ = std::move(total);
+  }
   GroupMode mode() const noexcept { return mode_; }
 
   // The version of the group's access list when the latest event was queued. A subscriber that
@@ -159,7 +163,10 @@ class SubscriptionState {
   void notify_if_drained();
   Fifo<Queued>& next_queue() noexcept;
   void hand_over(std::unique_lock<std::mutex>& lock);
+  bool give_at_once(std::unique_lock<std::mutex>& lock, Message& run, std::uint32_t count,
+                    std::uint64_t loss_number);
   void shed();
+  void count_lost(std::uint64_t count) noexcept;
 
   std::vector<Event> take(std::size_t max_events);
 
@@ -170,6 +177,7 @@ class SubscriptionState {
   std::shared_ptr<RoomSignal> room_signal_;
   GroupMode mode_ = GroupMode::best_effort;
   std::atomic<std::uint64_t> lost_ = 0;
+  std::shared_ptr<std::atomic<std::uint64_t>> lost_total_;
   std::atomic<std::size_t> requests_ = 0;
   std::atomic<std::uint64_t> access_version_ = 0;
 

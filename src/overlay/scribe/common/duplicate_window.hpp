@@ -9,9 +9,10 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 
 #include <boost/circular_buffer.hpp>
+#include <boost/container/flat_map.hpp>
+#include <boost/container/small_vector.hpp>
 
 #include "overlay/wire/scribe_messages.hpp"
 
@@ -45,7 +46,12 @@ class DuplicateWindow {
   const Entry* find(const wire::MessageId& last, std::uint32_t count) const;
   void keep_newest(std::size_t entries);
 
-  std::map<std::uint64_t, boost::circular_buffer<Entry>> by_publisher_;  // each sorted by `last`
+  struct Publisher {
+    boost::circular_buffer<Entry> entries;  // sorted by `last`
+    std::uint64_t highest = 0;              // spares a new message the look at the entries
+  };
+
+  boost::container::small_flat_map<std::uint64_t, Publisher, 1> by_publisher_;
   std::uint32_t size_ = 0;
   std::uint32_t insertions_ = 0;
 };

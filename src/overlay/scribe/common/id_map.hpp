@@ -69,8 +69,11 @@ class IdMap {
     if (index_) index_->erase(entry->first);
     return entries_.erase(entry);
   }
-  void erase(const Id& id) {
-    if (const auto found = find(id); found != end()) erase(found);
+  std::size_t erase(const Id& id) {
+    const auto found = find(id);
+    if (found == end()) return 0;
+    erase(found);
+    return 1;
   }
   void clear() noexcept {
     index_.reset();

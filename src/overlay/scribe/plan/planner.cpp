@@ -28,7 +28,7 @@ GroupLoad& Planner::load_of(const Id& id) {
   const MonoTime now = core_.now();
   if (now >= sweep_at_) {
     sweep_at_ = now + table_.times.expiry;
-    std::erase_if(loads_, [&](const auto& load) {
+    boost::unordered::erase_if(loads_, [&](const auto& load) {
       return now >= load.second.sent_at() + table_.times.expiry && !plans_.contains(load.first);
     });
     std::erase_if(not_before_, [now](const auto& entry) { return entry.second <= now; });

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <map>
-#include <unordered_map>
 
+#include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/plan/chunker.hpp"
 #include "overlay/scribe/plan/group_load.hpp"
 #include "overlay/scribe/plan/roster.hpp"
@@ -62,7 +62,7 @@ class Planner {
   const FlowControl& flow_;
   Signalling& signalling_;
   Relaying& relaying_;
-  std::unordered_map<Id, GroupLoad> loads_;
+  IdHashMap<GroupLoad> loads_;
   std::map<Id, Plan> plans_;
   std::map<Id, MonoTime> not_before_;  // for groups whose last plan could not be made
   MonoTime sweep_at_{};

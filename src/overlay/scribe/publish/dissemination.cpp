@@ -21,6 +21,9 @@ namespace canopy::scribe {
 
 namespace {
 
+constexpr std::size_t groups_admitted_without_pause = 32;
+constexpr Duration admission_pause_per_group = std::chrono::microseconds(2);
+
 bool is_known(const Group& group, const wire::Publish& publish) {
   return group.order ? group.order->has(publish) : group.has_seen(publish.id);
 }
@@ -95,8 +98,18 @@ void Dissemination::hold(const wire::Publish& publish) {
 }
 
 bool Dissemination::admit() {
+  if (admission_.empty()) return false;
+  if (core_.now() < admit_from_) {
+    core_.wake_at(admit_from_);
+    return false;
+  }
+  // This runs after every message, so a look at very many groups is followed by a pause.
+  const std::vector<Id> groups = admission_.groups();
+  if (groups.size() > groups_admitted_without_pause)
+    admit_from_ =
+        core_.now() + admission_pause_per_group * static_cast<Duration::rep>(groups.size());
   bool any = false;
-  for (const Id& id : admission_.groups()) {
+  for (const Id& id : groups) {
     while (admission_.holds(id)) {
       const Group* group = table_.find(id);
       const wire::Publish& next = admission_.peek(id);
@@ -317,6 +330,7 @@ void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
   if (message.epoch != 0) return ordering_.on_item(from, message);
   const bool tracked = message.tracking.within_ms != 0;
   Group* group = table_.find(message.group);
+  if (group) __builtin_prefetch(group->losses.get());  // with many groups, it is not in the cache
   const SenderVerdict verdict = group ? group->judge(from, core_.now()) : SenderVerdict::stray;
   if (!from && (!group || group->order)) return;
   if (from && verdict == SenderVerdict::stray) {

@@ -84,6 +84,7 @@ class Dissemination {
   LossReports& losses_;
   Admission admission_;
   MonoTime notify_at_ = never;
+  MonoTime admit_from_{};  // admit() pauses until then
 };
 
 }  // namespace canopy::scribe

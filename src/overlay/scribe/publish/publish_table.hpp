@@ -6,8 +6,11 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
+#include <functional>
+#include <memory>
 #include <optional>
+#include <queue>
+#include <utility>
 #include <vector>
 
 #include <boost/container/small_vector.hpp>
@@ -15,7 +18,6 @@
 #include "base/peer.hpp"
 #include "base/quota.hpp"
 #include "base/time.hpp"
-#include "overlay/scribe/common/deadline_set.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/common/operations.hpp"
 #include "overlay/wire/scribe_messages.hpp"
@@ -54,13 +56,15 @@ class PublishTable {
   std::size_t size() const noexcept { return pending_.size(); }
 
   // `look_at`: when to retry or to give up.
-  void add(std::uint64_t sequence, PendingPublish publish, MonoTime look_at);
+  void add(std::uint64_t sequence, PendingPublish&& publish, MonoTime look_at);
   PendingPublish* find(std::uint64_t sequence);
-  void look_again(std::uint64_t sequence, MonoTime at) { timers_.schedule(sequence, at); }
-  std::optional<PendingPublish> take(std::uint64_t sequence);
+  void look_again(std::uint64_t sequence, MonoTime at);
+  // Null if there is none.
+  std::unique_ptr<PendingPublish> take(std::uint64_t sequence);
 
-  std::vector<std::uint64_t> take_due(MonoTime now) { return timers_.take_due(now); }
-  MonoTime next_deadline() const { return timers_.next(); }
+  // At most one slice of them, earliest first.
+  std::vector<std::uint64_t> take_due(MonoTime now);
+  MonoTime next_deadline() const { return timers_.empty() ? never : timers_.top().first; }
 
   // The latest message to the group that waits for the root's first word and was
   // published before this; 0 if none.
@@ -73,9 +77,21 @@ class PublishTable {
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
-  std::map<std::uint64_t, PendingPublish> pending_;                       // by sequence
+  struct Entry {
+    std::unique_ptr<PendingPublish> publish;
+    MonoTime look_at = never;
+  };
+  using Timer = std::pair<MonoTime, std::uint64_t>;
+
+  bool is_placed(std::uint64_t sequence) const {
+    return pending_.at(sequence).publish->placed.has_value();
+  }
+  void drop_stale_timers();
+
+  boost::unordered_flat_map<std::uint64_t, Entry> pending_;               // by sequence
   IdHashMap<boost::container::small_vector<std::uint64_t, 2>> by_group_;  // sorted sequences
-  DeadlineSet<std::uint64_t> timers_;
+  // A timer that was moved or cancelled stays until it comes to the top, which is always valid.
+  std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers_;
   Quota room_;
 };
 

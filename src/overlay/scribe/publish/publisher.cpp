@@ -17,6 +17,8 @@ constexpr int poll_share = 2;  // of the time that a request has
 // Unacknowledged publishes of one group. Both are well below what a root remembers of a publisher.
 constexpr std::size_t batches_in_flight_max = 256;
 constexpr std::size_t routed_in_flight_max = 32;
+// With this many publishes pending, a group routes only one message. The rest follow as a batch.
+constexpr std::size_t routed_bursts_below = 512;
 // After this many retries, time on the link counts towards the timeout, or a root that never
 // answers would be waited for as long as retries keep the link busy.
 constexpr std::uint32_t patient_retries_max = 3;
@@ -235,6 +237,7 @@ void Publisher::stop_waiting_for_host() {
   for (const auto& [group, lane] : lanes_) {
     if (lane.waits_for_host) waiting.push_back(group);
   }
+  std::ranges::sort(waiting);
   for (const Id& group : waiting) send_queued(group);
 }
 
@@ -262,7 +265,8 @@ bool Publisher::has_room(const Id& group, Lane& lane, std::size_t window) {
   if (lane.batches_in_flight >= batches_in_flight_max) return false;
   if (is_local_root(group)) return true;
   const CachedRoot* cached = roots_known_.use(group);
-  if (!cached) return lane.batches_in_flight < routed_in_flight_max;
+  if (!cached)
+    return lane.batches_in_flight < routed_in_flight_max && pending_.size() < routed_bursts_below;
   // A direct publish and a routed one could overtake each other.
   const PendingPublish* previous = pending_.find(pending_.last_before(group, next.id.sequence));
   return !previous || previous->routed == core_.pastry.suspected(cached->root);
@@ -286,7 +290,7 @@ PendingPublish Publisher::dequeue(Lane& lane, bool whole) {
   return first;
 }
 
-void Publisher::launch(Lane& lane, PendingPublish publish) {
+void Publisher::launch(Lane& lane, PendingPublish&& publish) {
   wire::Publish& message = publish.message;
   const std::uint64_t sequence = message.id.sequence;
   const MonoTime now = core_.now();
@@ -357,6 +361,7 @@ void Publisher::expire_queued() {
       lane.progress_at = core_.now();
     lanes_to_review_.push_back(group);
   }
+  std::ranges::sort(lanes_to_review_);  // the order of a hash table must not reach the network
 }
 
 void Publisher::on_held(const wire::PublishHeld& held) {
@@ -497,8 +502,8 @@ void Publisher::finish(std::uint64_t sequence, const wire::PublishAck& ack) {
   leave_line(group, sequence);
 }
 
-std::optional<PendingPublish> Publisher::conclude(std::uint64_t sequence,
-                                                  const wire::PublishAck& ack) {
+std::unique_ptr<PendingPublish> Publisher::conclude(std::uint64_t sequence,
+                                                    const wire::PublishAck& ack) {
   auto pending = pending_.take(sequence);
   if (pending) leave_window(*pending);
   if (!pending || !pending->done) return pending;
@@ -725,8 +730,10 @@ void Publisher::shut_down() {
   for (const std::uint64_t sequence : pending_.all()) {
     finish(sequence, failure_ack(errc::shutting_down));
   }
-  for (const auto& [group, lane] : lanes_)
-    fail_queued(group, failure_ack(errc::shutting_down), nullptr);
+  std::vector<Id> groups;
+  for (const auto& [group, lane] : lanes_) groups.push_back(group);
+  std::ranges::sort(groups);
+  for (const Id& group : groups) fail_queued(group, failure_ack(errc::shutting_down), nullptr);
 }
 
 void Publisher::collect_peers(std::vector<PeerRef>& in_use) const {

@@ -20,12 +20,13 @@
 
 #include <functional>
 #include <list>
+#include <memory>
+#include <unordered_map>
 #include <vector>
 
 #include <canopy/error.hpp>
 
 #include "base/fifo.hpp"
-#include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/common/operations.hpp"
 #include "overlay/scribe/publish/link_transit.hpp"
 #include "overlay/scribe/publish/publish_chains.hpp"
@@ -89,7 +90,7 @@ class Publisher {
   bool has_room(const Id& group, Lane& lane, std::size_t window);
   bool host_is_ready(const Id& group, Lane& lane);
   PendingPublish dequeue(Lane& lane, bool whole);
-  void launch(Lane& lane, PendingPublish publish);
+  void launch(Lane& lane, PendingPublish&& publish);
   void leave_window(PendingPublish& pending);
   void fail_queued(const Id& group, const wire::PublishAck& ack,
                    const std::function<bool(const PendingPublish&)>& selects);
@@ -118,7 +119,7 @@ class Publisher {
   void review(std::uint64_t sequence);
   void give_up(const PendingPublish& pending, std::uint64_t sequence);
   void finish(std::uint64_t sequence, const wire::PublishAck& ack);
-  std::optional<PendingPublish> conclude(std::uint64_t sequence, const wire::PublishAck& ack);
+  std::unique_ptr<PendingPublish> conclude(std::uint64_t sequence, const wire::PublishAck& ack);
   void tell(PendingPublish& pending, const wire::PublishAck& ack);
   std::uint32_t time_left(const PendingPublish& pending) const;
 
@@ -127,7 +128,7 @@ class Publisher {
   LocalRoot local_root_;
   // Hashing a group's name would be a large part of a lone publish's latency.
   std::unique_ptr<std::pair<wire::GroupName, Id>> latest_group_;
-  IdMap<Lane> lanes_;
+  std::unordered_map<Id, Lane> lanes_;
   std::vector<Id> lanes_to_review_;
   Fifo<Id> lanes_without_room_;  // in the table of pending publishes
   std::size_t queued_bytes_ = 0;

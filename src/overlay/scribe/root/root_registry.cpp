@@ -116,6 +116,7 @@ void RootRegistry::disown_replicas(PeerRef root) {
 void RootRegistry::root_gone(PeerRef root) {
   for (auto& [id, record] : records_) {
     if (!record.own && record.root == root) record.rootless = true;
+    if (record.predecessor == root) record.predecessor = {};
   }
 }
 

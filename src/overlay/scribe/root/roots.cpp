@@ -287,9 +287,6 @@ void Roots::peer_failed(PeerRef peer) {
   states_.forget_peer(peer);
   lose_successor(peer);
   registry_.root_gone(peer);
-  for (auto& [id, record] : registry_.records()) {
-    if (record.predecessor == peer) record.predecessor = {};
-  }
   for (const Id& id : search_.peer_failed(peer)) finish_search(id);
   ring_changed();
 }

@@ -24,6 +24,7 @@ class GroupTable {
 
   OrderStream::Room order_room;
   IdMap<Group> groups;
+  std::size_t internal_groups = 0;  // among them
   Neighbors neighbors;
   LastStore last;
   PlanHooks* plans = nullptr;

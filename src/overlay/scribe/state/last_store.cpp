@@ -18,6 +18,7 @@ constexpr std::size_t small_last_body = std::size_t{16} << 10;
 // A message that comes later than this after a later one is none that was held up:
 // the group has been founded anew, with smaller epochs.
 constexpr int overtaking_intervals = 10;  // heartbeats
+constexpr std::size_t many_groups = 256;
 
 struct Kept {
   wire::LastReply message;
@@ -69,9 +70,10 @@ struct LastStore::State {
     bytes -= bytes_kept(*to);
     to->message = std::move(message);
     to->newest = to->message.stamp;
-    to->settled = false;
     bytes += bytes_kept(*to);
-    kept.splice(kept.end(), kept, to);
+    // Among many groups, the order within one settling interval is not worth keeping.
+    if (std::exchange(to->settled, false) || kept.size() < many_groups)
+      kept.splice(kept.end(), kept, to);
   }
   void drop(List::iterator which) {
     bytes -= bytes_kept(*which);

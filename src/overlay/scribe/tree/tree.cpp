@@ -120,6 +120,7 @@ Group* Tree::enter(const Id& id, const wire::GroupName& name) {
     return nullptr;
   }
   const auto entry = table_.groups.try_emplace(id, std::make_shared<const wire::GroupName>(name));
+  if (is_internal(name)) ++table_.internal_groups;
   return &entry.first->second;
 }
 
@@ -599,6 +600,7 @@ void Tree::prune(const Id& id) {
   table_.members_changed(id);
   table_.last.forget(id);
   tracking_.leaves_tree(*group, id);
+  if (is_internal(*group->name())) --table_.internal_groups;
   table_.groups.erase(id);
 }
 

@@ -198,6 +198,7 @@ void Tree::lose_parent(Group& group, const Id& id, Loss loss, Duration spread) {
 }
 
 void Tree::parent_lost(PeerRef peer, Loss loss, Duration spread) {
+  if (table_.neighbors.edges_from(peer) == 0) return;
   std::vector<EdgeOfJoin> edges;
   for (const auto& [id, group] : table_.groups) {
     if (group.parent() == peer) edges.push_back({id, group.join_nonce()});

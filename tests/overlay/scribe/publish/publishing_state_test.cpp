@@ -70,9 +70,9 @@ TEST(PublishTable, KeepsWhatWaitsUntilItIsTaken) {
   PublishTable table(2, 1000);
   PendingPublish publish;
   publish.sent_to = ann;
-  table.add(1, publish, start + 1s);
+  table.add(1, PendingPublish(publish), start + 1s);
   publish.sent_to = {};
-  table.add(2, publish, start + 2s);
+  table.add(2, PendingPublish(publish), start + 2s);
   EXPECT_FALSE(table.has_room_for({}));
   EXPECT_EQ(table.sent_to(ann), std::vector<std::uint64_t>{1});
   EXPECT_EQ(table.take_due(start + 1s), std::vector<std::uint64_t>{1});

@@ -1,0 +1,72 @@
+#include "io/completion_scope.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+namespace canopy::node {
+namespace {
+
+// Fewer completions are posted one by one, so that a thread pool runs them in parallel.
+constexpr std::size_t shared_post_completions_min = 16;
+constexpr std::size_t held_completions_max = 256;
+constexpr std::ptrdiff_t shared_post_completions_max = 64;
+
+struct CompletionRun {
+  std::vector<std::unique_ptr<CompletionScope::Completion>> completions;
+  std::size_t next = 0;
+
+  void post() && {
+    const auto executor = completions[next]->executor;
+    executor.execute(std::move(*this));
+  }
+
+  void operator()() {
+    try {
+      while (next < completions.size()) std::exchange(completions[next++], nullptr)->call();
+    } catch (...) {
+      // The application may catch the exception and run its context again.
+      if (next < completions.size()) std::move(*this).post();
+      throw;
+    }
+  }
+};
+
+}  // namespace
+
+CompletionScope*& CompletionScope::current() noexcept {
+  thread_local CompletionScope* outermost = nullptr;
+  return outermost;
+}
+
+CompletionScope::CompletionScope() noexcept {
+  if (current() == nullptr) current() = this;
+}
+
+CompletionScope::~CompletionScope() {
+  if (current() != this) return;
+  current() = nullptr;
+  post_held();
+}
+
+void CompletionScope::hold(std::unique_ptr<Completion> completion) {
+  held_.push_back(std::move(completion));
+  if (held_.size() == held_completions_max) post_held();
+}
+
+void CompletionScope::post_held() {
+  auto held = std::exchange(held_, {});
+  if (held.size() == 1) return CompletionRun{std::move(held)}.post();
+  const bool shares = held.size() >= shared_post_completions_min;
+  for (auto first = held.begin(); first != held.end();) {
+    const auto is_apart = [&](const auto& other) {
+      return !other->may_share || other->executor != (*first)->executor;
+    };
+    const auto limit = first + std::min(held.end() - first, shared_post_completions_max);
+    const auto end =
+        shares && (*first)->may_share ? std::find_if(first + 1, limit, is_apart) : first + 1;
+    CompletionRun{{std::make_move_iterator(first), std::make_move_iterator(end)}}.post();
+    first = end;
+  }
+}
+
+}  // namespace canopy::node
