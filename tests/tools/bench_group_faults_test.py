@@ -1,4 +1,4 @@
-"""Daemons with thousands of groups, through scripts/bench-group-faults. Its times are not checked."""
+"""Daemons with thousands of groups, through scripts/bench-group-faults. Times are not checked."""
 
 import json
 import subprocess

@@ -237,7 +237,6 @@ void Publisher::stop_waiting_for_host() {
   for (const auto& [group, lane] : lanes_) {
     if (lane.waits_for_host) waiting.push_back(group);
   }
-  std::ranges::sort(waiting);
   for (const Id& group : waiting) send_queued(group);
 }
 
@@ -361,7 +360,6 @@ void Publisher::expire_queued() {
       lane.progress_at = core_.now();
     lanes_to_review_.push_back(group);
   }
-  std::ranges::sort(lanes_to_review_);  // the order of a hash table must not reach the network
 }
 
 void Publisher::on_held(const wire::PublishHeld& held) {
@@ -730,10 +728,8 @@ void Publisher::shut_down() {
   for (const std::uint64_t sequence : pending_.all()) {
     finish(sequence, failure_ack(errc::shutting_down));
   }
-  std::vector<Id> groups;
-  for (const auto& [group, lane] : lanes_) groups.push_back(group);
-  std::ranges::sort(groups);
-  for (const Id& group : groups) fail_queued(group, failure_ack(errc::shutting_down), nullptr);
+  for (const auto& [group, lane] : lanes_)
+    fail_queued(group, failure_ack(errc::shutting_down), nullptr);
 }
 
 void Publisher::collect_peers(std::vector<PeerRef>& in_use) const {

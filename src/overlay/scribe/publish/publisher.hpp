@@ -21,12 +21,12 @@
 #include <functional>
 #include <list>
 #include <memory>
-#include <unordered_map>
 #include <vector>
 
 #include <canopy/error.hpp>
 
 #include "base/fifo.hpp"
+#include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/common/operations.hpp"
 #include "overlay/scribe/publish/link_transit.hpp"
 #include "overlay/scribe/publish/publish_chains.hpp"
@@ -128,7 +128,7 @@ class Publisher {
   LocalRoot local_root_;
   // Hashing a group's name would be a large part of a lone publish's latency.
   std::unique_ptr<std::pair<wire::GroupName, Id>> latest_group_;
-  std::unordered_map<Id, Lane> lanes_;
+  IdMap<Lane> lanes_;
   std::vector<Id> lanes_to_review_;
   Fifo<Id> lanes_without_room_;  // in the table of pending publishes
   std::size_t queued_bytes_ = 0;
