@@ -50,6 +50,7 @@ JoinOptions join_options(const Settings& settings) {
   JoinOptions options;
   options.pattern = settings.pattern;
   options.requests = settings.requests_max;
+  if (settings.delivery == Delivery::queue_group) options.queue_group = "workers";
   return options;
 }
 

@@ -55,6 +55,7 @@ struct LinksCommand {
 
 struct FuzzCommand {
   bool overload = false;
+  bool patterns = false;
   bool plans = false;
   std::string seeds;
   std::string trace;

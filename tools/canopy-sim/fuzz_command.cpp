@@ -41,7 +41,10 @@ bool parse_seeds(const std::string& text, SeedRange& range) {
 std::string command_line(const FuzzCommand& command, std::uint64_t seed) {
   return fmt::format("canopy-sim fuzz --seeds {0}..{0}{1}{2}{3}{4}", seed,
                      command.hard ? " --hard" : "", command.encode ? " --encode" : "",
-                     command.overload ? " --overload" : "", command.plans ? " --plans" : "");
+                     command.patterns   ? " --patterns"
+                     : command.overload ? " --overload"
+                                        : "",
+                     command.plans ? " --plans" : "");
 }
 
 // A failed assertion aborts: its seed is said first.
@@ -79,6 +82,7 @@ struct Totals {
   std::uint64_t anycasts_taken = 0;
   std::uint64_t replies = 0;
   std::uint64_t overload_deliveries = 0;
+  std::uint64_t pattern_deliveries = 0;
 
   void add(const sim::FuzzOutcome& outcome) {
     ++seeds;
@@ -91,6 +95,7 @@ struct Totals {
     anycasts_taken += outcome.anycasts_taken;
     replies += outcome.replies;
     overload_deliveries += outcome.overload_deliveries;
+    pattern_deliveries += outcome.pattern_deliveries;
   }
 };
 
@@ -100,10 +105,11 @@ void print_summary(const FuzzCommand& command, const Totals& totals, const std::
       fmt::print(
           "{} seeds without a finding: {:.1f} virtual hours, {} events, {} messages and {} "
           "gaps in ordered groups, {} of {} tracked publishes complete, {} anycasts taken, {} "
-          "replies to requests, {} deliveries under overload\n",
+          "replies to requests, {} deliveries under overload, {} by the interest table\n",
           totals.seeds, totals.virtual_seconds / 3600, totals.events, totals.ordered_deliveries,
           totals.ordered_gaps, totals.tracked_complete, totals.tracked_answers,
-          totals.anycasts_taken, totals.replies, totals.overload_deliveries);
+          totals.anycasts_taken, totals.replies, totals.overload_deliveries,
+          totals.pattern_deliveries);
     }
     return;
   }
@@ -117,7 +123,8 @@ void print_summary(const FuzzCommand& command, const Totals& totals, const std::
       .add("tracked_complete", totals.tracked_complete)
       .add("anycasts_taken", totals.anycasts_taken)
       .add("replies", totals.replies)
-      .add("overload_deliveries", totals.overload_deliveries);
+      .add("overload_deliveries", totals.overload_deliveries)
+      .add("pattern_deliveries", totals.pattern_deliveries);
   if (failed != nullptr) line.add("failed_seed", *failed);
   std::puts(line.text().c_str());
 }
@@ -156,11 +163,11 @@ int run(const FuzzCommand& command) {
     const double of_all = static_cast<double>(range.last - range.first + 1);
     bar.show("fuzzing", static_cast<double>(seed - range.first) / of_all);
     prepare_for_abort(command, seed);
-    sim::FuzzOutcome outcome = sim::run_fuzz(
-        {seed, command.hard, command.encode, trace.stream(), command.overload, command.plans});
+    sim::FuzzOutcome outcome = sim::run_fuzz({seed, command.hard, command.encode, trace.stream(),
+                                              command.overload, command.plans, command.patterns});
     if (command.twice && outcome.findings.empty()) {
-      const auto again = sim::run_fuzz(
-          {seed, command.hard, command.encode, nullptr, command.overload, command.plans});
+      const auto again = sim::run_fuzz({seed, command.hard, command.encode, nullptr,
+                                        command.overload, command.plans, command.patterns});
       if (again.trace_hash != outcome.trace_hash) {
         outcome.findings.emplace_back("a second run has another trace hash");
       }

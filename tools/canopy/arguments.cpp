@@ -302,6 +302,11 @@ class Parser {
         .required()
         .value_name("GROUP");
     command.flag("--pattern", join_.pattern, "Treat the names as patterns, such as 'orders.*'");
+    command
+        .option("--queue-group", join_.queue_group,
+                "Share the messages with the other subscribers that give this name")
+        .check(subscriber_name)
+        .value_name("NAME");
     command.option("--count", join_.count, "Exit after this many messages")
         .check(counting_number)
         .value_name("N");
@@ -320,7 +325,9 @@ class Parser {
     command.flag("--presence", join_.presence, "Report arrivals and departures on standard error");
     add_token_option(command, token_file_);
     command.flag("--no-anycast", join_.no_anycast, "Do not accept --to-one messages");
-    command.option("--prefetch", join_.prefetch, "Hold at most this many unread --to-one messages")
+    command
+        .option("--prefetch", join_.prefetch,
+                "Hold at most this many unread --to-one or --queue-group messages")
         .check(counting_number)
         .value_name("N");
     command.option("--flow", flow_, "What happens when the output is read too slowly")
@@ -335,7 +342,7 @@ class Parser {
         "Each message is printed as one line, with control characters and binary data escaped.\n"
         "--raw and --json keep the exact bytes.\n\n"
         "In a pattern, * matches one dot-separated segment, and a final > matches one or more.\n"
-        "The first segment must be literal. Each line starts with the group's name and a tab.\n\n"
+        "Each line starts with the group's name and a tab.\n\n"
         "If the daemon restarts, the command resumes or reports what it missed. It waits for 10 s\n"
         "unless --reconnect DURATION|forever is given.\n\n"
         "--flow auto  Publishers wait while this command takes at least 256 KiB per 2 s. Below\n"
@@ -362,6 +369,11 @@ class Parser {
     command.option("--header", headers_, "A header for each message; repeatable")
         .value_name("KEY=VALUE")
         .repeatable();
+    command
+        .option("--key", publish_.key,
+                "Messages with one key go to the same member of each queue group")
+        .check(subscriber_name)
+        .value_name("TEXT");
     command.option("--ack", ack_, "Acknowledgement to wait for (default root)")
         .check(ack_mode)
         .value_name("none|root|members");
@@ -518,7 +530,11 @@ class Parser {
       if (join_.pattern && !error.empty())
         throw UsageError("join: invalid pattern '" + group + "': " + std::string(error));
     }
-    if (join_.pattern && (join_.last || join_.presence || join_.prefetch != 0))
+    const bool shares = !join_.queue_group.empty();
+    if (shares && (join_.last || join_.presence || join_.from || !join_.consumer.empty()))
+      throw UsageError(
+          "join: --last, --presence, --from and --consumer cannot be used with --queue-group");
+    if (join_.pattern && (join_.last || join_.presence || (join_.prefetch != 0 && !shares)))
       throw UsageError("join: --last, --presence and --prefetch cannot be used with --pattern");
     if ((join_.from || !join_.consumer.empty()) && (join_.pattern || join_.last))
       throw UsageError("join: --from and --consumer cannot be used with --pattern or --last");
@@ -541,6 +557,8 @@ class Parser {
       throw UsageError("publish: no message: give its text, or - for standard input");
     if (publish_.to_one && (!ack_.empty() || publish_.require != 0))
       throw UsageError("publish: --to-one cannot be combined with --ack or --require");
+    if (publish_.to_one && !publish_.key.empty())
+      throw UsageError("publish: --key chooses the member of a queue group: leave out --to-one");
     if (publish_.allow_empty && (publish_.to_one || publish_.require != 0))
       throw UsageError("publish: --allow-empty cannot be combined with --to-one or --require");
     if (publish_.wait && !publish_.to_one) throw UsageError("publish: --wait needs --to-one");

@@ -60,6 +60,7 @@ struct JoinCommand {
   std::string name;
   std::optional<ReplayStart> from;
   std::string consumer;
+  std::string queue_group;
 };
 struct PublishCommand {
   std::string group;
@@ -72,6 +73,7 @@ struct PublishCommand {
   bool to_one = false;  // member, in place of all
   bool wait = false;    // to one: until a member has room
   bool allow_empty = false;
+  std::string key;
 };
 struct Context;
 // A command about one group, whose file declares its further options and runs it.

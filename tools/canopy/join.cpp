@@ -147,10 +147,11 @@ class Joining {
         control::group_request(&control::Request::mutable_join, member.group, command_.token);
     control::Join& join = *request.header.mutable_join();
     join.set_pattern(command_.pattern);
+    join.set_queue_group(command_.queue_group);
     join.set_presence(command_.presence);
     join.set_last(command_.last && !member.has_last);
     if (join.last()) member.position.reset();
-    if (member.position) *join.mutable_resume_after() = *member.position;
+    if (member.position && !shares()) *join.mutable_resume_after() = *member.position;
     join.set_no_anycast(command_.no_anycast);
     if (command_.flow) join.set_flow(static_cast<std::uint32_t>(*command_.flow));
     join.set_batches(true);
@@ -185,7 +186,7 @@ class Joining {
           header.has_message_batch() ? header.message_batch().count() - (received_ - before) : 0;
       member.consumer->printed(header.position().epoch(), header.position().sequence() - unprinted);
     }
-    if (rejoined && !(member.position && header.has_position())) {
+    if (rejoined && (shares() || !(member.position && header.has_position()))) {
       control::Lost unknown;
       unknown.set_on_the_way(true);
       unknown.set_cause(static_cast<std::uint32_t>(LossCause::not_subscribed));
@@ -197,6 +198,8 @@ class Joining {
       member.position.reset();
     member.has_last |= header.has_message() || header.has_message_batch() || header.has_no_last();
   }
+
+  bool shares() const { return !command_.queue_group.empty(); }
 
   json::object event(const char* name, const Membership& member) const {
     json::object object;
@@ -230,6 +233,8 @@ class Joining {
   void on(Membership& member, const control::Joined& joined) {
     if (command_.pattern && !joined.pattern())
       throw Failure("this daemon does not support patterns: upgrade canopyd");
+    if (shares() && !joined.queue_group())
+      throw Failure("this daemon does not support queue groups: upgrade canopyd");
     if ((command_.from || member.consumer) &&
         control::mode_of(joined.mode()) != wire::GroupMode::durable)
       throw Failure("this daemon does not support durable groups: upgrade canopyd");
@@ -238,9 +243,13 @@ class Joining {
     if (context_.json) {
       json::object object = event("joined", member);
       if (again) object["reconnected"] = true;
+      if (shares()) object["queue_group"] = command_.queue_group;
       object["group_id"] = to_hex(joined.group_id());
       object["mode"] = text_of(control::mode_of(joined.mode()));
       print_json(object);
+    } else if (shares()) {
+      complain(fmt::format("{} {}, in the queue group {}", again ? "rejoined" : "joined",
+                           member.label, command_.queue_group));
     } else {
       complain(fmt::format(
           "{} {}, {}", again ? "rejoined" : "joined", member.label,
@@ -253,7 +262,8 @@ class Joining {
 
   void on(Membership& member, const control::Message& message, const wire::Content& content) {
     append(member, message, content.headers, content.payload.view());
-    lines_.commit({wire::flow_bytes(content.payload.size(), 1), message.anycast() ? 1U : 0U});
+    lines_.commit(
+        {wire::flow_bytes(content.payload.size(), 1), message.anycast() || shares() ? 1U : 0U});
   }
 
   void on(Membership& member, const control::MessageBatch& run, const Buffer& batch) {
@@ -267,7 +277,7 @@ class Joining {
       message.mutable_id()->set_sequence(message.id().sequence() + 1);
       message.set_position(message.position() + 1);
     }
-    lines_.commit({wire::flow_bytes(batch.size(), run.count())});
+    lines_.commit({wire::flow_bytes(batch.size(), run.count()), shares() ? run.count() : 0});
   }
 
   void append(const Membership& member, const control::Message& message,

@@ -353,6 +353,7 @@ class Publishing {
     if (command_.ack == wire::AckMode::members || command_.to_one)
       publish.set_members_time_ms(control::to_ms(daemons_time()));
     if (command_.lines && !command_.to_one) publish.set_chain(chain_);
+    publish.set_key(command_.key);
     if (batches_) publish.set_count(batch.count);
     return out;
   }

@@ -214,6 +214,7 @@ PublishOptions ControlSession::options_of(const control::Publish& request) const
   options.ack = to_public(static_cast<wire::AckMode>(request.ack()));
   options.members_time = std::chrono::milliseconds(request.members_time_ms());
   options.token = request.token();
+  options.key = request.key();
   // Clients choose their numbers each for itself.
   if (request.chain() != 0) options.chain = mix64(mix64(number_) + request.chain());
   return options;

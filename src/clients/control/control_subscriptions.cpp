@@ -17,7 +17,11 @@ namespace {
 class ControlSink final : public clients::Sink {
  public:
   ControlSink(ControlOutbox& outbox, std::uint64_t id, const control::Join& request)
-      : outbox_(outbox), id_(id), batches_(request.batches()), pattern_(request.pattern()) {}
+      : outbox_(outbox),
+        id_(id),
+        batches_(request.batches()),
+        pattern_(request.pattern()),
+        queue_group_(!request.queue_group().empty()) {}
 
  private:
   bool congested() const override { return !outbox_.empty(); }
@@ -33,6 +37,7 @@ class ControlSink final : public clients::Sink {
     *answer.mutable_group() = control::to_proto(name);
     answer.set_group_id(control::to_proto(scribe::group_id(name, Id::bits)));
     answer.set_pattern(pattern_);
+    answer.set_queue_group(queue_group_);
     answer.set_mode(static_cast<std::uint32_t>(subscription.mode()));
     send(control::make_answer(std::move(answer)), subscription.position());
   }
@@ -81,6 +86,7 @@ class ControlSink final : public clients::Sink {
   const std::uint64_t id_;
   const bool batches_;  // the client accepts MessageBatch
   const bool pattern_;
+  const bool queue_group_;
 };
 
 }  // namespace
@@ -108,6 +114,7 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
   options.presence = request.presence();
   options.last = request.last();
   options.pattern = request.pattern();
+  options.queue_group = request.queue_group();
   options.accept_anycast = !request.no_anycast();
   options.requests = request.requests();
   // A policy of a later version counts as unset.

@@ -5,6 +5,8 @@
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/post.hpp>
 
+#include "overlay/node/subscriptions/message_run.hpp"
+
 namespace canopy::clients {
 
 Feed::Feed(Session& session, std::string id, GroupName group, JoinOptions options,
@@ -14,14 +16,17 @@ Feed::Feed(Session& session, std::string id, GroupName group, JoinOptions option
       group_(std::move(group)),
       options_(std::move(options)),
       sink_(std::move(sink)) {
-  if (!options_.pattern || session.client().is_local) return;
+  if (!(options_.pattern || options_.direct || !options_.queue_group.empty()) ||
+      session.client().is_local)
+    return;
   options_.token_only = true;
   resumes_pattern_ = std::exchange(options_.resume_after, std::nullopt).has_value();
 }
 
 void Feed::start() {
   if (!session_.client().may(Rights::subscribe)) return end(errc::denied);
-  if (options_.pattern) return join();  // the node checks the token for each matching group
+  // The node checks the token for each matching group.
+  if (options_.pattern || options_.direct) return join();
   session_.check(group_, GroupRight::join, options_.token, Freshness::current,
                  while_open([this](error_code error) { error ? end(error) : join(); }));
 }
@@ -90,7 +95,10 @@ void Feed::deliver(const State::Delivery& delivery) {
       kept.id = run->id;
       kept.request = run->request;
     }
-    return sink_->on_messages(*run, delivery.count, position_);
+    if (!run->group.name.empty()) return sink_->on_messages(*run, delivery.count, position_);
+    return node::split_mixed_run(*run, delivery.count, [this](const Message& part, auto count) {
+      if (!closed_) sink_->on_messages(part, count, position_);
+    });
   }
   if (const auto* ended = std::get_if<RequestEnded>(&delivery.event)) requests.erase(ended->id);
   const auto* detached = std::get_if<Detached>(&delivery.event);

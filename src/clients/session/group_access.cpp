@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "io/clock.hpp"
+#include "overlay/node/publish_intake.hpp"
 
 namespace canopy::clients {
 namespace {
@@ -31,7 +32,12 @@ bool GroupAccess::allows(const AccessList& list, GroupRight right, const std::st
 
 void GroupAccess::check(const GroupName& group, GroupRight right, const std::string& token,
                         Freshness freshness, Handler done) {
-  Entry& entry = entries_[group];
+  // A check must not overtake earlier ones of the group.
+  const auto known = entries_.find(group);
+  if (right == GroupRight::publish && (known == entries_.end() || !known->second.fetching) &&
+      node::PublishIntake::of(node_).is_open(group))
+    return done({});
+  Entry& entry = known == entries_.end() ? entries_[group] : known->second;
   if (freshness == Freshness::recent && net::mono_now() < entry.expires &&
       allows(entry.list, right, token))
     return done({});

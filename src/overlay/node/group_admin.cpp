@@ -67,7 +67,7 @@ void GroupAdmin::set_access(const GroupName& group, std::uint64_t version, const
   const wire::GroupName name = node_.full_name(group);
   if (node_.refuse(done, &name) || !done->commit()) return;
   node_.scribe().set_access(name, version, to_wire(access), token_key(secret),
-                            after_rematching(name, after_storing(tells(done))));
+                            after_rematching(name, to_wire(access), after_storing(tells(done))));
   node_.after_input();
 }
 
@@ -89,7 +89,7 @@ void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& 
   const auto define = [=, this](std::uint64_t first_store,
                                 const scribe::CreateCompletion& defined) {
     node_.scribe().create(name, static_cast<wire::GroupMode>(options.mode), access,
-                          token_key(options.token), after_rematching(name, defined),
+                          token_key(options.token), after_rematching(name, access, defined),
                           options.flow == FlowPolicy::drop, first_store);
   };
   if (options.mode != GroupMode::durable) return define(0, done);

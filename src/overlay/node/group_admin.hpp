@@ -6,7 +6,8 @@
 #include <canopy/subscription.hpp>
 
 #include "overlay/node/operation_context.hpp"
-#include "overlay/pattern/matcher.hpp"
+#include "overlay/pattern/peer.hpp"
+#include "overlay/scribe/common/access.hpp"
 
 namespace canopy::durable {
 class Client;
@@ -16,8 +17,8 @@ namespace canopy::node {
 
 class GroupAdmin {
  public:
-  GroupAdmin(const OperationContext& node, pattern::Matcher& matcher, durable::Client& logs)
-      : node_(node), matcher_(matcher), logs_(logs) {}
+  GroupAdmin(const OperationContext& node, pattern::Peer& interest, durable::Client& logs)
+      : node_(node), interest_(interest), logs_(logs) {}
 
   void create(const GroupName& group, GroupMode mode, const std::shared_ptr<Operation<>>& done);
   void create(const GroupName& group, const CreateOptions& options,
@@ -30,12 +31,14 @@ class GroupAdmin {
                     const std::shared_ptr<Operation<>>& done);
 
  private:
-  // Wraps the completion of a change to a group, so that patterns match it from then on.
+  // Wraps the completion of a change to a group, so that publishers and patterns know of it first.
   template <class Done>
-  auto after_rematching(const wire::GroupName& name, Done done) {
-    return [this, name, done](boost::system::error_code error, const auto&... results) {
-      if (error) return done(error, results...);
-      matcher_.group_changed(name, [done, error, results...] { done(error, results...); });
+  auto after_rematching(const wire::GroupName& name, const wire::AccessRef& access, Done done) {
+    return [this, name, restricted = scribe::restricts_joining(access), done](
+               boost::system::error_code error, const auto&... results) {
+      if (error && error != errc::unconfirmed) return done(error, results...);
+      interest_.group_changed(name, restricted,
+                              [done, error, results...] { done(error, results...); });
     };
   }
   // Wraps the completion of a change, so that a durable group's gateway learns of it first.
@@ -45,7 +48,7 @@ class GroupAdmin {
   scribe::StateCompletion tells(const std::shared_ptr<Operation<GroupDefinition>>& done) const;
 
   const OperationContext& node_;
-  pattern::Matcher& matcher_;
+  pattern::Peer& interest_;
   durable::Client& logs_;
 };
 

@@ -38,11 +38,17 @@ Duration bounded(std::chrono::milliseconds time) {
 void Messaging::join(const GroupName& group, const JoinOptions& options,
                      std::shared_ptr<Operation<Subscription>> done) {
   const wire::GroupName name = node_.full_name(group);
-  if (node_.refuse(done, &name)) return;
+  // QueueMembers checks the length of a direct subscription's name.
+  const wire::GroupName checked{options.direct ? "-" : name.name, name.creator};
+  if (node_.refuse(done, &checked)) return;
   if (!options.consumer.empty() && !is_valid_name(options.consumer))
     return done->fail(errc::bad_name);
-  if (options.pattern) {
-    if (options.from || !options.consumer.empty()) return done->fail(errc::unsupported);
+  const bool is_direct = options.direct || !options.queue_group.empty();
+  if ((is_direct || options.pattern) && (options.from || !options.consumer.empty()))
+    return done->fail(errc::unsupported);
+  if (is_direct) {
+    queue_members_.join(name, options, std::move(done));
+  } else if (options.pattern) {
     patterns_.join(name, options, std::move(done));
   } else {
     memberships_.join(name, options, std::move(done));
@@ -51,9 +57,9 @@ void Messaging::join(const GroupName& group, const JoinOptions& options,
 }
 
 void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
-                        const PublishOptions& options, const BatchCompletion& done) {
+                        const PublishOptions& options, const BatchCompletion& done, bool named) {
   const wire::GroupName name = node_.full_name(group);
-  if (const errc error = node_.refusal(&name); error != errc{}) {
+  if (const errc error = node_.refusal(named ? nullptr : &name); error != errc{}) {
     break_chain(options.chain);
     return done({offset, batch.count, error});
   }
@@ -64,12 +70,13 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
                  ack = options.ack](const scribe::PublishOutcome& outcome) {
     (*shared)({offset + outcome.offset, outcome.count, outcome.error, result_of(outcome, ack)});
   };
-  node_.scribe().publish(name, to_wire(options.ack), std::move(batch.body), std::move(finish),
-                         {.within = bounded(options.members_time),
-                          .key = token_key(options.token),
-                          .chain = options.chain,
-                          .count = batch.count,
-                          .on_wait = on_wait});
+  interest_.publish(name, pattern::hash_key(options.key), to_wire(options.ack),
+                    std::move(batch.body), std::move(finish),
+                    {.within = bounded(options.members_time),
+                     .key = token_key(options.token),
+                     .chain = options.chain,
+                     .count = batch.count,
+                     .on_wait = on_wait});
   node_.after_input();
 }
 

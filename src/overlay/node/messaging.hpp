@@ -8,20 +8,27 @@
 #include "overlay/node/operation_context.hpp"
 #include "overlay/node/publish_handlers.hpp"
 #include "overlay/node/subscriptions/pattern_subscriptions.hpp"
+#include "overlay/node/subscriptions/queue_members.hpp"
 #include "overlay/wire/batch.hpp"
 
 namespace canopy::node {
 
 class Messaging {
  public:
-  Messaging(const OperationContext& node, Memberships& memberships, PatternSubscriptions& patterns)
-      : node_(node), memberships_(memberships), patterns_(patterns) {}
+  Messaging(const OperationContext& node, Memberships& memberships, PatternSubscriptions& patterns,
+            QueueMembers& queue_members, pattern::Peer& interest)
+      : node_(node),
+        memberships_(memberships),
+        patterns_(patterns),
+        queue_members_(queue_members),
+        interest_(interest) {}
 
   void join(const GroupName& group, const JoinOptions& options,
             std::shared_ptr<Operation<Subscription>> done);
-  // `offset` is added to the offsets of the outcomes.
+  // `offset` is added to the offsets of the outcomes. The entries of a `named` batch must have
+  // valid names, and the group's name must then be empty.
   void publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
-               const PublishOptions& options, const BatchCompletion& done);
+               const PublishOptions& options, const BatchCompletion& done, bool named = false);
   // One of its publishes has failed before it came here.
   void break_chain(std::uint64_t chain);
   // As publish(). `options.members_time` is the time within which a member has to take them, and
@@ -43,6 +50,8 @@ class Messaging {
   const OperationContext& node_;
   Memberships& memberships_;
   PatternSubscriptions& patterns_;
+  QueueMembers& queue_members_;
+  pattern::Peer& interest_;
 };
 
 }  // namespace canopy::node

@@ -26,8 +26,11 @@ struct OperationContext {
 
   // A group's id is the hash of its name and creator without a separator, so any split of an
   // internal group's name would take that group's id.
-  static bool is_reserved(const wire::GroupName& group) {
-    return (group.name + group.creator).ends_with(scribe::internal_group({}).creator);
+  static bool is_reserved(std::string_view name, std::string_view creator) {
+    static const std::string internal = scribe::internal_group({}).creator;
+    const std::size_t in_name = internal.size() - std::min(internal.size(), creator.size());
+    return creator.ends_with(std::string_view(internal).substr(in_name)) &&
+           name.ends_with(std::string_view(internal).substr(0, in_name));
   }
 
   bool is_stopping() const { return state == NodeState::departing || state == NodeState::stopped; }
@@ -36,7 +39,7 @@ struct OperationContext {
     if (state != NodeState::active) return errc::not_active;
     if (group && !(is_valid_name(group->name) && is_valid_name(group->creator)))
       return errc::bad_name;
-    if (group && is_reserved(*group)) return errc::bad_name;
+    if (group && is_reserved(group->name, group->creator)) return errc::bad_name;
     return {};
   }
   // Returns true if the operation was cancelled, or has now been failed.

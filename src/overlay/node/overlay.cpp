@@ -61,9 +61,9 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
       bound_(links_.listen(*parse_endpoint(options.listen))),
       self_(advertise()),
       peer_(config_, self_, *this, *this),
-      memberships_(peer_.scribe(), durable_->client, timers_, mailbox_, std::move(executor),
-                   membership_limits(options)),
-      admin_(context_, matcher_, durable_->client),
+      memberships_(peer_.scribe(), interest_, durable_->client, timers_, mailbox_,
+                   std::move(executor), membership_limits(options)),
+      admin_(context_, interest_, durable_->client),
       inspector_(context_, memberships_, *this, inspector_limits(options)),
       tls_(options_, links_, timers_),
       doctor_(options_, links_),
@@ -79,9 +79,24 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
                    }),
       started_at_(net::mono_now()) {}
 
-Overlay::~Overlay() {
+Overlay::~Overlay() { end_subscriptions(); }
+
+void Overlay::end_subscriptions() {
+  queue_members_.end(errc::shutting_down);
   patterns_.end(errc::shutting_down);
   memberships_.end(errc::shutting_down);
+}
+
+pattern::Peer::OnMissed Overlay::on_missed() {
+  return {[this](std::uint64_t filter) {
+            patterns_.missed(filter);
+            queue_members_.missed(filter);
+          },
+          [this](const Id& group) {
+            // Messages of a created group never take another path.
+            if (!peer_.scribe().history(group))
+              memberships_.lost(group, 0, LossCause::not_subscribed);
+          }};
 }
 
 void Overlay::restore(const std::vector<wire::GroupState>& states) {
@@ -155,6 +170,7 @@ void Overlay::stop(std::shared_ptr<Operation<>> done) {
   stop_timer_ =
       timers_.after(options_.departure_time_max, [this] { departure_over(errc::timed_out); });
   if (member) {
+    interest_.depart();
     peer_.depart();
     after_input();
   } else {
@@ -188,7 +204,7 @@ void Overlay::status(const std::shared_ptr<Operation<NodeStatus>>& done) {
   status.table_entries = pastry.routing_table().size();
   status.neighbors = pastry.neighborhood_set().size();
   status.groups = peer_.scribe().group_count();
-  status.subscriptions = memberships_.subscriptions() + patterns_.size();
+  status.subscriptions = memberships_.subscriptions() + patterns_.size() + queue_members_.size();
   const net::LinkCounters links = links_.counters();
   status.links = links.links;
   status.counters = counters(links);
@@ -203,9 +219,15 @@ std::vector<Counter> Overlay::counters(const net::LinkCounters& links) const {
   all.push_back({"node.disk_failures", bootstrap_.disk_failures() + groups_kept_.failures()});
   all.push_back({"node.joins_over_limit", memberships_.refused()});
   all.push_back({"node.malformed_contents", memberships_.malformed()});
-  all.push_back({"node.messages_lost", memberships_.lost() + patterns_.lost()});
-  all.push_back({"pattern.announcements", announcer_.counters().announcements});
-  all.push_back({"pattern.announcement_timeouts", announcer_.counters().timeouts});
+  all.push_back(
+      {"node.messages_lost", memberships_.lost() + patterns_.lost() + queue_members_.lost()});
+  const pattern::Peer::Counters table = interest_.counters();
+  all.push_back({"pattern.announcements", table.announcements});
+  all.push_back({"pattern.announcement_timeouts", table.announcement_timeouts});
+  all.push_back({"pattern.table_filters", table.filters});
+  all.push_back({"pattern.table_names", table.names});
+  all.push_back({"pattern.table_bypassed", table.bypassed});
+  all.push_back({"pattern.messages_reassigned", table.reassigned});
   all.push_back({"node.namesakes_dropped", name_guard_.joins_dropped()});
   all.push_back({"node.peers_known", peers_.size()});
   return all;
@@ -232,8 +254,7 @@ void Overlay::wake_at(MonoTime deadline) {
 void Overlay::tick() {
   wake_timer_ = TimerQueue::none;
   peer_.tick();
-  announcer_.tick();
-  matcher_.tick();
+  if (state_ != NodeState::stopped) interest_.tick();
   after_input();
   sweep_peers();
 }
@@ -245,6 +266,7 @@ void Overlay::sweep_peers() {
   std::vector<PeerRef> in_use{self_};
   peer_.collect_peers(in_use);
   links_.collect_refs(in_use);
+  interest_.collect_peers(in_use);
   inspector_.collect_peers(in_use);
   bootstrap_.collect_peers(in_use);
   name_guard_.collect_peers(in_use);
@@ -256,7 +278,7 @@ void Overlay::sweep_peers() {
 // --- scribe::Events ---
 
 void Overlay::multicast(const wire::Multicast& message) {
-  if (announcer_.on_multicast(message) || matcher_.on_multicast(message)) return;
+  if (interest_.on_multicast(message)) return;
   if (durable_->server.on_multicast(message)) return;
   const std::size_t repliers = memberships_.multicast(message);
   if (message.asking.asker) peer_.scribe().expect_replies(message, repliers);
@@ -268,8 +290,7 @@ void Overlay::gap(const Id& group, const scribe::Missed& missed) {
 
 void Overlay::lost(const Id& group, std::uint64_t count, LossCause cause) {
   memberships_.lost(group, count, cause);
-  announcer_.on_lost(group);
-  matcher_.on_lost(group, cause);
+  interest_.on_lost(group, cause);
 }
 
 bool Overlay::stores(const Id& group) { return durable_->appender.knows(group); }
@@ -311,8 +332,7 @@ void Overlay::request_over(const wire::MessageId& id, boost::system::error_code 
 void Overlay::detached(const Id& group, boost::system::error_code reason) {
   memberships_.detached(group, reason);
   durable_->server.on_detached(group);
-  announcer_.on_detached(group);
-  matcher_.on_detached(group, reason);
+  interest_.on_detached(group, reason);
 }
 
 void Overlay::root_state_lost(const wire::GroupName& group, const std::string& what) {
@@ -347,17 +367,20 @@ void Overlay::connected(PeerRef peer, const wire::Hello& hello) {
   name_guard_.connected(hello.peer);
   bootstrap_.connected(peer, hello);
   doctor_.verify_advertised(hello);
+  if ((hello.features & wire::feature::interest_table) == 0) interest_.on_older_peer(peer, true);
   after_input();
 }
 
 void Overlay::disconnected(PeerRef peer, net::Disconnect reason) {
   bootstrap_.disconnected(peer);
-  if (reason != net::Disconnect::idle) peer_.unreachable(peer);
+  interest_.on_older_peer(peer, false);
+  if (reason != net::Disconnect::idle) return unreachable(peer, {});
   after_input();
 }
 
 void Overlay::unreachable(PeerRef peer, std::string_view) {
   peer_.unreachable(peer);
+  interest_.unreachable(peer);
   after_input();
 }
 
@@ -385,6 +408,7 @@ void Overlay::after_input() {
 void Overlay::become_active() {
   state_ = NodeState::active;
   bootstrap_.activated();
+  interest_.start();
   log::info(
       "{}: active in the ring after {} ms", options_.name,
       std::chrono::duration_cast<std::chrono::milliseconds>(net::mono_now() - started_at_).count());
@@ -421,8 +445,7 @@ void Overlay::stopped(boost::system::error_code error) {
   state_ = NodeState::stopped;
   ended_by_ = error;
   timers_.cancel(wake_timer_);
-  patterns_.end(errc::shutting_down);
-  memberships_.end(errc::shutting_down);
+  end_subscriptions();
   for (const auto& done : std::exchange(wait_done_, {})) done->complete(error);
 }
 

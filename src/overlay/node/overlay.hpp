@@ -40,9 +40,10 @@
 #include "overlay/node/inspector.hpp"
 #include "overlay/node/messaging.hpp"
 #include "overlay/node/peer_tls.hpp"
+#include "overlay/node/shared_index.hpp"
 #include "overlay/node/subscriptions/memberships.hpp"
 #include "overlay/node/subscriptions/pattern_subscriptions.hpp"
-#include "overlay/pattern/announcer.hpp"
+#include "overlay/pattern/peer.hpp"
 #include "overlay/scribe/overlay_peer.hpp"
 #include "overlay/wire/env.hpp"
 
@@ -95,6 +96,7 @@ class Overlay final : private wire::Env,
     step();
     step_time_ = outer;
   }
+  std::shared_ptr<const SharedIndex> interest_index() const noexcept { return index_; }
   durable::Peer& durable_peer() noexcept { return *durable_; }
 
   // Best-effort messages between gateways. The receiver is called on the overlay's thread.
@@ -142,7 +144,11 @@ class Overlay final : private wire::Env,
   void lost(const Id& group, std::uint64_t count, LossCause cause) override;
   void replayed(const scribe::OrderItem& item) override { memberships_.replayed(item); }
   bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
-    return announcer_.ready_to_publish(group, name);
+    return interest_.ready_to_publish(group, name);
+  }
+  void root_state_changed(const Id& group) override { interest_.root_state_changed(group); }
+  void interest_data(PeerRef from, const wire::InterestData& data) override {
+    interest_.on_data(from, data);
   }
   bool stores(const Id& group) override;
   bool store(const wire::Publish& publish, const Stored& done) override;
@@ -193,6 +199,8 @@ class Overlay final : private wire::Env,
   void stopped(boost::system::error_code error);
 
   std::shared_ptr<durable::Peer> make_durable_peer();
+  pattern::Peer::OnMissed on_missed();
+  void end_subscriptions();
   std::vector<Counter> counters(const net::LinkCounters& links) const;
 
   MonoTime step_time_ = never;  // within at_one_time()
@@ -213,12 +221,14 @@ class Overlay final : private wire::Env,
   NodeState state_ = NodeState::created;
   const OperationContext context_{options_, state_, peers_, peer_, *this};
   const std::shared_ptr<durable::Peer> durable_ = make_durable_peer();
+  const std::shared_ptr<SharedIndex> index_ = std::make_shared<SharedIndex>();
+  pattern::Peer interest_{
+      {config_.scribe, peer_.pastry(), peer_.scribe(), *this}, index_, on_missed()};
   Memberships memberships_;
-  pattern::Announcer announcer_{config_.scribe, peer_.scribe(), *this};
-  pattern::Matcher matcher_{config_.scribe, peer_.scribe(), *this};
-  PatternSubscriptions patterns_{peer_.scribe(), matcher_, memberships_, mailbox_};
+  PatternSubscriptions patterns_{peer_.scribe(), interest_, memberships_, mailbox_};
+  QueueMembers queue_members_{interest_, memberships_, mailbox_};
   GroupAdmin admin_;
-  Messaging messaging_{context_, memberships_, patterns_};
+  Messaging messaging_{context_, memberships_, patterns_, queue_members_, interest_};
   Inspector inspector_;
   PeerTls tls_;
   Doctor doctor_;

@@ -16,7 +16,8 @@
 namespace canopy::node {
 
 // For the terms of an anycast, see Messaging::anycast.
-enum class Recipients : std::uint8_t { all, one, one_when_free };
+// `by_name` is for named batches.
+enum class Recipients : std::uint8_t { all, one, one_when_free, by_name };
 
 // The outcome of `count` messages of a batch from index `offset`. `first` describes the first of
 // them; the others have consecutive ids and positions.

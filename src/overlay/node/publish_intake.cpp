@@ -2,6 +2,7 @@
 
 #include "overlay/node/node_core.hpp"
 #include "overlay/node/overlay.hpp"
+#include "overlay/wire/named_batch.hpp"
 
 namespace canopy::node {
 namespace {
@@ -36,8 +37,9 @@ void publish_accepted(Overlay& overlay, const GroupName& group, const wire::Batc
   for (std::uint32_t i = 0; i <= batch.count; ++i) {
     const errc error = i < batch.count ? check(i) : errc{};
     if (i < batch.count && error == errc{}) continue;
-    if (first < i && recipients == Recipients::all) {
-      overlay.messaging().publish(group, part_of(batch, first, i), first, options, done);
+    const bool named = recipients == Recipients::by_name;
+    if (first < i && (named || recipients == Recipients::all)) {
+      overlay.messaging().publish(group, part_of(batch, first, i), first, options, done, named);
     } else if (first < i) {
       overlay.messaging().anycast(group, part_of(batch, first, i), first, options,
                                   recipients == Recipients::one_when_free, done);
@@ -58,7 +60,9 @@ PublishIntake::PublishIntake(Overlay& overlay, std::shared_ptr<Mailbox> mailbox,
       executor_(std::move(executor)),
       handler_executor_(executor_),
       limits_{options.mailbox_calls_max, options.mailbox_bytes_max},
-      payload_bytes_max_(options.payload_bytes_max) {}
+      payload_bytes_max_(options.payload_bytes_max),
+      cluster_(options.cluster),
+      index_(overlay.interest_index()) {}
 
 PublishIntake& PublishIntake::of(Node& node) { return node.core_->intake(); }
 
@@ -86,9 +90,18 @@ void PublishIntake::publish(GroupName group, const Payload& payload, PublishOpti
     return refused.complete({0, 1, error}, nullptr);
   }
 
+  std::string name;
+  std::uint64_t key = 0;
+  if (recipients == Recipients::all && goes_by_name(group, options)) {
+    recipients = Recipients::by_name;
+    name.swap(group.name);
+    key = pattern::hash_key(options.key);
+  }
+  options.key.clear();
+  const wire::NamedEntry prefix{key, name, {}};
   if (!round_) round_ = std::make_shared<Round>();
   const Headers headers = std::exchange(options.headers, {});
-  OpenBatch* batch = find_batch(group, options, *size);
+  OpenBatch* batch = find_batch(group, options, *size + (name.empty() ? 0 : prefix.size()));
   if (!batch || batch->recipients != recipients) {
     batch = &round_->batches.emplace_back(OpenBatch{std::move(group),
                                                     std::move(options),
@@ -96,7 +109,9 @@ void PublishIntake::publish(GroupName group, const Payload& payload, PublishOpti
                                                     std::make_shared<PublishHandlers>(executor_),
                                                     recipients});
   }
-  batch->writer.append(headers, payload.view(), *size);
+  wire::write_content(
+      name.empty() ? batch->writer.append(*size) : prefix.append_to(batch->writer, *size), headers,
+      payload.view());
   batch->handlers->add(std::move(handler));
   ++round_->messages;
   round_->bytes += *size;
@@ -105,6 +120,31 @@ void PublishIntake::publish(GroupName group, const Payload& payload, PublishOpti
   if (!deferring_ || queued_messages_ >= limits_.calls_max / 4 ||
       queued_bytes_ >= limits_.bytes_max / 4)
     post_round(lock);
+}
+
+// An invalid name is left to its own batch, which fails.
+bool PublishIntake::goes_by_name(const GroupName& group, const PublishOptions& options) {
+  if (round_ && !round_->batches.empty() && generation_ == index_->generation() &&
+      round_->batches.back().recipients == Recipients::all && round_->batches.back().group == group)
+    return false;
+  const std::string& creator = group.creator.empty() ? cluster_ : group.creator;
+  const bool is_long = options.long_name && group.name.size() > max_name_size;
+  const bool wanted =
+      is_long || pattern::is_inbox(group.name) || index_->wants(creator, group.name);
+  // Otherwise a name's messages could be in two open batches.
+  if (const std::uint64_t now = index_->generation(); std::exchange(generation_, now) != now)
+    seal_round();
+  const auto is_ascii = [](char byte) { return byte >= ' ' && byte <= '~'; };
+  return wanted && !group.name.empty() &&
+         group.name.size() <= (is_long ? wire::long_name_bytes_max : max_name_size) &&
+         (std::ranges::all_of(group.name, is_ascii) || is_printable(group.name)) &&
+         (group.creator.empty() || is_valid_name(group.creator)) &&
+         !OperationContext::is_reserved(group.name, creator);
+}
+
+bool PublishIntake::is_open(const GroupName& group) const {
+  return group.name.size() > max_name_size ||
+         index_->is_open(group.creator.empty() ? cluster_ : group.creator, group.name);
 }
 
 // Only a group's latest batch is open, which keeps its order. A chain may span groups.
@@ -177,6 +217,10 @@ void PublishIntake::post_round(std::unique_lock<std::mutex>& lock) {
 
 void PublishIntake::seal() {
   const std::lock_guard lock(mutex_);
+  seal_round();
+}
+
+void PublishIntake::seal_round() {
   const auto round = std::exchange(round_, nullptr);
   if (round && !round->posted) mailbox_->post_always([this, round] { run(*round); });
 }

@@ -6,6 +6,8 @@
 // cost more than sending it. After publishes to very many groups at once, they wait for those to
 // complete, or for 50 ms at most.
 //
+// Names that a pattern or queue group wants share one named batch, which keeps their order.
+//
 // Thread-safe. It uses the overlay only from mailbox calls, so it may outlive the overlay.
 #pragma once
 
@@ -20,6 +22,7 @@
 #include "io/mailbox.hpp"
 #include "io/timer_queue.hpp"
 #include "overlay/node/publish_handlers.hpp"
+#include "overlay/node/shared_index.hpp"
 #include "overlay/wire/batch.hpp"
 
 namespace canopy::node {
@@ -40,6 +43,9 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   // outcome, and with a count of 0 while the batch waits for flow control.
   void publish(GroupName group, wire::Batch batch, PublishOptions options,
                const BatchCompletion& done, Recipients recipients = Recipients::all);
+
+  // Whether the group is known to have no access list.
+  bool is_open(const GroupName& group) const;
 
   // Call before posting any other operation, so that it keeps its place among the publishes.
   void seal();
@@ -69,6 +75,8 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   void break_chain(std::uint64_t chain);
   void completed(std::size_t messages, std::uint64_t wide_round);
   // With the lock held:
+  bool goes_by_name(const GroupName& group, const PublishOptions& options);
+  void seal_round();
   OpenBatch* find_batch(const GroupName& group, const PublishOptions& options, std::size_t size);
   void post_round(std::unique_lock<std::mutex>& lock);
   // On the overlay's thread:
@@ -84,10 +92,13 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   const boost::asio::any_completion_executor handler_executor_;
   const Mailbox::Limits limits_;
   const std::size_t payload_bytes_max_;
+  const std::string cluster_;
+  const std::shared_ptr<const SharedIndex> index_;
   TimerQueue::Entry timer_ = TimerQueue::none;  // of the overlay's thread
 
   std::mutex mutex_;
   std::shared_ptr<Round> round_;  // still open
+  std::uint64_t generation_ = 0;  // of the index, for the open round
   std::size_t queued_messages_ = 0;
   std::size_t queued_bytes_ = 0;
   std::size_t incomplete_ = 0;  // messages that were handed over

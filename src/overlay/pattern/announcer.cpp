@@ -18,11 +18,12 @@ constexpr std::size_t load_per_request = 7;
 
 }  // namespace
 
-Announcer::Announcer(const scribe::Config& config, scribe::Scribe& scribe, wire::Env& env)
-    : timing_(config), scribe_(scribe), env_(env), evict_at_(cached_groups_max) {}
+Announcer::Announcer(const scribe::Config& config, scribe::Scribe& scribe, wire::Env& env,
+                     Scope scope)
+    : timing_(config), scope_(scope), scribe_(scribe), env_(env), evict_at_(cached_groups_max) {}
 
 bool Announcer::ready_to_publish(const Id& id, const wire::GroupName& name) {
-  if (!has_directory(name.name)) return true;
+  if (!has_directory(name.name, scope_)) return true;
   const auto known = groups_.find(id);
   Group& group = known == groups_.end() ? add_group(id, name) : known->second;
   if (group.waiting_since) return false;
@@ -41,13 +42,13 @@ bool Announcer::ready_to_publish(const Id& id, const wire::GroupName& name) {
 }
 
 Announcer::Group& Announcer::add_group(const Id& id, const wire::GroupName& name) {
-  wire::GroupName publishers = publishers_group(name);
+  wire::GroupName publishers = publishers_group(name, scope_);
   const auto [entry, added] = directories_.try_emplace(scribe::group_id(publishers, Id::bits));
   Directory& directory = entry->second;
   if (added) {
     directory.id = entry->first;
     directory.publishers = std::move(publishers);
-    directory.subscribers = subscribers_group(name);
+    directory.subscribers = subscribers_group(name, scope_);
     directory.watch_deadline = env_.now() + timing_.heartbeat;
   }
   directory.groups.insert(id);

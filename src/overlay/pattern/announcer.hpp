@@ -1,4 +1,4 @@
-// The publisher's side of pattern subscriptions.
+// The publisher's side of pattern subscriptions, for messages that bypass the patterns' own trees.
 //
 // Before a node first publishes to a group, it announces the name to the directory's subscribers,
 // and waits until those with a matching pattern have joined. It caches the result. A new pattern
@@ -29,7 +29,7 @@ class Announcer {
     std::uint64_t timeouts = 0;
   };
 
-  Announcer(const scribe::Config& config, scribe::Scribe& scribe, wire::Env& env);
+  Announcer(const scribe::Config& config, scribe::Scribe& scribe, wire::Env& env, Scope scope);
 
   // Implements scribe::Events::ready_to_publish.
   bool ready_to_publish(const Id& group, const wire::GroupName& name);
@@ -92,6 +92,7 @@ class Announcer {
   void schedule(const Directory& directory, MonoTime time);
 
   const Timing timing_;
+  const Scope scope_;
   scribe::Scribe& scribe_;
   wire::Env& env_;
   std::map<Id, Directory> directories_;

@@ -11,8 +11,9 @@ namespace {
 
 using std::chrono::milliseconds;
 
-wire::GroupName directory_group(const std::string& role, const wire::GroupName& name) {
-  const std::string key = name.creator + '\n' + name.name.substr(0, name.name.find('.'));
+wire::GroupName directory_group(const std::string& role, const wire::GroupName& name, Scope scope) {
+  const std::size_t length = scope == Scope::all_names ? 0 : name.name.find('.');
+  const std::string key = name.creator + '\n' + name.name.substr(0, length);
   return scribe::internal_group(role + Id::hash_of(key, Id::bits).to_hex());
 }
 
@@ -33,12 +34,12 @@ std::optional<std::int32_t> take_age(std::string_view& line) {
 
 }  // namespace
 
-wire::GroupName subscribers_group(const wire::GroupName& name) {
-  return directory_group("subscribers:", name);
+wire::GroupName subscribers_group(const wire::GroupName& name, Scope scope) {
+  return directory_group("subscribers:", name, scope);
 }
 
-wire::GroupName publishers_group(const wire::GroupName& name) {
-  return directory_group("publishers:", name);
+wire::GroupName publishers_group(const wire::GroupName& name, Scope scope) {
+  return directory_group("publishers:", name, scope);
 }
 
 std::string encode(const std::vector<Announcement>& announcements, MonoTime now) {

@@ -1,4 +1,5 @@
-// The rendezvous of publishers and pattern subscribers.
+// The rendezvous of publishers and pattern subscribers, for messages that travel only in their own
+// group's tree.
 //
 // Names with the same creator and first segment share a directory, which is a pair of internal
 // groups. Publishers announce group names to the one, and subscribers send new patterns to the
@@ -15,15 +16,23 @@
 
 namespace canopy::pattern {
 
-// Whether a pattern with a wildcard could match the name.
-inline bool has_directory(std::string_view name) noexcept {
+// Patterns that start with a wildcard share one further directory for each creator.
+enum class Scope : std::uint8_t { first_segment, all_names };
+
+inline Scope scope_of(std::string_view pattern) noexcept {
+  const std::string_view first = pattern.substr(0, pattern.find('.'));
+  return first == "*" || first == ">" ? Scope::all_names : Scope::first_segment;
+}
+
+// Whether a pattern of this scope could match the name.
+inline bool has_directory(std::string_view name, Scope scope) noexcept {
   const std::size_t dot = name.find('.');
-  return dot != 0 && dot != std::string_view::npos;
+  return dot != 0 && (scope == Scope::all_names || dot != std::string_view::npos);
 }
 
 // The directory of a group or pattern.
-wire::GroupName subscribers_group(const wire::GroupName& name);
-wire::GroupName publishers_group(const wire::GroupName& name);
+wire::GroupName subscribers_group(const wire::GroupName& name, Scope scope = Scope::first_segment);
+wire::GroupName publishers_group(const wire::GroupName& name, Scope scope = Scope::first_segment);
 
 struct Timing {
   explicit Timing(const scribe::Config& config) : heartbeat(config.heartbeat_interval) {}

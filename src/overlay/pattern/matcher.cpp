@@ -15,7 +15,7 @@ constexpr unsigned activation_attempts = 4;   // enough to outlast the failure o
 }  // namespace
 
 Matcher::Handle Matcher::add(const wire::GroupName& pattern, Subscriber& subscriber) {
-  const wire::GroupName directory = subscribers_group(pattern);
+  const wire::GroupName directory = subscribers_group(pattern, scope_of(pattern.name));
   const Id id = scribe::group_id(directory, Id::bits);
   const Handle handle = ++last_handle_;
   patterns_.emplace(handle, Pattern{pattern, &subscriber, id});
@@ -30,13 +30,14 @@ Matcher::Handle Matcher::add(const wire::GroupName& pattern, Subscriber& subscri
   return handle;
 }
 
-void Matcher::invalidate(const wire::GroupName& name, scribe::PublishCompletion done) {
-  scribe_.publish(publishers_group(name), wire::AckMode::members, Buffer::copy_of(name.name),
+void Matcher::invalidate(const wire::GroupName& name, Scope scope, scribe::PublishCompletion done) {
+  scribe_.publish(publishers_group(name, scope), wire::AckMode::members, Buffer::copy_of(name.name),
                   std::move(done), {.within = timing_.answer_timeout});
 }
 
 void Matcher::activate(Handle handle, unsigned attempts) {
-  invalidate(patterns_.at(handle).name,
+  const wire::GroupName& name = patterns_.at(handle).name;
+  invalidate(name, scope_of(name.name),
              [this, handle, attempts](const scribe::PublishOutcome& outcome) {
                if (!patterns_.contains(handle)) return;
                Pattern& pattern = patterns_.at(handle);
@@ -54,8 +55,12 @@ void Matcher::activate(Handle handle, unsigned attempts) {
 }
 
 void Matcher::group_changed(const wire::GroupName& name, std::function<void()> done) {
-  if (!has_directory(name.name)) return done();
-  invalidate(name, [done = std::move(done)](const scribe::PublishOutcome&) { done(); });
+  const auto left = std::make_shared<int>(2);
+  const auto count_down = [left, done = std::move(done)](const scribe::PublishOutcome&) {
+    if (--*left == 0) done();
+  };
+  for (const Scope scope : {Scope::first_segment, Scope::all_names})
+    has_directory(name.name, scope) ? invalidate(name, scope, count_down) : count_down({});
 }
 
 void Matcher::remove(Handle handle) {
@@ -160,7 +165,7 @@ void Matcher::on_lost(const Id& group, LossCause cause) {
   for (const Handle handle : directory->second) {
     const Pattern& pattern = patterns_.at(handle);
     pattern.subscriber->missed(cause);
-    invalidate(pattern.name, [](const scribe::PublishOutcome&) {});
+    invalidate(pattern.name, scope_of(pattern.name.name), [](const scribe::PublishOutcome&) {});
   }
 }
 

@@ -86,7 +86,7 @@ class Matcher {
     std::map<Id, Match> matches = {};
   };
 
-  void invalidate(const wire::GroupName& name, scribe::PublishCompletion done);
+  void invalidate(const wire::GroupName& name, Scope scope, scribe::PublishCompletion done);
   void activate(Handle handle, unsigned attempts);
   bool follow(Pattern& pattern, const Announcement& announcement,
               const std::shared_ptr<Answer>& answer);

@@ -23,11 +23,10 @@ bool has_empty_segment(std::string_view text) noexcept {
 std::string_view pattern_error(std::string_view pattern) noexcept {
   if (!is_valid_name(pattern)) return "a pattern must be 1 to 255 bytes of printable text";
   if (has_empty_segment(pattern)) return "a pattern cannot have an empty segment";
-  for (bool first = true; !pattern.empty(); first = false) {
+  while (!pattern.empty()) {
     const std::string_view segment = take_segment(pattern);
     if (segment.find_first_of("*>") == std::string_view::npos) continue;
     if (!is_wildcard(segment)) return "a wildcard must be a whole segment, as in 'orders.*.paid'";
-    if (first) return "the first segment must be literal, as in 'orders.>'";
     if (segment == ">" && !pattern.empty()) return "'>' must be the last segment";
   }
   return {};

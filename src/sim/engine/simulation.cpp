@@ -322,6 +322,7 @@ void Simulation::tick(VirtualNode& node) {
   if (node.state_ != NodeState::running) return;
   node.wake_requested_ = never;
   node.peer_->tick();
+  for (Observer* observer : observers_) observer->tick(node.index_);
   after(node);
 }
 
@@ -344,6 +345,7 @@ void Simulation::handle(const Event& event) {
       const Flight flight = flights_.take(event.detail);
       if (node.state_ != NodeState::running || node.self_ != flight.from) return;
       node.peer_->unreachable(flight.to);
+      for (Observer* observer : observers_) observer->unreachable(node.index_, flight.to);
       const VirtualNode& target = nodes_[node_of(flight.to)];
       if (target.state_ == NodeState::running && target.self_ != flight.to) {
         node.peer_->pastry().met(target.self_);

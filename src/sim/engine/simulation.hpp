@@ -87,6 +87,7 @@ class Simulation {
   // The protocol stack of a node that is not stopped.
   scribe::OverlayPeer& peer(NodeIndex node);
   const scribe::OverlayPeer& peer(NodeIndex node) const;
+  wire::Env& env(NodeIndex node) { return nodes_[node]; }
   PeerRef ref(NodeIndex node) const { return nodes_[node].self_; }
   const Id& id(NodeIndex node) const { return ids_[node]; }
   // Of any incarnation.

@@ -49,6 +49,9 @@ class VirtualNode final : public wire::Env, public scribe::Events {
   bool anycast(const wire::Anycast& message) override;
   void request_over(const wire::MessageId& id, boost::system::error_code reason) override;
   void detached(const Id& group, boost::system::error_code reason) override;
+  bool ready_to_publish(const Id& group, const wire::GroupName& name) override;
+  void root_state_changed(const Id& group) override;
+  void interest_data(PeerRef from, const wire::InterestData& data) override;
   // At once; what is on the disk is there after a crash.
   void keep_state(const wire::GroupState& state) override;
   void forget_state(const Id& group) override { disk_.erase(group); }

@@ -26,6 +26,7 @@ struct FuzzOptions {
   std::ostream* trace = nullptr;  // must outlive the run
   bool overload_only = false;     // skip the schedule of faults; see fuzz_overload.hpp
   bool plans = false;             // relay plans for all traffic; the overload part has them anyway
+  bool patterns_only = false;     // see fuzz_patterns.hpp
 };
 
 struct FuzzOutcome {
@@ -40,6 +41,7 @@ struct FuzzOutcome {
   std::uint64_t anycasts_taken = 0;
   std::uint64_t replies = 0;
   std::uint64_t overload_deliveries = 0;
+  std::uint64_t pattern_deliveries = 0;
 };
 
 FuzzOutcome run_fuzz(const FuzzOptions& options);

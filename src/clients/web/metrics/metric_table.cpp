@@ -223,6 +223,12 @@ constexpr MetricRow metric_rows[] = {
 
     {"pattern.announcements", "Requests that announced groups to pattern subscribers."},
     {"pattern.announcement_timeouts", "Announcements that were not answered in time."},
+    {"pattern.table_filters", "Patterns and queue members in the interest table.",
+     "pattern_table_filters"},
+    {"pattern.table_names", "Entries for groups in the interest table.", "pattern_table_names"},
+    {"pattern.table_bypassed", "1 while patterns need a group for each name.",
+     "pattern_table_bypassed"},
+    {"pattern.messages_reassigned", "Messages that a queue member did not take at first."},
 
     {"node.peers_known", "Peers in this daemon's address table.", "node_peers_known"},
     {"node.calls_refused", "Operations refused because the mailbox was full."},

@@ -44,6 +44,14 @@ std::chrono::milliseconds read_timeout(Fields& fields, std::uint64_t max) {
   return std::chrono::milliseconds(fields.number("timeout_ms", 1, max).value_or(0));
 }
 
+// Empty if the field is absent.
+std::string read_name(Fields& fields, const std::string& field) {
+  const auto text = fields.text(field);
+  if (text && !is_valid_name(*text))
+    fields.refuse(field, "must be 1 to 255 bytes of printable text");
+  return text.value_or("");
+}
+
 }  // namespace
 
 GroupName read_group_name(std::string_view text) {
@@ -109,6 +117,9 @@ PublishCommand read_publish(std::string_view group, Fields& fields) {
   command.allow_empty = fields.flag("allow_empty");
   if (command.to_one && (command.options.ack != Ack::root || command.allow_empty))
     fields.refuse("to", "cannot be 'one' together with 'ack' or 'allow_empty'");
+  command.options.key = read_name(fields, "key");
+  if (command.to_one && !command.options.key.empty())
+    fields.refuse("key", "chooses the member of a queue group, so 'to' cannot be 'one'");
   return command;
 }
 
@@ -147,6 +158,14 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
     options.resume_after = parse_position(*after);
     if (!options.resume_after)
       fields.refuse("after", "or Last-Event-ID must be EPOCH-POSITION, such as 17-42");
+  }
+  options.queue_group = read_name(fields, "queue_group");
+  if (!options.queue_group.empty()) {
+    client.require(Rights::publish);  // a member keeps its messages from the others
+    if (options.last || options.presence || options.accept_anycast || options.from ||
+        !options.consumer.empty())
+      fields.refuse("queue_group",
+                    "cannot be combined with 'last', 'presence', 'anycast', 'from' or 'consumer'");
   }
   if (fields.flag("pattern")) {
     if (const std::string_view problem = pattern_error(group.name); !problem.empty())

@@ -35,10 +35,11 @@ std::optional<std::uint64_t> sent_since(std::uint64_t last, const wire::StreamSt
 
 }  // namespace
 
-Memberships::Memberships(scribe::Scribe& scribe, durable::Client& logs, TimerQueue& timers,
-                         std::shared_ptr<Mailbox> mailbox, boost::asio::any_io_executor executor,
-                         const Limits& limits)
+Memberships::Memberships(scribe::Scribe& scribe, pattern::Peer& interest, durable::Client& logs,
+                         TimerQueue& timers, std::shared_ptr<Mailbox> mailbox,
+                         boost::asio::any_io_executor executor, const Limits& limits)
     : scribe_(scribe),
+      interest_(interest),
       logs_(logs),
       timers_(timers),
       mailbox_(std::move(mailbox)),
@@ -91,7 +92,7 @@ void Memberships::enter(const wire::GroupName& name, Waiting waiting) {
   } else if (group.name != name) {
     return waiting.fail(id, errc::name_conflict);
   }
-  if (group.joined) return subscribe(id, group, waiting);
+  if (group.joined) return admit(id, group, std::move(waiting));
   group.waiting.push_back(std::move(waiting));
   ++waiting_;
   if (!fresh) return;
@@ -130,16 +131,38 @@ void Memberships::joined(const Id& id, boost::system::error_code error) {
   Group& group = position->second;
   group.joined = true;
   waiting_ -= group.waiting.size();
-  for (const Waiting& waiting : std::exchange(group.waiting, {})) subscribe(id, group, waiting);
+  for (Waiting& waiting : std::exchange(group.waiting, {})) admit(id, group, std::move(waiting));
   leave_if_unused(id);
+}
+
+void Memberships::admit(const Id& id, Group& group, Waiting waiting) {
+  if (!waiting.observer && group.advertisement == 0) {
+    const std::uint64_t number = group.advertisement = ++advertisements_;
+    group.advertised =
+        interest_.add_member(id, group.name, [this, id, number] { advertised(id, number); });
+  }
+  if (waiting.observer || group.advertised) return subscribe(id, group, waiting);
+  group.waiting.push_back(std::move(waiting));
+  ++waiting_;
+}
+
+void Memberships::advertised(const Id& id, std::uint64_t number) {
+  const auto position = groups_.find(id);
+  if (position == groups_.end() || position->second.advertisement != number) return;
+  position->second.advertised = true;
+  joined(id, {});
 }
 
 Follower Memberships::make_follower(const wire::GroupName& name, JoinOptions options) {
   ++subscriptions_made_;
   if (!is_valid_name(options.name))
     options.name = fmt::format("subscription {}", subscriptions_made_);
-  Follower follower(std::make_shared<State>(executor_, to_group_name(name), options),
-                    policy_of(options, limits_.flow.policy));
+  const auto state = std::make_shared<State>(executor_, to_group_name(name), options);
+  FlowPolicy policy = policy_of(options, limits_.flow.policy);
+  // A worker that holds few messages at a time cannot keep a minimum rate.
+  if (!options.queue_group.empty() && state->has_prefetch() && policy == FlowPolicy::automatic)
+    policy = FlowPolicy::wait;
+  Follower follower(state, policy);
   follower.subscription().set_paced(follower.lag.paced());
   return follower;
 }
@@ -224,10 +247,8 @@ void Memberships::review_flow(const Id& id) {
   bool lagging = false;
   const auto review = [&](Follower& follower, bool may_pace) {
     if (follower.reader) return;
-    const bool was_lagging = follower.lag.lagging();
-    follower.lag.update(follower.subscription().sample(), limits_.flow, now);
+    review_lag(follower, follower.subscription().sample(), now);
     follower.subscription().set_paced(follower.lag.paced() && may_pace);
-    if (follower.lag.lagging() != was_lagging) report_lag(position->second, follower);
     full |= follower.lag.limiting() || (follower.lag.paced() && follower.is_starting());
     lagging |= follower.lag.lagging();
   };
@@ -259,17 +280,21 @@ void Memberships::review_full_groups() {
   scribe_.flush();
 }
 
-void Memberships::report_lag(const Group& group, const Follower& follower) {
+void Memberships::review_lag(Follower& follower, const QueueSample& sample, MonoTime now) {
+  const bool was_lagging = follower.lag.lagging();
+  follower.lag.update(sample, limits_.flow, now);
+  if (follower.lag.lagging() == was_lagging) return;
   if (follower.lag.lagging()) ++times_lagging_;
   if (!lag_log_.allow()) return;
   const std::string& name = follower.subscription().name();
+  const std::string& group = follower.subscription().group().name;
   if (follower.lag.lagging()) {
     log::warn(
         "group '{}': subscriber '{}' is lagging. Publishers do not wait for it, so it may lose "
         "messages.",
-        group.name.name, name);
+        group, name);
   } else {
-    log::info("group '{}': subscriber '{}' has caught up", group.name.name, name);
+    log::info("group '{}': subscriber '{}' has caught up", group, name);
   }
 }
 
@@ -301,7 +326,12 @@ void Memberships::begin_last(const Id& id, Follower& follower) {
   scribe_.last(id,
                [this, id, weak = std::weak_ptr(follower.handle())](
                    boost::system::error_code error, const std::optional<wire::Multicast>& found) {
-                 last(id, weak.lock(), error, found);
+                 const auto group = groups_.find(id);
+                 if (error || found || group == groups_.end())
+                   return last(id, weak.lock(), error, found);
+                 interest_.last(group->second.name, [this, id, weak](const auto& earlier) {
+                   last(id, weak.lock(), {}, earlier);
+                 });
                });
 }
 
@@ -371,7 +401,10 @@ Follower::Translate Memberships::translation(const Group& group) {
 void Memberships::leave_if_unused(const Id& id) {
   auto position = groups_.find(id);
   const Group& group = position->second;
-  if (!group.joined || !group.subscriptions.empty() || !group.observers.empty()) return;
+  if (!group.joined || !group.subscriptions.empty() || !group.observers.empty() ||
+      !group.waiting.empty())
+    return;
+  interest_.remove_member(id);
   groups_.erase(position);
   scribe_.leave(id);
 }
@@ -380,6 +413,11 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   auto position = groups_.find(multicast.group);
   if (position == groups_.end()) return 0;
   Group& group = position->second;
+  if (scribe::is_filter_group(group.name)) {
+    for (GroupObserver* observer : group.observers) observer->received_named(multicast);
+    review_flow(multicast.group);
+    return 0;
+  }
   Message message;
   if (!to_message(group, multicast, message)) {
     if (multicast.count == 1) return 0;
@@ -407,7 +445,8 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
       pass_on(follower, message);
     }
   }
-  if (!group.observers.empty()) tell_observers(multicast.group, group, message, multicast.count);
+  if (!group.observers.empty() && !multicast.in_filters)
+    tell_observers(multicast.group, group, message, multicast.count);
   review_flow(multicast.group);
   return repliers;
 }
@@ -552,11 +591,22 @@ bool Memberships::to_message(const Group& group, const wire::MessageId& id, cons
   return true;
 }
 
+Run Memberships::to_run(const std::string& creator, const wire::MessageId& publisher,
+                        const wire::Batch& named) {
+  Message common;
+  common.group.creator = creator;
+  common.id = to_message_id(publisher);
+  Run run = run_of_named(std::move(common), named, limits_.payload_bytes_max);
+  malformed_ += named.count - run.count;
+  return run;
+}
+
 void Memberships::detached(const Id& id, boost::system::error_code reason) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;
   end_group(id, position->second, reason);
   groups_.erase(position);
+  interest_.remove_member(id);
 }
 
 void Memberships::end(boost::system::error_code reason) {

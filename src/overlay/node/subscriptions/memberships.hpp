@@ -27,7 +27,9 @@
 #include "overlay/node/subscriptions/follower.hpp"
 #include "overlay/node/subscriptions/group_observer.hpp"
 #include "overlay/node/subscriptions/log_reader.hpp"
+#include "overlay/node/subscriptions/message_run.hpp"
 #include "overlay/node/subscriptions/request_book.hpp"
+#include "overlay/pattern/peer.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/scribe.hpp"
 #include "overlay/wire/scribe_messages.hpp"
@@ -45,14 +47,14 @@ class Memberships {
     FlowOptions flow = {};
   };
 
-  Memberships(scribe::Scribe& scribe, durable::Client& logs, TimerQueue& timers,
-              std::shared_ptr<Mailbox> mailbox, boost::asio::any_io_executor executor,
-              const Limits& limits);
+  Memberships(scribe::Scribe& scribe, pattern::Peer& interest, durable::Client& logs,
+              TimerQueue& timers, std::shared_ptr<Mailbox> mailbox,
+              boost::asio::any_io_executor executor, const Limits& limits);
 
   // The creator is filled in. Becomes a member if this node is none yet.
   void join(const wire::GroupName& name, const JoinOptions& options, std::shared_ptr<Join> join);
 
-  // --- For pattern subscriptions ---
+  // --- For patterns and queue groups ---
   // Joins on behalf of the observer, which may be told the result within this call.
   void observe(const wire::GroupName& name, const std::string& token, GroupObserver& observer);
   void stop_observing(const Id& group, const GroupObserver& observer);
@@ -60,6 +62,10 @@ class Memberships {
   Follower make_follower(const wire::GroupName& name, JoinOptions options);
   // An observer's queue has room again.
   void review_full_groups();
+  // Decides whether publishers wait for the subscriber, and logs a change.
+  void review_lag(Follower& follower, const QueueSample& sample, MonoTime now);
+  Run to_run(const std::string& creator, const wire::MessageId& publisher,
+             const wire::Batch& named);
 
   // --- From the tree ---
   // So many subscriptions owe a reply, if it asks for any.
@@ -102,6 +108,9 @@ class Memberships {
   struct Group {
     wire::GroupName name;
     bool joined = false;
+    // Subscriptions begin once publishers that use the interest table know of them.
+    std::uint64_t advertisement = 0;  // its number, if it was made
+    bool advertised = false;
     std::vector<Follower> subscriptions;
     std::vector<GroupObserver*> observers;
     std::vector<Waiting> waiting;  // for the tree
@@ -114,11 +123,12 @@ class Memberships {
   void start_join(const Id& id, Group& group);
   void joined(const Id& id, boost::system::error_code error);
   bool try_other_token(const Id& id, Group& group);
+  void admit(const Id& id, Group& group, Waiting waiting);
+  void advertised(const Id& id, std::uint64_t number);
   void subscribe(const Id& id, Group& group, const Waiting& waiting);
   void resume(const Id& id, Group& group, Follower& follower, const StreamPosition& after);
   void review_flow(const Id& id);
   void update_access_version(const Id& id, const Group& group) const;
-  void report_lag(const Group& group, const Follower& follower);
   void begin_presence(const Id& id, State& subscription);
   void begin_last(const Id& id, Follower& follower);
   void last(const Id& id, const std::shared_ptr<State>& subscription,
@@ -136,6 +146,7 @@ class Memberships {
   bool give(Follower& follower, const wire::Anycast& anycast, Message& message);
 
   scribe::Scribe& scribe_;
+  pattern::Peer& interest_;
   durable::Client& logs_;
   TimerQueue& timers_;
   std::shared_ptr<Mailbox> mailbox_;
@@ -147,6 +158,7 @@ class Memberships {
   net::LogLimit lag_log_;
   std::uint64_t times_lagging_ = 0;
   std::uint64_t subscriptions_made_ = 0;
+  std::uint64_t advertisements_ = 0;
   std::size_t subscriptions_ = 0;
   std::size_t waiting_ = 0;  // joins, of all groups; cancelled ones stay until the tree answers
   std::uint64_t malformed_ = 0;

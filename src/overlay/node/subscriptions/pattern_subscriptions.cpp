@@ -25,12 +25,17 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
         token_(options.token),
         token_only_(options.token_only),
         key_(token_key(token_)),
-        handle_(owner.matcher_.add(name_, *this)) {}
+        handle_(owner.interest_.matcher().add(name_, *this)) {}
+
+  void join_tree() {
+    observes_tree_ = true;
+    owner_.memberships_.observe(scribe::filter_group(name_), {}, *this);
+  }
 
   void add(JoinOptions options, std::shared_ptr<Memberships::Join> join) {
     ++owner_.size_;
     waiting_.emplace_back(std::move(options), std::move(join));
-    if (active_) activated();
+    if (steps_left_ == 0) admit_waiting();
   }
 
   void end(boost::system::error_code reason) {
@@ -45,7 +50,9 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   // --- Matcher::Subscriber ---
 
   void activated() override {
-    active_ = true;
+    if (--steps_left_ == 0) admit_waiting();
+  }
+  void admit_waiting() {
     for (const auto& [options, join] : std::exchange(waiting_, {})) {
       if (join->claim()) {
         join->finish({}, subscribe(options));
@@ -74,18 +81,43 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     return owner_.scribe_.may_join(group, key_, token_only_);
   }
   void joined(const Id& group, boost::system::error_code error) override {
-    if (!owner_.stopped_) owner_.matcher_.on_joined(handle_, group, error);
+    if (group == tree_) return error ? lose_tree(error) : advertise();
+    if (!owner_.stopped_) owner_.interest_.matcher().on_joined(handle_, group, error);
   }
   void received(const Id& group, const Message& message, std::uint32_t count) override {
-    owner_.matcher_.on_message(handle_, group);
+    owner_.interest_.matcher().on_message(handle_, group);
     for (const Follower& follower : followers_) follower.subscription().push(message, count);
+  }
+  void received_named(const wire::Multicast& message) override {
+    const wire::Batch allowed = owner_.interest_.receive(message, name_.creator);
+    if (allowed.count != message.count)
+      lost({message.count - allowed.count, true, LossCause::not_subscribed});
+    const auto [run, count] = owner_.memberships_.to_run(name_.creator, message.id, allowed);
+    if (count == 0) return;
+    for (const Follower& follower : followers_) follower.subscription().push(run, count);
   }
   void lost(const Lost& event) override {
     for (const Follower& follower : followers_) follower.subscription().push(event);
   }
-  void detached(const Id& group) override { owner_.matcher_.on_left(handle_, group); }
+  void detached(const Id& group) override {
+    if (group == tree_) return lose_tree(errc::no_such_group);
+    owner_.interest_.matcher().on_left(handle_, group);
+  }
 
  private:
+  void advertise() {
+    filter_ = owner_.interest_.add_filter({name_}, nullptr, [this] { activated(); });
+    owner_.by_filter_[filter_] = this;
+  }
+
+  void lose_tree(boost::system::error_code error) {
+    observes_tree_ = false;
+    if (owner_.stopped_) return;
+    owner_.mailbox_->post_always([self = weak_from_this(), error] {
+      if (const auto entry = self.lock()) entry->failed(error);
+    });
+  }
+
   Subscription subscribe(const JoinOptions& options) {
     const auto state =
         followers_.emplace_back(owner_.memberships_.make_follower(name_, options)).handle();
@@ -112,7 +144,9 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
 
   void destroy_if_unused() {
     if (!followers_.empty() || owner_.stopped_) return;
-    owner_.matcher_.remove(handle_);
+    owner_.interest_.matcher().remove(handle_);
+    if (observes_tree_) owner_.memberships_.stop_observing(tree_, *this);
+    if (owner_.by_filter_.erase(filter_) != 0) owner_.interest_.remove_filter(filter_);
     owner_.entries_.erase({name_.name, name_.creator, token_, token_only_});
   }
 
@@ -122,15 +156,21 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   const bool token_only_;
   const scribe::TokenKey key_;
   const pattern::Matcher::Handle handle_;
-  bool active_ = false;
+  const Id tree_ = scribe::group_id(scribe::filter_group(name_), Id::bits);
+  bool observes_tree_ = false;
+  std::uint64_t filter_ = 0;
+  int steps_left_ = 2;  // the activations by the Matcher and in the table
   std::vector<std::pair<JoinOptions, std::shared_ptr<Memberships::Join>>> waiting_;
   std::vector<Follower> followers_;
 };
 
-PatternSubscriptions::PatternSubscriptions(scribe::Scribe& scribe, pattern::Matcher& matcher,
+PatternSubscriptions::PatternSubscriptions(scribe::Scribe& scribe, pattern::Peer& interest,
                                            Memberships& memberships,
                                            std::shared_ptr<Mailbox> mailbox)
-    : scribe_(scribe), matcher_(matcher), memberships_(memberships), mailbox_(std::move(mailbox)) {}
+    : scribe_(scribe),
+      interest_(interest),
+      memberships_(memberships),
+      mailbox_(std::move(mailbox)) {}
 
 PatternSubscriptions::~PatternSubscriptions() = default;
 
@@ -144,12 +184,20 @@ void PatternSubscriptions::join(const wire::GroupName& pattern, JoinOptions opti
     return memberships_.join(pattern, options, std::move(join));
 
   const EntryKey key{pattern.name, pattern.creator, options.token, options.token_only};
-  if (size_ >= pattern_subscriptions_max ||
-      (entries_.size() >= distinct_patterns_max && !entries_.contains(key)))
+  const bool is_full = entries_.size() >= distinct_patterns_max || !interest_.has_room_for_filter();
+  if (size_ >= pattern_subscriptions_max || (is_full && !entries_.contains(key)))
     return join->fail(errc::limit);
   std::shared_ptr<Entry>& entry = entries_[key];
-  if (!entry) entry = std::make_shared<Entry>(*this, pattern, options);
-  entry->add(std::move(options), std::move(join));
+  if (!entry) {
+    entry = std::make_shared<Entry>(*this, pattern, options);
+    entry->join_tree();
+  }
+  std::shared_ptr(entry)->add(std::move(options), std::move(join));
+}
+
+void PatternSubscriptions::missed(std::uint64_t filter) {
+  if (const auto entry = by_filter_.find(filter); entry != by_filter_.end())
+    entry->second->missed(LossCause::not_subscribed);
 }
 
 void PatternSubscriptions::end(boost::system::error_code reason) {

@@ -1,5 +1,6 @@
 // The subscriptions of this process to patterns. Those with the same pattern and token share one
-// entry in the Matcher, which chooses their groups, and receive through Memberships.
+// entry. It receives through Memberships: from the pattern's own tree, and from the groups that the
+// Matcher chooses.
 //
 // Runs on the overlay's thread. The constructor's arguments must outlive it.
 #pragma once
@@ -10,18 +11,19 @@
 #include <tuple>
 
 #include "overlay/node/subscriptions/memberships.hpp"
-#include "overlay/pattern/matcher.hpp"
 
 namespace canopy::node {
 
 class PatternSubscriptions {
  public:
-  PatternSubscriptions(scribe::Scribe& scribe, pattern::Matcher& matcher, Memberships& memberships,
+  PatternSubscriptions(scribe::Scribe& scribe, pattern::Peer& interest, Memberships& memberships,
                        std::shared_ptr<Mailbox> mailbox);
   ~PatternSubscriptions();
 
   void join(const wire::GroupName& pattern, JoinOptions options,
             std::shared_ptr<Memberships::Join> join);
+  // A publisher may have passed over the pattern with this filter id.
+  void missed(std::uint64_t filter);
   // Ends every subscription because the node stops. Call this before Memberships::end().
   void end(boost::system::error_code reason);
 
@@ -36,10 +38,11 @@ class PatternSubscriptions {
   using EntryKey = std::tuple<std::string, std::string, std::string, bool>;
 
   scribe::Scribe& scribe_;
-  pattern::Matcher& matcher_;
+  pattern::Peer& interest_;
   Memberships& memberships_;
   std::shared_ptr<Mailbox> mailbox_;
   std::map<EntryKey, std::shared_ptr<Entry>> entries_;
+  std::map<std::uint64_t, Entry*> by_filter_;
   std::size_t size_ = 0;
   std::uint64_t lost_before_ = 0;  // by subscriptions that have ended
   bool stopped_ = false;

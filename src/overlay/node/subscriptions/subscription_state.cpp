@@ -167,6 +167,16 @@ SubscriptionState::Room SubscriptionState::anycast_room(bool wants_reply, bool n
   return {std::min<std::uint64_t>(wanted, fitting), wants_reply ? 0 : unprocessed};
 }
 
+std::pair<std::uint64_t, std::size_t> SubscriptionState::member_room() {
+  std::size_t fitting = anycast_room(false, false).messages;
+  if (fitting == 0) fitting = anycast_room(false, true).messages;
+  const std::lock_guard lock(mutex_);
+  if (over_) return {};
+  if (!client_ || client_->messages_max == 0) return {UINT64_MAX, fitting};
+  return {client_->messages_max - std::min(client_->messages_max, client_->messages.load()),
+          fitting};
+}
+
 void SubscriptionState::request_ends() noexcept {
   --requests_;
   if (room_signal_) room_signal_->raise();
@@ -225,6 +235,21 @@ std::uint32_t SubscriptionState::take(Message run, std::uint32_t count, std::uin
   }
   if (taken != 0) hand_over(lock);
   return taken;
+}
+
+bool SubscriptionState::take_share(Message run, std::uint32_t count) {
+  std::unique_lock lock(mutex_);
+  if (over_) return false;
+  if (give_at_once(lock, run, count, 0)) return true;
+  copy_if_it_waits(run);
+  const std::size_t bytes = bytes_of(run);
+  if (has_prefetch()) client_->anycasts += count;
+  enqueue(queue_, std::move(run), bytes, count);
+  const std::uint64_t lost_before = lost_here_;
+  shed();
+  if (has_prefetch()) client_->anycasts -= static_cast<std::uint32_t>(lost_here_ - lost_before);
+  hand_over(lock);
+  return true;
 }
 
 bool SubscriptionState::has_room() {

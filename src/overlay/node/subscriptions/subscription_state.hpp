@@ -104,6 +104,10 @@ class SubscriptionState {
   // For anycasts, or for requests to one member. With `notify`, the function given to on_room() is
   // called once there may be more.
   Room anycast_room(bool wants_reply, bool notify);
+  // For a member of a queue group: how many messages it still wants in all, and how many of them
+  // fit now. If none do, the function given to on_room() is called when that may have changed.
+  std::pair<std::uint64_t, std::size_t> member_room();
+  bool has_prefetch() const noexcept { return client_ && client_->prefetch != 0; }
   // Set once, before the subscriber has it. Must not block or call back.
   void on_room(std::function<void()> notify);
 
@@ -114,6 +118,8 @@ class SubscriptionState {
   bool take(Message& message);
   // Takes up to `wanted` anycasts from the front of a run of `count`, and returns how many.
   std::uint32_t take(Message run, std::uint32_t count, std::uint32_t wanted);
+  // Takes a queue member's run, and makes room for it. Returns false if the subscription is over.
+  bool take_share(Message run, std::uint32_t count);
   bool has_room();
   // What it was too slow for.
   void miss(const Gap& gap);

@@ -1,0 +1,43 @@
+// The interest table's index, for the threads that publish. Thread-safe.
+#pragma once
+
+#include <algorithm>
+#include <mutex>
+
+#include "overlay/pattern/index.hpp"
+
+namespace canopy::node {
+
+class SharedIndex final : public pattern::Index {
+ public:
+  // Whether messages with this name must keep their order among those with other such names.
+  bool wants(std::string_view creator, std::string_view name) const {
+    if (state() == State::loading) return true;
+    if (filters() == 0) return false;
+    const std::lock_guard lock(mutex_);
+    return has_active_match(creator, name);
+  }
+
+  // Whether the name is known to have no access list.
+  bool is_open(std::string_view creator, std::string_view name) const {
+    if (state() != State::current) return false;
+    const std::lock_guard lock(mutex_);
+    if (!pattern::is_inbox(name) && !has_active_match(creator, name)) return false;
+    const pattern::NameCounts* counts = find_name(pattern::hash_name(creator, name));
+    return counts == nullptr || counts->created == 0;
+  }
+
+ private:
+  void begin_change() override { mutex_.lock(); }
+  void end_change() override { mutex_.unlock(); }
+
+  bool has_active_match(std::string_view creator, std::string_view name) const {
+    match(creator, name, matches_);
+    return std::ranges::any_of(matches_, &pattern::Targets::active);
+  }
+
+  mutable std::mutex mutex_;
+  mutable pattern::Matches matches_;  // of the lock's holder
+};
+
+}  // namespace canopy::node

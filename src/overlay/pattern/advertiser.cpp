@@ -1,0 +1,285 @@
+#include "overlay/pattern/advertiser.hpp"
+
+#include <algorithm>
+
+#include "overlay/scribe/common/access.hpp"
+
+namespace canopy::pattern {
+namespace {
+
+constexpr unsigned send_attempts = 6;  // enough to outlast the failure of the table group's root
+constexpr std::size_t unconfirmed_max = 64;
+constexpr unsigned reminders_after_doubt = 4;
+// In heartbeats.
+constexpr int reminder_interval = 10;
+constexpr int definition_lifetime = 30;
+
+}  // namespace
+
+// --- Filters ---
+
+std::uint64_t Advertiser::add_filter(Filter filter, Done done) {
+  const std::uint64_t id = filter.id = ++last_filter_;
+  const Targets* same = index_.find(filter);
+  const bool is_covered = is_inbox(filter.name.name) || (same && same->active());
+  if (!is_covered)
+    write_filter(filter, *open_update(true, filter.name.name.size() + 512).add_filters());
+  filters_.emplace(id, std::pair(std::move(filter), std::move(done)));
+  if (is_covered) activate(id);
+  return id;
+}
+
+void Advertiser::activate(std::uint64_t id) {
+  const auto found = filters_.find(id);
+  if (found == filters_.end()) return;
+  Filter& filter = found->second.first;
+  filter.active = true;
+  write_filter(filter, *open_update(false, filter.name.name.size() + 512).add_filters());
+  when_confirmed([this, id] {
+    if (const auto kept = filters_.find(id); kept != filters_.end())
+      std::exchange(kept->second.second, nullptr)();
+  });
+}
+
+void Advertiser::remove_filter(std::uint64_t id) {
+  if (filters_.erase(id) != 0) open_update(false, sizeof(id)).add_removed(id);
+}
+
+// --- Groups ---
+
+bool Advertiser::add_member(const Id& id, const wire::GroupName& name) {
+  Group& group = groups_[id];
+  group.name = name;
+  group.member = true;
+  return !review(id);
+}
+
+void Advertiser::remove_member(const Id& id) {
+  const auto found = groups_.find(id);
+  if (found != groups_.end() && std::exchange(found->second.member, false)) review(id);
+}
+
+bool Advertiser::add_definition(const wire::GroupName& name, bool restricted) {
+  const Id id = scribe::group_id(name, Id::bits);
+  Group& group = groups_[id];
+  group.name = name;
+  group.defined = name_flag::created | (restricted ? name_flag::restricted : 0);
+  group.defined_until = host_.wake_after(definition_lifetime * host_.heartbeat());
+  definitions_.emplace_back(group.defined_until, id);
+  return !review(id);
+}
+
+void Advertiser::root_state_changed(const Id& id) {
+  if (changed_states_.empty()) host_.wake_after({});
+  if (changed_states_.empty() || changed_states_.back() != id) changed_states_.push_back(id);
+}
+
+// Brings the group's entry up to date, and returns whether it has one. An entry outlives the
+// filter that it was made for.
+bool Advertiser::review(const Id& id) {
+  auto found = groups_.find(id);
+  const wire::GroupState* state = host_.scribe.root_state(id);
+  if (found == groups_.end() && (!state || scribe::is_internal(state->name))) return false;
+  if (found == groups_.end() || found->second.announced == 0) {
+    const wire::GroupName& name = found == groups_.end() ? state->name : found->second.name;
+    index_.match(name.creator, name.name, matches_);
+    if (matches_.empty() && !is_inbox(name.name)) {
+      if (found != groups_.end() && !found->second.member && found->second.defined == 0)
+        groups_.erase(found);
+      return false;
+    }
+    if (found == groups_.end()) found = groups_.emplace(id, Group{name}).first;
+  }
+
+  Group& group = found->second;
+  std::uint32_t flags = group.defined | (group.member ? name_flag::member : 0);
+  if (state) flags |= name_flag::known;
+  if (state && (state->created || state->deleted())) flags |= name_flag::created;
+  if (state && scribe::restricts_joining(state->access)) flags |= name_flag::restricted;
+  if (std::exchange(group.announced, flags) != flags) {
+    interest::Name& entry = *open_update(false, 16).add_names();
+    entry.set_hash(hash_name(group.name.creator, group.name.name));
+    entry.set_flags(flags);
+  }
+  if (flags == 0) groups_.erase(found);
+  return flags != 0;
+}
+
+void Advertiser::cover(const std::vector<Filter>& texts) {
+  bool has_wildcard = false;
+  for (const Filter& filter : texts) {
+    if (is_inbox(filter.name.name)) continue;
+    if (filter.literal) review(scribe::group_id(filter.name, Id::bits));
+    has_wildcard |= !filter.literal;
+  }
+  if (!has_wildcard) return;
+  std::vector<Id> matched;
+  const auto consider = [&](const Id& id, const wire::GroupName& name) {
+    index_.match(name.creator, name.name, matches_);
+    if (!matches_.empty()) matched.push_back(id);
+  };
+  for (const auto& [id, group] : groups_)
+    if (group.announced == 0) consider(id, group.name);
+  host_.scribe.for_each_root_state([&](const wire::GroupState& state) {
+    if (!groups_.contains(state.group)) consider(state.group, state.name);
+  });
+  for (const Id& id : matched) review(id);
+}
+
+std::vector<Id> Advertiser::groups_named(const std::set<std::uint64_t>& hashes) const {
+  std::vector<Id> named;
+  if (hashes.empty()) return named;
+  for (const auto& [id, group] : groups_) {
+    if (group.member && hashes.contains(hash_name(group.name.creator, group.name.name)))
+      named.push_back(id);
+  }
+  return named;
+}
+
+void Advertiser::set_sees_older_peer(bool sees) {
+  if (std::exchange(sees_older_peer_, sees) != sees) open_update(false, 0);
+}
+
+// --- Sending ---
+
+interest::Update& Advertiser::open_update(bool is_request, std::size_t bytes) {
+  if (unsent_.empty()) host_.wake_after({});
+  if (unsent_.empty() || unsent_.back().is_request != is_request ||
+      unsent_.back().bytes >= update_bytes_max)
+    unsent_.push_back({{}, 0, is_request});
+  unsent_.back().bytes += bytes;
+  return unsent_.back().update;
+}
+
+void Advertiser::when_confirmed(Done done) {
+  waiters_.emplace_back(version_ + unsent_.size(), std::move(done));
+  host_.wake_after({});
+}
+
+interest::Update Advertiser::heading() const {
+  interest::Update update;
+  write_owner(host_.env.peers()[host_.self()], *update.mutable_owner());
+  update.set_previous(version_);
+  update.set_version(version_);
+  update.set_from_empty(!table_.has_entries(host_.self()));
+  update.set_sees_older_peer(sees_older_peer_);
+  return update;
+}
+
+void Advertiser::flush() {
+  while (started_ && !unsent_.empty() && unconfirmed_.size() < unconfirmed_max) {
+    Change change = std::move(unsent_.front());
+    unsent_.pop_front();
+    interest::Update& update = change.update;
+    update.MergeFrom(heading());
+    update.set_version(++version_);
+    const Buffer body = Buffer::copy_of(update.SerializeAsString());
+    if (change.is_request) {
+      std::vector<std::uint64_t> ids;
+      for (const interest::Filter& filter : update.filters()) ids.push_back(filter.id());
+      send_request(body, std::move(ids), send_attempts);
+    } else {
+      unconfirmed_.insert(version_);
+      const bool restricts = std::ranges::any_of(update.names(), [](const interest::Name& name) {
+        return (name.flags() & name_flag::restricted) != 0;
+      });
+      send_change(body, version_, restricts, send_attempts);
+    }
+    cover(table_.apply(host_.self(), update, host_.now()).texts);
+    remind_at_ = std::min(remind_at_, host_.now() + reminder_interval * host_.heartbeat());
+  }
+}
+
+void Advertiser::send_request(const Buffer& body, std::vector<std::uint64_t> filters,
+                              unsigned attempts) {
+  const auto answered = [=, this](const scribe::RequestOutcome& outcome) {
+    const bool was_sent = outcome.members.has_value() || outcome.declined != 0;
+    if (!was_sent && attempts > 1) return send_request(body, filters, attempts - 1);
+    for (const std::uint64_t id : filters) activate(id);
+  };
+  host_.scribe.request(table_group(), body,
+                       {.to_all = true, .within = host_.heartbeat(), .reachable_only = true},
+                       answered);
+}
+
+void Advertiser::send_change(const Buffer& body, std::uint64_t version, bool restricts,
+                             unsigned attempts) {
+  const auto acknowledged = [=, this](const scribe::PublishOutcome& outcome) {
+    if (outcome.error && attempts > 1) return send_change(body, version, restricts, attempts - 1);
+    if (outcome.reach.complete) return confirm(version);
+    quick_reminders_ = reminders_after_doubt;
+    remind();
+    if (!restricts) return confirm(version);
+    // By then subscribers refuse the messages of a publisher that has not heard of the list.
+    delayed_.emplace_back(host_.wake_after(host_.heartbeat()), version);
+  };
+  host_.scribe.publish(table_group(), wire::AckMode::members, body, acknowledged,
+                       {.within = host_.heartbeat()});
+}
+
+void Advertiser::confirm(std::uint64_t version) {
+  unconfirmed_.erase(version);
+  flush();
+  run_waiters();
+}
+
+void Advertiser::run_waiters() {
+  while (!waiters_.empty() && waiters_.front().first <= version_ &&
+         (unconfirmed_.empty() || waiters_.front().first < *unconfirmed_.begin())) {
+    const Done done = std::move(waiters_.front().second);
+    waiters_.pop_front();
+    done();
+  }
+}
+
+void Advertiser::remind() {
+  if (version_ == 0) return;
+  remind_at_ = std::min(remind_at_, std::max(host_.now(), reminded_at_ + host_.heartbeat()));
+  host_.env.wake_at(remind_at_);
+}
+
+void Advertiser::ask_owners() {
+  interest::Update update = heading();
+  update.set_asks_owners(true);
+  host_.scribe.publish(table_group(), wire::AckMode::root,
+                       Buffer::copy_of(update.SerializeAsString()), [](const auto&) {});
+}
+
+void Advertiser::start() {
+  started_ = true;
+  host_.wake_after({});
+}
+
+void Advertiser::depart() {
+  while (!filters_.empty()) remove_filter(filters_.begin()->first);
+  flush();
+  started_ = false;
+}
+
+void Advertiser::tick() {
+  const MonoTime now = host_.now();
+  for (const Id& id : std::exchange(changed_states_, {})) review(id);
+  for (; !definitions_.empty() && definitions_.front().first <= now; definitions_.pop_front()) {
+    const auto group = groups_.find(definitions_.front().second);
+    if (group == groups_.end() || group->second.defined_until > now) continue;
+    group->second.defined = 0;
+    review(definitions_.front().second);
+  }
+  for (; !delayed_.empty() && delayed_.front().first <= now; delayed_.pop_front())
+    unconfirmed_.erase(delayed_.front().second);
+  flush();
+  run_waiters();
+
+  if (now >= remind_at_) {
+    host_.scribe.publish(table_group(), wire::AckMode::root,
+                         Buffer::copy_of(heading().SerializeAsString()), [](const auto&) {});
+    reminded_at_ = now;
+    remind_at_ =
+        table_.has_entries(host_.self()) ? now + reminder_interval * host_.heartbeat() : never;
+    if (quick_reminders_ != 0 && --quick_reminders_ != 0) remind();
+  }
+  host_.env.wake_at(std::min({remind_at_, definitions_.empty() ? never : definitions_.front().first,
+                              delayed_.empty() ? never : delayed_.front().first}));
+}
+
+}  // namespace canopy::pattern

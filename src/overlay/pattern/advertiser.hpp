@@ -1,0 +1,103 @@
+// This peer's own entries in the table. It sends their changes to all peers, and tells callers when
+// those have them.
+//
+// A group is in the table only if a filter matches its name. So a filter with a new text takes two
+// steps. It is first sent as a request, which each peer answers once all have its matching groups.
+// Then it is activated.
+#pragma once
+
+#include <deque>
+#include <set>
+
+#include "overlay/pattern/host.hpp"
+#include "overlay/pattern/table.hpp"
+
+namespace canopy::pattern {
+
+class Advertiser {
+ public:
+  using Done = std::function<void()>;
+
+  Advertiser(const Host& host, Table& table, const Index& index)
+      : host_(host), table_(table), index_(index) {}
+
+  // `done` is called once publishers use the filter, unless it is removed first, and never within
+  // the call. Returns its id.
+  std::uint64_t add_filter(Filter filter, Done done);
+  void remove_filter(std::uint64_t id);
+
+  // This peer has a subscription to the group. Returns false if publishers do not know that yet;
+  // when_confirmed() then tells when they do.
+  bool add_member(const Id& group, const wire::GroupName& name);
+  void remove_member(const Id& group);
+  // This peer has just created the group or changed its access list. It says so for a while,
+  // because it cannot tell when the root's own entry has arrived. Returns as add_member() does.
+  bool add_definition(const wire::GroupName& name, bool restricted);
+  void root_state_changed(const Id& group);
+  // Calls `done` when all peers have the changes made so far, or have had their time.
+  void when_confirmed(Done done);
+
+  // The groups with these name hashes that this peer is a member of.
+  std::vector<Id> groups_named(const std::set<std::uint64_t>& hashes) const;
+  // Announces the groups that these filters match.
+  void cover(const std::vector<Filter>& texts);
+  void set_sees_older_peer(bool sees);
+  // Sends this peer's version soon, if it has entries.
+  void remind();
+  // Asks every owner to remind().
+  void ask_owners();
+
+  // Nothing is sent before start().
+  void start();
+  // Withdraws the filters. The groups expire later, when others have taken them over.
+  void depart();
+  void tick();
+
+ private:
+  struct Group {
+    wire::GroupName name;
+    bool member = false;
+    std::uint32_t defined = 0;    // the flags of add_definition()
+    std::uint32_t announced = 0;  // the flags in the table
+    MonoTime defined_until = {};
+  };
+  struct Change {
+    interest::Update update;
+    std::size_t bytes = 0;
+    bool is_request = false;
+  };
+
+  bool review(const Id& id);
+  interest::Update& open_update(bool is_request, std::size_t bytes);
+  void activate(std::uint64_t id);
+  void flush();
+  interest::Update heading() const;
+  void send_request(const Buffer& body, std::vector<std::uint64_t> filters, unsigned attempts);
+  void send_change(const Buffer& body, std::uint64_t version, bool restricts, unsigned attempts);
+  void confirm(std::uint64_t version);
+  void run_waiters();
+
+  const Host& host_;
+  Table& table_;
+  const Index& index_;
+  Matches matches_;
+
+  std::map<std::uint64_t, std::pair<Filter, Done>> filters_;
+  std::uint64_t last_filter_ = 0;
+  std::map<Id, Group> groups_;
+  std::vector<Id> changed_states_;
+  std::deque<std::pair<MonoTime, Id>> definitions_;
+  bool sees_older_peer_ = false;
+
+  std::uint64_t version_ = 0;  // of the latest change that was sent
+  std::deque<Change> unsent_;
+  std::set<std::uint64_t> unconfirmed_;
+  std::deque<std::pair<MonoTime, std::uint64_t>> delayed_;  // confirmations
+  std::deque<std::pair<std::uint64_t, Done>> waiters_;      // by the version that they wait for
+  bool started_ = false;
+  MonoTime remind_at_ = never;
+  MonoTime reminded_at_ = {};
+  unsigned quick_reminders_ = 0;
+};
+
+}  // namespace canopy::pattern

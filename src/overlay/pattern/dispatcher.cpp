@@ -1,0 +1,304 @@
+#include "overlay/pattern/dispatcher.hpp"
+
+#include <algorithm>
+
+#include "base/mix.hpp"
+#include "overlay/scribe/common/access.hpp"
+
+namespace canopy::pattern {
+namespace {
+
+constexpr std::size_t lane_window_bytes = std::size_t{1} << 20;
+constexpr int ticks_per_heartbeat = 4;
+// How long a peer may leave a lane unanswered; longer while anything else arrives from it.
+constexpr unsigned silent_ticks_max = 3 * ticks_per_heartbeat;
+constexpr unsigned slow_link_ticks_max = 30 * ticks_per_heartbeat;
+constexpr unsigned idle_ticks_max = 10 * ticks_per_heartbeat;
+
+}  // namespace
+
+// --- Choosing a member ---
+
+Dispatcher::Lane& Dispatcher::lane_of(const Filter& member) {
+  const auto [found, added] = lanes_.try_emplace({member.owner.index(), member.id});
+  Lane& lane = found->second;
+  if (!added) return lane;
+  lane.peer = member.owner;
+  lane.member = member.id;
+  lane.queue = member.queue;
+  lane.attempt = ++last_attempt_;
+  if (tick_at_ == never) tick_at_ = host_.wake_after(host_.heartbeat() / ticks_per_heartbeat);
+  return lane;
+}
+
+bool Dispatcher::admits(const wire::AccessRef& access, const Filter& member) const {
+  if (!scribe::restricts_joining(access)) return true;
+  if (!member.token_only && scribe::grants(access->join, host_.env.peers().id(member.owner)))
+    return true;
+  PublicKey key{};
+  if (member.token_key.size() != key.size()) return false;
+  std::ranges::copy(member.token_key, key.begin());
+  return scribe::grants(access->join, key);
+}
+
+// Members with different filters form one queue group for the names that both match.
+const Filters& Dispatcher::members_of(const Matches& matches, const std::string& name) {
+  merged_.clear();
+  for (const Targets* targets : matches) {
+    const auto queue = std::ranges::find(targets->queues, name, &Targets::Queue::name);
+    if (queue == targets->queues.end()) continue;
+    if (matches.size() == 1) return queue->members;
+    merged_.insert(merged_.end(), queue->members.begin(), queue->members.end());
+  }
+  return merged_;
+}
+
+void Dispatcher::dispatch(Job& job, std::uint32_t item, const Matches& matches,
+                          const wire::AccessRef& access) {
+  for (auto targets = matches.begin(); targets != matches.end(); ++targets) {
+    for (const auto& [name, members] : (*targets)->queues) {
+      job.has_direct_copies = true;
+      if (name.empty()) {
+        for (const Filter* member : members) {
+          if (!admits(access, *member)) continue;
+          Lane& lane = lane_of(*member);
+          lane.missed |= lane.down;
+          if (lane.down || lane.gone) continue;
+          ++job.items[item].copies;
+          add(lane, {&job, item, false, access});
+        }
+        continue;
+      }
+      const auto has_queue = [&queue = name](const Targets* earlier) {
+        return std::ranges::find(earlier->queues, queue, &Targets::Queue::name) !=
+               earlier->queues.end();
+      };
+      if (std::any_of(matches.begin(), targets, has_queue)) continue;
+      ++job.items[item].copies;
+      Parcel parcel{&job, item, false, access};
+      Queue& queue = queues_[name];
+      const bool is_behind = !queue.waiting.empty() && parcel.entry().number == 0;
+      if (is_behind || !assign(parcel, queue, members_of(matches, name)))
+        queue.waiting.push_back(std::move(parcel));
+    }
+  }
+}
+
+bool Dispatcher::assign(Parcel& parcel, Queue& queue, const Filters& members) {
+  // Without a key, the first member in turn with the highest score wins.
+  enum Score : std::uint8_t { lagging = 1, full, far, near };
+  const std::uint64_t key = parcel.entry().number;
+  Lane* best = nullptr;
+  std::uint64_t best_score = 0;
+  std::size_t best_turn = 0;
+  for (std::size_t turn = queue.turn; turn < queue.turn + members.size(); ++turn) {
+    const Filter& member = *members[turn % members.size()];
+    if (!admits(parcel.access, member)) continue;
+    std::uint64_t score = key != 0 ? mix64(key ^ member.rank) : 0;
+    if (key != 0 && best && score <= best_score) continue;
+    Lane& lane = lane_of(member);
+    if (lane.down || lane.gone) continue;
+    if (key == 0) {
+      const bool has_room =
+          lane.parcels.size() < lane.room && lane.bytes < lane_window_bytes && !lane.suspected;
+      score = has_room ? (member.near ? near : far) : full;
+      if (lane.lagging) score = lagging;
+    }
+    if (best && score <= best_score) continue;
+    best = &lane;
+    best_score = score;
+    best_turn = turn;
+    if (key == 0 && score == near) break;
+  }
+
+  if (!best) {
+    for (const Filter* member : members)
+      if (admits(parcel.access, *member)) lane_of(*member).missed = true;
+    finish(parcel, parcel.in_doubt ? errc::timed_out : errc::no_such_group);
+    return true;
+  }
+  if (key == 0 && best_score == full) return false;
+  if (key == 0) queue.turn = (best_turn + 1) % members.size();
+  add(*best, std::move(parcel));
+  return true;
+}
+
+bool Dispatcher::assign_again(Parcel& parcel, const std::string& name, Queue& queue) {
+  index_.match(parcel.job->creator, parcel.entry().name, matches_);
+  return assign(parcel, queue, members_of(matches_, name));
+}
+
+void Dispatcher::add(Lane& lane, Parcel parcel) {
+  lane.bytes += parcel.entry().size();
+  lane.parcels.push_back(std::move(parcel));
+  schedule(lane);
+}
+
+void Dispatcher::schedule(Lane& lane) {
+  if (!std::exchange(lane.due, true)) due_.push_back(&lane);
+}
+
+void Dispatcher::finish(const Parcel& parcel, errc error) {
+  parcel.job->finish(parcel.item, error, error == errc{});
+  if (!std::exchange(parcel.job->touched, true)) touched_.push_back(parcel.job);
+}
+
+// Starts a new attempt. Messages for any member go ahead of those that are waiting.
+void Dispatcher::take_back(Lane& lane) {
+  std::deque<Parcel> parcels = std::exchange(lane.parcels, {});
+  lane.attempt = ++last_attempt_;
+  lane.oldest = lane.sent = lane.bytes = lane.sent_bytes = 0;
+  reassigned_ += parcels.size();
+  std::deque<Parcel> unkeyed;
+  for (Parcel& parcel : parcels) {
+    if (!lane.queue.empty() && parcel.entry().number == 0) {
+      unkeyed.push_back(std::move(parcel));
+    } else if (!lane.gone && !lane.down) {
+      add(lane, std::move(parcel));
+    } else if (!lane.queue.empty()) {
+      assign_again(parcel, lane.queue, queues_[lane.queue]);
+    } else {
+      lane.missed = true;
+      finish(parcel, errc::no_such_group);
+    }
+  }
+  if (unkeyed.empty()) return;
+  std::deque<Parcel>& waiting = queues_[lane.queue].waiting;
+  waiting.insert(waiting.begin(), unkeyed.begin(), unkeyed.end());
+  room_changed_ = true;
+}
+
+// --- Sending ---
+
+void Dispatcher::flush() {
+  if (std::exchange(room_changed_, false)) {
+    for (auto& [name, queue] : queues_) {
+      while (!queue.waiting.empty() && assign_again(queue.waiting.front(), name, queue))
+        queue.waiting.pop_front();
+    }
+  }
+  for (Lane* lane : due_) send(*lane);
+  due_.clear();
+}
+
+interest::Frame Dispatcher::frame_of(const Lane& lane, std::uint32_t count) const {
+  interest::Frame frame;
+  interest::Delivery& delivery = *frame.mutable_delivery();
+  delivery.set_member(lane.member);
+  delivery.set_attempt(lane.attempt);
+  delivery.set_oldest(lane.oldest);
+  delivery.set_first(lane.oldest + lane.sent);
+  delivery.set_count(count);
+  return frame;
+}
+
+void Dispatcher::send(Lane& lane) {
+  lane.due = false;
+  lane.idle_ticks = 0;
+  const std::size_t end = std::min(lane.parcels.size(), lane.room);
+  while (lane.sent < end && lane.sent_bytes < lane_window_bytes) {
+    wire::BatchWriter writer;
+    for (std::size_t index = lane.sent; index < end; ++index) {
+      const Parcel& parcel = lane.parcels[index];
+      wire::NamedEntry entry = parcel.entry();
+      if (!writer.has_room_for(entry.size())) break;
+      entry.number = parcel.job->items[parcel.item].sequence;
+      entry.append_to(writer);
+      lane.sent_bytes += entry.size();
+    }
+    wire::Batch batch = writer.finish();
+    send_(lane.peer, frame_of(lane, batch.count), std::move(batch.body));
+    lane.sent += batch.count;
+  }
+}
+
+void Dispatcher::on_receipt(PeerRef from, const interest::Receipt& receipt) {
+  const auto found = lanes_.find({from.index(), receipt.member()});
+  if (found == lanes_.end()) return;
+  Lane& lane = found->second;
+  // With nothing in flight, the receipt for an earlier attempt still tells the member's room.
+  const bool is_current = receipt.attempt() == lane.attempt;
+  if (is_current ? receipt.next() < lane.oldest || receipt.next() > lane.oldest + lane.sent
+                 : lane.sent != 0)
+    return;
+  for (; is_current && lane.oldest < receipt.next();
+       ++lane.oldest, --lane.sent, lane.parcels.pop_front()) {
+    const Parcel& parcel = lane.parcels.front();
+    lane.bytes -= parcel.entry().size();
+    lane.sent_bytes -= parcel.entry().size();
+    if (!parcel.job->tallies.empty()) parcel.job->tallies[parcel.item].direct.insert(from);
+    finish(parcel, {});
+  }
+  lane.silent_ticks = 0;
+  lane.suspected = lane.down = false;
+  lane.room = receipt.room();
+  lane.lagging = receipt.lagging();
+  lane.gone |= receipt.gone();
+  if (std::exchange(lane.missed, false) && !lane.gone) {
+    interest::Frame frame;
+    frame.mutable_missed()->add_filters(lane.member);
+    send_(from, frame, {});
+  }
+  if ((is_current && receipt.refused()) || (lane.gone && lane.sent == 0)) take_back(lane);
+  if (lane.sent < lane.parcels.size()) schedule(lane);
+  room_changed_ = true;
+}
+
+// --- Failures and time ---
+
+void Dispatcher::unreachable(PeerRef peer) {
+  for (auto lane = lanes_.lower_bound({peer.index(), 0});
+       lane != lanes_.end() && lane->second.peer == peer; ++lane)
+    lane->second.suspected = true;
+}
+
+// Returns false if the lane can be forgotten. Time is counted in ticks, so that a pause of this
+// process is not blamed on the peer.
+bool Dispatcher::review(Lane& lane) {
+  const bool listed = table_.contains(lane.peer, lane.member);
+  const bool is_ready = lane.room != 0 && !lane.lagging && !lane.suspected && !lane.down;
+  if (lane.parcels.empty() && !listed) return false;
+  if (lane.gone && lane.parcels.empty()) return true;
+  if (lane.parcels.empty() && is_ready) return ++lane.idle_ticks < idle_ticks_max;
+
+  ++lane.silent_ticks;
+  const unsigned limit =
+      host_.pastry.link_is_alive(lane.peer) ? slow_link_ticks_max : silent_ticks_max;
+  if (lane.silent_ticks > limit && !std::exchange(lane.down, true)) {
+    for (std::size_t index = 0; index < lane.sent; ++index) lane.parcels[index].in_doubt = true;
+    take_back(lane);
+    room_changed_ = true;
+  }
+  if (lane.silent_ticks > ticks_per_heartbeat) lane.suspected = true;
+  if (lane.silent_ticks == 2 || lane.silent_ticks % ticks_per_heartbeat == 0)
+    send_(lane.peer, frame_of(lane, 0), {});
+  return true;
+}
+
+void Dispatcher::tick() {
+  if (host_.now() >= tick_at_) {
+    for (auto lane = lanes_.begin(); lane != lanes_.end();)
+      lane = review(lane->second) || lane->second.due ? std::next(lane) : lanes_.erase(lane);
+    if (queues_.size() > lanes_.size())
+      std::erase_if(queues_, [](const auto& queue) { return queue.second.waiting.empty(); });
+    room_changed_ = true;
+    tick_at_ = lanes_.empty() ? never : host_.now() + host_.heartbeat() / ticks_per_heartbeat;
+  }
+  host_.env.wake_at(tick_at_);
+}
+
+void Dispatcher::shut_down() {
+  for (const auto& [key, lane] : lanes_)
+    for (const Parcel& parcel : lane.parcels) finish(parcel, errc::shutting_down);
+  for (const auto& [name, queue] : queues_)
+    for (const Parcel& parcel : queue.waiting) finish(parcel, errc::shutting_down);
+  lanes_.clear();
+  queues_.clear();
+  due_.clear();
+}
+
+void Dispatcher::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [key, lane] : lanes_) in_use.push_back(lane.peer);
+}
+
+}  // namespace canopy::pattern

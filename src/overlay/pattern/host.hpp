@@ -1,0 +1,34 @@
+// What the parts of this folder need from their node. They do no I/O and are not thread-safe.
+// Scribe must not run completions after they are destroyed.
+#pragma once
+
+#include "overlay/scribe/overlay_peer.hpp"
+#include "overlay/wire/interest_messages.hpp"
+
+namespace canopy::pattern {
+
+struct Host {
+  const scribe::Config& config;
+  pastry::Pastry& pastry;
+  scribe::Scribe& scribe;
+  wire::Env& env;
+
+  PeerRef self() const noexcept { return pastry.self(); }
+  MonoTime now() const { return env.now(); }
+  Duration heartbeat() const noexcept { return config.heartbeat_interval; }
+  // Requests a tick, and returns its time.
+  MonoTime wake_after(Duration delay) const {
+    const MonoTime time = now() + delay;
+    env.wake_at(time);
+    return time;
+  }
+  void send(PeerRef to, const interest::Frame& frame, Buffer body = {}) const {
+    pastry.send(to,
+                wire::InterestData{Buffer::copy_of(frame.SerializeAsString()), std::move(body)});
+  }
+};
+
+// Every peer is a member of this group, which carries the changes to the table.
+inline wire::GroupName table_group() { return scribe::internal_group("interest-table"); }
+
+}  // namespace canopy::pattern

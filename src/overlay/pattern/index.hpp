@@ -1,0 +1,156 @@
+// Answers who wants a name: a trie of the table's filters, and the hashes of the names that have
+// groups.
+//
+// Only the overlay's thread changes it. A subclass may lock it during changes for other readers.
+// state(), filters() and generation() need no lock.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <boost/unordered/unordered_flat_map.hpp>
+
+#include "base/peer.hpp"
+#include "base/time.hpp"
+#include "overlay/wire/scribe_messages.hpp"
+
+namespace canopy::pattern {
+
+// The same on every machine.
+std::uint64_t hash_text(std::string_view text, std::uint64_t seed = 0) noexcept;
+inline std::uint64_t hash_name(std::string_view creator, std::string_view name) noexcept {
+  return hash_text(name, hash_text(creator));
+}
+// 0 stands for no key.
+inline std::uint64_t hash_key(std::string_view key) noexcept {
+  return key.empty() ? 0 : hash_text(key) | 1U;
+}
+
+// Groups with such names are always in the table, so a new inbox needs no search for them.
+inline bool is_inbox(std::string_view name) noexcept { return name.starts_with("_INBOX."); }
+
+// A pattern that a peer subscribes to, or a member of a queue group. See interest.proto.
+struct Filter {
+  wire::GroupName name;
+  bool literal = false;
+  bool direct = false;
+  std::string queue = {};
+  std::string token_key = {};
+  bool token_only = false;
+  bool active = false;
+  PeerRef owner = {};
+  std::uint64_t id = 0;
+  std::uint64_t rank = 0;  // a hash of owner and id
+  bool near = true;        // the owner is in this peer's zone
+  MonoTime since = {};
+};
+
+using Filters = std::vector<const Filter*>;
+
+// The filters with one text. The other members describe the active ones.
+struct Targets {
+  struct Queue {
+    std::string name;  // empty for the direct filters without a queue, which each get a copy
+    Filters members;
+  };
+
+  Filters filters;
+  Filters subscribers;  // of the tree
+  wire::GroupName tree;
+  std::vector<Queue> queues;
+
+  bool active() const noexcept { return !subscribers.empty() || !queues.empty(); }
+};
+
+using Matches = std::vector<const Targets*>;
+
+namespace name_flag {
+inline constexpr std::uint32_t known = 1;       // its root has a group of this name
+inline constexpr std::uint32_t member = 2;      // the owner has a subscription to it
+inline constexpr std::uint32_t created = 4;     // or deleted
+inline constexpr std::uint32_t restricted = 8;  // not everybody may join
+}  // namespace name_flag
+
+// How many owners have announced a name, and with which flags.
+struct NameCounts {
+  std::uint32_t all = 0;
+  std::uint32_t created = 0;
+  std::uint32_t restricted = 0;
+  MonoTime restricted_since = {};
+};
+
+class Index {
+ public:
+  virtual ~Index() = default;
+
+  // The filter must stay unchanged until it is removed. Returns whether its text is new.
+  bool add(const Filter& filter);
+  void remove(const Filter& filter);
+  void change_name(std::uint64_t hash, std::uint32_t old_flags, std::uint32_t flags, MonoTime now);
+
+  enum class State : std::uint8_t {
+    loading,   // publishes wait
+    bypassed,  // every message goes to its name's group, where patterns find it by announcement
+    current,
+  };
+  void set_state(State state);
+  State state() const noexcept { return state_; }
+
+  // Replaces the contents of `matches`, which are valid until the next change.
+  void match(std::string_view creator, std::string_view name, Matches& matches) const;
+  const Targets* find(const Filter& same_text) const;
+  const NameCounts* find_name(std::uint64_t hash) const;
+  bool has_names() const noexcept { return !names_.empty(); }
+  bool has_restricted_names() const noexcept { return restricted_ != 0; }
+  std::size_t filters() const noexcept { return filters_; }
+  // Changes with the filters and the state.
+  std::uint64_t generation() const noexcept { return generation_; }
+
+ private:
+  virtual void begin_change() {}
+  virtual void end_change() {}
+
+  struct Change {
+    explicit Change(Index& changed) : index(changed) { index.begin_change(); }
+    ~Change() { index.end_change(); }
+    Change(const Change&) = delete;
+    Change& operator=(const Change&) = delete;
+    Index& index;
+  };
+
+  struct TextHash {
+    using is_transparent = void;
+    std::size_t operator()(std::string_view text) const noexcept { return hash_text(text); }
+  };
+  template <class Value>
+  using ByText = boost::unordered_flat_map<std::string, Value, TextHash, std::equal_to<>>;
+
+  // Wildcards are children like any other, under the keys `*` and `>`.
+  struct Node {
+    ByText<std::unique_ptr<Node>> children;
+    const Node* any_one = nullptr;
+    const Node* any_rest = nullptr;
+    Targets targets;
+  };
+  struct Space {
+    Node patterns;
+    Node literals;  // one level, keyed by the whole name
+  };
+
+  static std::vector<std::string_view> path_of(const Filter& filter);
+  static void link_wildcards(Node& node);
+  static void summarize(Targets& targets);
+  static void descend(const Node& node, std::string_view rest, Matches& matches);
+
+  ByText<std::unique_ptr<Space>> spaces_;
+  boost::unordered_flat_map<std::uint64_t, NameCounts> names_;
+  std::size_t restricted_ = 0;
+  std::atomic<std::size_t> filters_ = 0;
+  std::atomic<State> state_ = State::loading;
+  std::atomic<std::uint64_t> generation_ = 0;
+};
+
+}  // namespace canopy::pattern

@@ -1,0 +1,66 @@
+// The member's side of queue groups and direct subscriptions. It takes each publisher's messages
+// once and in order, as far as the member has room, and answers with receipts (dispatcher.hpp).
+#pragma once
+
+#include <map>
+
+#include "overlay/pattern/host.hpp"
+#include "overlay/wire/named_batch.hpp"
+
+namespace canopy::pattern {
+
+class Inlets {
+ public:
+  using Send = std::function<void(PeerRef to, const interest::Frame& frame, Buffer body)>;
+
+  struct Room {
+    std::uint32_t messages = 0;
+    bool lagging = false;  // it takes messages only by dropping others
+    bool gone = false;     // it will never take another
+  };
+
+  // Neither function may call Inlets.
+  class Member {
+   public:
+    virtual Room room() = 0;
+    // Takes a named batch whole. Returns false if the member has just left.
+    virtual bool take(const wire::MessageId& publisher, const wire::Batch& batch) = 0;
+
+   protected:
+    ~Member() = default;
+  };
+
+  // `send` must not call back.
+  Inlets(const Host& host, Send send) : host_(host), send_(std::move(send)) {}
+
+  void add(std::uint64_t id, Member& member) { members_[id] = &member; }
+  void remove(std::uint64_t id);
+  void remove_all();
+  // Tells the publishers that are waiting for this member.
+  void room_changed(std::uint64_t id);
+
+  void on_delivery(PeerRef from, const interest::Delivery& delivery, const Buffer& body);
+  void tick();
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  struct Stream {
+    std::uint64_t attempt = 0;
+    std::uint64_t next = 0;
+    bool refused = false;
+    bool waits = false;  // the last receipt offered no room
+    bool used = false;   // since the last sweep
+  };
+  using StreamKey = std::pair<std::uint64_t, PeerRef>;  // member and publisher
+
+  Room room_of(std::uint64_t id) const;
+  void answer(const StreamKey& key, Stream& stream, const Room& room);
+
+  const Host& host_;
+  const Send send_;
+  std::map<std::uint64_t, Member*> members_;
+  std::map<StreamKey, Stream> streams_;  // they outlive their member, to say how far it got
+  MonoTime sweep_at_ = never;
+};
+
+}  // namespace canopy::pattern

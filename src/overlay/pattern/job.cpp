@@ -1,0 +1,80 @@
+#include "overlay/pattern/job.hpp"
+
+#include <algorithm>
+
+#include <canopy/error.hpp>
+
+namespace canopy::pattern {
+
+void Job::finish(std::uint32_t index, errc error, bool wanted) {
+  Item& item = items[index];
+  item.accepted |= error == errc{};
+  item.wanted |= wanted;
+  if (item.error == errc{} && error != errc::no_such_group) item.error = error;
+  if (--item.copies == 0) --incomplete;
+}
+
+errc Job::error_of(const Item& item) const noexcept {
+  // Without an acknowledgement, only this peer's own refusals are reported.
+  if (ack == wire::AckMode::none && item.error == errc::timed_out) return {};
+  if (ack == wire::AckMode::none || item.error != errc{} || item.accepted) return item.error;
+  return errc::no_such_group;
+}
+
+bool Job::has_failed() const noexcept {
+  return std::ranges::any_of(
+      items, [this](const Item& item) { return item.copies == 0 && error_of(item) != errc{}; });
+}
+
+// A lower bound, also if the table lists peers that have gone.
+std::uint64_t Job::members_reached(std::uint32_t index) const {
+  const Tally& tally = tallies[index];
+  const std::uint64_t distinct = tally.sum - std::min(tally.sum, tally.overlap);
+  const auto others = std::ranges::count_if(
+      tally.direct, [&](PeerRef peer) { return !tally.expected.contains(peer); });
+  return std::max(tally.largest, std::min<std::uint64_t>(distinct, tally.expected.size())) +
+         static_cast<std::uint64_t>(others);
+}
+
+bool Job::continues(std::uint32_t index) const {
+  const Item& item = items[index];
+  const Item& previous = items[index - 1];
+  return item.copies == 0 && !item.reported && item.sequence == previous.sequence + 1 &&
+         item.outcome == previous.outcome && item.wanted == previous.wanted &&
+         item.in_group == previous.in_group &&
+         (item.outcome == no_outcome || item.offset == previous.offset + 1) &&
+         error_of(item) == error_of(previous) &&
+         (tallies.empty() || (members_reached(index) == members_reached(index - 1) &&
+                              tallies[index].complete == tallies[index - 1].complete));
+}
+
+void Job::report(PeerRef self, const wire::MessageId& publisher) {
+  const auto size = static_cast<std::uint32_t>(items.size());
+  for (std::uint32_t first = 0; first < size; ++first) {
+    const Item& item = items[first];
+    if (item.copies != 0 || item.reported) continue;
+    scribe::PublishOutcome outcome;
+    if (item.outcome != no_outcome) outcome = outcomes[item.outcome];
+    if (item.outcome == no_outcome && item.accepted) outcome.root = self;
+    if (outcome.epoch != 0) outcome.sequence += item.offset;
+    outcome.error = {};
+    if (const errc error = error_of(item); error != errc{}) outcome.error = error;
+    outcome.id = {};
+    if (item.sequence != 0)
+      outcome.id = {publisher.publisher, publisher.incarnation, item.sequence};
+    outcome.no_members = !item.wanted && !outcome.error;
+    outcome.without_group = !item.in_group;
+    if (!tallies.empty()) {
+      outcome.reach = tallies[first].complete ? wire::Reach{} : missed;
+      outcome.reach.members = members_reached(first);
+      outcome.reach.complete = tallies[first].complete;
+    }
+    outcome.offset = first;
+    items[first].reported = true;
+    for (; first + 1 < size && continues(first + 1); ++first) items[first + 1].reported = true;
+    outcome.count = first + 1 - outcome.offset;
+    done(outcome);
+  }
+}
+
+}  // namespace canopy::pattern

@@ -1,0 +1,237 @@
+#include "overlay/pattern/peer.hpp"
+
+#include <algorithm>
+
+namespace canopy::pattern {
+
+Peer::Peer(const Host& host, std::shared_ptr<Index> index, OnMissed on_missed)
+    : host_(host), index_(std::move(index)), on_missed_(std::move(on_missed)) {}
+
+void Peer::depart() {
+  replicator_.depart();
+  advertiser_.depart();
+  inlets_.remove_all();
+  router_.dispatcher().shut_down();
+  flush();
+}
+
+Dispatcher::Send Peer::sender() {
+  return [this](PeerRef to, const interest::Frame& frame, Buffer body) {
+    if (to != host_.self()) return host_.send(to, frame, std::move(body));
+    to_self_.emplace_back(frame, std::move(body));
+  };
+}
+
+void Peer::flush() {
+  flush_again_ = true;
+  if (std::exchange(flushing_, true)) return;
+  while (std::exchange(flush_again_, false) || !to_self_.empty()) {
+    for (; !to_self_.empty(); to_self_.pop_front())
+      handle(host_.self(), to_self_.front().first, to_self_.front().second);
+    router_.flush();
+  }
+  flushing_ = false;
+}
+
+void Peer::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack, Buffer body,
+                   scribe::PublishCompletion done, const scribe::PublishTerms& terms) {
+  if (index_->state() != Index::State::loading) {
+    router_.publish(name, key, ack, std::move(body), std::move(done), terms);
+    return flush();
+  }
+  if (held_bytes_ >= host_.config.pending_bytes_max) {
+    host_.scribe.break_chain(terms.chain);
+    scribe::PublishOutcome outcome;
+    outcome.error = errc::queue_full;
+    outcome.count = terms.count;
+    return done(outcome);
+  }
+  held_bytes_ += body.size() + 512;
+  replicator_.when_loaded([=, this] { publish(name, key, ack, body, done, terms); });
+}
+
+// --- Subscriptions ---
+
+std::uint64_t Peer::add_filter(Filter filter, Inlets::Member* member, Advertiser::Done done) {
+  filter.direct = member != nullptr;
+  const std::uint64_t id = advertiser_.add_filter(std::move(filter), std::move(done));
+  if (member) inlets_.add(id, *member);
+  return id;
+}
+
+void Peer::remove_filter(std::uint64_t id) {
+  advertiser_.remove_filter(id);
+  inlets_.remove(id);
+  flush();
+}
+
+void Peer::room_changed(std::uint64_t member) {
+  inlets_.room_changed(member);
+  flush();
+}
+
+bool Peer::add_member(const Id& group, const wire::GroupName& name, Advertiser::Done done) {
+  if (advertiser_.add_member(group, name) && index_->state() != Index::State::loading) return true;
+  replicator_.when_loaded([this, done = std::move(done)] { advertiser_.when_confirmed(done); });
+  return false;
+}
+
+void Peer::group_changed(const wire::GroupName& name, bool restricted, Advertiser::Done done) {
+  replicator_.when_loaded([=, this] {
+    const auto rematch = [=, this] { matcher_.group_changed(name, done); };
+    if (advertiser_.add_definition(name, restricted)) {
+      // No filter matches the name. A later one makes publishers announce it again.
+      return index_->state() == Index::State::current ? done() : rematch();
+    }
+    advertiser_.when_confirmed(rematch);
+  });
+}
+
+wire::Batch Peer::receive(const wire::Multicast& message, const std::string& creator) {
+  const std::uint64_t seed = hash_text(creator);
+  const MonoTime known_since = host_.now() - host_.heartbeat();
+  // A publisher that was cut off when the access list was made has not heard of it.
+  const auto is_restricted = [&](std::uint64_t hash) {
+    const NameCounts* counts = index_->has_restricted_names() ? index_->find_name(hash) : nullptr;
+    return counts && counts->restricted != 0 && counts->restricted_since <= known_since;
+  };
+  wire::MessageId id = message.id;
+  bool whole = true;
+  for (wire::BatchReader reader(message.body.view(), message.count); !reader.done();) {
+    const std::string_view bytes = reader.next();
+    if (!wire::NamedEntry::is_valid(bytes)) return {};
+    const wire::NamedEntry entry = wire::NamedEntry::parse(bytes);
+    const std::uint64_t hash = hash_text(entry.name, seed);
+    id.sequence = entry.number;
+    if (is_restricted(hash)) {
+      whole = false;
+    } else {
+      last_names_.record(hash, id, entry.content);
+    }
+  }
+  if (whole) return {message.body, message.count};
+  wire::BatchWriter allowed;
+  for (wire::BatchReader reader(message.body.view(), message.count); !reader.done();) {
+    const wire::NamedEntry entry = wire::NamedEntry::parse(reader.next());
+    if (!is_restricted(hash_text(entry.name, seed))) entry.append_to(allowed);
+  }
+  return allowed.count() == 0 ? wire::Batch{} : allowed.finish();
+}
+
+void Peer::last(const wire::GroupName& name,
+                std::function<void(const std::optional<wire::Multicast>&)> done) {
+  const NameCounts* counts = index_->find_name(hash_name(name.creator, name.name));
+  index_->match(name.creator, name.name, matches_);
+  const Filter* oldest = nullptr;
+  for (const Targets* targets : matches_) {
+    for (const Filter* filter : targets->subscribers)
+      if (!oldest || filter->since < oldest->since) oldest = filter;
+  }
+  if (!oldest || (counts && counts->created != 0)) return done(std::nullopt);
+  interest::Frame frame;
+  interest::LastRequest& request = *frame.mutable_last_request();
+  request.set_number(++last_call_);
+  request.set_creator(name.creator);
+  request.set_name(name.name);
+  last_calls_[last_call_] = {host_.wake_after(host_.heartbeat()), std::move(done)};
+  sender()(oldest->owner, frame, {});
+  flush();
+}
+
+// --- Events ---
+
+bool Peer::ready_to_publish(const Id& group, const wire::GroupName& name) {
+  const bool bypassed = index_->state() != Index::State::current;
+  if ((!bypassed && index_->filters() == 0) || scribe::is_internal(name)) return true;
+  index_->match(name.creator, name.name, matches_);
+  const auto is_wanted = [&](Scope scope) {
+    return std::ranges::any_of(matches_, [&](const Targets* targets) {
+      return !targets->subscribers.empty() &&
+             scope_of(targets->subscribers.front()->name.name) == scope;
+    });
+  };
+  const bool narrow = bypassed || is_wanted(Scope::first_segment);
+  const bool wide = is_wanted(Scope::all_names);
+  const bool ready = !narrow || announcer_.ready_to_publish(group, name);
+  return (!wide || wide_announcer_.ready_to_publish(group, name)) && ready;
+}
+
+bool Peer::on_multicast(const wire::Multicast& message) {
+  return replicator_.on_multicast(message) || announcer_.on_multicast(message) ||
+         wide_announcer_.on_multicast(message) || matcher_.on_multicast(message);
+}
+
+void Peer::on_lost(const Id& group, LossCause cause) {
+  replicator_.on_lost(group);
+  announcer_.on_lost(group);
+  wide_announcer_.on_lost(group);
+  matcher_.on_lost(group, cause);
+}
+
+void Peer::on_detached(const Id& group, boost::system::error_code reason) {
+  replicator_.on_detached(group);
+  announcer_.on_detached(group);
+  wide_announcer_.on_detached(group);
+  matcher_.on_detached(group, reason);
+}
+
+void Peer::on_data(PeerRef from, const wire::InterestData& data) {
+  interest::Frame frame;
+  if (!frame.ParseFromArray(data.header.data(), static_cast<int>(data.header.size()))) return;
+  handle(from, frame, data.body);
+  flush();
+}
+
+void Peer::handle(PeerRef from, const interest::Frame& frame, const Buffer& body) {
+  if (frame.has_delivery()) return inlets_.on_delivery(from, frame.delivery(), body);
+  if (frame.has_receipt()) return router_.dispatcher().on_receipt(from, frame.receipt());
+  if (frame.has_missed()) {
+    for (const std::uint64_t filter : frame.missed().filters()) on_missed_.filter(filter);
+    const auto& names = frame.missed().names();
+    for (const Id& group : advertiser_.groups_named({names.begin(), names.end()}))
+      on_missed_.group(group);
+  } else if (frame.has_last_request()) {
+    const interest::LastRequest& request = frame.last_request();
+    interest::Frame reply;
+    reply.set_last_reply(request.number());
+    sender()(from, reply,
+             Buffer::copy_of(last_names_.find(hash_name(request.creator(), request.name()))));
+  } else if (frame.has_last_reply()) {
+    if (const auto call = last_calls_.extract(frame.last_reply()))
+      call.mapped().done(LastNames::decode(body));
+  } else {
+    replicator_.on_frame(from, frame);
+  }
+}
+
+void Peer::tick() {
+  replicator_.tick();
+  advertiser_.tick();
+  announcer_.tick();
+  wide_announcer_.tick();
+  matcher_.tick();
+  inlets_.tick();
+  router_.tick();
+  while (!last_calls_.empty() && last_calls_.begin()->second.deadline <= host_.now())
+    last_calls_.extract(last_calls_.begin()).mapped().done(std::nullopt);
+  if (!last_calls_.empty()) host_.env.wake_at(last_calls_.begin()->second.deadline);
+  flush();
+}
+
+Peer::Counters Peer::counters() const {
+  return {announcer_.counters().announcements + wide_announcer_.counters().announcements,
+          announcer_.counters().timeouts + wide_announcer_.counters().timeouts,
+          index_->filters(),
+          table_.names(),
+          index_->state() == Index::State::current ? 0U : 1U,
+          router_.dispatcher().reassigned()};
+}
+
+void Peer::collect_peers(std::vector<PeerRef>& in_use) const {
+  table_.collect_peers(in_use);
+  replicator_.collect_peers(in_use);
+  router_.dispatcher().collect_peers(in_use);
+  inlets_.collect_peers(in_use);
+}
+
+}  // namespace canopy::pattern

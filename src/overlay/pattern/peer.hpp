@@ -1,0 +1,113 @@
+// Patterns and queue groups on one peer: the parts of this folder, and what their host calls.
+// README.md explains the protocol. No I/O. Not thread-safe.
+#pragma once
+
+#include "overlay/pattern/announcer.hpp"
+#include "overlay/pattern/inlets.hpp"
+#include "overlay/pattern/last_names.hpp"
+#include "overlay/pattern/matcher.hpp"
+#include "overlay/pattern/replicator.hpp"
+#include "overlay/pattern/router.hpp"
+
+namespace canopy::pattern {
+
+class Peer {
+ public:
+  // Messages may have been published without this peer's entry for them.
+  struct OnMissed {
+    std::function<void(std::uint64_t filter)> filter;
+    std::function<void(const Id& group)> group;
+  };
+
+  // The index is shared so that other threads can keep using it.
+  Peer(const Host& host, std::shared_ptr<Index> index, OnMissed on_missed);
+  Peer(const Peer&) = delete;
+  Peer& operator=(const Peer&) = delete;
+
+  // Call it once the peer is active in the ring, and depart() before Scribe departs.
+  void start() { replicator_.start(); }
+  void depart();
+
+  // As Router::publish. `done` may be called within the call.
+  void publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack, Buffer body,
+               scribe::PublishCompletion done, const scribe::PublishTerms& terms);
+
+  // --- Subscriptions ---
+
+  // For a pattern, join its scribe::filter_group() first. For a direct filter, give its member.
+  // `done` is called as by Advertiser::add_filter.
+  std::uint64_t add_filter(Filter filter, Inlets::Member* member, Advertiser::Done done);
+  void remove_filter(std::uint64_t id);
+  bool has_room_for_filter() const noexcept { return index_->filters() < table_filters_max / 2; }
+  void room_changed(std::uint64_t member);
+  // This peer has joined the group for a subscription. Returns true if publishers send to it
+  // already. Otherwise `done` is called when they do.
+  bool add_member(const Id& group, const wire::GroupName& name, Advertiser::Done done);
+  void remove_member(const Id& group) { advertiser_.remove_member(group); }
+  // Calls `done` when publishers and patterns know of a new group or access list.
+  void group_changed(const wire::GroupName& name, bool restricted, Advertiser::Done done);
+  // Checks and notes a multicast of a pattern's tree. Returns the messages to deliver.
+  wire::Batch receive(const wire::Multicast& message, const std::string& creator);
+  // The latest message of a name that had no group. `done` may be called within the call.
+  void last(const wire::GroupName& name,
+            std::function<void(const std::optional<wire::Multicast>&)> done);
+  Matcher& matcher() noexcept { return matcher_; }
+
+  // --- scribe::Events, and the transport ---
+
+  bool ready_to_publish(const Id& group, const wire::GroupName& name);
+  // Returns whether the message was for this class.
+  bool on_multicast(const wire::Multicast& message);
+  void on_lost(const Id& group, LossCause cause);
+  void on_detached(const Id& group, boost::system::error_code reason);
+  void on_data(PeerRef from, const wire::InterestData& data);
+  void root_state_changed(const Id& group) { advertiser_.root_state_changed(group); }
+  void on_older_peer(PeerRef peer, bool linked) { replicator_.on_older_peer(peer, linked); }
+  void unreachable(PeerRef peer) { router_.dispatcher().unreachable(peer); }
+  void tick();
+
+  struct Counters {
+    std::uint64_t announcements = 0;
+    std::uint64_t announcement_timeouts = 0;
+    std::uint64_t filters = 0;
+    std::uint64_t names = 0;
+    std::uint64_t bypassed = 0;
+    std::uint64_t reassigned = 0;
+  };
+  Counters counters() const;
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  struct LastCall {
+    MonoTime deadline;
+    std::function<void(const std::optional<wire::Multicast>&)> done;
+  };
+
+  Dispatcher::Send sender();
+  void handle(PeerRef from, const interest::Frame& frame, const Buffer& body);
+  void flush();
+
+  const Host host_;
+  const std::shared_ptr<Index> index_;
+  const OnMissed on_missed_;
+  Table table_{host_.env.peers(), host_.self(), *index_};
+  Advertiser advertiser_{host_, table_, *index_};
+  Router router_{host_, table_, *index_, sender(), [this] { flush(); }};
+  Replicator replicator_{host_, table_, *index_, advertiser_,
+                         [this](const Table::News& news) { router_.report_missed(news); }};
+  Inlets inlets_{host_, sender()};
+  LastNames last_names_{host_.config.last_bytes_max / 2};
+  Announcer announcer_{host_.config, host_.scribe, host_.env, Scope::first_segment};
+  Announcer wide_announcer_{host_.config, host_.scribe, host_.env, Scope::all_names};
+  Matcher matcher_{host_.config, host_.scribe, host_.env};
+
+  std::deque<std::pair<interest::Frame, Buffer>> to_self_;
+  std::map<std::uint64_t, LastCall> last_calls_;
+  std::uint64_t last_call_ = 0;
+  std::size_t held_bytes_ = 0;  // of publishes that wait for the table
+  bool flushing_ = false;
+  bool flush_again_ = false;
+  Matches matches_;
+};
+
+}  // namespace canopy::pattern

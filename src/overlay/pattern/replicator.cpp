@@ -1,0 +1,212 @@
+#include "overlay/pattern/replicator.hpp"
+
+#include <algorithm>
+
+namespace canopy::pattern {
+namespace {
+
+constexpr std::size_t askers_max = 1024;
+constexpr std::size_t repairs_max = 64;  // owners asked at once
+// Neighbours are asked in turn. Then all owners are asked for their versions, and have as long.
+constexpr unsigned fetch_attempts = 8;
+// In heartbeats. An owner expires after three to four intervals of silence.
+constexpr int age_interval = 10;
+constexpr unsigned silent_rounds_max = 3;
+constexpr int older_peer_memory = 10;
+
+}  // namespace
+
+void Replicator::start() {
+  hold_until_ = host_.wake_after(host_.heartbeat());
+  age_at_ = host_.now() + age_interval * host_.heartbeat();
+  join();
+  update_state();
+}
+
+void Replicator::join() {
+  join_at_ = never;
+  host_.scribe.join(table_group(), [this](boost::system::error_code error) {
+    if (error) return on_detached(group_);
+    advertiser_.remind();
+    fetches_ = 0;
+    fetch_table();
+  });
+}
+
+void Replicator::on_detached(const Id& group) {
+  if (group == group_ && !departed_) join_at_ = host_.wake_after(host_.heartbeat());
+}
+
+void Replicator::depart() {
+  departed_ = true;
+  join_at_ = fetch_at_ = repair_at_ = never;
+  update_state();
+}
+
+void Replicator::when_loaded(std::function<void()> task) {
+  if (index_.state() != Index::State::loading && held_.empty()) return task();
+  held_.push_back(std::move(task));
+}
+
+void Replicator::update_state() {
+  using State = Index::State;
+  const bool sees_older_peer = !older_peers_.empty() || older_peer_until_ != never;
+  if (!loaded_ && !departed_ && host_.now() < hold_until_ &&
+      !(sees_older_peer && hold_until_ != never))
+    return;
+  if (std::exchange(hold_until_, MonoTime{}) != MonoTime{} && !departed_) advertiser_.start();
+  // With a limit on creators, only the root can say whether a name may be used.
+  const bool usable = loaded_ && table_.is_usable() && !sees_older_peer && !host_.config.creators;
+  index_.set_state(usable ? State::current : State::bypassed);
+  for (const auto& task : std::exchange(held_, {})) task();
+}
+
+void Replicator::on_older_peer(PeerRef peer, bool linked) {
+  if (linked) {
+    older_peers_.insert(peer);
+    older_peer_until_ = never;
+    advertiser_.set_sees_older_peer(true);
+    update_state();
+  } else if (older_peers_.erase(peer) != 0 && older_peers_.empty()) {
+    older_peer_until_ = host_.wake_after(older_peer_memory * host_.heartbeat());
+  }
+}
+
+// --- Updates ---
+
+bool Replicator::on_multicast(const wire::Multicast& message) {
+  if (message.group != group_) return false;
+  const std::string_view bytes = message.body.view();
+  interest::Update update;
+  if (message.count == 1 && update.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+    apply(update);
+    if (update.asks_owners()) advertiser_.remind();
+  }
+  if (message.asking.asker) {
+    host_.scribe.expect_replies(message, 1);
+    advertiser_.when_confirmed([this, id = message.id] { host_.scribe.decline(id); });
+  }
+  return true;
+}
+
+void Replicator::apply(const interest::Update& update) {
+  const PeerRef owner = table_.owner_of(update);
+  // An earlier process with this peer's name is an owner like any other.
+  if (!owner || owner == host_.self()) return;
+  const Table::News news = table_.apply(owner, update, host_.now());
+  advertiser_.cover(news.texts);
+  on_news_(news);
+  // A change that was overtaken arrives in a moment.
+  if (!table_.behind().empty() && repair_at_ == never)
+    repair_at_ = host_.wake_after(host_.heartbeat() / 20);
+  update_state();
+}
+
+// If this peer's branch was cut off, its parent has what it missed. If two trees have merged, only
+// the owners do.
+void Replicator::on_lost(const Id& group) {
+  if (group != group_ || departed_) return;
+  advertiser_.remind();
+  if (fetch_at_ != never) return;
+  fetches_ = 0;
+  fetch_table();
+}
+
+// --- Fetching ---
+
+// The parent comes first, because it has every update that this peer's membership came too late
+// for.
+void Replicator::fetch_table() {
+  fetch_at_ = never;
+  wire::Peers candidates;
+  if (const auto view = host_.scribe.view(group_); view && view->parent)
+    candidates.push_back(view->parent);
+  for (const PeerRef leaf : host_.pastry.closest(group_, fetch_attempts))
+    if (leaf != host_.self()) candidates.push_back(leaf);
+  if (candidates.empty()) return set_loaded();
+  std::erase_if(candidates, [this](PeerRef peer) { return older_peers_.contains(peer); });
+
+  if (candidates.empty()) fetches_ = std::max(fetches_, fetch_attempts);
+  if (fetches_ >= 2 * fetch_attempts && table_.behind().empty()) return set_loaded();
+  if (fetches_ == fetch_attempts) advertiser_.ask_owners();
+  if (fetches_ < fetch_attempts) {
+    const PeerRef source = candidates[fetches_ % candidates.size()];
+    interest::Frame frame;
+    *frame.mutable_fetch() = table_.versions();
+    sources_.try_emplace(source, 0);
+    host_.send(source, frame);
+  }
+  ++fetches_;
+  fetch_at_ = host_.wake_after(host_.heartbeat() / 4);
+}
+
+void Replicator::on_frame(PeerRef from, const interest::Frame& frame) {
+  const auto source = sources_.find(from);
+  if (frame.has_page() && frame.page().pages() != 0) {
+    if (source != sources_.end()) {
+      ++source->second;
+      fetch_at_ = host_.wake_after(host_.heartbeat());  // a large table takes its time
+    }
+    apply(frame.page());
+  } else if (frame.has_fetched() && source != sources_.end()) {
+    if (std::exchange(source->second, 0) >= frame.fetched()) set_loaded();
+  } else if (frame.has_fetch()) {
+    if (loaded_ || frame.fetch().own_only()) return answer(from, frame.fetch());
+    if (askers_.size() < askers_max) askers_[from] = frame.fetch();
+  }
+}
+
+void Replicator::answer(PeerRef to, const interest::Fetch& fetch) {
+  // The answer to an earlier request is still on its way.
+  if (host_.pastry.group_backlog(to, Id{}) > 2 * host_.config.window_usual) return;
+  std::vector<interest::Update> pages = table_.pages_for(fetch, host_.now());
+  interest::Frame frame;
+  for (interest::Update& page : pages) {
+    *frame.mutable_page() = std::move(page);
+    host_.send(to, frame);
+  }
+  if (fetch.own_only()) return;
+  frame.set_fetched(static_cast<std::uint32_t>(pages.size()));
+  host_.send(to, frame);
+}
+
+void Replicator::set_loaded() {
+  loaded_ = true;
+  fetch_at_ = never;
+  sources_.clear();
+  for (const auto& [peer, fetch] : std::exchange(askers_, {})) answer(peer, fetch);
+  update_state();
+}
+
+void Replicator::tick() {
+  const MonoTime now = host_.now();
+  if (now >= join_at_) join();
+  if (now >= fetch_at_) fetch_table();
+  if (now >= repair_at_) {
+    const std::vector<PeerRef>& behind = table_.behind();
+    interest::Frame frame;
+    frame.mutable_fetch()->set_own_only(true);
+    for (std::size_t index = 0; index < std::min(behind.size(), repairs_max); ++index)
+      host_.send(behind[index], frame);
+    repair_at_ = behind.empty() ? never : now + host_.heartbeat();
+  }
+  if (now >= age_at_) {
+    table_.age(silent_rounds_max);
+    age_at_ = now + age_interval * host_.heartbeat();
+  }
+  if (now >= older_peer_until_) {
+    older_peer_until_ = never;
+    advertiser_.set_sees_older_peer(false);
+  }
+  update_state();
+  host_.env.wake_at(std::min({join_at_, fetch_at_, repair_at_, age_at_, older_peer_until_,
+                              hold_until_ > now ? hold_until_ : never}));
+}
+
+void Replicator::collect_peers(std::vector<PeerRef>& in_use) const {
+  in_use.insert(in_use.end(), older_peers_.begin(), older_peers_.end());
+  for (const auto& [peer, fetch] : askers_) in_use.push_back(peer);
+  for (const auto& [peer, pages] : sources_) in_use.push_back(peer);
+}
+
+}  // namespace canopy::pattern

@@ -1,0 +1,72 @@
+// Keeps this peer's table up to date. It joins the table's group, copies the table from a
+// neighbour, applies the updates that follow, fetches what it has missed, and forgets silent
+// owners.
+#pragma once
+
+#include "overlay/pattern/advertiser.hpp"
+
+namespace canopy::pattern {
+
+class Replicator {
+ public:
+  using OnNews = std::function<void(const Table::News&)>;
+
+  Replicator(const Host& host, Table& table, Index& index, Advertiser& advertiser, OnNews on_news)
+      : host_(host),
+        table_(table),
+        index_(index),
+        advertiser_(advertiser),
+        on_news_(std::move(on_news)) {}
+
+  // Call it once the peer is active in the ring.
+  void start();
+  // Calls `task` when the table is loaded, or after a heartbeat at most; possibly within the call.
+  void when_loaded(std::function<void()> task);
+  void depart();
+
+  // A link to a peer without the table was opened or closed.
+  void on_older_peer(PeerRef peer, bool linked);
+
+  // Events of any group. on_multicast returns whether the message was for this class.
+  bool on_multicast(const wire::Multicast& message);
+  void on_lost(const Id& group);
+  void on_detached(const Id& group);
+  void on_frame(PeerRef from, const interest::Frame& frame);
+
+  void tick();
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  void join();
+  void apply(const interest::Update& update);
+  void fetch_table();
+  void answer(PeerRef to, const interest::Fetch& fetch);
+  void set_loaded();
+  void update_state();
+
+  const Host& host_;
+  Table& table_;
+  Index& index_;
+  Advertiser& advertiser_;
+  const OnNews on_news_;
+  const Id group_ = scribe::group_id(table_group(), Id::bits);
+
+  bool loaded_ = false;
+  bool departed_ = false;
+  MonoTime hold_until_ = never;
+  std::deque<std::function<void()>> held_;
+  std::map<PeerRef, interest::Fetch> askers_;  // waiting until this peer has loaded its own table
+
+  unsigned fetches_ = 0;                      // since the last one that was answered
+  std::map<PeerRef, std::uint32_t> sources_;  // the peers asked, and their pages so far
+
+  std::set<PeerRef> older_peers_;
+  MonoTime older_peer_until_ = never;
+
+  MonoTime join_at_ = never;
+  MonoTime fetch_at_ = never;
+  MonoTime repair_at_ = never;
+  MonoTime age_at_ = never;
+};
+
+}  // namespace canopy::pattern

@@ -1,0 +1,298 @@
+#include "overlay/pattern/table.hpp"
+
+#include <algorithm>
+
+#include <boost/unordered/unordered_flat_set.hpp>
+
+#include "base/mix.hpp"
+#include "base/text.hpp"
+#include "overlay/wire/named_batch.hpp"
+
+namespace canopy::pattern {
+namespace {
+
+constexpr std::size_t early_updates_max = 256;  // of one owner
+constexpr std::uint32_t owner_pages_max = 16'384;
+constexpr int owner_addresses_max = 16;
+
+std::string id_text(const Id& id) {
+  const Id::Bytes bytes = id.to_bytes();
+  return {bytes.begin(), bytes.end()};
+}
+
+std::uint32_t age_ms(MonoTime since, MonoTime now) {
+  const auto age = std::chrono::ceil<std::chrono::milliseconds>(now - since).count();
+  return static_cast<std::uint32_t>(std::clamp<std::int64_t>(age, 1, UINT32_MAX));
+}
+
+}  // namespace
+
+void write_owner(const PeerDescriptor& peer, interest::Owner& to) {
+  to.set_id(id_text(peer.id));
+  to.set_incarnation(peer.incarnation);
+  to.set_name(peer.name);
+  to.set_roles(peer.roles);
+  to.set_zone(peer.zone);
+  for (const Endpoint& endpoint : peer.addresses) {
+    interest::Address& address = *to.add_addresses();
+    address.set_host(endpoint.host);
+    address.set_port(endpoint.port);
+  }
+}
+
+void write_filter(const Filter& filter, interest::Filter& to) {
+  to.set_id(filter.id);
+  to.set_creator(filter.name.creator);
+  to.set_text(filter.name.name);
+  to.set_literal(filter.literal);
+  to.set_direct(filter.direct);
+  to.set_queue(filter.queue);
+  to.set_active(filter.active);
+  to.set_token_key(filter.token_key);
+  to.set_token_only(filter.token_only);
+}
+
+Table::~Table() {
+  for (auto& [ref, owner] : owners_)
+    for (const auto& [id, filter] : owner.filters) index_.remove(filter);
+}
+
+PeerRef Table::owner_of(const interest::Update& update) {
+  const interest::Owner& owner = update.owner();
+  if (owner.id().size() != Id::byte_count || !is_valid_name(owner.name()) ||
+      owner.addresses_size() > owner_addresses_max)
+    return {};
+  Id::Bytes bytes{};
+  std::ranges::copy(owner.id(), bytes.begin());
+  PeerDescriptor peer{Id::from_bytes(bytes),
+                      owner.incarnation(),
+                      owner.name(),
+                      {},
+                      static_cast<std::uint8_t>(owner.roles()),
+                      owner.zone()};
+  for (const interest::Address& address : owner.addresses())
+    peer.addresses.push_back({address.host(), static_cast<std::uint16_t>(address.port())});
+  return peers_.intern(std::move(peer));
+}
+
+Table::News Table::apply(PeerRef ref, const interest::Update& update, MonoTime now) {
+  News news{ref, {}, {}, {}};
+  Owner& owner = owners_[ref];
+  const std::uint64_t before = owner.version;
+  owner.latest = std::max(owner.latest, update.version());
+  if (update.pages() == 0) owner.silent_rounds = 0;
+
+  if (update.version() <= owner.version) {
+    // It is known already.
+  } else if (update.pages() != 0) {
+    take_page(owner, update, now, news);
+  } else if (update.from_empty() || update.previous() == owner.version) {
+    if (update.previous() != owner.version) keep_only(owner, {});
+    change(owner, update, now, news);
+    owner.version = update.version();
+  } else if (update.previous() != update.version()) {
+    // Its sender takes the acknowledgement to mean that it is in force.
+    change(owner, update, now, news);
+    if (owner.early.size() < early_updates_max) owner.early.emplace(update.version(), update);
+  }
+
+  if (owner.version != before) {
+    owner.early.erase(owner.early.begin(), owner.early.upper_bound(owner.version));
+    for (const auto& [version, early] : owner.early) {
+      change(owner, early, now, news);
+      if (early.previous() == owner.version) owner.version = version;
+    }
+  }
+  std::erase(behind_, ref);
+  if (owner.version < owner.latest) behind_.push_back(ref);
+  return news;
+}
+
+void Table::take_page(Owner& owner, const interest::Update& page, MonoTime now, News& news) {
+  if (page.page() == 0) owner.pages.clear();
+  if (page.page() != owner.pages.size() || page.pages() > owner_pages_max ||
+      (!owner.pages.empty() && owner.pages.front().version() != page.version()))
+    return;
+  owner.pages.push_back(page);
+  if (owner.pages.size() < page.pages()) return;
+  const std::vector<interest::Update> pages = std::exchange(owner.pages, {});
+  keep_only(owner, pages);
+  for (const interest::Update& each : pages) change(owner, each, now, news);
+  owner.version = page.version();
+}
+
+void Table::keep_only(Owner& owner, const std::vector<interest::Update>& pages) {
+  boost::unordered_flat_set<std::uint64_t> filters;
+  boost::unordered_flat_set<std::uint64_t> names;
+  for (const interest::Update& page : pages) {
+    for (const interest::Filter& filter : page.filters()) filters.insert(filter.id());
+    for (const interest::Name& name : page.names()) names.insert(name.hash());
+  }
+  for (auto next = owner.filters.begin(); next != owner.filters.end();) {
+    if (const std::uint64_t id = (next++)->first; !filters.contains(id)) remove_filter(owner, id);
+  }
+  names_ -= boost::unordered::erase_if(owner.names, [&](const auto& name) {
+    if (names.contains(name.first)) return false;
+    index_.change_name(name.first, name.second.flags, 0, {});
+    return true;
+  });
+  mark(owner.truncated, false);
+  mark(owner.sees_older_peer, false);
+}
+
+void Table::change(Owner& owner, const interest::Update& update, MonoTime now, News& news) {
+  for (const interest::Filter& filter : update.filters()) set_filter(owner, filter, now, news);
+  for (const std::uint64_t id : update.removed()) remove_filter(owner, id);
+  for (const interest::Name& name : update.names()) set_name(owner, name, now, news);
+  mark(owner.sees_older_peer, update.sees_older_peer());
+}
+
+void Table::set_filter(Owner& owner, const interest::Filter& entry, MonoTime now, News& news) {
+  if (entry.text().empty() || entry.text().size() > wire::long_name_bytes_max) return;
+  const auto known = owner.filters.find(entry.id());
+  const bool is_new = known == owner.filters.end();
+  if (!is_new && (known->second.active || !entry.active())) return;
+  if (is_new && index_.filters() >= table_filters_max) return mark(owner.truncated, true);
+  remove_filter(owner, entry.id());
+  const PeerDescriptor& peer = peers_[news.owner];
+  const Filter& filter = owner.filters[entry.id()] = {
+      {entry.text(), entry.creator()},
+      entry.literal(),
+      entry.direct(),
+      entry.queue(),
+      entry.token_key(),
+      entry.token_only(),
+      entry.active(),
+      news.owner,
+      entry.id(),
+      mix64(peer.id.high64() ^ mix64(peer.incarnation ^ mix64(entry.id()))),
+      peer.zone == peers_[self_].zone,
+      now - std::chrono::milliseconds(entry.age_ms())};
+  if (index_.add(filter) && is_new) news.texts.push_back(filter);
+  if (filter.active && entry.age_ms() != 0) news.late_filters.push_back(filter);
+}
+
+void Table::remove_filter(Owner& owner, std::uint64_t id) {
+  const auto found = owner.filters.find(id);
+  if (found == owner.filters.end()) return;
+  index_.remove(found->second);
+  owner.filters.erase(found);
+}
+
+void Table::set_name(Owner& owner, const interest::Name& entry, MonoTime now, News& news) {
+  const auto known = owner.names.find(entry.hash());
+  const std::uint32_t old_flags = known == owner.names.end() ? 0 : known->second.flags;
+  if (old_flags == entry.flags()) return;
+  if (old_flags == 0 && names_ >= table_names_max) return mark(owner.truncated, true);
+  const MonoTime since = now - std::chrono::milliseconds(entry.age_ms());
+  if (entry.age_ms() != 0 && (entry.flags() & ~old_flags & name_flag::member) != 0)
+    news.late_members.emplace_back(entry.hash(), since);
+  index_.change_name(entry.hash(), old_flags, entry.flags(), since);
+  if (entry.flags() == 0) {
+    names_ -= owner.names.erase(entry.hash());
+    return;
+  }
+  if (old_flags == 0) ++names_;
+  Name& name = owner.names[entry.hash()];
+  if ((old_flags & name_flag::member) == 0) name.since = since;
+  name.flags = entry.flags();
+}
+
+void Table::mark(bool& flag, bool value) noexcept {
+  if (std::exchange(flag, value) != value) value ? ++unusable_ : --unusable_;
+}
+
+void Table::age(unsigned rounds) {
+  for (auto next = owners_.begin(); next != owners_.end();) {
+    const auto owner = next++;
+    if (owner->first == self_ || ++owner->second.silent_rounds <= rounds) continue;
+    keep_only(owner->second, {});
+    std::erase(behind_, owner->first);
+    owners_.erase(owner);
+  }
+}
+
+interest::Fetch Table::versions() const {
+  interest::Fetch fetch;
+  for (const auto& [ref, owner] : owners_) {
+    interest::Version& known = *fetch.add_known();
+    known.set_id(id_text(peers_[ref].id));
+    known.set_incarnation(peers_[ref].incarnation);
+    known.set_version(owner.version);
+  }
+  return fetch;
+}
+
+std::vector<interest::Update> Table::pages_for(const interest::Fetch& fetch, MonoTime now) const {
+  std::map<std::pair<std::string, std::uint64_t>, std::uint64_t> known;
+  for (const interest::Version& version : fetch.known())
+    known[{version.id(), version.incarnation()}] = version.version();
+  std::vector<interest::Update> pages;
+  for (const auto& [ref, owner] : owners_) {
+    // An owner that is about to expire is not passed on, or peers could keep it alive in turn.
+    if (ref != self_ && (fetch.own_only() || owner.silent_rounds > 2)) continue;
+    if (owner.version > known[{id_text(peers_[ref].id), peers_[ref].incarnation}])
+      write_pages(ref, owner, now, pages);
+  }
+  return pages;
+}
+
+void Table::write_pages(PeerRef ref, const Owner& owner, MonoTime now,
+                        std::vector<interest::Update>& pages) const {
+  constexpr std::size_t entry_overhead = 24;
+  const std::size_t first = pages.size();
+  pages.emplace_back();
+  std::size_t bytes = 0;
+  const auto page_for = [&](std::size_t size) -> interest::Update& {
+    if (bytes < update_bytes_max) return bytes += size, pages.back();
+    bytes = size;
+    return pages.emplace_back();
+  };
+  for (const auto& [id, filter] : owner.filters) {
+    interest::Filter entry;
+    write_filter(filter, entry);
+    entry.set_age_ms(age_ms(filter.since, now));
+    *page_for(entry.ByteSizeLong()).add_filters() = entry;
+  }
+  for (const auto& [hash, name] : owner.names) {
+    interest::Name& entry = *page_for(entry_overhead).add_names();
+    entry.set_hash(hash);
+    entry.set_flags(name.flags);
+    entry.set_age_ms(age_ms(name.since, now));
+  }
+  for (std::size_t index = first; index < pages.size(); ++index) {
+    interest::Update& page = pages[index];
+    write_owner(peers_[ref], *page.mutable_owner());
+    page.set_version(owner.version);
+    page.set_sees_older_peer(owner.sees_older_peer || owner.truncated);
+    page.set_page(static_cast<std::uint32_t>(index - first));
+    page.set_pages(static_cast<std::uint32_t>(pages.size() - first));
+  }
+}
+
+bool Table::has_entries(PeerRef ref) const {
+  const auto found = owners_.find(ref);
+  return found != owners_.end() && (!found->second.filters.empty() ||
+                                    !found->second.names.empty() || found->second.sees_older_peer);
+}
+
+bool Table::contains(PeerRef ref, std::uint64_t filter) const {
+  const auto found = owners_.find(ref);
+  return found != owners_.end() && found->second.filters.contains(filter);
+}
+
+std::vector<PeerRef> Table::members_of(std::uint64_t name_hash) const {
+  std::vector<PeerRef> members;
+  for (const auto& [ref, owner] : owners_) {
+    const auto name = owner.names.find(name_hash);
+    if (name != owner.names.end() && (name->second.flags & name_flag::member) != 0)
+      members.push_back(ref);
+  }
+  return members;
+}
+
+void Table::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [ref, owner] : owners_) in_use.push_back(ref);
+}
+
+}  // namespace canopy::pattern

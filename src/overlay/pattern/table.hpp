@@ -1,0 +1,93 @@
+// This peer's copy of every owner's entries. It applies updates in any order, notices which owners
+// it is behind with, and keeps the Index in step. A data structure: it sends nothing.
+#pragma once
+
+#include <functional>
+#include <map>
+
+#include "overlay/pattern/index.hpp"
+#include "overlay/wire/interest_messages.hpp"
+
+namespace canopy::pattern {
+
+// New subscriptions are refused above half of the first. Beyond either, the table is bypassed.
+inline constexpr std::size_t table_filters_max = 400'000;
+inline constexpr std::size_t table_names_max = 2'000'000;
+inline constexpr std::size_t update_bytes_max = std::size_t{48} << 10;
+
+void write_owner(const PeerDescriptor& peer, interest::Owner& to);
+void write_filter(const Filter& filter, interest::Filter& to);
+
+class Table {
+ public:
+  // What an update has added.
+  struct News {
+    PeerRef owner;
+    std::vector<Filter> texts;  // filters whose text no other had
+    // Entries that have been in force for some time without this peer's knowledge.
+    std::vector<Filter> late_filters;
+    std::vector<std::pair<std::uint64_t, MonoTime>> late_members;  // name hash, and since when
+  };
+
+  Table(PeerTable& peers, PeerRef self, Index& index) : peers_(peers), self_(self), index_(index) {}
+  ~Table();
+  Table(const Table&) = delete;
+  Table& operator=(const Table&) = delete;
+
+  // Returns an empty ref if the update is malformed.
+  PeerRef owner_of(const interest::Update& update);
+  // A change, a sign of life, or a page. Pages take effect with the last one.
+  News apply(PeerRef owner, const interest::Update& update, MonoTime now);
+  // Forgets other owners that have been silent for more than `rounds` calls.
+  void age(unsigned rounds);
+
+  interest::Fetch versions() const;
+  // The pages that a peer with these versions lacks.
+  std::vector<interest::Update> pages_for(const interest::Fetch& fetch, MonoTime now) const;
+
+  const std::vector<PeerRef>& behind() const noexcept { return behind_; }
+  // False while an older peer is in the ring, or entries were dropped for lack of room.
+  bool is_usable() const noexcept { return unusable_ == 0; }
+  bool has_entries(PeerRef owner) const;
+  bool contains(PeerRef owner, std::uint64_t filter) const;
+  std::vector<PeerRef> members_of(std::uint64_t name_hash) const;
+  std::size_t names() const noexcept { return names_; }
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  struct Name {
+    std::uint32_t flags = 0;
+    MonoTime since = {};
+  };
+  struct Owner {
+    std::uint64_t version = 0;  // no change up to this one is missing
+    std::uint64_t latest = 0;   // the highest that was heard of
+    std::map<std::uint64_t, Filter> filters;
+    boost::unordered_flat_map<std::uint64_t, Name> names;
+    bool sees_older_peer = false;
+    bool truncated = false;
+    unsigned silent_rounds = 0;
+    std::map<std::uint64_t, interest::Update> early;  // applied, but after a gap
+    std::vector<interest::Update> pages;
+  };
+
+  void take_page(Owner& owner, const interest::Update& page, MonoTime now, News& news);
+  void change(Owner& owner, const interest::Update& update, MonoTime now, News& news);
+  void set_filter(Owner& owner, const interest::Filter& entry, MonoTime now, News& news);
+  void remove_filter(Owner& owner, std::uint64_t id);
+  void set_name(Owner& owner, const interest::Name& entry, MonoTime now, News& news);
+  void keep_only(Owner& owner, const std::vector<interest::Update>& pages);
+  void mark(bool& flag, bool value) noexcept;
+  void write_pages(PeerRef ref, const Owner& owner, MonoTime now,
+                   std::vector<interest::Update>& pages) const;
+
+  PeerTable& peers_;
+  const PeerRef self_;
+  Index& index_;
+  std::map<PeerRef, Owner> owners_;
+  std::vector<PeerRef> behind_;
+  std::size_t names_ = 0;
+  std::size_t unusable_ = 0;  // the owners' flags that are set
+};
+
+}  // namespace canopy::pattern
