@@ -118,6 +118,26 @@ class SecondReleaseTest(RingCases, unittest.TestCase):
                 self.clients[publisher].run("publish", f"{space}.eu", "text")
                 self.assertEqual(lines(1), [f"{space}.eu\ttext"])
 
+    def test_old_and_new_pattern_subscribers_get_every_name_from_every_publisher(self):
+        space = f"space-{next(self.numbers)}"
+        with ExitStack() as stack:
+            members = [stack.enter_context(self.member(name, "join", "--pattern", f"{space}.>"))
+                       for name in self.clients]
+            sent = []
+            for (publisher, client), number in itertools.product(self.clients.items(), range(8)):
+                client.run("publish", f"{space}.{number}", publisher)
+                sent.append(f"{space}.{number}\t{publisher}")
+            for lines in members:
+                self.assertCountEqual(lines(len(sent)), sent)
+
+    def test_new_publishers_reach_queue_groups_and_leading_wildcards(self):
+        space = f"space-{next(self.numbers)}"
+        with (self.member("new-2", "join", f"{space}.eu", "--queue-group", "q") as worker,
+              self.member("new-2", "join", "--pattern", f"*.{space}") as wide):
+            self.clients["new-1"].run("publish", f"{space}.eu", "job")
+            self.clients["new-1"].run("publish", f"eu.{space}", "text")
+            self.assertEqual((worker(1), wide(1)), (["job"], [f"eu.{space}\ttext"]))
+
     def check_durable_group(self, group, stack):
         members = [stack.enter_context(self.member(name, "join", group)) for name in self.clients]
         stored = []

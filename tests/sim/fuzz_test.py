@@ -46,6 +46,10 @@ class Fuzz(unittest.TestCase):
             result = fuzz("--plans", *options)
             self.assertEqual(result.returncode, 0, result.stderr)
 
+    def test_patterns_and_queue_groups_keep_their_guarantees(self):
+        result = fuzz("--patterns", "--encode", "--seeds", "1..2000" if FULL else "1..64")
+        self.assertEqual(result.returncode, 0, result.stderr)
+
     def test_seeds_that_once_failed_with_plans(self):
         for seed, fault in [(88, "a slow former parent was left before its messages had arrived"),
                             (345, "a new parent's barrier skipped the former parent's chunks"),

@@ -47,10 +47,51 @@ class PatternTest(PatternCase):
         self.send("eu", "x", "--to-one", status=1)
         self.assertNotIn("$canopy", self.canopy(self.last, "groups", "--json"))
 
+    def test_names_keep_their_order_and_need_no_group(self):
+        plain = self.subscribe(self.first, "--json", group=self.name("3"))
+        subscriber = self.follow(">", "--json")
+        rests = [str(number % 10) for number in range(30)]
+        for number, rest in enumerate(rests):
+            self.send(rest, str(number), "--ack", "none")
+        self.expect(subscriber, *map(str, range(30)))
+        self.assertEqual([event["group"] for event in self.events(subscriber, "message")],
+                         [self.name(rest) for rest in rests])
+        self.expect(plain, "3", "13", "23")
+        self.assertEqual(self.events(plain, "message")[0]["id"],
+                         self.events(subscriber, "message")[3]["id"])
+        self.canopy(self.first, "members", self.name("4"), status=1)
+        last = self.canopy(self.first, "join", self.name("4"), "--last", "--count", 1)
+        self.assertEqual(last, "24\n")
+
+    def test_each_subscribed_peer_counts_once(self):
+        subscribers = [self.follow(">"), self.follow("*")]
+        for extra in ([], [self.last], [self.first]):
+            subscribers += [self.subscribe(daemon, group=self.name("a")) for daemon in extra]
+            answer = self.ask(self.first, "publish", self.name("a"), "x", "--ack", "members")
+            self.assertEqual(answer["members"], 2 if extra == [self.first] else 1)
+
+    def test_leading_wildcard_sees_all_but_restricted_groups(self):
+        creator = f"@{self.group}"
+        self.canopy(self.first, "create", "open" + creator, "--mode", "ordered")
+        self.canopy(self.first, "create", "closed" + creator,
+                    "--allow-join", f"peer:{self.first.name}")
+        subscriber = self.subscribe(self.last, "--pattern", "--json", group=">" + creator)
+        for name in "closed", "open", "plain", "a.b.c":
+            self.canopy(self.first, "publish", name + creator, name, "--ack", "members")
+        self.expect(subscriber, "open", "plain", "a.b.c")
+
+    def test_name_in_use_can_be_created_in_another_mode(self):
+        subscriber = self.follow("*", "--json")
+        self.send("eu", "early")
+        self.canopy(self.first, "create", self.name("eu"), "--mode", "ordered")
+        self.send("eu", "late")
+        self.expect(subscriber, "early", "late")
+
     def test_membership_is_shared_and_ends_with_the_last_subscriber(self):
         def members():
             return self.ask(self.first, "members", self.name("eu"))["members"]
 
+        self.canopy(self.first, "create", self.name("eu"))
         literal = self.follow("eu", "--json", "--count", 2)
         self.send("eu", "1", "--ack", "members")
         wild = self.follow("*", "--json", "--count", 2)
@@ -119,7 +160,7 @@ class PatternTest(PatternCase):
         self.assertIn("--pattern", literal.err.read_text())
 
     def test_mistakes_are_usage_errors(self):
-        for arguments, reason in ((["*.eu"], "first segment"), (["a.>.b"], "last segment"),
+        for arguments, reason in ((["a.>.b"], "last segment"),
                                   (["a.b*"], "whole segment"), (["a..*"], "empty segment"),
                                   (["a.*", "--last"], "--last"),
                                   (["a.*", "--presence"], "--presence")):
@@ -135,6 +176,7 @@ class RootFailureTest(PatternCase):
 
         rest = next(n for n in range(1000) if root_of(n) not in (self.first.name, self.last.name))
         subscriber = self.follow("*", "--json")
+        self.canopy(self.first, "create", self.name(rest))
         self.send(rest, "before", "--ack", "members")
         self.root(self.name(rest)).process.kill()
         eventually(lambda: self.events(subscriber, "lost"), "a report of the failure")

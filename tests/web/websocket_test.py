@@ -104,6 +104,32 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         event = await client.next()
         self.assertEqual((event["subscription"], event["group"]), ("shop.>", "shop.eu.paid"))
 
+    async def test_a_pattern_keeps_the_order_across_many_names(self):
+        reader, writer = await self.connect(self.b), await self.connect(self.a)
+        await reader.ok("subscribe", group="many.>", pattern=True)
+        sent = [(f"many.{number // 3}", str(number)) for number in range(3000)]
+        for group, payload in sent:
+            await writer.send("publish", group=group, payload=payload)
+        events = [await reader.next() for _ in sent]
+        self.assertEqual([(event["group"], event["payload"]) for event in events], sent)
+
+    async def test_a_key_keeps_to_one_member_of_a_queue_group(self):
+        reader, writer = await self.connect(self.b), await self.connect(self.a)
+        for name in "abc":
+            await reader.ok("subscribe", group="work.*", pattern=True, queue_group="q",
+                            subscription=name)
+        for number in range(600):
+            key = str(number % 40)
+            await writer.send("publish", group=f"work.{key}", key=key, payload=str(number))
+        by_key = {}
+        for _ in range(600):
+            event = await reader.next()
+            by_key.setdefault(event["group"], []).append((event["subscription"], event["payload"]))
+        for key in range(40):
+            got = by_key[f"work.{key}"]
+            self.assertEqual(got, [(got[0][0], str(number)) for number in range(key, 600, 40)])
+        self.assertEqual({got[0][0] for got in by_key.values()}, set("abc"))
+
     async def test_binary_payloads_in_fragments(self):
         client = await self.connect(self.a)
         await client.ok("subscribe", group="b", binary=True)

@@ -18,6 +18,7 @@ paths:
         - &groupToken {$ref: "#/components/parameters/GroupToken"}
         - {name: ack, in: query, schema: {type: string, enum: [none, root, members], default: root}}
         - {name: to, in: query, schema: {type: string, enum: [all, one], default: all}}
+        - {name: key, in: query, description: Chooses a queue member., schema: {type: string}}
         - name: allow_empty
           in: query
           description: Discard the message without an error if the group does not exist.
@@ -101,6 +102,7 @@ paths:
         - {name: consumer, in: query, description: Resume this consumer., schema: {type: string}}
         - {name: flow, in: query, schema: {type: string, enum: [drop, auto, wait], default: drop}}
         - {name: pattern, in: query, description: The name has wildcards., schema: {type: boolean}}
+        - {name: queue_group, in: query, description: Share the messages., schema: {type: string}}
         - {name: last, in: query, description: Get the last message first., schema: {type: boolean}}
         - {name: presence, in: query, description: Get presence events., schema: {type: boolean}}
         - {name: anycast, in: query, description: Take `to=one` messages., schema: {type: boolean}}
