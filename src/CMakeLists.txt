@@ -46,14 +46,16 @@ canopy_library(aws FOLDERS gateway/aws DEPENDS queue http)
 canopy_library(gateway
   FOLDERS gateway gateway/cluster gateway/bridges gateway/topics gateway/durable
   DEPENDS node storage aws LIBS CURL::libcurl)
+canopy_library(nats FOLDERS clients/nats DEPENDS clients http)
 canopy_library(web FOLDERS clients/queues clients/web clients/web/* daemon/modules
-  DEPENDS daemon gateway LIBS ${CANOPY_LIBPROMETHEUS})
+  DEPENDS daemon gateway nats LIBS ${CANOPY_LIBPROMETHEUS})
 
 # For programs that embed Canopy with queues.
 add_library(canopy::canopy ALIAS canopy_gateway)
 
 canopy_reuse_precompiled(canopy_base canopy_store canopy_queue)
-canopy_reuse_precompiled(canopy_io canopy_http canopy_storage canopy_aws canopy_gateway canopy_web)
+canopy_reuse_precompiled(canopy_io canopy_http canopy_storage canopy_aws canopy_gateway canopy_nats
+  canopy_web)
 
 # The console's files are compiled into the daemon. Beast and Asio's TLS stream compile slowly, so
 # they stay out of the unity build.

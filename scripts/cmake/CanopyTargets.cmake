@@ -101,8 +101,8 @@ if(CANOPY_SANITIZE OR "$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
 endif()
 
 # Tests in these folders depend on real clocks. scripts/test gives them priority over the others.
-set(CANOPY_REALTIME_FOLDERS io http store links aws node storage gateway clients web tools system
-  compat)
+set(CANOPY_REALTIME_FOLDERS io http store links aws node storage gateway clients nats web tools
+  system compat)
 
 # canopy_tests(<folder> [SERIAL] [SERIAL_SCRIPTS <name>...] [DEPENDS <layer>...]
 #              [LIBS <target>...] [PROGRAMS <target>...])

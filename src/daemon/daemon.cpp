@@ -161,12 +161,13 @@ class Daemon {
     if (std::exchange(stopping_, true)) return;
     notifier_.stopping();
     control_->drain(std::min(settings_.departure_time_max, control_drain_max),
-                    [this] { drain_from(0); });
+                    [this] { drain_modules(modules_.size()); });
   }
 
-  void drain_from(std::size_t index) {
-    if (index == modules_.size()) return depart();
-    modules_[index]->drain([this, index] { drain_from(index + 1); });
+  // The last comes first, because its clients may still use the others.
+  void drain_modules(std::size_t count) {
+    if (count == 0) return depart();
+    modules_[count - 1]->drain([this, count] { drain_modules(count - 1); });
   }
 
   void depart() {

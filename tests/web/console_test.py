@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The web console in headless Chromium, against a real ring."""
 
+import contextlib
 import functools
 import http.server
 import json
@@ -11,6 +12,7 @@ import urllib.parse
 import urllib.request
 
 from busy_group import BusyGroup, copies_of, edges_of
+from harness.clients.nats import RawNats
 from harness.cluster.postgres import Cluster
 from harness.paths import SOURCE
 from web_case import GATEWAY, MARKUP, TOKENS, WebCase, require, until
@@ -81,6 +83,15 @@ class Console(BrowserCase):
         self.see("serves no queues")
         peer.kill()
         self.see("cannot be reached")
+
+    def test_nats_clients_are_listed(self):
+        peer = self.start("broker", "--nats", "127.0.0.1:0")
+        self.visit(peer, "clients")
+        self.see(peer.nats_url())
+        with contextlib.closing(RawNats(peer.nats_url())) as client:
+            self.assertEqual(client.connect(auth_token=TOKENS["read"], name=MARKUP), [])
+            self.see(MARKUP, "#clients table")
+        self.see("No clients here")
 
     def test_a_published_message_is_seen_and_markup_stays_text(self):
         events = self.events(self.b, MARKUP)

@@ -50,6 +50,22 @@ class Access(WebCase):
         self.assertEqual(self.a.call(f"/v1/ring{query}", token=None)[0], 401)
         self.assertNotIn(TOKENS["read"], self.a.log.read_text())
 
+    def test_a_right_can_be_limited_to_a_pattern(self):
+        token, path = "limited-0123456789abcdef", self.folder / "limited"
+        path.write_text(f"{token} publish:orders.>,read:orders.*\n")
+        peer = self.start("limited-peer", "--http-token-file", path, tokens=False)
+        events = self.events(peer, "orders.*", "?pattern", token=token)
+        peer.publish("orders.eu", "paid", token=token)
+        self.assertEqual(events.next()["payload"], "paid")
+        for name, route, body in (("prices", "messages", "x"), ("orders.eu@shop", "messages", "x"),
+                                  ("prices", "requests", "x"), ("orders.eu.1", "members", None),
+                                  ("orders.>", "events?pattern", None)):
+            self.assert_refused(peer.call(group_path(name, route), body, token=token), 403, name)
+        self.assert_refused(peer.call("/v1/groups", token=token), 403, "not limited to a pattern")
+        path.write_text(f"{token} publish:orders.>,read:orders.eu\n")
+        peer.signal(signal.SIGHUP)
+        self.assertNotIn(b"paid", events.response.read())
+
     def test_the_api_is_closed_by_default(self):
         peer = self.start("closed", tokens=False)
         self.assert_refused(peer.call("/v1/ring"), 401, "--http-allow-anonymous")

@@ -50,14 +50,16 @@ int main(int argc, char** argv) {
   std::vector<std::unique_ptr<canopy::node::Module>> built_in;
 #ifdef CANOPY_GROUPS_ONLY
   std::string left_out;
-  for (const char* name : {"gateway", "http"})
+  for (const char* name : {"gateway", "http", "nats"})
     table.add(name, left_out, "not available, because this build is for groups only")
         .check([](const std::string& text) {
           return text.empty() ? std::nullopt : std::optional("this build is for groups only");
         });
 #else
+  canopy::clients::web::Settings web;
   built_in.push_back(canopy::node::make_gateway_module());
-  built_in.push_back(canopy::node::make_web_module());
+  built_in.push_back(canopy::node::make_web_module(web));
+  built_in.push_back(canopy::node::make_nats_module(web));
 #endif
   for (const auto& module : built_in) module->declare(table);
   const canopy::tools::CommandLineText text{

@@ -48,6 +48,9 @@ class Daemon(Process):
     def console_url(self) -> str:
         return self.announced("console and metrics at")
 
+    def nats_url(self) -> str:
+        return self.announced("NATS clients at")
+
     def queues_url(self) -> str:
         if url := self.announced("queues at"):
             return url

@@ -1,8 +1,9 @@
-"""A nats-server for the benchmarks to compare with."""
+"""A nats-server for the benchmarks and tests to compare with."""
 
 import shutil
 from pathlib import Path
 
+from harness.paths import SOURCE
 from harness.process import Process
 
 # These limits keep the server from disconnecting a subscriber as a slow consumer.
@@ -10,7 +11,8 @@ RAISED_LIMITS = 'max_pending: 1GB\nwrite_deadline: "60s"\n'
 
 
 def nats_server() -> str | None:
-    return shutil.which("nats-server") or shutil.which("/usr/sbin/nats-server")
+    return (shutil.which("nats-server") or shutil.which("/usr/sbin/nats-server")
+            or shutil.which(f"{SOURCE}/build/deps/nats-server/usr/sbin/nats-server"))
 
 
 class Nats(Process):

@@ -26,6 +26,7 @@ class Ring:
         self.folder = folder
         self.daemons: list[Daemon] = []
         self.console: str | None = None  # the address for the first daemon's web console
+        self.nats: str | None = None  # the first daemon's address for NATS clients
 
     def launch(self, name: str, arguments: Words, listen: str = ANY_PORT,
                before: Words = ()) -> Daemon:
@@ -40,6 +41,9 @@ class Ring:
     def add(self, number: int, arguments: Words) -> Daemon:
         if number == 1 and self.console:
             arguments = [*arguments, "--http", self.console, "--http-allow-anonymous"]
+        if self.nats:
+            arguments = [*arguments, "--nats", self.nats if number == 1 else ANY_PORT,
+                         "--nats-allow-anonymous"]
         return self.launch(f"peer-{number}", arguments)
 
     def start(self, peers: int, gateway: str | None = None) -> None:

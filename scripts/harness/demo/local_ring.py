@@ -28,6 +28,7 @@ SOCKET_PATH_MAX = 108
 
 GATEWAY_PORT = 9324
 CONSOLE_PORT = 7480
+NATS_PORT = 4222
 
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
@@ -126,6 +127,8 @@ def explain_gateway(daemon):
     print(f"""
 The web console is at {daemon.console_url()}
 
+NATS clients connect to {daemon.nats_url()}
+
 Queues are at {url}, for any AWS SDK (any keys, any region), or the AWS CLI:
   export AWS_ACCESS_KEY_ID=x AWS_SECRET_ACCESS_KEY=x AWS_DEFAULT_REGION=us-east-1
   aws --endpoint-url {url} sqs create-queue --queue-name demo
@@ -157,6 +160,7 @@ def run(args, ring_type, show_queue):
         if not args.groups_only:
             gateway = "127.0.0.1:0" if args.once else gateway_address()
             ring.console = None if args.once else gateway_address(CONSOLE_PORT)
+            ring.nats = None if args.once else gateway_address(NATS_PORT)
         print(f"starting {args.peers} daemon{'s' if args.peers > 1 else ''}", flush=True)
         ring.start(args.peers, gateway)
         if args.once:

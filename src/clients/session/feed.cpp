@@ -24,7 +24,8 @@ Feed::Feed(Session& session, std::string id, GroupName group, JoinOptions option
 }
 
 void Feed::start() {
-  if (!session_.client().may(Rights::subscribe)) return end(errc::denied);
+  review_rights();
+  if (closed_) return;
   // The node checks the token for each matching group.
   if (options_.pattern || options_.direct) return join();
   session_.check(group_, GroupRight::join, options_.token, Freshness::current,
@@ -45,7 +46,17 @@ void Feed::joined(error_code error, Subscription subscription) {
   position_ = subscription_.position();
   if (!std::exchange(started_, true)) sink_->on_started({}, subscription_);
   if (resumes_pattern_) sink_->on_notice(Lost{0, true, LossCause::not_subscribed}, position_);
+  if (draining_) subscription_.drain();
   pump();
+}
+
+void Feed::drain() {
+  draining_ = true;
+  subscription_.drain();
+}
+
+void Feed::review_rights() {
+  if (!session_.client().may_subscribe(group_, options_.pattern)) end(errc::denied);
 }
 
 void Feed::retry() {

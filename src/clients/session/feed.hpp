@@ -15,6 +15,9 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void start();
   // Repeats an access check that failed because the group's root was unavailable.
   void retry();
+  void drain();
+  // Ends the feed if the client has lost the right to it.
+  void review_rights();
   // Both remove the feed from its session. See Session::unsubscribe().
   bool cancel();
   void close();
@@ -56,6 +59,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   std::uint64_t checked_version_ = 0;
   bool resumes_pattern_ = false;
   bool started_ = false;
+  bool draining_ = false;
   bool closed_ = false;
   bool check_failed_ = false;
 };

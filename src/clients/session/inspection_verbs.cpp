@@ -9,6 +9,7 @@ namespace canopy::clients {
 namespace {
 
 constexpr std::size_t listed_groups_max = 1000;
+constexpr std::size_t listed_clients_max = 1000;
 
 json::object peer_json(const PeerInfo& peer) {
   return {{"name", peer.name},
@@ -119,6 +120,13 @@ VerbAction groups_verb(Fields& parameters) {
         call.answer([prefix, &hub = call.hub](const std::vector<GroupInfo>& groups) {
           return describe_groups(groups, prefix, hub.cluster);
         }));
+  };
+}
+
+VerbAction clients_verb(Fields& /*parameters*/) {
+  return [](const VerbCall& call) {
+    call.done({call.hub.nats ? call.hub.nats->describe(listed_clients_max)
+                             : json::object{{"clients", json::array()}, {"complete", true}}});
   };
 }
 

@@ -50,7 +50,7 @@ void Session::check(const GroupName& group, GroupRight right, const std::string&
 
 void Session::check_sender(const GroupName& group, const std::string& token,
                            GroupAccess::Handler done) const {
-  if (!client_.may(Rights::publish)) return done(errc::denied);
+  if (!client_.may(Rights::publish, group)) return done(errc::denied);
   check(group, GroupRight::publish, token, limits_.freshness, std::move(done));
 }
 
@@ -102,7 +102,7 @@ void Session::request(const GroupName& group, RequestOptions options, Content co
 
 void Session::call(const Verb& verb, GroupName group, std::string token, Fields& parameters,
                    ResultHandler done) {
-  client_.require(verb.rights);
+  verb.has_group() ? client_.require(verb.rights, group) : client_.require(verb.rights);
   VerbAction action = verb.prepare(parameters);
   parameters.refuse_unknown();
   const VerbCall call{hub_, client_, std::move(group), std::move(token), std::move(done)};
@@ -124,6 +124,16 @@ bool Session::subscribe(const std::string& id, GroupName group, JoinOptions opti
 
 bool Session::unsubscribe(const std::string& id) {
   return std::shared_ptr(feeds_.at(id))->cancel();
+}
+
+void Session::drain(const std::string& id) {
+  if (const auto feed = feeds_.find(id); feed != feeds_.end()) feed->second->drain();
+}
+
+void Session::set_client(const Client& client) {
+  client_ = client;
+  for (auto next = feeds_.begin(); next != feeds_.end();)
+    std::shared_ptr((next++)->second)->review_rights();  // it may remove itself
 }
 
 // The overlay's thread may be reading the present room.

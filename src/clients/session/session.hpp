@@ -70,6 +70,12 @@ class Session {
 
   Hub& hub() const noexcept { return hub_; }
   const Client& client() const noexcept { return client_; }
+  // Subscriptions that the new rights do not allow end with errc::denied.
+  void set_client(const Client& client);
+
+  // The check that precedes all sending. After it, a protocol may call Node::async_publish itself.
+  void check_sender(const GroupName& group, const std::string& token,
+                    GroupAccess::Handler done) const;
 
   // A slot can cancel only a single message.
   void publish(const GroupName& group, const PublishOptions& options, std::vector<Content> messages,
@@ -92,6 +98,8 @@ class Session {
   bool has_subscription(const std::string& id) const { return feeds_.contains(id); }
   // Returns false if it had not started. The sink then gets errc::cancelled.
   bool unsubscribe(const std::string& id);
+  // As Subscription::drain(). One that is still starting does that first.
+  void drain(const std::string& id);
   // Later subscriptions are judged by the client's reports, instead of by their queues.
   void track_progress(std::shared_ptr<detail::ClientProgress> progress);
 
@@ -110,11 +118,9 @@ class Session {
 
   void check(const GroupName& group, GroupRight right, const std::string& token,
              Freshness freshness, GroupAccess::Handler done) const;
-  void check_sender(const GroupName& group, const std::string& token,
-                    GroupAccess::Handler done) const;
 
   Hub& hub_;
-  const Client client_;
+  Client client_;
   const SessionLimits limits_;
   std::shared_ptr<QueueRoom> room_;
   std::map<std::string, std::shared_ptr<Feed>> feeds_;

@@ -6,11 +6,13 @@
 #include <fmt/format.h>
 
 #include <canopy/access.hpp>
+#include <canopy/pattern.hpp>
 
 #include "base/text/wildcard.hpp"
 #include "base/text_reader.hpp"
 #include "base/user_file.hpp"
 #include "clients/session/fields.hpp"
+#include "overlay/node/daemon_names.hpp"
 
 namespace canopy::clients {
 namespace {
@@ -29,27 +31,85 @@ std::string_view take_word(std::string_view& line) {
   return trim_blanks(word);
 }
 
-std::optional<Rights> parse_rights(std::string_view text) {
-  unsigned rights = 0;
+// Adds RIGHT or RIGHT:PATTERN for each word. Returns what is wrong, or an empty text.
+std::string parse_rights(std::string_view text, Client& client) {
+  constexpr const char* expected =
+      "the token must be followed by its rights: subscribe, read, publish or admin, each alone or "
+      "as RIGHT:PATTERN";
+  std::vector<ScopedRights> scoped;
   while (!text.empty()) {
     const std::string_view word = take_word(text);
     if (word.empty()) continue;
+    const std::string name = queue::lowered(word.substr(0, word.find(':')));
     const auto* found = std::ranges::find_if(
-        right_names, [word](const auto& right) { return queue::lowered(word) == right.first; });
-    if (found == std::end(right_names)) return std::nullopt;
-    rights |= static_cast<unsigned>(found->second);
+        right_names, [&name](const auto& right) { return name == right.first; });
+    if (found == std::end(right_names)) return expected;
+    if (name.size() == word.size()) {
+      client.rights = static_cast<Rights>(static_cast<unsigned>(client.rights) |
+                                          static_cast<unsigned>(found->second));
+      continue;
+    }
+    scoped.push_back({found->second, GroupName::parse(word.substr(name.size() + 1))});
+    if (const auto problem = pattern_error(scoped.back().pattern.name); !problem.empty())
+      return std::string(problem);
   }
-  return rights == 0 ? std::nullopt : std::optional(static_cast<Rights>(rights));
+  if (!scoped.empty()) client.scoped = std::make_shared<const decltype(scoped)>(std::move(scoped));
+  return client.is_known() ? "" : expected;
+}
+
+bool ends_in_tail_wildcard(std::string_view pattern) {
+  return pattern == ">" || pattern.ends_with(".>");
+}
+
+// A group's id is the hash of its name and creator without a separator.
+bool is_daemon_group(const GroupName& group) {
+  return !group.creator.empty() && (group.name + group.creator).ends_with(node::daemon_creator);
+}
+
+std::string_view name_in_refusal(Rights wanted) {
+  if (wanted == Rights::subscribe) return "subscribe or the read";
+  for (const auto& [name, right] : right_names)
+    if (right == wanted) return name;
+  return {};
 }
 
 }  // namespace
 
+bool Client::may(Rights wanted, const GroupName& group, bool is_pattern) const {
+  if (!is_local && is_daemon_group(group)) return false;
+  if (may(wanted)) return true;
+  return scoped && std::ranges::any_of(*scoped, [&](const ScopedRights& each) {
+           return includes(each.rights, wanted) && each.pattern.creator == group.creator &&
+                  pattern_matches(each.pattern.name, group.name) &&
+                  (!is_pattern || !ends_in_tail_wildcard(group.name) ||
+                   ends_in_tail_wildcard(each.pattern.name));
+         });
+}
+
+// Such a client sees no other requests, so it cannot learn the random part of another's inbox.
+bool Client::may_subscribe(const GroupName& group, bool is_pattern) const {
+  if (may(Rights::subscribe, group, is_pattern)) return true;
+  if (scoped || !may(Rights::publish, group) || !group.name.starts_with(inbox_prefix)) return false;
+  const std::string_view rest = std::string_view(group.name).substr(inbox_prefix.size());
+  return !looks_like_pattern(rest.substr(0, rest.find('.')));
+}
+
 void Client::require(Rights wanted) const {
-  for (const auto& [name, right] : right_names)
-    if (right == wanted && !may(right))
-      throw InvalidRequest(fmt::format("this needs a token with the {} right",
-                                       right == Rights::subscribe ? "subscribe or the read" : name),
-                           403, "forbidden");
+  if (may(wanted)) return;
+  throw InvalidRequest(
+      fmt::format("this needs a token with the {} right{}", name_in_refusal(wanted),
+                  scoped ? ", not limited to a pattern" : ""),
+      403, "forbidden");
+}
+
+void Client::require(Rights wanted, const GroupName& group, bool is_pattern) const {
+  if (may(wanted, group, is_pattern)) return;
+  if (is_daemon_group(group))
+    throw InvalidRequest("this creator is reserved for the daemons", 403, "forbidden");
+  throw InvalidRequest(
+      fmt::format("this needs a token with the {} right{}", name_in_refusal(wanted),
+                  scoped ? fmt::format(" for '{}'", group.to_string()) : ""),
+      403, "forbidden");
 }
 
 Tokens Tokens::anonymous() {
@@ -72,33 +132,33 @@ Tokens Tokens::parse(std::string_view text) {
       throw problem(
           "expected TOKEN RIGHTS, where the token has at least 16 letters, digits or characters of "
           "-._~+/= (canopy token prints one)");
-    const auto rights = parse_rights(rest.substr(0, rest.find('#')));
-    if (!rights)
-      throw problem("the token must be followed by its rights: subscribe, read, publish or admin");
-    if (!tokens.rights_.emplace(sha256(token), *rights).second)
+    Client client{sha256(token)};
+    if (const auto wrong = parse_rights(rest.substr(0, rest.find('#')), client); !wrong.empty())
+      throw problem(wrong);
+    if (!tokens.clients_.emplace(client.digest, client).second)
       throw problem("this token is listed twice");
   }
   return tokens;
 }
 
-Tokens Tokens::load(const std::string& path) {
+Tokens Tokens::load(const std::string& path, std::string_view option) {
   try {
     return parse(read_text_file(path, token_file_bytes_max));
   } catch (const std::runtime_error& error) {
-    throw std::runtime_error(fmt::format("--http-token-file {}: {}", path, error.what()));
+    throw std::runtime_error(fmt::format("{} {}: {}", option, path, error.what()));
   }
 }
 
 Client Tokens::find(const Sha256& digest) const {
   if (anonymous_) return {digest, Rights::admin};
-  const auto found = rights_.find(digest);
-  return {digest, found == rights_.end() ? Rights::none : found->second};
+  const auto found = clients_.find(digest);
+  return found == clients_.end() ? Client{digest} : found->second;
 }
 
 Client Tokens::identify(std::string_view token) const { return find(sha256(token)); }
 
 Result Tokens::refusal(std::string_view token) const {
-  if (rights_.empty())
+  if (clients_.empty())
     return failure(401, "unauthorized",
                    "this daemon has no API tokens: list some in --http-token-file, or start it "
                    "with --http-allow-anonymous");
@@ -108,7 +168,12 @@ Result Tokens::refusal(std::string_view token) const {
 }
 
 bool Tokens::still_grants(const Client& client) const {
-  return find(client.digest).may(client.rights);
+  const Client now = find(client.digest);
+  if (!now.may(client.rights)) return false;
+  return !client.scoped || client.scoped == now.scoped ||
+         std::ranges::all_of(*client.scoped, [&now](const ScopedRights& each) {
+           return now.may(each.rights, each.pattern, true);
+         });
 }
 
 }  // namespace canopy::clients

@@ -154,6 +154,7 @@ constexpr Verb verb_table[] = {
     {"status", Verb::Kind::reads_daemon, Rights::read, {}, status_verb},
     {"ring", Verb::Kind::reads_daemon, Rights::read, {}, ring_verb},
     {"groups", Verb::Kind::reads_daemon, Rights::read, {}, groups_verb},
+    {"clients", Verb::Kind::reads_daemon, Rights::read, {}, clients_verb},
     {"tree", Verb::Kind::reads_group, Rights::read, GroupRight::inspect, tree_verb},
     {"members", Verb::Kind::reads_group, Rights::read, GroupRight::inspect, members_verb},
     {"access", Verb::Kind::reads_group, Rights::read, GroupRight::inspect, access_verb},

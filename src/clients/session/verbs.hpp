@@ -54,6 +54,7 @@ std::string verb_names();
 VerbAction status_verb(Fields& parameters);
 VerbAction ring_verb(Fields& parameters);
 VerbAction groups_verb(Fields& parameters);
+VerbAction clients_verb(Fields& parameters);
 VerbAction tree_verb(Fields& parameters);
 
 }  // namespace canopy::clients

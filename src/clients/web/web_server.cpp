@@ -1,7 +1,6 @@
 #include "clients/web/web_server.hpp"
 
 #include <algorithm>
-#include <sys/resource.h>
 
 #include "base/option_value.hpp"
 #include "clients/web/routes/router.hpp"
@@ -13,17 +12,11 @@ namespace {
 
 // Streams cannot use these connections up, so publishers and probes still get through.
 constexpr std::size_t request_connections = 2048;
-constexpr std::size_t files_kept_free = 640;  // for the store, the peers and the control socket
-
-std::size_t usable_descriptors() {
-  rlimit files{RLIM_INFINITY, RLIM_INFINITY};
-  ::getrlimit(RLIMIT_NOFILE, &files);
-  return files.rlim_cur - std::min<rlim_t>(files_kept_free, files.rlim_cur / 2);
-}
 
 Tokens configured_tokens(const Settings& settings) {
   if (settings.allow_anonymous) return Tokens::anonymous();
-  return settings.token_file.empty() ? Tokens() : Tokens::load(settings.token_file);
+  return settings.token_file.empty() ? Tokens()
+                                     : Tokens::load(settings.token_file, "--http-token-file");
 }
 
 net::HttpProtocolOptions protocol_options(const Settings& settings) {
@@ -33,17 +26,6 @@ net::HttpProtocolOptions protocol_options(const Settings& settings) {
           .first_idle_max = seconds(30),
           .idle_max = seconds(120),
           .head_max = seconds(30)};
-}
-
-template <class Load>
-void reload_file(const std::string& path, Load load) {
-  if (path.empty()) return;
-  try {
-    load();
-    log::info("reloaded {} for --http", path);
-  } catch (const std::runtime_error& error) {
-    log::error("{}: keeping the previous values", error.what());
-  }
 }
 
 }  // namespace
@@ -90,7 +72,7 @@ struct Server::Parts {
 
   const Settings settings;
   const net::HttpProtocolOptions protocol = protocol_options(settings);
-  const std::size_t descriptors = usable_descriptors();
+  const std::size_t descriptors = net::client_descriptors_max();
   Backend backend;
   Router router;
   net::LogLimit log_limit;
@@ -114,8 +96,9 @@ std::string Server::url() const {
 
 void Server::reload() {
   const Settings& settings = parts_->settings;
-  reload_file(settings.token_file, [&] { parts_->backend.tokens = configured_tokens(settings); });
-  reload_file(settings.certificate_file, [&] { parts_->listener.tls()->reload(); });
+  net::reload_file(settings.token_file, "--http",
+                   [&] { parts_->backend.tokens = configured_tokens(settings); });
+  net::reload_file(settings.certificate_file, "--http", [&] { parts_->listener.tls()->reload(); });
 }
 
 void Server::stop() { parts_->listener.shut_down(); }

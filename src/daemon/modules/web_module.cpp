@@ -5,6 +5,10 @@ namespace canopy::node {
 namespace {
 
 class WebModule final : public Module {
+ public:
+  explicit WebModule(clients::web::Settings& settings) : settings_(settings) {}
+
+ private:
   void declare(OptionTable& table) override { clients::web::declare_options(table, settings_); }
   Listen listen() const override { return {"--http", settings_.listen}; }
   void check(const DaemonSettings& /*settings*/) const override {
@@ -24,12 +28,14 @@ class WebModule final : public Module {
   void stop() override { server_->stop(); }
   void close() override { server_.reset(); }
 
-  clients::web::Settings settings_;
+  clients::web::Settings& settings_;
   std::optional<clients::web::Server> server_;
 };
 
 }  // namespace
 
-std::unique_ptr<Module> make_web_module() { return std::make_unique<WebModule>(); }
+std::unique_ptr<Module> make_web_module(clients::web::Settings& settings) {
+  return std::make_unique<WebModule>(settings);
+}
 
 }  // namespace canopy::node

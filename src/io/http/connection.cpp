@@ -8,6 +8,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/ssl/error.hpp>
 #include <boost/asio/ssl/stream.hpp>
+#include <boost/asio/write.hpp>
 
 #include "io/clock.hpp"
 #include "io/http/tls_context.hpp"
@@ -62,12 +63,30 @@ Connection::~Connection() = default;
 
 void Connection::start(std::shared_ptr<Protocol> protocol) {
   protocol_ = std::move(protocol);
-  if (!tls_) return read();
+  std::string greeting = protocol_->greeting();
+  if (!tls_) {
+    if (!greeting.empty()) write(std::string_view(greeting));
+    return begin();
+  }
   deadline_ = mono_now() + handshake_timeout;
+  if (greeting.empty()) return shake_hands();
+  const auto bytes = std::make_shared<std::string>(std::move(greeting));
+  boost::asio::async_write(socket_, boost::asio::buffer(*bytes),
+                           [self = shared_from_this(), bytes](error_code error, std::size_t) {
+                             error || !self->is_open() ? self->close() : self->shake_hands();
+                           });
+}
+
+void Connection::begin() {
+  std::shared_ptr(protocol_)->on_opened();
+  read();
+}
+
+void Connection::shake_hands() {
   tls_->async_handshake(TlsStream::server, [self = shared_from_this()](error_code error) {
     if (!self->is_open()) return;
     self->deadline_ = never;
-    if (!error) return self->read();
+    if (!error) return self->begin();
     // A client that just disconnects, as health checks do, yields an error of another category.
     if (error.category() == boost::asio::error::get_ssl_category())
       self->protocol_->on_handshake_failed(error.message());
@@ -117,7 +136,7 @@ void Connection::read() {
 
 void Connection::received(std::size_t bytes) {
   read_bytes_ = std::clamp(std::max(2 * bytes, read_bytes_ / 2), read_bytes_min, read_bytes_max);
-  if (!is_open()) return read();
+  if (is_closed() || (!is_open() && !protocol_->reads_to_end())) return read();
   end_ += bytes;
   traffic_.input_bytes += bytes;
   std::shared_ptr(protocol_)->on_input();
@@ -141,7 +160,7 @@ void Connection::write_some() {
   for (const std::string_view piece : output_.front(write_pieces_max))
     buffers.emplace_back(piece.data(), piece.size());
   auto done = [self = shared_from_this()](error_code error, std::size_t bytes) {
-    if (error) return self->close();
+    if (error) return self->write_failed();
     self->written(bytes);
   };
   if (tls_)
@@ -158,6 +177,16 @@ void Connection::written(std::size_t bytes) {
   deadline_ = never;
   if (!is_closed()) std::shared_ptr(protocol_)->on_sent();
   if (state_ == State::flushing && !writing_) linger();
+}
+
+// A client that writes and closes at once resets the connection, but its input can still be read.
+void Connection::write_failed() {
+  if (is_closed() || !may_linger_ || !protocol_->reads_to_end()) return close();
+  state_ = State::lingering;
+  writing_ = false;
+  tls_ended_ = true;
+  deadline_ = mono_now() + linger_time;
+  std::shared_ptr(protocol_)->on_output_failed();
 }
 
 void Connection::finish() {
@@ -188,7 +217,7 @@ void Connection::linger() {
   deadline_ = mono_now() + linger_time;
   error_code ignored;
   socket_.shutdown(tcp::socket::shutdown_send, ignored);
-  read();
+  if (!protocol_->reads_to_end()) read();
 }
 
 void Connection::hang_up() {

@@ -1,7 +1,7 @@
 // A client's buffered TCP or TLS connection, which one Protocol drives at a time.
 //
 // Everything written in one turn of the event loop is sent together. No function calls the
-// protocol from within, except tick() and shut_down(). Not thread-safe.
+// protocol from within, except start(), tick() and shut_down(). Not thread-safe.
 #pragma once
 
 #include <functional>
@@ -26,10 +26,19 @@ namespace canopy::net {
 class Protocol {
  public:
   virtual ~Protocol() = default;
+  // What the server says first. It precedes the TLS handshake, and is not encrypted.
+  virtual std::string greeting() { return {}; }
+  // Whether input still arrives after the output has ended or failed, until the client closes its
+  // side or the connection stops lingering.
+  virtual bool reads_to_end() const { return false; }
+  // Called once, when the connection can be written to.
+  virtual void on_opened() {}
   virtual void on_input() = 0;
   virtual void on_tick(MonoTime now) = 0;  // twice a second
   // The kernel has taken all output.
   virtual void on_sent() {}
+  // Only with reads_to_end(). Otherwise the connection closes.
+  virtual void on_output_failed() {}
   // The client has closed its side. The connection ends unless this returns true.
   virtual bool on_end_of_input() { return false; }
   // The last chance to write, unless this returns true and ends the connection later.
@@ -96,11 +105,14 @@ class Connection : public std::enable_shared_from_this<Connection> {
   enum class State : std::uint8_t { open, flushing, lingering, closed };
   struct TlsStream;
 
+  void shake_hands();
+  void begin();
   void make_room();
   void received(std::size_t bytes);
   void schedule_write();
   void write_some();
   void written(std::size_t bytes);
+  void write_failed();
   void end_tls();
   void linger();
 

@@ -1,11 +1,14 @@
 #include "io/http/listener.hpp"
 
+#include <algorithm>
+#include <sys/resource.h>
 #include <utility>
 
 #include <boost/asio/post.hpp>
 
 #include "io/clock.hpp"
 #include "io/http/tls_context.hpp"
+#include "io/log.hpp"
 
 namespace canopy::net {
 
@@ -27,6 +30,24 @@ std::unique_ptr<gateway::TlsContext> load_tls(const std::string& certificate_fil
                                               const std::string& key_file) {
   if (certificate_file.empty() && key_file.empty()) return nullptr;
   return std::make_unique<gateway::TlsContext>(certificate_file, key_file);
+}
+
+std::size_t client_descriptors_max() {
+  constexpr rlim_t files_kept_free = 640;
+  rlimit files{RLIM_INFINITY, RLIM_INFINITY};
+  ::getrlimit(RLIMIT_NOFILE, &files);
+  return files.rlim_cur - std::min(files_kept_free, files.rlim_cur / 2);
+}
+
+void reload_file(const std::string& path, std::string_view option,
+                 const std::function<void()>& load) {
+  if (path.empty()) return;
+  try {
+    load();
+    log::info("reloaded {} for {}", path, option);
+  } catch (const std::runtime_error& error) {
+    log::error("{}: keeping the previous values", error.what());
+  }
 }
 
 Listener::Listener(const std::vector<boost::asio::io_context*>& loops, Options options,

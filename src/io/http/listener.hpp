@@ -44,6 +44,8 @@ class Listener {
   // Null without TLS.
   gateway::TlsContext* tls() const noexcept { return tls_.get(); }
 
+  // Call it on the first loop's thread.
+  void stop_accepting() { acceptor_.reset(); }
   // Accepts no more, and calls Connection::shut_down(). The loops then run out of work once their
   // connections have ended.
   void shut_down() { stop(&Connection::shut_down); }
@@ -80,5 +82,13 @@ class Listener {
 // Null if neither file is given. Throws like the constructor of Listener.
 std::unique_ptr<gateway::TlsContext> load_tls(const std::string& certificate_file,
                                               const std::string& key_file);
+
+// How many files may be open before a listener refuses clients. The rest is kept for the store, the
+// peers and the control socket.
+std::size_t client_descriptors_max();
+
+// Calls `load` unless the path is empty, and logs the outcome. `option` names the listener.
+void reload_file(const std::string& path, std::string_view option,
+                 const std::function<void()>& load);
 
 }  // namespace canopy::net

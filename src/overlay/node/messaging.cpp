@@ -10,6 +10,7 @@
 #include "overlay/node/convert/access_text.hpp"
 #include "overlay/node/convert/shared_content.hpp"
 #include "overlay/node/convert/values.hpp"
+#include "overlay/node/request_run.hpp"
 #include "overlay/node/subscriptions/open_request.hpp"
 #include "overlay/wire/content.hpp"
 
@@ -121,16 +122,13 @@ void Messaging::anycast(const GroupName& group, wire::Batch batch, std::uint32_t
   node_.after_input();
 }
 
-wire::MessageId Messaging::request(const GroupName& group, const Payload& payload,
-                                   const RequestOptions& options,
-                                   const std::shared_ptr<Operation<RequestResult>>& done) {
-  const wire::GroupName name = node_.full_name(group);
-  if (node_.refuse(done, &name)) return {};
+void Messaging::request(const GroupName& group, const Payload& payload,
+                        const RequestOptions& options, const std::shared_ptr<wire::MessageId>& id,
+                        const std::shared_ptr<Operation<RequestResult>>& done) {
+  wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name)) return;
   auto body = content_of(options.headers, payload, node_.options.payload_bytes_max);
-  if (!body) {
-    done->fail(body.error());
-    return {};
-  }
+  if (!body) return done->fail(body.error());
   scribe::RequestTerms terms;
   terms.to_all = options.to == Audience::all;
   terms.within = bounded(options.within);
@@ -139,12 +137,12 @@ wire::MessageId Messaging::request(const GroupName& group, const Payload& payloa
   terms.replies_max = options.replies_max;
   terms.bytes_max = options.replies_bytes_max;
   terms.key = token_key(options.token);
-  const wire::MessageId id = node_.scribe().request(
-      name, std::move(*body), terms, [this, done](const scribe::RequestOutcome& outcome) {
-        done->complete(outcome.error, result_of(outcome));
-      });
+  const auto finish = [this](auto& operation, const scribe::RequestOutcome& outcome) {
+    operation.complete(outcome.error, result_of(outcome));
+  };
+  RequestRun::Request request{std::move(name), std::move(*body), terms, id, done};
+  std::make_shared<RequestRun>(node_, std::move(request), finish)->start();
   node_.after_input();
-  return id;
 }
 
 RequestResult Messaging::result_of(const scribe::RequestOutcome& outcome) const {

@@ -35,10 +35,10 @@ class Messaging {
   // the root of a result is that member.
   void anycast(const GroupName& group, wire::Batch batch, std::uint32_t offset,
                const PublishOptions& options, bool wait_for_member, const BatchCompletion& done);
-  // The request's id; zero if it cannot be sent.
-  wire::MessageId request(const GroupName& group, const Payload& payload,
-                          const RequestOptions& options,
-                          const std::shared_ptr<Operation<RequestResult>>& done);
+  // Keeps the id for cancel_request() in `id`, which stays zero if the request cannot be sent.
+  void request(const GroupName& group, const Payload& payload, const RequestOptions& options,
+               const std::shared_ptr<wire::MessageId>& id,
+               const std::shared_ptr<Operation<RequestResult>>& done);
   void cancel_request(const wire::MessageId& id);
   void reply(const std::shared_ptr<detail::OpenRequest>& request, const Payload& payload,
              const ReplyOptions& options, const std::shared_ptr<Operation<>>& done);

@@ -122,7 +122,7 @@ void NodeRef::request(GroupName group, Payload payload, RequestOptions options,
       core_, executor_, std::move(done), bytes,
       [group = std::move(group), payload = std::move(payload), options = std::move(options), id](
           node::Overlay& overlay, const auto& operation) {
-        *id = overlay.messaging().request(group, payload, options, operation);
+        overlay.messaging().request(group, payload, options, id, operation);
       },
       std::move(cancelled));
 }

@@ -622,6 +622,8 @@ AccessControl& Scribe::access_control() { return parts_->core.access; }
 
 bool Scribe::is_tree_neighbor(PeerRef peer) const { return parts_->table.neighbors.contains(peer); }
 
+const Config& Scribe::config() const { return parts_->core.config; }
+
 const Counters& Scribe::counters() const { return parts_->core.counters; }
 
 void Scribe::collect_peers(std::vector<PeerRef>& in_use) const {

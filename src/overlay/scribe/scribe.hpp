@@ -181,6 +181,7 @@ class Scribe final : public pastry::Application {
   const wire::GroupState* root_state(const Id& group) const;
   void for_each_root_state(const std::function<void(const wire::GroupState&)>& visit) const;
   AccessControl& access_control();
+  const Config& config() const;
   const Counters& counters() const;
   void collect_peers(std::vector<PeerRef>& in_use) const;
 

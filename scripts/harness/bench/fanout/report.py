@@ -1,7 +1,7 @@
 """Combines the rounds of scripts/bench-fanout, checks the targets and formats the result."""
 
 from harness.bench.fanout.rows import (BURST_RATIO_MAX, CANOPY, COMPETITORS, IN_TURN,
-                                       LATENCY_RATIO_MAX, SHARE_SPREAD_MAX, TLS, Row)
+                                       LATENCY_RATIO_MAX, LIBNATS, SHARE_SPREAD_MAX, TLS, Row)
 from harness.bench.rounds import Figures, medians, target
 
 MEDIANS = ("deliveries_per_s", "cpu_ns_per_delivery", "memory_max_mib", "memory_total_mib",
@@ -53,7 +53,8 @@ def summarize(row: Row, rounds: dict[str, list[Figures]], skipped: dict[str, str
     for system, result in measured.items():
         if baseline:
             result["ratio"] = result["deliveries_per_s"] / measured[baseline]["deliveries_per_s"]
-        result["targets"] = check_targets(row, system, measured) if system in (*CANOPY, TLS) else []
+        has_targets = system in (*CANOPY, TLS, LIBNATS)
+        result["targets"] = check_targets(row, system, measured) if has_targets else []
     return {"row": row.name, "title": row.title, "baseline": baseline, "systems": systems,
             "skipped": skipped}
 

@@ -8,8 +8,9 @@ CANOPY = ("best-effort", "ordered")
 COMPETITORS = ("nats", "zenoh")
 TLS = "tls"  # best-effort over TLS links
 IN_TURN = "in-turn"  # best-effort with one request at a time
+LIBNATS = "libnats"  # the workers of the system nats, spread over daemons with --nats
 FAN_OUT_SYSTEMS = (*COMPETITORS, *CANOPY, TLS, "tcp")
-SYSTEMS = (*FAN_OUT_SYSTEMS, IN_TURN)
+SYSTEMS = (*FAN_OUT_SYSTEMS, IN_TURN, LIBNATS)
 
 # Upper bounds for Canopy's latency, as multiples of NATS's.
 LATENCY_RATIO_MAX = {"p50_ms": 1.25, "p99_ms": 1.5}
@@ -71,6 +72,13 @@ def nats_row(name: str, title: str, ratio_min: float, **settings: Any) -> Row:
                **defaults | settings)
 
 
+def libnats_row(name: str, title: str, ratio_min: float, **settings: Any) -> Row:
+    """A row that runs one libnats program against three daemons and against nats-server."""
+    defaults: dict[str, Any] = {"subscribers": 4, "systems": ("nats", LIBNATS), "daemons": 3}
+    return Row(f"nats-{name}", f"libnats, 100 B, {title}", targets={LIBNATS: ratio_min},
+               **defaults | settings)
+
+
 ROWS = {row.name: row for row in [
     Row("small-10", "100 B, 10 subscribers", targets={"best-effort": 1.5, "ordered": 1.2},
         tls_ratio_min=0.7),
@@ -104,4 +112,13 @@ ROWS = {row.name: row for row in [
     nats_row("burst", "100 B, 1,000 requests at once, a responder that takes one at a time", 0,
              delivery=Delivery.REQUEST, in_flight_max=1000, requests_max=1, messages=1000,
              subscribers=1, systems=("nats", "best-effort", IN_TURN)),
+    libnats_row("subject", "one subject, 10 subscribers", 1.0, subscribers=10),
+    libnats_row("subjects", "subjects in turn, 4 subscribers of orders.>", 1.0, names=1000,
+                wildcard=True),
+    libnats_row("subscriptions", "subjects in turn, each with 4 subscriptions", 0.5, names=1000),
+    libnats_row("queue", "a queue group of 4", 0.5, delivery=Delivery.QUEUE_GROUP),
+    libnats_row("requests-1", "one request at a time, 4 responders", 0.8,
+                delivery=Delivery.REQUEST, in_flight_max=1),
+    libnats_row("requests-64", "64 requests at a time, 4 responders", 1.0,
+                delivery=Delivery.REQUEST, in_flight_max=64),
 ]}

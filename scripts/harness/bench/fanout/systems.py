@@ -9,9 +9,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from harness.bench.fanout.rows import CANOPY, IN_TURN, TLS, Row
+from harness.bench.fanout.rows import CANOPY, IN_TURN, LIBNATS, TLS, Row
 from harness.bench.workers import Worker
-from harness.cluster.daemon import Daemon
+from harness.cluster.daemon import ANY_PORT, Daemon
 from harness.cluster.nats import Nats, nats_server
 from harness.errors import Failure
 from harness.process import AnyProcess, Process, Words, free_port
@@ -19,6 +19,8 @@ from harness.waiting import wait_until
 
 
 def worker_program(row: Row, system: str) -> str:
+    if system == LIBNATS:
+        return "fanout-nats"
     if system in (*CANOPY, TLS, IN_TURN):
         return "fanout-stream" if row.daemons else "fanout-canopy"
     return "fanout-stream" if system == "tcp" else f"fanout-{system}"
@@ -47,7 +49,8 @@ class Deployment:
 
     def start(self) -> None:
         canopy = start_attached if self.row.daemons else start_embedded
-        {"nats": start_nats, "zenoh": start_zenoh, "tcp": start_tcp}.get(self.system, canopy)(self)
+        {"nats": start_nats, LIBNATS: start_libnats, "zenoh": start_zenoh,
+         "tcp": start_tcp}.get(self.system, canopy)(self)
 
     def add(self, process: AnyProcess) -> AnyProcess:
         process.start()
@@ -102,11 +105,11 @@ def start_embedded(run: Deployment) -> None:
     run.add_remaining_workers([seed])
 
 
-def start_daemons(run: Deployment) -> list[Daemon]:
+def start_daemons(run: Deployment, *flags: str) -> list[Daemon]:
     daemons = []
     seeds: list[str] = []
     for number in range(run.row.daemons):
-        daemon = run.add(Daemon(f"daemon-{number}", run.scratch, run.programs, seeds,
+        daemon = run.add(Daemon(f"daemon-{number}", run.scratch, run.programs, [*seeds, *flags],
                                 logs=run.logs))
         seeds = ["--join", daemon.wait_for_log(r"listening on (\S+)\s")[1]]
         wait_until(lambda: daemon.succeeds("ring"), f"{daemon.name} to join")
@@ -145,6 +148,13 @@ def start_attached(run: Deployment) -> None:
 
 def start_nats(run: Deployment) -> None:
     run.add_remaining_workers([f"nats://127.0.0.1:{run.add(Nats(run.logs)).port()}"])
+
+
+def start_libnats(run: Deployment) -> None:
+    daemons = start_daemons(run, "--nats", ANY_PORT, "--nats-allow-anonymous")
+    run.add_worker("publisher", [daemons[0].nats_url()])
+    for number in range(run.row.subscribers):
+        run.add_worker("subscriber", [daemons[(number + 1) % len(daemons)].nats_url()])
 
 
 def start_zenoh(run: Deployment) -> None:

@@ -83,7 +83,8 @@ def links_parser(description: str) -> argparse.ArgumentParser:
         help="rows from the list below, or all (default: 16-hosts)")
     add("--systems", type=list_of(SYSTEMS), default=["canopy", *COMPETITORS], metavar="A,B",
         help="any of canopy (daemons), embedded (nodes in one process per host; no quiet group), "
-        "nats (server on host 0) and zenoh (default: all but embedded)")
+        "libnats (a daemon and a NATS client per host), nats (server on host 0) and zenoh "
+        "(default: canopy, nats and zenoh)")
     add("--root", type=lambda text: text.split(","), default=["subscriber"], metavar="A,B",
         help="where the root is, with one run for each: subscriber (not a weak one; the default), "
         "publisher, weak, remote (in another zone than the publisher), any, or a host number")

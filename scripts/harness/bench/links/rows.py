@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 from harness.errors import Failure
 
-CANOPY = ("canopy", "embedded")
+CANOPY = ("canopy", "embedded", "libnats")
 COMPETITORS = ("nats", "zenoh")
 SYSTEMS = (*CANOPY, *COMPETITORS)
 ROOTS = ("subscriber", "publisher", "weak", "remote", "any")

@@ -20,10 +20,12 @@ from harness.process import AnyProcess, Process, Words
 from harness.waiting import wait_until
 
 PORT = 7400
+NATS_PORT = 4222
 COMMAND_TIMEOUT_S = 20
 SETTLE_S = 2  # lets a new ring finish measuring round trips and filling its tables
 PROBE_INTERVAL_S = 0.1
-WORKERS = {"embedded": "fanout-canopy", "nats": "fanout-nats", "zenoh": "fanout-zenoh"}
+WORKERS = {"embedded": "fanout-canopy", "nats": "fanout-nats", "libnats": "fanout-nats",
+           "zenoh": "fanout-zenoh"}
 
 
 def reason_to_skip(row: Row, system: str, programs: Path) -> str | None:
@@ -31,7 +33,7 @@ def reason_to_skip(row: Row, system: str, programs: Path) -> str | None:
         return "an embedded worker takes part in only one group"
     if system == "nats" and not nats_server():
         return "nats-server is not available; see docs/benchmarks.md"
-    if system in ("nats", "zenoh") and not (programs / WORKERS[system]).exists():
+    if system in ("nats", "libnats", "zenoh") and not (programs / WORKERS[system]).exists():
         return f"{WORKERS[system]} is not available; see docs/benchmarks.md"
     return None
 
@@ -66,7 +68,7 @@ class Deployment:
     def start(self) -> None:
         """Returns when every subscriber has received a probe from its publisher."""
         {"canopy": start_canopy, "embedded": start_embedded, "nats": start_nats,
-         "zenoh": start_zenoh}[self.system](self)
+         "libnats": start_libnats, "zenoh": start_zenoh}[self.system](self)
         for worker in self.publishing_workers:
             worker.send("publish")
         for stream in self.streams:
@@ -145,6 +147,8 @@ def start_daemons(run: Deployment, hosts: Sequence[int]) -> None:
         flags = [] if host == hosts[0] else ["--join", endpoint(hosts[0])]
         if zone := zone_name(run.row, host):
             flags += ["--zone", zone]
+        if run.system == "libnats":
+            flags += ["--nats", f"127.0.0.1:{NATS_PORT}", "--nats-allow-anonymous"]
         if host in run.row.gateway_hosts():
             flags += ["--gateway", ANY_PORT, "--data", str(SCRATCH / host_name(host))]
         run.peers[host] = run.daemons[host] = run.add(host, Daemon(
@@ -210,6 +214,17 @@ def start_nats(run: Deployment) -> None:
     port = run.add(0, Nats(run.logs, address=Network.address(0))).port()
     for stream in run.streams:
         start_clients(run, stream, f"nats://{endpoint(0, port)}")
+
+
+def start_libnats(run: Deployment) -> None:
+    """The clients of the system nats, each connected to the daemon on its own host."""
+    start_daemons(run, range(run.row.hosts))
+    time.sleep(SETTLE_S)
+    for stream in run.streams:
+        if run.row.mode != "best-effort":
+            run.ask([*run.row.gateway_hosts(), 0][0], "create", stream.group, "--mode",
+                    run.row.mode)
+        start_clients(run, stream, f"nats://127.0.0.1:{NATS_PORT}")
 
 
 def start_zenoh(run: Deployment) -> None:

@@ -1,5 +1,6 @@
 // Signs the user in, shows the daemon's state, and opens the page that the URL names.
 import { call, pause, token } from './api.js';
+import { clientsPage } from './clients_page.js';
 import { div, html, update } from './dom.js';
 import { groupPage } from './group_page.js';
 import { groupsPage } from './groups_page.js';
@@ -13,6 +14,7 @@ import { badge, card, empty, field, form, muted, notice, submit } from './widget
 const SECTIONS = new Map([
   ['ring', { list: ringPage }],
   ['groups', { list: groupsPage, item: groupPage }],
+  ['clients', { list: clientsPage }],
   ['queues', { list: queuesPage, item: queuePage, needsGateway: true }],
   ['topics', { list: topicsPage, item: topicPage, needsGateway: true }],
   ['storage', { list: storagePage, needsGateway: true }],

@@ -271,6 +271,16 @@ paths:
           description: The first 1,000 groups by name.
           content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}
         default: *error
+  /v1/clients:
+    get:
+      operationId: listClients
+      summary: List the NATS clients of this daemon
+      x-right: read
+      responses:
+        "200":
+          description: The first 1,000 clients, oldest first.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Clients"}}}
+        default: *error
   /v1/groups/{name}/tree:
     get:
       operationId: getTree
@@ -485,6 +495,27 @@ components:
                   health: {type: string, enum: [ok, unreachable, unknown]}
                   round_trip_us: {type: integer}
                   hops: {type: integer}
+    Clients:
+      type: object
+      required: [clients, complete]
+      properties:
+        nats: {type: string, description: The address of --nats. Absent without that option.}
+        complete: {type: boolean}
+        clients:
+          type: array
+          items:
+            type: object
+            properties:
+              id: {type: integer}
+              address: {type: string}
+              name: {type: string}
+              language: {type: string}
+              version: {type: string}
+              connected_ms: {type: integer}
+              subscriptions: {type: integer}
+              published: {type: integer}
+              delivered: {type: integer}
+              unsent_bytes: {type: integer}
     Groups:
       type: object
       properties:

@@ -142,14 +142,14 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
   options.presence = fields.flag("presence");
   options.accept_anycast = fields.flag("anycast");
   // Taking an anycast keeps it from every other subscriber.
-  if (options.accept_anycast) client.require(Rights::publish);
+  if (options.accept_anycast) client.require(Rights::publish, group);
   options.queue_bytes_max = SessionLimits().queue_bytes_max;
   options.name = fields.text("name").value_or("");
   if (options.name.empty()) options.name = "HTTP client " + format_endpoint(address);
   if (!is_valid_name(options.name))
     fields.refuse("name", "must be at most 255 bytes of printable text");
   options.consumer = fields.text("consumer").value_or("");
-  if (!options.consumer.empty()) client.require(Rights::read);  // a new name is stored
+  if (!options.consumer.empty()) client.require(Rights::read, group);  // a new name is stored
   if (const auto from = fields.text("from")) {
     options.from = ReplayStart::parse(*from);
     if (!options.from) fields.refuse("from", fmt::format("must be {}", node::replay_start_forms));
@@ -174,6 +174,7 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
       fields.refuse("pattern", "cannot be combined with 'last', 'presence' or 'anycast'");
     options.pattern = looks_like_pattern(group.name);
   }
+  client.require(Rights::subscribe, group, options.pattern);
   return options;
 }
 

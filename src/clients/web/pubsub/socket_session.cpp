@@ -103,7 +103,6 @@ class SocketSession final : public net::Protocol,
   }
 
   void on_subscribe(Command& command) {
-    client_.require(Rights::subscribe);
     Fields& fields = command.fields;
     const std::string name = fields.required_text("group");
     const GroupName group = read_group_name(name);
@@ -111,7 +110,7 @@ class SocketSession final : public net::Protocol,
     const bool binary = fields.flag("binary");
     JoinOptions options = read_join_options(group, fields, client_, connection_->client());
     options.requests = fields.number("requests", 0, socket_requests_max).value_or(0);
-    if (options.requests != 0) client_.require(Rights::publish);
+    if (options.requests != 0) client_.require(Rights::publish, group);
     if (options.requests != 0 && options.pattern)
       fields.refuse("pattern", "cannot be combined with 'requests'");
     fields.refuse_unknown();
@@ -134,9 +133,9 @@ class SocketSession final : public net::Protocol,
   }
 
   void on_publish(Command& command) {
-    client_.require(Rights::publish);
     PublishCommand publication =
         read_publish(command.fields.required_text("group"), command.fields);
+    client_.require(Rights::publish, publication.group);
     json::value* batch = command.raw_payload ? nullptr : command.fields.find("messages");
     if (batch)
       publication.messages = read_batch(*batch, context_.hub.payload_bytes_max);
@@ -150,8 +149,8 @@ class SocketSession final : public net::Protocol,
   }
 
   void on_request(Command& command) {
-    client_.require(Rights::publish);
     const GroupName group = read_group_name(command.fields.required_text("group"));
+    client_.require(Rights::publish, group);
     RequestOptions options = read_request_options(command.fields);
     Content content = content_of(command);
     command.fields.refuse_unknown();
@@ -173,7 +172,8 @@ class SocketSession final : public net::Protocol,
   }
 
   void on_reply(Command& command) {
-    client_.require(Rights::publish);
+    // A client with patterns has requests only from groups that it may publish to.
+    if (!client_.scoped) client_.require(Rights::publish);
     const std::string subscription = read_subscription(command.fields);
     const auto id = parse_id(command.fields.required_text("id"));
     const auto status = command.fields.number("status", 0, UINT32_MAX).value_or(0);

@@ -151,9 +151,12 @@ void Router::authorize_and_call(const HttpRoute& route, const std::shared_ptr<Ht
   const Client client = backend_.tokens.identify(token);
   Exchange exchange{
       backend_, http, {backend_.hub, client}, std::move(name), read_query(http->request().query())};
-  if (route.kind >= RouteKind::api && client.rights == Rights::none)
+  if (route.kind >= RouteKind::api && !client.is_known())
     return refuse(*http, backend_.tokens.refusal(token));
-  client.require(route.rights);
+  if (route.pattern.starts_with("/v1/groups/"))
+    client.require(route.rights, GroupName::parse(exchange.name));
+  else
+    client.require(route.rights);
   if (route.kind == RouteKind::stream) {
     exchange.query.find("access_token");  // makes it a known parameter
     if (backend_.counts.event_streams + backend_.counts.websockets >= streams_max_) {

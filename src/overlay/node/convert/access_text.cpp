@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <map>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -191,7 +192,14 @@ std::string add_creator(Grant& grant, std::string_view text) {
 }
 
 scribe::TokenKey token_key(std::string_view token) {
-  return token.empty() ? nullptr : std::make_shared<const SigningKey>(sha256(token));
+  if (token.empty()) return nullptr;
+  // Deriving a key takes far longer than publishing a batch with it.
+  constexpr std::size_t cached_keys_max = 1024;
+  thread_local std::map<Sha256, scribe::TokenKey> cached;
+  const Sha256 seed = sha256(token);
+  if (const auto found = cached.find(seed); found != cached.end()) return found->second;
+  if (cached.size() == cached_keys_max) cached.clear();
+  return cached[seed] = std::make_shared<const SigningKey>(seed);
 }
 
 TokenText read_token(const std::string& path) {

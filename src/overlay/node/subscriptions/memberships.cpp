@@ -484,11 +484,12 @@ void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
 }
 
 scribe::AnycastRoom Memberships::anycast_room(const Id& id, bool wants_reply, bool notify) const {
-  scribe::AnycastRoom all{0};
+  scribe::AnycastRoom all{.messages = 0, .has_responders = false};
   const auto position = groups_.find(id);
   if (position == groups_.end()) return all;
   for (const Follower& follower : position->second.subscriptions) {
     const State::Room room = follower.subscription().anycast_room(wants_reply, notify);
+    all.has_responders = all.has_responders || follower.subscription().replies();
     all.unprocessed += room.unprocessed;
     if (room.messages == 0) continue;
     all.backlog = all.messages == 0 ? room.unprocessed : std::min(all.backlog, room.unprocessed);

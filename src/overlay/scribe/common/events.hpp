@@ -30,6 +30,7 @@ struct AnycastRoom {
   std::uint32_t messages = UINT32_MAX;  // an upper bound: Events::anycast may still refuse
   std::uint32_t backlog = 0;            // unprocessed anycasts of the least loaded one with room
   std::uint32_t unprocessed = 0;        // of all together
+  bool has_responders = true;           // with or without room
 };
 
 class Events {

@@ -48,7 +48,10 @@ void AnycastVisits::visit(wire::Anycast message) {
       balancer().declined(message);
     }
     taker_.note_waiting(message);
-    message.met_busy = true;
+    // A member without a responder is not worth waiting for.
+    if (!message.wants_reply ||
+        core_.events.anycast_room(message.group, true, false).has_responders)
+      message.met_busy = true;
   }
   // The message was steered here, but this node has left the tree: the search starts again.
   if (!group && message.balance.hops > 0 && message.visited.empty()) {

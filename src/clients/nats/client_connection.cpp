@@ -1,0 +1,513 @@
+#include "clients/nats/client_connection.hpp"
+
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/json/serialize.hpp>
+
+#include "base/option_value.hpp"
+#include "base/text.hpp"
+#include "base/text/excerpt.hpp"
+#include "io/log.hpp"
+
+namespace canopy::clients::nats {
+namespace {
+
+// A client may have `window_bytes` of unacknowledged publishes. When all clients together exceed
+// the first shared limit it may have only a small window, and at the second none.
+constexpr std::size_t window_bytes = std::size_t{1} << 20;
+constexpr std::size_t small_window_bytes = std::size_t{16} << 10;
+constexpr std::size_t shared_window_bytes = std::size_t{4} << 20;
+constexpr std::size_t shared_bytes_max = std::size_t{32} << 20;
+
+// A client may have 1,024 requests, or 16 MiB, waiting for native responders.
+constexpr std::size_t offered_bytes_max = std::size_t{16} << 20;
+constexpr std::size_t offered_request_bytes_min = offered_bytes_max / 1024;
+
+constexpr std::size_t transitions_max = 256;  // subscriptions that are starting or ending
+constexpr std::size_t unsent_bytes_max = std::size_t{4} << 20;
+constexpr auto connect_timeout = std::chrono::seconds(2);
+constexpr auto early_ping_delay = std::chrono::milliseconds(2);
+constexpr unsigned unanswered_pings_max = 2;
+constexpr unsigned echo_ticks_max = 2;
+
+// Clients compare these texts, and many give up for good on one that they do not know.
+constexpr std::string_view authorization_violation = "Authorization Violation";
+constexpr std::string_view invalid_subject = "Invalid Subject";
+constexpr std::string_view too_many_subscriptions = "maximum subscriptions exceeded";
+constexpr std::string_view no_responders_block = "NATS/1.0 503\r\n\r\n";
+
+std::string quoted_subject(std::string_view subject) {
+  std::string text = "\"";
+  for (const char c : subject) text.append(c == '"' || c == '\\' ? "\\" : "").push_back(c);
+  return text + '"';
+}
+
+}  // namespace
+
+ClientConnection::ClientConnection(Context& context, std::shared_ptr<net::Connection> connection)
+    : context_(context),
+      connection_(std::move(connection)),
+      id_(++context.last_client_id),
+      started_(net::mono_now()),
+      session_(context.hub, context.tokens.identify(""),
+               {.subscriptions_max = SIZE_MAX, .freshness = Freshness::recent}),
+      subscribers_(context, *connection_, session_, options_, *this,
+                   fmt::format("{}-{}", context.instance, id_)),
+      next_ping_(started_ + context.settings.ping_interval) {
+  context_.clients.emplace(id_, this);
+}
+
+std::string ClientConnection::greeting() {
+  return format_info(context_.info, id_, connection_->client().host);
+}
+
+void ClientConnection::on_opened() {
+  if (context_.clients.size() <= context_.settings.connections_max) return;
+  ++connection_->traffic().refused;
+  fail("maximum connections exceeded", "--limit-nats-connections is reached");
+}
+
+void ClientConnection::send_info() {
+  info_changed_ = !ponged_;
+  if (ponged_ && options_.protocol == 1) write(greeting());
+}
+
+void ClientConnection::on_input() {
+  unanswered_pings_ = 0;
+  process();
+}
+
+void ClientConnection::wake() {
+  if (!waiting_ || std::exchange(wake_posted_, true)) return;
+  boost::asio::post(connection_->executor(), [self = shared_from_this()] {
+    self->wake_posted_ = false;
+    if (self->waiting_) self->process();
+  });
+}
+
+void ClientConnection::process() {
+  waiting_ = false;
+  const std::string_view input = connection_->input();
+  std::size_t used = 0;
+  while (!failed_ && !connection_->is_closed()) {
+    const Parsed parsed = parse_command(input.substr(used), context_.hub.payload_bytes_max);
+    if (parsed.status == ParseStatus::incomplete) {
+      while (pings_due_ != 0 && send_pong()) --pings_due_;
+      waiting_ = pings_due_ != 0;
+      break;
+    }
+    if (parsed.status != ParseStatus::complete) {
+      reject(parsed.status);
+    } else if (execute(parsed.command)) {
+      used += parsed.size;
+    } else {
+      waiting_ = true;
+      break;
+    }
+  }
+  // An access check holds only for the commands that had arrived by then.
+  if (admission_ == Admission::decided) admission_ = Admission::unknown;
+  connection_->consume(failed_ ? input.size() : used);
+  scanned_bytes_ -= std::min(scanned_bytes_, used);
+  if (!waiting_) return connection_->read();
+  if (subscribers_.joining() != 0) subscribe_ahead();
+}
+
+void ClientConnection::reject(ParseStatus status) {
+  ++connection_->traffic().malformed;
+  switch (status) {
+    case ParseStatus::line_too_long:
+      return fail("maximum control line exceeded", "a line has more than 4096 bytes");
+    case ParseStatus::payload_too_large:
+      return fail("Maximum Payload Violation", "a message exceeds --limit-payload");
+    case ParseStatus::unknown_operation:
+      return fail("Unknown Protocol Operation", "it sent an unknown command or a wrong size");
+    default: return fail({}, "it sent a command with invalid arguments");
+  }
+}
+
+bool ClientConnection::execute(const Command& command) {
+  if (!context_.ready) return false;
+  if (command.operation != Operation::connect && !session_.client().is_known()) {
+    ++context_.counts.unauthorized;
+    fail(authorization_violation, "it sent no token");
+    return true;
+  }
+  if (connection_->unsent() > unsent_bytes_max && connection_->is_open()) {
+    if (!std::exchange(awaits_output_, true))
+      connection_->when_writable([self = shared_from_this()] {
+        self->awaits_output_ = false;
+        self->wake();
+      });
+    return false;
+  }
+  switch (command.operation) {
+    case Operation::publish: return publish(command);
+    case Operation::subscribe: return subscribe(command);
+    case Operation::ping: return ping();
+    case Operation::unsubscribe:
+      if (!subscribers_.remove(command.sid, command.messages_max, unacknowledged_bytes_ != 0))
+        return false;
+      acknowledge();
+      break;
+    case Operation::connect: connect(command.payload); break;
+    case Operation::error:
+      fail({}, "it reported the error " + printable_excerpt(command.payload, max_name_size));
+      break;
+    case Operation::pong:
+    case Operation::ignored: break;
+  }
+  return true;
+}
+
+void ClientConnection::connect(std::string_view text) {
+  std::optional<ConnectOptions> options = parse_connect(text);
+  if (!options) return reject(ParseStatus::bad_arguments);
+  options_ = std::move(*options);
+  const Client client = context_.tokens.identify(options_.token);
+  if (!client.is_known() || !options_.account.empty()) {
+    ++context_.counts.unauthorized;
+    return fail(authorization_violation,
+                client.is_known() ? "it asked for an account" : "its token is missing or unknown");
+  }
+  if (options_.protocol != 0 && options_.protocol != 1)
+    return fail("invalid client protocol", "its protocol version is unknown");
+  if (options_.no_responders && !options_.headers)
+    return fail("no responders requires headers support", "it set no_responders without headers");
+  session_.set_client(client);
+  admission_ = Admission::unknown;
+  acknowledge();
+}
+
+void ClientConnection::review_rights() {
+  if (!session_.client().is_known()) return;
+  const Client client = context_.tokens.identify(options_.token);
+  if (!client.is_known()) return fail(authorization_violation, "its token has been revoked");
+  session_.set_client(client);
+  if (admission_ == Admission::decided) admission_ = Admission::unknown;
+}
+
+// nats-py writes the PING of a flush before the commands that it has buffered. They follow within
+// microseconds, and the flush must cover them.
+bool ClientConnection::ping() {
+  if (!ponged_ || !options_.language.starts_with("python")) return send_pong();
+  if (pings_early_++ != 0) return true;
+  const auto timer =
+      std::make_shared<boost::asio::steady_timer>(connection_->executor(), early_ping_delay);
+  timer->async_wait([self = shared_from_this(), timer](error_code /*error*/) {
+    self->pings_due_ += std::exchange(self->pings_early_, 0);
+    self->process();
+  });
+  return true;
+}
+
+bool ClientConnection::send_pong() {
+  if (unacknowledged_bytes_ != 0 || !subscribers_.is_settled()) return false;
+  write("PONG\r\n");
+  ponged_ = true;
+  if (info_changed_) send_info();
+  return true;
+}
+
+bool ClientConnection::subscribe(const Command& command) {
+  if (!connection_->is_open()) return true;
+  if (subscribers_.joining() + subscribers_.draining() >= transitions_max ||
+      subscribers_.is_draining(command.sid) ||
+      (unacknowledged_bytes_ != 0 && !command.subject.starts_with(inbox_prefix)))
+    return false;
+  if (!is_filter(command.subject)) {
+    send_error(invalid_subject);
+  } else if (!may_subscribe(command.subject)) {
+    deny("Subscription", command.subject, command.queue);
+  } else if (subscribers_.contains(command.sid)) {
+    acknowledge();
+  } else if (subscribers_.size() >= context_.settings.subscriptions_max) {
+    send_error(too_many_subscriptions);
+  } else {
+    acknowledge();
+    subscribers_.add(command.subject, command.queue, command.sid);
+  }
+  return true;
+}
+
+bool ClientConnection::may_subscribe(std::string_view filter) const {
+  return session_.client().may_subscribe({std::string(filter), {}}, looks_like_pattern(filter));
+}
+
+// Some clients subscribe to a new inbox before each request. Starting those that are already in the
+// buffer lets the requests share one wait. Later, their commands are ignored as repetitions.
+void ClientConnection::subscribe_ahead() {
+  while (subscribers_.joining() < transitions_max &&
+         subscribers_.size() + transitions_max < context_.settings.subscriptions_max) {
+    const auto [status, size, command] =
+        parse_command(connection_->input().substr(scanned_bytes_), context_.hub.payload_bytes_max);
+    if (status != ParseStatus::complete || command.operation == Operation::connect ||
+        command.operation == Operation::ping ||
+        (command.operation == Operation::publish && command.subject.starts_with(inbox_prefix)))
+      return;
+    scanned_bytes_ += size;
+    if (command.operation == Operation::subscribe && command.subject.starts_with(inbox_prefix) &&
+        is_filter(command.subject) && may_subscribe(command.subject) &&
+        !subscribers_.contains(command.sid) && !subscribers_.is_draining(command.sid))
+      subscribers_.add(command.subject, command.queue, command.sid);
+  }
+}
+
+void ClientConnection::on_refused(std::string_view filter, std::string_view queue,
+                                  error_code error) {
+  if (error == errc::denied || error == errc::no_such_group || error == errc::name_conflict)
+    return deny("Subscription", filter, queue);
+  if (error == errc::bad_name) return send_error(invalid_subject);
+  if (error == errc::limit) return send_error(too_many_subscriptions);
+  // The client subscribes again when it has reconnected.
+  shed(fmt::format("its subscription to '{}' failed: {}", printable_excerpt(filter, max_name_size),
+                   error.message()));
+}
+
+void ClientConnection::on_too_slow() {
+  ++context_.counts.slow_clients;
+  shed("it reads too slowly, and has lost messages");
+}
+
+bool ClientConnection::publish(const Command& command) {
+  if (command.has_headers && !options_.headers) {
+    fail({}, "it sent HPUB without having enabled headers");
+    return true;
+  }
+  if (subscribers_.joining() != 0 || !has_room() ||
+      (offered_bytes_ >= offered_bytes_max && !command.reply.empty()) ||
+      !is_admitted(command.subject))
+    return false;
+  if (refusal_ == errc::denied) {
+    deny("Publish", command.subject);
+    return true;
+  }
+  if (options_.pedantic && (!is_filter(command.subject) || looks_like_pattern(command.subject)))
+    send_error("Invalid Publish Subject");  // nats-server publishes it all the same
+  acknowledge();
+  ++published_;
+  ++context_.counts.published;
+  if (!refusal_) {
+    send(command);
+    return true;
+  }
+  published(0, refusal_);
+  if (Request request{subject_, std::string(command.reply)}; !request.reply.empty())
+    answer_request(request, refusal_, {});
+  return true;
+}
+
+bool ClientConnection::has_room() {
+  const std::size_t shared = context_.unacknowledged_bytes;
+  if (shared < shared_bytes_max)
+    return unacknowledged_bytes_ <
+           (shared < shared_window_bytes ? window_bytes : small_window_bytes);
+  if (!std::exchange(awaits_room_, true))
+    context_.awaiting_room.emplace_back([weak = weak_from_this()] {
+      const auto self = weak.lock();
+      if (!self) return;
+      self->awaits_room_ = false;
+      self->wake();
+    });
+  return false;
+}
+
+// Later commands wait for a check too, which keeps the client's order across subjects.
+bool ClientConnection::is_admitted(std::string_view subject) {
+  if (admission_ == Admission::checking) return false;
+  if (admission_ == Admission::decided && subject_.name == subject) return true;
+  subject_.name = subject;
+  admission_ = Admission::checking;
+  session_.check_sender(subject_, options_.token, [self = shared_from_this()](error_code error) {
+    self->admission_ = Admission::decided;
+    self->refusal_ = error;
+    self->wake();
+  });
+  return admission_ == Admission::decided;
+}
+
+void ClientConnection::send(const Command& command) {
+  PublishOptions options;
+  options.token = options_.token;
+  options.long_name = true;
+  const Envelope envelope{command.reply, subscribers_.expect_echo(command.subject),
+                          command.header_block, command.payload};
+  // The node copies the bytes within the call.
+  const Payload payload(nullptr, pack(envelope, options.headers));
+  const std::size_t bytes =
+      wire::flow_bytes(command.subject.size() + command.reply.size() + command.header_block.size() +
+                           command.payload.size(),
+                       1);
+  unacknowledged_bytes_ += bytes;
+  context_.unacknowledged_bytes += bytes;
+  Node& node = context_.hub.node;
+  if (command.reply.empty())
+    return node.async_publish(
+        subject_, payload, std::move(options),
+        [self = shared_from_this(), bytes](error_code error, const PublishResult& /*result*/) {
+          self->published(bytes, error);
+        });
+  Request request{subject_, std::string(command.reply)};
+  if (context_.native_responders.may_exist(subject_.name, net::mono_now()))
+    request.content = Content{options.headers, Payload(payload.view())};
+  node.async_publish(subject_, payload, std::move(options),
+                     [self = shared_from_this(), bytes, request = std::move(request)](
+                         error_code error, const PublishResult& result) mutable {
+                       self->answer_request(request, error, result);
+                       self->published(bytes, error);
+                     });
+}
+
+void ClientConnection::published(std::size_t bytes, error_code error) {
+  unacknowledged_bytes_ -= bytes;
+  context_.unacknowledged_bytes -= bytes;
+  ticks_without_echo_ = 0;
+  if (unacknowledged_bytes_ <= window_bytes / 2) wake();
+  if (!context_.awaiting_room.empty() && context_.unacknowledged_bytes < shared_bytes_max)
+    for (const auto& resume : std::exchange(context_.awaiting_room, {})) resume();
+  if (!error || error == errc::no_such_group) return;
+  ++context_.counts.publishes_failed;
+  subscribers_.forget_echoes();
+  if (context_.log_limit.allow())
+    log::warn("a message of the NATS client {} may be lost: {}",
+              format_endpoint(connection_->client()), error.message());
+}
+
+// The answers for durable groups have the form of JetStream's acknowledgements.
+void ClientConnection::answer_request(Request& request, error_code error,
+                                      const PublishResult& result) {
+  const std::string& subject = request.subject.name;
+  const std::string& reply = request.reply;
+  if (!error && result.persisted) {
+    const json::object stored{{"stream", subject}, {"seq", result.position}};
+    answer(reply, {{}, Payload(json::serialize(stored))});
+  } else if (error == errc::no_storage) {
+    const json::object failure{{"code", 503}, {"description", error.message()}};
+    answer(reply, {{}, Payload(json::serialize(json::object{{"error", failure}}))});
+  } else if (error == errc::denied) {
+    deny("Publish", subject);
+  } else if (error == errc::no_such_group || (!error && result.no_subscribers)) {
+    ++context_.counts.no_responders;
+    if (options_.no_responders) subscribers_.answer(reply, {.header_block = no_responders_block});
+  } else if (!error && !result.without_group && request.content) {
+    offer_to_native_responders(request);
+  }
+}
+
+// They have had the message like any member, but can reply only to a request of Canopy's own.
+void ClientConnection::offer_to_native_responders(Request& request) {
+  const std::size_t bytes = std::max(request.content->payload.size(), offered_request_bytes_min);
+  offered_bytes_ += bytes;
+  session_.request(
+      request.subject, {.token = options_.token}, std::move(*request.content),
+      [self = shared_from_this(), bytes, subject = request.subject.name, reply = request.reply,
+       sent = net::mono_now()](error_code error, const RequestResult& result) {
+        self->offered_bytes_ -= bytes;
+        self->wake();
+        if (error == errc::no_member || error == errc::no_such_group)
+          self->context_.native_responders.found_none(subject, sent);
+        if (error || result.replies.empty()) return;
+        Content content{result.replies.front().headers, result.replies.front().payload};
+        add_service_status(result.replies.front().status, content.headers);
+        self->answer(reply, std::move(content));
+      });
+}
+
+// The reply subject may belong to somebody else. Then the answer is a publish of this client.
+void ClientConnection::answer(const std::string& reply, Content content) {
+  std::string block;
+  Envelope envelope = unpack(content.headers, content.payload.view(), block);
+  if (!options_.headers) envelope.header_block = {};
+  if (subscribers_.answer(reply, envelope)) return;
+  session_.publish({reply, {}}, {.token = options_.token, .long_name = true}, {std::move(content)},
+                   [](std::size_t, error_code, const PublishResult&) {});
+}
+
+void ClientConnection::on_tick(MonoTime now) {
+  if (!session_.client().is_known() && context_.ready && now >= started_ + connect_timeout) {
+    ++context_.counts.unauthorized;
+    return fail("Authentication Timeout", "it sent no CONNECT");
+  }
+  session_.tick();
+  // An access list or a failure can keep the client's own message from its subscription.
+  if (unacknowledged_bytes_ == 0 && subscribers_.awaits_echoes() && !connection_->congested() &&
+      ++ticks_without_echo_ > echo_ticks_max)
+    subscribers_.forget_echoes();
+  if (now < next_ping_) return;
+  next_ping_ = now + context_.settings.ping_interval;
+  if (waiting_) return;  // its answer would not be read
+  if (++unanswered_pings_ > unanswered_pings_max)
+    return fail("Stale Connection", "it did not answer two PINGs");
+  write("PING\r\n");
+}
+
+void ClientConnection::on_output_failed() {
+  subscribers_.clear();
+  wake();
+}
+
+void ClientConnection::on_handshake_failed(const std::string& reason) {
+  if (context_.log_limit.allow())
+    log::warn("the TLS handshake with the NATS client {} failed: {}",
+              format_endpoint(connection_->client()), reason);
+}
+
+void ClientConnection::on_closed() {
+  subscribers_.clear();
+  context_.clients.erase(id_);
+}
+
+void ClientConnection::disconnect() {
+  connection_->finish();
+  // A subscriber may be calling.
+  boost::asio::post(connection_->executor(),
+                    [self = shared_from_this()] { self->on_output_failed(); });
+}
+
+void ClientConnection::acknowledge() {
+  if (options_.verbose) write("+OK\r\n");
+}
+
+void ClientConnection::send_error(std::string_view text) {
+  write(fmt::format("-ERR '{}'\r\n", text));
+}
+
+void ClientConnection::deny(std::string_view action, std::string_view subject,
+                            std::string_view queue) {
+  ++context_.counts.denied;
+  std::string text =
+      fmt::format("Permissions Violation for {} to {}", action, quoted_subject(subject));
+  if (!queue.empty()) text += " using queue " + quoted_subject(queue);
+  send_error(text);
+  if (context_.log_limit.allow())
+    log::warn("refused the NATS client {}: {}", format_endpoint(connection_->client()),
+              printable_excerpt(text, 2 * max_name_size));
+}
+
+void ClientConnection::fail(std::string_view error, std::string_view reason) {
+  if (std::exchange(failed_, true)) return;
+  if (!error.empty()) send_error(error);
+  shed(reason);
+}
+
+void ClientConnection::shed(std::string_view reason) {
+  if (context_.log_limit.allow())
+    log::warn("disconnected the NATS client {}: {}", format_endpoint(connection_->client()),
+              reason);
+  disconnect();
+}
+
+json::object ClientConnection::describe() const {
+  return {{"id", id_},
+          {"address", format_endpoint(connection_->client())},
+          {"name", printable_excerpt(options_.name, max_name_size)},
+          {"language", printable_excerpt(options_.language, max_name_size)},
+          {"version", printable_excerpt(options_.version, max_name_size)},
+          {"connected_ms", (net::mono_now() - started_) / std::chrono::milliseconds(1)},
+          {"subscriptions", subscribers_.size()},
+          {"published", published_},
+          {"delivered", subscribers_.delivered()},
+          {"unsent_bytes", connection_->unsent()}};
+}
+
+}  // namespace canopy::clients::nats

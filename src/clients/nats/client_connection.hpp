@@ -1,0 +1,116 @@
+// One NATS client: it executes the client's commands in order. Used on the node's executor only.
+//
+// A command that depends on earlier ones stays in the input buffer until they are complete, and the
+// socket is not read meanwhile. That gives a flush its meaning, and passes flow control on:
+//
+//   PUB     waits for earlier subscriptions, for its access check, and for room in the window
+//   SUB     waits for earlier publishes, unless it is for an inbox
+//   UNSUB   waits for the client's own messages to that subscription
+//   PING    waits for all of these
+#pragma once
+
+#include "clients/nats/parser.hpp"
+#include "clients/nats/subscriber_set.hpp"
+
+namespace canopy::clients::nats {
+
+class ClientConnection final : public net::Protocol,
+                               private SubscriberSet::Owner,
+                               public std::enable_shared_from_this<ClientConnection> {
+ public:
+  ClientConnection(Context& context, std::shared_ptr<net::Connection> connection);
+
+  // Continues with the input later, if a command is waiting.
+  void wake() override;
+  // Sends Context::info again, if the client accepts that.
+  void send_info();
+  // Applies Context::tokens.
+  void review_rights();
+  // The two steps of a shutdown. Between them the client can still reply to what it has received.
+  void drain() { subscribers_.drain_all(); }
+  void disconnect();
+
+  const SubscriberSet& subscribers() const noexcept { return subscribers_; }
+  json::object describe() const;
+
+ private:
+  enum class Admission : std::uint8_t { unknown, checking, decided };
+
+  // A publish with a reply subject.
+  struct Request {
+    GroupName subject;
+    std::string reply;
+    std::optional<Content> content = {};  // if the group may have native responders
+  };
+
+  std::string greeting() override;
+  bool reads_to_end() const override { return true; }
+  void on_opened() override;
+  void on_input() override;
+  void on_output_failed() override;
+  void on_tick(MonoTime now) override;
+  void on_handshake_failed(const std::string& reason) override;
+  void on_closed() override;
+  void on_refused(std::string_view filter, std::string_view queue, error_code error) override;
+  void on_too_slow() override;
+
+  void process();
+  void reject(ParseStatus status);
+  // These return false if the command has to wait.
+  bool execute(const Command& command);
+  bool subscribe(const Command& command);
+  bool publish(const Command& command);
+  bool ping();
+  bool send_pong();
+  bool has_room();
+  bool is_admitted(std::string_view subject);
+
+  void connect(std::string_view text);
+  void subscribe_ahead();
+  bool may_subscribe(std::string_view filter) const;
+  void send(const Command& command);
+  void published(std::size_t bytes, error_code error);
+  void answer_request(Request& request, error_code error, const PublishResult& result);
+  void offer_to_native_responders(Request& request);
+  void answer(const std::string& reply, Content content);
+
+  void write(std::string_view text) { connection_->write(text); }
+  void acknowledge();
+  void send_error(std::string_view text);
+  void deny(std::string_view action, std::string_view subject, std::string_view queue = {});
+  // Disconnects the client, and logs why. What it has sent is still executed.
+  void shed(std::string_view reason);
+  // The same, but its input is discarded. `error` is the protocol's text, or empty.
+  void fail(std::string_view error, std::string_view reason);
+
+  Context& context_;
+  const std::shared_ptr<net::Connection> connection_;
+  const std::uint64_t id_;
+  const MonoTime started_;
+  ConnectOptions options_;
+  Session session_;
+  SubscriberSet subscribers_;
+
+  GroupName subject_;  // of the latest publish
+  Admission admission_ = Admission::unknown;
+  error_code refusal_;  // of subject_, once it is decided
+
+  std::size_t unacknowledged_bytes_ = 0;
+  std::size_t offered_bytes_ = 0;  // of requests that native responders have
+  std::size_t scanned_bytes_ = 0;  // of the input, by subscribe_ahead()
+  std::uint64_t published_ = 0;
+  std::size_t pings_early_ = 0;  // see ping()
+  std::size_t pings_due_ = 0;
+  MonoTime next_ping_;
+  unsigned unanswered_pings_ = 0;
+  unsigned ticks_without_echo_ = 0;
+  bool waiting_ = false;  // the first command of the input cannot be executed yet
+  bool wake_posted_ = false;
+  bool awaits_output_ = false;
+  bool awaits_room_ = false;
+  bool failed_ = false;
+  bool ponged_ = false;  // before the first PONG, an INFO or a PING would break some clients
+  bool info_changed_ = false;
+};
+
+}  // namespace canopy::clients::nats

@@ -1,0 +1,54 @@
+// Learns the NATS addresses of the daemons in this peer's leaf set, which clients reconnect to.
+// Used on the node's executor only.
+//
+// Each daemon subscribes to its own id under a creator that remote clients cannot use. It sends its
+// address to each leaf whose address it lacks, and the leaf answers with its own.
+#pragma once
+
+#include <functional>
+#include <map>
+
+#include <boost/asio/steady_timer.hpp>
+
+#include "base/time.hpp"
+#include "clients/session/hub.hpp"
+
+namespace canopy::clients::nats {
+
+class Discovery {
+ public:
+  // `changed` is called when is_ready() or addresses() has changed. The executor must not run after
+  // the destruction.
+  Discovery(Node& node, std::string own_address, std::function<void()> changed);
+
+  // Whether the node is in the ring and has its interest table.
+  bool is_ready() const noexcept { return static_cast<bool>(subscription_); }
+  // Without this daemon's once it has withdrawn.
+  std::vector<std::string> addresses() const;
+
+  void tick(MonoTime now);
+  // Asks the leaves to stop listing this daemon.
+  void withdraw();
+
+ private:
+  struct Leaf {
+    std::uint64_t incarnation = 0;
+    std::optional<std::string> address;  // empty if it has withdrawn
+    MonoTime next_greeting{};
+  };
+
+  void join();
+  void receive();
+  void heard(const Message& message);
+  void review(const std::vector<PeerInfo>& leaves, MonoTime now);
+  void tell(const Key& peer, bool wants_answer);
+
+  Node& node_;
+  std::string own_address_;
+  const std::function<void()> changed_;
+  boost::asio::steady_timer retry_;
+  Subscription subscription_;
+  std::map<Key, Leaf> leaves_;
+};
+
+}  // namespace canopy::clients::nats

@@ -1,0 +1,163 @@
+#include "clients/nats/nats_server.hpp"
+
+#include "base/option_value.hpp"
+#include "clients/nats/client_connection.hpp"
+#include "io/http/tls_context.hpp"
+#include "io/log.hpp"
+
+namespace canopy::clients::nats {
+namespace {
+
+// So many clients beyond the limit get the protocol's error. Further ones are just closed.
+constexpr std::size_t refusals_max = 256;
+constexpr auto departure_poll_interval = std::chrono::milliseconds(10);
+constexpr auto last_replies_time = std::chrono::milliseconds(250);
+constexpr auto disconnect_time_max = std::chrono::seconds(2);
+
+Tokens configured_tokens(const Settings& settings) {
+  if (settings.allow_anonymous) return Tokens::anonymous();
+  return Tokens::load(settings.token_file, "the --nats token file");
+}
+
+// A client cannot connect to a wildcard address, so it gets the host that other peers use.
+Endpoint advertised_address(const Settings& settings, std::uint16_t port, const PeerInfo& self) {
+  if (settings.advertise) return *settings.advertise;
+  const Endpoint own{settings.listen->host, port};
+  if (own.host != "0.0.0.0" && own.host != "::") return own;
+  return {parse_endpoint(self.addresses.front()).value_or(own).host, port};
+}
+
+}  // namespace
+
+void check_files(const Settings& settings) {
+  configured_tokens(settings);
+  net::load_tls(settings.certificate_file, settings.key_file);
+}
+
+Server::Server(boost::asio::io_context& io, const Settings& settings, Hub& hub)
+    : context_{hub, settings, configured_tokens(settings)},
+      listener_({&io},
+                {*settings.listen, "--nats", settings.connections_max + refusals_max,
+                 net::client_descriptors_max(), settings.certificate_file, settings.key_file},
+                {[this](std::size_t /*loop*/, const std::shared_ptr<net::Connection>& connection) {
+                   return std::make_shared<ClientConnection>(context_, connection);
+                 },
+                 [this](const Endpoint& /*client*/) {
+                   if (context_.log_limit.allow())
+                     log::warn(
+                         "refused a NATS client: raise --limit-nats-connections or the limit on "
+                         "open files");
+                 },
+                 [this](MonoTime now) {
+                   if (!context_.ready) return;  // the first call precedes discovery_
+                   context_.hub.access.expire(now);
+                   discovery_.tick(now);
+                   bridge_.keep_joined();
+                 }}),
+      discovery_(
+          hub.node,
+          format_endpoint(advertised_address(settings, listener_.endpoint().port, hub.node.self())),
+          [this] { update_info(); }),
+      bridge_(hub, std::bind_front(&Server::has_subscriber, this)),
+      drain_timer_(io) {
+  const PeerInfo self = hub.node.self();
+  context_.instance = fmt::format("{}-{:x}", self.id.to_hex().substr(0, 12), self.incarnation);
+  context_.info = {.id = self.id.to_hex(),
+                   .name = self.name,
+                   .cluster = hub.cluster,
+                   .address = advertised_address(settings, listener_.endpoint().port, self),
+                   .payload_bytes_max = hub.payload_bytes_max,
+                   .needs_token = !settings.allow_anonymous,
+                   .needs_tls = listener_.tls() != nullptr};
+  hub.nats = this;
+  if (settings.allow_anonymous)
+    log::warn("NATS clients are accepted without a token (--nats-allow-anonymous)");
+}
+
+Server::~Server() { context_.hub.nats = nullptr; }
+
+std::string Server::url() const {
+  return (listener_.tls() ? "tls://" : "nats://") + format_endpoint(listener_.endpoint());
+}
+
+void Server::update_info() {
+  context_.ready = discovery_.is_ready();
+  if (context_.ready) bridge_.keep_joined();
+  context_.info.addresses = discovery_.addresses();
+  for (const auto& [id, client] : context_.clients) {
+    client->send_info();
+    client->wake();
+  }
+}
+
+bool Server::has_subscriber(std::string_view subject) const {
+  return std::ranges::any_of(context_.clients, [subject](const auto& client) {
+    return client.second->subscribers().matches(subject);
+  });
+}
+
+void Server::reload() {
+  const Settings& settings = context_.settings;
+  net::reload_file(settings.token_file, "--nats",
+                   [&] { context_.tokens = configured_tokens(settings); });
+  net::reload_file(settings.certificate_file, "--nats", [&] { listener_.tls()->reload(); });
+  for (const auto& [id, client] : context_.clients) client->review_rights();
+}
+
+void Server::drain(std::function<void()> done) {
+  listener_.stop_accepting();
+  discovery_.withdraw();
+  context_.info.shutting_down = true;
+  update_info();
+  const auto disconnect = [this, done = std::move(done)] {
+    for (const auto& [id, client] : context_.clients) client->disconnect();
+    await_departures(disconnect_time_max, done);
+  };
+  await_departures(context_.settings.shutdown_notice, [this, disconnect] {
+    for (const auto& [id, client] : context_.clients) client->drain();
+    await_departures(last_replies_time, disconnect);
+  });
+}
+
+void Server::await_departures(Duration time_max, std::function<void()> then) {
+  if (time_max <= Duration() || (context_.clients.empty() && context_.unacknowledged_bytes == 0))
+    return then();
+  drain_timer_.expires_after(departure_poll_interval);
+  drain_timer_.async_wait(
+      [this, until = net::mono_now() + time_max, then = std::move(then)](error_code error) {
+        if (!error) await_departures(until - net::mono_now(), then);
+      });
+}
+
+json::object Server::describe(std::size_t clients_max) const {
+  json::array clients;
+  for (const auto& [id, client] : context_.clients)
+    if (clients.size() < clients_max) clients.push_back(client->describe());
+  return {{"nats", url()},
+          {"clients", std::move(clients)},
+          {"complete", context_.clients.size() <= clients_max}};
+}
+
+std::vector<Counter> Server::counters() {
+  std::uint64_t subscriptions = 0;
+  for (const auto& [id, client] : context_.clients) subscriptions += client->subscribers().size();
+  const net::Traffic& traffic = listener_.traffic();
+  const Counts& counts = context_.counts;
+  std::vector<Counter> all{{"nats.connections", context_.clients.size()},
+                           {"nats.subscriptions", subscriptions},
+                           {"nats.accepted", traffic.accepted},
+                           {"nats.connections_refused", traffic.refused},
+                           {"nats.malformed", traffic.malformed},
+                           {"nats.slow_clients", traffic.stalled + counts.slow_clients},
+                           {"nats.unauthorized", counts.unauthorized},
+                           {"nats.denied", counts.denied},
+                           {"nats.messages_published", counts.published},
+                           {"nats.publishes_failed", counts.publishes_failed},
+                           {"nats.messages_delivered", counts.delivered},
+                           {"nats.messages_lost", counts.lost},
+                           {"nats.no_responders", counts.no_responders}};
+  if (listener_.tls()) all.push_back({"nats.certificate_expiry", listener_.tls()->expiry()});
+  return all;
+}
+
+}  // namespace canopy::clients::nats

@@ -1,0 +1,243 @@
+#include "clients/nats/subscriber_set.hpp"
+
+#include "base/assert.hpp"
+#include "base/option_value.hpp"
+#include "base/text.hpp"
+#include "base/text/excerpt.hpp"
+#include "clients/nats/parser.hpp"
+#include "io/log.hpp"
+
+namespace canopy::clients::nats {
+namespace {
+
+// A larger payload is shared between connections instead of being copied.
+constexpr std::size_t copied_payload_max = 4096;
+
+JoinOptions join_options(std::string_view filter, std::string_view queue) {
+  JoinOptions options;
+  options.flow = FlowPolicy::automatic;
+  options.accept_anycast = false;
+  options.queue_bytes_max = SessionLimits().queue_bytes_max;
+  options.pattern = looks_like_pattern(filter);
+  options.queue_group = queue;
+  options.direct = filter.starts_with(inbox_prefix) || !is_valid_name(filter) ||
+                   (options.pattern && !pattern_error(filter).empty());
+  return options;
+}
+
+}  // namespace
+
+class SubscriberSet::Subscriber final : public Sink {
+ public:
+  Subscriber(SubscriberSet& set, std::string_view filter, std::string_view queue_name,
+             std::string_view sid_text)
+      : queue(queue_name),
+        sid(sid_text),
+        feed(std::to_string(++set.made_)),
+        set_(set),
+        filter_(filter) {}
+
+  const std::string& filter() const noexcept { return filter_; }
+  bool is_exhausted() const noexcept { return messages_max != 0 && messages >= messages_max; }
+
+  const std::string queue;
+  const std::string sid;
+  const std::string feed;  // its id in the session
+  std::uint64_t messages = 0;
+  std::uint64_t messages_max = 0;
+  std::size_t echoes = 0;  // the client's own messages that are on their way to it
+  bool joining = true;
+  bool may_get_echo = false;  // a queue member that the client has published to
+
+ private:
+  bool is_open() const override { return set_.connection_.is_open(); }
+  bool congested() const override { return set_.connection_.congested(); }
+  void when_writable(std::function<void()> resume) override {
+    set_.connection_.when_writable(std::move(resume));
+  }
+
+  void on_started(error_code error, const Subscription& /*subscription*/) override {
+    if (error) return end(error);
+    joining = false;
+    --set_.joining_;
+    set_.owner_.wake();
+  }
+
+  void on_messages(const Message& run, std::uint32_t count,
+                   const StreamPosition& /*position*/) override {
+    set_.deliver(*this, run, count);
+  }
+
+  void on_notice(const Event& event, const StreamPosition& /*position*/) override {
+    if (const auto* detached = std::get_if<Detached>(&event)) end(detached->reason);
+    if (const auto* lost = std::get_if<Lost>(&event)) set_.lose(*this, lost->count, lost->cause);
+    if (const auto* gap = std::get_if<Gap>(&event))
+      set_.lose(*this, gap->last == 0 ? 0 : gap->last - gap->first + 1, gap->cause);
+  }
+
+  void end(error_code reason) {
+    if (std::exchange(joining, false)) --set_.joining_;
+    if (set_.draining_by_sid_.erase(sid) == 0) {
+      set_.forget(*this);
+      set_.owner_.on_refused(filter_, queue, reason);
+    }
+    set_.owner_.wake();
+  }
+
+  SubscriberSet& set_;
+  const std::string filter_;
+};
+
+SubscriberSet::SubscriberSet(Context& context, net::Connection& connection, Session& session,
+                             const ConnectOptions& options, Owner& owner, std::string sender)
+    : context_(context),
+      connection_(connection),
+      session_(session),
+      options_(options),
+      owner_(owner),
+      sender_(std::move(sender)) {}
+
+SubscriberSet::~SubscriberSet() = default;
+
+bool SubscriberSet::matches(std::string_view subject) const {
+  bool found = false;
+  index_.for_each_match(subject, [&found](const Subscriber& /*subscriber*/) { found = true; });
+  return found;
+}
+
+void SubscriberSet::add(std::string_view filter, std::string_view queue, std::string_view sid) {
+  const auto subscriber = std::make_shared<Subscriber>(*this, filter, queue, sid);
+  by_sid_.emplace(subscriber->sid, subscriber);
+  index_.add(*subscriber);
+  ++joining_;
+  JoinOptions options = join_options(filter, queue);
+  options.token = options_.token;
+  options.name = "NATS client " + format_endpoint(connection_.client());
+  const bool added =
+      session_.subscribe(subscriber->feed, {subscriber->filter(), {}}, options, subscriber);
+  CANOPY_ASSERT(added);  // the connection applies its own limit
+}
+
+bool SubscriberSet::remove(std::string_view sid, std::uint64_t messages_max, bool is_publishing) {
+  const auto found = by_sid_.find(sid);
+  if (found == by_sid_.end()) return true;
+  Subscriber& subscriber = *found->second;
+  subscriber.messages_max = messages_max;
+  if (messages_max > subscriber.messages) return true;
+  if (subscriber.echoes != 0 || (subscriber.may_get_echo && is_publishing)) return false;
+  drain(subscriber);
+  return true;
+}
+
+// The session keeps the subscriber until its last event.
+void SubscriberSet::drain(Subscriber& subscriber) {
+  if (!draining_by_sid_.emplace(subscriber.sid, &subscriber).second) return;
+  forget(subscriber);
+  session_.drain(subscriber.feed);
+}
+
+void SubscriberSet::forget(Subscriber& subscriber) {
+  echoes_ -= std::exchange(subscriber.echoes, 0);
+  index_.remove(subscriber);
+  by_sid_.erase(subscriber.sid);
+}
+
+void SubscriberSet::drain_all() {
+  while (!by_sid_.empty()) drain(*by_sid_.begin()->second);
+}
+
+void SubscriberSet::clear() {
+  index_ = {};
+  by_sid_.clear();
+  draining_by_sid_.clear();
+  joining_ = echoes_ = 0;
+  session_.close();
+}
+
+// Which member of a queue group gets a message is unknown, but it has the message by the time the
+// publish completes.
+std::string_view SubscriberSet::expect_echo(std::string_view subject) {
+  bool matches = false;
+  index_.for_each_match(subject, [&](Subscriber& subscriber) {
+    if (!options_.echo) {
+      matches = true;
+    } else if (subscriber.queue.empty()) {
+      matches = true;
+      ++subscriber.echoes;
+      ++echoes_;
+    } else {
+      subscriber.may_get_echo = true;
+    }
+  });
+  return matches ? std::string_view(sender_) : std::string_view();
+}
+
+void SubscriberSet::forget_echoes() {
+  if (std::exchange(echoes_, 0) == 0) return;
+  for (const auto& [sid, subscriber] : by_sid_) subscriber->echoes = 0;
+  owner_.wake();
+}
+
+bool SubscriberSet::answer(std::string_view subject, const Envelope& envelope) {
+  Subscriber* chosen = nullptr;
+  index_.for_each_match(subject, [&chosen](Subscriber& subscriber) {
+    if (!chosen && subscriber.queue.empty()) chosen = &subscriber;
+  });
+  if (!chosen) return false;
+  std::string out;
+  append_message_head(out, fmt::format("{} {} ", subject, chosen->sid), envelope);
+  connection_.write(std::string_view(out.append(envelope.payload).append("\r\n")));
+  ++chosen->messages;
+  if (chosen->is_exhausted()) drain(*chosen);
+  return true;
+}
+
+void SubscriberSet::deliver(Subscriber& subscriber, const Message& run, std::uint32_t count) {
+  // A pattern can match the name of a group that has spaces in it.
+  if (!is_argument(run.group.name)) return lose(subscriber, count, LossCause::unknown);
+  std::string& address = context_.address;
+  address.assign(run.group.name).append(1, ' ').append(subscriber.sid).push_back(' ');
+  std::string& out = context_.output;
+  out.clear();
+  const std::uint64_t before = subscriber.messages;
+  wire::BatchReader reader(run.payload.view(), count);
+  for (std::uint32_t i = 0; i < count && !subscriber.is_exhausted(); ++i) {
+    Envelope envelope{.payload =
+                          count == 1 ? run.payload.view() : reader.next_payload(context_.headers)};
+    if (const Headers& headers = count == 1 ? run.headers : context_.headers; !headers.empty()) {
+      envelope = unpack(headers, envelope.payload, context_.header_block);
+      if (!options_.headers) envelope.header_block = {};
+      if (envelope.sender == sender_ && !options_.echo) continue;
+      if (envelope.sender == sender_ && subscriber.echoes != 0) {
+        --echoes_;
+        if (--subscriber.echoes == 0) owner_.wake();
+      }
+    }
+    append_message_head(out, address, envelope);
+    if (envelope.payload.size() < copied_payload_max) {
+      out.append(envelope.payload);
+    } else {
+      connection_.write(std::string_view(out));
+      connection_.write(Payload(run.payload.owner(), envelope.payload));
+      out.clear();
+    }
+    out.append("\r\n");
+    ++subscriber.messages;
+  }
+  if (!out.empty()) connection_.write(std::string_view(out));
+  delivered_ += subscriber.messages - before;
+  context_.counts.delivered += subscriber.messages - before;
+  if (subscriber.is_exhausted()) drain(subscriber);
+}
+
+// The protocol cannot report a loss. A client that caused it learns of it by being disconnected.
+void SubscriberSet::lose(const Subscriber& subscriber, std::uint64_t count, LossCause cause) {
+  context_.counts.lost += count;
+  if (cause == LossCause::slow_subscriber) return owner_.on_too_slow();
+  if (!context_.log_limit.allow()) return;
+  log::warn("the NATS client {} {} messages of '{}'", format_endpoint(connection_.client()),
+            count == 0 ? "may have missed" : fmt::format("missed {}", count),
+            printable_excerpt(subscriber.filter(), max_name_size));
+}
+
+}  // namespace canopy::clients::nats

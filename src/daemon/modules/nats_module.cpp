@@ -1,0 +1,52 @@
+#include "clients/nats/nats_server.hpp"
+#include "daemon/modules/modules.hpp"
+
+namespace canopy::node {
+namespace {
+
+class NatsModule final : public Module {
+ public:
+  explicit NatsModule(const clients::web::Settings& web) : web_(web) {}
+
+ private:
+  void declare(OptionTable& table) override {
+    clients::nats::declare_options(table, settings_, web_.token_file);
+  }
+  Listen listen() const override { return {"--nats", settings_.listen}; }
+  void check(const DaemonSettings& /*settings*/) const override {
+    clients::nats::check_files(effective_settings());
+  }
+
+  std::string start(const Host& host) override {
+    server_.emplace(host.io, effective_settings(), host.hub);
+    return "NATS clients at " + server_->url() + '\n';
+  }
+
+  bool reload() override {
+    server_->reload();
+    return !settings_.allow_anonymous || !settings_.certificate_file.empty();
+  }
+
+  void drain(const std::function<void()>& done) override { server_->drain(done); }
+  void stop() override { server_->stop(); }
+  void close() override { server_.reset(); }
+
+  clients::nats::Settings effective_settings() const {
+    clients::nats::Settings settings = settings_;
+    if (!settings.allow_anonymous && settings.token_file.empty())
+      settings.token_file = web_.token_file;
+    return settings;
+  }
+
+  const clients::web::Settings& web_;
+  clients::nats::Settings settings_;
+  std::optional<clients::nats::Server> server_;
+};
+
+}  // namespace
+
+std::unique_ptr<Module> make_nats_module(const clients::web::Settings& web) {
+  return std::make_unique<NatsModule>(web);
+}
+
+}  // namespace canopy::node

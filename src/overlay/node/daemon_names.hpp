@@ -1,0 +1,20 @@
+// The names under which daemons offer services to each other.
+#pragma once
+
+#include <string_view>
+
+namespace canopy::node {
+
+// Remote clients have no rights for names of this creator.
+inline constexpr std::string_view daemon_creator = "$canopy-daemon";
+
+// A request that no member of its group takes goes to this group, whose members are the daemons
+// with NATS clients. Its last header names the original group.
+inline constexpr std::string_view nats_requests_group = "nats.requests";
+inline constexpr std::string_view nats_subject_header = "Canopy-Nats-Subject";
+
+// The subject on which a NATS client expects replies. A request that has this header has been
+// published to NATS clients already.
+inline constexpr std::string_view nats_reply_header = "Canopy-Nats-Reply";
+
+}  // namespace canopy::node

@@ -1,0 +1,157 @@
+#!/usr/bin/env python3
+"""Tokens, TLS, access lists and limits of --nats."""
+
+import signal
+import ssl
+import subprocess
+import unittest
+
+from harness.clients.nats import Message, pub
+from harness.paths import BIN
+from nats_case import ANONYMOUS, DEADLINE_S, NatsCase, until
+
+RIGHTS = {"all": "publish,subscribe", "member": "publish,subscribe", "reader": "subscribe",
+          "writer": "publish", "orders": "publish:orders.>,subscribe:orders.*",
+          "changing": "publish,subscribe"}
+REFUSED = ["-ERR 'Authorization Violation'", ""]
+
+
+def token(name):
+    return f"{name}-0123456789abcdef"
+
+
+def violation(action, subject, rest=""):
+    return f"-ERR 'Permissions Violation for {action} to \"{subject}\"{rest}'"
+
+
+class Tokens(NatsCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.write_tokens(RIGHTS)
+        cls.start_ring("--http", "127.0.0.1:0", "--http-token-file", cls.folder / "tokens")
+        (cls.folder / "member").touch(0o600)
+        (cls.folder / "member").write_text(token("member"))
+
+    @classmethod
+    def write_tokens(cls, rights):
+        (cls.folder / "tokens").write_text(
+            "".join(f"{token(name)} {each}\n" for name, each in rights.items()))
+
+    def holder(self, name, number=0, *commands):
+        return self.client(number, *commands, auth_token=token(name))
+
+    def test_a_token_is_required(self):
+        silent = self.raw()
+        self.assertTrue(silent.info["auth_required"])
+        self.assertEqual(self.raw().flush("SUB a 1"), REFUSED)
+        self.assertEqual(self.raw().connect(), REFUSED)
+        self.assertEqual(self.raw().connect(auth_token=token("wrong")), REFUSED)
+        self.assertEqual(self.raw().connect(user="app", **{"pass": token("all")}), [])
+        self.assertEqual([silent.next(), silent.next()], ["-ERR 'Authentication Timeout'", ""])
+
+    def test_rights(self):
+        self.assertEqual(self.holder("reader").flush("SUB a 1", pub("a")),
+                         [violation("Publish", "a")])
+        self.assertEqual(
+            self.holder("writer").flush("SUB a q 1", "SUB _INBOX.> 2", "SUB _INBOX.mine.* 3"),
+            [violation("Subscription", "a", ' using queue "q"'),
+             violation("Subscription", "_INBOX.>")])
+
+    def test_rights_with_patterns(self):
+        self.assertEqual(
+            self.holder("orders").flush("SUB > 1", "SUB orders.> 2", "SUB orders.* 3",
+                                        pub("prices"), pub("orders.eu")),
+            [violation("Subscription", ">"), violation("Subscription", "orders.>"),
+             violation("Publish", "prices"), Message("orders.eu", "3", b"")])
+
+    def test_a_reload_applies_to_connected_clients(self):
+        def reload(rights):
+            self.write_tokens(rights)
+            self.daemons[2].signal(signal.SIGHUP)
+
+        client = self.holder("changing", 2, "SUB kept 1", "SUB taken 2")
+        reload(RIGHTS | {"changing": "subscribe:kept,publish:kept"})
+        self.assertEqual(client.next(), violation("Subscription", "taken"))
+        self.assertEqual(client.flush(pub("taken"), pub("kept")),
+                         [violation("Publish", "taken"), Message("kept", "1", b"")])
+        reload({name: each for name, each in RIGHTS.items() if name != "changing"})
+        self.assertEqual([client.next(), client.next()], REFUSED)
+
+    def test_wildcards_and_queues_get_nothing_from_a_closed_group(self):
+        grant = f"token:{self.folder / 'member'}"
+        filters = ["SUB > 1", "SUB > q 2", "SUB secret.* 3"]
+        early = self.holder("all", 1, *filters)
+        self.canopy(0, "create", "secret.plans", "--allow-join", grant, "--allow-publish", grant)
+        member = self.holder("member", 1, "SUB secret.plans 1", "SUB > 2")
+        late = self.holder("all", 1, *(each.replace(" q ", " r ") for each in filters))
+        self.assertEqual(self.holder("all", 2).flush("SUB secret.plans 1", pub("secret.plans")),
+                         [violation("Subscription", "secret.plans"),
+                          violation("Publish", "secret.plans")])
+        sender = self.holder("member", 0, pub("secret.plans", b"hidden"))
+        self.assertEqual([member.next().payload for _ in range(2)], [b"hidden"] * 2)
+        sender.flush(pub("secret.open", b"public"))
+        for outsider in (early, late):
+            received = [outsider.next() for _ in filters] + outsider.flush()
+            self.assertEqual([message.payload for message in received], [b"public"] * 3)
+
+    def test_a_changed_access_list_ends_a_subscription(self):
+        self.canopy(0, "create", "closing")
+        client = self.holder("all", 1, "SUB closing 1")
+        member = self.holder("member", 1, "SUB closing 1")
+        self.canopy(0, "access", "closing", "--deny-join", "anyone", "--allow-join",
+                    f"token:{self.folder / 'member'}")
+        until(lambda: member.flush(pub("closing")), "a message for the member")
+        self.assertEqual(client.next(), violation("Subscription", "closing"))
+
+
+class Listener(NatsCase):
+    def alone(self, *arguments):
+        self.daemons = [self.start(self.id().rsplit(".")[-1][-20:], ANONYMOUS, *arguments)]
+        self.urls = [self.daemons[0].nats_url()]
+
+    def test_access_must_be_chosen(self):
+        result = subprocess.run([BIN / "canopyd", "--nats", "127.0.0.1:0", "--check-config"],
+                                capture_output=True, text=True, timeout=DEADLINE_S)
+        self.assertEqual(result.returncode, 2)
+        self.assertIn(ANONYMOUS, result.stderr)
+
+    def test_tls_follows_the_plain_greeting(self):
+        certificate, key = self.folder / "cert.pem", self.folder / "key.pem"
+        self.run_program("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj",
+                         "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate,
+                         "-keyout", key)
+        self.alone("--nats-certificate", certificate, "--nats-key", key)
+        client = self.raw(tls=ssl.create_default_context(cafile=certificate))
+        self.assertTrue(client.info["tls_required"])
+        self.assertEqual(client.connect() + client.flush("SUB a 1", pub("a", b"x" * 100_000)),
+                         [Message("a", "1", b"x" * 100_000)])
+        self.raw().send("CONNECT {}", "PING")
+        self.daemons[0].wait_for_log("the TLS handshake with the NATS client .* failed")
+
+    def test_connections_are_limited(self):
+        self.alone("--limit-nats-connections", "2")
+        first, _ = self.client(), self.client()
+        self.assertEqual(self.raw().connect(), ["-ERR 'maximum connections exceeded'", ""])
+        self.assertEqual(first.flush(), [])
+
+    def test_a_silent_client_is_stale(self):
+        self.alone("--nats-ping-interval", "500ms")
+        client = self.client()
+        self.assertEqual([client.next() for _ in range(4)],
+                         ["PING", "PING", "-ERR 'Stale Connection'", ""])
+
+    def test_a_client_that_does_not_read_is_dropped_without_a_text(self):
+        self.alone()
+        stuck, sender = self.client(0, "SUB flood 1"), self.client()
+        for _ in range(300):
+            sender.send(pub("flood", b"x" * 2**20))
+        self.assertEqual(sender.flush(), [])
+        self.assertLess(self.daemons[0].memory_mib("VmHWM"), 200)
+        while isinstance(event := stuck.next(), Message):
+            pass
+        self.assertEqual(event, "")
+
+
+if __name__ == "__main__":
+    unittest.main()

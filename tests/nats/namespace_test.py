@@ -1,0 +1,140 @@
+#!/usr/bin/env python3
+"""NATS clients share names with the `canopy` command, durable groups and the HTTP API."""
+
+import json
+import subprocess
+import unittest
+import urllib.request
+
+from harness.clients.nats import Message, pub
+from nats_case import ANONYMOUS, DEADLINE_S, NO_RESPONDERS, NatsCase, until
+
+BLOCK = b"NATS/1.0\r\ntrace: 7\r\n\r\n"
+
+
+class Namespace(NatsCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.start_ring(ANONYMOUS, first=[
+            "--gateway", "127.0.0.1:0", "--allow-anonymous", "--data", cls.folder / "data",
+            "--http", "127.0.0.1:0", "--http-allow-anonymous"])
+
+    def http(self, path, body=None):
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with opener.open(self.daemons[0].console_url() + path, body, DEADLINE_S) as response:
+            return response.read().decode()
+
+    def test_a_publish_reaches_joins_patterns_and_queue_groups(self):
+        joins = [self.background(1, "join", "--json", "--count", "1", *words) for words in (
+            ["prices.eu"], ["--pattern", "prices.*"], ["prices.eu", "--queue-group", "q"])]
+        self.client(0, pub("prices.eu", b"42", headers=BLOCK))
+        for join in joins:
+            self.assertEqual(join.process.wait(DEADLINE_S), 0)
+            message = json.loads(join.output().splitlines()[-1])
+            self.assertEqual((message["group"], message["payload"], message["headers"]),
+                             ("prices.eu", "42", [{"key": "trace", "value": "7"}]))
+
+    def test_native_publishes_reach_subscriptions(self):
+        client = self.client(2, "SUB news.eu 1", "SUB news.> 2", "SUB *.eu q 3")
+        self.canopy(1, "publish", "news.eu", "hi", "--header", "trace=7")
+        self.assertCountEqual([client.next() for _ in range(3)],
+                              [Message("news.eu", sid, b"hi", "", BLOCK) for sid in "123"])
+        self.canopy(1, "publish", "news.a name with spaces", "skipped")
+        self.http("/v1/groups/news.us/messages", b"web")
+        self.assertEqual(client.next(), Message("news.us", "2", b"web"))
+
+    def test_a_queue_group_has_members_of_both_kinds(self):
+        join = self.background(1, "join", "mixed", "--queue-group", "q")
+        member = self.client(2, "SUB mixed q 1")
+        self.client(0, *(pub("mixed", b"%d" % n) for n in range(200)))
+        taken = [int(message.payload) for message in member.flush()]
+        until(lambda: len(join.output().split()) + len(taken) >= 200, "every message")
+        self.assertCountEqual([*map(int, join.output().split()), *taken], range(200))
+        self.assertTrue(0 < len(taken) < 200)
+
+    def test_a_request_reaches_one_native_responder(self):
+        runs = self.folder / "runs"
+        for number in (1, 2):
+            self.background(number, "reply", "upper", "--exec", f"echo >> {runs}; tr a-z A-Z")
+        client = self.client(0, "SUB _INBOX.r.* 1")
+        for number in range(5):
+            client.send(pub("upper", b"hello", f"_INBOX.r.{number}"))
+            self.assertEqual(client.next(), Message(f"_INBOX.r.{number}", "1", b"HELLO"))
+        self.assertEqual(runs.read_text(), "\n" * 5)
+
+    def test_a_failed_native_reply_is_a_service_error(self):
+        self.background(1, "reply", "failing", "--exec", "echo sorry; exit 3")
+        client = self.client(0, "SUB _INBOX.f 1")
+        client.send(pub("failing", reply="_INBOX.f"))
+        reply = client.next()
+        self.assertEqual(reply.payload, b"sorry\n")
+        self.assertIn(b"\r\nNats-Service-Error-Code: 3\r\n", reply.headers)
+
+    def test_a_native_request_reaches_subscriptions(self):
+        for number, subscription in enumerate(["ask.0", "*.1", "ask.2 q", "*.3 q"]):
+            responder = self.client(1, f"SUB {subscription} 1")
+            with subprocess.Popen(self.daemons[2].client("request", f"ask.{number}", "question"),
+                                  stdout=subprocess.PIPE) as asking:
+                request = responder.next()
+                self.assertEqual(request[:3], (f"ask.{number}", "1", b"question"))
+                self.assertEqual(responder.flush(pub(request.reply, b"answer")), [])
+                self.assertEqual(asking.stdout.read().strip(), b"answer")
+            self.assertEqual(asking.returncode, 0)
+
+    def test_a_native_request_still_fails_at_once_beside_native_subscribers(self):
+        join = self.background(1, "join", "--pattern", "plain.*")
+        self.assertIn("canopy reply", self.canopy(2, "request", "plain.x", "question", status=1))
+        self.canopy(2, "publish", "plain.x", "first")
+        self.assertEqual(until(join.output, "a message"), "plain.x\tfirst\n")
+
+    def test_a_native_request_waits_for_a_responder_while_the_group_has_members(self):
+        self.background(1, "join", "later")
+        self.assertIn("deadline", self.canopy(2, "request", "later", "x", "--timeout", "0.2",
+                                              status=1))
+        with subprocess.Popen(self.daemons[2].client("request", "later", "x", "--timeout", 60),
+                              stdout=subprocess.PIPE) as asking:
+            self.background(0, "reply", "later", "--exec", "echo here")
+            self.assertEqual(asking.stdout.read(), b"here\n")
+
+    def test_a_durable_group_acknowledges_its_commit(self):
+        self.canopy(0, "create", "orders", "--mode", "durable")
+        client = self.client(1, "SUB _INBOX.d 1")
+        for position in (1, 2):
+            (stored,) = client.flush(pub("orders", b"order %d" % position, "_INBOX.d"))
+            self.assertEqual(json.loads(stored.payload), {"stream": "orders", "seq": position})
+        self.assertEqual(self.canopy(2, "join", "orders", "--from", "earliest", "--count", "2"),
+                         "order 1\norder 2\n")
+
+    def test_a_created_group_without_members_has_no_responders(self):
+        self.canopy(0, "create", "empty", "--mode", "ordered")
+        self.assertEqual(self.client(1, "SUB _INBOX.e 1").flush(pub("empty", reply="_INBOX.e")),
+                         [Message("_INBOX.e", "1", b"", headers=NO_RESPONDERS)])
+
+    def test_a_flush_of_nats_py_covers_the_commands_behind_its_ping(self):
+        python, sender = self.client(1, lang="python3"), self.client(2, "SUB _INBOX.p 1")
+        for number in range(20):
+            python.send("PING", f"SUB python.{number} 1", pub(f"python.{number}"))
+            self.assertEqual([python.next(), python.next()],
+                             [Message(f"python.{number}", "1", b""), "PONG"])
+            self.assertEqual(sender.flush(pub(f"python.{number}", reply="_INBOX.p")), [])
+            self.assertEqual(python.next().reply, "_INBOX.p")
+            python.send("UNSUB 1")
+
+    def test_clients_are_listed_and_counted(self):
+        def published():
+            return int(self.http("/metrics").split("\ncanopy_nats_messages_published_total ")[1]
+                       .split()[0])
+
+        before = published()
+        client = self.client(0, "SUB counted 1", name="billing", lang="c", version="3")
+        client.flush(pub("counted"), pub("elsewhere"))
+        (listed,) = (each for each in json.loads(self.http("/v1/clients"))["clients"]
+                     if each["id"] == client.info["client_id"])
+        self.assertEqual([listed[key] for key in ("name", "language", "subscriptions", "published",
+                                                  "delivered")], ["billing", "c", 1, 2, 1])
+        self.assertEqual(published(), before + 2)
+
+
+if __name__ == "__main__":
+    unittest.main()
