@@ -39,6 +39,12 @@ struct PublishOptions {
   // The name may have 4,096 bytes. One above 255 has no group, and reaches only patterns, queue
   // groups and JoinOptions::direct.
   bool long_name = false;
+  // Not 0: this node's queue members and direct subscriptions with the same JoinOptions::origin are
+  // passed over.
+  std::uint64_t origin = 0;
+  // Only this queue group gets the message, so that a member can give back one that it has taken.
+  // It fails with denied unless anyone may publish to the name.
+  std::string only_queue_group = {};
 };
 
 // A part of the tree that did not confirm in time, or was lost within the time

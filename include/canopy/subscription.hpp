@@ -93,6 +93,7 @@ struct JoinOptions {
   // subscriber, such as an inbox for replies, and costs no group. The restrictions of `queue_group`
   // apply. The name may have 4,096 bytes, and `*` and `>` may be part of a pattern's segment.
   bool direct = false;
+  std::uint64_t origin = 0;  // see PublishOptions::origin
 };
 
 class Subscription {

@@ -97,7 +97,7 @@ class Behaviour:
         self.assertEqual(self.client(1, "SUB inbox.* 7", no_responders=False).flush(request), [])
 
     def test_no_echo_also_counts_for_no_responders(self):
-        for number, subscription in enumerate(["quiet.0", "quiet.1.>", "quiet.2 queue"]):
+        for number, subscription in enumerate(["_INBOX.quiet", "quiet.1.> queue", "quiet.2 queue"]):
             name = subscription.split()[0].replace(">", "x")
             client = self.client(number, f"SUB {subscription} 1", "SUB _INBOX.q 2", echo=False)
             self.assertEqual(client.flush(pub(name, reply="_INBOX.q")),

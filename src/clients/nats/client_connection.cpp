@@ -51,8 +51,7 @@ ClientConnection::ClientConnection(Context& context, std::shared_ptr<net::Connec
       started_(net::mono_now()),
       session_(context.hub, context.tokens.identify(""),
                {.subscriptions_max = SIZE_MAX, .freshness = Freshness::recent}),
-      subscribers_(context, *connection_, session_, options_, *this,
-                   fmt::format("{}-{}", context.instance, id_)),
+      subscribers_(context, *connection_, session_, options_, *this, id_),
       next_ping_(started_ + context.settings.ping_interval) {
   context_.clients.emplace(id_, this);
 }
@@ -110,7 +109,7 @@ void ClientConnection::process() {
   connection_->consume(failed_ ? input.size() : used);
   scanned_bytes_ -= std::min(scanned_bytes_, used);
   if (!waiting_) return connection_->read();
-  if (subscribers_.joining() != 0) subscribe_ahead();
+  if (subscribers_.joining() != 0 || admission_ == Admission::checking) look_ahead();
 }
 
 void ClientConnection::reject(ParseStatus status) {
@@ -236,9 +235,10 @@ bool ClientConnection::may_subscribe(std::string_view filter) const {
 
 // Some clients subscribe to a new inbox before each request. Starting those that are already in the
 // buffer lets the requests share one wait. Later, their commands are ignored as repetitions.
-void ClientConnection::subscribe_ahead() {
-  while (subscribers_.joining() < transitions_max &&
-         subscribers_.size() + transitions_max < context_.settings.subscriptions_max) {
+// Likewise, publishes to many groups share the wait for their access lists.
+void ClientConnection::look_ahead() {
+  std::string_view checked = subject_.name;
+  while (subscribers_.joining() < transitions_max) {
     const auto [status, size, command] =
         parse_command(connection_->input().substr(scanned_bytes_), context_.hub.payload_bytes_max);
     if (status != ParseStatus::complete || command.operation == Operation::connect ||
@@ -246,9 +246,14 @@ void ClientConnection::subscribe_ahead() {
         (command.operation == Operation::publish && command.subject.starts_with(inbox_prefix)))
       return;
     scanned_bytes_ += size;
-    if (command.operation == Operation::subscribe && command.subject.starts_with(inbox_prefix) &&
-        is_filter(command.subject) && may_subscribe(command.subject) &&
-        !subscribers_.contains(command.sid) && !subscribers_.is_draining(command.sid))
+    if (command.operation == Operation::publish &&
+        std::exchange(checked, command.subject) != command.subject)
+      session_.check_sender({std::string(checked), {}}, options_.token, [](error_code) {});
+    if (command.operation == Operation::subscribe && connection_->is_open() &&
+        subscribers_.size() + transitions_max < context_.settings.subscriptions_max &&
+        command.subject.starts_with(inbox_prefix) && is_filter(command.subject) &&
+        may_subscribe(command.subject) && !subscribers_.contains(command.sid) &&
+        !subscribers_.is_draining(command.sid))
       subscribers_.add(command.subject, command.queue, command.sid);
   }
 }
@@ -332,6 +337,7 @@ void ClientConnection::send(const Command& command) {
   options.long_name = true;
   const Envelope envelope{command.reply, subscribers_.expect_echo(command.subject),
                           command.header_block, command.payload};
+  if (!options_.echo && !envelope.sender.empty()) options.origin = id_;
   // The node copies the bytes within the call.
   const Payload payload(nullptr, pack(envelope, options.headers));
   const std::size_t bytes =

@@ -66,7 +66,7 @@ class ClientConnection final : public net::Protocol,
   bool is_admitted(std::string_view subject);
 
   void connect(std::string_view text);
-  void subscribe_ahead();
+  void look_ahead();
   bool may_subscribe(std::string_view filter) const;
   void send(const Command& command);
   void published(std::size_t bytes, error_code error);
@@ -97,7 +97,7 @@ class ClientConnection final : public net::Protocol,
 
   std::size_t unacknowledged_bytes_ = 0;
   std::size_t offered_bytes_ = 0;  // of requests that native responders have
-  std::size_t scanned_bytes_ = 0;  // of the input, by subscribe_ahead()
+  std::size_t scanned_bytes_ = 0;  // of the input, by look_ahead()
   std::uint64_t published_ = 0;
   std::size_t pings_early_ = 0;  // see ping()
   std::size_t pings_due_ = 0;

@@ -89,13 +89,14 @@ class SubscriberSet::Subscriber final : public Sink {
 };
 
 SubscriberSet::SubscriberSet(Context& context, net::Connection& connection, Session& session,
-                             const ConnectOptions& options, Owner& owner, std::string sender)
+                             const ConnectOptions& options, Owner& owner, std::uint64_t client_id)
     : context_(context),
       connection_(connection),
       session_(session),
       options_(options),
       owner_(owner),
-      sender_(std::move(sender)) {}
+      client_id_(client_id),
+      sender_(fmt::format("{}-{}", context.instance, client_id)) {}
 
 SubscriberSet::~SubscriberSet() = default;
 
@@ -112,6 +113,7 @@ void SubscriberSet::add(std::string_view filter, std::string_view queue, std::st
   ++joining_;
   JoinOptions options = join_options(filter, queue);
   options.token = options_.token;
+  options.origin = client_id_;
   options.name = "NATS client " + format_endpoint(connection_.client());
   const bool added =
       session_.subscribe(subscriber->feed, {subscriber->filter(), {}}, options, subscriber);
@@ -201,10 +203,16 @@ void SubscriberSet::deliver(Subscriber& subscriber, const Message& run, std::uin
   out.clear();
   const std::uint64_t before = subscriber.messages;
   wire::BatchReader reader(run.payload.view(), count);
-  for (std::uint32_t i = 0; i < count && !subscriber.is_exhausted(); ++i) {
+  for (std::uint32_t i = 0; i < count; ++i) {
     Envelope envelope{.payload =
                           count == 1 ? run.payload.view() : reader.next_payload(context_.headers)};
-    if (const Headers& headers = count == 1 ? run.headers : context_.headers; !headers.empty()) {
+    const Headers& headers = count == 1 ? run.headers : context_.headers;
+    if (subscriber.is_exhausted()) {
+      if (subscriber.queue.empty()) break;
+      give_back(subscriber, run, headers, envelope.payload);
+      continue;
+    }
+    if (!headers.empty()) {
       envelope = unpack(headers, envelope.payload, context_.header_block);
       if (!options_.headers) envelope.header_block = {};
       if (envelope.sender == sender_ && !options_.echo) continue;
@@ -228,6 +236,17 @@ void SubscriberSet::deliver(Subscriber& subscriber, const Message& run, std::uin
   delivered_ += subscriber.messages - before;
   context_.counts.delivered += subscriber.messages - before;
   if (subscriber.is_exhausted()) drain(subscriber);
+}
+
+// A queue member can have taken more than its maximum, which the node does not know.
+void SubscriberSet::give_back(const Subscriber& subscriber, const Message& run,
+                              const Headers& headers, std::string_view payload) {
+  context_.hub.node.async_publish(
+      run.group, Payload(run.payload.owner(), payload),
+      {.headers = headers, .long_name = true, .only_queue_group = subscriber.queue},
+      [&counts = context_.counts](error_code error, const PublishResult& /*result*/) {
+        if (error && error != errc::no_such_group) ++counts.lost;
+      });
 }
 
 // The protocol cannot report a loss. A client that caused it learns of it by being disconnected.

@@ -27,9 +27,9 @@ class SubscriberSet {
     virtual void on_too_slow() = 0;
   };
 
-  // All references must outlive it. `sender` is unique in the cluster.
+  // All references must outlive it.
   SubscriberSet(Context& context, net::Connection& connection, Session& session,
-                const ConnectOptions& options, Owner& owner, std::string sender);
+                const ConnectOptions& options, Owner& owner, std::uint64_t client_id);
   ~SubscriberSet();
 
   std::size_t size() const noexcept { return by_sid_.size(); }
@@ -66,6 +66,8 @@ class SubscriberSet {
   void drain(Subscriber& subscriber);
   void forget(Subscriber& subscriber);
   void deliver(Subscriber& subscriber, const Message& run, std::uint32_t count);
+  void give_back(const Subscriber& subscriber, const Message& run, const Headers& headers,
+                 std::string_view payload);
   void lose(const Subscriber& subscriber, std::uint64_t count, LossCause cause);
 
   Context& context_;
@@ -73,7 +75,8 @@ class SubscriberSet {
   Session& session_;
   const ConnectOptions& options_;
   Owner& owner_;
-  const std::string sender_;
+  const std::uint64_t client_id_;
+  const std::string sender_;  // unique in the cluster
   std::unordered_map<std::string_view, std::shared_ptr<Subscriber>> by_sid_;
   std::unordered_map<std::string_view, Subscriber*> draining_by_sid_;
   SubjectIndex<Subscriber> index_;  // of those in by_sid_

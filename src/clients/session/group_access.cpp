@@ -10,6 +10,8 @@ namespace canopy::clients {
 namespace {
 
 constexpr auto access_list_lifetime = std::chrono::seconds(1);
+// A list that is in use is fetched again this early, so that a busy publisher does not wait for it.
+constexpr auto access_renewal_lead = std::chrono::milliseconds(200);
 constexpr std::size_t access_lookups_max = 128;
 
 }  // namespace
@@ -39,11 +41,17 @@ void GroupAccess::check(const GroupName& group, GroupRight right, const std::str
     return done({});
   Entry& entry = known == entries_.end() ? entries_[group] : known->second;
   if (freshness == Freshness::recent && net::mono_now() < entry.expires &&
-      allows(entry.list, right, token))
+      allows(entry.list, right, token)) {
+    if (net::mono_now() > entry.expires - access_renewal_lead) fetch(group, entry);
     return done({});
+  }
   auto& checks =
       entry.fetching && freshness == Freshness::current ? entry.next_lookup : entry.this_lookup;
   checks.push_back({right, token, std::move(done)});
+  fetch(group, entry);
+}
+
+void GroupAccess::fetch(const GroupName& group, Entry& entry) {
   if (std::exchange(entry.fetching, true)) return;
   queued_.push(group);
   start_lookups();

@@ -54,6 +54,7 @@ class GroupAccess {
     std::vector<Check> next_lookup;
   };
 
+  void fetch(const GroupName& group, Entry& entry);
   void start_lookups();
   void fetched(const GroupName& group, boost::system::error_code error, AccessList list);
 

@@ -77,7 +77,9 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
                      .key = token_key(options.token),
                      .chain = options.chain,
                      .count = batch.count,
-                     .on_wait = on_wait});
+                     .on_wait = on_wait,
+                     .origin = options.origin,
+                     .only_queue = options.only_queue_group});
   node_.after_input();
 }
 

@@ -21,7 +21,7 @@ std::size_t hash_of(const GroupName& group) { return std::hash<std::string>{}(gr
 
 bool same_terms(const PublishOptions& a, const PublishOptions& b) {
   return a.ack == b.ack && a.members_time == b.members_time && a.token == b.token &&
-         a.chain == b.chain;
+         a.chain == b.chain && a.origin == b.origin && a.only_queue_group == b.only_queue_group;
 }
 
 wire::Batch part_of(const wire::Batch& batch, std::uint32_t first, std::uint32_t end) {

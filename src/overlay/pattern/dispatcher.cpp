@@ -31,7 +31,18 @@ Dispatcher::Lane& Dispatcher::lane_of(const Filter& member) {
   return lane;
 }
 
-bool Dispatcher::admits(const wire::AccessRef& access, const Filter& member) const {
+void Dispatcher::set_origin(std::uint64_t member, std::uint64_t origin) {
+  if (origin == 0)
+    origins_.erase(member);
+  else
+    origins_[member] = origin;
+}
+
+bool Dispatcher::admits(const Job& job, const wire::AccessRef& access, const Filter& member) const {
+  if (job.terms.origin != 0 && member.owner == host_.self()) {
+    const auto own = origins_.find(member.id);
+    if (own != origins_.end() && own->second == job.terms.origin) return false;
+  }
   if (!scribe::restricts_joining(access)) return true;
   if (!member.token_only && scribe::grants(access->join, host_.env.peers().id(member.owner)))
     return true;
@@ -57,10 +68,11 @@ void Dispatcher::dispatch(Job& job, std::uint32_t item, const Matches& matches,
                           const wire::AccessRef& access) {
   for (auto targets = matches.begin(); targets != matches.end(); ++targets) {
     for (const auto& [name, members] : (*targets)->queues) {
+      if (!job.terms.only_queue.empty() && name != job.terms.only_queue) continue;
       job.has_direct_copies = true;
       if (name.empty()) {
         for (const Filter* member : members) {
-          if (!admits(access, *member)) continue;
+          if (!admits(job, access, *member)) continue;
           Lane& lane = lane_of(*member);
           lane.missed |= lane.down;
           if (lane.down || lane.gone) continue;
@@ -93,7 +105,7 @@ bool Dispatcher::assign(Parcel& parcel, Queue& queue, const Filters& members) {
   std::size_t best_turn = 0;
   for (std::size_t turn = queue.turn; turn < queue.turn + members.size(); ++turn) {
     const Filter& member = *members[turn % members.size()];
-    if (!admits(parcel.access, member)) continue;
+    if (!admits(*parcel.job, parcel.access, member)) continue;
     std::uint64_t score = key != 0 ? mix64(key ^ member.rank) : 0;
     if (key != 0 && best && score <= best_score) continue;
     Lane& lane = lane_of(member);
@@ -113,7 +125,7 @@ bool Dispatcher::assign(Parcel& parcel, Queue& queue, const Filters& members) {
 
   if (!best) {
     for (const Filter* member : members)
-      if (admits(parcel.access, *member)) lane_of(*member).missed = true;
+      if (admits(*parcel.job, parcel.access, *member)) lane_of(*member).missed = true;
     finish(parcel, parcel.in_doubt ? errc::timed_out : errc::no_such_group);
     return true;
   }

@@ -30,6 +30,9 @@ class Dispatcher {
   // Sends what has been assigned.
   void flush();
 
+  // Notes JoinOptions::origin for a member of this peer. 0 removes it.
+  void set_origin(std::uint64_t member, std::uint64_t origin);
+
   void on_receipt(PeerRef from, const interest::Receipt& receipt);
   void unreachable(PeerRef peer);
   void shut_down();
@@ -77,7 +80,7 @@ class Dispatcher {
   using LaneKey = std::pair<std::uint32_t, std::uint64_t>;
 
   Lane& lane_of(const Filter& member);
-  bool admits(const wire::AccessRef& access, const Filter& member) const;
+  bool admits(const Job& job, const wire::AccessRef& access, const Filter& member) const;
   const Filters& members_of(const Matches& matches, const std::string& queue);
   // Return false if the parcel has to wait.
   bool assign(Parcel& parcel, Queue& queue, const Filters& members);
@@ -98,6 +101,7 @@ class Dispatcher {
 
   std::map<LaneKey, Lane> lanes_;
   std::map<std::string, Queue, std::less<>> queues_;
+  std::map<std::uint64_t, std::uint64_t> origins_;
   std::vector<Lane*> due_;
   bool room_changed_ = false;
   std::uint64_t last_attempt_ = 0;

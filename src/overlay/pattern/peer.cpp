@@ -62,6 +62,7 @@ std::uint64_t Peer::add_filter(Filter filter, Inlets::Member* member, Advertiser
 void Peer::remove_filter(std::uint64_t id) {
   advertiser_.remove_filter(id);
   inlets_.remove(id);
+  set_origin(id, 0);
   flush();
 }
 

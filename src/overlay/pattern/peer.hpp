@@ -39,6 +39,9 @@ class Peer {
   std::uint64_t add_filter(Filter filter, Inlets::Member* member, Advertiser::Done done);
   void remove_filter(std::uint64_t id);
   bool has_room_for_filter() const noexcept { return index_->filters() < table_filters_max / 2; }
+  void set_origin(std::uint64_t member, std::uint64_t origin) {
+    router_.dispatcher().set_origin(member, origin);
+  }
   void room_changed(std::uint64_t member);
   // This peer has joined the group for a subscription. Returns true if publishers send to it
   // already. Otherwise `done` is called when they do.

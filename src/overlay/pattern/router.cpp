@@ -30,7 +30,7 @@ bool has_queues(const Targets* targets) { return !targets->queues.empty(); }
 void Router::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack, Buffer body,
                      scribe::PublishCompletion done, const scribe::PublishTerms& terms) {
   const bool named = name.name.empty();
-  if (!named) {
+  if (!named && terms.only_queue.empty()) {
     index_.match(name.creator, name.name, matches_);
     if (std::ranges::none_of(matches_, has_queues) && scribe::valid_name(name) &&
         (std::ranges::none_of(matches_, &Targets::active) ||
@@ -69,7 +69,7 @@ void Router::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMo
   job.incomplete = job.items.size();
   if (ack == wire::AckMode::members) job.tallies.resize(job.items.size());
   bytes_ += memory_of(job);
-  route(job);
+  terms.only_queue.empty() ? route(job) : route_to_one_queue(job);
   for (std::uint32_t item = 0; item < terms.count; ++item)
     job.finish(item, errc::no_such_group, false);
   if (job.incomplete != job.items.size()) touch(job);
@@ -143,6 +143,25 @@ void Router::route(Job& job) {
     if (std::exchange(matched, item.entry.name) != item.entry.name)
       index_.match(job.creator, matched, matches_);
     dispatcher_.dispatch(job, index, matches_, nullptr);
+  }
+}
+
+// No root sees these messages, so the gate applies the right to publish too.
+void Router::route_to_one_queue(Job& job) {
+  const auto count = static_cast<std::uint32_t>(job.items.size());
+  std::uint64_t sequence = host_.scribe.reserve_ids(count).sequence - count;
+  for (std::uint32_t index = 0; index < count; ++index) {
+    Job::Item& item = job.items[index];
+    item.sequence = ++sequence;
+    const wire::GroupName name{std::string(item.entry.name), job.creator};
+    if (name.name.size() > max_name_size) {
+      index_.match(job.creator, name.name, matches_);
+      dispatcher_.dispatch(job, index, matches_, nullptr);
+      continue;
+    }
+    ++item.copies;
+    gates_[{name.creator, name.name}].waiting.emplace_back(&job, Indices{index});
+    open_gate(name);
   }
 }
 
@@ -280,7 +299,13 @@ void Router::open_gate(const wire::GroupName& name) {
     index_.match(name.creator, name.name, matches_);
     for (std::size_t left = count; left > 0; --left, gate.waiting.pop_front()) {
       const auto& [job, items] = gate.waiting.front();
+      const bool denied =
+          !job->terms.only_queue.empty() && state.access && !state.access->publish.everybody;
       for (const std::uint32_t item : items) {
+        if (denied) {
+          job->finish(item, errc::denied, false);
+          continue;
+        }
         if (open) dispatcher_.dispatch(*job, item, matches_, state.access);
         job->finish(item, open ? errc::no_such_group : static_cast<errc>(error.value()), false);
       }

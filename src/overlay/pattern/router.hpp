@@ -52,6 +52,7 @@ class Router {
   };
 
   void route(Job& job);
+  void route_to_one_queue(Job& job);
   Path path_of(const Job& job, std::string_view name) const;
   void expect_members(Job& job, std::uint32_t item) const;
   void send_to_group(Job& job, std::string_view name, const Part& part);

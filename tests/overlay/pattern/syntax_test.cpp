@@ -11,8 +11,7 @@ namespace {
 TEST(PatternSyntax, RejectsInvalidPatterns) {
   for (const char* valid : {"a", "a.b", "a.*", "a.>", "a.*.c.>", "a b.*", "*", ">", "*.b"})
     EXPECT_EQ(pattern_error(valid), "") << valid;
-  for (const char* invalid :
-       {"", ">.b", "a.>.c", "a.", ".a", "a..*", "a.b*", "a.**", "a\n.*"})
+  for (const char* invalid : {"", ">.b", "a.>.c", "a.", ".a", "a..*", "a.b*", "a.**", "a\n.*"})
     EXPECT_NE(pattern_error(invalid), "") << invalid;
   EXPECT_NE(pattern_error(std::string(254, 'a') + ".*"), "");
 }

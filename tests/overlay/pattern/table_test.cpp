@@ -29,7 +29,8 @@ TEST(InterestIndex, FindsExactlyTheFiltersThatMatch) {
       index.remove(victim->second);
       filters.erase(victim);
     }
-    const std::string text = random_name(random, {"a", "b", "*"}) + (random.chance(0.3) ? ".>" : "");
+    const std::string text =
+        random_name(random, {"a", "b", "*"}) + (random.chance(0.3) ? ".>" : "");
     index.add(filters[round] = {.name = {text, random.chance(0.9) ? "c" : "other"},
                                 .literal = random.chance(0.2),
                                 .id = round});

@@ -84,6 +84,7 @@ void QueueMembers::join(const wire::GroupName& name, JoinOptions options,
                                          std::move(join));
   const auto id = std::make_shared<std::uint64_t>();
   *id = interest_.add_filter(std::move(filter), member.get(), [this, id] { activated(*id); });
+  interest_.set_origin(*id, options.origin);
   Follower::State& state = member->follower.subscription();
   state.on_end(
       [this, mailbox = mailbox_, id = *id] { mailbox->post_always([this, id] { remove(id); }); });

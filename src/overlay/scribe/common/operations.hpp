@@ -48,6 +48,9 @@ struct PublishTerms {
   // Called now and then while the publish waits for credit. Must not call Scribe.
   std::function<void()> on_wait = nullptr;
   bool in_filters = false;  // as in wire::Publish
+  // For pattern::Router, as in PublishOptions.
+  std::uint64_t origin = 0;
+  std::string only_queue = {};
 };
 
 // Of a create. `mode`: the group's, also where that is the error.
