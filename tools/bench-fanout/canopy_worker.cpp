@@ -73,7 +73,8 @@ class CanopyTransport : public Transport {
     if (settings_.names <= parsed_names_max)
       for (std::size_t number = 0; number < std::max<std::size_t>(settings_.names, 1); ++number)
         groups_.push_back(GroupName::parse(settings_.name_of(number)));
-    if (settings_.pattern) return;
+    if (settings_.pattern || (settings_.delivery == Delivery::queue_group && !settings_.ordered))
+      return;
     const GroupMode mode = settings_.ordered ? GroupMode::ordered : GroupMode::best_effort;
     run_all(groups_.size(), [&](std::size_t number, const Done& done) {
       node_.async_create(groups_[number], mode, [&done](error_code error) {

@@ -106,24 +106,41 @@ bool Advertiser::review(const Id& id) {
 }
 
 void Advertiser::cover(const std::vector<Filter>& texts) {
+  std::vector<Id> matched;
   bool has_wildcard = false;
   for (const Filter& filter : texts) {
     if (is_inbox(filter.name.name)) continue;
-    if (filter.literal) review(scribe::group_id(filter.name, Id::bits));
+    if (filter.literal) matched.push_back(scribe::group_id(filter.name, Id::bits));
     has_wildcard |= !filter.literal;
   }
-  if (!has_wildcard) return;
-  std::vector<Id> matched;
   const auto consider = [&](const Id& id, const wire::GroupName& name) {
     index_.match(name.creator, name.name, matches_);
     if (!matches_.empty()) matched.push_back(id);
   };
-  for (const auto& [id, group] : groups_)
-    if (group.announced == 0) consider(id, group.name);
-  host_.scribe.for_each_root_state([&](const wire::GroupState& state) {
-    if (!groups_.contains(state.group)) consider(state.group, state.name);
+  if (has_wildcard) {
+    for (const auto& [id, group] : groups_)
+      if (group.announced == 0) consider(id, group.name);
+    host_.scribe.for_each_root_state([&](const wire::GroupState& state) {
+      if (!groups_.contains(state.group)) consider(state.group, state.name);
+    });
+  }
+  std::vector<Id> joined;
+  for (const Id& id : matched) {
+    const auto group = groups_.find(id);
+    if (group != groups_.end() && group->second.member && group->second.announced == 0)
+      joined.push_back(id);
+    review(id);
+  }
+  if (joined.empty()) return;
+  // A filter that is active by then has not waited for this peer.
+  when_confirmed([this, joined = std::move(joined)] {
+    for (const Id& id : joined) {
+      const auto group = groups_.find(id);
+      if (group == groups_.end()) continue;
+      index_.match(group->second.name.creator, group->second.name.name, matches_);
+      if (std::ranges::any_of(matches_, &Targets::active)) on_missed_(id);
+    }
   });
-  for (const Id& id : matched) review(id);
 }
 
 std::vector<Id> Advertiser::groups_named(const std::set<std::uint64_t>& hashes) const {
@@ -198,7 +215,7 @@ void Advertiser::send_request(const Buffer& body, std::vector<std::uint64_t> fil
     for (const std::uint64_t id : filters) activate(id);
   };
   host_.scribe.request(table_group(), body,
-                       {.to_all = true, .within = host_.heartbeat(), .reachable_only = true},
+                       {.to_all = true, .within = 2 * host_.heartbeat(), .reachable_only = true},
                        answered);
 }
 

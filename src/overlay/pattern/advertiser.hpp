@@ -18,8 +18,11 @@ class Advertiser {
  public:
   using Done = std::function<void()>;
 
-  Advertiser(const Host& host, Table& table, const Index& index)
-      : host_(host), table_(table), index_(index) {}
+  // `on_missed` is called for a group that publishers may have skipped despite this peer's
+  // membership.
+  Advertiser(const Host& host, Table& table, const Index& index,
+             std::function<void(const Id&)> on_missed)
+      : host_(host), table_(table), index_(index), on_missed_(std::move(on_missed)) {}
 
   // `done` is called once publishers use the filter, unless it is removed first, and never within
   // the call. Returns its id.
@@ -80,6 +83,7 @@ class Advertiser {
   const Host& host_;
   Table& table_;
   const Index& index_;
+  const std::function<void(const Id&)> on_missed_;
   Matches matches_;
 
   std::map<std::uint64_t, std::pair<Filter, Done>> filters_;

@@ -37,6 +37,7 @@ struct Job {
   };
 
   std::uint64_t number = 0;
+  MonoTime started = {};
   std::string creator;
   wire::AckMode ack = wire::AckMode::root;
   scribe::PublishTerms terms;

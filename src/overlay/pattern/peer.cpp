@@ -230,6 +230,7 @@ Peer::Counters Peer::counters() const {
 
 void Peer::collect_peers(std::vector<PeerRef>& in_use) const {
   table_.collect_peers(in_use);
+  missed_.collect_peers(in_use);
   replicator_.collect_peers(in_use);
   router_.dispatcher().collect_peers(in_use);
   inlets_.collect_peers(in_use);

@@ -94,10 +94,12 @@ class Peer {
   const std::shared_ptr<Index> index_;
   const OnMissed on_missed_;
   Table table_{host_.env.peers(), host_.self(), *index_};
-  Advertiser advertiser_{host_, table_, *index_};
-  Router router_{host_, table_, *index_, sender(), [this] { flush(); }};
-  Replicator replicator_{host_, table_, *index_, advertiser_,
-                         [this](const Table::News& news) { router_.report_missed(news); }};
+  Advertiser advertiser_{host_, table_, *index_, on_missed_.group};
+  MissedEntries missed_{host_, table_};
+  Router router_{host_, table_, *index_, missed_, sender(), [this] { flush(); }};
+  Replicator replicator_{
+      host_, table_, *index_, advertiser_,
+      [this](const Table::News& news, bool heard) { missed_.on_news(news, heard); }};
   Inlets inlets_{host_, sender()};
   LastNames last_names_{host_.config.last_bytes_max / 2};
   Announcer announcer_{host_.config, host_.scribe, host_.env, Scope::first_segment};

@@ -89,13 +89,13 @@ bool Replicator::on_multicast(const wire::Multicast& message) {
   return true;
 }
 
-void Replicator::apply(const interest::Update& update) {
+void Replicator::apply(const interest::Update& update, PeerRef from) {
   const PeerRef owner = table_.owner_of(update);
   // An earlier process with this peer's name is an owner like any other.
   if (!owner || owner == host_.self()) return;
   const Table::News news = table_.apply(owner, update, host_.now());
   advertiser_.cover(news.texts);
-  on_news_(news);
+  on_news_(news, !from || from == owner);
   // A change that was overtaken arrives in a moment.
   if (!table_.behind().empty() && repair_at_ == never)
     repair_at_ = host_.wake_after(host_.heartbeat() / 20);
@@ -147,7 +147,7 @@ void Replicator::on_frame(PeerRef from, const interest::Frame& frame) {
       ++source->second;
       fetch_at_ = host_.wake_after(host_.heartbeat());  // a large table takes its time
     }
-    apply(frame.page());
+    apply(frame.page(), from);
   } else if (frame.has_fetched() && source != sources_.end()) {
     if (std::exchange(source->second, 0) >= frame.fetched()) set_loaded();
   } else if (frame.has_fetch()) {

@@ -9,7 +9,8 @@ namespace canopy::pattern {
 
 class Replicator {
  public:
-  using OnNews = std::function<void(const Table::News&)>;
+  // `heard` says that the update came from its owner, rather than from a third peer.
+  using OnNews = std::function<void(const Table::News&, bool heard)>;
 
   Replicator(const Host& host, Table& table, Index& index, Advertiser& advertiser, OnNews on_news)
       : host_(host),
@@ -38,7 +39,7 @@ class Replicator {
 
  private:
   void join();
-  void apply(const interest::Update& update);
+  void apply(const interest::Update& update, PeerRef from = {});
   void fetch_table();
   void answer(PeerRef to, const interest::Fetch& fetch);
   void set_loaded();

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
-#include "overlay/pattern/directory.hpp"
+#include "overlay/scribe/common/access.hpp"
 #include "overlay/scribe/common/reach.hpp"
 
 namespace canopy::pattern {
@@ -14,13 +14,6 @@ constexpr Duration report_delay_max = std::chrono::milliseconds(5);
 
 std::size_t memory_of(const Job& job) {
   return job.body.size() + job.items.size() * sizeof(Job::Item) + sizeof(Job);
-}
-
-std::size_t bucket_of(std::string_view name) {
-  const auto byte = [&](std::size_t index) {
-    return index < name.size() ? static_cast<std::uint8_t>(name[index]) : 0U;
-  };
-  return (byte(0) * 31U + byte(1)) % 64U;
 }
 
 bool has_queues(const Targets* targets) { return !targets->queues.empty(); }
@@ -35,7 +28,7 @@ void Router::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMo
     if (std::ranges::none_of(matches_, has_queues) && scribe::valid_name(name) &&
         (std::ranges::none_of(matches_, &Targets::active) ||
          index_.state() != Index::State::current)) {
-      published_at_[bucket_of(name.name)] = host_.now();
+      missed_.note_publish(name.name, host_.now(), false);
       host_.scribe.publish(name, ack, std::move(body), std::move(done), terms);
       return;
     }
@@ -53,6 +46,7 @@ void Router::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMo
 
   Job& job = jobs_[++last_job_];
   job.number = last_job_;
+  job.started = host_.now();
   job.creator = name.creator;
   job.name = name.name;
   job.ack = ack;
@@ -73,8 +67,7 @@ void Router::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMo
   for (std::uint32_t item = 0; item < terms.count; ++item)
     job.finish(item, errc::no_such_group, false);
   if (job.incomplete != job.items.size()) touch(job);
-  if (job.has_direct_copies && terms.on_wait && notify_at_ == never)
-    notify_at_ = host_.wake_after(host_.heartbeat() / 2);
+  watch_progress(job);
 }
 
 // `matches_` must be those of the name.
@@ -97,19 +90,16 @@ void Router::route(Job& job) {
   std::size_t tree_place = 0;
   Indices direct;
 
-  const MonoTime now = host_.now();
   Path path = Path::filters;
   for (std::uint32_t index = 0; index < job.items.size(); ++index) {
     const std::string_view name = job.items[index].entry.name;
     if (index == 0 || name != job.items[index - 1].entry.name) {
       index_.match(job.creator, name, matches_);
       path = path_of(job, name);
-      published_at_[bucket_of(name)] = now;
+      missed_.note_publish(name, job.started, path == Path::filters);
     }
     const bool has_members = std::ranges::any_of(matches_, has_queues);
-    if (path == Path::filters) {
-      skipped_group_at_ = now;
-    } else {
+    if (path != Path::filters) {
       const auto [place, added] = group_places.try_emplace(name, groups.size());
       if (added) groups.emplace_back(name, Part{{}, path, has_members && path != Path::both});
       groups[place->second].second.items.push_back(index);
@@ -217,7 +207,7 @@ void Router::send_to_tree(Job& job, const wire::GroupName& tree, const Indices& 
   terms.key = nullptr;
   terms.in_filters = true;
   for (auto next = items.begin(); next != items.end();) {
-    Part sent;
+    Part sent{.items = {}, .tree = tree.name};
     sent.items.reserve(static_cast<std::size_t>(items.end() - next));
     wire::BatchWriter writer;
     for (; next != items.end(); ++next) {
@@ -277,22 +267,52 @@ void Router::completed(Job& job, const Part& part, const scribe::PublishOutcome&
     job.finish(index, hidden ? errc::no_such_group : error, error == errc{} && !outcome.no_members);
   }
   touch(job);
-  if (passes_gate) {
-    const wire::GroupName name{std::string(job.items[items.front()].entry.name), job.creator};
-    gates_[{name.creator, name.name}].waiting.emplace_back(&job, items);
-    open_gate(name);
-  }
+  if (error == errc::no_such_group || outcome.no_members) note_absent_subscribers(job, part);
+  if (passes_gate) pass_gate(job, items, part.path);
   after_completion_();
+}
+
+// The table lists subscribers that the root does not have, as on one side of a partition.
+void Router::note_absent_subscribers(const Job& job, const Part& part) {
+  const std::string_view name = job.items[part.items.front()].entry.name;
+  if (part.path == Path::both) missed_.skipped_members(hash_name(job.creator, name), job.started);
+  index_.match(job.creator, name, matches_);
+  for (const Targets* targets : matches_) {
+    if (targets->tree.name != part.tree) continue;
+    for (const Filter* filter : targets->subscribers)
+      if (filter->since <= job.started) missed_.skipped(*filter);
+  }
+}
+
+// A new list is in the table before its change completes, or else that takes a heartbeat.
+void Router::pass_gate(Job& job, const Indices& items, Path path) {
+  const wire::GroupName name{std::string(job.items[items.front()].entry.name), job.creator};
+  Gate& gate = gates_[{name.creator, name.name}];
+  const NameCounts* counts = index_.find_name(hash_name(name.creator, name.name));
+  if (path != Path::created_group || index_.state() != Index::State::current || !counts ||
+      counts->restricted != 0 || !gate.waiting.empty() || host_.now() >= gate.open_until) {
+    gate.waiting.emplace_back(&job, items);
+    return open_gate(name);
+  }
+  index_.match(name.creator, name.name, matches_);
+  for (const std::uint32_t item : items) {
+    dispatcher_.dispatch(job, item, matches_, nullptr);
+    job.finish(item, errc::no_such_group, false);
+  }
+  watch_progress(job);
+}
+
+void Router::watch_progress(const Job& job) {
+  if (job.has_direct_copies && job.terms.on_wait && notify_at_ == never)
+    notify_at_ = host_.wake_after(host_.heartbeat() / 2);
 }
 
 // The list is fetched after the root has accepted the messages, so it is at least as new as they.
 void Router::open_gate(const wire::GroupName& name) {
-  const auto found = gates_.find({name.creator, name.name});
-  Gate& gate = found->second;
-  if (gate.looking) return;
-  if (gate.waiting.empty()) return static_cast<void>(gates_.erase(found));
-  gate.looking = true;
-  host_.scribe.look(name, [this, name, &gate, count = gate.waiting.size()](
+  Gate& gate = gates_.at({name.creator, name.name});
+  if (gate.waiting.empty() || std::exchange(gate.looking, true)) return;
+  if (sweep_at_ == never) sweep_at_ = host_.wake_after(host_.heartbeat());
+  host_.scribe.look(name, [this, name, &gate, count = gate.waiting.size(), asked_at = host_.now()](
                               boost::system::error_code error, const wire::GroupState& state) {
     // With a limit on creators, a name without a group may not be used.
     const bool open = !error || (error == errc::no_such_group && !host_.config.creators);
@@ -310,10 +330,11 @@ void Router::open_gate(const wire::GroupName& name) {
         job->finish(item, open ? errc::no_such_group : static_cast<errc>(error.value()), false);
       }
       touch(*job);
-      if (job->terms.on_wait && notify_at_ == never)
-        notify_at_ = host_.wake_after(host_.heartbeat() / 2);
+      watch_progress(*job);
     }
     gate.looking = false;
+    const bool unlisted = !error && !scribe::restricts_joining(state.access);
+    gate.open_until = unlisted ? asked_at + host_.heartbeat() : MonoTime{};
     open_gate(name);
     after_completion_();
   });
@@ -360,25 +381,14 @@ void Router::tick() {
       notify_at_ = now + host_.heartbeat() / 2;
     }
   }
-  host_.env.wake_at(std::min(notify_at_, partial_.empty() ? never : partial_.front().first));
-}
-
-// --- Entries that came late ---
-
-void Router::report_missed(const Table::News& news) {
-  if (news.late_filters.empty() && news.late_members.empty()) return;
-  interest::Frame frame;
-  interest::Missed& missed = *frame.mutable_missed();
-  const std::optional<MonoTime> latest = std::ranges::max(published_at_);
-  for (const Filter& filter : news.late_filters) {
-    const std::string& text = filter.name.name;
-    const bool matches_any = !filter.literal && scope_of(text) == Scope::all_names;
-    if ((matches_any ? latest : published_at_[bucket_of(text)]) >= filter.since)
-      missed.add_filters(filter.id);
+  if (now >= sweep_at_) {
+    std::erase_if(gates_, [&](const auto& gate) {
+      return gate.second.waiting.empty() && now >= gate.second.open_until;
+    });
+    sweep_at_ = gates_.empty() ? never : now + host_.heartbeat();
   }
-  for (const auto& [hash, since] : news.late_members)
-    if (skipped_group_at_ >= since) missed.add_names(hash);
-  if (missed.filters_size() + missed.names_size() != 0) host_.send(news.owner, frame);
+  host_.env.wake_at(
+      std::min({notify_at_, sweep_at_, partial_.empty() ? never : partial_.front().first}));
 }
 
 }  // namespace canopy::pattern

@@ -2,19 +2,19 @@
 // matching queue groups. README.md has the rules.
 #pragma once
 
-#include <array>
-
 #include "overlay/pattern/dispatcher.hpp"
+#include "overlay/pattern/missed_entries.hpp"
 
 namespace canopy::pattern {
 
 class Router {
  public:
-  Router(const Host& host, const Table& table, const Index& index, Dispatcher::Send send,
-         std::function<void()> after_completion)
+  Router(const Host& host, const Table& table, const Index& index, MissedEntries& missed,
+         Dispatcher::Send send, std::function<void()> after_completion)
       : host_(host),
         table_(table),
         index_(index),
+        missed_(missed),
         dispatcher_(host, table, index, touched_, std::move(send)),
         after_completion_(std::move(after_completion)) {}
 
@@ -24,9 +24,6 @@ class Router {
                scribe::PublishCompletion done, const scribe::PublishTerms& terms);
   // Sends what is due and reports outcomes. `after_completion` is to call it.
   void flush();
-
-  // Tells the owner of entries that this peer may have published without.
-  void report_missed(const Table::News& news);
 
   Dispatcher& dispatcher() noexcept { return dispatcher_; }
   const Dispatcher& dispatcher() const noexcept { return dispatcher_; }
@@ -43,12 +40,14 @@ class Router {
   struct Part {
     Indices items;
     Path path = Path::filters;
-    bool gated = false;  // queue members wait for the group's verdict
+    bool gated = false;     // queue members wait for the group's verdict
+    std::string tree = {};  // its name, unless the part is for a group
   };
   // Copies for queue members that wait for their group's access list.
   struct Gate {
     std::deque<std::pair<Job*, Indices>> waiting;
     bool looking = false;
+    MonoTime open_until = {};  // the group was found to have no list for joining
   };
 
   void route(Job& job);
@@ -58,13 +57,17 @@ class Router {
   void send_to_group(Job& job, std::string_view name, const Part& part);
   void send_to_tree(Job& job, const wire::GroupName& tree, const Indices& items);
   void completed(Job& job, const Part& part, const scribe::PublishOutcome& outcome, bool is_group);
+  void note_absent_subscribers(const Job& job, const Part& part);
+  void pass_gate(Job& job, const Indices& items, Path path);
   void open_gate(const wire::GroupName& name);
+  void watch_progress(const Job& job);
   void touch(Job& job);
   void retire(Job& job);
 
   const Host& host_;
   const Table& table_;
   const Index& index_;
+  MissedEntries& missed_;
   std::vector<Job*> touched_;
   Dispatcher dispatcher_;
   const std::function<void()> after_completion_;
@@ -74,12 +77,9 @@ class Router {
   std::size_t bytes_ = 0;
   std::deque<std::pair<MonoTime, std::uint64_t>> partial_;
   std::map<std::pair<std::string, std::string>, Gate> gates_;
+  MonoTime sweep_at_ = never;
   MonoTime notify_at_ = never;
   Matches matches_;
-
-  // When this peer last published, by the first two bytes of the name; and past a name's group.
-  std::array<std::optional<MonoTime>, 64> published_at_{};
-  std::optional<MonoTime> skipped_group_at_;
 };
 
 }  // namespace canopy::pattern

@@ -281,11 +281,12 @@ bool Table::contains(PeerRef ref, std::uint64_t filter) const {
   return found != owners_.end() && found->second.filters.contains(filter);
 }
 
-std::vector<PeerRef> Table::members_of(std::uint64_t name_hash) const {
+std::vector<PeerRef> Table::members_of(std::uint64_t name_hash, MonoTime since) const {
   std::vector<PeerRef> members;
   for (const auto& [ref, owner] : owners_) {
     const auto name = owner.names.find(name_hash);
-    if (name != owner.names.end() && (name->second.flags & name_flag::member) != 0)
+    if (name != owner.names.end() && (name->second.flags & name_flag::member) != 0 &&
+        name->second.since <= since)
       members.push_back(ref);
   }
   return members;

@@ -50,7 +50,8 @@ class Table {
   bool is_usable() const noexcept { return unusable_ == 0; }
   bool has_entries(PeerRef owner) const;
   bool contains(PeerRef owner, std::uint64_t filter) const;
-  std::vector<PeerRef> members_of(std::uint64_t name_hash) const;
+  // The peers that have been members of the group since that time or longer.
+  std::vector<PeerRef> members_of(std::uint64_t name_hash, MonoTime since = never) const;
   std::size_t names() const noexcept { return names_; }
   void collect_peers(std::vector<PeerRef>& in_use) const;
 

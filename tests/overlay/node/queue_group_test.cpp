@@ -59,7 +59,8 @@ class QueueGroups : public testing::Test {
 
  private:
   boost::asio::io_context io_;
-  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_{io_.get_executor()};
+  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_{
+      io_.get_executor()};
   std::vector<std::unique_ptr<Node>> nodes_;
   std::thread runner_{[this] { io_.run(); }};
 };
@@ -87,8 +88,8 @@ TEST_F(QueueGroups, MemberThatDrainsUnderLoadLosesNothing) {
 TEST_F(QueueGroups, OwnZoneComesFirstWhileItHasRoom) {
   Node& publisher = start("a", "east");
   Subscription far = join(start("b", "west"), {.queue_group = "q"});
-  Subscription near = join(start("c", "east"),
-                           {.queue_messages_max = 50, .flow = FlowPolicy::wait, .queue_group = "q"});
+  Subscription near = join(
+      start("c", "east"), {.queue_messages_max = 50, .flow = FlowPolicy::wait, .queue_group = "q"});
   for (auto& result : publish(publisher, 80)) result.get();
   EXPECT_EQ(drain(near).size(), 50U);
   EXPECT_EQ(drain(far).size(), 30U);

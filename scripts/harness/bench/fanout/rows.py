@@ -104,7 +104,7 @@ ROWS = {row.name: row for row in [
     nats_row("anycast", "100 B, each to one of 4 subscribers", 0.5, delivery=Delivery.ANYCAST,
              in_flight_max=1000),
     nats_row("queue-group", "100 B, each to one of 4 members of a queue group", 1.0,
-             delivery=Delivery.QUEUE_GROUP, in_flight_max=1000),
+             delivery=Delivery.QUEUE_GROUP, in_flight_max=1000, systems=("nats", *CANOPY)),
     nats_row("requests-1", "100 B, one request at a time, 4 responders", 0.8,
              delivery=Delivery.REQUEST, in_flight_max=1, requests_max=64),
     nats_row("requests-64", "100 B, 64 requests at a time, 4 responders", 1.0,

@@ -45,7 +45,7 @@ std::chrono::milliseconds read_timeout(Fields& fields, std::uint64_t max) {
 }
 
 // Empty if the field is absent.
-std::string read_name(Fields& fields, const std::string& field) {
+std::string read_name(Fields& fields, std::string_view field) {
   const auto text = fields.text(field);
   if (text && !is_valid_name(*text))
     fields.refuse(field, "must be 1 to 255 bytes of printable text");
