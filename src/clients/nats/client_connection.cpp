@@ -14,9 +14,9 @@ namespace {
 
 // A client may have `window_bytes` of unacknowledged publishes. When all clients together exceed
 // the first shared limit it may have only a small window, and at the second none.
-constexpr std::size_t window_bytes = std::size_t{1} << 20;
+constexpr std::size_t window_bytes = std::size_t{4} << 20;
 constexpr std::size_t small_window_bytes = std::size_t{16} << 10;
-constexpr std::size_t shared_window_bytes = std::size_t{4} << 20;
+constexpr std::size_t shared_window_bytes = std::size_t{6} << 20;
 constexpr std::size_t shared_bytes_max = std::size_t{32} << 20;
 
 // A client may have 1,024 requests, or 16 MiB, waiting for native responders.
@@ -52,6 +52,7 @@ ClientConnection::ClientConnection(Context& context, std::shared_ptr<net::Connec
       session_(context.hub, context.tokens.identify(""),
                {.subscriptions_max = SIZE_MAX, .freshness = Freshness::recent}),
       subscribers_(context, *connection_, session_, options_, *this, id_),
+      batcher_(context.hub),
       next_ping_(started_ + context.settings.ping_interval) {
   context_.clients.emplace(id_, this);
 }
@@ -104,6 +105,8 @@ void ClientConnection::process() {
       break;
     }
   }
+  flush_batch();
+  collect_completions();
   // An access check holds only for the commands that had arrived by then.
   if (admission_ == Admission::decided) admission_ = Admission::unknown;
   connection_->consume(failed_ ? input.size() : used);
@@ -149,7 +152,10 @@ bool ClientConnection::execute(const Command& command) {
         return false;
       acknowledge();
       break;
-    case Operation::connect: connect(command.payload); break;
+    case Operation::connect:
+      flush_batch();  // with the present token
+      connect(command.payload);
+      break;
     case Operation::error:
       fail({}, "it reported the error " + printable_excerpt(command.payload, max_name_size));
       break;
@@ -224,6 +230,7 @@ bool ClientConnection::subscribe(const Command& command) {
     send_error(too_many_subscriptions);
   } else {
     acknowledge();
+    flush_batch();
     subscribers_.add(command.subject, command.queue, command.sid);
   }
   return true;
@@ -296,7 +303,7 @@ bool ClientConnection::publish(const Command& command) {
     send(command);
     return true;
   }
-  published(0, refusal_);
+  note_failure(refusal_);
   if (Request request{subject_, std::string(command.reply)}; !request.reply.empty())
     answer_request(request, refusal_, {});
   return true;
@@ -322,6 +329,12 @@ bool ClientConnection::is_admitted(std::string_view subject) {
   if (admission_ == Admission::checking) return false;
   if (admission_ == Admission::decided && subject_.name == subject) return true;
   subject_.name = subject;
+  is_batched_ = batcher_.serves(subject_);
+  if (is_batched_) {
+    admission_ = Admission::decided;
+    refusal_ = session_.client().may(Rights::publish, subject_) ? error_code() : errc::denied;
+    return true;
+  }
   admission_ = Admission::checking;
   session_.check_sender(subject_, options_.token, [self = shared_from_this()](error_code error) {
     self->admission_ = Admission::decided;
@@ -332,46 +345,85 @@ bool ClientConnection::is_admitted(std::string_view subject) {
 }
 
 void ClientConnection::send(const Command& command) {
-  PublishOptions options;
-  options.token = options_.token;
-  options.long_name = true;
   const Envelope envelope{command.reply, subscribers_.expect_echo(command.subject),
                           command.header_block, command.payload};
-  if (!options_.echo && !envelope.sender.empty()) options.origin = id_;
-  // The node copies the bytes within the call.
-  const Payload payload(nullptr, pack(envelope, options.headers));
-  const std::size_t bytes =
-      wire::flow_bytes(command.subject.size() + command.reply.size() + command.header_block.size() +
-                           command.payload.size(),
-                       1);
-  unacknowledged_bytes_ += bytes;
-  context_.unacknowledged_bytes += bytes;
+  Headers& headers = context_.headers;
+  const std::string_view payload = pack(envelope, headers);
+  const std::size_t bytes = command.subject.size() + command.reply.size() +
+                            command.header_block.size() + command.payload.size();
+  const std::size_t cost = wire::flow_bytes(bytes, 1);
+  unacknowledged_bytes_ += cost;
+  context_.unacknowledged_bytes += cost;
+  const bool is_request = !command.reply.empty();
+  const bool avoids_echo = !options_.echo && !envelope.sender.empty();
+  const auto batched = [&] {
+    return is_batched_ && !avoids_echo &&
+           batcher_.add(command.subject, headers, payload, cost, is_request);
+  };
+  if (batched()) return;
+  flush_batch();
+  if (batched()) return;
+
+  PublishOptions options{.headers = headers,
+                         .token = options_.token,
+                         .long_name = true,
+                         .origin = avoids_echo ? id_ : 0};
+  const Payload borrowed(nullptr, payload);  // the node copies it within the call
   Node& node = context_.hub.node;
-  if (command.reply.empty())
+  if (!is_request)
     return node.async_publish(
-        subject_, payload, std::move(options),
-        [self = shared_from_this(), bytes](error_code error, const PublishResult& /*result*/) {
-          self->published(bytes, error);
+        subject_, borrowed, std::move(options),
+        [self = shared_from_this(), cost](error_code error, const PublishResult& /*result*/) {
+          if (error) self->note_failure(error);
+          self->on_completed(cost);
         });
   Request request{subject_, std::string(command.reply)};
   if (context_.native_responders.may_exist(subject_.name, net::mono_now()))
-    request.content = Content{options.headers, Payload(payload.view())};
-  node.async_publish(subject_, payload, std::move(options),
-                     [self = shared_from_this(), bytes, request = std::move(request)](
+    request.content = Content{headers, Payload(payload)};
+  node.async_publish(subject_, borrowed, std::move(options),
+                     [self = shared_from_this(), cost, request = std::move(request)](
                          error_code error, const PublishResult& result) mutable {
+                       if (error) self->note_failure(error);
                        self->answer_request(request, error, result);
-                       self->published(bytes, error);
+                       self->on_completed(cost);
                      });
 }
 
-void ClientConnection::published(std::size_t bytes, error_code error) {
-  unacknowledged_bytes_ -= bytes;
-  context_.unacknowledged_bytes -= bytes;
+void ClientConnection::flush_batch() {
+  if (!batcher_.empty()) batcher_.flush(weak_from_this(), options_.token);
+}
+
+// The report is posted, so that it follows the deliveries that the messages have caused here.
+void ClientConnection::collect_completions() {
+  if (const std::size_t cost = batcher_.collect(waiting_ || !connection_->is_open()))
+    boost::asio::post(connection_->executor(),
+                      [self = shared_from_this(), cost] { self->on_completed(cost); });
+}
+
+void ClientConnection::on_outcome(std::string_view subject, Content content, error_code error,
+                                  const PublishResult& result) {
+  if (error) note_failure(error);
+  Request request{{std::string(subject), {}},
+                  std::string(unpack(content.headers, {}, context_.header_block).reply)};
+  if (request.reply.empty()) return;
+  if (context_.native_responders.may_exist(request.subject.name, net::mono_now()))
+    request.content = std::move(content);
+  answer_request(request, error, result);
+}
+
+void ClientConnection::on_completed(std::size_t cost) {
+  unacknowledged_bytes_ -= cost;
+  context_.unacknowledged_bytes -= cost;
   ticks_without_echo_ = 0;
-  if (unacknowledged_bytes_ <= window_bytes / 2) wake();
+  if (unacknowledged_bytes_ <= window_bytes / 4 * 3) wake();
   if (!context_.awaiting_room.empty() && context_.unacknowledged_bytes < shared_bytes_max)
     for (const auto& resume : std::exchange(context_.awaiting_room, {})) resume();
-  if (!error || error == errc::no_such_group) return;
+  if (unacknowledged_bytes_ == 0 && connection_->is_closed())
+    context_.closed_but_publishing.erase(id_);
+}
+
+void ClientConnection::note_failure(error_code error) {
+  if (error == errc::no_such_group) return;  // nobody has subscribed
   ++context_.counts.publishes_failed;
   subscribers_.forget_echoes();
   if (context_.log_limit.allow())
@@ -435,6 +487,7 @@ void ClientConnection::on_tick(MonoTime now) {
     return fail("Authentication Timeout", "it sent no CONNECT");
   }
   session_.tick();
+  collect_completions();
   // An access list or a failure can keep the client's own message from its subscription.
   if (unacknowledged_bytes_ == 0 && subscribers_.awaits_echoes() && !connection_->congested() &&
       ++ticks_without_echo_ > echo_ticks_max)
@@ -461,6 +514,8 @@ void ClientConnection::on_handshake_failed(const std::string& reason) {
 void ClientConnection::on_closed() {
   subscribers_.clear();
   context_.clients.erase(id_);
+  if (unacknowledged_bytes_ != 0) context_.closed_but_publishing.emplace(id_, shared_from_this());
+  collect_completions();
 }
 
 void ClientConnection::disconnect() {

@@ -10,11 +10,13 @@
 #pragma once
 
 #include "clients/nats/parser.hpp"
+#include "clients/nats/publish_batcher.hpp"
 #include "clients/nats/subscriber_set.hpp"
 
 namespace canopy::clients::nats {
 
 class ClientConnection final : public net::Protocol,
+                               public PublishBatcher::Owner,
                                private SubscriberSet::Owner,
                                public std::enable_shared_from_this<ClientConnection> {
  public:
@@ -53,6 +55,9 @@ class ClientConnection final : public net::Protocol,
   void on_closed() override;
   void on_refused(std::string_view filter, std::string_view queue, error_code error) override;
   void on_too_slow() override;
+  void on_outcome(std::string_view subject, Content content, error_code error,
+                  const PublishResult& result) override;
+  void on_completed(std::size_t cost) override;
 
   void process();
   void reject(ParseStatus status);
@@ -69,7 +74,9 @@ class ClientConnection final : public net::Protocol,
   void look_ahead();
   bool may_subscribe(std::string_view filter) const;
   void send(const Command& command);
-  void published(std::size_t bytes, error_code error);
+  void flush_batch();
+  void collect_completions();
+  void note_failure(error_code error);
   void answer_request(Request& request, error_code error, const PublishResult& result);
   void offer_to_native_responders(Request& request);
   void answer(const std::string& reply, Content content);
@@ -90,10 +97,12 @@ class ClientConnection final : public net::Protocol,
   ConnectOptions options_;
   Session session_;
   SubscriberSet subscribers_;
+  PublishBatcher batcher_;
 
   GroupName subject_;  // of the latest publish
   Admission admission_ = Admission::unknown;
-  error_code refusal_;  // of subject_, once it is decided
+  error_code refusal_;       // of subject_, once it is decided
+  bool is_batched_ = false;  // likewise
 
   std::size_t unacknowledged_bytes_ = 0;
   std::size_t offered_bytes_ = 0;  // of requests that native responders have

@@ -1,10 +1,9 @@
 #include "clients/nats/request_bridge.hpp"
 
-#include <random>
-
 #include <fmt/format.h>
 
 #include "clients/nats/envelope.hpp"
+#include "io/entropy.hpp"
 #include "overlay/node/daemon_names.hpp"
 
 namespace canopy::clients::nats {
@@ -15,8 +14,8 @@ constexpr std::size_t bridge_events_max = 64;
 
 // Whoever can guess an inbox may be allowed to subscribe to it.
 std::string random_inbox() {
-  std::random_device random;
-  return fmt::format("{}{:08x}{:08x}{:08x}.", inbox_prefix, random(), random(), random());
+  return fmt::format("{}{:016x}{:016x}.", inbox_prefix, node::system_entropy(),
+                     node::system_entropy());
 }
 
 std::string token_of(const MessageId& id) {
