@@ -62,6 +62,19 @@ class Behaviour:
                     client.flush(f"SUB {subscription} s", pub(name, b"1"), "UNSUB s",
                                  pub(name, b"2")), [Message(name, "s", b"1")], subscription)
 
+    def test_a_maximum_counts_from_the_start(self):
+        client = self.client(0, "SUB max.a 1", "SUB max.b 2")
+        self.assertEqual(len(client.flush(*[pub("max.a")] * 3, "UNSUB 1 2", pub("max.a"))), 3)
+        self.assertEqual(len(client.flush(pub("max.b"), "UNSUB 2 2", *[pub("max.b")] * 3)), 2)
+
+    def test_each_of_many_subjects_keeps_its_order(self):
+        receiver = self.client(1, *(f"SUB many.{n} {n}" for n in range(200)))
+        self.raw(2).flush('CONNECT {"verbose":false}',
+                          *(pub(f"many.{n % 200}", b"%d" % n) for n in range(20_000)))
+        received = sorted((receiver.next() for _ in range(20_000)), key=lambda each: int(each.sid))
+        self.assertEqual([int(message.payload) for message in received],
+                         sorted(range(20_000), key=lambda n: n % 200))
+
     def test_each_sid_gets_a_copy(self):
         client = self.client(1, "SUB copy.a x", "SUB copy.a y", "SUB *.a z", "SUB copy.b x")
         self.assertCountEqual(client.flush(pub("copy.a"), pub("copy.b")),

@@ -23,6 +23,7 @@ constexpr std::size_t shared_bytes_max = std::size_t{32} << 20;
 constexpr std::size_t offered_bytes_max = std::size_t{16} << 20;
 constexpr std::size_t offered_request_bytes_min = offered_bytes_max / 1024;
 
+constexpr std::size_t large_reads_bytes_max = std::size_t{16} << 20;  // of all clients
 constexpr std::size_t transitions_max = 256;  // subscriptions that are starting or ending
 constexpr std::size_t unsent_bytes_max = std::size_t{4} << 20;
 constexpr auto connect_timeout = std::chrono::seconds(2);
@@ -52,7 +53,7 @@ ClientConnection::ClientConnection(Context& context, std::shared_ptr<net::Connec
       session_(context.hub, context.tokens.identify(""),
                {.subscriptions_max = SIZE_MAX, .freshness = Freshness::recent}),
       subscribers_(context, *connection_, session_, options_, *this, id_),
-      batcher_(context.hub),
+      batcher_(context.hub, options_.token),
       next_ping_(started_ + context.settings.ping_interval) {
   context_.clients.emplace(id_, this);
 }
@@ -61,7 +62,14 @@ std::string ClientConnection::greeting() {
   return format_info(context_.info, id_, connection_->client().host);
 }
 
+// Publishes to many groups form batches only if many are read together.
+std::size_t ClientConnection::read_bytes_max() const {
+  return connection_->traffic().input_bytes < large_reads_bytes_max ? window_bytes
+                                                                    : Protocol::read_bytes_max();
+}
+
 void ClientConnection::on_opened() {
+  batcher_.set_owner(weak_from_this());
   if (context_.clients.size() <= context_.settings.connections_max) return;
   ++connection_->traffic().refused;
   fail("maximum connections exceeded", "--limit-nats-connections is reached");
@@ -105,7 +113,7 @@ void ClientConnection::process() {
       break;
     }
   }
-  flush_batch();
+  batcher_.flush();
   collect_completions();
   // An access check holds only for the commands that had arrived by then.
   if (admission_ == Admission::decided) admission_ = Admission::unknown;
@@ -153,7 +161,7 @@ bool ClientConnection::execute(const Command& command) {
       acknowledge();
       break;
     case Operation::connect:
-      flush_batch();  // with the present token
+      batcher_.flush();  // with the present token
       connect(command.payload);
       break;
     case Operation::error:
@@ -230,7 +238,7 @@ bool ClientConnection::subscribe(const Command& command) {
     send_error(too_many_subscriptions);
   } else {
     acknowledge();
-    flush_batch();
+    batcher_.flush();
     subscribers_.add(command.subject, command.queue, command.sid);
   }
   return true;
@@ -329,8 +337,8 @@ bool ClientConnection::is_admitted(std::string_view subject) {
   if (admission_ == Admission::checking) return false;
   if (admission_ == Admission::decided && subject_.name == subject) return true;
   subject_.name = subject;
-  is_batched_ = batcher_.serves(subject_);
-  if (is_batched_) {
+  route_ = batcher_.route_of(subject_);
+  if (route_ == PublishBatcher::Route::named || route_ == PublishBatcher::Route::open_group) {
     admission_ = Admission::decided;
     refusal_ = session_.client().may(Rights::publish, subject_) ? error_code() : errc::denied;
     return true;
@@ -356,14 +364,10 @@ void ClientConnection::send(const Command& command) {
   context_.unacknowledged_bytes += cost;
   const bool is_request = !command.reply.empty();
   const bool avoids_echo = !options_.echo && !envelope.sender.empty();
-  const auto batched = [&] {
-    return is_batched_ && !avoids_echo &&
-           batcher_.add(command.subject, headers, payload, cost, is_request);
-  };
-  if (batched()) return;
-  flush_batch();
-  if (batched()) return;
+  if (!avoids_echo && batcher_.add(route_, subject_.name, headers, payload, cost, is_request))
+    return;
 
+  batcher_.flush();
   PublishOptions options{.headers = headers,
                          .token = options_.token,
                          .long_name = true,
@@ -389,10 +393,6 @@ void ClientConnection::send(const Command& command) {
                      });
 }
 
-void ClientConnection::flush_batch() {
-  if (!batcher_.empty()) batcher_.flush(weak_from_this(), options_.token);
-}
-
 // The report is posted, so that it follows the deliveries that the messages have caused here.
 void ClientConnection::collect_completions() {
   if (const std::size_t cost = batcher_.collect(waiting_ || !connection_->is_open()))
@@ -415,7 +415,7 @@ void ClientConnection::on_completed(std::size_t cost) {
   unacknowledged_bytes_ -= cost;
   context_.unacknowledged_bytes -= cost;
   ticks_without_echo_ = 0;
-  if (unacknowledged_bytes_ <= window_bytes / 4 * 3) wake();
+  if (unacknowledged_bytes_ <= window_bytes / 2) wake();
   if (!context_.awaiting_room.empty() && context_.unacknowledged_bytes < shared_bytes_max)
     for (const auto& resume : std::exchange(context_.awaiting_room, {})) resume();
   if (unacknowledged_bytes_ == 0 && connection_->is_closed())

@@ -47,6 +47,7 @@ class ClientConnection final : public net::Protocol,
 
   std::string greeting() override;
   bool reads_to_end() const override { return true; }
+  std::size_t read_bytes_max() const override;
   void on_opened() override;
   void on_input() override;
   void on_output_failed() override;
@@ -74,7 +75,6 @@ class ClientConnection final : public net::Protocol,
   void look_ahead();
   bool may_subscribe(std::string_view filter) const;
   void send(const Command& command);
-  void flush_batch();
   void collect_completions();
   void note_failure(error_code error);
   void answer_request(Request& request, error_code error, const PublishResult& result);
@@ -101,8 +101,8 @@ class ClientConnection final : public net::Protocol,
 
   GroupName subject_;  // of the latest publish
   Admission admission_ = Admission::unknown;
-  error_code refusal_;       // of subject_, once it is decided
-  bool is_batched_ = false;  // likewise
+  error_code refusal_;                                         // of subject_, once it is decided
+  PublishBatcher::Route route_ = PublishBatcher::Route::none;  // of subject_
 
   std::size_t unacknowledged_bytes_ = 0;
   std::size_t offered_bytes_ = 0;  // of requests that native responders have

@@ -20,6 +20,7 @@ struct PublishBatcher::Flight {
   boost::asio::any_io_executor executor;
   std::weak_ptr<Owner> owner;  // which must not be destroyed on that thread
   std::shared_ptr<Unreported> unreported;
+  std::string group;
   wire::Batch batch;
   std::size_t cost = 0;
   bool has_requests = false;
@@ -33,8 +34,8 @@ struct PublishBatcher::Flight {
             ? has_requests
             : outcome.error || (has_requests && (first.no_subscribers || !first.without_group))) {
       has_reported = true;
-      boost::asio::post(executor, [to = owner, all = batch, outcome] {
-        if (const auto alive = to.lock()) report(*alive, all, outcome);
+      boost::asio::post(executor, [to = owner, name = group, all = batch, outcome] {
+        if (const auto alive = to.lock()) report(*alive, name, all, outcome);
       });
     }
     if ((done += outcome.count) < batch.count) return;
@@ -49,12 +50,14 @@ struct PublishBatcher::Flight {
     });
   }
 
-  static void report(Owner& to, const wire::Batch& all, const node::BatchOutcome& outcome) {
+  static void report(Owner& to, const std::string& group, const wire::Batch& all,
+                     const node::BatchOutcome& outcome) {
     PublishResult result = outcome.first;
     wire::BatchReader reader(all.body.view(), all.count);
     for (std::uint32_t index = 0; index < outcome.offset; ++index) reader.next();
     for (std::uint32_t index = 0; index < outcome.count; ++index, ++result.position) {
-      const wire::NamedEntry entry = wire::NamedEntry::parse(reader.next());
+      const wire::NamedEntry entry = group.empty() ? wire::NamedEntry::parse(reader.next())
+                                                   : wire::NamedEntry{0, group, reader.next()};
       Content content;
       content.payload =
           Payload(wire::parse_content(entry.content, content.headers, SIZE_MAX).value());
@@ -63,39 +66,61 @@ struct PublishBatcher::Flight {
   }
 };
 
-bool PublishBatcher::serves(const GroupName& subject) const {
+PublishBatcher::Route PublishBatcher::route_of(const GroupName& subject) const {
+  if (group_places_.contains(subject.name)) return Route::open_group;
   const auto is_ascii = [](char byte) { return byte > ' ' && byte <= '~'; };
-  return subject.name.size() <= max_name_size && std::ranges::all_of(subject.name, is_ascii) &&
-         node::PublishIntake::of(hub_.node).is_open(subject) &&
-         !node::OperationContext::is_reserved(subject.name, hub_.cluster);
+  if (subject.name.size() > max_name_size || !std::ranges::all_of(subject.name, is_ascii) ||
+      node::OperationContext::is_reserved(subject.name, hub_.cluster))
+    return Route::none;
+  return node::PublishIntake::of(hub_.node).is_open(subject) ? Route::named : Route::group;
 }
 
-bool PublishBatcher::add(std::string_view subject, const Headers& headers, std::string_view payload,
-                         std::size_t cost, bool is_request) {
+bool PublishBatcher::add(Route route, const std::string& subject, const Headers& headers,
+                         std::string_view payload, std::size_t cost, bool is_request) {
   const auto content_size = wire::encoded_size(headers, payload, hub_.payload_bytes_max);
-  if (!content_size) return false;
+  if (route == Route::none || !content_size) return false;
+  const bool is_named = route == Route::named;
   const wire::NamedEntry prefix{0, subject, {}};
-  const std::size_t size = prefix.size() + *content_size;
+  const std::size_t size = *content_size + (is_named ? prefix.size() : 0);
   // The node would search a batch above the payload limit for oversized messages.
-  if (!writer_.has_room_for(size) ||
-      bytes_ + wire::batch_prefix_size + size > hub_.payload_bytes_max)
-    return false;
-  wire::write_content(prefix.append_to(writer_, *content_size), headers, payload);
-  bytes_ += wire::batch_prefix_size + size;
-  cost_ += cost;
-  has_requests_ = has_requests_ || is_request;
+  const std::size_t bytes = wire::batch_prefix_size + size;
+  if (bytes > hub_.payload_bytes_max) return false;
+  OpenBatch* batch = &named_;
+  if (!is_named) {
+    const auto [place, added] = group_places_.try_emplace(subject, groups_.size());
+    batch = added ? &groups_.emplace_back(OpenBatch{subject}) : &groups_[place->second];
+  }
+  if (!batch->writer.has_room_for(size) || batch->bytes + bytes > hub_.payload_bytes_max) {
+    send(named_);
+    send(*batch);
+  }
+  wire::write_content(
+      is_named ? prefix.append_to(batch->writer, *content_size) : batch->writer.append(size),
+      headers, payload);
+  batch->bytes += bytes;
+  batch->cost += cost;
+  batch->has_requests = batch->has_requests || is_request;
   return true;
 }
 
-void PublishBatcher::flush(const std::weak_ptr<Owner>& owner, const std::string& token) {
-  bytes_ = 0;
-  const auto flight = std::make_shared<Flight>(Flight{hub_.node.get_executor(), owner, unreported_,
-                                                      writer_.finish(), std::exchange(cost_, 0),
-                                                      std::exchange(has_requests_, false)});
+// A subject can move from the named batch to a group's, but not back, so the named one goes first.
+void PublishBatcher::flush() {
+  send(named_);
+  if (groups_.empty()) return;
+  for (OpenBatch& batch : std::exchange(groups_, {})) send(batch);
+  group_places_ = {};
+}
+
+void PublishBatcher::send(OpenBatch& batch) {
+  if (batch.writer.count() == 0) return;
+  batch.bytes = 0;
+  const auto flight = std::make_shared<Flight>(
+      Flight{hub_.node.get_executor(), owner_, unreported_, batch.group, batch.writer.finish(),
+             std::exchange(batch.cost, 0), std::exchange(batch.has_requests, false)});
   node::PublishIntake::of(hub_.node).publish(
-      {}, flight->batch, {.token = token},
+      {batch.group, {}}, flight->batch, {.token = token_},
       [flight](const node::BatchOutcome& outcome) { flight->completed(outcome); },
-      node::Recipients::by_name);
+      batch.group.empty() ? node::Recipients::by_name : node::Recipients::all);
 }
 
 std::size_t PublishBatcher::collect(bool waiting) {

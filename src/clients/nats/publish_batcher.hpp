@@ -1,4 +1,5 @@
-// Publishes what one client has sent to patterns, queue groups and inboxes in one named batch.
+// Publishes what one client has sent in batches: one for each group, and one named batch for all
+// that goes to patterns, queue groups and inboxes.
 //
 // Compared with Node::async_publish, that saves a handler for each message. It also saves waking
 // this thread for an acknowledgement that nobody waits for, which matters to a lone request. Used
@@ -6,6 +7,8 @@
 #pragma once
 
 #include <atomic>
+
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "clients/session/session.hpp"
 
@@ -23,15 +26,22 @@ class PublishBatcher {
     virtual void on_completed(std::size_t cost) = 0;
   };
 
-  explicit PublishBatcher(Hub& hub) : hub_(hub) {}
+  enum class Route : std::uint8_t {
+    named,       // the subject has no access list
+    group,       // the client's right must be checked
+    open_group,  // a message for it has been added since the last flush
+    none,        // use Node::async_publish
+  };
 
-  // Whether add() takes messages with this name. Such a name has no access list.
-  bool serves(const GroupName& subject) const;
-  // Returns false, and adds nothing, if the message does not fit into the open batch.
-  bool add(std::string_view subject, const Headers& headers, std::string_view payload,
-           std::size_t cost, bool is_request);
-  bool empty() const noexcept { return writer_.count() == 0; }
-  void flush(const std::weak_ptr<Owner>& owner, const std::string& token);
+  // The token must outlive it.
+  PublishBatcher(Hub& hub, const std::string& token) : hub_(hub), token_(token) {}
+  void set_owner(std::weak_ptr<Owner> owner) { owner_ = std::move(owner); }
+
+  Route route_of(const GroupName& subject) const;
+  // Returns false, and adds nothing, if the message is not for a batch.
+  bool add(Route route, const std::string& subject, const Headers& headers,
+           std::string_view payload, std::size_t cost, bool is_request);
+  void flush();
 
   // Returns the cost of the messages that have completed without a call of on_completed(). That
   // happens only while the owner is not `waiting`.
@@ -42,14 +52,24 @@ class PublishBatcher {
     std::atomic<std::size_t> cost = 0;
     std::atomic<bool> awaited = false;
   };
+  struct OpenBatch {
+    std::string group = {};  // empty for the named batch
+    wire::BatchWriter writer = {};
+    std::size_t bytes = 0;
+    std::size_t cost = 0;
+    bool has_requests = false;
+  };
   struct Flight;
 
+  void send(OpenBatch& batch);
+
   Hub& hub_;
+  const std::string& token_;
+  std::weak_ptr<Owner> owner_;
   const std::shared_ptr<Unreported> unreported_ = std::make_shared<Unreported>();
-  wire::BatchWriter writer_;
-  std::size_t bytes_ = 0;
-  std::size_t cost_ = 0;
-  bool has_requests_ = false;
+  OpenBatch named_;
+  std::vector<OpenBatch> groups_;  // in the order of their first messages
+  boost::unordered_flat_map<std::string, std::size_t> group_places_;
 };
 
 }  // namespace canopy::clients::nats

@@ -124,10 +124,9 @@ bool SubscriberSet::remove(std::string_view sid, std::uint64_t messages_max, boo
   const auto found = by_sid_.find(sid);
   if (found == by_sid_.end()) return true;
   Subscriber& subscriber = *found->second;
-  subscriber.messages_max = messages_max;
-  if (messages_max > subscriber.messages) return true;
   if (subscriber.echoes != 0 || (subscriber.may_get_echo && is_publishing)) return false;
-  drain(subscriber);
+  subscriber.messages_max = messages_max;
+  if (messages_max <= subscriber.messages) drain(subscriber);
   return true;
 }
 

@@ -17,7 +17,6 @@ namespace canopy::net {
 namespace {
 
 constexpr std::size_t read_bytes_min = 512;
-constexpr std::size_t read_bytes_max = std::size_t{64} << 10;
 constexpr std::size_t write_pieces_max = 64;
 constexpr auto handshake_timeout = std::chrono::seconds(10);
 constexpr auto write_timeout = std::chrono::seconds(60);
@@ -135,8 +134,10 @@ void Connection::read() {
 }
 
 void Connection::received(std::size_t bytes) {
-  read_bytes_ = std::clamp(std::max(2 * bytes, read_bytes_ / 2), read_bytes_min, read_bytes_max);
-  if (is_closed() || (!is_open() && !protocol_->reads_to_end())) return read();
+  if (is_closed()) return;
+  read_bytes_ =
+      std::clamp(std::max(2 * bytes, read_bytes_ / 2), read_bytes_min, protocol_->read_bytes_max());
+  if (!is_open() && !protocol_->reads_to_end()) return read();
   end_ += bytes;
   traffic_.input_bytes += bytes;
   std::shared_ptr(protocol_)->on_input();

@@ -31,6 +31,8 @@ class Protocol {
   // Whether input still arrives after the output has ended or failed, until the client closes its
   // side or the connection stops lingering.
   virtual bool reads_to_end() const { return false; }
+  // The most that one read takes, once the traffic has grown to it.
+  virtual std::size_t read_bytes_max() const { return std::size_t{64} << 10; }
   // Called once, when the connection can be written to.
   virtual void on_opened() {}
   virtual void on_input() = 0;
