@@ -24,6 +24,7 @@ constexpr std::size_t offered_bytes_max = std::size_t{16} << 20;
 constexpr std::size_t offered_request_bytes_min = offered_bytes_max / 1024;
 
 constexpr std::size_t large_reads_bytes_max = std::size_t{16} << 20;  // of all clients
+constexpr std::size_t many_groups = 64;
 constexpr std::size_t transitions_max = 256;  // subscriptions that are starting or ending
 constexpr std::size_t unsent_bytes_max = std::size_t{4} << 20;
 constexpr auto connect_timeout = std::chrono::seconds(2);
@@ -113,7 +114,11 @@ void ClientConnection::process() {
       break;
     }
   }
-  batcher_.flush();
+  // Batches for many groups are small, so they may grow while the input keeps coming.
+  const bool continues_soon =
+      batcher_.open_groups() >= many_groups && !failed_ &&
+      (waiting_ ? admission_ == Admission::checking : connection_->has_more_input());
+  if (!continues_soon) batcher_.flush();
   collect_completions();
   // An access check holds only for the commands that had arrived by then.
   if (admission_ == Admission::decided) admission_ = Admission::unknown;
@@ -487,6 +492,7 @@ void ClientConnection::on_tick(MonoTime now) {
     return fail("Authentication Timeout", "it sent no CONNECT");
   }
   session_.tick();
+  batcher_.flush();
   collect_completions();
   // An access list or a failure can keep the client's own message from its subscription.
   if (unacknowledged_bytes_ == 0 && subscribers_.awaits_echoes() && !connection_->congested() &&
@@ -513,6 +519,7 @@ void ClientConnection::on_handshake_failed(const std::string& reason) {
 
 void ClientConnection::on_closed() {
   subscribers_.clear();
+  batcher_.flush();
   context_.clients.erase(id_);
   if (unacknowledged_bytes_ != 0) context_.closed_but_publishing.emplace(id_, shared_from_this());
   collect_completions();

@@ -42,6 +42,7 @@ class PublishBatcher {
   bool add(Route route, const std::string& subject, const Headers& headers,
            std::string_view payload, std::size_t cost, bool is_request);
   void flush();
+  std::size_t open_groups() const noexcept { return groups_.size(); }
 
   // Returns the cost of the messages that have completed without a call of on_completed(). That
   // happens only while the owner is not `waiting`.

@@ -250,6 +250,7 @@ void SubscriberSet::give_back(const Subscriber& subscriber, const Message& run,
 
 // The protocol cannot report a loss. A client that caused it learns of it by being disconnected.
 void SubscriberSet::lose(const Subscriber& subscriber, std::uint64_t count, LossCause cause) {
+  if (cause == LossCause::restored) return;  // the storage lost them, not this subscriber
   context_.counts.lost += count;
   if (cause == LossCause::slow_subscriber) return owner_.on_too_slow();
   if (!context_.log_limit.allow()) return;

@@ -11,7 +11,7 @@ namespace {
 
 constexpr auto access_list_lifetime = std::chrono::seconds(1);
 // A list that is in use is fetched again this early, so that a busy publisher does not wait for it.
-constexpr auto access_renewal_lead = std::chrono::milliseconds(200);
+constexpr auto access_renewal_lead = std::chrono::milliseconds(350);
 constexpr std::size_t access_lookups_max = 128;
 
 }  // namespace

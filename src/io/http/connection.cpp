@@ -149,6 +149,11 @@ void Connection::consume(std::size_t bytes) {
   begin_ += bytes;
 }
 
+bool Connection::has_more_input() const {
+  error_code ignored;
+  return !tls_ && socket_.available(ignored) != 0;
+}
+
 void Connection::schedule_write() {
   writing_ = true;
   boost::asio::post(executor(), [self = shared_from_this()] { self->write_some(); });

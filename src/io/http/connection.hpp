@@ -72,6 +72,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Valid until the next read().
   std::string_view input() const noexcept { return {input_.get() + begin_, end_ - begin_}; }
   void consume(std::size_t bytes);
+  // Whether read() is certain to complete without waiting for the client.
+  bool has_more_input() const;
 
   // Takes a string or a shared Payload. Does nothing unless the connection is open.
   template <class Bytes>
