@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <canopy/pattern.hpp>
+
 #include "overlay/scribe/common/access.hpp"
 
 namespace canopy::pattern {
@@ -9,6 +11,7 @@ namespace {
 
 constexpr unsigned send_attempts = 6;  // enough to outlast the failure of the table group's root
 constexpr std::size_t unconfirmed_max = 64;
+constexpr std::size_t unannounced_growth_min = 10'000;
 constexpr unsigned reminders_after_doubt = 4;
 // In heartbeats.
 constexpr int reminder_interval = 10;
@@ -84,6 +87,8 @@ bool Advertiser::review(const Id& id) {
     const wire::GroupName& name = found == groups_.end() ? state->name : found->second.name;
     index_.match(name.creator, name.name, matches_);
     if (matches_.empty() && !is_inbox(name.name)) {
+      if (unannounced_ && unannounced_->size() >= unannounced_max_) unannounced_.reset();
+      if (unannounced_) unannounced_->emplace(std::pair(name.creator, name.name), id);
       if (found != groups_.end() && !found->second.member && found->second.defined == 0)
         groups_.erase(found);
       return false;
@@ -105,24 +110,37 @@ bool Advertiser::review(const Id& id) {
   return flags != 0;
 }
 
+void Advertiser::find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found) {
+  if (!unannounced_) {
+    auto& all = unannounced_.emplace();
+    for (const auto& [id, group] : groups_)
+      if (group.announced == 0) all.emplace(std::pair(group.name.creator, group.name.name), id);
+    host_.scribe.for_each_root_state([&](const wire::GroupState& state) {
+      if (!groups_.contains(state.group) && !scribe::is_internal(state.name))
+        all.emplace(std::pair(state.name.creator, state.name.name), state.group);
+    });
+    unannounced_max_ = 2 * all.size() + unannounced_growth_min;
+  }
+  const std::string prefix = pattern.name.substr(0, pattern.name.find_first_of("*>"));
+  for (auto next = unannounced_->lower_bound({pattern.creator, prefix});
+       next != unannounced_->end() && next->first.first == pattern.creator &&
+       next->first.second.starts_with(prefix);) {
+    const auto entry = next++;
+    if (!pattern_matches(pattern.name, entry->first.second)) continue;
+    found.push_back(entry->second);
+    unannounced_->erase(entry);
+  }
+}
+
 void Advertiser::cover(const std::vector<Filter>& texts) {
   std::vector<Id> matched;
-  bool has_wildcard = false;
   for (const Filter& filter : texts) {
     if (is_inbox(filter.name.name)) continue;
-    if (filter.literal) matched.push_back(scribe::group_id(filter.name, Id::bits));
-    has_wildcard |= !filter.literal;
-  }
-  const auto consider = [&](const Id& id, const wire::GroupName& name) {
-    index_.match(name.creator, name.name, matches_);
-    if (!matches_.empty()) matched.push_back(id);
-  };
-  if (has_wildcard) {
-    for (const auto& [id, group] : groups_)
-      if (group.announced == 0) consider(id, group.name);
-    host_.scribe.for_each_root_state([&](const wire::GroupState& state) {
-      if (!groups_.contains(state.group)) consider(state.group, state.name);
-    });
+    if (filter.literal) {
+      matched.push_back(scribe::group_id(filter.name, Id::bits));
+    } else {
+      find_unannounced(filter.name, matched);
+    }
   }
   std::vector<Id> joined;
   for (const Id& id : matched) {

@@ -71,6 +71,7 @@ class Advertiser {
   };
 
   bool review(const Id& id);
+  void find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found);
   interest::Update& open_update(bool is_request, std::size_t bytes);
   void activate(std::uint64_t id);
   void flush();
@@ -89,6 +90,10 @@ class Advertiser {
   std::map<std::uint64_t, std::pair<Filter, Done>> filters_;
   std::uint64_t last_filter_ = 0;
   std::map<Id, Group> groups_;
+  // The groups without an entry, by creator and name, and some that are gone. It is built for a new
+  // pattern, and dropped when it has doubled.
+  std::optional<std::map<std::pair<std::string, std::string>, Id>> unannounced_;
+  std::size_t unannounced_max_ = 0;
   std::vector<Id> changed_states_;
   std::deque<std::pair<MonoTime, Id>> definitions_;
   bool sees_older_peer_ = false;
