@@ -14,6 +14,7 @@ namespace {
 constexpr std::size_t early_updates_max = 256;  // of one owner
 constexpr std::uint32_t owner_pages_max = 16'384;
 constexpr int owner_addresses_max = 16;
+constexpr Duration age_error_max = std::chrono::milliseconds(250);  // from the time in transit
 
 std::string id_text(const Id& id) {
   const Id::Bytes bytes = id.to_bytes();
@@ -182,10 +183,13 @@ void Table::remove_filter(Owner& owner, std::uint64_t id) {
 void Table::set_name(Owner& owner, const interest::Name& entry, MonoTime now, News& news) {
   const auto known = owner.names.find(entry.hash());
   const std::uint32_t old_flags = known == owner.names.end() ? 0 : known->second.flags;
-  if (old_flags == entry.flags()) return;
+  if (old_flags == 0 && entry.flags() == 0) return;
   if (old_flags == 0 && names_ >= table_names_max) return mark(owner.truncated, true);
   const MonoTime since = now - std::chrono::milliseconds(entry.age_ms());
-  if (entry.age_ms() != 0 && (entry.flags() & ~old_flags & name_flag::member) != 0)
+  // An update after a gap may have made an old membership look new.
+  const bool begins =
+      (old_flags & name_flag::member) == 0 || since + age_error_max < known->second.since;
+  if (entry.age_ms() != 0 && begins && (entry.flags() & name_flag::member) != 0)
     news.late_members.emplace_back(entry.hash(), since);
   index_.change_name(entry.hash(), old_flags, entry.flags(), since);
   if (entry.flags() == 0) {
@@ -194,7 +198,7 @@ void Table::set_name(Owner& owner, const interest::Name& entry, MonoTime now, Ne
   }
   if (old_flags == 0) ++names_;
   Name& name = owner.names[entry.hash()];
-  if ((old_flags & name_flag::member) == 0) name.since = since;
+  if (begins) name.since = since;
   name.flags = entry.flags();
 }
 

@@ -46,7 +46,11 @@ class PatternRun final : public Observer {
     simulation_->network().heal_all(simulation_->now());
     simulation_->network().set_faults({});
     use_for(1s, fault_ == Fault::none);
-    simulation_->run_for(fault_ == Fault::partition ? 200s : 60s);
+    simulation_->run_for(Duration(random_.below(60'000'000)));
+    // A daemon keeps trying its seed.
+    for (NodeIndex node = 1; fault_ == Fault::partition && node < hosts_.size(); ++node)
+      simulation_->peer(node).pastry().meet(simulation_->ref(0));
+    simulation_->run_for(90s);
     use_for(1s, true);
     simulation_->run_for(15s);
     judge();

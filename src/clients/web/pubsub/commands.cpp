@@ -161,7 +161,7 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
   }
   options.queue_group = read_name(fields, "queue_group");
   if (!options.queue_group.empty()) {
-    client.require(Rights::publish);  // a member keeps its messages from the others
+    client.require(Rights::publish, group);  // a member keeps its messages from the others
     if (options.last || options.presence || options.accept_anycast || options.from ||
         !options.consumer.empty())
       fields.refuse("queue_group",
