@@ -56,6 +56,7 @@ void Job::report(PeerRef self, const wire::MessageId& publisher) {
     scribe::PublishOutcome outcome;
     if (item.outcome != no_outcome) outcome = outcomes[item.outcome];
     if (item.outcome == no_outcome && item.accepted) outcome.root = self;
+    if (!item.in_group) outcome.epoch = outcome.sequence = 0;
     if (outcome.epoch != 0) outcome.sequence += item.offset;
     outcome.error = {};
     if (const errc error = error_of(item); error != errc{}) outcome.error = error;

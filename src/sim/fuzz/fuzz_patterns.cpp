@@ -271,7 +271,9 @@ class PatternRun final : public Observer {
         fail("without a right");
       if (!reader.received.insert(number).second && sent.calm) fail("twice");
       if (reader.kind == Kind::member) ++sent.taken;
-      if (!sent.calm || number < reader.first || sent.name == secret) continue;
+      const bool is_orderly = reader.kind == Kind::pattern && reader.node != gone_ &&
+                              (fault_ == Fault::peer_leaves || fault_ == Fault::join);
+      if (!(sent.calm || is_orderly) || number < reader.first || sent.name == secret) continue;
       // Members come and go, and a key that moves may lose its order.
       if (reader.kind == Kind::member) continue;
       std::size_t& latest = reader.latest[sent.from];

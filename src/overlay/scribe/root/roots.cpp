@@ -91,6 +91,8 @@ RootRecord* Roots::usable(const Id& id) {
 }
 
 void Roots::found(wire::GroupState state) {
+  // A pattern keeps each publisher's order also while its tree changes shape.
+  if (is_filter_group(state.name)) state.mode = wire::GroupMode::ordered;
   state.epoch = std::max<std::uint64_t>(state.epoch, 1);
   state.version = 1;
   if (RootRecord* record = registry_.merge(state, core_.now())) {
