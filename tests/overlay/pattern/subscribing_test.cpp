@@ -54,7 +54,7 @@ struct Host final : scribe::test::UpperLayer, Matcher::Subscriber {
   void missed(LossCause cause) override { losses.push_back(cause); }
 
   scribe::test::Box& box;
-  Announcer announcer{box.net.config.scribe, box.scribe(), box};
+  Announcer announcer{box.net.config.scribe, box.scribe(), box, Scope::first_segment};
   Matcher matcher{box.net.config.scribe, box.scribe(), box};
   Matcher::Handle handle = 0;
   bool active = false;
