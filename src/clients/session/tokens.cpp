@@ -45,6 +45,9 @@ std::string parse_rights(std::string_view text, Client& client) {
         right_names, [&name](const auto& right) { return name == right.first; });
     if (found == std::end(right_names)) return expected;
     if (name.size() == word.size()) {
+      // Otherwise a damaged line end would give this token the next one's rights.
+      if (!scoped.empty() && *(word.data() - 1) != ',')
+        return "after a right with a pattern, separate the rights by commas alone";
       client.rights = static_cast<Rights>(static_cast<unsigned>(client.rights) |
                                           static_cast<unsigned>(found->second));
       continue;

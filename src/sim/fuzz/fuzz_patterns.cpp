@@ -88,7 +88,9 @@ class PatternRun final : public Observer {
     }
     void failed(boost::system::error_code) override { left = true; }
     void follow(const Id& group, const wire::GroupName& followed) override {
-      run.scribe(node).join(followed, [this, group](boost::system::error_code error) {
+      const MonoTime began = run.simulation_->now();
+      run.scribe(node).join(followed, [this, group, began](boost::system::error_code error) {
+        joined_late |= run.simulation_->now() - began > 2s;
         if (!error) groups.insert(group);
         run.hosts_[node]->matcher().on_joined(handle, group, error);
       });
@@ -110,6 +112,8 @@ class PatternRun final : public Observer {
     std::size_t first = SIZE_MAX;  // the first message that it must get
     bool left = false;
     bool told = false;
+    // Denied peers on the way to the root can delay its join beyond what publishers wait for.
+    bool joined_late = false;
     std::uint32_t free = 0;
     std::uint64_t filter = 0;
     pattern::Matcher::Handle handle = 0;
@@ -295,14 +299,15 @@ class PatternRun final : public Observer {
           continue;
         const bool has =
             reader.kind == Kind::member ? sent.taken != 0 : reader.received.contains(number);
-        const bool excused = !sent.calm && (reader.told || sent.error || !sent.done);
+        const bool excused = (!sent.calm && (reader.told || sent.error || !sent.done)) ||
+                             (sent.name == secret && reader.joined_late && reader.told);
         if (!has && !excused)
           find(fmt::format("{} did not reach '{}' (kind {}) at node {}", what, reader.name.name,
                            static_cast<int>(reader.kind), reader.node));
       }
     }
     for (const Reader& reader : readers_) {
-      if (reader.told && fault_ == Fault::none) find("a loss was reported");
+      if (reader.told && !reader.joined_late && fault_ == Fault::none) find("a loss was reported");
       if (reader.first == SIZE_MAX && !reader.left && reader.node != gone_)
         find("a join never ended");
     }

@@ -129,13 +129,11 @@ void Tree::end_membership(const Id& id, errc reason) {
 
 void Tree::on_denied(const Id& id) {
   Group* group = table_.find(id);
-  const bool was_member = group->member;
-  if (was_member) end_membership(id, errc::denied);
+  if (group->member) end_membership(id, errc::denied);
   group = table_.find(id);
   if (!group || group->standing() != Standing::joining) return;
   if (!group->needed()) return prune(id);
-  // As a forwarder it needs no right, so its children need not wait.
-  look_for_parent(id, was_member ? Duration::zero() : core_.config.join_retry_interval);
+  look_for_parent(id, core_.config.join_retry_interval);  // for its children, who need no right
 }
 
 // It has forgotten this node already, which is to tell who answers for it.
