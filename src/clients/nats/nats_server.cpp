@@ -22,7 +22,7 @@ Tokens configured_tokens(const Settings& settings) {
 // A client cannot connect to a wildcard address, so it gets the host that other peers use.
 Endpoint advertised_address(const Settings& settings, std::uint16_t port, const PeerInfo& self) {
   if (settings.advertise) return *settings.advertise;
-  const Endpoint own{settings.listen->host, port};
+  Endpoint own{settings.listen->host, port};
   if (own.host != "0.0.0.0" && own.host != "::") return own;
   return {parse_endpoint(self.addresses.front()).value_or(own).host, port};
 }

@@ -227,7 +227,8 @@ void Advertiser::flush() {
 
 void Advertiser::send_request(const Buffer& body, std::vector<std::uint64_t> filters,
                               unsigned attempts) {
-  const auto answered = [=, this](const scribe::RequestOutcome& outcome) {
+  const auto answered = [=, this,
+                         filters = std::move(filters)](const scribe::RequestOutcome& outcome) {
     const bool was_sent = outcome.members.has_value() || outcome.declined != 0;
     if (!was_sent && attempts > 1) return send_request(body, filters, attempts - 1);
     for (const std::uint64_t id : filters) activate(id);

@@ -78,7 +78,7 @@ bool Peer::add_member(const Id& group, const wire::GroupName& name, Advertiser::
 }
 
 void Peer::group_changed(const wire::GroupName& name, bool restricted, Advertiser::Done done) {
-  replicator_.when_loaded([=, this] {
+  replicator_.when_loaded([=, this, done = std::move(done)] {
     const auto rematch = [=, this] { matcher_.group_changed(name, done); };
     if (advertiser_.add_definition(name, restricted)) {
       // No filter matches the name. A later one makes publishers announce it again.

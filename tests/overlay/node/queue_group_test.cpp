@@ -1,4 +1,5 @@
 // Queue groups, direct subscriptions and patterns between nodes in one process.
+#include <algorithm>
 #include <future>
 #include <thread>
 
