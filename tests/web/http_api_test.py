@@ -139,7 +139,7 @@ class HttpApi(WebCase):
             ("/messages", "x", 400, "group name"),
             ("n" * 256 + "/events", None, 400, "255"),
             ("g/events?after=x", None, 400, "Last-Event-ID"),
-            ("*.x/events?pattern", None, 400, "first segment"),
+            ("%3E.x/events?pattern", None, 400, "last segment"),
             ("x.*/events?pattern&last", None, 400, "'last'"),
             ("g/batch", "{", 400, "line 1"),
             ("g/batch", "[" * 100000, 400, "too deep"),
