@@ -133,7 +133,7 @@ class SecondReleaseTest(RingCases, unittest.TestCase):
     def test_new_publishers_reach_queue_groups_and_leading_wildcards(self):
         space = f"space-{next(self.numbers)}"
         with (self.member("new-2", "join", f"{space}.eu", "--queue-group", "q") as worker,
-              self.member("new-2", "join", "--pattern", f"*.{space}") as wide):
+              self.member("new-1", "join", "--pattern", f"*.{space}") as wide):
             self.clients["new-1"].run("publish", f"{space}.eu", "job")
             self.clients["new-1"].run("publish", f"eu.{space}", "text")
             self.assertEqual((worker(1), wide(1)), (["job"], [f"eu.{space}\ttext"]))
