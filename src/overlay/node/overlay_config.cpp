@@ -44,6 +44,8 @@ scribe::OverlayConfig overlay_config(const NodeOptions& options) {
     config.scribe.creators = std::make_shared<const wire::Grant>(to_wire(options.group_creators));
   }
   config.scribe.keeps_states = !options.data_directory.empty();
+  // The interest table's group must not take the place of one of the user's.
+  ++config.scribe.groups_max;
   config.scribe.child_entries_max = options.child_entries_max;
   config.scribe.publish_messages_max = options.publish_messages_per_second;
   config.scribe.publish_bytes_max = options.publish_bytes_per_second;
