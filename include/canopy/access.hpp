@@ -61,7 +61,17 @@ struct CreateOptions {
 struct CreateResult {
   bool existed = false;                     // it was there already, and keeps its own access list
   GroupMode mode = GroupMode::best_effort;  // the group's, also when that is the error
-  friend bool operator==(const CreateResult&, const CreateResult&) = default;
+  // The limits in force in a durable group. Unset if an earlier version's gateway withholds them.
+  std::optional<Retention> retention = {};
+  // The group existed with a setting other than that of CreateOptions, and has kept it.
+  bool retention_differs = false;
+  bool access_differs = false;
+  bool flow_differs = false;
+
+  // Compares only `existed` and `mode`.
+  friend bool operator==(const CreateResult& a, const CreateResult& b) {
+    return a.existed == b.existed && a.mode == b.mode;
+  }
 };
 
 // What a group's root knows of it.

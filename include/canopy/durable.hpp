@@ -17,6 +17,13 @@ namespace canopy {
 struct Retention {
   std::chrono::milliseconds age = std::chrono::days(7);
   std::uint64_t bytes = 0;
+  friend bool operator==(const Retention&, const Retention&) = default;
+};
+
+// A limit that is unset stays as it is.
+struct RetentionChange {
+  std::optional<std::chrono::milliseconds> age = {};
+  std::optional<std::uint64_t> bytes = {};
 };
 
 // The first message that a subscription receives.
@@ -40,7 +47,23 @@ struct GroupHistory {
   std::map<std::string, std::uint64_t> consumers;  // the last position that each has committed
 };
 
+struct PurgeResult {
+  std::uint64_t removed = 0;  // messages
+  std::uint64_t first = 0;    // the range that remains, as in GroupHistory
+  std::uint64_t last = 0;
+};
+
 namespace detail {
+struct RetentionQuery {
+  GroupName group;
+  RetentionChange change;
+  std::string secret;
+};
+struct PurgeQuery {
+  GroupName group;
+  std::optional<ReplayStart> before;
+  std::string secret;
+};
 struct HistoryQuery {
   GroupName group;
   std::string secret;

@@ -43,8 +43,28 @@ enum class errc {
   bad_position = 33,    // the durable group has no such position
 };
 
+// Tells apart the situations that share an errc. An error code with a cause compares equal to its
+// errc, and its message() names the cause and the remedy. Numbers are part of the protocol.
+enum class ErrorCause {
+  none = 0,
+  deleted = 1,             // no_such_group: the name stays unusable until it is created again
+  only_subscribers = 2,    // no_such_group, mode_conflict: the group is in use, but was not created
+  not_durable = 3,         // unsupported: the operation needs a durable group
+  live_only = 4,           // unsupported: a pattern or queue group cannot replay
+  too_many_consumers = 5,  // limit: retrying does not help
+  future_time = 6,         // bad_position: the time has not come yet
+  disk_full = 7,           // no_storage
+  gateway_away = 8,        // no_storage: the gateway that stores the group does not answer
+  log_missing = 9,         // no_storage: that gateway is running, but has lost the group's messages
+  old_gateway = 10,        // version: the group's gateway does not have this operation
+};
+
 const boost::system::error_category& error_category() noexcept;
 boost::system::error_code make_error_code(errc error) noexcept;
+
+ErrorCause error_cause(const boost::system::error_code& error) noexcept;
+// The enumerator's name, as in the `cause` field of JSON errors.
+const char* to_string(ErrorCause cause) noexcept;
 
 }  // namespace canopy
 

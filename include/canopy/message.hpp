@@ -81,6 +81,9 @@ struct Message {
   Headers headers;
   Payload payload;
   std::optional<WantedReply> request{};
+  // When a durable group stored it, in Unix milliseconds by the gateway's clock. It is 0 unless the
+  // message was read from the log, as every replayed message is.
+  std::uint64_t stored_at_ms = 0;
 };
 
 // Messages that could not be got any more (ordered groups), or came so late that

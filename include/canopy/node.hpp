@@ -279,6 +279,34 @@ class Node {
         detail::HistoryQuery{std::move(group), std::move(secret)});
   }
 
+  // Changes the limits of a durable group, and removes the messages that exceed them. Consumers
+  // keep their positions. It needs the right to manage; `secret` is a token, or empty.
+  //
+  // Completion: void(error_code, Retention), the limits now in force. bad_name, denied, limit (a
+  // negative age), no_storage, no_such_group, timed_out, unsupported (the group is not durable),
+  // version (its gateway is too old).
+  template <class Token>
+  auto async_set_retention(GroupName group, RetentionChange change, std::string secret,
+                           Token&& token) {
+    return detail::initiate<Retention>(
+        std::forward<Token>(token), &detail::NodeRef::run<detail::RetentionQuery, Retention>, ref_,
+        detail::RetentionQuery{std::move(group), change, std::move(secret)});
+  }
+
+  // Removes a durable group's messages before a position or time, or with std::nullopt all that
+  // are stored now. Positions are not reused, and consumers keep theirs: one that has not read the
+  // removed messages gets a Gap. After an error, some of the oldest may have been removed.
+  //
+  // Completion: void(error_code, PurgeResult). Rights and errors are those of async_set_retention,
+  // and bad_position: `before` is beyond the next position, or in the future.
+  template <class Token>
+  auto async_purge(GroupName group, std::optional<ReplayStart> before, std::string secret,
+                   Token&& token) {
+    return detail::initiate<PurgeResult>(
+        std::forward<Token>(token), &detail::NodeRef::run<detail::PurgeQuery, PurgeResult>, ref_,
+        detail::PurgeQuery{std::move(group), before, std::move(secret)});
+  }
+
   // This node itself. Completion: void(error_code, NodeStatus); works in every
   // state until the node is stopped.
   template <class Token>

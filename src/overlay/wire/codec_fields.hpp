@@ -156,7 +156,7 @@ FIELDS_OF(GroupState) {
   SCALARS(mode, epoch, version, created);
   OPTIONAL(closed);
   OPTIONAL(access);
-  SCALARS(life, deleted_for_ms, first_store);
+  SCALARS(life, deleted_for_ms, first_store, first_gateway);
   SCALAR_AS(log_removed_life, log_removed.life);
   SCALAR_AS(log_removed_store, log_removed.store);
   SCALARS(ignore_subscribers, last_number);
@@ -358,7 +358,7 @@ FIELDS_OF(GroupChange) {
 }
 
 FIELDS_OF(GroupChangeReply) {
-  SCALARS(nonce, group, error);
+  SCALARS(nonce, group, error, deleted);
   LIST(states, limit::states);
 }
 

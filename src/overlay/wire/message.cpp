@@ -43,7 +43,8 @@ std::size_t size_of(const AccessRef& access) noexcept {
 std::size_t size_of(const ProofRef& proof) noexcept { return proof ? 3 * key_bytes : 0; }
 
 std::size_t size_of(const GroupState& state) noexcept {
-  return id_bytes + size_of(state.name) + 3 * number_bytes + size_of(state.access);
+  return id_bytes + size_of(state.name) + 3 * number_bytes + size_of(state.access) +
+         state.first_gateway.size();
 }
 
 std::size_t size_of(const std::vector<GroupState>& states) noexcept {

@@ -78,6 +78,7 @@ struct GroupState {
   std::uint64_t last_number = 0;     // best-effort handover: the old root's last loss number
   std::uint64_t first_store = 0;     // of a durable group: the only store that may create its log
   LogRemoval log_removed = {};       // the latest one, of any life
+  std::string first_gateway = {};    // the name of a gateway of `first_store`, for error messages
 
   bool deleted() const noexcept { return life % 2 == 1; }
 };
@@ -237,6 +238,7 @@ struct GroupChangeReply {
   Id group = {};
   std::uint16_t error = 0;              // canopy::errc, 0 = done
   std::vector<GroupState> states = {};  // the group as it is now; none if there is none
+  bool deleted = false;                 // there is none because it was deleted
 };
 
 // How far a best-effort group's multicasts have got, in loss numbers
