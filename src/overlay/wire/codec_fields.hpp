@@ -363,7 +363,7 @@ FIELDS_OF(GroupChangeReply) {
 }
 
 FIELDS_OF(AccessUpdate) {
-  SCALARS(group);
+  SCALARS(group, durable);
   OPTIONAL(access);
   life_field(codec, value, proto);
 }

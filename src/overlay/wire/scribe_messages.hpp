@@ -274,6 +274,7 @@ struct AccessUpdate {
   Id group = {};
   AccessRef access = {};
   std::optional<std::uint32_t> life = {};  // as in JoinAck
+  bool durable = false;                    // a create can make a group with members durable
 };
 
 // What the sender, a child, is in the group, by the list with this mark (0: none).
