@@ -56,6 +56,9 @@ struct CreateOptions {
   // chooses. A group that has been created keeps its setting.
   FlowPolicy flow = FlowPolicy::automatic;
   Retention retention = {};  // of a new durable group
+  // Up to 16 patterns (pattern.hpp). A new durable group also stores each message that is published
+  // to a matching name of its creator, unless that name's access list keeps `token` from joining.
+  std::vector<std::string> subjects = {};
 };
 
 struct CreateResult {
@@ -67,6 +70,7 @@ struct CreateResult {
   bool retention_differs = false;
   bool access_differs = false;
   bool flow_differs = false;
+  bool subjects_differ = false;
 
   // Compares only `existed` and `mode`.
   friend bool operator==(const CreateResult& a, const CreateResult& b) {

@@ -31,6 +31,7 @@ struct BridgeInfo {
   // Why not, or why the queue takes nothing, in some 500 bytes; empty: all is well.
   std::string problem;
   BridgeCounts counts;
+  std::string filter = {};  // as in JoinOptions
 };
 
 }  // namespace canopy

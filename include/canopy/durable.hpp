@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <canopy/flow.hpp>
 #include <canopy/message.hpp>
@@ -45,6 +46,7 @@ struct GroupHistory {
   std::uint64_t bytes = 0;
   Retention retention;
   std::map<std::string, std::uint64_t> consumers;  // the last position that each has committed
+  std::vector<std::string> subjects = {};          // as in CreateOptions
 };
 
 struct PurgeResult {

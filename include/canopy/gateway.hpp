@@ -146,8 +146,14 @@ class Gateway {
   // bridges).
   template <class Token>
   auto async_add_bridge(GroupName group, std::string queue, Token&& token) {
+    return async_add_bridge(std::move(group), std::move(queue), {}, std::forward<Token>(token));
+  }
+  // From a durable group, it takes only the messages whose names match the pattern `filter`. Each
+  // filter makes a bridge of its own.
+  template <class Token>
+  auto async_add_bridge(GroupName group, std::string queue, std::string filter, Token&& token) {
     return detail::initiate<BridgeInfo>(std::forward<Token>(token), &start_add, bridges(),
-                                        std::move(group), std::move(queue));
+                                        std::move(group), std::move(queue), std::move(filter));
   }
 
   // Messages stay in the queue; what the bridge counted and remembered goes.
@@ -155,8 +161,12 @@ class Gateway {
   // Completion: void(error_code). no_such_queue, no_such_bridge.
   template <class Token>
   auto async_remove_bridge(GroupName group, std::string queue, Token&& token) {
+    return async_remove_bridge(std::move(group), std::move(queue), {}, std::forward<Token>(token));
+  }
+  template <class Token>
+  auto async_remove_bridge(GroupName group, std::string queue, std::string filter, Token&& token) {
     return detail::initiate<>(std::forward<Token>(token), &start_remove, bridges(),
-                              std::move(group), std::move(queue));
+                              std::move(group), std::move(queue), std::move(filter));
   }
 
   // All of them. A queue that was deleted has none any more.
@@ -186,9 +196,11 @@ class Gateway {
  private:
   std::shared_ptr<detail::BridgeSet> bridges() const;
   static void start_add(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
-                        const std::string& queue, detail::Completion<BridgeInfo> done);
+                        const std::string& queue, const std::string& filter,
+                        detail::Completion<BridgeInfo> done);
   static void start_remove(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
-                           const std::string& queue, detail::Completion<> done);
+                           const std::string& queue, const std::string& filter,
+                           detail::Completion<> done);
   static void start_list(const std::shared_ptr<detail::BridgeSet>& bridges,
                          detail::Completion<std::vector<BridgeInfo>> done);
 

@@ -45,6 +45,9 @@ struct PublishOptions {
   // Only this queue group gets the message, so that a member can give back one that it has taken.
   // It fails with denied unless anyone may publish to the name.
   std::string only_queue_group = {};
+  // A durable group stores a message with this id only once, within the window that
+  // docs/durable-groups.md states. At most 1,024 bytes. Other groups ignore it.
+  std::string id = {};
 };
 
 // A part of the tree that did not confirm in time, or was lost within the time
@@ -77,6 +80,10 @@ struct PublishResult {
   // The name has no group, so the message went only to patterns and queue groups. `root` is then
   // the root of a pattern's tree, or this node.
   bool without_group = false;
+  // The log already had a message with this PublishOptions::id. The position is that message's.
+  bool duplicate = false;
+  // Set if the position is in another group than the one published to (CreateOptions::subjects).
+  std::string stored_in = {};
 };
 
 }  // namespace canopy

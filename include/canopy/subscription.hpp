@@ -94,6 +94,12 @@ struct JoinOptions {
   // apply. The name may have 4,096 bytes, and `*` and `>` may be part of a pattern's segment.
   bool direct = false;
   std::uint64_t origin = 0;  // see PublishOptions::origin
+  // Only for durable groups, like `from`: a pattern that the names of the messages must match
+  // (CreateOptions::subjects). The positions of the others are skipped without a Gap.
+  std::string filter = {};
+  // Only for durable groups: the subscription ends after the last message that was stored when it
+  // began. Its last event is then Detached without an error.
+  bool until_end = false;
 };
 
 class Subscription {

@@ -112,6 +112,8 @@ journal::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
     const WallTime now = clock.at(net::mono_now(), net::wall_now());
     return static_cast<std::uint64_t>(now.time_since_epoch().count());
   };
+  static const auto id_budget = std::make_shared<journal::IdBudget>();
+  partition.id_budget = id_budget;
   std::random_device entropy;
   partition.opening = std::uniform_int_distribution<std::uint64_t>()(entropy);
   if (copies)

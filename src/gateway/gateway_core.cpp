@@ -276,13 +276,15 @@ std::vector<Counter> Gateway::counters() const { return core_->counters(); }
 std::shared_ptr<detail::BridgeSet> Gateway::bridges() const { return core_->bridges(); }
 
 void Gateway::start_add(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
-                        const std::string& queue, detail::Completion<BridgeInfo> done) {
-  bridges->add(std::move(group), queue, std::move(done));
+                        const std::string& queue, const std::string& filter,
+                        detail::Completion<BridgeInfo> done) {
+  bridges->add(detail::bridge_source(std::move(group), filter), queue, std::move(done));
 }
 
 void Gateway::start_remove(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
-                           const std::string& queue, detail::Completion<> done) {
-  bridges->remove(std::move(group), queue, std::move(done));
+                           const std::string& queue, const std::string& filter,
+                           detail::Completion<> done) {
+  bridges->remove(detail::bridge_source(std::move(group), filter), queue, std::move(done));
 }
 
 void Gateway::start_list(const std::shared_ptr<detail::BridgeSet>& bridges,

@@ -55,6 +55,7 @@ control::Version version_answer(const clients::Hub& hub) {
   version.set_pid(static_cast<std::uint32_t>(::getpid()));
   version.set_batches(true);
   version.set_anycast_batches(true);
+  version.set_log_labels(true);
   version.set_payload_bytes_max(static_cast<std::uint32_t>(hub.payload_bytes_max));
   return version;
 }
@@ -66,6 +67,14 @@ Ack to_public(wire::AckMode ack) {
     case wire::AckMode::members: return Ack::members;
   }
   return Ack::root;
+}
+
+wire::LabelsRef labels_of(const control::Publish& request) {
+  if (request.id().empty()) return nullptr;
+  const auto labels = std::make_shared<wire::LogLabels>();
+  labels->set_id(0, wire::hash_publish_id(request.id()));
+  labels->first_number = std::min<std::uint64_t>(request.first_number(), UINT64_MAX / 4);
+  return labels;
 }
 
 control::Failure publish_failure(const error_code& error, const PublishResult& result,
@@ -228,7 +237,7 @@ void ControlSession::on_publish_batch(RequestId id, const control::Publish& requ
                    wire::Batch{body, request.count()},
                    bound(id, [id](ControlSession& self,
                                   const BatchOutcome& outcome) { self.published(id, outcome); }),
-                   request.to_one() ? one : Recipients::all);
+                   request.to_one() ? one : Recipients::all, labels_of(request));
 }
 
 void ControlSession::published(RequestId id, const BatchOutcome& outcome) {
@@ -252,6 +261,7 @@ void ControlSession::on_publish(RequestId id, const control::Publish& request,
         if (error) return self.send(id, publish_failure(error, result, self.host_->hub));
         self.send(id, to_answer(result));
       });
+  content.id = request.id();
   session_.publish(group_named_by(request.group()), options_of(request), {std::move(content)}, done,
                    slot(id));
 }

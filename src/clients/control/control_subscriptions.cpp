@@ -20,6 +20,7 @@ class ControlSink final : public clients::Sink {
       : outbox_(outbox),
         id_(id),
         batches_(request.batches()),
+        named_batches_(request.named_batches()),
         pattern_(request.pattern()),
         queue_group_(!request.queue_group().empty()) {}
 
@@ -32,6 +33,7 @@ class ControlSink final : public clients::Sink {
   void on_started(boost::system::error_code error, const Subscription& subscription) override {
     if (error) return outbox_.send(id_, control::make_answer(to_answer(error)));
     const GroupName group = subscription.group();
+    name_ = group.name;
     const wire::GroupName name{group.name, group.creator};
     control::Joined answer;
     *answer.mutable_group() = control::to_proto(name);
@@ -56,6 +58,15 @@ class ControlSink final : public clients::Sink {
     }
   }
 
+  bool on_mixed_run(const Message& run, std::uint32_t count,
+                    const StreamPosition& position) override {
+    if (!named_batches_) return false;
+    control::AnswerEnvelope answer = to_answer(run, count);
+    answer.header.mutable_message_batch()->set_named(true);
+    send(std::move(answer), position);
+    return true;
+  }
+
   void on_notice(const Event& event, const StreamPosition& position) override {
     control::AnswerEnvelope answer;
     control::Answer& header = answer.header;
@@ -76,17 +87,19 @@ class ControlSink final : public clients::Sink {
     if (!pattern_) {
       event.header.mutable_position()->set_epoch(position.epoch);
       event.header.mutable_position()->set_sequence(position.sequence);
-    } else if (source != nullptr) {
-      event.header.set_matched_name(source->group.name);
     }
+    if (source != nullptr && (pattern_ || source->group.name != name_))
+      event.header.set_matched_name(source->group.name);
     outbox_.send_event(id_, std::move(event));
   }
 
   ControlOutbox& outbox_;
   const std::uint64_t id_;
   const bool batches_;  // the client accepts MessageBatch
+  const bool named_batches_;
   const bool pattern_;
   const bool queue_group_;
+  std::string name_;  // of the group
 };
 
 }  // namespace
@@ -124,6 +137,7 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
   options.name =
       request.subscriber().empty() ? fmt::format("client {}", client_) : request.subscriber();
   options.consumer = request.consumer();
+  options.filter = request.filter();
   if (request.from_kind() != 0)
     options.from =
         ReplayStart{static_cast<ReplayStart::Kind>(request.from_kind()), request.from_value()};

@@ -95,7 +95,7 @@ control::BridgeCounts to_answer(const BridgeCounts& counts) {
 control::Bridge to_answer(const BridgeInfo& bridge) {
   control::Bridge out;
   *out.mutable_group() = to_answer(bridge.group);
-  COPY(bridge, queue, queue_url, joined, problem);
+  COPY(bridge, queue, queue_url, joined, problem, filter);
   *out.mutable_counts() = to_answer(bridge.counts);
   return out;
 }
@@ -159,7 +159,7 @@ control::Published to_answer(const PublishResult& result) {
   control::Published out;
   *out.mutable_id() = to_answer(result.id);
   if (result.root) *out.mutable_root() = to_answer(*result.root);
-  COPY(result, epoch, position);
+  COPY(result, epoch, position, persisted, duplicate, stored_in);
   if (result.members_reached) out.set_members(*result.members_reached);
   out.set_complete(result.complete);
   for (const UnreachableSubtree& subtree : result.unreachable)

@@ -37,6 +37,7 @@ control::AnswerEnvelope history_answer(const GroupHistory& history) {
   answer.set_bytes(history.bytes);
   answer.mutable_retention()->set_age_ms(static_cast<std::uint64_t>(history.retention.age.count()));
   answer.mutable_retention()->set_bytes(history.retention.bytes);
+  answer.mutable_subjects()->Add(history.subjects.begin(), history.subjects.end());
   for (const auto& [name, position] : history.consumers) {
     control::Counter& consumer = *answer.add_consumers();
     consumer.set_name(name);
@@ -121,12 +122,14 @@ bool ControlSession::dispatch_typed(RequestId id, const control::Request& reques
       if (!has_queues(id)) break;
       host_->hub.queues->add_bridge(
           group_named_by(request.add_bridge().group()), request.add_bridge().queue(),
+          request.add_bridge().filter(),
           answers(id, [](const BridgeInfo& bridge) { return to_answers(std::vector{bridge}); }));
       break;
     case Request::kRemoveBridge:
       if (!has_queues(id)) break;
       host_->hub.queues->remove_bridge(group_named_by(request.remove_bridge().group()),
-                                       request.remove_bridge().queue(), answers(id, done));
+                                       request.remove_bridge().queue(),
+                                       request.remove_bridge().filter(), answers(id, done));
       break;
     case Request::kBridges:
       if (has_queues(id)) host_->hub.queues->list_bridges(answers(id, paged));
@@ -162,6 +165,7 @@ void ControlSession::on_create(RequestId id, const control::Create& request) {
                          request.retention().bytes()};
   if (request.has_access()) options.access = to_access_list(request.access());
   options.token = request.token();
+  options.subjects.assign(request.subjects().begin(), request.subjects().end());
   const auto created =
       bound(id, [id](ControlSession& self, error_code error, const CreateResult& result) {
         self.end(id);

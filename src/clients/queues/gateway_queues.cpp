@@ -154,13 +154,15 @@ void GatewayQueues::fail_all() {
   while (!pending_.empty()) complete(pending_.begin()->first, store_silence());
 }
 
-void GatewayQueues::add_bridge(GroupName group, std::string queue,
+void GatewayQueues::add_bridge(GroupName group, std::string queue, std::string filter,
                                detail::Completion<BridgeInfo> done) {
-  gateway_.async_add_bridge(std::move(group), std::move(queue), std::move(done));
+  gateway_.async_add_bridge(std::move(group), std::move(queue), std::move(filter), std::move(done));
 }
 
-void GatewayQueues::remove_bridge(GroupName group, std::string queue, detail::Completion<> done) {
-  gateway_.async_remove_bridge(std::move(group), std::move(queue), std::move(done));
+void GatewayQueues::remove_bridge(GroupName group, std::string queue, std::string filter,
+                                  detail::Completion<> done) {
+  gateway_.async_remove_bridge(std::move(group), std::move(queue), std::move(filter),
+                               std::move(done));
 }
 
 void GatewayQueues::list_bridges(detail::Completion<std::vector<BridgeInfo>> done) {

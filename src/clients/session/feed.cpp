@@ -107,7 +107,9 @@ void Feed::deliver(const State::Delivery& delivery) {
       kept.request = run->request;
     }
     if (!run->group.name.empty()) return sink_->on_messages(*run, delivery.count, position_);
+    if (sink_->on_mixed_run(*run, delivery.count, position_)) return;
     return node::split_mixed_run(*run, delivery.count, [this](const Message& part, auto count) {
+      if (part.epoch != 0) position_ = {part.epoch, part.position + count - 1};
       if (!closed_) sink_->on_messages(part, count, position_);
     });
   }

@@ -37,9 +37,10 @@ class Queues {
   // There will be no answer. Messages that were on their way return to their queue.
   virtual void cancel(CallId id) = 0;
 
-  virtual void add_bridge(GroupName group, std::string queue,
+  virtual void add_bridge(GroupName group, std::string queue, std::string filter,
                           detail::Completion<BridgeInfo> done) = 0;
-  virtual void remove_bridge(GroupName group, std::string queue, detail::Completion<> done) = 0;
+  virtual void remove_bridge(GroupName group, std::string queue, std::string filter,
+                             detail::Completion<> done) = 0;
   virtual void list_bridges(detail::Completion<std::vector<BridgeInfo>> done) = 0;
 
   // Writes a consistent copy of the embedded store.

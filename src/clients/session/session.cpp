@@ -24,6 +24,7 @@ auto sending_each(Options options, std::vector<Content> messages, Session::OnEac
     if (refusal) return (*done)(Session::refused, refusal, {});
     for (std::size_t index = 0; index < messages.size(); ++index) {
       options.headers = std::move(messages[index].headers);
+      if constexpr (requires { options.id; }) options.id = std::move(messages[index].id);
       const auto sent = [done, index](error_code error, const Receipt& receipt) {
         (*done)(index, error, receipt);
       };
@@ -74,14 +75,15 @@ void Session::anycast(const GroupName& group, const AnycastOptions& options,
 
 void Session::publish(const GroupName& group, const PublishOptions& options,
                       const wire::Batch& batch, node::BatchCompletion done,
-                      node::Recipients recipients) {
+                      node::Recipients recipients, const wire::LabelsRef& labels) {
   const auto report = [executor = hub_.node.get_executor(),
                        done = std::move(done)](node::BatchOutcome outcome) {
     boost::asio::post(executor, [done, outcome = std::move(outcome)] { done(outcome); });
   };
   check_sender(group, options.token, [=, &node = hub_.node](error_code refusal) {
     if (!refusal)
-      return node::PublishIntake::of(node).publish(group, batch, options, report, recipients);
+      return node::PublishIntake::of(node).publish(group, batch, options, report, recipients,
+                                                   labels);
     node::BatchOutcome outcome;
     outcome.count = batch.count;
     outcome.error = refusal;

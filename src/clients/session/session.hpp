@@ -16,6 +16,7 @@
 #include "overlay/node/publish_handlers.hpp"
 #include "overlay/node/subscriptions/client_progress.hpp"
 #include "overlay/wire/batch.hpp"
+#include "overlay/wire/log_labels.hpp"
 
 namespace canopy::clients {
 
@@ -25,6 +26,7 @@ struct Verb;
 struct Content {
   Headers headers;
   Payload payload;
+  std::string id = {};  // as in PublishOptions
 };
 
 // Encodes the events of one subscription. While it is congested, events stay in the subscription's
@@ -43,6 +45,11 @@ class Sink {
   // A run of messages (overlay/node/subscriptions/message_run.hpp), and the position after it.
   virtual void on_messages(const Message& run, std::uint32_t count,
                            const StreamPosition& position) = 0;
+  // Takes a mixed run whole. If it returns false, on_messages() gets the parts.
+  virtual bool on_mixed_run(const Message& /*run*/, std::uint32_t /*count*/,
+                            const StreamPosition& /*position*/) {
+    return false;
+  }
   // Any other event. Detached is the last.
   virtual void on_notice(const Event& event, const StreamPosition& position) = 0;
 };
@@ -84,7 +91,8 @@ class Session {
                OnEach<AnycastResult> done, Slot slot = {});
   // The fastest way. `done` is called as by PublishIntake.
   void publish(const GroupName& group, const PublishOptions& options, const wire::Batch& batch,
-               node::BatchCompletion done, node::Recipients recipients = node::Recipients::all);
+               node::BatchCompletion done, node::Recipients recipients = node::Recipients::all,
+               const wire::LabelsRef& labels = nullptr);
   void request(const GroupName& group, RequestOptions options, Content content,
                const std::function<void(error_code, const RequestResult&)>& done, Slot slot = {});
 

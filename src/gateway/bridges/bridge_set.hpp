@@ -8,6 +8,13 @@
 
 namespace canopy::detail {
 
+// A bridge's filter is stored as the second line of its group's name. To a gateway of an earlier
+// version that is an invalid name, so it leaves the bridge idle instead of ignoring the filter.
+inline GroupName bridge_source(GroupName group, const std::string& filter) {
+  if (!filter.empty() || group.name.find('\n') != std::string::npos) group.name += '\n' + filter;
+  return group;
+}
+
 class BridgeSet {
  public:
   virtual ~BridgeSet() = default;

@@ -10,6 +10,7 @@
 #include <boost/asio/strand.hpp>
 
 #include <canopy/error.hpp>
+#include <canopy/pattern.hpp>
 
 #include "base/text.hpp"
 #include "base/text_reader.hpp"
@@ -104,6 +105,22 @@ std::size_t content_bytes(const Message& message) {
   return bytes;
 }
 
+// The two parts of a bridge_source().
+std::string name_in(const std::string& source) { return source.substr(0, source.find('\n')); }
+std::string filter_in(const std::string& source) {
+  return source.substr(std::min(source.size(), name_in(source).size() + 1));
+}
+
+bool is_valid_source(const std::string& source) {
+  return is_valid_name(name_in(source)) &&
+         (name_in(source) == source || pattern_error(filter_in(source)).empty());
+}
+
+// A name with an '@' would be taken for one with its creator.
+std::string shown(const GroupName& group, const std::string& cluster) {
+  return group.to_string(group.name.find('@') != std::string::npos ? "" : cluster);
+}
+
 queue::Multicast to_multicast(const Message& message) {
   const std::string_view bytes = message.payload.view();
   return {{node::to_id(message.id.publisher), message.id.incarnation, message.id.sequence},
@@ -123,7 +140,9 @@ std::optional<queue::QueueName> bridged_queue(const std::string& queue,
 
 struct Bridges::Bridge {
   Bridge(queue::BridgeName named, const asio::any_io_executor& executor)
-      : name(std::move(named)), group{name.group.name, name.group.creator}, timer(executor) {}
+      : name(std::move(named)),
+        group{name_in(name.group.name), name.group.creator},
+        timer(executor) {}
 
   const queue::BridgeName name;
   const GroupName group;
@@ -206,7 +225,7 @@ void Bridges::add(GroupName group, const std::string& queue, Completion<BridgeIn
   if (service_ == nullptr) return operation->fail(errc::shutting_down);
   auto name = name_of(group, queue);
   if (!name) return operation->fail(errc::no_such_queue);
-  if (!is_valid_name(name->group.name) || !is_valid_name(name->group.creator))
+  if (!is_valid_source(name->group.name) || !is_valid_name(name->group.creator))
     return operation->fail(errc::bad_name);
   if (!is_hidden(name->queue)) return store(std::move(*name), operation);
   ask(topic::internal_call("OpenBridgeInbox", name->queue),
@@ -272,9 +291,7 @@ Bridges::BridgePtr Bridges::ensure(const queue::Bridge& known) {
   BridgePtr& bridge = bridges_[known.name];
   if (bridge) return bridge;
   bridge = std::make_shared<Bridge>(known.name, executor_);
-  // A name with an '@' would be taken for one with its creator.
-  const bool needs_creator = bridge->group.name.find('@') != std::string::npos;
-  bridge->shown_group = bridge->group.to_string(needs_creator ? "" : cluster_);
+  bridge->shown_group = shown(bridge->group, cluster_);
   bridge->counts = known.counts;
   bridge->position = known.position;
   join(bridge);
@@ -304,6 +321,7 @@ void Bridges::end(const queue::BridgeName& name) {
 BridgeInfo Bridges::info(const Bridge& bridge) const {
   BridgeInfo info;
   info.group = bridge.group;
+  info.filter = filter_in(bridge.name.group.name);
   info.queue = bridge.name.queue.name;
   info.queue_url = gateway::queue_url(bridge.name.queue, place_);
   if (const auto target = topic::topic_of_queue(bridge.name.queue)) {
@@ -349,6 +367,7 @@ void Bridges::join(const BridgePtr& bridge) {
   const std::string_view token = tokens_.of(bridge->group);
   options.token = bridge->verbatim_token ? token : trim_blanks(token);
   options.name = "bridge to " + bridge->name.queue.name;
+  options.filter = filter_in(bridge->name.group.name);
   if (bridge->position != StreamPosition{}) options.resume_after = bridge->position;
   node_.join(bridge->group, options,
              bound(bridge, [](Bridges& self, const BridgePtr& one, error_code error,
@@ -438,6 +457,8 @@ void Bridges::send(const BridgePtr& bridge) {
     if (bytes >= batch_bytes_max) break;
     bytes += content_bytes(message);
     action.multicasts.push_back(to_multicast(message));
+    if (message.group != bridge->group)
+      action.multicasts.back().shown_group = shown(message.group, cluster_);
   }
   bridge->sending = action.multicasts.size();
   bridge->sending_lost = bridge->lost;

@@ -4,6 +4,7 @@
 //   c name                          Consumer
 //   d                               the group's definition
 //   h                               Head
+//   i generation last position      IdRecord
 //   m last position                 Chunk
 //   r table publisher incarnation   Receipt
 //   t time first position           Extent
@@ -32,6 +33,14 @@ inline std::string receipt_table(std::uint32_t table) { return 'r' + std::to_str
 
 inline std::string receipt_key(std::uint32_t table, const durable::Chunk& chunk) {
   return receipt_table(table) + chunk.publisher() + key_number(chunk.incarnation());
+}
+
+inline std::string ids_key(std::uint64_t generation, std::uint64_t last) {
+  return 'i' + key_number(generation) + key_number(last);
+}
+
+inline std::uint64_t generation_of(const std::string& key_of_ids) {
+  return wire::load_big_endian<std::uint64_t>(key_of_ids.data() + 1);
 }
 
 inline std::string extent_key(std::uint64_t time, std::uint64_t first) {

@@ -1,5 +1,7 @@
 #include "gateway/durable/logs.hpp"
 
+#include <algorithm>
+
 #include "gateway/durable/reading.hpp"
 
 namespace canopy::journal {
@@ -9,6 +11,12 @@ namespace {
 constexpr std::size_t transaction_bytes_max = std::size_t{3} << 20;  // unless it has one call
 constexpr std::size_t transaction_calls_max = 1024;
 constexpr std::size_t waiting_batches_max = 32;
+// Then the index of a log's publish ids is dropped, and read again when it is needed.
+constexpr std::uint64_t idle_ids_ms_max = 60'000;
+
+bool has_ids(const durable::Call& call) {
+  return std::ranges::any_of(call.chunks(), [](const auto& chunk) { return !chunk.ids().empty(); });
+}
 
 queue::Outcome to_outcome(const durable::Answer& answer) {
   if (error_of(answer) == errc::no_such_group)
@@ -81,7 +89,7 @@ void Logs::on_loaded(Lane& lane, queue::Result& result) {
   const Transaction& transaction = lane.batches.front().transaction.emplace(
       std::move(loaded.records), partition_.now(), partition_.opening + lane.number,
       partition_.epochs_readable());
-  if (!transaction.exceeds_retention()) return apply(lane);
+  if (!transaction.exceeds_retention()) return prepare_ids(lane);
   queue::ReadRecords read = transaction.oldest_extents();
   read.queue = lane.name;
   read.number = lane.number;
@@ -95,7 +103,46 @@ void Logs::on_extents(Lane& lane, queue::Result& result) {
   // A batch without calls continues the trimming.
   if (!extents.next.empty() && transaction.exceeds_retention() && lane.batches.size() == 1)
     lane.batches.emplace_back();
-  apply(lane);
+  prepare_ids(lane);
+}
+
+void Logs::prepare_ids(Lane& lane) {
+  const std::uint64_t now = partition_.now();
+  if (now >= ids_swept_at_ + idle_ids_ms_max) {
+    ids_swept_at_ = now;
+    std::erase_if(ids_, [&](const auto& cached) {
+      return now >= cached.second.used_at + idle_ids_ms_max &&
+             (cached.first == lane.name || !lanes_.contains(cached.first));
+    });
+  }
+  Batch& batch = lane.batches.front();
+  batch.transaction->expire_ids();
+  if (std::ranges::none_of(batch.calls, has_ids)) return apply(lane);
+  CachedIds& cached = ids_.try_emplace(lane.name, partition_.id_budget).first->second;
+  cached.used_at = now;
+  batch.transaction->use_ids(cached.index);
+  const durable::Head& head = batch.transaction->head();
+  if (cached.index.agrees_with(lane.number, head)) return apply(lane);
+  cached.index.reset(lane.number, head);
+  if (!head.has_ids()) return apply(lane);
+  read_ids(lane, ids_key(0, 0));
+}
+
+void Logs::read_ids(Lane& lane, const std::string& first) {
+  queue::ReadRecords read = read_table(first, SIZE_MAX);
+  read.queue = lane.name;
+  read.number = lane.number;
+  run(lane, std::move(read), &Logs::on_ids);
+}
+
+void Logs::on_ids(Lane& lane, queue::Result& result) {
+  const auto& page = std::get<queue::Records>(result);
+  for (const queue::Record& stored : page.records) {
+    durable::IdRecord record;
+    if (durable::parse(stored.value, record))
+      ids_.at(lane.name).index.load(generation_of(stored.key), record);
+  }
+  page.next.empty() ? apply(lane) : read_ids(lane, page.next);
 }
 
 void Logs::apply(Lane& lane) {

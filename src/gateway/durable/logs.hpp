@@ -21,6 +21,7 @@ struct Partition {
   // definition is empty. The completion is null when the definition has only been read.
   std::function<void(const std::string& group, const std::string& definition, const OnOutcome&)>
       copy_definition;
+  std::shared_ptr<IdBudget> id_budget = std::make_shared<IdBudget>();
 };
 
 class Logs : public std::enable_shared_from_this<Logs> {
@@ -52,6 +53,9 @@ class Logs : public std::enable_shared_from_this<Logs> {
   void load(Lane& lane, queue::Result& result);
   void on_loaded(Lane& lane, queue::Result& result);
   void on_extents(Lane& lane, queue::Result& result);
+  void prepare_ids(Lane& lane);
+  void read_ids(Lane& lane, const std::string& first);
+  void on_ids(Lane& lane, queue::Result& result);
   void apply(Lane& lane);
   void delete_log(Lane& lane, queue::Result& result);
   void on_committed(Lane& lane, queue::Result& result);
@@ -60,6 +64,13 @@ class Logs : public std::enable_shared_from_this<Logs> {
 
   const Partition partition_;
   std::map<queue::QueueName, Lane> lanes_;
+  struct CachedIds {
+    explicit CachedIds(const std::shared_ptr<IdBudget>& budget) : index(budget) {}
+    PublishIds index;
+    std::uint64_t used_at = 0;
+  };
+  std::map<queue::QueueName, CachedIds> ids_;
+  std::uint64_t ids_swept_at_ = 0;
 };
 
 }  // namespace canopy::journal

@@ -5,6 +5,7 @@
 
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/epochs.hpp"
+#include "overlay/wire/batch.hpp"
 
 namespace canopy::journal {
 
@@ -34,6 +35,7 @@ void add_receipt(durable::Receipt& latest, std::uint64_t sequence, std::uint64_t
     durable::Receipt& previous = *earlier.Add();
     previous.set_sequence(latest.sequence());
     previous.set_position(latest.position());
+    previous.mutable_repeats()->Swap(latest.mutable_repeats());
     if (std::cmp_greater_equal(earlier.size(), durable::appends_in_flight_max))
       earlier.erase(earlier.begin());
   } else {
@@ -41,6 +43,33 @@ void add_receipt(durable::Receipt& latest, std::uint64_t sequence, std::uint64_t
   }
   latest.set_sequence(sequence);
   latest.set_position(position);
+}
+
+// The `count` messages from index `first`, without their ids.
+durable::Chunk part_of(const durable::Chunk& chunk, const Buffer& batch, std::uint32_t first,
+                       std::uint32_t count) {
+  durable::Chunk part;
+  part.set_publisher(chunk.publisher());
+  part.set_incarnation(chunk.incarnation());
+  part.set_sequence(chunk.sequence() + first);
+  part.set_count(count);
+  part.set_batch(std::string(wire::slice_batch(batch, chunk.count(), first, count).view()));
+  if (std::string_view names = chunk.names(); !names.empty()) {
+    wire::take_names(names, first);
+    part.set_names(std::string(wire::take_names(names, count)));
+  }
+  return part;
+}
+
+void note_ids(durable::IdRecord& record, const durable::Chunk& chunk, std::uint32_t first,
+              std::uint32_t count, std::uint64_t position) {
+  const wire::LogLabels labels =
+      wire::LogLabels{chunk.ids(), chunk.first_number()}.slice(first, count);
+  durable::IdRecord::Run& run = *record.add_runs();
+  run.set_position(position);
+  run.set_count(count);
+  run.set_ids(labels.ids);
+  run.set_first_number(labels.first_number);
 }
 }  // namespace
 
@@ -137,6 +166,7 @@ void Transaction::create(const Call& call) {
   if (records_.contains(head_key) || !changes_.empty()) changes_ = {{"a", std::nullopt, "z"}};
   records_.clear();
   deleted_ = false;
+  ids_ = nullptr;  // they are those of the previous log
   head_.Clear();
   head_.set_epoch(std::max(now_ / 1000, durable::epoch_min) + call.life());
   head_.set_life(call.life());
@@ -158,6 +188,7 @@ errc Transaction::append(Call& call, Answer& answer) {
     const durable::Receipt* stored = find_receipt(receipt, first.sequence());
     if (stored == nullptr) return errc::conflict;  // a delayed retry
     answer.set_position(stored->position());
+    *answer.mutable_repeats() = stored->repeats();
     return {};
   }
   if (call.after() != 0 && call.after() != receipt.sequence()) return errc::conflict;
@@ -165,9 +196,64 @@ errc Transaction::append(Call& call, Answer& answer) {
   begin_epoch();
   answer.set_position(head_.last() + 1);
   add_receipt(receipt, first.sequence(), answer.position(), call.after() != 0);
-  put(receipt_key(head_.receipt_table(), first), receipt.SerializeAsString());
-  for (durable::Chunk& chunk : *call.mutable_chunks()) add_chunk(chunk);
+  const std::string key = receipt_key(head_.receipt_table(), first);
+  add_new_messages(call, answer);
+  *receipt.mutable_repeats() = answer.repeats();
+  put(key, receipt.SerializeAsString());
   return {};
+}
+
+void Transaction::add_new_messages(Call& call, Answer& answer) {
+  durable::IdRecord record;
+  std::uint32_t offset = 0;  // of the chunk in the append
+  bool renewed = false;
+  for (durable::Chunk& chunk : *call.mutable_chunks()) {
+    offset += chunk.count();
+    if (chunk.ids().empty() || ids_ == nullptr) {
+      add_chunk(chunk);
+      continue;
+    }
+    if (!std::exchange(renewed, true)) renew_ids();
+    Buffer batch;
+    for (std::uint32_t index = 0; index < chunk.count();) {
+      const auto [count, earlier] = ids_->find_or_add(chunk, index, head_.last() + 1);
+      if (earlier != 0) {
+        durable::Repeat& repeat = *answer.add_repeats();
+        repeat.set_index(offset - chunk.count() + index);
+        repeat.set_count(count);
+        repeat.set_position(earlier);
+      } else {
+        note_ids(record, chunk, index, count, head_.last() + 1);
+        if (count != chunk.count() && batch.empty()) batch = Buffer::copy_of(chunk.batch());
+        durable::Chunk part;
+        if (count != chunk.count()) part = part_of(chunk, batch, index, count);
+        add_chunk(count == chunk.count() ? chunk : part);
+        head_.mutable_ids()->set_last_position(head_.last());
+      }
+      index += count;
+    }
+  }
+  if (record.runs().empty()) return;
+  changes_.push_back(
+      {ids_key(head_.ids().generation(), head_.ids().last_position()), record.SerializeAsString()});
+}
+
+// A generation is dropped only once its successor is full, or as old as the window.
+void Transaction::renew_ids() {
+  durable::IdState& state = *head_.mutable_ids();
+  if (state.last_position() == 0) state.set_time(now_);
+  if (now_ < state.time() + PublishIds::window_ms && !ids_->is_full(head_.last())) return;
+  changes_.push_back({ids_key(0, 0), std::nullopt, ids_key(state.generation(), 0)});
+  state.set_generation(state.generation() + 1);
+  state.set_time(now_);
+  ids_->begin_generation();
+}
+
+// A generation takes ids for at most one window.
+void Transaction::expire_ids() {
+  if (!head_.has_ids() || now_ < head_.ids().time() + 2 * PublishIds::window_ms) return;
+  changes_.push_back({ids_key(0, 0), std::nullopt, ids_key(UINT64_MAX, 0)});
+  head_.clear_ids();
 }
 
 // A gateway of format 1 that takes over a bridge would not recognise the epoch of its position, and
@@ -180,9 +266,11 @@ void Transaction::add_chunk(durable::Chunk& chunk) {
   durable::Extent extent;
   extent.set_first(head_.last() + 1);
   extent.set_last(head_.last() + chunk.count());
-  extent.set_bytes(chunk.batch().size());
+  extent.set_bytes(chunk.batch().size() + chunk.names().size());
   extent.set_time(std::max(now_, head_.last_time()));  // the index must stay in position order
   chunk.set_position(extent.first());
+  chunk.clear_ids();
+  chunk.clear_first_number();
   changes_.push_back({chunk_key(extent.last()), chunk.SerializeAsString()});
   changes_.push_back({extent_key(extent.time(), extent.first()), extent.SerializeAsString()});
   if (head_.bytes() == 0) head_.set_first_time(extent.time());

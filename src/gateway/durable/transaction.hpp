@@ -5,6 +5,7 @@
 #include <map>
 
 #include "gateway/durable/layout.hpp"
+#include "gateway/durable/publish_ids.hpp"
 
 namespace canopy::journal {
 
@@ -25,6 +26,12 @@ class Transaction {
   queue::ReadRecords oldest_extents() const;
   void trim(const std::vector<queue::Record>& extents);
 
+  const durable::Head& head() const { return head_; }
+  // Needed for appends with publish ids. The index must agree with head().
+  void use_ids(PublishIds& ids) { ids_ = &ids; }
+  // Forgets the publish ids of a log that has had none for long. Call it before apply().
+  void expire_ids();
+
   // The answer holds once the changes are committed.
   durable::Answer apply(durable::Call call);
   std::vector<queue::RecordChange> take_changes();
@@ -39,6 +46,8 @@ class Transaction {
   errc append(durable::Call& call, durable::Answer& answer);
   void begin_epoch();
   void add_chunk(durable::Chunk& chunk);
+  void add_new_messages(durable::Call& call, durable::Answer& answer);
+  void renew_ids();
   void expire_receipts();
   errc open(const durable::Call& call, durable::Answer& answer);
   errc commit(const std::string& name, std::uint64_t position);
@@ -52,6 +61,7 @@ class Transaction {
   std::map<std::string, std::string> records_;
   durable::Head head_;  // its epoch is 0 if there is no log
   std::vector<queue::RecordChange> changes_;
+  PublishIds* ids_ = nullptr;
   bool deleted_ = false;
   bool redefined_ = false;
 };

@@ -20,11 +20,12 @@ constexpr Duration quick_answer_max = std::chrono::milliseconds(400);
 constexpr Duration lane_idle_max = std::chrono::minutes(1);
 }  // namespace
 
-void Appender::append(const wire::Publish& publish, scribe::Events::Stored done) {
+void Appender::append(const wire::Publish& publish, wire::LogLabels labels,
+                      scribe::Events::Stored done) {
   Lane& lane = lanes_[publish.group];
   lane.used = caller_.now();
-  lane.waiting.push_back({publish, std::move(done)});
-  lane.waiting_bytes += publish.body.size();
+  lane.waiting.push_back({publish, std::move(labels), std::move(done)});
+  lane.waiting_bytes += lane.waiting.back().bytes();
   const bool may_send = lane.appends.empty() || lane.waiting_bytes >= overlap_bytes_min;
   if (may_send && !std::exchange(lane.send_due, true))
     caller_.after({}, [this, group = publish.group] {
@@ -46,7 +47,7 @@ void Appender::send(const Id& group, Lane& lane) {
       if (lane.waiting.empty()) return;
       if (previous != nullptr &&
           (lane.waiting_bytes < overlap_bytes_min ||
-           lane.waiting.front().publish.proof != previous->publishes.front().publish.proof))
+           lane.waiting.front().credentials() != previous->publishes.front().credentials()))
         return;
       lane.appends.push_back(take_waiting(lane));
     }
@@ -56,13 +57,13 @@ void Appender::send(const Id& group, Lane& lane) {
 
 Appender::Append Appender::take_waiting(Lane& lane) {
   Append append;
-  const wire::ProofRef proof = lane.waiting.front().publish.proof;
   do {
-    append.bytes += lane.waiting.front().publish.body.size();
+    append.bytes += lane.waiting.front().bytes();
     append.publishes.push_back(std::move(lane.waiting.front()));
     lane.waiting.pop_front();
-  } while (!lane.waiting.empty() && lane.waiting.front().publish.proof == proof &&
-           append.bytes + lane.waiting.front().publish.body.size() <= append_bytes_max &&
+  } while (!lane.waiting.empty() &&
+           lane.waiting.front().credentials() == append.publishes.front().credentials() &&
+           append.bytes + lane.waiting.front().bytes() <= append_bytes_max &&
            append.publishes.size() < append_chunks_max);
   lane.waiting_bytes -= append.bytes;
   return append;
@@ -71,7 +72,8 @@ Appender::Append Appender::take_waiting(Lane& lane) {
 void Appender::transmit(const Id& group, Append& append, const Append* previous) {
   const wire::Publish& first = append.publishes.front().publish;
   Call call = make_call(Call::APPEND, first.name, first.proof);
-  for (const Waiting& one : append.publishes) *call.add_chunks() = to_chunk(one.publish);
+  for (const Waiting& one : append.publishes)
+    *call.add_chunks() = to_chunk(one.publish, one.labels);
   append.state = Append::State::sent;
   append.attempt = ++attempts_;
   const bool overlapped = previous != nullptr;
@@ -100,8 +102,31 @@ void Appender::answered(const Id& group, std::uint64_t attempt, bool overlapped,
   lane.window = grows ? std::min(lane.window + 1, appends_in_flight_max) : 1;
   if (error != errc{} && !overlapped) return fail(group, lane, error);
   append->state = error == errc{} ? Append::State::stored : Append::State::failed;
-  append->before = {position_in(answer.head(), answer.position()).epoch, answer.position() - 1};
+  if (error == errc{}) note_positions(*append, answer);
   finish_stored(group, lane);
+}
+
+void Appender::note_positions(Append& append, const Answer& answer) {
+  append.runs.clear();
+  auto repeat = answer.repeats().begin();
+  std::uint64_t next_position = answer.position();
+  std::uint32_t index = 0;
+  for (const Waiting& one : append.publishes) {
+    for (const std::uint32_t end = index + one.publish.count; index < end;) {
+      while (repeat != answer.repeats().end() && repeat->index() + repeat->count() <= index)
+        ++repeat;
+      const bool has_repeat = repeat != answer.repeats().end();
+      const bool repeated = has_repeat && repeat->index() <= index;
+      std::uint32_t run_end = end;
+      if (has_repeat) run_end = std::min(end, repeat->index() + (repeated ? repeat->count() : 0));
+      const std::uint32_t count = run_end - index;
+      const std::uint64_t first = repeated ? repeat->position() + (index - repeat->index())
+                                           : std::exchange(next_position, next_position + count);
+      append.runs.push_back(
+          {count, {position_in(answer.head(), first).epoch, first + count - 1}, repeated});
+      index = run_end;
+    }
+  }
 }
 
 // Completions come last here and in fail(), because they may append again.
@@ -119,10 +144,11 @@ void Appender::finish_stored(const Id& group, Lane& lane) {
   }
   send(group, lane);
   for (const Append& append : finished) {
-    wire::Position last = append.before;
+    auto run = append.runs.begin();
     for (const Waiting& one : append.publishes) {
-      last.sequence += one.publish.count;
-      one.done(errc{}, last);
+      const auto first = run;
+      for (std::uint32_t left = one.publish.count; left > 0; ++run) left -= run->count;
+      one.done(errc{}, {first, run});
     }
   }
 }
@@ -130,15 +156,15 @@ void Appender::finish_stored(const Id& group, Lane& lane) {
 void Appender::fail(const Id& group, Lane& lane, errc error) {
   // The log cannot have stored a later append without the oldest one.
   if (error == errc::no_storage && lane.appends.front().overlapped) error = errc::timed_out;
-  const wire::ProofRef proof = lane.appends.front().publishes.front().publish.proof;
+  const auto credentials = lane.appends.front().publishes.front().credentials();
   std::vector<Waiting> failed;
   for (Append& append : std::exchange(lane.appends, {}))
     std::ranges::move(append.publishes, std::back_inserter(failed));
   for (Waiting& one : std::exchange(lane.waiting, {})) {
-    if (error == errc::denied && one.publish.proof != proof) {  // it gets its own answer
+    if (error == errc::denied && one.credentials() != credentials) {  // it gets its own answer
       lane.waiting.push_back(std::move(one));
     } else {
-      lane.waiting_bytes -= one.publish.body.size();
+      lane.waiting_bytes -= one.bytes();
       failed.push_back(std::move(one));
     }
   }

@@ -21,22 +21,31 @@ class Appender {
   // Whether the group has been appended to recently.
   bool knows(const Id& group) const { return lanes_.contains(group); }
   // If a publish fails, so do all that wait behind it. Does not call Scribe.
-  void append(const wire::Publish& publish, scribe::Events::Stored done);
+  void append(const wire::Publish& publish, wire::LogLabels labels, scribe::Events::Stored done);
 
  private:
   struct Waiting {
     wire::Publish publish;
+    wire::LogLabels labels;
     scribe::Events::Stored done;
+
+    // What the right to publish depends on.
+    std::pair<wire::ProofRef, bool> credentials() const {
+      return {publish.proof, labels.names.empty()};
+    }
+    std::size_t bytes() const {
+      return publish.body.size() + labels.ids.size() + labels.names.size();
+    }
   };
   struct Append {
     enum class State : std::uint8_t { unsent, sent, stored, failed };
 
-    std::vector<Waiting> publishes;  // the same in every attempt, and with the same proof
+    std::vector<Waiting> publishes;  // the same in every attempt, and with the same credentials
     std::size_t bytes = 0;
     State state = State::unsent;
-    std::uint64_t attempt = 0;  // answers to earlier ones are ignored
-    bool overlapped = false;    // in any attempt, which may therefore have stored it
-    wire::Position before = {};
+    std::uint64_t attempt = 0;                 // answers to earlier ones are ignored
+    bool overlapped = false;                   // in any attempt, which may therefore have stored it
+    std::vector<scribe::StoredRun> runs = {};  // of all publishes; none spans two
   };
   struct Lane {
     std::deque<Append> appends;
@@ -52,6 +61,7 @@ class Appender {
   void transmit(const Id& group, Append& append, const Append* previous);
   void answered(const Id& group, std::uint64_t attempt, bool overlapped, Duration took,
                 const Answer& answer);
+  static void note_positions(Append& append, const Answer& answer);
   void finish_stored(const Id& group, Lane& lane);
   void fail(const Id& group, Lane& lane, errc error);
   void expire_later();

@@ -33,7 +33,7 @@ wire::ProofRef proof_of(const Call& call) {
   return std::make_shared<const wire::Proof>(proof);
 }
 
-Chunk to_chunk(const wire::Publish& publish) {
+Chunk to_chunk(const wire::Publish& publish, const wire::LogLabels& labels) {
   const Id::Bytes publisher = publish.id.publisher.to_bytes();
   Chunk chunk;
   chunk.mutable_publisher()->assign(publisher.begin(), publisher.end());
@@ -41,10 +41,19 @@ Chunk to_chunk(const wire::Publish& publish) {
   chunk.set_sequence(wire::first_id(publish).sequence);
   chunk.set_count(publish.count);
   chunk.mutable_batch()->assign(publish.body.view());
+  chunk.set_ids(labels.ids);
+  chunk.set_first_number(labels.first_number);
+  chunk.set_names(labels.names);
   return chunk;
 }
 
 bool is_valid(const Chunk& chunk) {
+  constexpr std::size_t id_size = sizeof(wire::IdHash);
+  const std::size_t ids = chunk.ids().size();
+  if (chunk.first_number() == 0 ? ids % id_size != 0 || ids / id_size > chunk.count()
+                                : ids != id_size || chunk.first_number() > UINT64_MAX / 2)
+    return false;
+  if (!chunk.names().empty() && !wire::has_names(chunk.names(), chunk.count())) return false;
   return chunk.publisher().size() == Id::byte_count && chunk.sequence() != 0 &&
          wire::is_batch(chunk.batch(), chunk.count()) &&
          wire::has_valid_contents(chunk.batch(), chunk.count(), chunk.batch().size());

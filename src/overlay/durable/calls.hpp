@@ -2,6 +2,7 @@
 #pragma once
 
 #include "overlay/wire/durable_messages.hpp"
+#include "overlay/wire/log_labels.hpp"
 #include "overlay/wire/scribe_messages.hpp"
 
 namespace canopy::durable {
@@ -11,7 +12,7 @@ wire::GroupName name_of(const Call& call);
 Id group_of(const Call& call);
 wire::ProofRef proof_of(const Call& call);
 
-Chunk to_chunk(const wire::Publish& publish);
+Chunk to_chunk(const wire::Publish& publish, const wire::LogLabels& labels = {});
 bool is_valid(const Chunk& chunk);
 // The chunk must be valid.
 wire::MessageId first_id(const Chunk& chunk);

@@ -112,6 +112,14 @@ void Server::create(const std::shared_ptr<Request>& request) {
 
 bool Server::is_allowed(const Request& request, const wire::GroupState& state) {
   const auto right = request.call.kind() == Call::APPEND ? wire::Right::publish : wire::Right::join;
+  // The publisher's peer has not checked its client against this list, so its name does not count.
+  const bool is_captured =
+      !request.call.chunks().empty() && !request.call.chunks(0).names().empty();
+  if (is_captured && state.access && !state.access->publish.everybody) {
+    const wire::Grant tokens{.everybody = false, .keys = state.access->publish.keys};
+    return host_.scribe.access_control().allows(
+        tokens, right, state.group, host_.env.peers().intern(request.from), proof_of(request.call));
+  }
   return state.name == name_of(request.call) &&
          host_.scribe.access_control().allows(state.access, right, state.group,
                                               host_.env.peers().intern(request.from),
@@ -120,7 +128,12 @@ bool Server::is_allowed(const Request& request, const wire::GroupState& state) {
 
 void Server::execute(Request& request, const wire::GroupState& state) {
   request.call.set_life(state.life);
-  store(state.group, request.call, request.done);
+  if (request.call.kind() != Call::DESCRIBE) return store(state.group, request.call, request.done);
+  store(state.group, request.call,
+        [done = request.done, subjects = state.subjects](Answer&& answer) {
+          if (answer.error() == 0) parse(subjects.view(), *answer.mutable_subjects());
+          done(std::move(answer));
+        });
 }
 
 void Server::maintain(const Id& group) {

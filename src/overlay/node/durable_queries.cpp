@@ -52,6 +52,7 @@ void perform(Overlay& overlay, const detail::HistoryQuery& query,
     GroupHistory found{epoch, head.first(), head.last(), head.bytes(), retention, {}};
     for (const auto& consumer : answer.consumers())
       found.consumers[consumer.name()] = consumer.position();
+    found.subjects.assign(answer.subjects().patterns().begin(), answer.subjects().patterns().end());
     done->complete({}, std::move(found));
   };
   overlay.durable_peer().client.call(

@@ -1,8 +1,10 @@
 #include "overlay/node/group_admin.hpp"
 
+#include <set>
 #include <utility>
 
 #include <canopy/error.hpp>
+#include <canopy/pattern.hpp>
 
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/client.hpp"
@@ -10,6 +12,29 @@
 #include "overlay/node/convert/values.hpp"
 
 namespace canopy::node {
+namespace {
+
+constexpr std::size_t subjects_max = 16;
+
+errc check_subjects(const CreateOptions& options) {
+  if (!options.subjects.empty() && options.mode != GroupMode::durable) return errc::unsupported;
+  if (options.subjects.size() > subjects_max) return errc::limit;
+  for (const std::string& pattern : options.subjects)
+    if (!pattern_error(pattern).empty()) return errc::bad_name;
+  return {};
+}
+
+Buffer encode_subjects(const CreateOptions& options) {
+  if (options.subjects.empty()) return {};
+  durable::Subjects subjects;
+  for (const std::string& pattern : std::set(options.subjects.begin(), options.subjects.end()))
+    subjects.add_patterns(pattern);
+  if (const scribe::TokenKey key = token_key(options.token))
+    subjects.mutable_token_key()->assign(key->public_key().begin(), key->public_key().end());
+  return durable::to_buffer(subjects);
+}
+
+}  // namespace
 
 void GroupAdmin::create(const GroupName& group, GroupMode mode,
                         const std::shared_ptr<Operation<>>& done) {
@@ -29,11 +54,28 @@ void GroupAdmin::create(const GroupName& group, const CreateOptions& options,
   AccessList access = options.access;
   if (access.manage == Grant{.everybody = false})
     access.manage.peers.push_back(node_.info(node_.peer.pastry().self()).id);
-  const auto finish = [done](boost::system::error_code error,
-                             const scribe::CreateOutcome& outcome) {
-    done->complete(error, {outcome.existed, static_cast<GroupMode>(outcome.mode)});
+  if (const errc error = check_subjects(options); error != errc{}) return done->fail(error);
+  const auto finish = [this, name, subjects = encode_subjects(options), done](
+                          boost::system::error_code error, const scribe::CreateOutcome& outcome) {
+    CreateResult result{outcome.existed, static_cast<GroupMode>(outcome.mode)};
+    if (error || subjects.empty()) return done->complete(error, result);
+    confirm_subjects(name, subjects, result, done);
   };
   create_group(name, options, to_wire(access), finish);
+  node_.after_input();
+}
+
+// The group may have existed without these subjects, and a root of an earlier version drops them.
+void GroupAdmin::confirm_subjects(const wire::GroupName& name, const Buffer& subjects,
+                                  CreateResult result,
+                                  const std::shared_ptr<Operation<CreateResult>>& done) {
+  node_.scribe().look(
+      name, [=, this](boost::system::error_code error, const wire::GroupState& state) mutable {
+        result.subjects_differ = !error && state.subjects != subjects;
+        if (result.subjects_differ && !result.existed) error = errc::version;
+        if (error || result.subjects_differ) return done->complete(error, result);
+        interest_.introduce_log(name, subjects, [=] { done->complete({}, result); });
+      });
   node_.after_input();
 }
 
@@ -90,7 +132,8 @@ void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& 
                                 const scribe::CreateCompletion& defined) {
     node_.scribe().create(name, static_cast<wire::GroupMode>(options.mode), access,
                           token_key(options.token), after_rematching(name, access, defined),
-                          options.flow == FlowPolicy::drop, first_store);
+                          options.flow == FlowPolicy::drop,
+                          {.first_store = first_store, .subjects = encode_subjects(options)});
   };
   if (options.mode != GroupMode::durable) return define(0, done);
   if (options.retention.age.count() < 0) return done(errc::limit, {});

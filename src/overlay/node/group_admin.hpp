@@ -45,6 +45,8 @@ class GroupAdmin {
   scribe::StateCompletion after_storing(const scribe::StateCompletion& done);
   void create_group(const wire::GroupName& name, const CreateOptions& options,
                     const wire::AccessRef& access, const scribe::CreateCompletion& done);
+  void confirm_subjects(const wire::GroupName& name, const Buffer& subjects, CreateResult result,
+                        const std::shared_ptr<Operation<CreateResult>>& done);
   scribe::StateCompletion tells(const std::shared_ptr<Operation<GroupDefinition>>& done) const;
 
   const OperationContext& node_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <canopy/error.hpp>
+#include <canopy/pattern.hpp>
 
 #include "base/text.hpp"
 #include "overlay/node/convert/access_text.hpp"
@@ -45,8 +46,11 @@ void Messaging::join(const GroupName& group, const JoinOptions& options,
   if (!options.consumer.empty() && !is_valid_name(options.consumer))
     return done->fail(errc::bad_name);
   const bool is_direct = options.direct || !options.queue_group.empty();
-  if ((is_direct || options.pattern) && (options.from || !options.consumer.empty()))
+  if ((is_direct || options.pattern) &&
+      (options.from || !options.consumer.empty() || !options.filter.empty()))
     return done->fail(errc::unsupported);
+  if (!options.filter.empty() && !pattern_error(options.filter).empty())
+    return done->fail(errc::bad_name);
   if (is_direct) {
     queue_members_.join(name, options, std::move(done));
   } else if (options.pattern) {
@@ -58,7 +62,8 @@ void Messaging::join(const GroupName& group, const JoinOptions& options,
 }
 
 void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
-                        const PublishOptions& options, const BatchCompletion& done, bool named) {
+                        const PublishOptions& options, const BatchCompletion& done, bool named,
+                        wire::LabelsRef labels) {
   const wire::GroupName name = node_.full_name(group);
   if (const errc error = node_.refusal(named ? nullptr : &name); error != errc{}) {
     break_chain(options.chain);
@@ -79,7 +84,8 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
                      .count = batch.count,
                      .on_wait = on_wait,
                      .origin = options.origin,
-                     .only_queue = options.only_queue_group});
+                     .only_queue = options.only_queue_group,
+                     .labels = std::move(labels)});
   node_.after_input();
 }
 
@@ -90,6 +96,8 @@ PublishResult Messaging::result_of(const scribe::PublishOutcome& outcome, Ack ac
   result.id = to_message_id(outcome.id);
   if (outcome.root) result.root = node_.info(outcome.root);
   result.persisted = outcome.persisted;
+  result.duplicate = outcome.duplicate;
+  result.stored_in = outcome.stored_in;
   result.without_group = outcome.without_group;
   result.no_subscribers = outcome.no_members && ack != Ack::none;
   result.epoch = outcome.epoch;

@@ -28,7 +28,8 @@ class Messaging {
   // `offset` is added to the offsets of the outcomes. The entries of a `named` batch must have
   // valid names, and the group's name must then be empty.
   void publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
-               const PublishOptions& options, const BatchCompletion& done, bool named = false);
+               const PublishOptions& options, const BatchCompletion& done, bool named,
+               wire::LabelsRef labels);
   // One of its publishes has failed before it came here.
   void break_chain(std::uint64_t chain);
   // As publish(). `options.members_time` is the time within which a member has to take them, and

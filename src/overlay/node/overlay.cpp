@@ -295,8 +295,8 @@ void Overlay::lost(const Id& group, std::uint64_t count, LossCause cause) {
 
 bool Overlay::stores(const Id& group) { return durable_->appender.knows(group); }
 
-bool Overlay::store(const wire::Publish& publish, const Stored& done) {
-  durable_->appender.append(publish, done);
+bool Overlay::store(const wire::Publish& publish, wire::LogLabels&& labels, const Stored& done) {
+  durable_->appender.append(publish, std::move(labels), done);
   return true;
 }
 

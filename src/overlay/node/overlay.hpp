@@ -151,7 +151,7 @@ class Overlay final : private wire::Env,
     interest_.on_data(from, data);
   }
   bool stores(const Id& group) override;
-  bool store(const wire::Publish& publish, const Stored& done) override;
+  bool store(const wire::Publish& publish, wire::LogLabels&& labels, const Stored& done) override;
   void child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) override;
   std::vector<SlowConsumer> slow_subscribers(const Id& group) override {
     return memberships_.slow_subscribers(group);

@@ -32,14 +32,17 @@ wire::Batch part_of(const wire::Batch& batch, std::uint32_t first, std::uint32_t
 template <class Check>
 void publish_accepted(Overlay& overlay, const GroupName& group, const wire::Batch& batch,
                       const PublishOptions& options, const BatchCompletion& done, Check check,
-                      Recipients recipients = Recipients::all) {
+                      Recipients recipients, const wire::LabelsRef& labels) {
   std::uint32_t first = 0;
   for (std::uint32_t i = 0; i <= batch.count; ++i) {
     const errc error = i < batch.count ? check(i) : errc{};
     if (i < batch.count && error == errc{}) continue;
     const bool named = recipients == Recipients::by_name;
     if (first < i && (named || recipients == Recipients::all)) {
-      overlay.messaging().publish(group, part_of(batch, first, i), first, options, done, named);
+      const bool is_whole = !labels || i - first == batch.count;
+      overlay.messaging().publish(
+          group, part_of(batch, first, i), first, options, done, named,
+          is_whole ? labels : std::make_shared<wire::LogLabels>(labels->slice(first, i - first)));
     } else if (first < i) {
       overlay.messaging().anycast(group, part_of(batch, first, i), first, options,
                                   recipients == Recipients::one_when_free, done);
@@ -68,7 +71,10 @@ PublishIntake& PublishIntake::of(Node& node) { return node.core_->intake(); }
 
 void PublishIntake::publish(GroupName group, const Payload& payload, PublishOptions options,
                             detail::Completion<PublishResult> done, Recipients recipients) {
-  const auto size = wire::encoded_size(options.headers, payload.view(), payload_bytes_max_);
+  auto size = wire::encoded_size(options.headers, payload.view(), payload_bytes_max_);
+  if (options.id.size() > wire::publish_id_bytes_max) size = errc::too_large;
+  const bool has_id = !options.id.empty();
+  const wire::IdHash id = has_id ? wire::hash_publish_id(options.id) : wire::IdHash{};
   const bool plain =
       !boost::asio::get_associated_cancellation_slot(done).is_connected() &&
       boost::asio::get_associated_executor(done, handler_executor_) == handler_executor_;
@@ -108,6 +114,10 @@ void PublishIntake::publish(GroupName group, const Payload& payload, PublishOpti
                                                     {},
                                                     std::make_shared<PublishHandlers>(executor_),
                                                     recipients});
+  }
+  if (has_id) {
+    if (!batch->labels) batch->labels = std::make_shared<wire::LogLabels>();
+    batch->labels->set_id(batch->writer.count(), id);
   }
   wire::write_content(
       name.empty() ? batch->writer.append(*size) : prefix.append_to(batch->writer, *size), headers,
@@ -176,13 +186,14 @@ PublishIntake::OpenBatch* PublishIntake::find_batch(const GroupName& group,
 }
 
 void PublishIntake::publish(GroupName group, wire::Batch batch, PublishOptions options,
-                            const BatchCompletion& done, Recipients recipients) {
+                            const BatchCompletion& done, Recipients recipients,
+                            wire::LabelsRef labels) {
   seal();
   const std::uint64_t chain = options.chain;
   const std::uint32_t count = batch.count;
   const std::size_t bytes = batch.body.size();
   auto call = [this, group = std::move(group), batch = std::move(batch),
-               options = std::move(options), done, recipients] {
+               options = std::move(options), done, recipients, labels = std::move(labels)] {
     wire::BatchReader reader(batch.body.view(), batch.count);
     Headers headers;
     publish_accepted(
@@ -192,7 +203,7 @@ void PublishIntake::publish(GroupName group, wire::Batch batch, PublishOptions o
                             reader.next_payload(headers).size() <= payload_bytes_max_;
           return fits ? errc{} : errc::too_large;
         },
-        recipients);
+        recipients, labels);
   };
   const Mailbox::Posted posted =
       mailbox_->post(std::move(call), std::min(bytes, payload_bytes_max_));
@@ -294,7 +305,7 @@ void PublishIntake::submit(OpenBatch& open, std::uint64_t wide_round) {
   publish_accepted(
       overlay_, open.group, open.writer.finish(), open.options, done,
       [&](std::uint32_t index) { return open.handlers->commit(index) ? errc{} : errc::cancelled; },
-      open.recipients);
+      open.recipients, open.labels);
 }
 
 void PublishIntake::completed(std::size_t messages, std::uint64_t wide_round) {

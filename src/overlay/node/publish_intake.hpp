@@ -24,6 +24,7 @@
 #include "overlay/node/publish_handlers.hpp"
 #include "overlay/node/shared_index.hpp"
 #include "overlay/wire/batch.hpp"
+#include "overlay/wire/log_labels.hpp"
 
 namespace canopy::node {
 
@@ -42,7 +43,8 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   // Publishes a batch that is encoded already. `done` is called on any thread for each part of the
   // outcome, and with a count of 0 while the batch waits for flow control.
   void publish(GroupName group, wire::Batch batch, PublishOptions options,
-               const BatchCompletion& done, Recipients recipients = Recipients::all);
+               const BatchCompletion& done, Recipients recipients = Recipients::all,
+               wire::LabelsRef labels = nullptr);
 
   // Whether the group is known to have no access list.
   bool is_open(const GroupName& group) const;
@@ -59,6 +61,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
     wire::BatchWriter writer;
     std::shared_ptr<PublishHandlers> handlers;
     Recipients recipients = Recipients::all;
+    std::shared_ptr<wire::LogLabels> labels = nullptr;
   };
 
   // The batches that one mailbox call hands over.

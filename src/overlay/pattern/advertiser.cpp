@@ -5,6 +5,7 @@
 #include <canopy/pattern.hpp>
 
 #include "overlay/scribe/common/access.hpp"
+#include "overlay/wire/durable_messages.hpp"
 
 namespace canopy::pattern {
 namespace {
@@ -46,6 +47,46 @@ void Advertiser::activate(std::uint64_t id) {
 
 void Advertiser::remove_filter(std::uint64_t id) {
   if (filters_.erase(id) != 0) open_update(false, sizeof(id)).add_removed(id);
+}
+
+// --- Logs ---
+
+std::vector<std::uint64_t> Advertiser::add_subjects(const wire::GroupName& log,
+                                                    const Buffer& subjects, Done done) {
+  durable::Subjects parsed;
+  durable::parse(subjects.view(), parsed);
+  const auto left = std::make_shared<int>(parsed.patterns_size());
+  std::vector<std::uint64_t> filters;
+  for (const std::string& pattern : parsed.patterns()) {
+    filters.push_back(add_filter(
+        {.name = {pattern, log.creator}, .token_key = parsed.token_key(), .log = log.name},
+        [left, done] {
+          if (--*left == 0) done();
+        }));
+  }
+  return filters;
+}
+
+// The owners of the filters are not the gateway, so publishes fail instead of passing the log by
+// while the gateway is away.
+void Advertiser::review_log(const Id& id) {
+  const wire::GroupState* state = host_.scribe.root_state(id);
+  const Buffer subjects = state && !state->deleted() ? state->subjects : Buffer();
+  if (const auto found = logs_.find(id); found != logs_.end()) {
+    if (found->second.subjects == subjects) return;
+    for (const std::uint64_t filter : found->second.filters) remove_filter(filter);
+    logs_.erase(found);
+  }
+  if (!subjects.empty()) logs_[id] = {subjects, add_subjects(state->name, subjects, [] {})};
+}
+
+// The root has sent its own filters before these, and before it answered their request.
+void Advertiser::introduce_log(const wire::GroupName& name, const Buffer& subjects, Done done) {
+  const auto filters = std::make_shared<std::vector<std::uint64_t>>();
+  *filters = add_subjects(name, subjects, [this, filters, done = std::move(done)] {
+    for (const std::uint64_t filter : *filters) remove_filter(filter);
+    done();
+  });
 }
 
 // --- Groups ---
@@ -283,6 +324,11 @@ void Advertiser::ask_owners() {
 
 void Advertiser::start() {
   started_ = true;
+  // No publish may come before the subjects of the definitions that were on disk.
+  host_.scribe.for_each_root_state([this](const wire::GroupState& state) {
+    if (!state.subjects.empty()) review_log(state.group);
+  });
+  if (!logs_.empty()) flush();
   host_.wake_after({});
 }
 
@@ -294,7 +340,10 @@ void Advertiser::depart() {
 
 void Advertiser::tick() {
   const MonoTime now = host_.now();
-  for (const Id& id : std::exchange(changed_states_, {})) review(id);
+  for (const Id& id : std::exchange(changed_states_, {})) {
+    review(id);
+    review_log(id);
+  }
   for (; !definitions_.empty() && definitions_.front().first <= now; definitions_.pop_front()) {
     const auto group = groups_.find(definitions_.front().second);
     if (group == groups_.end() || group->second.defined_until > now) continue;

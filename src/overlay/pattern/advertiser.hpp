@@ -37,6 +37,9 @@ class Advertiser {
   // because it cannot tell when the root's own entry has arrived. Returns as add_member() does.
   bool add_definition(const wire::GroupName& name, bool restricted);
   void root_state_changed(const Id& group);
+  // This peer has just created a log with these subjects. `done` is called once publishers use
+  // them. The log's root and replicas advertise them from then on.
+  void introduce_log(const wire::GroupName& name, const Buffer& subjects, Done done);
   // Calls `done` when all peers have the changes made so far, or have had their time.
   void when_confirmed(Done done);
 
@@ -70,6 +73,14 @@ class Advertiser {
     bool is_request = false;
   };
 
+  struct Log {
+    Buffer subjects;
+    std::vector<std::uint64_t> filters;
+  };
+
+  std::vector<std::uint64_t> add_subjects(const wire::GroupName& log, const Buffer& subjects,
+                                          Done done);
+  void review_log(const Id& id);
   bool review(const Id& id);
   void find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found);
   interest::Update& open_update(bool is_request, std::size_t bytes);
@@ -95,6 +106,7 @@ class Advertiser {
   std::optional<std::map<std::pair<std::string, std::string>, Id>> unannounced_;
   std::size_t unannounced_max_ = 0;
   std::vector<Id> changed_states_;
+  std::map<Id, Log> logs_;  // those with subjects, of which this peer is the root or a replica
   std::deque<std::pair<MonoTime, Id>> definitions_;
   bool sees_older_peer_ = false;
 

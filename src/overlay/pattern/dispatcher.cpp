@@ -46,10 +46,7 @@ bool Dispatcher::admits(const Job& job, const wire::AccessRef& access, const Fil
   if (!scribe::restricts_joining(access)) return true;
   if (!member.token_only && scribe::grants(access->join, host_.env.peers().id(member.owner)))
     return true;
-  PublicKey key{};
-  if (member.token_key.size() != key.size()) return false;
-  std::ranges::copy(member.token_key, key.begin());
-  return scribe::grants(access->join, key);
+  return lets_token_join(*access, member.token_key);
 }
 
 // Members with different filters form one queue group for the names that both match.
@@ -66,6 +63,7 @@ const Filters& Dispatcher::members_of(const Matches& matches, const std::string&
 
 void Dispatcher::dispatch(Job& job, std::uint32_t item, const Matches& matches,
                           const wire::AccessRef& access) {
+  if (job.items[item].duplicate) return;
   for (auto targets = matches.begin(); targets != matches.end(); ++targets) {
     for (const auto& [name, members] : (*targets)->queues) {
       if (!job.terms.only_queue.empty() && name != job.terms.only_queue) continue;

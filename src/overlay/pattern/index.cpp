@@ -39,7 +39,15 @@ void Index::link_wildcards(Node& node) {
 void Index::summarize(Targets& targets) {
   targets.subscribers.clear();
   targets.queues.clear();
+  targets.logs.clear();
+  targets.has_active_log = false;
   for (const Filter* filter : targets.filters) {
+    if (!filter->log.empty()) {
+      targets.has_active_log |= filter->active;
+      if (std::ranges::find(targets.logs, filter->log, &Filter::log) == targets.logs.end())
+        targets.logs.push_back(filter);
+      continue;
+    }
     if (!filter->active) continue;
     if (!filter->direct) {
       targets.subscribers.push_back(filter);

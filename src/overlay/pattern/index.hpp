@@ -46,6 +46,7 @@ struct Filter {
   std::uint64_t rank = 0;  // a hash of owner and id
   bool near = true;        // the owner is in this peer's zone
   MonoTime since = {};
+  std::string log = {};  // the durable group that has this filter among its subjects
 };
 
 using Filters = std::vector<const Filter*>;
@@ -61,8 +62,12 @@ struct Targets {
   Filters subscribers;  // of the tree
   wire::GroupName tree;
   std::vector<Queue> queues;
+  // One filter of each log. It need not be active, because a log must miss nothing: until then,
+  // publishers ask the root of each name.
+  Filters logs;
+  bool has_active_log = false;
 
-  bool active() const noexcept { return !subscribers.empty() || !queues.empty(); }
+  bool active() const noexcept { return !subscribers.empty() || !queues.empty() || has_active_log; }
 };
 
 using Matches = std::vector<const Targets*>;

@@ -4,7 +4,21 @@
 
 #include <canopy/error.hpp>
 
+#include "overlay/scribe/common/access.hpp"
+
 namespace canopy::pattern {
+
+bool lets_token_join(const wire::AccessList& list, const std::string& token_key) {
+  PublicKey key{};
+  if (token_key.size() != key.size()) return false;
+  std::ranges::copy(token_key, key.begin());
+  return scribe::grants(list.join, key);
+}
+
+bool Job::admits(std::uint32_t index, const std::string& token_key) const {
+  const auto list = lists.find(index);
+  return list == lists.end() || lets_token_join(*list->second, token_key);
+}
 
 void Job::finish(std::uint32_t index, errc error, bool wanted) {
   Item& item = items[index];
@@ -56,7 +70,7 @@ void Job::report(PeerRef self, const wire::MessageId& publisher) {
     scribe::PublishOutcome outcome;
     if (item.outcome != no_outcome) outcome = outcomes[item.outcome];
     if (item.outcome == no_outcome && item.accepted) outcome.root = self;
-    if (!item.in_group) outcome.epoch = outcome.sequence = 0;
+    if (!item.in_group && !outcome.persisted) outcome.epoch = outcome.sequence = 0;
     if (outcome.epoch != 0) outcome.sequence += item.offset;
     outcome.error = {};
     if (const errc error = error_of(item); error != errc{}) outcome.error = error;

@@ -2,6 +2,7 @@
 // and completes when all of them have.
 #pragma once
 
+#include <map>
 #include <set>
 
 #include "overlay/scribe/common/operations.hpp"
@@ -9,8 +10,14 @@
 
 namespace canopy::pattern {
 
+// Whether the list names the token that has this public key.
+bool lets_token_join(const wire::AccessList& list, const std::string& token_key);
+
 struct Job {
   static constexpr std::uint32_t no_outcome = UINT32_MAX;
+
+  // Whether the group of its name lets copies go elsewhere.
+  enum class Verdict : std::uint8_t { allowed, awaited, refused };
 
   struct Item {
     wire::NamedEntry entry;      // its number is the hash of the key
@@ -21,6 +28,8 @@ struct Job {
     bool wanted = false;    // by a subscriber
     bool in_group = false;  // a copy goes to the group of its name
     bool reported = false;
+    bool duplicate = false;  // its durable group had it already
+    Verdict verdict = Verdict::allowed;
     // The outcome that gives its root and position, and its place among that outcome's messages.
     std::uint32_t outcome = no_outcome;
     std::uint32_t offset = 0;
@@ -48,8 +57,9 @@ struct Job {
   std::vector<Item> items;
   std::vector<Tally> tallies;
   std::vector<scribe::PublishOutcome> outcomes;
-  wire::Reach missed;          // the subtrees that did not confirm
-  std::size_t incomplete = 0;  // items
+  std::map<std::uint32_t, wire::AccessRef> lists;  // of the items that not everybody may see
+  wire::Reach missed;                              // the subtrees that did not confirm
+  std::size_t incomplete = 0;                      // items
   bool has_direct_copies = false;
   bool touched = false;  // an item has completed since the Router last looked
   bool partial = false;  // the Router will report the complete items soon
@@ -57,6 +67,14 @@ struct Job {
   // A copy has arrived or failed.
   void finish(std::uint32_t index, errc error, bool wanted);
   bool has_failed() const noexcept;
+  bool is_persisted(const Item& item) const noexcept {
+    return item.outcome != no_outcome && outcomes[item.outcome].persisted;
+  }
+  // Whether the holder of this token may join the item's group.
+  bool admits(std::uint32_t index, const std::string& token_key) const;
+  void touch(std::vector<Job*>& all) {
+    if (!std::exchange(touched, true)) all.push_back(this);
+  }
   // Reports the complete items, in runs. `self` has the publisher's part of their ids.
   void report(PeerRef self, const wire::MessageId& publisher);
 

@@ -49,6 +49,9 @@ class Peer {
   void remove_member(const Id& group) { advertiser_.remove_member(group); }
   // Calls `done` when publishers and patterns know of a new group or access list.
   void group_changed(const wire::GroupName& name, bool restricted, Advertiser::Done done);
+  void introduce_log(const wire::GroupName& name, const Buffer& subjects, Advertiser::Done done) {
+    advertiser_.introduce_log(name, subjects, std::move(done));
+  }
   // Checks and notes a multicast of a pattern's tree. Returns the messages to deliver.
   wire::Batch receive(const wire::Multicast& message, const std::string& creator);
   // The latest message of a name that had no group. `done` may be called within the call.

@@ -17,6 +17,20 @@ std::size_t memory_of(const Job& job) {
 }
 
 bool has_queues(const Targets* targets) { return !targets->queues.empty(); }
+bool has_queues_or_logs(const Targets* targets) {
+  return has_queues(targets) || !targets->logs.empty();
+}
+
+// The ids of these messages, which must be consecutive if they are part of a series.
+wire::LabelsRef labels_of(const Job& job, const std::vector<std::uint32_t>& items) {
+  const wire::LabelsRef& all = job.terms.labels;
+  if (!all || items.size() == job.items.size()) return all;
+  const auto count = static_cast<std::uint32_t>(items.size());
+  if (all->first_number != 0) return std::make_shared<wire::LogLabels>(all->slice(items[0], count));
+  const auto part = std::make_shared<wire::LogLabels>();
+  for (std::uint32_t i = 0; i < count; ++i) part->set_id(i, wire::id_at(all->ids, items[i]));
+  return part;
+}
 
 }  // namespace
 
@@ -25,7 +39,7 @@ void Router::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMo
   const bool named = name.name.empty();
   if (!named && terms.only_queue.empty()) {
     index_.match(name.creator, name.name, matches_);
-    if (std::ranges::none_of(matches_, has_queues) && scribe::valid_name(name) &&
+    if (std::ranges::none_of(matches_, has_queues_or_logs) && scribe::valid_name(name) &&
         (std::ranges::none_of(matches_, &Targets::active) ||
          index_.state() != Index::State::current)) {
       missed_.note_publish(name.name, host_.now(), false);
@@ -66,7 +80,7 @@ void Router::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMo
   terms.only_queue.empty() ? route(job) : route_to_one_queue(job);
   for (std::uint32_t item = 0; item < terms.count; ++item)
     job.finish(item, errc::no_such_group, false);
-  if (job.incomplete != job.items.size()) touch(job);
+  if (job.incomplete != job.items.size()) job.touch(touched_);
   watch_progress(job);
 }
 
@@ -99,9 +113,13 @@ void Router::route(Job& job) {
       missed_.note_publish(name, job.started, path == Path::filters);
     }
     const bool has_members = std::ranges::any_of(matches_, has_queues);
+    const bool gated = path != Path::filters && path != Path::both &&
+                       std::ranges::any_of(matches_, has_queues_or_logs);
+    if (gated) job.items[index].verdict = Job::Verdict::awaited;
+    logs_.add(job, index, matches_);
     if (path != Path::filters) {
       const auto [place, added] = group_places.try_emplace(name, groups.size());
-      if (added) groups.emplace_back(name, Part{{}, path, has_members && path != Path::both});
+      if (added) groups.emplace_back(name, Part{{}, path, gated});
       groups[place->second].second.items.push_back(index);
     }
     if (!job.tallies.empty()) expect_members(job, index);
@@ -125,6 +143,9 @@ void Router::route(Job& job) {
     for (Job::Item& item : job.items)
       if (!item.in_group) item.sequence = ++sequence;
   }
+  for (Job::Item& item : job.items)
+    if (item.sequence == 0) item.verdict = Job::Verdict::refused;  // by its group's publisher
+  logs_.flush();
   for (const auto& [targets, items] : trees) send_to_tree(job, targets->tree, items);
   std::string_view matched;
   for (const std::uint32_t index : direct) {
@@ -188,6 +209,7 @@ void Router::send_to_group(Job& job, std::string_view name, const Part& part) {
       sent.items.push_back(*next);
     }
     terms.count = static_cast<std::uint32_t>(sent.items.size());
+    terms.labels = labels_of(job, sent.items);
     const wire::MessageId last = host_.scribe.publish(
         group, needs_ack ? wire::AckMode::root : job.ack,
         is_whole_body ? job.body : writer.finish().body,
@@ -205,6 +227,7 @@ void Router::send_to_group(Job& job, std::string_view name, const Part& part) {
 void Router::send_to_tree(Job& job, const wire::GroupName& tree, const Indices& items) {
   scribe::PublishTerms terms = job.terms;
   terms.key = nullptr;
+  terms.labels = nullptr;
   terms.in_filters = true;
   for (auto next = items.begin(); next != items.end();) {
     Part sent{.items = {}, .tree = tree.name};
@@ -249,7 +272,10 @@ void Router::completed(Job& job, const Part& part, const scribe::PublishOutcome&
   for (const std::uint32_t index : items) {
     Job::Item& item = job.items[index];
     const bool describes =
-        is_group ? error != errc::no_such_group : item.outcome == Job::no_outcome;
+        is_group ? error != errc::no_such_group && (outcome.persisted || !job.is_persisted(item))
+                 : item.outcome == Job::no_outcome;
+    item.duplicate |= outcome.duplicate;
+    if (part.gated && !passes_gate) item.verdict = Job::Verdict::refused;
     if (describes) {
       item.outcome = place;
       item.offset = offset;
@@ -266,7 +292,7 @@ void Router::completed(Job& job, const Part& part, const scribe::PublishOutcome&
     const bool hidden = job.ack == wire::AckMode::none && part.gated && item.sequence != 0;
     job.finish(index, hidden ? errc::no_such_group : error, error == errc{} && !outcome.no_members);
   }
-  touch(job);
+  job.touch(touched_);
   if (error == errc::no_such_group || outcome.no_members) note_absent_subscribers(job, part);
   if (passes_gate) pass_gate(job, items, part.path);
   after_completion_();
@@ -297,6 +323,7 @@ void Router::pass_gate(Job& job, const Indices& items, Path path) {
   index_.match(name.creator, name.name, matches_);
   for (const std::uint32_t item : items) {
     dispatcher_.dispatch(job, item, matches_, nullptr);
+    job.items[item].verdict = Job::Verdict::allowed;
     job.finish(item, errc::no_such_group, false);
   }
   watch_progress(job);
@@ -326,10 +353,12 @@ void Router::open_gate(const wire::GroupName& name) {
           job->finish(item, errc::denied, false);
           continue;
         }
+        job->items[item].verdict = open ? Job::Verdict::allowed : Job::Verdict::refused;
+        if (scribe::restricts_joining(state.access)) job->lists[item] = state.access;
         if (open) dispatcher_.dispatch(*job, item, matches_, state.access);
         job->finish(item, open ? errc::no_such_group : static_cast<errc>(error.value()), false);
       }
-      touch(*job);
+      job->touch(touched_);
       watch_progress(*job);
     }
     gate.looking = false;
@@ -342,12 +371,9 @@ void Router::open_gate(const wire::GroupName& name) {
 
 // --- Outcomes ---
 
-void Router::touch(Job& job) {
-  if (!std::exchange(job.touched, true)) touched_.push_back(&job);
-}
-
 void Router::flush() {
   dispatcher_.flush();
+  logs_.flush();
   for (Job* job : std::exchange(touched_, {})) {
     job->touched = false;
     if (job->terms.chain != 0 && job->has_failed()) host_.scribe.break_chain(job->terms.chain);

@@ -1,8 +1,9 @@
 // Publishes by the table: to the name's group, into the trees of the matching patterns, and to the
-// matching queue groups. README.md has the rules.
+// matching queue groups and logs. README.md has the rules.
 #pragma once
 
 #include "overlay/pattern/dispatcher.hpp"
+#include "overlay/pattern/log_copies.hpp"
 #include "overlay/pattern/missed_entries.hpp"
 
 namespace canopy::pattern {
@@ -16,7 +17,8 @@ class Router {
         index_(index),
         missed_(missed),
         dispatcher_(host, table, index, touched_, std::move(send)),
-        after_completion_(std::move(after_completion)) {}
+        after_completion_(std::move(after_completion)),
+        logs_(host, touched_, after_completion_) {}
 
   // As Scribe::publish. With an empty name, the body is a named batch whose numbers are key hashes,
   // and `key` is ignored.
@@ -40,7 +42,7 @@ class Router {
   struct Part {
     Indices items;
     Path path = Path::filters;
-    bool gated = false;     // queue members wait for the group's verdict
+    bool gated = false;     // queue members and logs wait for the group's verdict
     std::string tree = {};  // its name, unless the part is for a group
   };
   // Copies for queue members that wait for their group's access list.
@@ -61,7 +63,6 @@ class Router {
   void pass_gate(Job& job, const Indices& items, Path path);
   void open_gate(const wire::GroupName& name);
   void watch_progress(const Job& job);
-  void touch(Job& job);
   void retire(Job& job);
 
   const Host& host_;
@@ -71,6 +72,7 @@ class Router {
   std::vector<Job*> touched_;
   Dispatcher dispatcher_;
   const std::function<void()> after_completion_;
+  LogCopies logs_;
 
   std::map<std::uint64_t, Job> jobs_;
   std::uint64_t last_job_ = 0;

@@ -51,6 +51,7 @@ void write_filter(const Filter& filter, interest::Filter& to) {
   to.set_active(filter.active);
   to.set_token_key(filter.token_key);
   to.set_token_only(filter.token_only);
+  to.set_log(filter.log);
 }
 
 Table::~Table() {
@@ -168,7 +169,8 @@ void Table::set_filter(Owner& owner, const interest::Filter& entry, MonoTime now
       entry.id(),
       mix64(peer.id.high64() ^ mix64(peer.incarnation ^ mix64(entry.id()))),
       peer.zone == peers_[self_].zone,
-      now - std::chrono::milliseconds(entry.age_ms())};
+      now - std::chrono::milliseconds(entry.age_ms()),
+      entry.log()};
   if (index_.add(filter) && is_new) news.texts.push_back(filter);
   if (filter.active && entry.age_ms() != 0) news.late_filters.push_back(filter);
 }

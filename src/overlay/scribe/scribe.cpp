@@ -266,9 +266,9 @@ void Scribe::create(const wire::GroupName& name, wire::GroupMode mode, Completio
 
 void Scribe::create(const wire::GroupName& name, wire::GroupMode mode, wire::AccessRef access,
                     const TokenKey& key, CreateCompletion done, bool ignore_subscribers,
-                    std::uint64_t first_store) {
+                    const LogDefinition& log) {
   parts_->requests.create(name, mode, std::move(access), key, std::move(done), ignore_subscribers,
-                          first_store);
+                          log);
   parts_->tell_later();
 }
 

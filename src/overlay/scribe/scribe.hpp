@@ -59,7 +59,7 @@ class Scribe final : public pastry::Application {
   // here and below: shown where a list asks for one.
   void create(const wire::GroupName& name, wire::GroupMode mode, wire::AccessRef access,
               const TokenKey& key, CreateCompletion done, bool ignore_subscribers = false,
-              std::uint64_t first_store = 0);
+              const LogDefinition& log = {});
   // Done when this node is in the tree: a publish made from then on reaches it.
   void join(const wire::GroupName& name, Completion done, const TokenKey& key = nullptr);
   void leave(const Id& group);

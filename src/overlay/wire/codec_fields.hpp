@@ -55,6 +55,7 @@ namespace canopy::wire::detail {
 
 // Far above any real stream, so that receivers can add to chunk numbers without an overflow.
 inline constexpr std::uint64_t chunk_number_max = std::uint64_t{1} << 62;
+inline constexpr std::size_t subjects_bytes_max = 8192;
 
 template <class T>
 bool is_set(const T& value) {
@@ -156,10 +157,11 @@ FIELDS_OF(GroupState) {
   SCALARS(mode, epoch, version, created);
   OPTIONAL(closed);
   OPTIONAL(access);
-  SCALARS(life, deleted_for_ms, first_store, first_gateway);
+  SCALARS(life, deleted_for_ms, first_store, first_gateway, subjects);
   SCALAR_AS(log_removed_life, log_removed.life);
   SCALAR_AS(log_removed_store, log_removed.store);
   SCALARS(ignore_subscribers, last_number);
+  codec.limit_size(value.subjects.size(), subjects_bytes_max, "subjects");
 }
 
 FIELDS_OF(ChunkRange) {

@@ -79,6 +79,7 @@ struct GroupState {
   std::uint64_t first_store = 0;     // of a durable group: the only store that may create its log
   LogRemoval log_removed = {};       // the latest one, of any life
   std::string first_gateway = {};    // the name of a gateway of `first_store`, for error messages
+  Buffer subjects = {};              // of a durable group: an encoded durable::Subjects
 
   bool deleted() const noexcept { return life % 2 == 1; }
 };

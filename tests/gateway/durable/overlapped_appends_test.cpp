@@ -63,10 +63,11 @@ class OverlappedAppends : public testing::TestWithParam<std::uint64_t>, public d
         wire::Publish message;
         message.id.sequence = sequence;
         message.body = body;
-        appender.append(message, [=, this](errc error, const wire::Position& last) {
-          EXPECT_EQ(results.size() + 1, sequence);
-          results.push_back({error, last.sequence});
-        });
+        appender.append(message, {},
+                        [=, this](errc error, std::span<const scribe::StoredRun> runs) {
+                          EXPECT_EQ(results.size() + 1, sequence);
+                          results.push_back({error, runs.empty() ? 0 : runs.front().last.sequence});
+                        });
       });
     while (!tasks.empty()) {
       const auto next = tasks.extract(tasks.begin());

@@ -1,18 +1,22 @@
 #include "overlay/node/subscriptions/log_reader.hpp"
 
+#include <canopy/pattern.hpp>
+
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/client.hpp"
 #include "overlay/durable/read_progress.hpp"
 #include "overlay/node/convert/access_text.hpp"
 #include "overlay/node/convert/values.hpp"
 #include "overlay/node/subscriptions/message_run.hpp"
-#include "overlay/wire/batch.hpp"
+#include "overlay/wire/named_batch.hpp"
 
 namespace canopy::node {
 
 bool LogReader::is_needed(durable::Client& client, const Id& group, const JoinOptions& options) {
   const scribe::Scribe& scribe = client.host().scribe;
-  if (scribe.is_durable(group) || options.from || !options.consumer.empty()) return true;
+  if (scribe.is_durable(group) || options.from || !options.consumer.empty() ||
+      !options.filter.empty())
+    return true;
   // After a restart of the whole ring, the group may look new until a gateway has restored it.
   return options.resume_after && durable::is_log_epoch(options.resume_after->epoch) &&
          scribe.access_version(group) == 0 && !scribe.history(group);
@@ -113,8 +117,9 @@ void LogReader::on_multicast(const wire::Multicast& multicast, Message run) {
     progress_->poll();
   } else {
     const StreamPosition first{run.epoch, run.position};
-    Run live{std::move(run), multicast.count};
-    const bool used = progress_->continues(first) && deliver(live);
+    Run live{std::move(run), multicast.count, skips(name_.name)};
+    // The multicast of messages that the log has captured lacks their names.
+    const bool used = !multicast.in_filters && progress_->continues(first) && deliver(live);
     progress_->on_multicast({first.epoch, first.sequence + multicast.count - 1}, used);
   }
   read();
@@ -144,26 +149,64 @@ void LogReader::on_page(const durable::Answer& answer) {
     progress_->advance_to(head.first());
   }
   std::uint64_t end = progress_->next();
-  for (const std::string& bytes : answer.chunks()) {
-    if (!add_chunk(bytes) || page_.back().message.position > end) return fail(errc::protocol);
-    end = std::max(end, page_.back().message.position + page_.back().count);
-  }
+  for (const std::string& bytes : answer.chunks())
+    if (!add_chunk(bytes, end)) return fail(errc::protocol);
   on_drained();
 }
 
-bool LogReader::add_chunk(const std::string& bytes) {
+bool LogReader::skips(std::string_view name) const {
+  return !options_.filter.empty() && !pattern_matches(options_.filter, name);
+}
+
+// `end` is the position after the page so far.
+bool LogReader::add_chunk(const std::string& bytes, std::uint64_t& end) {
   const auto chunk = std::make_shared<durable::Chunk>();
-  if (!durable::parse(bytes, *chunk) || !durable::is_valid(*chunk)) return false;
+  if (!durable::parse(bytes, *chunk) || !durable::is_valid(*chunk) || chunk->position() > end)
+    return false;
+  end = std::max(end, chunk->position() + chunk->count());
   Message message;
   message.group = to_group_name(name_);
   message.id = to_message_id(durable::first_id(*chunk));
   message.epoch = durable::position_in(progress_->head(), chunk->position()).epoch;
   message.position = chunk->position();
+  if (!chunk->names().empty()) {
+    add_named(std::move(message), *chunk);
+    return true;
+  }
   std::string_view payload = chunk->batch();
   if (chunk->count() == 1) payload = wire::BatchReader(payload, 1).next_payload(message.headers);
   message.payload = Payload(chunk, payload);
-  page_.push_back({std::move(message), chunk->count()});
+  page_.push_back({std::move(message), chunk->count(), skips(name_.name)});
   return true;
+}
+
+// Divides the chunk into runs that the filter takes and runs that it skips.
+void LogReader::add_named(Message first, const durable::Chunk& chunk) {
+  first.group.name.clear();
+  std::string_view names = chunk.names();
+  wire::BatchWriter taken;
+  const auto end_run = [&](std::uint32_t end) {
+    if (taken.count() == 0) return;
+    first.position = chunk.position() + end - taken.count();
+    node::Run run = run_of_named(first, taken.finish(), SIZE_MAX);
+    page_.push_back({std::move(run.message), run.count});
+  };
+  wire::BatchReader contents(chunk.batch(), chunk.count());
+  for (std::uint32_t index = 0; index < chunk.count(); ++index) {
+    const wire::NamedEntry entry{chunk.sequence() + index, wire::take_name(names), contents.next()};
+    if (!skips(entry.name)) {
+      if (!taken.has_room_for(entry.size())) end_run(index);
+      entry.append_to(taken);
+      continue;
+    }
+    end_run(index);
+    if (index == 0 || !page_.back().skipped) {
+      page_.push_back({{}, 0, true});
+      page_.back().message.position = chunk.position() + index;
+    }
+    ++page_.back().count;
+  }
+  end_run(chunk.count());
 }
 
 void LogReader::on_drained() {
@@ -177,6 +220,11 @@ bool LogReader::deliver(Run& run) {
   const std::uint64_t next = progress_->next();
   const std::uint64_t known = next - run.message.position;
   if (known >= run.count) return true;
+  if (run.skipped) {
+    progress_->advance_to(run.message.position + run.count);
+    subscription_->skip_to(durable::position_in(progress_->head(), progress_->next() - 1));
+    return true;
+  }
   if (known != 0) take_from_run(run.message, run.count, static_cast<std::uint32_t>(known), nullptr);
   run.count -= static_cast<std::uint32_t>(known);
   run.message.last = next == marked_last_;

@@ -13,6 +13,7 @@
 namespace canopy::durable {
 class Answer;
 class Call;
+class Chunk;
 class Client;
 class ReadProgress;
 }  // namespace canopy::durable
@@ -41,6 +42,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   struct Run {
     Message message;
     std::uint32_t count = 0;
+    bool skipped = false;  // by JoinOptions::filter
   };
   using Step = void (LogReader::*)(const durable::Answer&);
 
@@ -51,7 +53,9 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   std::uint64_t resume(const durable::Answer& answer, const StreamPosition& after);
   void read();
   void on_page(const durable::Answer& answer);
-  bool add_chunk(const std::string& bytes);
+  bool add_chunk(const std::string& bytes, std::uint64_t& end);
+  void add_named(Message first, const durable::Chunk& chunk);
+  bool skips(std::string_view name) const;
   bool deliver(Run& run);
   void tick_later();
   void tick();

@@ -25,6 +25,7 @@ void take_from_mixed_run(Message& run, std::uint32_t count, std::uint32_t taken,
     const std::string_view entry = reader.next();
     if (events)
       fill(std::get<Message>(events->emplace_back(run)), wire::NamedEntry::parse(entry), batch);
+    if (run.epoch != 0) ++run.position;
   }
   if (count - taken == 1) return fill(run, wire::NamedEntry::parse(reader.next()), batch);
   run.payload = Payload(batch.owner(), reader.rest());
@@ -110,6 +111,7 @@ void split_mixed_run(const Message& run, std::uint32_t count,
       part.payload = to_payload(writer.finish().body);
     }
     visit(part, length);
+    if (part.epoch != 0) part.position += length;
   }
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +15,7 @@
 
 #include "base/id.hpp"
 #include "overlay/scribe/common/order_item.hpp"
+#include "overlay/wire/log_labels.hpp"
 #include "overlay/wire/message.hpp"
 
 namespace canopy::scribe {
@@ -31,6 +33,13 @@ struct AnycastRoom {
   std::uint32_t backlog = 0;            // unprocessed anycasts of the least loaded one with room
   std::uint32_t unprocessed = 0;        // of all together
   bool has_responders = true;           // with or without room
+};
+
+// Consecutive messages of a batch that have consecutive positions in a log.
+struct StoredRun {
+  std::uint32_t count = 0;
+  wire::Position last = {};
+  bool repeated = false;  // the log had their publish ids, and these are the earlier positions
 };
 
 class Events {
@@ -55,11 +64,14 @@ class Events {
 
   // A publish to a durable group is stored before it is multicast. stores() says whether the group
   // is known to be durable. store() returns false if this host has no access to storage; otherwise
-  // it later reports the position of the last message, in the order of the calls, or
+  // it later reports the positions of all messages, in the order of the calls, or
   // errc::unsupported if the group is not durable after all. Neither may call Scribe.
-  using Stored = std::function<void(errc, const wire::Position&)>;
+  using Stored = std::function<void(errc, std::span<const StoredRun>)>;
   virtual bool stores(const Id& /*group*/) { return false; }
-  virtual bool store(const wire::Publish& /*publish*/, const Stored& /*done*/) { return false; }
+  virtual bool store(const wire::Publish& /*publish*/, wire::LogLabels&& /*labels*/,
+                     const Stored& /*done*/) {
+    return false;
+  }
 
   // A child started or stopped lagging. These three must not call Scribe.
   virtual void child_lagging(const wire::GroupName& /*group*/, PeerRef /*child*/,

@@ -13,6 +13,7 @@
 #include "base/peer.hpp"
 #include "base/time.hpp"
 #include "overlay/scribe/common/access_control.hpp"
+#include "overlay/wire/log_labels.hpp"
 #include "overlay/wire/scribe_messages.hpp"
 
 namespace canopy::scribe {
@@ -32,6 +33,8 @@ struct PublishOutcome {
   bool persisted = false;
   bool no_members = false;
   bool without_group = false;
+  bool duplicate = false;      // the log had these publish ids already
+  std::string stored_in = {};  // as in PublishResult
 };
 
 struct PublishTerms {
@@ -51,6 +54,15 @@ struct PublishTerms {
   // For pattern::Router, as in PublishOptions.
   std::uint64_t origin = 0;
   std::string only_queue = {};
+  // For a durable group. With names, the batch is stored without asking the root for the mode.
+  wire::LabelsRef labels = nullptr;
+};
+
+// What the definition of a durable group has beside its mode. See wire::GroupState.
+struct LogDefinition {
+  std::uint64_t first_store = 0;
+  std::string first_gateway = {};
+  Buffer subjects = {};
 };
 
 // Of a create. `mode`: the group's, also where that is the error.

@@ -46,6 +46,8 @@ struct PendingPublish {
   std::uint64_t transmission = 0;  // the latest one, as numbered by its lane's LinkTransit
   std::uint64_t link_seen_at = 0;  // LinkStatus::bytes_sent at its last review
   std::function<void()> on_wait = nullptr;
+  wire::LabelsRef labels = nullptr;  // of the batch that was submitted
+  bool duplicate = false;
 };
 
 class PublishTable {

@@ -34,6 +34,16 @@ bool is_storable(const PendingPublish& publish) {
   return !publish.message.stored && !is_request(publish);
 }
 
+// Splits off the first `count` messages, which must not be all.
+PendingPublish take_front(PendingPublish& publish, std::uint32_t count) {
+  PendingPublish front = publish;
+  front.message = wire::slice(publish.message, 0, count);
+  front.message.ack = publish.message.ack;
+  publish.message = wire::slice(publish.message, count, publish.message.count - count);
+  publish.offset += count;
+  return front;
+}
+
 // Waiting for a root that makes progress is not a timeout. A request keeps its own deadline.
 void restart_timeout(PendingPublish& publish, MonoTime from) {
   if (!is_request(publish)) publish.deadline = std::max(publish.deadline, from + publish.time);
@@ -97,7 +107,9 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
   publish.replies_until = terms.replies_until;
   publish.chain = terms.chain;
   publish.on_wait = terms.on_wait;
-  if (is_storable(publish) && core_.events.stores(group)) {
+  publish.labels = terms.labels;
+  const bool is_captured = terms.labels && !terms.labels->names.empty();
+  if (is_storable(publish) && (is_captured || core_.events.stores(group))) {
     store(std::move(publish));
     return id;
   }
@@ -121,16 +133,29 @@ void Publisher::store(PendingPublish publish) {
   const auto waiting = std::make_shared<PendingPublish>(std::move(publish));
   if (!waiting->done) waiting->done = [](const PublishOutcome&) {};
   queued_bytes_ += memory_of(*waiting);
-  const auto done = [this, waiting](errc error, const wire::Position& last) {
-    stored(*waiting, error, last);
+  const auto done = [this, waiting](errc error, std::span<const StoredRun> runs) {
+    for (; runs.size() > 1; runs = runs.subspan(1)) {
+      queued_bytes_ -= memory_of(*waiting);
+      PendingPublish part = take_front(*waiting, runs.front().count);
+      queued_bytes_ += memory_of(part) + memory_of(*waiting);
+      stored(part, error, runs.front());
+    }
+    stored(*waiting, error, runs.empty() ? StoredRun{} : runs.front());
   };
-  if (!core_.events.store(waiting->message, done)) done(errc::no_storage, {});
+  wire::LogLabels labels;
+  if (waiting->labels) labels = waiting->labels->slice(waiting->offset, waiting->message.count);
+  if (!core_.events.store(waiting->message, std::move(labels), done)) done(errc::no_storage, {});
 }
 
-void Publisher::stored(PendingPublish& publish, errc error, const wire::Position& last) {
+void Publisher::stored(PendingPublish& publish, errc error, const StoredRun& run) {
   if (error == errc{}) {
-    publish.message.stored = last;
+    publish.message.stored = run.last;
     publish.chain = 0;  // it can no longer fail
+  }
+  if (run.repeated) {
+    queued_bytes_ -= memory_of(publish);
+    publish.duplicate = true;
+    return tell(publish, {});
   }
   const bool proceeds = error == errc{} || error == errc::unsupported;
   if (!proceeds || core_.departing) {
@@ -280,11 +305,7 @@ PendingPublish Publisher::dequeue(Lane& lane, bool whole) {
     lane.queued.pop_front();
     return publish;
   }
-  PendingPublish first = front;
-  first.message = wire::slice(front.message, 0, 1);
-  first.message.ack = front.message.ack;
-  front.message = wire::slice(front.message, 1, front.message.count - 1);
-  ++front.offset;
+  PendingPublish first = take_front(front, 1);
   queued_bytes_ += memory_of(front);
   return first;
 }
@@ -526,6 +547,7 @@ void Publisher::tell(PendingPublish& pending, const wire::PublishAck& ack) {
   if (const wire::Position& last = pending.message.stored) {
     outcome.error = {};
     outcome.persisted = true;
+    outcome.duplicate = pending.duplicate;
     outcome.epoch = last.epoch;
     outcome.sequence = last.sequence - (outcome.count - 1);
   }

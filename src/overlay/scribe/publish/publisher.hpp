@@ -101,7 +101,7 @@ class Publisher {
   bool postpone_retry(PendingPublish& pending);
 
   void store(PendingPublish publish);
-  void stored(PendingPublish& publish, errc error, const wire::Position& last);
+  void stored(PendingPublish& publish, errc error, const StoredRun& run);
   void store_all(const Id& group);
 
   bool is_local_root(const Id& group) const;

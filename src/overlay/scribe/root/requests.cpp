@@ -25,7 +25,7 @@ constexpr std::size_t reply_children_max = 1024;  // as the codec carries them
 
 void Requests::create(const wire::GroupName& name, wire::GroupMode mode, wire::AccessRef access,
                       const TokenKey& key, CreateCompletion done, bool ignore_subscribers,
-                      std::uint64_t first_store) {
+                      const LogDefinition& log) {
   errc error{};
   if (!valid_name(name)) error = errc::bad_name;
   if (access && grants_of(*access) > wire::grants_max) error = errc::limit;
@@ -38,7 +38,9 @@ void Requests::create(const wire::GroupName& name, wire::GroupMode mode, wire::A
   message.state.name = name;
   message.state.mode = mode;
   message.state.ignore_subscribers = ignore_subscribers;
-  message.state.first_store = first_store;
+  message.state.first_store = log.first_store;
+  message.state.first_gateway = log.first_gateway;
+  message.state.subjects = log.subjects;
   message.state.access = std::move(access);
   message.proof = core_.access.prove(message.state.group, wire::Right::create, key);
   message.origin = core_.self;

@@ -33,7 +33,7 @@ class Requests {
   // `access`: the list that it is to have; null: everybody may everything.
   void create(const wire::GroupName& name, wire::GroupMode mode, wire::AccessRef access,
               const TokenKey& key, CreateCompletion done, bool ignore_subscribers,
-              std::uint64_t first_store);
+              const LogDefinition& log);
   void tree(const Id& group, PeerRef peer, const TokenKey& key, TreeCompletion done);
   void members(const wire::GroupName& name, const TokenKey& key, MemberCountCompletion done);
 

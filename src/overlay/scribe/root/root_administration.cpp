@@ -30,6 +30,8 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
     state.mode = wished.mode;
     state.ignore_subscribers = wished.ignore_subscribers;
     state.first_store = wished.first_store;
+    state.first_gateway = wished.first_gateway;
+    state.subjects = wished.subjects;
     state.created = true;
     state.access = new_list(nullptr, wished.access);
     if (record) {  // once more
@@ -49,6 +51,8 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
     record->state.created = true;
     record->state.ignore_subscribers = wished.ignore_subscribers;
     record->state.first_store = wished.first_store;
+    record->state.first_gateway = wished.first_gateway;
+    record->state.subjects = wished.subjects;
     if (wished.access) record->state.access = new_list(record->state.access, wished.access);
     roots_.access_changed(id, *record);
   }

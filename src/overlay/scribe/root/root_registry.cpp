@@ -155,6 +155,7 @@ wire::GroupState merged(const wire::GroupState& a, const wire::GroupState& b) {
   state.created = a.created || b.created;
   state.ignore_subscribers = a.ignore_subscribers || b.ignore_subscribers;
   state.first_store = std::max(a.first_store, b.first_store);
+  state.subjects = a.subjects.view() < b.subjects.view() ? b.subjects : a.subjects;
   state.access = merged(a.access, b.access);
   return state;
 }

@@ -333,6 +333,7 @@ struct Multicast {
   MulticastId id;
   std::vector<std::pair<std::string, std::string>> headers;
   Buffer body;
+  std::string shown_group = {};  // if it is not that of the bridge
 };
 // Each becomes at most one message, whatever is asked again. The result is a
 // Bridge, with these counted.

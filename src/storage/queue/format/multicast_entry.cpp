@@ -35,7 +35,8 @@ MulticastEntry entry_of(Multicast multicast, std::string_view shown_group, bool 
                         const Limits& limits) {
   MulticastEntry made;
   SendEntry& entry = made.entry;
-  entry.attributes = attributes_of(multicast.id, shown_group);
+  entry.attributes = attributes_of(
+      multicast.id, multicast.shown_group.empty() ? shown_group : multicast.shown_group);
   made.encoded = !is_message_text(multicast.body.view());
   if (made.encoded) {
     entry.attributes["canopy.encoding"] = {"String", false, "base64"};
