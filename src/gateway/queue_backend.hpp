@@ -35,6 +35,9 @@ class QueueBackend final : public gateway::Service {
   void cancelled(const std::shared_ptr<gateway::Call>& call) override;
   void give_back(queue::QueueName queue, std::vector<std::string> receipt_handles) override;
   std::string problem() const override;
+  bool has_oldest_gateways() const override {
+    return is_clustered() && cluster_->has_oldest_gateways();
+  }
 
   bool is_clustered() const { return router_ != nullptr; }
   // Null on a gateway that has PostgreSQL and no data directory.

@@ -27,7 +27,7 @@ class Actions:
     def test_queues(self):
         url = self.make_queue()
         name = url.rsplit("/", 1)[1]
-        self.assertEqual(url, f"{self.server.url}/queue/{sdk.REGION}/{ACCOUNT}/{name}")
+        self.assertEqual(url, f"{self.server.url}/{ACCOUNT}_{sdk.REGION}/{name}")
         self.assertEqual(self.sqs.get_queue_url(QueueName=name)["QueueUrl"], url)
         self.assertIn(url, self.sqs.list_queues(QueueNamePrefix=name)["QueueUrls"])
         self.assertNotIn("QueueUrls", self.sqs.list_queues(QueueNamePrefix="none such"))
@@ -230,8 +230,8 @@ class Anonymous(unittest.TestCase):
         with Server("--anonymous") as server:
             urls = [client_of(server.url, key, "x").create_queue(QueueName="q")["QueueUrl"]
                     for key in ("test", "999988887777")]
-            base = f"{server.url}/queue/{sdk.REGION}"
-            self.assertEqual(urls, [f"{base}/000000000000/q", f"{base}/999988887777/q"])
+            self.assertEqual(urls, [f"{server.url}/{account}_{sdk.REGION}/q"
+                                    for account in ("000000000000", "999988887777")])
             url, = client_of(server.url, "999988887777", "x").list_queues()["QueueUrls"]
             self.assertEqual(url, urls[1])
 

@@ -35,7 +35,7 @@ class Actions:
     def test_queues(self):
         url = self.make_queue(DelaySeconds="0")
         name = url.rsplit("/", 1)[1]
-        self.assertEqual(url, f"{self.server.url}/queue/{sdk.REGION}/{ACCOUNT}/{name}")
+        self.assertEqual(url, f"{self.server.url}/{ACCOUNT}_{sdk.REGION}/{name}")
         self.assertEqual(self.sqs.get_queue_url(QueueName=name)["QueueUrl"], url)
         self.assertEqual(self.sqs.list_queues(QueueNamePrefix=name)["QueueUrls"], [url])
         self.assertEqual(self.attribute(url, "QueueArn"), f"arn:aws:sqs:{REGION}:{ACCOUNT}:{name}")

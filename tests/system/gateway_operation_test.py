@@ -38,7 +38,7 @@ class Requests(GatewayCase):
                 "X-Amz-Date": "20260101T000000Z",
                 "Authorization": f"AWS4-HMAC-SHA256 Credential={key}/20260101/eu-west-1/sqs/"
                                  "aws4_request, SignedHeaders=host, Signature=0"})
-            self.assertIn("/queue/eu-west-1" + QUEUE_PATH, answer.text, key)
+            self.assertIn("/000000000000_eu-west-1/q", answer.text, key)
         form = f"Action=SendMessage&MessageBody=AWSAccessKeyId={OTHER_ACCOUNT}"
         self.assertEqual(self.http("POST", QUEUE_PATH, form).status, 200)
 

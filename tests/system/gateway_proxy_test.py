@@ -144,8 +144,8 @@ class QueueUrls(GatewayCase):
         for region in ("eu-west-1", "local", "us-east-1"):
             client = self.client(region=region)
             url = client.create_queue(QueueName="q")["QueueUrl"]
-            infix = "" if region == "us-east-1" else "/queue/" + region
-            self.assertEqual(url, self.daemon.url + infix + QUEUE_PATH)
+            suffix = "" if region == "us-east-1" else "_" + region
+            self.assertEqual(url, f"{self.daemon.url}/{ACCOUNT}{suffix}/q")
             self.assertEqual(client.get_queue_url(QueueName="q")["QueueUrl"], url)
             self.assertEqual(client.list_queues()["QueueUrls"], [url])
             client.send_message(QueueUrl=self.daemon.url + QUEUE_PATH, MessageBody=region)

@@ -308,8 +308,7 @@ class QueueTest(DaemonCase):
         elsewhere = ("--account", "111122223333", "--region", "eu-west-1")
         self.assertEqual(self.ask("ls", *elsewhere), {"queues": []})
         self.assertEqual(self.queue("create", name, *elsewhere),
-                         f"created {self.daemon.queues_url()}/queue/eu-west-1/"
-                         f"111122223333/{name}\n")
+                         f"created {self.daemon.queues_url()}/111122223333_eu-west-1/{name}\n")
         self.queue("send", name, "there", *elsewhere)
         self.assertEqual(self.depth(name), 0)
         self.assertEqual(self.queue("receive", name, "--delete", *elsewhere), "there\n")

@@ -13,7 +13,7 @@ bool is_prefix_segment(std::string_view segment) {
     if (segment == reserved) return false;
   std::string encoded;
   percent_encode(segment, false, encoded);
-  return encoded == segment && !queue::is_account_id(segment);
+  return encoded == segment && !queue::is_account_id(segment) && !is_regional_account(segment);
 }
 
 }  // namespace
@@ -27,6 +27,11 @@ std::optional<BaseUrl> parse_base_url(std::string_view text) {
   if (!is_authority(origin.substr(host_begin)) || longest_prefix(prefix) != prefix)
     return std::nullopt;
   return BaseUrl{std::string(origin), std::string(prefix)};
+}
+
+bool is_regional_account(std::string_view segment) {
+  const std::size_t separator = segment.find('_');
+  return separator != std::string_view::npos && queue::is_account_id(segment.substr(0, separator));
 }
 
 std::string_view longest_prefix(std::string_view path) {

@@ -17,6 +17,9 @@ struct BaseUrl {
 // Accepts http and https URLs whose path is a valid prefix. Trailing slashes are dropped.
 std::optional<BaseUrl> parse_base_url(std::string_view text);
 
+// Whether a path segment has the form ACCOUNT_REGION, with which a queue's path can begin.
+bool is_regional_account(std::string_view segment);
+
 // The longest start of the path that is valid as a prefix. The segments of a prefix consist of
 // unreserved characters, and none is a word with which one of the gateway's own paths begins. So a
 // path has only one meaning, whether or not a proxy has removed the prefix.

@@ -59,6 +59,18 @@ UrlParts parts_of(std::string_view url) {
   return parts;
 }
 
+// Clients of emulators also sign for regions such as "local".
+std::optional<queue::QueueName> queue_in_region(std::string_view encoded_region,
+                                                std::string_view account, std::string_view name) {
+  constexpr std::size_t region_bytes_max = 64;
+  std::string region;
+  percent_decode(encoded_region, false, region);
+  if (name.empty() || region.size() > region_bytes_max || !is_valid_name(region) ||
+      queue::is_hidden_region(region))
+    return std::nullopt;
+  return queue::QueueName{std::move(region), std::string(account), std::string(name)};
+}
+
 }  // namespace
 
 std::string_view region_of_host(std::string_view host) {
@@ -94,17 +106,13 @@ std::optional<queue::QueueName> parse_queue_url(std::string_view url, const Plac
   const std::string_view path = without_trailing_slashes(without_prefix(parts.path, prefix));
   if (!path.starts_with('/')) return std::nullopt;
   const auto [steps, count] = split<5>(path.substr(1), '/');
-  if (count == 4 && steps[0] == "queue" && is_account(steps[2])) {
-    // Clients of emulators also sign for regions such as "local".
-    constexpr std::size_t region_bytes_max = 64;
-    std::string region;
-    percent_decode(steps[1], false, region);
-    if (region.size() > region_bytes_max || !is_valid_name(region) ||
-        queue::is_hidden_region(region))
-      return std::nullopt;
-    return named(region, steps[2], steps[3]);
-  }
+  if (count == 4 && steps[0] == "queue" && is_account(steps[2]))
+    return queue_in_region(steps[1], steps[2], steps[3]);
   if (count != 2) return std::nullopt;
+  if (is_regional_account(steps[0])) {
+    const std::size_t separator = steps[0].find('_');
+    return queue_in_region(steps[0].substr(separator + 1), steps[0].substr(0, separator), steps[1]);
+  }
   if (is_account(steps[0])) return named(region_of_host(parts.host), steps[0], steps[1]);
   if (steps[0] == "queue") return named(region_of_host(parts.host), place.account, steps[1]);
   return std::nullopt;
@@ -113,12 +121,13 @@ std::optional<queue::QueueName> parse_queue_url(std::string_view url, const Plac
 std::string queue_url(const queue::QueueName& queue, const Place& place) {
   std::string_view implied = region_of_host(parts_of(place.origin).host);
   if (implied.empty()) implied = place.default_region;
-  std::string url = place.origin;
-  if (queue.region != place.region || (!implied.empty() && queue.region != implied)) {
-    url += "/queue/";
-    percent_encode(queue.region, false, url);
-  }
-  return fmt::format("{}/{}/{}", url, queue.account, queue.name);
+  if (queue.region == place.region && (implied.empty() || queue.region == implied))
+    return fmt::format("{}/{}/{}", place.origin, queue.account, queue.name);
+  std::string region;
+  percent_encode(queue.region, false, region);
+  if (place.long_urls)
+    return fmt::format("{}/queue/{}/{}/{}", place.origin, region, queue.account, queue.name);
+  return fmt::format("{}/{}_{}/{}", place.origin, queue.account, region, queue.name);
 }
 
 }  // namespace canopy::gateway

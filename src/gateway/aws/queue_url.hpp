@@ -19,17 +19,21 @@ struct Place {
   // QueueUrls may have any valid path prefix, not just that of `origin`. For local callers, who
   // cannot know which prefixes proxies announce.
   bool accepts_any_prefix = false;
+  // Gives the region in the long form, which is the only one that release 8ee1399 reads.
+  bool long_urls = false;
 };
 
 // Any of the forms that AWS or a local emulator has had:
 //   http://HOST/ACCOUNT/NAME, with the region in HOST if it is one of
 //     sqs.REGION.*, REGION.queue.*, queue.* and *.queue.amazonaws.com
 //   http://HOST/queue/REGION/ACCOUNT/NAME, http://HOST/queue/NAME
+// or Canopy's own http://HOST/ACCOUNT_REGION/NAME,
 // such a path alone, or a NAME without any '/'. The path may begin with the prefix of
 // place.origin and end with a slash. Nothing for any other text.
 std::optional<queue::QueueName> parse_queue_url(std::string_view url, const Place& place);
 
-// Uses the form with the region unless the short form already leads to the right region.
+// Uses ACCOUNT_REGION unless the account alone already leads to the right region. Either way the
+// path has two segments, as on AWS, because clients take it apart.
 std::string queue_url(const queue::QueueName& queue, const Place& place);
 
 // Whether the text is SCHEME://HOST and nothing more.

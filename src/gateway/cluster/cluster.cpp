@@ -465,6 +465,8 @@ void Cluster::give_back(QueueName queue, std::vector<std::string> receipt_handle
 
 std::string Cluster::problem() const { return assembly_->router->problem(); }
 std::vector<Counter> Cluster::counters() const { return assembly_->counters(); }
+bool Cluster::has_oldest_gateways() const { return assembly_->formats.has_oldest(); }
+
 const std::atomic<queue::FormatVersion>& Cluster::format() const {
   return assembly_->formats.format();
 }

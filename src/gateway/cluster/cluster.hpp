@@ -65,6 +65,7 @@ class Cluster final : public gateway::Service {
   void cancelled(const std::shared_ptr<gateway::Call>& call) override;
   void give_back(queue::QueueName queue, std::vector<std::string> receipt_handles) override;
   std::string problem() const override;
+  bool has_oldest_gateways() const override;
 
   std::vector<Counter> counters() const;
   // The newest format that all gateways can read.

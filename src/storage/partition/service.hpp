@@ -82,6 +82,9 @@ class Service {
 
   // Why the service does not work at the moment; empty: it does.
   virtual std::string problem() const { return {}; }
+
+  // Whether a gateway that reads only the oldest format is known to serve the same queues.
+  virtual bool has_oldest_gateways() const { return false; }
 };
 
 }  // namespace canopy::gateway

@@ -14,6 +14,7 @@ void FormatAgreement::saw(std::span<const GatewayAddress> gateways, MonoTime now
     last_seen_[std::clamp(gateway.format, queue::oldest_format, queue::current_format)] = now;
   std::erase_if(last_seen_, [now](const auto& seen) { return now - seen.second > format_memory; });
   format_ = last_seen_.begin()->first;
+  has_oldest_ = format_ == queue::oldest_format;
 }
 
 }  // namespace canopy::placement

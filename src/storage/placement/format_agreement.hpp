@@ -17,10 +17,14 @@ class FormatAgreement {
   void saw(std::span<const GatewayAddress> gateways, MonoTime now);
   // The oldest format until the first call of saw(). Any thread.
   const std::atomic<queue::FormatVersion>& format() const { return format_; }
+  // Whether a gateway with the oldest format counts. False until the first call of saw(). Any
+  // thread.
+  bool has_oldest() const { return has_oldest_; }
 
  private:
   std::map<queue::FormatVersion, MonoTime> last_seen_;
   std::atomic<queue::FormatVersion> format_ = queue::oldest_format;
+  std::atomic<bool> has_oldest_ = false;
 };
 
 }  // namespace canopy::placement

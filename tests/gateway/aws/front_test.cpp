@@ -116,7 +116,7 @@ TEST_F(FrontTest, TakesCallsOfThoseWhoAreKnownAlready) {
   EXPECT_EQ(std::get<queue::GetQueueUrl>(asked.action).queue, queue);
   EXPECT_EQ(asked.caller.principal, "alice");
   EXPECT_EQ(front_.finish(asked.reply, queue::GetQueueUrlResult{queue}).body,
-            R"({"QueueUrl":"http://h:1/queue/eu-west-1/111122223333/q"})");
+            R"({"QueueUrl":"http://h:1/111122223333_eu-west-1/q"})");
   EXPECT_EQ(std::get<Answer>(call("Dance", "{}")).status, 404U);
   EXPECT_EQ(std::get<Answer>(call("GetQueueUrl", "{")).status, 400U);
   EXPECT_NE(std::get<Answer>(call("GetCallerIdentity", "{}")).body.find("user/alice"),

@@ -1,5 +1,7 @@
 #include "gateway/aws/queue_url.hpp"
 
+#include <algorithm>
+
 #include <gtest/gtest.h>
 
 namespace canopy::gateway {
@@ -41,13 +43,36 @@ TEST(QueueUrl, RefusesWhatNamesNoQueue) {
   for (const char* url :
        {"", "q/", "a/b", "http://host", "http://host/", "http://host/q", "http://host/12345/q",
         "http://host/000000000000/", "http://host/000000000000/q/more",
-        "http://host/queue/ap-south-1/000000000000/q/more"})
+        "http://host/queue/ap-south-1/000000000000/q/more", "http://host/000000000000_/q",
+        "http://host/000000000000_eu-west-1/", "http://host/12345_eu-west-1/q",
+        "http://host/000000000000_sns%2Fus-east-1/t.topic"})
     EXPECT_EQ(parsed(url), "none") << url;
 }
 
 TEST(QueueUrl, IsToldByTheHostThatTheCallerUsed) {
   EXPECT_EQ(queue_url({"eu-west-1", "000000000000", "q"}, here),
             "http://gateway:9324/000000000000/q");
+}
+
+TEST(QueueUrl, HasTwoSegmentsThatLeadToItsRegionFromAnyOther) {
+  for (const char* origin : {"http://h:1", "https://h/a/b", "http://sqs.us-west-2.example.com"})
+    for (const char* region : {"us-east-1", "eu-west-1", "us-west-2", "local", "a_b c"}) {
+      const queue::QueueName name{region, "000000000000", "a_b.fifo"};
+      const std::string url = queue_url(name, {region, name.account, origin, "us-east-1"});
+      EXPECT_EQ(std::ranges::count(url.substr(std::string_view(origin).size()), '/'), 2) << url;
+      EXPECT_TRUE(url.ends_with("/a_b.fifo")) << url;
+      EXPECT_EQ(parse_queue_url(url, {"us-east-1", "111122223333", origin}), name) << url;
+      EXPECT_EQ(parse_queue_url(url, {"us-east-1", "111122223333", "http://other", {}, true}), name)
+          << url;
+    }
+}
+
+TEST(QueueUrl, HasTheLongFormForOlderGateways) {
+  Place mixed = here;
+  const queue::QueueName name{"ap-south-1", "000000000000", "q"};
+  EXPECT_EQ(queue_url(name, mixed), "http://gateway:9324/000000000000_ap-south-1/q");
+  mixed.long_urls = true;
+  EXPECT_EQ(queue_url(name, mixed), "http://gateway:9324/queue/ap-south-1/000000000000/q");
 }
 
 }  // namespace

@@ -10,7 +10,7 @@ const MessageAttributes = {
 
 async function standardQueue() {
   const QueueUrl = await createQueue("sdk", { VisibilityTimeout: "60" });
-  assert.match(QueueUrl, /^http:\/\/127\.0\.0\.1:\d+\/queue\/eu-west-1\/000000000000\/sdk$/);
+  assert.match(QueueUrl, /^http:\/\/127\.0\.0\.1:\d+\/000000000000_eu-west-1\/sdk$/);
   assert.deepEqual((await call("ListQueues", { QueueNamePrefix: "sdk" })).QueueUrls, [QueueUrl]);
   assert.equal((await call("ListQueues", { QueueNamePrefix: "none" })).QueueUrls, undefined);
   await call("SendMessage", { QueueUrl, MessageBody: body, MessageAttributes });
