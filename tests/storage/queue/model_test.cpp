@@ -159,7 +159,7 @@ class Schedule {
         }
       } else if (const auto removed = deletes_.extract(token)) {
         auto& [known, handle] = removed.mapped();
-        // An old handle's deletion does nothing on standard queues.
+        // On standard queues, an old handle deletes nothing while a later receiver holds it.
         if (outcome && known->handle == handle) known->deleted = true;
       }
     }

@@ -78,6 +78,24 @@ TEST(StandardQueue, AnOlderHandleDeletesNothingButMayChangeHowLongItIsHidden) {
   EXPECT_EQ(loop.counts("q"), (Texts{"0", "0", "0"}));
 }
 
+TEST(StandardQueue, AnyHandleDeletesAMessageThatNobodyHolds) {
+  for (const bool restarts : {false, true}) {
+    Loop loop;
+    loop.create("q");
+    loop.send("q", "m");
+    const auto first = loop.receive("q", 1, 0);
+    if (restarts) loop.restart();
+    ASSERT_EQ(loop.receive("q", 1, 1).size(), 1U);
+    loop.remove("q", first[0].receipt_handle);
+    EXPECT_EQ(loop.counts("q"), (Texts{"0", "1", "0"}));
+    loop.advance(1'000);
+    loop.remove("q", first[0].receipt_handle);
+    EXPECT_EQ(loop.counts("q"), (Texts{"0", "0", "0"}));
+    loop.restart();
+    EXPECT_TRUE(loop.receive("q").empty());
+  }
+}
+
 TEST(StandardQueue, AnExpiredHandleStillDeletesIfNobodyElseReceived) {
   Loop loop;
   loop.create("q");

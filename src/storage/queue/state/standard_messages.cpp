@@ -276,10 +276,10 @@ HandleState StandardMessages::state_of(const store::Reader& reader, const Receip
   }
   const Flight& flight = found->second;
   if (flight.state == State::removing) return HandleState::leaving;
-  // Known for other reasons than a receive of this term.
-  if (flight.receive == 0 && handle.term != term) return HandleState::expired;
-  if (handle.term != term || flight.receive != handle.receive) return HandleState::stale;
-  return flight.state == State::in_flight ? HandleState::current : HandleState::expired;
+  // While nobody holds the message, the handles of all its receives are alike.
+  if (flight.state == State::returned) return HandleState::expired;
+  return handle.term == term && flight.receive == handle.receive ? HandleState::current
+                                                                 : HandleState::stale;
 }
 
 void StandardMessages::begin_removal(const Position& at) {

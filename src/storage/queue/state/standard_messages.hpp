@@ -68,8 +68,8 @@ struct Pick {
 
 enum class HandleState : std::uint8_t {
   current,  // the message is in flight by this receive
-  expired,  // visible again, and nobody else has received it
-  stale,    // somebody else has received it since
+  expired,  // visible again; in a FIFO queue, also nobody else has received it
+  stale,    // somebody else has received it since, and in a standard queue still holds it
   leaving,  // a command that removes it is on the way
   gone,     // there is no such message
 };
