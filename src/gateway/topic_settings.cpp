@@ -56,7 +56,7 @@ void declare_http_delivery(OptionTable& table, TopicOptions& values) {
       .range(0s, 24h);
   table
       .add("sns.suspension-failures", limits.suspension_failures,
-           "consecutive failures within a minute that suspend an endpoint")
+           "messages that must fail in a row within a minute to suspend an endpoint")
       .range(1, 1'000'000);
 }
 
@@ -87,7 +87,7 @@ void declare_topic_limits(OptionTable& table, TopicOptions& values) {
   table.heading("sns", "Topics (Amazon's limits by default)");
   table
       .add("sns.message-size", limits.message_bytes_max,
-           "largest message or batch, with attributes")
+           "default for the largest message or batch, with attributes")
       .bytes()
       .range(1'024, mebibyte);
   table

@@ -105,6 +105,31 @@ class MixedGatewaysTest(unittest.TestCase):
         self.assertCountEqual([message["Body"] for message in receive_all(released, "feed")],
                               ["first", "second"])
 
+    def test_a_released_gateway_reads_the_urls_and_attributes_of_a_current_one(self):
+        owner = self.start(CURRENT, "owner")
+        released = self.start(self.released, "released", "--storage-forward-only")
+        self.wait_for_owner(released, "owner")
+        self.ring.wait_for(lambda: owner.json("storage", "ls")["format"] == 1, TIMEOUT_S,
+                           "the gateways to agree on the oldest format")
+        url = owner.json("queue", "create", "west", "--region", "eu-west-1")["url"]
+        for text in ("deleted", "kept"):
+            released.run("queue", "send", url, text)
+        (earlier, _) = (released.sqs("ReceiveMessage", QueueUrl=url, VisibilityTimeout=0,
+                                     MaxNumberOfMessages=10)["Messages"] for _ in range(2))
+        released.sqs("DeleteMessage", QueueUrl=url, ReceiptHandle=earlier[0]["ReceiptHandle"])
+        owner.run("queue", "create", "feed")
+        owner.run("topic", "create", "news", "--attribute", "MaximumMessageSize=2048")
+        owner.run("topic", "subscribe", "news", "sqs", "feed", "--raw", "--filter", '{"a": null}')
+        self.start(self.released, "successor")
+        owner.daemon.process.kill()
+        owner.daemon.process.wait()
+        self.ring.daemons.remove(owner.daemon)
+        self.wait_for_owner(released, "successor")
+        left = released.sqs("ReceiveMessage", QueueUrl=url, MaxNumberOfMessages=10)["Messages"]
+        self.assertEqual([message["Body"] for message in left], ["kept"])
+        released.run("topic", "publish", "news", "after the takeover")
+        wait_for_message(self.ring, released, "feed", "after the takeover")
+
     def test_released_owner(self):
         self.check(self.released, CURRENT)
 

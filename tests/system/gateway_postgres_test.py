@@ -17,6 +17,7 @@ SKIPPED = 77
 MAIN = [
     "gateway_answers_test.py",
     "gateway_errors_test.py",
+    "gateway_portability_test.py -k Queues -k DeadLetters",
     "topic_crash_test.py",
     "gateway_test.py -k Receiving -k stays_deleted -k deduplication_id_survive",
 ]
@@ -25,6 +26,7 @@ REMAINING = [
     "gateway_test.py -k Options -k Signals -k survives_kill_9",
     "gateway_operation_test.py -k Requests -k Tls -k localstack -k declared -k missing_queue "
     "-k cors -k reload",
+    "gateway_portability_test.py -k Topics -k NullMembers",
     "gateway_access_test.py",
     "gateway_clients_test.py",
     "gateway_proxy_test.py",

@@ -1,18 +1,45 @@
 #!/usr/bin/env python3
 """Delivery to HTTP and HTTPS subscribers, which are loopback servers of this test."""
+import hashlib
 import json
 import pathlib
 import ssl
 import time
 import unittest
+import urllib.request
 
-from harness.clients.sns_endpoint import ENDLESS_BODY, HANG, Endpoint
+from harness.clients.sns_endpoint import ENDLESS_BODY, HANG, Endpoint, Handler
 from lib.gateway_daemon import eventually
 from lib.topic_case import TOPIC, TopicCase, redrive
 
 
 def immediate_retries(count):
     return json.dumps({"healthyRetryPolicy": {"numRetries": count, "numNoDelayRetries": count}})
+
+
+class DigestHandler(Handler):
+    """Admits user:secret by digest authentication (RFC 2617)."""
+
+    def is_authenticated(self):
+        def md5(*parts):
+            return hashlib.md5(":".join(parts).encode()).hexdigest()
+
+        method, _, rest = self.headers.get("Authorization", "").partition(" ")
+        if method != "Digest":
+            return False
+        given = urllib.request.parse_keqv_list(urllib.request.parse_http_list(rest))
+        return given["response"] == md5(md5("user", "r", "secret"), "n", given["nc"],
+                                        given["cnonce"], "auth", md5("POST", self.path))
+
+    def do_POST(self):
+        if self.is_authenticated():
+            super().do_POST()
+            return
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.send_response(401)
+        self.send_header("WWW-Authenticate", 'Digest realm="r", nonce="n", qop="auth"')
+        self.send_header("Content-Length", "0")
+        self.end_headers()
 
 
 class Http(TopicCase):
@@ -113,16 +140,58 @@ class Http(TopicCase):
 
     def test_a_failing_endpoint_is_suspended_and_loses_nothing(self):
         self.start("--sns-suspension=1h")
-        self.confirmed("/a", *[500] * 10, 200, DeliveryPolicy=immediate_retries(50))
+        self.confirmed("/a", 500, DeliveryPolicy=json.dumps({"healthyRetryPolicy": {
+            "numRetries": 50, "minDelayTarget": 1, "maxDelayTarget": 1}}))
         self.confirmed("/b")
-        self.publish("1")
+        texts = [str(number) for number in range(11)]
+        for text in texts[:10]:
+            self.publish(text)
         self.wait_for_count("suspensions", 1)
-        self.publish("2")
-        self.assertEqual({self.endpoint.take("/b").body for _ in range(2)}, {"1", "2"})
-        self.assertEqual(len(self.endpoint.posts["/a"]), 10)
+        self.publish(texts[10])
+        self.assertCountEqual([self.endpoint.take("/b").body for _ in texts], texts)
+        self.assertEqual({post.body for post in self.endpoint.posts.pop("/a")}, set(texts[:10]))
+        self.endpoint.statuses["/a"] = [200]
         self.raw.sns("ManageService", Task="ClearCache")
         self.settle()
-        self.assertEqual([post.body for post in self.endpoint.posts["/a"][10:]], ["1", "2"])
+        self.assertCountEqual([post.body for post in self.endpoint.posts["/a"]], texts)
+
+    def test_one_refused_message_does_not_suspend_the_endpoint(self):
+        self.start("--sns-suspension=1h")
+        self.confirmed("/a", *[500] * 21, 200, DeliveryPolicy=immediate_retries(20))
+        self.publish("bad")
+        self.wait_for_count("dropped", 1)
+        self.publish("good")
+        self.settle()
+        self.assertEqual([post.body for post in self.endpoint.posts["/a"]], ["bad"] * 21 + ["good"])
+        self.assertEqual(self.stats()["suspensions"], 0)
+
+    def test_a_message_passes_one_whose_retry_hangs(self):
+        self.start("--sns-http-timeout=5min")
+        self.confirmed("/a", 500, HANG, 200, DeliveryPolicy=immediate_retries(5))
+        self.publish("bad")
+        self.assertEqual([self.endpoint.take("/a").body for _ in range(2)], ["bad", "bad"])
+        self.publish("good")
+        self.assertEqual(self.endpoint.take("/a").body, "good")
+
+    def test_a_refused_raw_message_is_kept_as_an_envelope_if_it_must(self):
+        self.start()
+        self.confirmed("/a", 400, RedrivePolicy=redrive("q"))
+        self.publish("red \x1b[31m")
+        self.assertEqual([json.loads(body)["Message"] for body in self.bodies()], ["red \x1b[31m"])
+
+    def test_digest_authentication(self):
+        self.start()
+        self.endpoint.RequestHandlerClass = DigestHandler
+        self.request_subscription(self.endpoint.url.replace("//", "//user:wrong@") + "/b")
+        self.wait_for_count("dropped", 1)
+        self.request_subscription(self.endpoint.url.replace("//", "//user:secret@") + "/a",
+                                  RawMessageDelivery="true")
+        token = self.endpoint.take("/a").document()["Token"]
+        self.sns.confirm_subscription(TopicArn=TOPIC, Token=token)
+        self.publish()
+        self.settle()
+        self.assertEqual({path: [post.body for post in posts]
+                          for path, posts in self.endpoint.posts.items()}, {"/a": ["m"]})
 
     def test_throttling(self):
         self.start()

@@ -33,11 +33,12 @@ boost::json::array query_list(const QueryNode& members) {
   return list;
 }
 
-boost::json::object query_map(const QueryNode& entries) {
+boost::json::object query_map(std::string_view name, const QueryNode& entries) {
   boost::json::object map;
   for (const QueryNode& entry : entries.children) {
     const bool has_name = entry.child("Name") != nullptr;
     const QueryNode* key = entry.child(has_name ? "Name" : "key");
+    if (key == nullptr && name == "Attributes") key = entry.child("name");
     const QueryNode* value = entry.child(has_name ? "Value" : "value");
     if (key == nullptr || !key->value) throw topic::invalid("A map entry has no key");
     map[*key->value] = value == nullptr ? boost::json::value("") : query_value(*value);
@@ -48,7 +49,7 @@ boost::json::object query_map(const QueryNode& entries) {
 boost::json::value query_value(const QueryNode& node) {
   if (node.children.empty()) return boost::json::string(node.value.value_or(""));
   if (const QueryNode* members = node.child("member")) return query_list(*members);
-  if (const QueryNode* entries = node.child("entry")) return query_map(*entries);
+  if (const QueryNode* entries = node.child("entry")) return query_map(node.name, *entries);
   return query_structure(node);
 }
 

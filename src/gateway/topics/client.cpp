@@ -59,21 +59,28 @@ class Client::Loop {
     const std::lock_guard lock(mutex_);
     for (; !waiting_.empty() && running_.size() < options_.requests_max; waiting_.pop_front()) {
       auto& [request, done] = waiting_.front();
-      auto transfer = std::make_unique<Transfer>(options_, request, std::move(done));
-      CURL* handle = transfer->handle();
-      if (curl_multi_add_handle(multi_, handle) == CURLM_OK)
-        running_.emplace(handle, std::move(transfer));
-      else
-        transfer->finish(CURLE_FAILED_INIT);
+      start(std::make_unique<Transfer>(options_, request, std::move(done)));
     }
+  }
+
+  void start(std::unique_ptr<Transfer> transfer) {
+    CURL* handle = transfer->handle();
+    if (curl_multi_add_handle(multi_, handle) == CURLM_OK)
+      running_.emplace(handle, std::move(transfer));
+    else
+      transfer->finish(CURLE_FAILED_INIT);
   }
 
   void finish_completed() {
     int remaining = 0;
     while (const CURLMsg* message = curl_multi_info_read(multi_, &remaining)) {
-      const auto completed = running_.extract(message->easy_handle);
-      completed.mapped()->finish(message->data.result);
-      curl_multi_remove_handle(multi_, completed.key());
+      const CURLcode code = message->data.result;
+      auto transfer = std::move(running_.extract(message->easy_handle).mapped());
+      curl_multi_remove_handle(multi_, transfer->handle());
+      if (transfer->accept_digest_challenge())
+        start(std::move(transfer));
+      else
+        transfer->finish(code);
     }
   }
 

@@ -1,6 +1,9 @@
 #include "gateway/topics/transfer.hpp"
 
+#include <algorithm>
 #include <array>
+#include <chrono>
+#include <utility>
 
 #include <fmt/format.h>
 #include <netdb.h>
@@ -9,9 +12,21 @@
 
 namespace canopy::webhook {
 
+namespace {
+
+bool has_credentials(std::string_view url) {
+  url.remove_prefix(std::min(url.find("//"), url.size()));
+  return url.substr(0, url.find_first_of("/?#", 2)).find('@') != std::string_view::npos;
+}
+
+}  // namespace
+
 Transfer::Transfer(const ClientOptions& options, const topic::HttpPost& request,
                    topic::OnAttempt done)
-    : options_(options), body_(request.body), done_(std::move(done)) {
+    : options_(options),
+      body_(request.body),
+      done_(std::move(done)),
+      may_use_digest_(has_credentials(request.url)) {
   CANOPY_ASSERT(handle_ != nullptr);
   const auto add_header = [this](const char* line) {
     headers_.reset(curl_slist_append(headers_.release(), line));
@@ -44,6 +59,27 @@ Transfer::Transfer(const ClientOptions& options, const topic::HttpPost& request,
   curl_easy_getinfo(handle(), CURLINFO_CAINFO, &bundle);
   if (!options.ca_file.empty() || bundle != nullptr)
     set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+}
+
+bool Transfer::accept_digest_challenge() {
+  if (!std::exchange(may_use_digest_, false)) return false;
+  long status = 0;
+  long offered = 0;
+  curl_off_t elapsed_us = 0;
+  curl_easy_getinfo(handle(), CURLINFO_RESPONSE_CODE, &status);
+  curl_easy_getinfo(handle(), CURLINFO_HTTPAUTH_AVAIL, &offered);
+  curl_easy_getinfo(handle(), CURLINFO_TOTAL_TIME_T, &elapsed_us);
+  if (status != 401 || (static_cast<unsigned long>(offered) & CURLAUTH_DIGEST) == 0) return false;
+  // The old handle remembers the challenge, and would take the next one for a wrong password.
+  handle_.reset(curl_easy_duphandle(handle()));
+  CANOPY_ASSERT(handle_ != nullptr);
+  // With a choice of methods, libcurl asks for a new challenge with the whole message. With digest
+  // alone it would send an empty body, which endpoints may reject.
+  curl_easy_setopt(handle(), CURLOPT_HTTPAUTH, CURLAUTH_DIGEST | CURLAUTH_BASIC);
+  const long left_ms = std::chrono::milliseconds(options_.timeout).count() - elapsed_us / 1'000;
+  curl_easy_setopt(handle(), CURLOPT_TIMEOUT_MS, std::max(left_ms, 1L));
+  response_bytes_ = 0;
+  return true;
 }
 
 curl_socket_t Transfer::open_socket(void* self, curlsocktype, curl_sockaddr* address) {

@@ -1,5 +1,7 @@
 // One POST with libcurl. It verifies certificates, follows no redirects, uses no proxy, checks each
-// resolved address before connecting, and reads at most 64 KiB of the response.
+// resolved address before connecting, and reads at most 64 KiB of the response. Credentials in the
+// URL are sent with basic authentication, and again with digest authentication if that is asked
+// for.
 #pragma once
 
 #include <memory>
@@ -17,6 +19,9 @@ class Transfer {
   Transfer(const ClientOptions& options, const topic::HttpPost& request, topic::OnAttempt done);
 
   CURL* handle() const noexcept { return handle_.get(); }
+  // Prepares the ended transfer to run once more, if the endpoint has sent a digest challenge.
+  // That changes handle().
+  bool accept_digest_challenge();
   void finish(CURLcode code) { done_(result(code)); }
 
  private:
@@ -32,6 +37,7 @@ class Transfer {
   std::size_t response_bytes_ = 0;
   std::string denied_address_;
   bool had_permitted_address_ = false;
+  bool may_use_digest_;
 };
 
 }  // namespace canopy::webhook

@@ -95,9 +95,10 @@ struct Shards::Spreader {
         request->caller.account == batch.queue.account)
       return to(0);
     std::map<std::uint64_t, Batch> parts;
+    Batch empty{batch.queue, {}};
+    if constexpr (requires { batch.dead_letters; }) empty.dead_letters = batch.dead_letters;
     for (const auto& entry : batch.entries)
-      parts.try_emplace(shard_of(entry), Batch{batch.queue, {}})
-          .first->second.entries.push_back(entry);
+      parts.try_emplace(shard_of(entry), empty).first->second.entries.push_back(entry);
     if (parts.size() <= 1) return to(parts.empty() ? 0 : parts.begin()->first);
     auto part = parts.begin();
     gather(

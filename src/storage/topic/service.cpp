@@ -172,7 +172,7 @@ void Service::handle_missing_topic(const ExchangePtr& exchange) {
   const Request& request = exchange->request;
   const std::string& action = request.action;
   if (action == "CreateTopic") {
-    read_definition(request, context_.config.limits);
+    read_definition(request, context_.config);
     check_topic_quota(context_, request.topic);
   }
   if (action == "CreateTopic" || action == "GetSigningKey") return call_topic(exchange, true);

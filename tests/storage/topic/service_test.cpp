@@ -1,7 +1,9 @@
 #include <set>
 
+#include <boost/json/serialize.hpp>
 #include <gtest/gtest.h>
 
+#include "storage/queue/api/arn.hpp"
 #include "storage/topic/simulated_host.hpp"
 #include "support/seeds.hpp"
 
@@ -179,6 +181,45 @@ TEST(TopicService, ADeadEndpointIsProbedRarelyAndItsBacklogExpires) {
   EXPECT_EQ(scene.stored("r"), 700U);
   scene.host.run_for(61 * minute);
   EXPECT_EQ(scene.stored("dr"), 0U);
+}
+
+TEST(TopicService, RetriesOfRefusedMessagesDelayNoOther) {
+  Scene scene("t");
+  scene.ask("ConfirmSubscription",
+            scene.subscribe_endpoint(R"("numRetries":100,"minDelayTarget":1,"maxDelayTarget":1)"));
+  std::size_t accepted = 0;
+  scene.host.endpoint = [&accepted](const HttpPost& post) {
+    if (post.body.view() == "bad") return Attempt{Attempt::retry};
+    ++accepted;
+    return Attempt();
+  };
+  // In the end, more messages are being retried than it takes to suspend an endpoint.
+  for (std::size_t round = 1; round <= 5; ++round) {
+    for (int i = 0; i < 9; ++i) scene.publish("bad");
+    scene.host.run_for(15'000);
+    scene.publish("good");
+    scene.host.run_for(300);
+    EXPECT_EQ(accepted, round);
+  }
+  EXPECT_EQ(scene.ask("GetTopicStats").at("suspensions"), 0);
+}
+
+TEST(TopicService, DeadLettersThatNeedAnEnvelopeSurviveFaults) {
+  for (std::uint64_t seed = 0; seed < seeds_or(10); ++seed) {
+    Scene scene("t", seed);
+    scene.host.queues.create("q");
+    scene.host.queues.create("dead");
+    const json::object redrive{{"deadLetterTargetArn", queue::arn_of(queue::named("dead"))}};
+    scene.ask("Subscribe", {{"Protocol", "sqs"}, {"Endpoint", "q"}},
+              {{"RawMessageDelivery", "true"}, {"RedrivePolicy", json::serialize(redrive)}});
+    const Texts sent =
+        scene.send_with_faults([&](const std::string& text) { scene.publish('\x1b' + text); });
+    Texts kept;
+    for (const std::string& envelope : scene.drain("dead"))
+      kept.push_back(Parameters(parse_json_object(envelope).value()).text("Message").substr(1));
+    ASSERT_TRUE(queue::has_all(kept, sent)) << "seed " << seed;
+    ASSERT_EQ(scene.stored("djr"), 0U) << "seed " << seed;
+  }
 }
 
 TEST(TopicService, DeduplicationLastsFiveMinutes) {

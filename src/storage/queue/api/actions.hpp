@@ -178,6 +178,7 @@ struct SendMessage {
 struct SendMessageBatch {
   QueueName queue;
   std::vector<SendEntry> entries;
+  bool dead_letters = false;  // of a topic; the queue's limit on size does not apply to them
 };
 struct SendMessageBatchResult {
   std::vector<Sent> successful;

@@ -14,7 +14,6 @@
 #include "storage/queue/handlers/answers.hpp"
 #include "storage/queue/state/deduplication.hpp"
 #include "storage/queue/validation/batches.hpp"
-#include "storage/queue/validation/message_checks.hpp"
 
 namespace canopy::queue {
 
@@ -33,6 +32,17 @@ Error too_long(std::string_view what_is_wrong, std::size_t bytes_max) {
                   what_is_wrong, bytes_max));
 }
 
+// A topic has acknowledged its messages already, and an envelope can exceed the largest limit that
+// a queue can set. So only a queue that has chosen a lower one refuses them, and never a dead
+// letter.
+bool exceeds_size(const Queue& queue, const SendEntry& entry, Sender sender) {
+  constexpr std::size_t default_bytes_max = QueueLimits().message_bytes_max;
+  const std::size_t bytes_max = queue.settings.message_bytes_max;
+  if (sender == Sender::dead_letters) return false;
+  if (sender == Sender::topic && bytes_max >= default_bytes_max) return false;
+  return size_of(entry) > bytes_max;
+}
+
 }  // namespace
 
 std::optional<Error> Sending::check_fifo(const Queue& queue, const SendEntry& entry) const {
@@ -48,14 +58,15 @@ std::optional<Error> Sending::check_fifo(const Queue& queue, const SendEntry& en
   return std::nullopt;
 }
 
-std::optional<Error> Sending::check(const Queue& queue, const SendEntry& entry) const {
+std::optional<Error> Sending::check(const Queue& queue, const SendEntry& entry,
+                                    Sender sender) const {
   const Limits& limits = state_.config.limits;
   if (auto error = check_body(entry.body.view())) return error;
-  if (auto error = check_message_attributes(entry.attributes, limits)) return error;
+  if (auto error = check_message_attributes(entry.attributes, limits, sender)) return error;
   if (entry.trace_header) {
     if (auto error = check_trace_header(*entry.trace_header, limits)) return error;
   }
-  if (size_of(entry) > queue.settings.message_bytes_max) {
+  if (exceeds_size(queue, entry, sender)) {
     return too_long("are invalid", queue.settings.message_bytes_max);
   }
   if (entry.delay_seconds && !limits.delay_s().contains(*entry.delay_seconds)) {
@@ -79,14 +90,14 @@ std::optional<Error> Sending::check(const Queue& queue, const SendEntry& entry) 
 
 // Of a batch, for which AWS has other words for what is missing or too long.
 std::optional<Error> Sending::check_entry(const Queue& queue, const SendEntry& entry,
-                                          std::size_t number) const {
+                                          std::size_t number, Sender sender) const {
   if (entry.body.view().empty()) {
     return missing_parameter(fmt::format("SendMessageBatchRequestEntry.{}.MessageBody", number));
   }
-  if (size_of(entry) > queue.settings.message_bytes_max) {
+  if (exceeds_size(queue, entry, sender)) {
     return too_long("cannot be validated", queue.settings.message_bytes_max);
   }
-  auto error = check(queue, entry);
+  auto error = check(queue, entry, sender);
   if (error && error->code == ErrorCode::missing_parameter) {
     error->code = ErrorCode::invalid_parameter_value;
   }
@@ -163,6 +174,9 @@ Prepared Sending::prepare(SendMessageBatch action, const Caller& caller) {
   if (!queue) return Outcome(queue.error());
   // A topic bounds its own batches, and handles each rejected message separately.
   const bool from_topic = !caller.source_arn.empty();
+  const Sender sender = !from_topic           ? Sender::client
+                        : action.dead_letters ? Sender::dead_letters
+                                              : Sender::topic;
   if (!from_topic) {
     if (auto error = check_batch(action.entries, state_.config.limits)) {
       return Outcome(std::move(*error));
@@ -186,7 +200,7 @@ Prepared Sending::prepare(SendMessageBatch action, const Caller& caller) {
   const std::vector<Md5Digest> digests = md5_of_each(bodies, state_.md5);
   for (std::size_t i = 0; i < action.entries.size(); ++i) {
     SendEntry& entry = action.entries[i];
-    if (auto error = check_entry(**queue, entry, i + 1)) {
+    if (auto error = check_entry(**queue, entry, i + 1, sender)) {
       // The order of a FIFO queue has no gaps.
       if ((*queue)->fifo() && !from_topic) return Outcome(std::move(*error));
       command.failed.push_back({std::move(entry.id), std::move(*error)});

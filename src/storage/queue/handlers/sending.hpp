@@ -3,6 +3,7 @@
 
 #include "storage/queue/format/message_record.hpp"
 #include "storage/queue/state/state.hpp"
+#include "storage/queue/validation/message_checks.hpp"
 
 namespace canopy::queue {
 
@@ -18,7 +19,8 @@ class Sending {
   // Without looking at deduplication ids; its sequence.
   std::uint64_t put(Queue& queue, const command::NewMessage& message, Millis time);
 
-  std::optional<Error> check(const Queue& queue, const SendEntry& entry) const;
+  std::optional<Error> check(const Queue& queue, const SendEntry& entry,
+                             Sender sender = Sender::client) const;
   // Of an entry that was checked; `sent` gets what is to be answered for it, if
   // anything is.
   command::NewMessage make(const Queue& queue, SendEntry entry, const Caller& caller, Millis time,
@@ -28,8 +30,8 @@ class Sending {
 
  private:
   std::optional<Error> check_fifo(const Queue& queue, const SendEntry& entry) const;
-  std::optional<Error> check_entry(const Queue& queue, const SendEntry& entry,
-                                   std::size_t number) const;
+  std::optional<Error> check_entry(const Queue& queue, const SendEntry& entry, std::size_t number,
+                                   Sender sender) const;
   // Adds the message to the command, and what is to be answered for it.
   void add(const Queue& queue, SendEntry entry, const Caller& caller, Command& command,
            const Md5Digest* body_md5 = nullptr);

@@ -5,6 +5,7 @@
 #include <boost/json.hpp>
 
 #include "storage/queue/api/arn.hpp"
+#include "storage/queue/api/json_members.hpp"
 #include "storage/queue/policy/policy_reader.hpp"
 
 namespace canopy::queue {
@@ -70,6 +71,12 @@ Decision Policy::evaluate(const AccessRequest& request, std::string_view resourc
     decision = Decision::allow;
   }
   return decision;
+}
+
+std::string normalised_policy(std::string text) {
+  return without_null_members(std::move(text), [](std::string_view path, const json::object&) {
+    return path.starts_with("/Statement/Condition/");
+  });
 }
 
 std::optional<std::string> with_permission(std::string_view policy, const std::string& queue_arn,

@@ -43,6 +43,10 @@ class Policy {
   std::string problem_;
 };
 
+// The document as it is stored: without members that are null. A condition key keeps its null and
+// so stays invalid, because dropping the condition would widen an Allow.
+std::string normalised_policy(std::string text);
+
 // AddPermission: the document with a statement more; `policy` may be empty.
 // Nothing if it has one of this label.
 std::optional<std::string> with_permission(std::string_view policy, const std::string& queue_arn,

@@ -10,6 +10,7 @@
 
 #include "base/text/wildcard.hpp"
 #include "storage/queue/api/arn.hpp"
+#include "storage/queue/api/json_members.hpp"
 
 namespace canopy::queue {
 
@@ -74,18 +75,6 @@ bool is_valid_principal(const PolicyStatement::Principal& principal) {
          (arn.resource == "root" || arn.resource.find('/') != std::string_view::npos);
 }
 
-// Counts the members of all objects in valid JSON, including those that repeat a name.
-std::size_t count_members(std::string_view text) {
-  std::size_t members = 0;
-  bool in_string = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '"') in_string = !in_string;
-    if (text[i] == ':' && !in_string) ++members;
-    if (text[i] == '\\') ++i;
-  }
-  return members;
-}
-
 }  // namespace
 
 PolicyReader::PolicyReader(std::string_view text, const json::object& document,
@@ -93,7 +82,7 @@ PolicyReader::PolicyReader(std::string_view text, const json::object& document,
     : service_keys_(service_keys) {
   check_member_names(document, document_members);
   // The JSON parser keeps only one of two members with the same name, which could drop a Deny.
-  if (count_members(text) != count_members(json::serialize(document)))
+  if (has_repeated_members(text, document))
     report("A JSON object has two members with the same name.");
   if (const json::value* version = document.if_contains("Version")) {
     version_has_variables_ = *version == "2012-10-17";

@@ -8,6 +8,7 @@
 
 #include "base/number.hpp"
 #include "base/text/wildcard.hpp"
+#include "storage/queue/api/json_members.hpp"
 #include "storage/queue/api/shard_name.hpp"
 #include "storage/queue/policy/policy.hpp"
 
@@ -200,6 +201,9 @@ Attributes normalised(Attributes given) {
     const Row* row = row_of(name);
     if (row == nullptr) continue;
     if (row->kind == Kind::boolean) value = lowered(value);
+    if (row->kind == Kind::policy) value = normalised_policy(std::move(value));
+    if (row->kind == Kind::redrive || row->kind == Kind::redrive_allow)
+      value = without_null_members(std::move(value));
     if (row->kind == Kind::redrive) value = with_count_as_number(std::move(value));
   }
   return given;

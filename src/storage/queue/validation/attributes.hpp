@@ -29,8 +29,8 @@ struct Settings {
   RedriveAllowPolicy redrive_allow;
 };
 
-// As they are shown, however they were spelt: "True" is "true", and a count of
-// receives is a number.
+// As they are shown, however they were spelt: "True" is "true", a count of
+// receives is a number, and JSON has no members that are null.
 Attributes normalised(Attributes given);
 
 // Whether normalised attributes may be given so when a queue is created or changed; `fifo`

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstring>
 
+#include <boost/json/parse.hpp>
 #include <fmt/format.h>
 
 #include "base/text.hpp"
@@ -147,7 +148,7 @@ std::optional<Error> check_number(const std::string& name, std::string_view valu
 }
 
 std::optional<Error> check_attribute(const std::string& name, const MessageAttribute& attribute,
-                                     const Limits& limits) {
+                                     const Limits& limits, Sender sender) {
   if (auto error = check_attribute_name(name, limits)) return error;
   if (attribute.type.empty()) {
     return invalid(fmt::format(
@@ -170,6 +171,7 @@ std::optional<Error> check_attribute(const std::string& name, const MessageAttri
     return invalid(fmt::format(
         "Message (user) attribute '{}' must contain a non-empty value of type '{}'.", name, type));
   }
+  if (sender != Sender::client && is_number_array(attribute)) return std::nullopt;
   if (type == "Number") return check_number(name, attribute.value);
   if (attribute.binary) return std::nullopt;
   return check_text(attribute.value, ErrorCode::invalid_parameter_value,
@@ -194,16 +196,23 @@ std::optional<Error> check_body(std::string_view body) {
 }
 
 std::optional<Error> check_message_attributes(const MessageAttributes& attributes,
-                                              const Limits& limits) {
+                                              const Limits& limits, Sender sender) {
   if (attributes.size() > limits.attributes_max) {
     return invalid(
         fmt::format("Number of message attributes [{}] exceeds the allowed maximum [{}].",
                     attributes.size(), limits.attributes_max));
   }
   for (const auto& [name, attribute] : attributes) {
-    if (auto error = check_attribute(name, attribute, limits)) return error;
+    if (auto error = check_attribute(name, attribute, limits, sender)) return error;
   }
   return std::nullopt;
+}
+
+bool is_number_array(const MessageAttribute& attribute) {
+  if (attribute.type != "Number.Array") return false;
+  boost::system::error_code error;
+  const boost::json::value list = boost::json::parse(attribute.value, error);
+  return list.is_array() && std::ranges::all_of(list.get_array(), &boost::json::value::is_number);
 }
 
 std::optional<Error> check_trace_header(std::string_view value, const Limits& limits) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string_view>
 
@@ -10,6 +11,9 @@
 #include "storage/queue/api/limits.hpp"
 
 namespace canopy::queue {
+
+// A queue takes more from a topic than from a client.
+enum class Sender : std::uint8_t { client, topic, dead_letters /* of a topic */ };
 
 // As the limit on messages counts: body, and names, types and values of attributes.
 std::size_t size_of(const SendEntry& entry) noexcept;
@@ -20,7 +24,9 @@ bool is_message_text(std::string_view text);
 
 std::optional<Error> check_body(std::string_view body);
 std::optional<Error> check_message_attributes(const MessageAttributes& attributes,
-                                              const Limits& limits);
+                                              const Limits& limits, Sender sender = Sender::client);
+// Whether it has the type Number.Array and is a JSON array of numbers. Only topics accept these.
+bool is_number_array(const MessageAttribute& attribute);
 std::optional<Error> check_trace_header(std::string_view value, const Limits& limits);
 
 // 1 to 128 letters, digits and punctuation, for the parameter of this name.

@@ -25,11 +25,17 @@ TopicName publish_target(const Parameters& parameters) {
   if (parameters.find("PhoneNumber")) throw unsupported("PhoneNumber Reason: SMS");
   if (const auto arn = parameters.find("TopicArn")) return parse_topic_arn(*arn);
   const auto arn = parameters.find("TargetArn");
-  if (!arn) throw invalid("TopicArn or TargetArn Reason: no value for required parameter");
+  if (!arn) throw no_value("TopicArn or TargetArn");
   TopicName target = parse_topic_arn(*arn, "TargetArn");
   if (target.name.find('/') != std::string::npos)
     throw invalid("TargetArn Reason: No endpoint found for the target arn specified");
   return target;
+}
+
+TopicName required_topic(const Parameters& parameters, std::string_view name) {
+  const auto arn = parameters.find(name);
+  if (!arn) throw no_value(name);
+  return parse_topic_arn(*arn, name);
 }
 
 TopicName addressed_topic(const Request& request) {
@@ -45,8 +51,8 @@ TopicName addressed_topic(const Request& request) {
   if (action == "Unsubscribe" || action.ends_with("SubscriptionAttributes"))
     return topic_of_subscription(parameters.text("SubscriptionArn"));
   if (action.ends_with("Resource") || action.ends_with("DataProtectionPolicy"))
-    return parse_topic_arn(parameters.text("ResourceArn"), "ResourceArn");
-  return parse_topic_arn(parameters.text("TopicArn"));
+    return required_topic(parameters, "ResourceArn");
+  return required_topic(parameters, "TopicArn");
 }
 
 queue::QueueName route(const Request& request) {
@@ -62,6 +68,12 @@ queue::QueueName route(const Request& request) {
   return hidden_queue(topic);
 }
 
+// A token is judged before its topic is looked up, so the error does not show whether that exists.
+void check_token_syntax(const std::string& token) {
+  if (token.empty() || token.find_first_not_of("0123456789abcdefABCDEF") != std::string::npos)
+    throw Rejection("InvalidParameter", "Invalid token");
+}
+
 json::object decode_body(const Buffer& body) {
   auto response = parse_json_object(body.view());
   if (!response) throw Rejection("InternalError", "A partition's response is unreadable.", 500);
@@ -73,6 +85,7 @@ json::object decode_body(const Buffer& body) {
 
 json::object response_without_topic(std::string_view action) {
   if (action == "DeleteTopic" || action == "Unsubscribe") return {};
+  if (action == "ConfirmSubscription") throw invalid("Token");
   if (action == "GetCertificate") throw not_found("Certificate");
   if (action.ends_with("Resource"))
     throw Rejection("ResourceNotFound", "Resource does not exist", 404);
@@ -104,6 +117,8 @@ queue::ExtensionCall encode_request(Request request) {
     throw invalid("Region");
   if (request.caller.local) expand_short_names(request);
   queue::QueueName name = route(request);
+  if (request.action == "ConfirmSubscription")
+    check_token_syntax(request.parameters().required("Token"));
   request.members["Action"] = request.action;
   request.members["Region"] = request.region;
   request.members["BaseUrl"] = request.base_url;

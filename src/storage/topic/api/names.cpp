@@ -18,8 +18,6 @@ std::string TopicName::arn() const {
 
 TopicName parse_topic_arn(std::string_view arn, std::string_view parameter) {
   constexpr std::size_t arn_bytes_max = 2'048;
-  if (arn.empty())
-    throw invalid(fmt::format("{} Reason: no value for required parameter", parameter));
   if (const auto elements = std::ranges::count(arn, ':') + 1; elements < 6)
     throw invalid(fmt::format("{} Reason: An ARN must have at least 6 elements, not {}", parameter,
                               elements));
@@ -31,6 +29,7 @@ TopicName parse_topic_arn(std::string_view arn, std::string_view parameter) {
 }
 
 TopicName topic_of_subscription(std::string_view subscription_arn) {
+  if (subscription_arn.empty()) throw no_value("SubscriptionArn");
   TopicName topic = parse_topic_arn(subscription_arn, "SubscriptionArn");
   const std::size_t colon = topic.name.find(':');
   if (colon == 0 || colon == std::string::npos || !Uuid::parse(topic.name.substr(colon + 1)))

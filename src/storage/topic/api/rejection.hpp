@@ -29,6 +29,10 @@ inline Rejection invalid(std::string_view what) {
   return {"InvalidParameter", std::string(invalid_prefix).append(what)};
 }
 
+inline Rejection no_value(std::string_view parameter) {
+  return invalid(std::string(parameter) + " Reason: no value for required parameter");
+}
+
 inline Rejection unsupported(std::string_view feature) {
   return invalid(std::string(feature) + " is not supported by Canopy");
 }

@@ -58,7 +58,9 @@ void HttpOutbox::finish(Backlog::Entry entry, const Attempt& attempt) {
   --in_flight_;
   std::optional<Millis> delay;
   if (attempt.verdict == Attempt::retry) {
-    note_failure(attempt.reason);
+    if (entry.delivery.failures == 0) note_failure(attempt.reason);
+    // The second request lets other messages pass one on which the endpoint hangs.
+    window_ = failures_ > 1 ? 1 : 2;
     delay = topic_.delivery_policy(subscription_).retry.delay(++entry.delivery.failures);
   } else {
     failures_ = 0;
@@ -76,7 +78,6 @@ void HttpOutbox::finish(Backlog::Entry entry, const Attempt& attempt) {
 }
 
 void HttpOutbox::note_failure(const std::string& reason) {
-  window_ = 1;
   if (++failures_ == 1)
     topic_.host.warn(fmt::format("a request for {} failed: {}", subscription_.arn, reason));
   const Millis now = topic_.host.now();

@@ -1,8 +1,9 @@
 // Posts a backlog to an HTTP endpoint, with the retries and the throttle of its delivery policy.
 //
-// Each success allows one more concurrent request, and a failure goes back to one, so an endpoint
-// that hangs holds a single connection. Repeated failures suspend the endpoint; its messages wait
-// without using up their retries.
+// Each success allows one more concurrent request. Failures of several messages in a row go back to
+// one, so an endpoint that hangs holds a single connection, and then suspend the endpoint; its
+// messages wait without using up their retries. Only the first attempt at a message counts as such
+// a failure, because a healthy endpoint may refuse one message again and again.
 #pragma once
 
 #include "storage/queue/api/rate_limit.hpp"

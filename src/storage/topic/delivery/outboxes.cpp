@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "storage/topic/delivery/dead_letters.hpp"
 #include "storage/topic/delivery/http_outbox.hpp"
 #include "storage/topic/delivery/ordered_outbox.hpp"
 #include "storage/topic/delivery/queue_delivery.hpp"
@@ -13,6 +14,13 @@ namespace {
 std::uint64_t endpoint_outbox(const Subscription& subscription) { return 2 * subscription.number; }
 std::uint64_t dead_letter_outbox(const Subscription& subscription) {
   return 2 * subscription.number + 1;
+}
+
+std::vector<queue::SendEntry> contents_of(std::vector<Delivery> deliveries) {
+  std::vector<queue::SendEntry> entries;
+  entries.reserve(deliveries.size());
+  for (Delivery& delivery : deliveries) entries.push_back(std::move(delivery.content));
+  return entries;
 }
 
 }  // namespace
@@ -33,7 +41,10 @@ Outbox& Outboxes::open(std::uint64_t id) {
   };
   const auto sender = [this, &subscription, dead_letters](std::vector<Delivery> deliveries,
                                                           OnAttempts done) {
-    send(subscription, dead_letters, std::move(deliveries), std::move(done));
+    if (dead_letters)
+      send_dead_letters(subscription.number, std::move(deliveries), std::move(done));
+    else
+      send(subscription, std::move(deliveries), std::move(done));
   };
   if (subscription.is_http() && !dead_letters)
     outbox = std::make_unique<HttpOutbox>(topic_, id, subscription, settle);
@@ -42,19 +53,36 @@ Outbox& Outboxes::open(std::uint64_t id) {
   return *outbox;
 }
 
-void Outboxes::send(const Subscription& subscription, bool dead_letters,
-                    std::vector<Delivery> deliveries, OnAttempts done) {
-  if (subscription.is_group() && !dead_letters)
-    return topic_.host.publish({subscription.endpoint, subscription.trusted, std::move(deliveries)},
-                               std::move(done));
-  const auto& target = dead_letters ? subscription.dead_letter_queue : subscription.target_queue;
-  if (!target)
+void Outboxes::send(const Subscription& subscription, std::vector<Delivery> deliveries,
+                    OnAttempts done) {
+  if (subscription.target_queue)
+    return send_to_queue(topic_, *subscription.target_queue, contents_of(std::move(deliveries)),
+                         std::move(done));
+  topic_.host.publish({subscription.endpoint, subscription.trusted, std::move(deliveries)},
+                      std::move(done));
+}
+
+// Takes the subscription's number, because it may be deleted while the signing key is fetched.
+void Outboxes::send_dead_letters(std::uint64_t number, std::vector<Delivery> deliveries,
+                                 OnAttempts done) {
+  const Subscription* subscription = topic_.subscriptions().find(number);
+  if (subscription == nullptr || !subscription->dead_letter_queue)
     return done(std::vector<Attempt>(deliveries.size(),
                                      {Attempt::failed, "the RedrivePolicy was removed"}));
-  std::vector<queue::SendEntry> entries;
-  entries.reserve(deliveries.size());
-  for (Delivery& delivery : deliveries) entries.push_back(std::move(delivery.content));
-  send_to_queue(topic_, *target, std::move(entries), std::move(done));
+  Signer& signer = topic_.context.signer;
+  for (Delivery& delivery : deliveries) {
+    if (!needs_envelope(topic_, delivery)) continue;
+    if (!topic_.fifo && signer.key() == nullptr)
+      return signer.fetch(lifetime_.guard(
+          [this, number, deliveries, done] { send_dead_letters(number, deliveries, done); }));
+    try {
+      put_in_envelope(topic_, *subscription, delivery);
+    } catch (const std::runtime_error& error) {
+      return done(std::vector<Attempt>(deliveries.size(), {Attempt::retry, error.what()}));
+    }
+  }
+  send_to_queue(topic_, *subscription->dead_letter_queue, contents_of(std::move(deliveries)),
+                std::move(done), true);
 }
 
 void Outboxes::resume() {

@@ -29,12 +29,13 @@ class Outboxes {
 
  private:
   Outbox& open(std::uint64_t id);
-  void send(const Subscription& subscription, bool dead_letters, std::vector<Delivery> deliveries,
-            OnAttempts done);
+  void send(const Subscription& subscription, std::vector<Delivery> deliveries, OnAttempts done);
+  void send_dead_letters(std::uint64_t number, std::vector<Delivery> deliveries, OnAttempts done);
   void drop(const Subscription& subscription, const Delivery& delivery, const std::string& reason);
 
   Topic& topic_;
   std::map<std::uint64_t, std::unique_ptr<Outbox>> outboxes_;
+  Lifetime lifetime_;
 };
 
 }  // namespace canopy::topic

@@ -48,14 +48,15 @@ void check_queue(const Topic& topic, const queue::QueueName& target,
 }
 
 void send_to_queue(Topic& topic, const queue::QueueName& target,
-                   std::vector<queue::SendEntry> entries, OnAttempts done) {
+                   std::vector<queue::SendEntry> entries, OnAttempts done, bool dead_letters) {
   const std::size_t count = entries.size();
   for (std::size_t i = 0; i < count; ++i) {
     entries[i].id = std::to_string(i);
     if (topic.fifo && !is_fifo(target))
       entries[i].group_id = entries[i].deduplication_id = std::nullopt;
   }
-  topic.host.call_gateway(caller_of(topic), queue::SendMessageBatch{target, std::move(entries)},
+  topic.host.call_gateway(caller_of(topic),
+                          queue::SendMessageBatch{target, std::move(entries), dead_letters},
                           [count, done = std::move(done)](const queue::Outcome& outcome) {
                             done(attempts_of(outcome, count));
                           });

@@ -10,7 +10,8 @@ namespace canopy::topic {
 inline bool is_fifo(const queue::QueueName& queue) { return queue.name.ends_with(".fifo"); }
 
 void send_to_queue(Topic& topic, const queue::QueueName& target,
-                   std::vector<queue::SendEntry> entries, OnAttempts done);
+                   std::vector<queue::SendEntry> entries, OnAttempts done,
+                   bool dead_letters = false);
 
 // Finds out whether the queue would refuse the topic's messages. `done` gets the reason, or an
 // empty string if the queue accepts them or cannot be asked.

@@ -205,12 +205,15 @@ queue::SendEntry Round::content_for(const Subscription& subscription, Notificati
 
 Delivery Round::delivery_for(const Subscription& subscription, Notification& notification) {
   const Message& message = notification.message();
-  return {message.type,
-          message.id,
-          topic_.host.now(),
-          content_for(subscription, notification),
-          is_raw(subscription, message),
-          subscription.is_group() ? message.trail + trail_mark(topic_.arn) : ""};
+  Delivery delivery{message.type,
+                    message.id,
+                    topic_.host.now(),
+                    content_for(subscription, notification),
+                    is_raw(subscription, message),
+                    subscription.is_group() ? message.trail + trail_mark(topic_.arn) : ""};
+  if (delivery.raw)
+    delivery.publication = {message.number, message.time, message.subject, message.base_url};
+  return delivery;
 }
 
 }  // namespace canopy::topic

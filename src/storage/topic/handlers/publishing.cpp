@@ -25,7 +25,8 @@ void publish(ActiveTopic& topic, const Request& request,
              const std::function<void(const json::object&)>& respond) {
   const Parameters parameters = request.parameters();
   const PublishRules rules{topic.limits, topic.fifo,
-                           topic.attribute("ContentBasedDeduplication") == "true"};
+                           topic.attribute("ContentBasedDeduplication") == "true",
+                           topic.message_bytes_max()};
   const bool batch = request.action == "PublishBatch";
   std::vector<Message> messages =
       batch ? read_batch(parameters, rules) : std::vector{read_message(parameters, rules)};

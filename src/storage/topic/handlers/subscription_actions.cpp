@@ -104,9 +104,7 @@ void request_confirmation(ActiveTopic& topic, Subscription subscription, const R
 
 const Subscription& holder_of_token(const Topic& topic, const std::string& token) {
   constexpr std::size_t number_digits = 16;
-  if (token.size() < number_digits ||
-      token.find_first_not_of("0123456789abcdef") != std::string::npos)
-    throw Rejection("InvalidParameter", "Invalid token");
+  if (token.size() < number_digits) throw invalid("Token");
   std::uint64_t number = 0;
   std::from_chars(token.data(), token.data() + number_digits, number, 16);
   const Subscription* holder = topic.subscriptions().find(number);

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "base/number.hpp"
 #include "storage/queue/api/arn.hpp"
 #include "storage/topic/handlers/access.hpp"
 
@@ -19,16 +20,29 @@ bool is_feedback_attribute(std::string_view name) {
   return false;
 }
 
-void check_policy(const std::string& text) {
-  if (text.empty()) return;
+std::string checked_policy(const std::string& given, bool relaxed) {
+  if (given.empty()) return {};
+  std::string text = queue::normalised_policy(given);
   const auto policy = parse_topic_policy(text);
   if (!policy) throw invalid("Policy Error: the value is not a policy document");
-  if (!policy->problem().empty()) throw invalid("Policy Error: " + policy->problem());
+  if (!relaxed && !policy->problem().empty()) throw invalid("Policy Error: " + policy->problem());
+  return text;
+}
+
+std::string checked_message_size(const std::string& value) {
+  constexpr queue::Range sizes{1'024, 1'048'576};
+  const auto size = read_decimal<std::int64_t>(value);
+  if (!size || !sizes.contains(*size))
+    throw invalid(
+        fmt::format("MaximumMessageSize: Invalid value [{}]. Must be an integer between {} and {}.",
+                    value, sizes.min, sizes.max));
+  return std::to_string(*size);
 }
 
 // Returns the value as it is stored.
 std::string checked_attribute(const std::string& name, const std::string& value, bool fifo,
-                              const TopicLimits& limits) {
+                              const Config& config) {
+  const TopicLimits& limits = config.limits;
   const auto require_either = [&](std::string_view a, std::string_view b) {
     if (value != a && value != b)
       throw invalid(fmt::format("{}: Invalid value [{}]. Must be {} or {}.", name, value, a, b));
@@ -41,9 +55,9 @@ std::string checked_attribute(const std::string& name, const std::string& value,
     if (boolean_attribute(name, value) == "false") return {};
     throw invalid("Attributes Reason: Content-based deduplication can only be set for FIFO topics");
   }
-  if (name == "Policy")
-    check_policy(value);
-  else if (name == "DeliveryPolicy")
+  if (name == "Policy") return checked_policy(value, config.queue_limits.relaxed_policies);
+  if (name == "MaximumMessageSize") return checked_message_size(value);
+  if (name == "DeliveryPolicy")
     DeliveryPolicy::of_topic(value);
   else if (name == "SignatureVersion")
     require_either("1", "2");
@@ -56,15 +70,26 @@ std::string checked_attribute(const std::string& name, const std::string& value,
   return value;
 }
 
+// Bridges put their messages into the hidden queue, whose limit therefore follows the topic's.
+void limit_bridged_messages(Topic& topic) {
+  const std::size_t size =
+      std::min(topic.message_bytes_max(), topic.context.config.queue_limits.message_bytes_max);
+  topic.journal.call(queue::SetQueueAttributes{hidden_queue(topic.name),
+                                               {{"MaximumMessageSize", std::to_string(size)}}},
+                     [](queue::Result&) {});
+}
+
 void store_without_empty_attributes(Topic& topic, Definition definition) {
   std::erase_if(definition.attributes,
                 [](const auto& attribute) { return attribute.second.empty(); });
+  const std::string previous_size = topic.attribute("MaximumMessageSize");
   topic.store(std::move(definition));
+  if (topic.attribute("MaximumMessageSize") != previous_size) limit_bridged_messages(topic);
 }
 
 void set_attribute(Topic& topic, const std::string& name, const std::string& value) {
   Definition definition = topic.definition();
-  definition.attributes[name] = checked_attribute(name, value, topic.fifo, topic.limits);
+  definition.attributes[name] = checked_attribute(name, value, topic.fifo, topic.context.config);
   store_without_empty_attributes(topic, std::move(definition));
 }
 
@@ -116,6 +141,7 @@ TextMap shown_attributes(const Topic& topic) {
 void require_same_definition(const Topic& topic, const Definition& wanted) {
   TextMap current = shown_attributes(topic);
   current.insert({{"SignatureVersion", "1"},
+                  {"MaximumMessageSize", std::to_string(topic.message_bytes_max())},
                   {"TracingConfig", "PassThrough"},
                   {"FifoThroughputScope", "Topic"}});
   for (const auto& [name, value] : wanted.attributes)
@@ -127,14 +153,15 @@ void require_same_definition(const Topic& topic, const Definition& wanted) {
 
 }  // namespace
 
-Definition read_definition(const Request& request, const TopicLimits& limits) {
+Definition read_definition(const Request& request, const Config& config) {
+  const TopicLimits& limits = config.limits;
   TextMap attributes = request.parameters().text_map("Attributes");
   const bool fifo =
       boolean_attribute("FifoTopic", value_or(attributes, "FifoTopic", "false")) == "true";
   attributes.erase("FifoTopic");
   const std::string& name = request.topic.name;
   if (name.size() > limits.name_max || name.ends_with(".fifo") != fifo) throw invalid("Topic Name");
-  for (auto& [key, value] : attributes) value = checked_attribute(key, value, fifo, limits);
+  for (auto& [key, value] : attributes) value = checked_attribute(key, value, fifo, config);
   return {std::move(attributes), read_tags(request, {}, limits),
           read_data_protection_policy(request, limits)};
 }
@@ -148,7 +175,7 @@ void check_topic_quota(Context& context, const TopicName& name) {
 }
 
 json::object create_topic(ActiveTopic& topic, const Request& request) {
-  Definition wanted = read_definition(request, topic.limits);
+  Definition wanted = read_definition(request, topic.context.config);
   if (topic.exists() && request.declares()) {
     for (const auto& [name, value] : wanted.attributes) set_attribute(topic, name, value);
   } else if (topic.exists()) {

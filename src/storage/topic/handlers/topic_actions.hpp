@@ -8,7 +8,7 @@
 namespace canopy::topic {
 
 // Validates a CreateTopic request before the hidden queue is created.
-Definition read_definition(const Request& request, const TopicLimits& limits);
+Definition read_definition(const Request& request, const Config& config);
 void check_topic_quota(Context& context, const TopicName& name);
 
 json::object create_topic(ActiveTopic& topic, const Request& request);

@@ -39,6 +39,14 @@ struct Message {
   std::string token;
 };
 
+// What the raw form of a message leaves out of its envelope.
+struct Publication {
+  std::uint64_t number = 0;
+  queue::Millis time = 0;
+  std::optional<std::string> subject;
+  std::string base_url;
+};
+
 struct Delivery {
   MessageType type = MessageType::notification;
   std::string message_id;
@@ -47,6 +55,8 @@ struct Delivery {
   bool raw = false;
   std::string trail;
   std::int64_t failures = 0;
+  // Of a raw delivery, unless release 8ee1399 has stored it.
+  std::optional<Publication> publication = {};
 };
 
 // FIFO sequence numbers have 20 digits, so that they also sort as text.

@@ -47,7 +47,7 @@ queue::MessageAttribute read_attribute(const std::string& name, const Parameters
     throw missing_member(fmt::format("{}messageAttributes.{}.member.dataType", path, name));
   check_attribute_name(name);
   const std::string base = type->substr(0, type->find('.'));
-  if ((base != "String" && base != "Number" && base != "Binary") || type->ends_with('.'))
+  if ((base != "String" && base != "Number" && base != "Binary") || *type == base + '.')
     throw problem(
         "has an invalid message attribute type, the set of supported type prefixes is Binary, "
         "Number, and String");
@@ -61,10 +61,12 @@ queue::MessageAttribute read_attribute(const std::string& name, const Parameters
         "must contain non-empty message attribute value for message attribute type '{}'", *type));
   if (binary) value = from_base64(*value);
   if (!value) throw problem("has a value that is not base64");
-  if (base == "Number" && queue::check_decimal(*value) != queue::DecimalCheck::valid)
+  queue::MessageAttribute attribute{*type, binary, std::move(*value)};
+  if (base == "Number" && queue::check_decimal(attribute.value) != queue::DecimalCheck::valid &&
+      !queue::is_number_array(attribute))
     throw invalid_value(
         fmt::format("Could not cast message attribute '{}' value to number.", name));
-  return {*type, binary, std::move(*value)};
+  return attribute;
 }
 
 void check_structure(std::string_view body) {
@@ -150,8 +152,7 @@ void check_batch_ids(const std::vector<Parameters>& entries, const TopicLimits& 
 
 Message read_message(const Parameters& parameters, const PublishRules& rules) {
   Message message = read_entry(parameters, rules, "");
-  if (queue::size_of(message.content) > rules.limits.message_bytes_max)
-    throw invalid("Message too long");
+  if (queue::size_of(message.content) > rules.message_bytes_max) throw invalid("Message too long");
   return message;
 }
 
@@ -167,7 +168,7 @@ std::vector<Message> read_batch(const Parameters& parameters, const PublishRules
     message.content.id = entry.text("Id");
     bytes += queue::size_of(message.content);
   }
-  if (bytes > rules.limits.message_bytes_max)
+  if (bytes > rules.message_bytes_max)
     throw Rejection("BatchRequestTooLong",
                     "The length of all the messages put together is more than the limit.");
   return messages;

@@ -15,6 +15,7 @@ struct PublishRules {
   const TopicLimits& limits;
   bool fifo = false;
   bool content_based_deduplication = false;
+  std::size_t message_bytes_max = limits.message_bytes_max;  // also of a whole batch
 };
 
 Message read_message(const Parameters& parameters, const PublishRules& rules);

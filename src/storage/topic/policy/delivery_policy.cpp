@@ -8,6 +8,7 @@
 
 #include "base/text.hpp"
 #include "base/text/wildcard.hpp"
+#include "storage/queue/api/json_members.hpp"
 #include "storage/topic/api/parameters.hpp"
 #include "storage/topic/api/rejection.hpp"
 
@@ -39,7 +40,8 @@ Rejection invalid_delivery(std::string_view reason) {
 }
 
 json::object delivery_document(std::string_view text) {
-  auto document = parse_json_object(text.empty() ? "{}" : text);
+  auto document =
+      parse_json_object(text.empty() ? "{}" : queue::without_null_members(std::string(text)));
   if (!document) throw invalid_delivery("failed to parse JSON.");
   return std::move(*document);
 }

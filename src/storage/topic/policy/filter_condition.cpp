@@ -121,7 +121,8 @@ FilterCondition exists_condition(const json::value& operand) {
   if (!operand.is_bool())
     throw invalid_filter("exists match pattern must be either true or false.");
   const bool exists = operand.get_bool();
-  return {[exists](const json::value&) { return exists; }, !exists};
+  return {[exists](const json::value& value) { return exists && !value.is_null() && value != ""; },
+          !exists};
 }
 
 // Returns the number after the comparison operator at `index`.

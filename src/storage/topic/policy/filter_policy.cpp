@@ -5,6 +5,9 @@
 
 #include <fmt/format.h>
 
+#include "storage/queue/api/json_members.hpp"
+#include "storage/queue/validation/message_checks.hpp"
+
 namespace canopy::topic {
 
 namespace {
@@ -57,6 +60,9 @@ FilterPolicy::FilterPolicy(std::string_view text, FilterScope scope) : scope_(sc
   const auto document = parse_json_object(text);
   if (!document) throw invalid_filter("failed to parse JSON.");
   if (!document->empty()) read(*document, "", 1, root_);
+  // Amazon reports errors of syntax first.
+  if (nested_ && scope_ == FilterScope::attributes)
+    throw invalid("Filter policy scope MessageAttributes does not support nested filter policy");
 }
 
 void FilterPolicy::read(const json::object& object, const std::string& prefix, std::size_t depth,
@@ -66,9 +72,7 @@ void FilterPolicy::read(const json::object& object, const std::string& prefix, s
     const std::string name(member.key());
     const json::value& value = member.value();
     if (value.is_object()) {
-      if (scope_ == FilterScope::attributes)
-        throw invalid(
-            "Filter policy scope MessageAttributes does not support nested filter policy");
+      nested_ = true;
       read(value.get_object(), fmt::format("{}{}.", prefix, name), depth + 1, into);
     } else if (!value.is_array()) {
       throw invalid_filter(fmt::format("\"{}\" must be an object or an array", name));
@@ -136,18 +140,28 @@ bool FilterPolicy::matches(const Key& key, const json::value& document) const {
   });
 }
 
+std::string normalised_filter(std::string text) {
+  if (text.size() > filter_bytes_max) return text;
+  return queue::without_null_members(
+      std::move(text), [](std::string_view path, const json::object& object) {
+        return !path.empty() && object.size() == 1 && is_filter_operator(object.begin()->key());
+      });
+}
+
 json::value filter_document(const queue::MessageAttributes& attributes) {
   json::object document;
   for (const auto& [name, attribute] : attributes) {
     const std::string& text = attribute.value;
-    if (attribute.type.starts_with("Number")) {
+    if (attribute.type == "String.Array" || queue::is_number_array(attribute)) {
+      // A single number matches like an array of it.
+      auto list = parse_json(text);
+      const bool is_list = list && (list->is_array() || list->is_number());
+      document[name] = is_list ? std::move(*list) : json::value(text);
+    } else if (attribute.type.starts_with("Number")) {
       double number = 0;
       std::from_chars(text.data() + (text.starts_with('+') ? 1 : 0), text.data() + text.size(),
                       number);
       document[name] = number;
-    } else if (attribute.type == "String.Array") {
-      auto list = parse_json(text);
-      document[name] = list && list->is_array() ? std::move(*list) : json::value(text);
     } else if (!attribute.binary) {
       document[name] = text;
     }

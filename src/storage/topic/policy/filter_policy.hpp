@@ -48,7 +48,12 @@ class FilterPolicy {
   FilterScope scope_;
   Clause root_;
   std::size_t wildcard_points_ = 0;
+  bool nested_ = false;
 };
+
+// The policy as it is stored: without members that are null. An operator that stands alone keeps
+// its null, and so gets Amazon's error.
+std::string normalised_filter(std::string text);
 
 // Message attributes as the JSON object that filters see. Binary attributes are left out.
 json::value filter_document(const queue::MessageAttributes& attributes);

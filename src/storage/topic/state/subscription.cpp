@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "storage/queue/api/arn.hpp"
+#include "storage/queue/api/json_members.hpp"
 
 namespace canopy::topic {
 
@@ -33,6 +34,8 @@ void Subscription::read_settings() {
   raw = raw_text == "true";
   const FilterScope scope =
       parse_scope(attributes.try_emplace("FilterPolicyScope", "MessageAttributes").first->second);
+  attributes["FilterPolicy"] = normalised_filter(value_or(attributes, "FilterPolicy"));
+  attributes["RedrivePolicy"] = queue::without_null_members(value_or(attributes, "RedrivePolicy"));
   std::erase_if(attributes, [](const auto& attribute) {
     return same_attribute(attribute.second, "{}") || attribute.second.empty();
   });

@@ -1,5 +1,7 @@
 #include "storage/topic/state/topic.hpp"
 
+#include "base/number.hpp"
+
 namespace canopy::topic {
 
 std::optional<queue::Policy> parse_topic_policy(std::string_view text) {
@@ -15,6 +17,11 @@ Topic::Topic(Context& shared, TopicName topic_name, Task on_failure)
       arn(name.arn()),
       fifo(name.name.ends_with(".fifo")),
       journal(host, hidden_queue(name), std::move(on_failure)) {}
+
+std::size_t Topic::message_bytes_max() const {
+  return read_decimal<std::size_t>(attribute("MaximumMessageSize"))
+      .value_or(limits.message_bytes_max);
+}
 
 DeliveryPolicy Topic::delivery_policy(const Subscription& subscription) const {
   return delivery_policy_.for_subscription(value_or(subscription.attributes, "DeliveryPolicy"));

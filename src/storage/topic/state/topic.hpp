@@ -28,6 +28,8 @@ class Topic {
     return value_or(definition_.attributes, key, fallback);
   }
   const std::optional<queue::Policy>& policy() const noexcept { return policy_; }
+  // Of a message with its attributes, and of a whole batch.
+  std::size_t message_bytes_max() const;
   DeliveryPolicy delivery_policy(const Subscription& subscription) const;
   const SubscriptionTable& subscriptions() const noexcept { return subscriptions_; }
 

@@ -41,7 +41,7 @@ TEST(FilterPolicy, EachOperatorAcceptsAndRejects) {
       {R"({"wildcard":"a*?\\*"})", R"("a?*", "abc?*")", R"("ab*", "a?b")"},
       {R"({"cidr":"10.0.0.0/24"})", R"("10.0.0.255")", R"("10.0.1.0", "x")"},
       {R"({"cidr":"2001:db8::/32"})", R"("2001:db8::1")", R"("2001:db9::", "10.0.0.1")"},
-      {R"({"exists":true})", R"(null, "")", R"({"a":1}, [])"},
+      {R"({"exists":true})", R"(0, false, " ", [null, 1])", R"(null, "", {"a":1}, [])"},
       {R"({"exists":false})", R"({"a":1})", "null"},
       {R"({"numeric":["=",3]})", "3.0", R"(2, 4, "3")"},
       {R"({"numeric":["<",3]})", "2.99999, -1e30", "3"},
@@ -84,6 +84,12 @@ TEST(FilterPolicy, AttributesHaveTypes) {
   EXPECT_TRUE(matches("5", "k", "Number.int", "+5.0"));
   EXPECT_FALSE(matches("5", "k", "String", "5"));
   EXPECT_TRUE(matches("5", "k", "String.Array", R"(["a",5])"));
+  EXPECT_TRUE(matches("100", "k", "String.Array", "100"));
+  EXPECT_TRUE(matches(R"({"numeric":["<",0]})", "k", "String.Array", "-1.5e1"));
+  EXPECT_TRUE(matches(R"("1x")", "k", "String.Array", "1x"));
+  EXPECT_TRUE(matches("50", "k", "Number.Array", "[100, 50]"));
+  EXPECT_TRUE(matches("50", "k", "Number.Array", "50"));
+  EXPECT_FALSE(matches("0, 75", "k", "Number.Array", "[100, 50]"));
   EXPECT_FALSE(matches(R"("a")", "k", "Binary", "a"));
   EXPECT_FALSE(matches(R"(null, {"anything-but":"a"})", "other", "String", "b"));
   EXPECT_TRUE(matches(R"({"exists":false})", "other", "String", "b"));
