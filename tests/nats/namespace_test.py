@@ -106,6 +106,36 @@ class Namespace(NatsCase):
         self.assertEqual(self.canopy(2, "join", "orders", "--from", "earliest", "--count", "2"),
                          "order 1\norder 2\n")
 
+    def test_a_log_acknowledges_its_subjects_and_stores_a_message_id_once(self):
+        self.canopy(0, "create", "EVENTS", "--mode", "durable", "--subjects", "events.>")
+        long_name = "events." + "x" * 300
+        for number, (subject, key, answer) in enumerate([
+                ("events.a", b"one", {"seq": 1}), (long_name, b"2" * 2000, {"seq": 2}),
+                ("events.b", b"one", {"seq": 1, "duplicate": True}),
+                ("events.b", b"2" * 2000, {"seq": 2, "duplicate": True})]):
+            block = b"NATS/1.0\r\nNats-Msg-Id: %s\r\n\r\n" % key
+            client = self.client(number, f"SUB _INBOX.m{number} 1")
+            (stored,) = client.flush(pub(subject, b"x", f"_INBOX.m{number}", block))
+            self.assertEqual(json.loads(stored.payload), {"stream": "EVENTS"} | answer)
+        self.assertEqual(self.canopy(1, "publish", "events.c", "y", "--id", "one"),
+                         "EVENTS already has a message with this id, at #1\n")
+        lines = [(f"events.{number % 700}", str(number)) for number in range(5000)]
+        self.client(2, *(pub(name, text.encode()) for name, text in lines))
+        lines = [("events.a", "x"), (long_name, "x"), *lines]
+        self.assertEqual(self.canopy(1, "join", "EVENTS", "--from", "1", "--count", "5002"),
+                         "".join(f"{name}\t{text}\n" for name, text in lines))
+
+    def test_a_log_keeps_the_order_across_created_joined_and_other_names(self):
+        self.canopy(0, "create", "mixed.0", "--mode", "durable")
+        self.canopy(0, "create", "mixed.1", "--mode", "ordered")
+        self.background(0, "join", "mixed.2")
+        self.canopy(0, "create", "MIXED", "--mode", "durable", "--subjects", "mixed.*,*.3")
+        lines = [(f"mixed.{number % 5}", str(number)) for number in range(3000)]
+        self.client(1, *(pub(name, text.encode()) for name, text in lines))
+        self.assertEqual(self.canopy(2, "join", "MIXED", "--from", "1", "--count", "3000"),
+                         "".join(f"{name}\t{text}\n" for name, text in lines))
+        self.assertIn("#1 to #600,", self.canopy(2, "history", "mixed.0"))
+
     def test_a_created_group_without_members_has_no_responders(self):
         self.canopy(0, "create", "empty", "--mode", "ordered")
         self.assertEqual(self.client(1, "SUB _INBOX.e 1").flush(pub("empty", reply="_INBOX.e")),

@@ -64,6 +64,39 @@ class Durable(WebCase):
                                 403, "read right")
         self.assertEqual(self.a.ok(group_path("watched", "history"))["consumers"], {})
 
+    def test_an_id_is_stored_once_also_within_a_batch(self):
+        self.a.canopy("create", "once", "--mode", "durable")
+        self.assertNotIn("duplicate", self.a.publish("once", "a", "?id=a"))
+        self.assertTrue(self.a.publish("once", "again", "?id=a")["duplicate"])
+        messages = [{"payload": text, "id": text} for text in "babc"] + [{"payload": "d"}]
+        results = self.a.ok(group_path("once", "batch"), {"messages": messages})["results"]
+        self.assertEqual([(one["position"], "duplicate" in one) for one in results],
+                         [(2, False), (1, True), (2, True), (3, False), (4, False)])
+        stream = self.events(self.a, "once", "?from=1")
+        self.assertEqual([stream.next()["payload"] for _ in range(4)], [*"abcd"])
+        for route, body, text in [("batch?id=x", {"messages": messages}, "its own"),
+                                  ("messages?id=" + "x" * 1025, "a", "1024"),
+                                  ("messages?id=x&to=one", "a", "stored")]:
+            self.assert_refused(self.a.call(group_path("once", route), body), 400, text)
+
+    def test_a_filtered_stream_of_a_log_with_subjects_resumes(self):
+        self.a.ok(group_path("shop", "create") + "?mode=durable&subjects=shop.*,cart.*", "")
+        self.assertEqual(self.a.ok(group_path("shop", "history"))["subjects"], ["cart.*", "shop.*"])
+        for name in ("shop.a", "cart.a", "shop.b", "shop.c", "cart.b"):
+            self.assertEqual(self.a.publish(name, "x")["stored_in"], "shop")
+        stream = self.events(self.a, "shop", "?from=1&filter=shop.*")
+        events = [stream.next(), stream.next()]
+        self.assertEqual([(one["group"], one["position"]) for one in events],
+                         [("shop.a", 1), ("shop.b", 3)])
+        resumed = self.events(self.a, "shop", headers={"Last-Event-ID": stream.last_id})
+        self.assertEqual([resumed.next()["group"] for _ in range(2)], ["shop.c", "cart.b"])
+        self.assert_refused(self.a.call(group_path("shop", "events?filter=a..b")), 400, "filter")
+
+    def test_clients_cannot_write_to_a_log_with_the_rights_of_the_daemon(self):
+        self.a.canopy("create", "own", "--mode", "durable", "--subjects", "own.*",
+                      "--allow-publish", "peer:a")
+        self.assertEqual(self.a.call(group_path("own.x", "messages"), "x")[0], 403)
+
     def test_the_hidden_queue_of_a_log_cannot_be_addressed(self):
         self.a.canopy("create", "hidden", "--mode", "durable")
         name = "0" * 40

@@ -123,6 +123,9 @@ int run(Context& context, const CreateCommand& command) {
   create.mutable_retention()->set_age_ms(
       static_cast<std::uint64_t>(command.max_age.value_or(Retention().age).count()));
   create.mutable_retention()->set_bytes(command.max_size.value_or(0));
+  if (!command.subjects.empty())
+    context.client.require_log_labels("--subjects", context.deadline());
+  create.mutable_subjects()->Add(command.subjects.begin(), command.subjects.end());
   if (!command.access.empty()) {
     AccessList list;
     command.access.apply(list);

@@ -19,6 +19,7 @@
 #include "common/cli.hpp"
 #include "common/whole_number.hpp"
 #include "overlay/node/convert/replay_text.hpp"
+#include "overlay/wire/log_labels.hpp"
 
 namespace canopy::tools {
 
@@ -279,6 +280,11 @@ class Parser {
             parse_into(create_.max_size, parse_byte_size, "a size such as 500MiB or 2GiB, or 0"),
             "How much a durable group keeps (default 0, no limit)")
         .value_name("SIZE");
+    command
+        .option("--subjects", subjects_,
+                "A durable group also stores the names that match; repeatable")
+        .repeatable()
+        .value_name("PATTERN,...");
     command.option("--flow", flow_, "With drop, no subscriber can slow this group's publishers")
         .check(group_flow)
         .value_name("auto|drop");
@@ -321,6 +327,11 @@ class Parser {
                 "Store the position in a durable group under this name, and resume from it")
         .check(subscriber_name)
         .value_name("NAME");
+    command
+        .option("--filter", join_.filter,
+                "Of a durable group with --subjects, take only the names that match")
+        .check([](const std::string& text) { return std::string(pattern_error(text)); })
+        .value_name("PATTERN");
     command.flag("--last", join_.last, "Print the group's most recent message first");
     command.flag("--presence", join_.presence, "Report arrivals and departures on standard error");
     add_token_option(command, token_file_);
@@ -374,6 +385,12 @@ class Parser {
                 "Messages with one key go to the same member of each queue group")
         .check(subscriber_name)
         .value_name("TEXT");
+    command.option("--id", publish_.id, "A durable group stores the message with this id only once")
+        .check([](const std::string& text) {
+          return text.empty() || text.size() > wire::publish_id_bytes_max ? "give 1 to 1024 bytes"
+                                                                          : "";
+        })
+        .value_name("ID");
     command.option("--ack", ack_, "Acknowledgement to wait for (default root)")
         .check(ack_mode)
         .value_name("none|root|members");
@@ -395,7 +412,9 @@ class Parser {
         "--limit-publish-messages) are retried in order, until none has been accepted for\n"
         "--timeout (30 s). On failure it lists the lines that were not published, unconfirmed\n"
         "or unread, and exits with status 1. If the daemon restarts within --reconnect (10 s),\n"
-        "unconfirmed lines are sent again.\n\n"
+        "unconfirmed lines are sent again, and a durable group stores each of them once.\n\n"
+        "A durable group remembers an --id for 10 minutes. With --lines, the id names the whole\n"
+        "input, so running the command again stores only the lines that are missing.\n\n"
         "--to-one sends each message to one subscriber. Equally near subscribers take turns, and\n"
         "one with a backlog is passed over. The status is 1 if none has room; --wait retries "
         "until\n"
@@ -505,6 +524,11 @@ class Parser {
     if (mode_ == "durable") create_.mode = wire::GroupMode::durable;
     if (mode_ != "durable" && (create_.max_age || create_.max_size))
       throw UsageError("create: --max-age and --max-size need --mode durable");
+    if (mode_ != "durable" && !subjects_.empty())
+      throw UsageError("create: --subjects needs --mode durable");
+    for (const std::string& list : subjects_)
+      if (const std::string problem = node::add_subjects(list, create_.subjects); !problem.empty())
+        throw UsageError("create: invalid --subjects '" + list + "': " + problem);
     create_.flow = parse_flow(flow_);
     check(create_.access);
     create_.token = presented_token(token_file_);
@@ -538,6 +562,8 @@ class Parser {
       throw UsageError("join: --last, --presence and --prefetch cannot be used with --pattern");
     if ((join_.from || !join_.consumer.empty()) && (join_.pattern || join_.last))
       throw UsageError("join: --from and --consumer cannot be used with --pattern or --last");
+    if (!join_.filter.empty() && (join_.pattern || shares || join_.last))
+      throw UsageError("join: --filter cannot be used with --pattern, --queue-group or --last");
     join_.token = presented_token(token_file_);
     join_.flow = parse_flow(flow_);
     arguments_.command = join_;
@@ -559,6 +585,8 @@ class Parser {
       throw UsageError("publish: --to-one cannot be combined with --ack or --require");
     if (publish_.to_one && !publish_.key.empty())
       throw UsageError("publish: --key chooses the member of a queue group: leave out --to-one");
+    if (publish_.to_one && !publish_.id.empty())
+      throw UsageError("publish: --id is for messages that are stored: leave out --to-one");
     if (publish_.allow_empty && (publish_.to_one || publish_.require != 0))
       throw UsageError("publish: --allow-empty cannot be combined with --to-one or --require");
     if (publish_.wait && !publish_.to_one) throw UsageError("publish: --wait needs --to-one");
@@ -572,6 +600,7 @@ class Parser {
   double timeout_ = 0;
   std::string key_;
   std::vector<std::string> headers_;
+  std::vector<std::string> subjects_;
   std::string ack_;
   std::string mode_;
   std::string flow_;

@@ -44,6 +44,7 @@ struct CreateCommand {
   std::optional<FlowPolicy> flow;
   std::optional<std::chrono::milliseconds> max_age;
   std::optional<std::uint64_t> max_size;
+  std::vector<std::string> subjects;
 };
 struct JoinCommand {
   std::vector<std::string> groups;
@@ -61,6 +62,7 @@ struct JoinCommand {
   std::optional<ReplayStart> from;
   std::string consumer;
   std::string queue_group;
+  std::string filter;
 };
 struct PublishCommand {
   std::string group;
@@ -74,6 +76,7 @@ struct PublishCommand {
   bool wait = false;    // to one: until a member has room
   bool allow_empty = false;
   std::string key;
+  std::string id;
 };
 struct Context;
 // A command about one group, whose file declares its further options and runs it.

@@ -84,6 +84,11 @@ std::optional<std::string> Client::connect() {
   return std::nullopt;
 }
 
+void Client::require_log_labels(std::string_view option, Deadline deadline) {
+  if (!version(deadline).log_labels())
+    throw Failure("this daemon does not support " + std::string(option) + ": upgrade canopyd");
+}
+
 const control::Version& Client::version(Deadline deadline) {
   if (!version_)
     version_ =

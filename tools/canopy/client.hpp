@@ -43,6 +43,8 @@ class Client {
 
   // Asks the daemon once per connection.
   const control::Version& version(Deadline deadline);
+  // Throws unless the daemon has publish ids, subjects and filters. An older one would ignore them.
+  void require_log_labels(std::string_view option, Deadline deadline);
 
   // Starts a request; the handler gets each of its answers. It may throw, which
   // comes out of run(). The request's id.

@@ -24,6 +24,7 @@ void print_history(const control::History& history) {
                                   : format_duration(std::chrono::milliseconds(limits.age_ms()))));
   print_line("max size   " +
              (limits.bytes() == 0 ? "unlimited" : format_byte_size(limits.bytes())));
+  for (const std::string& pattern : history.subjects()) print_line("subject    " + pattern);
   for (const control::Counter& consumer : history.consumers())
     print_line(fmt::format("consumer   {}: at #{}, {} behind", consumer.name(), consumer.value(),
                            history.last() - consumer.value()));
@@ -38,6 +39,7 @@ void print_history_json(const wire::GroupName& group, const control::History& hi
   object["bytes"] = history.bytes();
   object["max_age_ms"] = history.retention().age_ms();
   object["max_size"] = history.retention().bytes();
+  object["subjects"] = boost::json::array(history.subjects().begin(), history.subjects().end());
   boost::json::object& consumers = object["consumers"].emplace_object();
   for (const control::Counter& consumer : history.consumers())
     consumers[consumer.name()] = consumer.value();

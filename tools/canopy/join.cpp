@@ -17,6 +17,7 @@
 #include "canopy/subscriber_output.hpp"
 #include "canopy/values.hpp"
 #include "overlay/durable/calls.hpp"
+#include "overlay/wire/named_batch.hpp"
 
 namespace canopy::tools {
 
@@ -78,6 +79,7 @@ class Joining {
     std::string given_creator;
     bool joined = false;
     bool ended = false;
+    bool named = false;                               // its messages have their own names
     bool has_last = false;                            // --last has been answered
     std::optional<control::StreamPosition> position;  // to resume after
     std::optional<control::Failure> suspended;        // by the daemon's shutdown
@@ -156,6 +158,10 @@ class Joining {
     if (command_.flow) join.set_flow(static_cast<std::uint32_t>(*command_.flow));
     join.set_batches(true);
     join.set_consumer(command_.consumer);
+    join.set_named_batches(true);
+    if (!command_.filter.empty())
+      context_.client.require_log_labels("--filter", context_.deadline());
+    join.set_filter(command_.filter);
     if (command_.from) {
       join.set_from_kind(static_cast<std::uint32_t>(command_.from->kind));
       join.set_from_value(command_.from->value);
@@ -174,10 +180,10 @@ class Joining {
   void receive(Membership& member, const control::AnswerEnvelope& answer) {
     const control::Answer& header = answer.header;
     const bool rejoined = header.has_joined() && member.joined;
-    if (command_.pattern) {
-      matched_name_ = header.matched_name();
-      matched_label_ = display_name({matched_name_, member.given_creator}, "");
-    }
+    if (header.has_joined()) member.named = header.joined().pattern();
+    if (member.named)
+      set_matched_name(member,
+                       header.matched_name().empty() ? member.group.name : header.matched_name());
     const std::uint64_t before = received_;
     dispatch(member, answer);
     // A gap that makes the command fail is not committed, so the next run reports it again.
@@ -197,6 +203,11 @@ class Joining {
     else if (header.has_joined())
       member.position.reset();
     member.has_last |= header.has_message() || header.has_message_batch() || header.has_no_last();
+  }
+
+  void set_matched_name(const Membership& member, std::string_view name) {
+    matched_name_ = name;
+    if (!format_.raw()) matched_label_ = display_name({matched_name_, member.given_creator}, "");
   }
 
   bool shares() const { return !command_.queue_group.empty(); }
@@ -273,7 +284,14 @@ class Joining {
     message.set_position(run.position());
     wire::Headers headers;
     for (wire::BatchReader reader(batch.view(), run.count()); !reader.done() && !enough();) {
-      append(member, message, headers, reader.next_payload(headers));
+      std::string_view content = reader.next();
+      if (run.named()) {
+        const wire::NamedEntry entry = wire::NamedEntry::parse(content);
+        set_matched_name(member, entry.name);
+        message.mutable_id()->set_sequence(entry.number);
+        content = entry.content;
+      }
+      append(member, message, headers, wire::BatchReader(content, 1).next_payload(headers));
       message.mutable_id()->set_sequence(message.id().sequence() + 1);
       message.set_position(message.position() + 1);
     }
@@ -286,7 +304,8 @@ class Joining {
     std::string& text = lines_.text();
     if (context_.json) {
       json::object object = event("message", member);
-      if (command_.pattern) object["group"] = matched_name_;
+      if (member.named) object["group"] = matched_name_;
+      if (member.named && !command_.pattern) object["stored_in"] = member.group.name;
       object["id"] = to_json(message.id());
       if (message.epoch() != 0) {
         object["epoch"] = message.epoch();
@@ -298,8 +317,8 @@ class Joining {
       put_bytes(object, "payload", payload);
       text.append(json::serialize(object)) += '\n';
     } else {
-      if ((command_.pattern || memberships_.size() > 1) && !format_.raw())
-        text.append(command_.pattern ? matched_label_ : member.label) += '\t';
+      if ((member.named || memberships_.size() > 1) && !format_.raw())
+        text.append(member.named ? matched_label_ : member.label) += '\t';
       format_.append(text, payload);
     }
   }
@@ -385,7 +404,7 @@ class Joining {
   SubscriberOutput lines_;
   std::optional<Failure> outage_;
   std::vector<std::unique_ptr<Membership>> memberships_;
-  // With --pattern, the group of the messages that are being printed.
+  // With --pattern or subjects, the group of the messages that are being printed.
   std::string matched_name_;
   std::string matched_label_;
   std::uint64_t received_ = 0;

@@ -1,6 +1,7 @@
 // publish: one message, or one for each line of standard input.
 #include <algorithm>
 #include <chrono>
+#include <random>
 #include <string>
 #include <sys/stat.h>
 #include <utility>
@@ -47,6 +48,11 @@ control::AnswerEnvelope outcome_of(const control::BatchOutcome& part) {
                             : control::make_answer(part.published());
 }
 
+std::string random_id() {
+  std::random_device entropy;
+  return fmt::format("{:08x}{:08x}{:08x}{:08x}", entropy(), entropy(), entropy(), entropy());
+}
+
 class Publishing {
  public:
   Publishing(Context& context, const PublishCommand& command)
@@ -57,6 +63,7 @@ class Publishing {
         limit_(context.payload_limit()),
         batches_(can_batch()),
         pause_(context.client.io()) {
+    if (!command.id.empty()) context.client.require_log_labels("--id", context.deadline());
     limit_.read_max = payload_bytes_max;  // the daemon refuses a line in its place among the others
   }
 
@@ -104,7 +111,9 @@ class Publishing {
 
   void resume() {
     batches_ = can_batch();
-    warn_of_duplicates(tally_.lose_answers());
+    const LineSet& unconfirmed = tally_.lose_answers();
+    const bool has_ids = context_.client.version(context_.deadline()).log_labels();
+    if (!has_ids || !in_durable_group_) warn_of_duplicates(unconfirmed);
     outage_.reset();
     progress_until_ = context_.deadline();
     subscribers_due_ = context_.reconnector.window_end();
@@ -199,8 +208,8 @@ class Publishing {
   void send(std::uint64_t number, const wire::Batch& batch) {
     tally_.sent(number, batch.count);
     backlog_.sent(number, batch);
-    context_.client.start(request(batch), [this, number, count = batch.count](
-                                              const control::AnswerEnvelope& answer, bool) {
+    context_.client.start(request(number, batch), [this, number, count = batch.count](
+                                                      const control::AnswerEnvelope& answer, bool) {
       answered(number, count, answer);
     });
   }
@@ -335,7 +344,7 @@ class Publishing {
     return command_.lines ? fmt::format("line {}", number) : report_.name();
   }
 
-  control::RequestEnvelope request(const wire::Batch& batch) const {
+  control::RequestEnvelope request(std::uint64_t number, const wire::Batch& batch) const {
     if (command_.to_one && !batches_) {
       auto out = control::group_request(&control::Request::mutable_anycast, group_, command_.token,
                                         batch.body);
@@ -354,6 +363,8 @@ class Publishing {
       publish.set_members_time_ms(control::to_ms(daemons_time()));
     if (command_.lines && !command_.to_one) publish.set_chain(chain_);
     publish.set_key(command_.key);
+    if (!command_.to_one) publish.set_id(id_);
+    if (command_.lines) publish.set_first_number(number);
     if (batches_) publish.set_count(batch.count);
     return out;
   }
@@ -375,6 +386,7 @@ class Publishing {
       done_with(number, lines);
       if (command_.to_one) return report_.taken(*published, lines);
       report_.published(*published, lines);
+      in_durable_group_ = published->persisted() && published->stored_in().empty();
       if (const std::string problem = report_.shortfall(*published); !problem.empty() && !failure_)
         failure_.emplace(what(number) + ": " + problem);
     }
@@ -384,6 +396,8 @@ class Publishing {
   const PublishCommand& command_;
   wire::GroupName group_;
   PublishReport report_;
+  // Lines are a series, in which each has its number.
+  const std::string id_ = command_.lines && command_.id.empty() ? random_id() : command_.id;
   InputLimit limit_;
   std::optional<LineReader> lines_;
   bool ended_ = false;     // of the input
@@ -393,6 +407,7 @@ class Publishing {
   std::optional<Failure> outage_;   // nothing is sent until the daemon is back
   std::optional<Failure> failure_;  // the first of the daemon's
   bool batches_ = false;            // the daemon accepts them
+  bool in_durable_group_ = false;   // whose subscribers get a line once, however often it is sent
   wire::BatchWriter open_;
   ProgressBar progress_;
   LineBacklog backlog_;

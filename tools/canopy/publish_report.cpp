@@ -6,6 +6,7 @@
 
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
+#include "overlay/durable/calls.hpp"
 
 namespace canopy::tools {
 
@@ -21,6 +22,13 @@ const char* ack_name(wire::AckMode ack) {
   }
   return "root";
 }
+
+// A daemon of an earlier version does not say so.
+bool is_stored(const control::Published& published) {
+  return published.persisted() || durable::is_log_epoch(published.epoch());
+}
+
+std::string place_text(const std::string& log) { return log.empty() ? "" : " in " + log; }
 
 std::string members_text(std::uint64_t members) {
   return fmt::format("{} {}", members, members == 1 ? "member" : "members");
@@ -63,6 +71,14 @@ PublishReport::PublishReport(const PublishCommand& command, wire::GroupName grou
 void PublishReport::published(const control::Published& first, std::uint32_t count) {
   fewest_ = published_ == 0 ? first.members() : std::min(fewest_, first.members());
   published_ += count;
+  if (first.duplicate()) duplicates_ += count;
+  if (is_stored(first)) {
+    if (stored_ == 0) first_position_ = first.position();
+    stored_ += count;
+    first_position_ = std::min(first_position_, first.position());
+    last_position_ = std::max(last_position_, first.position() + count - 1);
+    log_ = first.stored_in();
+  }
   if (!first.complete()) incomplete_ += count;
   if (json_)
     print_each(first, count);
@@ -84,7 +100,7 @@ void PublishReport::discarded(std::uint32_t count) {
 
 void PublishReport::finish() const {
   if (!command_.lines || command_.to_one || json_) return;
-  print_line(summary() +
+  print_line(summary() + storage_summary() +
              (discarded_ == 0
                   ? ""
                   : fmt::format("; discarded {} while it had no subscribers", discarded_)));
@@ -100,6 +116,15 @@ std::string PublishReport::summary() const {
   return incomplete_ == 0
              ? text + ", which is all"
              : text + fmt::format("; delivery of {} to all members was not confirmed", incomplete_);
+}
+
+std::string PublishReport::storage_summary() const {
+  if (stored_ == 0) return {};
+  std::string text = fmt::format("; {}stored{} at #{}",
+                                 stored_ == published_ ? "" : fmt::format("only {} ", stored_),
+                                 place_text(log_), first_position_);
+  if (last_position_ != first_position_) text += fmt::format(" to #{}", last_position_);
+  return duplicates_ == 0 ? text : text + fmt::format(", {} of them earlier", duplicates_);
 }
 
 void PublishReport::print_each(control::Published published, std::uint32_t lines) const {
@@ -160,6 +185,9 @@ json::object PublishReport::to_json(const control::Published& published) const {
     object["epoch"] = published.epoch();
     object["position"] = published.position();
   }
+  object["stored"] = is_stored(published);
+  if (published.duplicate()) object["duplicate"] = true;
+  if (!published.stored_in().empty()) object["stored_in"] = published.stored_in();
   object["ack"] = ack_name(command_.ack);
   if (command_.ack == wire::AckMode::members) put_reach(object, published);
   if (published.has_root())
@@ -170,8 +198,15 @@ json::object PublishReport::to_json(const control::Published& published) const {
 }
 
 std::string PublishReport::text_of(const control::Published& published) const {
+  if (published.duplicate())
+    return fmt::format("{} already has a message with this id, at #{}",
+                       published.stored_in().empty() ? name() : published.stored_in(),
+                       published.position());
   std::string text = fmt::format("published to {} as {}-{}", name(),
                                  short_id(published.id().publisher()), published.id().sequence());
+  if (is_stored(published))
+    text +=
+        fmt::format(", stored{} at #{}", place_text(published.stored_in()), published.position());
   if (!published.has_root()) return text;
   const bool acknowledged = command_.ack != wire::AckMode::none;
   text += fmt::format(", {} its root {}", acknowledged ? "acknowledged by" : "sent to",

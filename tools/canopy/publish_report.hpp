@@ -25,6 +25,7 @@ class PublishReport {
 
  private:
   std::string summary() const;
+  std::string storage_summary() const;
   void print_each(control::Published published, std::uint32_t lines) const;
   boost::json::object to_json(const control::Published& published) const;
   std::string text_of(const control::Published& published) const;
@@ -34,6 +35,11 @@ class PublishReport {
   bool json_;
   std::uint64_t published_ = 0;
   std::uint64_t discarded_ = 0;
+  std::uint64_t stored_ = 0;
+  std::uint64_t duplicates_ = 0;
+  std::uint64_t first_position_ = 0;
+  std::uint64_t last_position_ = 0;
+  std::string log_;               // that has stored them, unless it is the group
   std::uint64_t fewest_ = 0;      // members that any one message has reached
   std::uint64_t incomplete_ = 0;  // messages that may not have reached all members
 };

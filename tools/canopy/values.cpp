@@ -86,6 +86,7 @@ json::object to_json(const control::Bridge& bridge) {
   json::object object;
   put_group(object, from_proto(bridge.group()));
   object["queue"] = bridge.queue();
+  if (!bridge.filter().empty()) object["filter"] = bridge.filter();
   object["url"] = bridge.queue_url();
   object["joined"] = bridge.joined();
   if (!bridge.problem().empty()) object["problem"] = bridge.problem();

@@ -8,6 +8,7 @@
 
 #include "clients/control/control_values.hpp"
 #include "overlay/node/subscriptions/message_run.hpp"
+#include "overlay/node/subscriptions/subscription_state.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 
 namespace canopy::node {
@@ -38,7 +39,8 @@ class ControlSink final : public clients::Sink {
     control::Joined answer;
     *answer.mutable_group() = control::to_proto(name);
     answer.set_group_id(control::to_proto(scribe::group_id(name, Id::bits)));
-    answer.set_pattern(pattern_);
+    // The messages of a log with subjects have their own names, like those of a pattern.
+    answer.set_pattern(pattern_ || detail::SubscriptionState::of(subscription).has_subjects());
     answer.set_queue_group(queue_group_);
     answer.set_mode(static_cast<std::uint32_t>(subscription.mode()));
     send(control::make_answer(std::move(answer)), subscription.position());

@@ -369,14 +369,16 @@ void ClientConnection::send(const Command& command) {
   context_.unacknowledged_bytes += cost;
   const bool is_request = !command.reply.empty();
   const bool avoids_echo = !options_.echo && !envelope.sender.empty();
-  if (!avoids_echo && batcher_.add(route_, subject_.name, headers, payload, cost, is_request))
+  const std::string id = publish_id(headers);
+  if (!avoids_echo && batcher_.add(route_, subject_.name, headers, payload, id, cost, is_request))
     return;
 
   batcher_.flush();
   PublishOptions options{.headers = headers,
                          .token = options_.token,
                          .long_name = true,
-                         .origin = avoids_echo ? id_ : 0};
+                         .origin = avoids_echo ? id_ : 0,
+                         .id = id};
   const Payload borrowed(nullptr, payload);  // the node copies it within the call
   Node& node = context_.hub.node;
   if (!is_request)
@@ -442,7 +444,9 @@ void ClientConnection::answer_request(Request& request, error_code error,
   const std::string& subject = request.subject.name;
   const std::string& reply = request.reply;
   if (!error && result.persisted) {
-    const json::object stored{{"stream", subject}, {"seq", result.position}};
+    json::object stored{{"stream", result.stored_in.empty() ? subject : result.stored_in},
+                        {"seq", result.position}};
+    if (result.duplicate) stored["duplicate"] = true;
     answer(reply, {{}, Payload(json::serialize(stored))});
   } else if (error == errc::no_storage) {
     const json::object failure{{"code", 503}, {"description", error.message()}};

@@ -7,6 +7,7 @@
 #include "clients/nats/parser.hpp"
 #include "overlay/node/daemon_names.hpp"
 #include "overlay/wire/content.hpp"
+#include "overlay/wire/log_labels.hpp"
 
 namespace canopy::clients::nats {
 namespace {
@@ -77,6 +78,16 @@ std::string_view pack(const Envelope& envelope, Headers& headers) {
   if (!envelope.reply.empty()) headers.emplace_back(reply_key, envelope.reply);
   if (!envelope.sender.empty()) headers.emplace_back(sender_key, envelope.sender);
   return payload;
+}
+
+std::string publish_id(const Headers& headers) {
+  for (const auto& [key, value] : headers) {
+    if (key != "Nats-Msg-Id") continue;
+    if (value.size() <= wire::publish_id_bytes_max) return value;
+    const wire::IdHash hash = wire::hash_publish_id(value);  // NATS has no limit
+    return {hash.begin(), hash.end()};
+  }
+  return {};
 }
 
 Envelope unpack(const Headers& headers, std::string_view payload, std::string& block_storage) {

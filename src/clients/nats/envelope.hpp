@@ -29,6 +29,9 @@ std::string_view pack(const Envelope& envelope, Headers& headers);
 // points into the arguments.
 Envelope unpack(const Headers& headers, std::string_view payload, std::string& block_storage);
 
+// The publish id that the header Nats-Msg-Id gives; empty if there is none.
+std::string publish_id(const Headers& headers);
+
 // Translate between the status of a Canopy reply and the error headers of NATS's services API.
 void add_service_status(std::uint32_t status, Headers& headers);
 std::uint32_t service_status(const Headers& headers);

@@ -32,7 +32,8 @@ struct PublishBatcher::Flight {
     const PublishResult& first = outcome.first;
     if (outcome.error == errc::no_such_group
             ? has_requests
-            : outcome.error || (has_requests && (first.no_subscribers || !first.without_group))) {
+            : outcome.error || (has_requests && (first.no_subscribers || !first.without_group ||
+                                                 first.persisted))) {
       has_reported = true;
       boost::asio::post(executor, [to = owner, name = group, all = batch, outcome] {
         if (const auto alive = to.lock()) report(*alive, name, all, outcome);
@@ -76,7 +77,8 @@ PublishBatcher::Route PublishBatcher::route_of(const GroupName& subject) const {
 }
 
 bool PublishBatcher::add(Route route, const std::string& subject, const Headers& headers,
-                         std::string_view payload, std::size_t cost, bool is_request) {
+                         std::string_view payload, std::string_view id, std::size_t cost,
+                         bool is_request) {
   const auto content_size = wire::encoded_size(headers, payload, hub_.payload_bytes_max);
   if (route == Route::none || !content_size) return false;
   const bool is_named = route == Route::named;
@@ -93,6 +95,10 @@ bool PublishBatcher::add(Route route, const std::string& subject, const Headers&
   if (!batch->writer.has_room_for(size) || batch->bytes + bytes > hub_.payload_bytes_max) {
     send(named_);
     send(*batch);
+  }
+  if (!id.empty()) {
+    if (!batch->labels) batch->labels = std::make_shared<wire::LogLabels>();
+    batch->labels->set_id(batch->writer.count(), wire::hash_publish_id(id));
   }
   wire::write_content(
       is_named ? prefix.append_to(batch->writer, *content_size) : batch->writer.append(size),
@@ -120,7 +126,8 @@ void PublishBatcher::send(OpenBatch& batch) {
   node::PublishIntake::of(hub_.node).publish(
       {batch.group, {}}, flight->batch, {.token = token_},
       [flight](const node::BatchOutcome& outcome) { flight->completed(outcome); },
-      batch.group.empty() ? node::Recipients::by_name : node::Recipients::all);
+      batch.group.empty() ? node::Recipients::by_name : node::Recipients::all,
+      std::exchange(batch.labels, nullptr));
 }
 
 std::size_t PublishBatcher::collect(bool waiting) {

@@ -40,7 +40,7 @@ class PublishBatcher {
   Route route_of(const GroupName& subject) const;
   // Returns false, and adds nothing, if the message is not for a batch.
   bool add(Route route, const std::string& subject, const Headers& headers,
-           std::string_view payload, std::size_t cost, bool is_request);
+           std::string_view payload, std::string_view id, std::size_t cost, bool is_request);
   void flush();
   std::size_t open_groups() const noexcept { return groups_.size(); }
 
@@ -59,6 +59,7 @@ class PublishBatcher {
     std::size_t bytes = 0;
     std::size_t cost = 0;
     bool has_requests = false;
+    std::shared_ptr<wire::LogLabels> labels = nullptr;
   };
   struct Flight;
 

@@ -63,13 +63,27 @@ Retention read_retention(Fields& fields) {
   return retention;
 }
 
+std::vector<std::string> read_subjects(Fields& fields) {
+  const auto text = fields.text("subjects");
+  if (!text) return {};
+  std::vector<std::string> subjects;
+  if (const std::string problem = node::add_subjects(*text, subjects); !problem.empty())
+    fields.refuse("subjects", "is invalid: " + problem);
+  return subjects;
+}
+
 VerbAction create_verb(Fields& parameters) {
   constexpr GroupMode modes[] = {GroupMode::best_effort, GroupMode::ordered, GroupMode::durable};
   CreateOptions options;
   options.mode = modes[parameters.choice("mode", {"best-effort", "ordered", "durable"})];
   if (options.mode == GroupMode::durable) options.retention = read_retention(parameters);
+  if (options.mode == GroupMode::durable) options.subjects = read_subjects(parameters);
   for (const auto& [member, grant] : read_grants(parameters)) options.access.*member = grant;
   return [options](const VerbCall& call) mutable {
+    for (const std::string& pattern : options.subjects)
+      if (!call.client.may(Rights::subscribe, {pattern, call.group.creator}, true))
+        return call.done(
+            failure(403, "forbidden", "this token may not subscribe to the subject " + pattern));
     options.token = call.token;
     call.hub.node.async_create(call.group, options, call.answer([](const CreateResult& created) {
       return json::object{{"existed", created.existed}};
@@ -119,19 +133,20 @@ VerbAction members_verb(Fields& /*parameters*/) {
 
 VerbAction history_verb(Fields& /*parameters*/) {
   return [](const VerbCall& call) {
-    call.hub.node.async_history(call.group, call.token,
-                                call.answer([](const GroupHistory& history) {
-                                  json::object consumers;
-                                  for (const auto& [name, position] : history.consumers)
-                                    consumers[name] = position;
-                                  return json::object{{"epoch", history.epoch},
-                                                      {"first", history.first},
-                                                      {"last", history.last},
-                                                      {"bytes", history.bytes},
-                                                      {"max_age_ms", history.retention.age.count()},
-                                                      {"max_size", history.retention.bytes},
-                                                      {"consumers", std::move(consumers)}};
-                                }));
+    call.hub.node.async_history(
+        call.group, call.token, call.answer([](const GroupHistory& history) {
+          json::object consumers;
+          for (const auto& [name, position] : history.consumers) consumers[name] = position;
+          return json::object{
+              {"epoch", history.epoch},
+              {"first", history.first},
+              {"last", history.last},
+              {"bytes", history.bytes},
+              {"max_age_ms", history.retention.age.count()},
+              {"max_size", history.retention.bytes},
+              {"subjects", json::array(history.subjects.begin(), history.subjects.end())},
+              {"consumers", std::move(consumers)}};
+        }));
   };
 }
 

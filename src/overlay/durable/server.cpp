@@ -128,7 +128,9 @@ bool Server::is_allowed(const Request& request, const wire::GroupState& state) {
 
 void Server::execute(Request& request, const wire::GroupState& state) {
   request.call.set_life(state.life);
-  if (request.call.kind() != Call::DESCRIBE) return store(state.group, request.call, request.done);
+  if (state.subjects.empty() ||
+      (request.call.kind() != Call::DESCRIBE && request.call.kind() != Call::OPEN))
+    return store(state.group, request.call, request.done);
   store(state.group, request.call,
         [done = request.done, subjects = state.subjects](Answer&& answer) {
           if (answer.error() == 0) parse(subjects.view(), *answer.mutable_subjects());

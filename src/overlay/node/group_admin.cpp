@@ -9,12 +9,11 @@
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/client.hpp"
 #include "overlay/node/convert/access_text.hpp"
+#include "overlay/node/convert/replay_text.hpp"
 #include "overlay/node/convert/values.hpp"
 
 namespace canopy::node {
 namespace {
-
-constexpr std::size_t subjects_max = 16;
 
 errc check_subjects(const CreateOptions& options) {
   if (!options.subjects.empty() && options.mode != GroupMode::durable) return errc::unsupported;

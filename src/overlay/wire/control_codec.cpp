@@ -4,6 +4,7 @@
 
 #include <canopy/error.hpp>
 
+#include "overlay/wire/named_batch.hpp"
 #include "overlay/wire/plan_messages.hpp"
 #include "overlay/wire/proto_frame.hpp"
 
@@ -19,6 +20,17 @@ bool is_mode(std::uint32_t mode) {
 bool has_contents(const Buffer& body, std::uint32_t count) {
   return wire::is_batch(body.view(), count) &&
          wire::has_valid_contents(body.view(), count, body.size());
+}
+
+bool has_named_contents(const Buffer& body, std::uint32_t count) {
+  if (!wire::is_batch(body.view(), count)) return false;
+  for (wire::BatchReader reader(body.view(), count); !reader.done();) {
+    const std::string_view entry = reader.next();
+    if (!wire::NamedEntry::is_valid(entry) ||
+        !wire::has_valid_contents(wire::NamedEntry::parse(entry).content, 1, body.size()))
+      return false;
+  }
+  return true;
 }
 
 bool is_valid(const MessageId& id) { return is_id(id.publisher()); }
@@ -85,7 +97,9 @@ bool is_valid(const Answer& in, const Buffer& body) {
     case Answer::kJoined: return is_id(in.joined().group_id()) && is_mode(in.joined().mode());
     case Answer::kMessage: return is_valid(in.message().id()) && has_contents(body, 1);
     case Answer::kMessageBatch:
-      return is_valid(in.message_batch().id()) && has_contents(body, in.message_batch().count());
+      return is_valid(in.message_batch().id()) &&
+             (in.message_batch().named() ? has_named_contents : has_contents)(
+                 body, in.message_batch().count());
     case Answer::kTaken: return is_valid(in.taken().id()) && is_valid(in.taken().member());
     case Answer::kReplied:
       return is_valid(in.replied().id()) && has_contents(body, 1) &&

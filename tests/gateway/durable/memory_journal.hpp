@@ -23,12 +23,16 @@ struct MemoryJournal {
     Transaction transaction(read(Transaction::records_for({call})), now, writer, true);
     if (transaction.exceeds_retention()) transaction.trim(read(transaction.oldest_extents()));
     Answer answer = transaction.apply(call);
-    for (const queue::RecordChange& change : transaction.take_changes()) {
+    write(transaction.take_changes());
+    return answer;
+  }
+
+  void write(const std::vector<queue::RecordChange>& changes) {
+    for (const queue::RecordChange& change : changes) {
       records.erase(records.lower_bound(change.key),
                     records.lower_bound(change.end.empty() ? change.key + '\0' : change.end));
       if (change.value) records[change.key] = *change.value;
     }
-    return answer;
   }
 
   static Call call_of(Call::Kind kind) {

@@ -1,5 +1,7 @@
 #include "canopy/queues/bridge_arguments.hpp"
 
+#include <canopy/pattern.hpp>
+
 namespace canopy::tools {
 
 namespace {
@@ -72,6 +74,11 @@ class BridgeParser::Words {
     command.option("queue", what.queue, "Name or URL, or topic:NAME")
         .required()
         .value_name("QUEUE");
+    command
+        .option("--filter", what.filter,
+                "Of a durable group with --subjects, only the names that match")
+        .check([](const std::string& text) { return std::string(pattern_error(text)); })
+        .value_name("PATTERN");
   }
 
   cli::Command bridge_;

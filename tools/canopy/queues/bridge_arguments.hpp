@@ -14,10 +14,12 @@ namespace canopy::tools {
 struct BridgeAdd {
   std::string group;
   std::string queue;
+  std::string filter = {};
 };
 struct BridgeRemove {
   std::string group;
   std::string queue;
+  std::string filter = {};
 };
 struct BridgeList {};
 

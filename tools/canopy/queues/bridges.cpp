@@ -15,6 +15,10 @@ namespace json = boost::json;
 
 namespace {
 
+std::string with_filter(const std::string& group, const std::string& filter) {
+  return filter.empty() ? group : fmt::format("{} (filter {})", group, filter);
+}
+
 // With what to do about it, which depends on the names.
 [[noreturn]] void throw_of_bridge(const Failure& failure, const std::string& group,
                                   const std::string& queue) {
@@ -41,14 +45,17 @@ namespace {
 
 template <class Answer>
 Answer ask_of_bridge(Context& context, control::BridgeName* (control::Request::*verb)(),
-                     const std::string& group, const std::string& queue) {
+                     const auto& command) {
+  const auto& [group, queue, filter] = command;
+  if (!filter.empty()) context.client.require_log_labels("--filter", context.deadline());
   control::BridgeName name;
+  name.set_filter(filter);
   *name.mutable_group() = control::to_proto(parse_group(group));
   name.set_queue(queue);
   try {
     return context.client.ask<Answer>(control::request(verb, std::move(name)), context.deadline());
   } catch (const Failure& failure) {
-    throw_of_bridge(failure, group, queue);
+    throw_of_bridge(failure, with_filter(group, filter), queue);
   }
 }
 
@@ -62,19 +69,19 @@ void print_bridges(const control::Bridges& all, const std::string& cluster) {
       {"GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE", "UNSEEN", "LOST", "REFUSED", "STATE"}};
   for (const control::Bridge& bridge : all.bridges()) {
     const control::BridgeCounts& counts = bridge.counts();
-    rows.push_back({display_name(from_proto(bridge.group()), cluster), bridge.queue(),
-                    std::to_string(counts.sent()), std::to_string(counts.duplicates()),
-                    std::to_string(counts.late()), std::to_string(counts.unseen()),
-                    std::to_string(counts.lost()), std::to_string(counts.refused()),
-                    state_of(bridge)});
+    rows.push_back({with_filter(display_name(from_proto(bridge.group()), cluster), bridge.filter()),
+                    bridge.queue(), std::to_string(counts.sent()),
+                    std::to_string(counts.duplicates()), std::to_string(counts.late()),
+                    std::to_string(counts.unseen()), std::to_string(counts.lost()),
+                    std::to_string(counts.refused()), state_of(bridge)});
   }
   print(table(rows));
 }
 
 int run(Context& context, const BridgeAdd& command) {
   require_utf8("the queue", command.queue);
-  const auto added = ask_of_bridge<control::Bridges>(context, &control::Request::mutable_add_bridge,
-                                                     command.group, command.queue);
+  const auto added =
+      ask_of_bridge<control::Bridges>(context, &control::Request::mutable_add_bridge, command);
   if (added.bridges().empty())
     throw Failure(
         "unexpected response from the daemon: check that canopy and canopyd have the same version");
@@ -92,8 +99,7 @@ int run(Context& context, const BridgeAdd& command) {
 
 int run(Context& context, const BridgeRemove& command) {
   require_utf8("the queue", command.queue);
-  ask_of_bridge<control::Done>(context, &control::Request::mutable_remove_bridge, command.group,
-                               command.queue);
+  ask_of_bridge<control::Done>(context, &control::Request::mutable_remove_bridge, command);
   if (context.json) {
     json::object removed;
     removed["group"] = command.group;

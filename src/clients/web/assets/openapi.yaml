@@ -19,6 +19,7 @@ paths:
         - {name: ack, in: query, schema: {type: string, enum: [none, root, members], default: root}}
         - {name: to, in: query, schema: {type: string, enum: [all, one], default: all}}
         - {name: key, in: query, description: Chooses a queue member., schema: {type: string}}
+        - {name: id, in: query, description: Is stored only once., schema: {type: string}}
         - name: allow_empty
           in: query
           description: Discard the message without an error if the group does not exist.
@@ -100,6 +101,7 @@ paths:
           description: Replay a durable group from `earliest`, a position, a time or an age.
           schema: {type: string}
         - {name: consumer, in: query, description: Resume this consumer., schema: {type: string}}
+        - {name: filter, in: query, description: Stored names to take., schema: {type: string}}
         - {name: flow, in: query, schema: {type: string, enum: [drop, auto, wait], default: drop}}
         - {name: pattern, in: query, description: The name has wildcards., schema: {type: boolean}}
         - {name: queue_group, in: query, description: Share the messages., schema: {type: string}}
@@ -123,6 +125,7 @@ paths:
         - {name: mode, in: query, schema: {type: string, enum: [best-effort, ordered, durable]}}
         - {name: max_age, in: query, description: Durable only., schema: {type: string}}
         - {name: max_size, in: query, description: Durable only., schema: {type: string}}
+        - {name: subjects, in: query, description: Patterns to store., schema: {type: string}}
         - &publishGrant
           name: publish
           in: query
@@ -438,6 +441,8 @@ components:
         complete: {type: boolean, description: All members confirmed the message.}
         member: {type: string, description: The peer that took a `to=one` message.}
         discarded: {type: boolean}
+        duplicate: {type: boolean, description: The log already had a message with this id.}
+        stored_in: {type: string, description: The durable group whose subjects match the name.}
     Replies:
       type: object
       properties:

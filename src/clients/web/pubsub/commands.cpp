@@ -52,6 +52,13 @@ std::string read_name(Fields& fields, std::string_view field) {
   return text.value_or("");
 }
 
+std::string read_publish_id(Fields& fields) {
+  const auto id = fields.text("id");
+  if (id && (id->empty() || id->size() > wire::publish_id_bytes_max))
+    fields.refuse("id", fmt::format("must be 1 to {} bytes", wire::publish_id_bytes_max));
+  return id.value_or("");
+}
+
 }  // namespace
 
 GroupName read_group_name(std::string_view text) {
@@ -101,6 +108,7 @@ std::vector<Content> read_batch(json::value& messages, std::size_t payload_bytes
   for (json::value& element : *list) {
     Fields message(std::move(element), fmt::format("messages[{}]", batch.size()));
     batch.push_back(read_content(message, payload_bytes_max));
+    batch.back().id = read_publish_id(message);
     message.refuse_unknown();
   }
   return batch;
@@ -118,6 +126,9 @@ PublishCommand read_publish(std::string_view group, Fields& fields) {
   if (command.to_one && (command.options.ack != Ack::root || command.allow_empty))
     fields.refuse("to", "cannot be 'one' together with 'ack' or 'allow_empty'");
   command.options.key = read_name(fields, "key");
+  command.options.id = read_publish_id(fields);
+  if (command.to_one && !command.options.id.empty())
+    fields.refuse("id", "is for messages that are stored, so 'to' cannot be 'one'");
   if (command.to_one && !command.options.key.empty())
     fields.refuse("key", "chooses the member of a queue group, so 'to' cannot be 'one'");
   return command;
@@ -153,6 +164,11 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
   if (const auto from = fields.text("from")) {
     options.from = ReplayStart::parse(*from);
     if (!options.from) fields.refuse("from", fmt::format("must be {}", node::replay_start_forms));
+  }
+  if (const auto filter = fields.text("filter")) {
+    if (const std::string_view problem = pattern_error(*filter); !problem.empty())
+      fields.refuse("filter", fmt::format("is invalid: {}", problem));
+    options.filter = *filter;
   }
   if (const auto after = fields.text("after")) {
     options.resume_after = parse_position(*after);

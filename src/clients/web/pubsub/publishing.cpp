@@ -16,6 +16,8 @@ json::object receipt_json(const PublishResult& result) {
     receipt["epoch"] = result.epoch;
     receipt["position"] = result.position;
   }
+  if (result.duplicate) receipt["duplicate"] = true;
+  if (!result.stored_in.empty()) receipt["stored_in"] = result.stored_in;
   if (result.members_reached) {
     receipt["members_reached"] = *result.members_reached;
     receipt["complete"] = result.complete;
@@ -89,6 +91,11 @@ Result replies_result(error_code error, const RequestResult& outcome) {
 }  // namespace
 
 void publish(WebContext& context, Session& session, PublishCommand command, ResultHandler done) {
+  if (!command.options.id.empty()) {
+    if (command.batch)
+      return done(InvalidRequest("give each message of a batch its own 'id'").result());
+    command.messages.front().id = command.options.id;
+  }
   const auto all = std::make_shared<Publication>(context.counts, command, std::move(done));
   if (!command.to_one)
     return session.publish(command.group, command.options, std::move(command.messages),

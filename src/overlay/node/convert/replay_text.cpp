@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include <canopy/pattern.hpp>
+
 #include "base/iso_time.hpp"
 #include "base/option_value.hpp"
 #include "io/clock.hpp"
@@ -36,3 +38,17 @@ std::optional<ReplayStart> ReplayStart::parse(std::string_view text) {
 }
 
 }  // namespace canopy
+
+std::string canopy::node::add_subjects(std::string_view list, std::vector<std::string>& subjects) {
+  for (std::size_t start = 0; start <= list.size(); start += subjects.back().size() + 1) {
+    subjects.emplace_back(list.substr(start, list.find(',', start) - start));
+    if (const std::string_view error = pattern_error(subjects.back()); !error.empty())
+      return std::string(error);
+    if (subjects.back().front() == ' ') return "a pattern in the list begins with a space";
+    if (subjects.back().find('@') != std::string::npos)
+      return "a subject has the creator of its log: leave out the @";
+    if (subjects.size() > subjects_max)
+      return "a log has at most " + std::to_string(subjects_max) + " subjects";
+  }
+  return {};
+}

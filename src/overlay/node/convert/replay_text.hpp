@@ -11,4 +11,8 @@ inline constexpr std::string_view replay_start_forms =
 // Accepts "0", whole days such as "7d", or a duration of at least a millisecond.
 std::optional<std::chrono::milliseconds> parse_age(std::string_view text);
 
+inline constexpr std::size_t subjects_max = 16;
+// Adds the patterns of a comma-separated list. Returns what is wrong with it, or nothing.
+std::string add_subjects(std::string_view list, std::vector<std::string>& subjects);
+
 }  // namespace canopy::node

@@ -83,6 +83,7 @@ void LogReader::on_opened(const durable::Answer& answer) {
   const auto after = std::exchange(options_.resume_after, std::nullopt);
   const std::uint64_t next = after ? resume(answer, *after) : answer.position();
   progress_ = std::make_unique<durable::ReadProgress>(head, next);
+  subscription_->set_has_subjects(answer.has_subjects());
   if (multicast_while_opening_) progress_->poll();
   if (options_.last && next == head.last()) marked_last_ = next;
   if (options_.last && marked_last_ == 0) subscription_->push(NoLast{});

@@ -63,6 +63,8 @@ class SubscriptionState {
 
   // Set once, before the subscriber has it.
   void set_mode(GroupMode mode) noexcept { mode_ = mode; }
+  void set_has_subjects(bool has) noexcept { has_subjects_ = has; }
+  bool has_subjects() const noexcept { return has_subjects_; }
   // Set once, before anything is queued: a total to which lost() is added as it grows.
   void count_losses_in(std::shared_ptr<std::atomic<std::uint64_t>> total) noexcept {
     lost_total_ = std::move(total);
@@ -185,6 +187,7 @@ class SubscriptionState {
   const std::shared_ptr<ClientProgress> client_;
   std::shared_ptr<RoomSignal> room_signal_;
   GroupMode mode_ = GroupMode::best_effort;
+  bool has_subjects_ = false;
   std::atomic<std::uint64_t> lost_ = 0;
   std::shared_ptr<std::atomic<std::uint64_t>> lost_total_;
   std::atomic<std::size_t> requests_ = 0;
