@@ -695,7 +695,7 @@ void Scribe::measured(PeerRef peer, Duration round_trip) {
 
 void Scribe::activated() {
   parts_->tree.activated();
-  parts_->roots.ring_changed();
+  parts_->roots.activated();
   parts_->states.offer_kept();
 }
 

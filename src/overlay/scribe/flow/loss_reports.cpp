@@ -15,8 +15,15 @@ void LossReports::begin_reign(Group& group, const Id& id, std::uint64_t previous
   const PeerDescriptor& self = core_.env.peers()[core_.self];
   group.last_number = loss_number(self.id, self.incarnation, ++reigns_, 0);
   expect(group, id, {group.last_number, previous});
-  // The previous root may be about to become a child.
-  if (previous != 0) schedule_announcement(id);
+}
+
+// A meter explains a reign only by the one just before it, so children must hear of each handover,
+// even if the next one follows before the next tick.
+void LossReports::announce_reign(const Id& id) {
+  const Group* group = table_.find(id);
+  if (!core_.config.maintenance || state(*group).previous == 0) return;
+  announcements_.cancel(id);
+  if (announce(id)) core_.start_timer(repeats_, id, core_.now() + core_.config.heartbeat_interval);
 }
 
 void LossReports::number(Group& group, wire::Multicast& message) {
@@ -52,7 +59,9 @@ void LossReports::expect(Group& group, const Id& id, const wire::StreamState& st
   // Other children learn the position from their JoinAck.
   const bool has_attached_child = std::ranges::any_of(
       group.children, [](const Child& child) { return child.answered_for != 0; });
-  if (has_attached_child && state(group) != before) schedule_announcement(id);
+  if (!has_attached_child || state(group) == before) return;
+  schedule_announcement(id);
+  if (state(group).previous != before.previous) announce_reign(id);
 }
 
 void LossReports::on_update(PeerRef from, const wire::StreamUpdate& update) {

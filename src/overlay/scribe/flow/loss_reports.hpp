@@ -20,6 +20,8 @@ class LossReports {
   // This node, the root, starts numbering. `previous` is the last number of a root that handed
   // over; with 0, members are told that they may have missed messages.
   void begin_reign(Group& group, const Id& id, std::uint64_t previous = 0);
+  // Tells the children at once if the latest reign began with a handover.
+  void announce_reign(const Id& id);
   // Assigns the next numbers to the message.
   void number(Group& group, wire::Multicast& message);
 

@@ -81,6 +81,9 @@ void Ordering::tell_highest(const Group& group, const Id& id, const wire::Positi
 
 PeerRef Ordering::upstream(const Group& group, const Id& id) const {
   if (group.parent() || !group.root_role()) return group.parent();
+  // The successor may begin its epoch before its confirmation arrives here.
+  const bool has_own_messages = group.order && group.position() >= last_position(id);
+  if (group.standing() == Standing::handing_over && has_own_messages) return root_.successor(id);
   return root_.predecessor(id);
 }
 

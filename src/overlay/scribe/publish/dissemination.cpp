@@ -63,6 +63,7 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
   if (is_retry || (!admission_.holds(publish.group) && can_admit(*group, publish))) {
     serve_allowed(publish, way);
   } else {
+    if (group->standing() == Standing::handing_over) roots_.send_state_ahead(publish.group);
     hold(publish);
   }
 }

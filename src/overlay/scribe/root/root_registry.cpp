@@ -117,6 +117,7 @@ void RootRegistry::root_gone(PeerRef root) {
   for (auto& [id, record] : records_) {
     if (!record.own && record.root == root) record.rootless = true;
     if (record.predecessor == root) record.predecessor = {};
+    if (record.given_to == root) record.given_to = {};
   }
 }
 

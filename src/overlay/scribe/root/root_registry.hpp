@@ -20,6 +20,21 @@
 
 namespace canopy::scribe {
 
+// Where a root's messages end when it hands over: a position in an ordered group, and otherwise a
+// number of the loss meter. Peers of the first release name neither for a best-effort group.
+struct ReignEnd {
+  wire::Position closed;
+  std::uint64_t last_number = 0;
+
+  static ReignEnd of(const wire::GroupState& state) { return {state.closed, state.last_number}; }
+  void write_to(wire::GroupState& state) const {
+    state.closed = closed;
+    state.last_number = last_number;
+  }
+  explicit operator bool() const { return closed || last_number != 0; }
+  friend bool operator==(const ReignEnd&, const ReignEnd&) = default;
+};
+
 struct RootRecord {
   wire::GroupState state;
   bool own = false;            // this node is the root
@@ -31,10 +46,12 @@ struct RootRecord {
   PeerRef root;                // a replica: who sent it, and takes this node to keep it
   PeerRef predecessor;         // own: who handed it over; it may be closer for a while yet
   MonoTime predecessor_until{};
-  PeerRef given_by;         // own: the same, also when that has gone
-  wire::Position taken;     // own, ordered: where the predecessor had ended
-  PeerRef successor;        // own: to whom it is being handed over
-  bool sent_ahead = false;  // the successor was sent the state outside the queue of transfers
+  PeerRef given_by;   // the same, also when that has gone or the group has been passed on
+  ReignEnd taken;     // where that peer had ended
+  PeerRef successor;  // own: to whom it is being handed over
+  ReignEnd given;     // what the latest successor has been sent; empty while that is still queued
+  PeerRef given_to;   // not own: the successor that has confirmed it
+  MonoTime given_until{};  // so long, searches of others are told about that
   struct Holder {
     PeerRef peer;
     std::uint64_t epoch = 0;

@@ -1,13 +1,38 @@
 #include "overlay/scribe/root/root_search.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/common/routed.hpp"
-#include "overlay/scribe/root/root_registry.hpp"
 
 namespace canopy::scribe {
+
+namespace {
+
+constexpr int search_timeouts_max = 16;
+constexpr int first_pause_share = 20;  // of a search timeout
+
+}  // namespace
+
+Duration RootSearch::patience() const {
+  return search_timeouts_max * core_.config.root_search_timeout;
+}
+
+void RootSearch::arrived() { newcomer_until_ = core_.now() + patience(); }
+
+void RootSearch::handover_received() {
+  if (!is_newcomer()) return;
+  handover_at_ = core_.now();
+  arrived();
+}
+
+// While handovers keep coming, an answer may be queued behind them on a slow link.
+MonoTime RootSearch::give_up_at(const Search& search) const {
+  const MonoTime latest = search.started + std::max(core_.config.child_expiry, patience());
+  return std::min(std::max(search.started, handover_at_) + patience(), latest);
+}
 
 bool RootSearch::hold(const Id& id, const wire::RoutedBody& body) {
   const std::size_t bytes = wire::size_estimate(body);
@@ -24,16 +49,62 @@ bool RootSearch::hold(const Id& id, const wire::RoutedBody& body) {
 bool RootSearch::start(const Id& id) {
   Search& search = searches_[id];
   if (search.nonce != 0) return true;  // under way
+  search.started = core_.now();
+  search.pause = core_.config.root_search_timeout / first_pause_share;
+  return begin_round(id, search);
+}
+
+bool RootSearch::begin_round(const Id& id, Search& search) {
   search.nonce = ++last_search_nonce_;
-  search.unanswered = core_.pastry.closest(id, core_.config.root_replicas);
+  const std::size_t count =
+      search.wide ? core_.pastry.leaf_set().all().size() + 1 : core_.config.root_replicas;
+  search.unanswered = core_.pastry.closest(id, count);
   std::erase(search.unanswered, core_.self);
-  if (search.unanswered.empty()) return false;
-  search.deadline = core_.start_timer(core_.now() + core_.config.root_search_timeout);
-  if (search.deadline == never) return false;
+  search.wait = core_.config.root_search_timeout;
+  return !search.unanswered.empty() && ask(id, search);
+}
+
+// Starts the search's timer, and doubles `span` for the next time.
+bool RootSearch::wait_for(const Id& id, const Search& search, Duration& span) {
+  const MonoTime deadline = core_.now() + std::exchange(span, 2 * span);
+  return core_.start_timer(timers_, id, std::min(deadline, give_up_at(search)));
+}
+
+bool RootSearch::ask(const Id& id, Search& search) {
+  if (!wait_for(id, search, search.wait)) return false;
   for (const PeerRef peer : search.unanswered) {
     core_.send(peer, wire::RootStateRequest{search.nonce, id});
   }
   return true;
+}
+
+bool RootSearch::go_on(const Id& id, const RootRecord* record) {
+  Search& search = searches_.at(id);
+  const bool is_root = record && record->own;
+  const bool deleted = search.best && search.best->deleted();
+  const bool may_have_root = !is_root && !deleted && (record || search.best || is_newcomer());
+  if (!may_have_root || core_.now() >= give_up_at(search)) return false;
+  if (!search.unanswered.empty()) {
+    // Repeated questions would only add to the backlog of a link that is busy with handovers.
+    const bool busy = core_.now() < handover_at_ + core_.config.root_search_timeout;
+    return busy ? wait_for(id, search, search.wait) : ask(id, search);
+  }
+  if (std::exchange(search.paused, false)) return begin_round(id, search);
+  if (std::exchange(search.moving, false)) {
+    search.paused = true;
+    return wait_for(id, search, search.pause);
+  }
+  // If several peers have arrived together, the root may no longer be among the closest.
+  const bool knows_more = core_.pastry.leaf_set().all().size() >= core_.config.root_replicas;
+  return is_newcomer() && knows_more && !std::exchange(search.wide, true) &&
+         begin_round(id, search);
+}
+
+std::vector<Id> RootSearch::all() const {
+  std::vector<Id> ids;
+  ids.reserve(searches_.size());
+  for (const auto& [id, search] : searches_) ids.push_back(id);
+  return ids;
 }
 
 RootSearch::Search RootSearch::take(const Id& id) {
@@ -41,6 +112,7 @@ RootSearch::Search RootSearch::take(const Id& id) {
   CANOPY_ASSERT(entry != searches_.end());
   Search search = std::move(entry->second);
   searches_.erase(entry);
+  timers_.cancel(id);
   give_back_room(search);
   return search;
 }
@@ -63,7 +135,7 @@ const RootSearch::Search* RootSearch::on_reply(PeerRef from, const wire::RootSta
       ++core_.counters.malformed;
       continue;
     }
-
+    if (ReignEnd::of(state) && !reply.handover) search.moving = true;
     search.best = search.best ? merged(*search.best, state) : state;
   }
   return &search;
@@ -80,25 +152,11 @@ void RootSearch::drop_held() {
 std::vector<Id> RootSearch::peer_failed(PeerRef peer) {
   std::vector<Id> finished;
   for (auto& [id, search] : searches_) {
-    if (std::erase(search.unanswered, peer) > 0 && search.unanswered.empty()) {
-      finished.push_back(id);
-    }
+    if (std::erase(search.unanswered, peer) == 0) continue;
+    search.moving = true;  // it may have handed over to a peer that had answered before
+    if (search.unanswered.empty()) finished.push_back(id);
   }
   return finished;
-}
-
-std::vector<Id> RootSearch::due_by(MonoTime now) const {
-  std::vector<Id> overdue;
-  for (const auto& [id, search] : searches_) {
-    if (search.deadline <= now) overdue.push_back(id);
-  }
-  return overdue;
-}
-
-MonoTime RootSearch::next_deadline() const {
-  MonoTime next = never;
-  for (const auto& [id, search] : searches_) next = std::min(next, search.deadline);
-  return next;
 }
 
 void RootSearch::collect_peers(std::vector<PeerRef>& in_use) const {

@@ -1,11 +1,17 @@
 // Asks the nodes closest to a group's id for its state before this node becomes its root, and holds
-// a bounded number of routed messages meanwhile. Roots acts on the result. Not thread-safe.
+// a bounded number of routed messages meanwhile. Roots acts on the result.
+//
+// If the group may still have a root, silence does not mean that the root has gone: it may be busy,
+// or its link slow. Such a search repeats its question until each peer has answered or has failed,
+// for 16 times Config::root_search_timeout, or up to Config::child_expiry while handovers keep
+// coming. Other searches end after one timeout. Not thread-safe.
 #pragma once
 
 #include <map>
 
 #include "base/quota.hpp"
 #include "overlay/scribe/common/environment.hpp"
+#include "overlay/scribe/root/root_registry.hpp"
 
 namespace canopy::scribe {
 
@@ -17,26 +23,45 @@ class RootSearch {
     std::optional<wire::GroupState> best;
 
     std::vector<wire::RoutedBody> held;
-    MonoTime deadline = never;
+    MonoTime started{};
+    Duration wait{};      // for the answers; it doubles with each repetition
+    Duration pause{};     // between two rounds of questions; the same
+    bool moving = false;  // the group may have passed from one peer to another during this round
+    bool paused = false;
+    bool wide = false;  // asks the whole leaf set
   };
 
+  // All searches together hold as many messages as this number of groups may hold each.
+  static constexpr std::size_t held_groups = 8;
+
   explicit RootSearch(Environment& core)
-      : core_(core), held_(core.config.held_publishes_max, core.config.held_bytes_max) {}
+      : core_(core),
+        held_(held_groups * core.config.held_publishes_max, core.config.held_bytes_max) {}
 
   // Returns false if the message was dropped. Otherwise the caller must start() the search.
   bool hold(const Id& id, const wire::RoutedBody& body);
   void drop_held();
   // Returns false if there is nobody to ask, so the search is complete already.
   bool start(const Id& id);
+  // All have answered without a root being found, or the search's timer is due. Returns false if
+  // the search is over. `record` is this node's record of the group, if any.
+  bool go_on(const Id& id, const RootRecord* record);
   bool contains(const Id& id) const { return searches_.contains(id); }
+  std::size_t size() const { return searches_.size(); }
+  std::vector<Id> all() const;
   Search take(const Id& id);
   // Returns the updated search, or null if the reply was not expected.
   const Search* on_reply(PeerRef from, const wire::RootStateReply& reply);
   // Returns the searches that were waiting only for this peer.
   std::vector<Id> peer_failed(PeerRef peer);
-  std::vector<Id> due_by(MonoTime now) const;
-  MonoTime next_deadline() const;
+  std::vector<Id> take_due() { return timers_.take_due(core_.now()); }
+  MonoTime next_deadline() const { return timers_.next(); }
   void collect_peers(std::vector<PeerRef>& in_use) const;
+
+  // This node has joined a ring, so any group that it is closest to may have another root. That
+  // lasts until no handover has come for a while.
+  void arrived();
+  void handover_received();
 
   // This node has restarted or a close neighbour has failed, so states may have been lost.
   void suspect_lost_states() { bereft_until_ = core_.now() + core_.config.child_expiry; }
@@ -44,11 +69,20 @@ class RootSearch {
   MonoTime strays_until() const { return std::max(bereft_until_, others_bereft_until_); }
 
  private:
+  bool is_newcomer() const { return core_.now() < newcomer_until_; }
+  Duration patience() const;
+  MonoTime give_up_at(const Search& search) const;
+  bool begin_round(const Id& id, Search& search);
+  bool wait_for(const Id& id, const Search& search, Duration& span);
+  bool ask(const Id& id, Search& search);
   void give_back_room(const Search& search);
 
   Environment& core_;
   std::map<Id, Search> searches_;
+  DeadlineSet<Id> timers_;
   Quota held_;  // of all searches
+  MonoTime newcomer_until_{};
+  MonoTime handover_at_{};  // the latest that this node got as a newcomer
   std::uint32_t last_search_nonce_ = 0;
   // Until then a group that is unknown here may have a tree yet: its root and all that
   // stood in for it may have been lost at once. By what this node has seen itself, and

@@ -66,18 +66,22 @@ void RootStates::send_ahead(PeerRef successor, const Id& id) {
   if (const auto batch = transfers_.copy_ahead(successor, Purpose::handover, id)) send(*batch);
 }
 
+ReignEnd RootStates::reign_end(const Id& id) const {
+  const Group* group = table_.find(id);
+  return {ordering_.last_position(id), group ? group->last_number : 0};
+}
+
 void RootStates::send(const StateTransfers::Batch& batch) {
   wire::RootStates message;
   message.nonce = batch.nonce;
   message.handover = batch.purpose == Purpose::handover;
   for (const Id& id : batch.groups) {
-    const RootRecord* record = registry_.find(id);
+    RootRecord* record = registry_.find(id);
     if (!record) continue;
     message.states.push_back(RootRegistry::told(*record, core_.now()));
-    message.states.back().closed =
-        message.handover ? ordering_.last_position(id) : wire::Position{};
-    const Group* group = message.handover ? table_.find(id) : nullptr;
-    if (group) message.states.back().last_number = group->last_number;
+    if (!message.handover) continue;
+    record->given = reign_end(id);
+    record->given.write_to(message.states.back());
   }
   ++core_.counters.replica_updates_sent;
   core_.send(batch.peer, std::move(message));
@@ -198,6 +202,7 @@ void RootStates::collect_peers(std::vector<PeerRef>& in_use) const {
     if (record.root) in_use.push_back(record.root);
     if (record.predecessor) in_use.push_back(record.predecessor);
     if (record.given_by) in_use.push_back(record.given_by);
+    if (record.given_to) in_use.push_back(record.given_to);
     if (record.successor) in_use.push_back(record.successor);
   }
 }

@@ -34,8 +34,9 @@ class RootStates {
   // Sends a deletion to the replicas that neither have it nor are about to get it.
   void spread_deletion(const Id& id, const RootRecord& record);
   void send_transfers();
-  // Sends a state whose handover still waits in the queue. The queued copy follows in its turn.
+  // Sends a state whose handover still waits in the queue, once.
   void send_ahead(PeerRef successor, const Id& id);
+  ReignEnd reign_end(const Id& id) const;
   void send_digests();
   void on_digest(PeerRef from, const wire::ReplicaDigest& digest);
   void on_digest_answer(PeerRef from, bool differs);

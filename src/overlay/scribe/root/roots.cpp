@@ -20,12 +20,8 @@ namespace {
 constexpr int replica_refreshes = 20;
 constexpr std::size_t records_per_interval = 32'768;  // of a periodic review
 constexpr std::size_t states_max = 1024;              // in one message, as the codec carries them
-
-// An old root that departs is closer than its successor until its goodbye; it
-// is not to be given back what it has just handed over.
-Duration predecessor_grace(const Config& config) {
-  return config.departure_timeout + 2 * config.heartbeat_interval;
-}
+constexpr std::size_t review_searches_max = 2048;     // a review waits while so many are under way
+constexpr Duration review_pause = std::chrono::milliseconds(10);
 
 }  // namespace
 
@@ -84,10 +80,12 @@ void Roots::prepare_for_join(const Id& id) {
   }
 }
 
-// What a disk has kept may be old: others are asked first.
+// Whether a record may be served without asking others first. What a disk has kept may be old, and
+// a replica's root serves the tree until it fails or hands over.
 RootRecord* Roots::usable(const Id& id) {
   RootRecord* record = registry_.find(id);
-  return record && record->offered ? record : nullptr;
+  if (!record || !record->offered) return nullptr;
+  return record->own || record->rootless || record->state.deleted() ? record : nullptr;
 }
 
 void Roots::found(wire::GroupState state) {
@@ -128,7 +126,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Pos
   record.own = true;
   record.doubted = record.rootless = false;
   record.touched = core_.now();
-  record.successor = {};
+  record.successor = record.given_to = {};
   record.holders.clear();
   const bool path_changed = !group->root_path().empty();
   if (start == Start::takeover || path_changed) {
@@ -202,25 +200,12 @@ void Roots::renew_epoch(const Id& id) {
   keeping_.note_change(id);
 }
 
-// The peer that was to be the root will not be.
-void Roots::resume(const Id& id, RootRecord& record) {
-  rare<"roots: a handover is called off">();
-  // It may have taken others for its children, too.
-  Group& group = *table_.find(id);
-  tracking_.root_lost(group, record.successor);
-  const bool refused = states_.is_leaving(record.successor);
-  record.successor = {};
-  group.become_root();
-  // It may have begun one, and have told it to some.
-  if (record.state.mode == wire::GroupMode::ordered || Ordering::serves(group)) {
-    begin_epoch(id, record);
-  }
-  // A successor that refused because it is leaving has accepted no publishes.
-  if (!refused) losses_.begin_reign(group, id);
-  states_.replicate(id, record);
-}
-
 // --- Changes of the ring ---
+
+void Roots::activated() {
+  if (!core_.pastry.leaf_set().empty()) search_.arrived();
+  ring_changed();
+}
 
 void Roots::ring_changed() {
   if (registry_.records().empty()) return;
@@ -249,10 +234,14 @@ void Roots::review() {
     if (record.own) {
       review_own(id, record);
     } else if (core_.pastry.is_root(id) && core_.pastry.may_act(id)) {
-      if (record.offered) {
+      if (usable(id)) {
         serve(id, record, Start::takeover);
-      } else {
+      } else if (search_.size() < review_searches_max) {
         start_search(id);
+      } else {
+        review_from_ = id;
+        review_resumes_at_ = core_.now() + review_pause;
+        return;
       }
     } else if (record.rootless && !states_.among_closest(id, core_.config.root_replicas)) {
       states_.offer_again(record);
@@ -289,27 +278,8 @@ void Roots::peer_failed(PeerRef peer) {
   states_.forget_peer(peer);
   lose_successor(peer);
   registry_.root_gone(peer);
-  for (const Id& id : search_.peer_failed(peer)) finish_search(id);
+  for (const Id& id : search_.peer_failed(peer)) continue_search(id);
   ring_changed();
-}
-
-void Roots::depart() {
-  for (const Id& id : search_.due_by(never)) {
-    search_.take(id);  // who asked asks again, and somebody else then
-    if (Group* group = table_.find(id); group && group->standing() == Standing::searching) {
-      group->step_down();
-    }
-  }
-  for (auto& [id, record] : registry_.records()) {
-    if (record.own) hand_over_or_drop(id, record);
-  }
-  states_.send_transfers();
-}
-
-void Roots::send_state_ahead(const Id& id) {
-  RootRecord* record = registry_.find(id);
-  if (record && record->own && record->successor && !std::exchange(record->sent_ahead, true))
-    states_.send_ahead(record->successor, id);
 }
 
 // --- Searches ---
@@ -320,6 +290,10 @@ void Roots::hold(const Id& id, const wire::RoutedBody& body) {
 
 void Roots::start_search(const Id& id) {
   if (!search_.start(id)) finish_search(id);
+}
+
+void Roots::continue_search(const Id& id) {
+  if (search_.contains(id) && !search_.go_on(id, registry_.find(id))) finish_search(id);
 }
 
 void Roots::finish_search(const Id& id) {
@@ -392,30 +366,6 @@ void Roots::redirect_search(const Id& id, PeerRef root) {
   }
 }
 
-void Roots::on_state_request(PeerRef from, const wire::RootStateRequest& request) {
-  const Group* group = table_.find(request.group);
-  RootRecord* record = registry_.find(request.group);
-  wire::RootStateReply reply;
-  reply.nonce = request.nonce;
-  reply.group = request.group;
-  reply.root = record && group && group->serves_as_root() && !core_.departing;
-  if (record) reply.states.push_back(RootRegistry::told(*record, core_.now()));
-  const Duration bereft = std::max(search_.bereft_until() - core_.now(), Duration::zero());
-  reply.bereft_for_ms =
-      static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(bereft).count());
-  const PeerTable& peers = core_.env.peers();
-  if (reply.root && group->standing() == Standing::root &&
-      closer_to(request.group, peers.id(from), peers.id(core_.self))) {
-    begin_handover(request.group, *record, from);
-  }
-  if (reply.root && record->successor == from) {
-    reply.states.back().closed = ordering_.last_position(request.group);
-    reply.states.back().last_number = group->last_number;
-    reply.handover = true;
-  }
-  core_.send(from, reply);
-}
-
 void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
   const Search* search = search_.on_reply(from, reply);
   if (!search) return;
@@ -423,19 +373,23 @@ void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
   if (reply.root && closer_to(reply.group, peers.id(from), peers.id(core_.self))) {
     return redirect_search(reply.group, from);
   }
+  const wire::GroupState* state = reply.states.empty() ? nullptr : &reply.states.front();
+  if (state && (state->group != reply.group || !valid(*state) || state->deleted())) state = nullptr;
   // The reply says where the old root stopped, so members need not be told of a gap.
-  if (reply.handover && !reply.states.empty()) {
-    const wire::GroupState& state = reply.states.front();
-    if (state.group == reply.group && valid(state) && !state.deleted()) {
-      take_over(from, state);
-      return;
-    }
+  if (state && reply.handover && !was_taken(from, *state)) {
+    take_over(from, *state);
+    return;
+  }
+  // A root that names an end has given the group away, and its successor is the one to find.
+  if (!reply.root || (state && ReignEnd::of(*state))) {
+    if (search->unanswered.empty()) continue_search(reply.group);
+    return;
   }
   RootRecord* record = registry_.find(reply.group);
-  if (reply.root && record && record->doubted) return abdicate(reply.group, *record);
-  if (search->unanswered.empty() || (reply.root && search->best)) finish_search(reply.group);
+  if (record && record->doubted) return abdicate(reply.group, *record);
+  if (search->unanswered.empty() || search->best) finish_search(reply.group);
   const Group* group = table_.find(reply.group);
-  if (reply.root && group && group->serves_as_root()) tree_.adopt_old_root(reply.group, from);
+  if (group && group->serves_as_root()) tree_.adopt_old_root(reply.group, from);
 }
 
 // --- States from other nodes and from disk ---
@@ -591,7 +545,7 @@ void Roots::restore(const wire::GroupState& state) {
     ++core_.counters.malformed;
     return;
   }
-  if (const RootRecord* in_use = usable(state.group)) {
+  if (const RootRecord* in_use = registry_.find(state.group); in_use && in_use->offered) {
     if (keep(state)) states_.offer(*in_use);
     return;
   }
@@ -634,114 +588,6 @@ void Roots::on_offered(const wire::GroupChangeReply& reply) {
   }
 }
 
-// --- Handovers ---
-
-// Neighbours that leave at once, as when a whole cluster stops, do not wait for
-// each other.
-void Roots::on_leaving(PeerRef peer) {
-  states_.mark_leaving(peer);
-  lose_successor(peer);
-}
-
-bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
-  if (!keep(state)) return false;
-  RootRecord& record = *registry_.find(state.group);
-  if (record.state.deleted()) return true;
-  Group* group = table_.find(state.group);
-  const bool again = group && group->standing() == Standing::root && record.predecessor == from &&
-                     (state.closed ? record.taken == state.closed
-                                   : state.last_number != 0 &&
-                                         LossReports::state(*group).previous == state.last_number);
-  if (again) {  // the confirmation got lost
-    rare<"roots: a group is handed over twice">();
-    return true;
-  }
-  record.predecessor = record.given_by = from;
-  record.taken = state.closed;
-  record.offered = true;
-  if (record.doubted) abdicate(state.group, record);
-  if (group && group->serves_as_root()) {
-    rare<"roots: two roots become one">();
-    ++core_.counters.roots_merged;
-    report_other_order(state);
-    // Two trees become one: this node's, and the old root's below it. Neither
-    // has what the other was told.
-    if (record.successor) transfers_.cancel(record.successor, Purpose::handover, state.group);
-    record.successor = {};
-    group->become_root();
-    begin_epoch(state.group, record);
-
-    losses_.begin_reign(*group, state.group);
-    states_.replicate(state.group, record);
-  } else {
-    serve(state.group, record, Start::takeover, state.closed, state.last_number);
-    group = table_.find(state.group);
-    if (!group) return false;
-  }
-  record.predecessor_until = core_.now() + predecessor_grace(core_.config);
-  if (record.state.name == state.name) tree_.adopt_old_root(state.group, from);
-  if (search_.contains(state.group)) finish_search(state.group);
-  return true;
-}
-
-void Roots::lose_successor(PeerRef peer) {
-  transfers_.cancel(peer);
-  for (auto& [id, record] : registry_.records()) {
-    if (!record.own || record.successor != peer) continue;
-    resume(id, record);
-    if (core_.departing) {
-      rare<"roots: the successor of one that departs is lost">();
-      hand_over_or_drop(id, record);
-    }
-  }
-  states_.send_transfers();
-}
-
-// This node leaves.
-void Roots::hand_over_or_drop(const Id& id, RootRecord& record) {
-  if (const PeerRef next = states_.successor(id)) return begin_handover(id, record, next);
-  record.own = record.doubted = false;
-  table_.find(id)->step_down();
-  tree_.prune(id);
-}
-
-void Roots::begin_handover(const Id& id, RootRecord& record, PeerRef closer) {
-  Group* group = table_.find(id);
-  CANOPY_ASSERT(group && group->serves_as_root());
-  if (record.successor && record.successor != closer) {
-    // It may have begun: an order is handed over to one only.
-    transfers_.cancel(record.successor, Purpose::handover, id);
-    resume(id, record);
-  }
-  group->hand_over();
-  ordering_.freeze(*group);
-  record.successor = closer;
-  record.sent_ahead = false;
-  transfers_.enqueue(closer, Purpose::handover, id, core_.now());
-  core_.wake_at(core_.now());
-}
-
-// The new root has the state, and this node for its child. A JOIN makes that
-// last; a node that serves nobody any more says goodbye instead.
-void Roots::handed_over_to(PeerRef peer, const Id& id) {
-  Group* group = table_.find(id);
-  if (!group || group->standing() != Standing::handing_over) return;
-  ++core_.counters.handovers;
-  RootRecord& record = *registry_.find(id);
-  record.own = record.doubted = false;
-  record.successor = {};
-  record.touched = core_.now();
-  if (auto last = table_.last.find(id)) core_.send(peer, std::move(*last));
-  tree_.step_down_below(*group, id, peer);
-  ordering_.handed_over(*group, peer);
-  if (search_.contains(id)) redirect_search(id, peer);
-  if (group->needed() && !core_.departing) {
-    tree_.look_for_parent(id, Duration::zero());
-  } else {
-    tree_.prune(id);
-  }
-}
-
 // --- Time ---
 
 void Roots::plan_refresh() {
@@ -780,7 +626,7 @@ void Roots::refresh() {
 
 void Roots::tick() {
   const MonoTime now = core_.now();
-  for (const Id& id : search_.due_by(now)) finish_search(id);
+  for (const Id& id : search_.take_due()) continue_search(id);
   if (!review_from_ && review_at_ <= now) {
     // Changes of the ring start a review at once, so a node with many groups can wait longer.
     const auto intervals =
@@ -790,7 +636,7 @@ void Roots::tick() {
                      : core_.due_at(now + intervals * core_.config.heartbeat_interval);
     review_from_ = Id{};
   }
-  if (review_from_) review();
+  if (review_from_ && review_resumes_at_ <= now) review();
   if (refresh_at_ <= now) {
     refresh_at_ = registry_.records().empty() ? never : now + core_.config.child_refresh_interval;
     if (!core_.departing) refresh();
@@ -800,8 +646,9 @@ void Roots::tick() {
 }
 
 MonoTime Roots::next_deadline() const {
-  return std::min({review_from_ ? core_.now() : review_at_, refresh_at_, transfers_.next_deadline(),
-                   keeping_.next_deadline(), search_.next_deadline()});
+  return std::min({review_from_ ? std::max(core_.now(), review_resumes_at_) : review_at_,
+                   refresh_at_, transfers_.next_deadline(), keeping_.next_deadline(),
+                   search_.next_deadline()});
 }
 
 }  // namespace canopy::scribe

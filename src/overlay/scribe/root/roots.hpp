@@ -2,8 +2,8 @@
 // the peers around, taking over from a failed root and handing over to a closer
 // peer.
 //
-// A peer that becomes the root of a group it does not know asks the others of
-// the k closest before it answers for the group: a tree may exist. Routed
+// A peer that becomes the root of a group asks the others of the k closest before it answers
+// for the group, unless it holds the replica of a root that has gone: a tree may exist. Routed
 // messages wait meanwhile, in bounded number. So does a root that was stopped for a
 // while, before it serves again: another may have taken over. An old root serves its tree until
 // the new one has its state and has taken it for its child, so that messages
@@ -76,14 +76,14 @@ class Roots {
   void on_state_request(PeerRef from, const wire::RootStateRequest& request);
   void on_state_reply(PeerRef from, const wire::RootStateReply& reply);
 
+  void activated();
   void ring_changed();
   // This process was stopped: others may have taken over from it.
   void doubt();
   void leaf_failed(PeerRef peer);
   void peer_failed(PeerRef peer);
   void depart();
-  // This departing node passes a routed message on. The group's state must arrive first, or the
-  // successor would take over as after a failure, and report a loss.
+  // A message waits for this group's handover, so its state does not wait for those of others.
   void send_state_ahead(const Id& id);
   void tick();
   MonoTime next_deadline() const;
@@ -95,6 +95,7 @@ class Roots {
   RootRecord* usable(const Id& id);
   void hold(const Id& id, const wire::RoutedBody& body);
   void start_search(const Id& id);
+  void continue_search(const Id& id);
   void finish_search(const Id& id);
   void abdicate(const Id& id, RootRecord& record);
   void end_doubt(const Id& id, RootRecord& record, const Search& search);
@@ -115,6 +116,7 @@ class Roots {
   void hand_over_or_drop(const Id& id, RootRecord& record);
   void on_leaving(PeerRef peer);
   void lose_successor(PeerRef peer);
+  bool was_taken(PeerRef from, const wire::GroupState& state) const;
   bool take_over(PeerRef from, const wire::GroupState& state);
   bool keep(const wire::GroupState& state);
   void report_lost(const wire::GroupState& state, std::string what);
@@ -141,6 +143,7 @@ class Roots {
   Replay replay_;
   MonoTime review_at_ = never;
   std::optional<Id> review_from_;  // where a review that is under way continues
+  MonoTime review_resumes_at_{};
   MonoTime refresh_at_ = never;
 };
 

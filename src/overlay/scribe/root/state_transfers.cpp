@@ -4,9 +4,16 @@
 
 namespace canopy::scribe {
 
+void StateTransfers::Queue::stop_waiting(const Id& group) {
+  const auto entry = waiting.find(group);
+  if (entry == waiting.end()) return;
+  ahead.erase(entry->second);
+  waiting.erase(entry);
+}
+
 void StateTransfers::enqueue(PeerRef peer, Purpose purpose, const Id& group, MonoTime now) {
   Queue& queue = queues_[{peer, purpose}];
-  queue.waiting.insert(group);
+  queue.waiting.try_emplace(group);
   if (queue.under_way.empty()) queue.due = now;
 }
 
@@ -31,8 +38,8 @@ std::vector<StateTransfers::Batch> StateTransfers::take_due(MonoTime now) {
     }
     if (queue.under_way.empty()) {
       while (!queue.waiting.empty() && queue.under_way.size() < batch_max) {
-        queue.under_way.push_back(*queue.waiting.begin());
-        queue.waiting.erase(queue.waiting.begin());
+        queue.under_way.push_back(queue.waiting.begin()->first);
+        queue.stop_waiting(queue.under_way.back());
       }
       queue.nonce = ++last_nonce_;
       queue.attempts = 0;
@@ -52,18 +59,27 @@ std::vector<StateTransfers::Batch> StateTransfers::take_due(MonoTime now) {
 std::optional<StateTransfers::Batch> StateTransfers::copy_ahead(PeerRef peer, Purpose purpose,
                                                                 const Id& group) {
   const auto found = queues_.find({peer, purpose});
-  if (found == queues_.end() || !found->second.waiting.contains(group)) return std::nullopt;
-  return Batch{peer, purpose, ++last_nonce_, {group}};
+  if (found == queues_.end()) return std::nullopt;
+  Queue& queue = found->second;
+  const auto entry = queue.waiting.find(group);
+  if (entry == queue.waiting.end() || entry->second != 0) return std::nullopt;
+  entry->second = ++last_nonce_;
+  queue.ahead.emplace(last_nonce_, group);
+  return Batch{peer, purpose, last_nonce_, {group}};
 }
 
 std::optional<StateTransfers::Batch> StateTransfers::confirmed(PeerRef peer, std::uint32_t nonce,
                                                                MonoTime now) {
   for (const Purpose purpose : {Purpose::replica, Purpose::handover}) {
     const auto entry = queues_.find({peer, purpose});
-    if (entry == queues_.end() || entry->second.nonce != nonce || entry->second.under_way.empty()) {
-      continue;
-    }
+    if (entry == queues_.end()) continue;
     Queue& queue = entry->second;
+    if (const auto ahead = queue.ahead.find(nonce); ahead != queue.ahead.end()) {
+      Batch batch{peer, purpose, nonce, {ahead->second}};
+      queue.stop_waiting(batch.groups.front());
+      return batch;
+    }
+    if (queue.nonce != nonce || queue.under_way.empty()) continue;
     Batch batch{peer, purpose, nonce, std::move(queue.under_way)};
     queue.under_way.clear();
     queue.due = now;
@@ -81,7 +97,7 @@ void StateTransfers::cancel(PeerRef peer) {
 void StateTransfers::cancel(PeerRef peer, Purpose purpose, const Id& group) {
   const auto entry = queues_.find({peer, purpose});
   if (entry == queues_.end()) return;
-  entry->second.waiting.erase(group);
+  entry->second.stop_waiting(group);
   std::erase(entry->second.under_way, group);
 }
 

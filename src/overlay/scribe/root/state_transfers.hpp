@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -46,7 +45,8 @@ class StateTransfers {
   // (its failure or the next refresh decides what then).
   std::vector<Batch> take_due(MonoTime now);
 
-  // A batch of one group that is still waiting, to be sent out of turn. Its answer is ignored.
+  // A batch of one group that is still waiting, to be sent out of turn. The group leaves the
+  // queue when this batch is confirmed, and is otherwise sent again in its turn.
   std::optional<Batch> copy_ahead(PeerRef peer, Purpose purpose, const Id& group);
 
   // What the peer has confirmed by this.
@@ -61,11 +61,14 @@ class StateTransfers {
 
  private:
   struct Queue {
-    std::set<Id> waiting;
+    std::map<Id, std::uint32_t> waiting;  // with the nonce of its batch out of turn, or 0
     std::vector<Id> under_way;
+    std::map<std::uint32_t, Id> ahead;  // unconfirmed batches out of turn, by nonce
     std::uint32_t nonce = 0;
     unsigned attempts = 0;
     MonoTime due = never;  // to send the next batch, or the one under way again
+
+    void stop_waiting(const Id& group);
   };
   std::map<std::pair<PeerRef, Purpose>, Queue> queues_;
   Duration retry_interval_;

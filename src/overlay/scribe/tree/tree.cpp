@@ -641,6 +641,8 @@ void Tree::disclaim(PeerRef from, const Id& id) {
   const Group* group = table_.find(id);
   const bool farewell_planned = group && group->untold_parent() == from && farewells_.contains(id);
   if (farewell_planned || (group && group->standing() == Standing::joining)) return;
+  // The successor takes this node for its child before its confirmation arrives.
+  if (group && group->standing() == Standing::handing_over) return;
   // Two roots: this one's tree is not below the other's yet.
   if (group && group->serves_as_root()) {
     return send_leave(from, id, last_nonce_, wire::LeaveReason::orphaned);

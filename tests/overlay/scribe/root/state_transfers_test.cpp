@@ -23,6 +23,21 @@ TEST(StateTransfers, GatherWhatGoesToOnePeerIntoOneBatch) {
   EXPECT_TRUE(transfers.take_due(start).empty());
 }
 
+TEST(StateTransfers, AConfirmedCopyOutOfTurnLeavesTheQueue) {
+  StateTransfers transfers(1s);
+  for (const int n : {1, 2, 3}) transfers.enqueue(ann, Purpose::handover, numbered_group(n), start);
+  const auto first = transfers.copy_ahead(ann, Purpose::handover, numbered_group(1));
+  const auto second = transfers.copy_ahead(ann, Purpose::handover, numbered_group(2));
+  ASSERT_TRUE(first && second);
+  EXPECT_FALSE(transfers.copy_ahead(ann, Purpose::handover, numbered_group(1)));
+  EXPECT_EQ(transfers.confirmed(ann, first->nonce, start).value().groups, first->groups);
+  // The confirmation of a handover that was called off does not count for the next one.
+  transfers.cancel(ann, Purpose::handover, numbered_group(2));
+  transfers.enqueue(ann, Purpose::handover, numbered_group(2), start);
+  EXPECT_FALSE(transfers.confirmed(ann, second->nonce, start));
+  EXPECT_EQ(transfers.take_due(start).at(0).groups.size(), 2u);
+}
+
 TEST(StateTransfers, SendAgainUntilConfirmed) {
   StateTransfers transfers(1s);
   transfers.enqueue(ann, Purpose::handover, numbered_group(1), start);

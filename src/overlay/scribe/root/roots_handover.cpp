@@ -1,0 +1,214 @@
+// The part of Roots that passes a group from a live root to the next one.
+//
+// The old root stops accepting publishes and queues the group for its successor. A group that
+// somebody waits for is sent ahead of that queue. Once the state has left, the old root keeps to
+// this successor, which passes the group on if a still closer peer has arrived meanwhile.
+#include <algorithm>
+#include <chrono>
+
+#include "base/assert.hpp"
+#include "base/rare.hpp"
+#include "overlay/scribe/flow/loss_reports.hpp"
+#include "overlay/scribe/members/tracking.hpp"
+#include "overlay/scribe/root/roots.hpp"
+#include "overlay/scribe/tree/tree.hpp"
+
+namespace canopy::scribe {
+
+namespace {
+
+// An old root that departs is closer than its successor until its goodbye; it
+// is not to be given back what it has just handed over.
+Duration predecessor_grace(const Config& config) {
+  return config.departure_timeout + 2 * config.heartbeat_interval;
+}
+
+}  // namespace
+
+// --- The old root ---
+
+void Roots::on_state_request(PeerRef from, const wire::RootStateRequest& request) {
+  const Group* group = table_.find(request.group);
+  RootRecord* record = registry_.find(request.group);
+  wire::RootStateReply reply;
+  reply.nonce = request.nonce;
+  reply.group = request.group;
+  reply.root = record && group && group->serves_as_root() && !core_.departing;
+  if (record) reply.states.push_back(RootRegistry::told(*record, core_.now()));
+  const Duration bereft = std::max(search_.bereft_until() - core_.now(), Duration::zero());
+  reply.bereft_for_ms =
+      static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(bereft).count());
+  const PeerTable& peers = core_.env.peers();
+  const bool own = record && record->own;
+  if (own && closer_to(request.group, peers.id(from), peers.id(core_.self))) {
+    const bool is_closest =
+        !record->successor || closer_to(request.group, peers.id(from), peers.id(record->successor));
+    if (is_closest && !states_.is_leaving(from)) begin_handover(request.group, *record, from);
+  }
+  if (own && record->successor) {
+    // The successor confirms this, so the handover ends without waiting for the queue.
+    send_state_ahead(request.group);
+    reply.handover = record->successor == from;
+    if (reply.handover) record->given = states_.reign_end(request.group);
+    states_.reign_end(request.group).write_to(reply.states.back());
+  } else if (record && !own && record->given_to && record->given_to != from &&
+             core_.now() < record->given_until) {
+    // The successor may have answered the same question before it got the group.
+    record->given.write_to(reply.states.back());
+  }
+  core_.send(from, reply);
+}
+
+void Roots::begin_handover(const Id& id, RootRecord& record, PeerRef closer) {
+  Group* group = table_.find(id);
+  CANOPY_ASSERT(group && group->serves_as_root());
+  if (record.successor && record.successor != closer) {
+    if (record.given && transfers_.queued(record.successor, Purpose::handover, id)) return;
+    transfers_.cancel(record.successor, Purpose::handover, id);
+    // It has not confirmed, but may have begun: an order is handed over to one only.
+    if (record.given) resume(id, record);
+  }
+  if (record.successor != closer) record.given = {};
+  group->hand_over();
+  ordering_.freeze(*group);
+  record.successor = closer;
+  transfers_.enqueue(closer, Purpose::handover, id, core_.now());
+  core_.wake_at(core_.now());
+}
+
+// The new root has the state, and this node for its child. A JOIN makes that
+// last; a node that serves nobody any more says goodbye instead.
+void Roots::handed_over_to(PeerRef peer, const Id& id) {
+  Group* group = table_.find(id);
+  if (!group || group->standing() != Standing::handing_over) return;
+  ++core_.counters.handovers;
+  RootRecord& record = *registry_.find(id);
+  record.own = record.doubted = false;
+  record.successor = {};
+  record.given_to = peer;
+  record.given_until = core_.now() + predecessor_grace(core_.config);
+  record.touched = core_.now();
+  if (auto last = table_.last.find(id)) core_.send(peer, std::move(*last));
+  tree_.step_down_below(*group, id, peer);
+  ordering_.handed_over(*group, peer);
+  if (search_.contains(id)) redirect_search(id, peer);
+  if (group->needed() && !core_.departing) {
+    tree_.look_for_parent(id, Duration::zero());
+  } else {
+    tree_.prune(id);
+  }
+}
+
+// The peer that was to be the root will not be.
+void Roots::resume(const Id& id, RootRecord& record) {
+  rare<"roots: a handover is called off">();
+  // It may have taken others for its children, too.
+  Group& group = *table_.find(id);
+  tracking_.root_lost(group, record.successor);
+  const bool refused = states_.is_leaving(record.successor);
+  record.successor = {};
+  group.become_root();
+  // It may have begun one, and have told it to some.
+  if (record.state.mode == wire::GroupMode::ordered || Ordering::serves(group)) {
+    begin_epoch(id, record, refused ? ordering_.last_position(id) : wire::Position{});
+  }
+  // A successor that refused because it is leaving has accepted no publishes.
+  if (!refused) losses_.begin_reign(group, id);
+  states_.replicate(id, record);
+}
+
+// Neighbours that leave at once, as when a whole cluster stops, do not wait for
+// each other.
+void Roots::on_leaving(PeerRef peer) {
+  states_.mark_leaving(peer);
+  lose_successor(peer);
+}
+
+void Roots::lose_successor(PeerRef peer) {
+  transfers_.cancel(peer);
+  for (auto& [id, record] : registry_.records()) {
+    if (!record.own || record.successor != peer) continue;
+    resume(id, record);
+    if (core_.departing) {
+      rare<"roots: the successor of one that departs is lost">();
+      hand_over_or_drop(id, record);
+    }
+  }
+  states_.send_transfers();
+}
+
+void Roots::depart() {
+  for (const Id& id : search_.all()) {
+    search_.take(id);  // who asked asks again, and somebody else then
+    if (Group* group = table_.find(id); group && group->standing() == Standing::searching) {
+      group->step_down();
+    }
+  }
+  for (auto& [id, record] : registry_.records()) {
+    if (record.own) hand_over_or_drop(id, record);
+  }
+  states_.send_transfers();
+}
+
+void Roots::send_state_ahead(const Id& id) {
+  const RootRecord* record = registry_.find(id);
+  if (record && record->own && record->successor) states_.send_ahead(record->successor, id);
+}
+
+// This node leaves.
+void Roots::hand_over_or_drop(const Id& id, RootRecord& record) {
+  if (const PeerRef next = states_.successor(id)) return begin_handover(id, record, next);
+  record.own = record.doubted = false;
+  table_.find(id)->step_down();
+  tree_.prune(id);
+}
+
+// --- The new root ---
+
+bool Roots::was_taken(PeerRef from, const wire::GroupState& state) const {
+  const RootRecord* record = registry_.find(state.group);
+  return record && record->given_by == from && record->taken &&
+         record->taken == ReignEnd::of(state);
+}
+
+bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
+  if (!keep(state)) return false;
+  RootRecord& record = *registry_.find(state.group);
+  if (record.state.deleted()) return true;
+  Group* group = table_.find(state.group);
+  if (was_taken(from, state)) {  // the confirmation is late or lost
+    rare<"roots: a group is handed over twice">();
+    return true;
+  }
+  record.predecessor = record.given_by = from;
+  record.taken = ReignEnd::of(state);
+  search_.handover_received();
+  record.offered = true;
+  if (record.doubted) abdicate(state.group, record);
+  if (group && group->serves_as_root()) {
+    rare<"roots: two roots become one">();
+    ++core_.counters.roots_merged;
+    report_other_order(state);
+    // Two trees become one: this node's, and the old root's below it. Neither
+    // has what the other was told.
+    if (record.successor) transfers_.cancel(record.successor, Purpose::handover, state.group);
+    record.successor = {};
+    group->become_root();
+    begin_epoch(state.group, record);
+    losses_.begin_reign(*group, state.group);
+    states_.replicate(state.group, record);
+  } else {
+    serve(state.group, record, Start::takeover, state.closed, state.last_number);
+    group = table_.find(state.group);
+    if (!group) return false;
+  }
+  record.predecessor_until = core_.now() + predecessor_grace(core_.config);
+  if (record.state.name == state.name) {
+    tree_.adopt_old_root(state.group, from);
+    losses_.announce_reign(state.group);
+  }
+  if (search_.contains(state.group)) finish_search(state.group);
+  return true;
+}
+
+}  // namespace canopy::scribe
