@@ -344,6 +344,8 @@ void Roots::abdicate(const Id& id, RootRecord& record) {
 void Roots::end_doubt(const Id& id, RootRecord& record, const Search& search) {
   record.doubted = false;
   if (!record.own || !search.best || !supersedes(*search.best, record.state)) return;
+  // The successor has begun, and has been told where this root ends.
+  if (record.successor && record.given) return;
   if (!keep(*search.best) || !record.own) return;
   rare<"roots: one in doubt had a stand-in meanwhile">();
   tracking_.root_lost(*table_.find(id), {});  // whom the other had below it, nobody knows here

@@ -1,5 +1,6 @@
 // Peers arrive and leave while thousands of groups carry messages. Nothing fails, so the member
 // must get every message once and must not be told of a loss.
+#include <algorithm>
 #include <set>
 #include <string>
 #include <vector>
@@ -158,6 +159,23 @@ TEST_P(BusyHandover, ANewcomerGetsReplicasBeforeTheirHandover) {
   // As if the newcomer's digest had differed. The old roots send it all of their states.
   for (const PeerRef ref : refs)
     net[ref].peer->receive(newcomer, wire::RootStatesAck{0, false, true});
+  publish_and_expect_no_loss();
+}
+
+TEST_P(BusyHandover, AnOldRootStallsBeforeItsHandoverIsConfirmed) {
+  publish_round();
+  net.run_for(1s);
+  const MonoTime until = net.now() + 2s;
+  net.lost = [&](PeerRef from, PeerRef, const wire::Message& message) {
+    const bool is_answer = std::holds_alternative<wire::RootStatesAck>(message) ||
+                           std::holds_alternative<wire::RootStateReply>(message);
+    return is_answer && net.now() < until && std::ranges::find(refs, from) == refs.end();
+  };
+  net.add(newcomer_name());
+  net.run_for(100ms);
+  for (const PeerRef ref : {refs[2], refs[3]})
+    static_cast<pastry::Application&>(net[ref].scribe()).stalled();
+  net.run_for(300ms);
   publish_and_expect_no_loss();
 }
 
