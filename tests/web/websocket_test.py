@@ -97,6 +97,21 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
             self.assertEqual([(event["subscription"], event["payload"]) for event in events],
                              [(name, b"%d" % i if binary else str(i)) for i in range(500)])
 
+    async def test_a_log_keeps_the_order_while_access_lists_are_fetched(self):
+        peer = self.start("log", *GATEWAY)
+        for group in ("kept.0", "kept.1"):
+            peer.canopy("create", group)
+        peer.canopy("create", "kept", "--mode", "durable", "--subjects", "kept.*")
+        reader, writer = await self.connect(peer), await self.connect(peer)
+        await reader.ok("subscribe", group="kept")
+        sent = [(f"kept.{number % 4}", str(number)) for number in range(1000)]
+        for group, payload in sent:
+            await writer.send("publish", group=group, payload=payload, id=payload)
+        events = [await reader.next() for _ in sent]
+        self.assertEqual([(event["group"], event["payload"]) for event in events], sent)
+        again = await writer.ok("publish", group="kept.3", payload="x", id="7")
+        self.assertEqual([again["position"], again["duplicate"]], [8, True])
+
     async def test_a_pattern(self):
         client = await self.connect(self.b)
         await client.ok("subscribe", group="shop.>", pattern=True)

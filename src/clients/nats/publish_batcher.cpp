@@ -73,7 +73,9 @@ PublishBatcher::Route PublishBatcher::route_of(const GroupName& subject) const {
   if (subject.name.size() > max_name_size || !std::ranges::all_of(subject.name, is_ascii) ||
       node::OperationContext::is_reserved(subject.name, hub_.cluster))
     return Route::none;
-  return node::PublishIntake::of(hub_.node).is_open(subject) ? Route::named : Route::group;
+  const node::PublishIntake& intake = node::PublishIntake::of(hub_.node);
+  if (intake.is_open(subject)) return Route::named;
+  return intake.is_wanted(subject) ? Route::wanted : Route::group;
 }
 
 bool PublishBatcher::add(Route route, const std::string& subject, const Headers& headers,
@@ -81,7 +83,7 @@ bool PublishBatcher::add(Route route, const std::string& subject, const Headers&
                          bool is_request) {
   const auto content_size = wire::encoded_size(headers, payload, hub_.payload_bytes_max);
   if (route == Route::none || !content_size) return false;
-  const bool is_named = route == Route::named;
+  const bool is_named = route == Route::named || route == Route::wanted;
   const wire::NamedEntry prefix{0, subject, {}};
   const std::size_t size = *content_size + (is_named ? prefix.size() : 0);
   // The node would search a batch above the payload limit for oversized messages.

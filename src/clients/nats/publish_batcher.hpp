@@ -28,7 +28,8 @@ class PublishBatcher {
 
   enum class Route : std::uint8_t {
     named,       // the subject has no access list
-    group,       // the client's right must be checked
+    wanted,      // the client's right must be checked, and its order among subjects kept
+    group,       // only the right must be checked
     open_group,  // a message for it has been added since the last flush
     none,        // use Node::async_publish
   };

@@ -52,7 +52,19 @@ void Session::check(const GroupName& group, GroupRight right, const std::string&
 void Session::check_sender(const GroupName& group, const std::string& token,
                            GroupAccess::Handler done) const {
   if (!client_.may(Rights::publish, group)) return done(errc::denied);
-  check(group, GroupRight::publish, token, limits_.freshness, std::move(done));
+  if (client_.is_local ||
+      (senders_->empty() && !node::PublishIntake::of(hub_.node).is_wanted(group)))
+    return check(group, GroupRight::publish, token, limits_.freshness, std::move(done));
+  Sender& sender = senders_->emplace_back(Sender{std::move(done)});
+  check(group, GroupRight::publish, token, limits_.freshness,
+        [line = senders_, &sender](error_code verdict) {
+          sender.verdict = verdict;
+          while (!line->empty() && line->front().verdict) {
+            const Sender next = std::move(line->front());
+            line->pop_front();
+            next.done(*next.verdict);
+          }
+        });
 }
 
 void Session::publish(const GroupName& group, const PublishOptions& options,

@@ -6,6 +6,7 @@
 // ends its subscriptions. Used on the node's executor only.
 #pragma once
 
+#include <deque>
 #include <map>
 
 #include <boost/asio/cancellation_signal.hpp>
@@ -81,6 +82,7 @@ class Session {
   void set_client(const Client& client);
 
   // The check that precedes all sending. After it, a protocol may call Node::async_publish itself.
+  // The checks of names that a pattern or log wants complete in the order of the calls.
   void check_sender(const GroupName& group, const std::string& token,
                     GroupAccess::Handler done) const;
 
@@ -130,6 +132,11 @@ class Session {
   Hub& hub_;
   Client client_;
   const SessionLimits limits_;
+  struct Sender {
+    GroupAccess::Handler done;
+    std::optional<error_code> verdict = {};
+  };
+  const std::shared_ptr<std::deque<Sender>> senders_ = std::make_shared<std::deque<Sender>>();
   std::shared_ptr<QueueRoom> room_;
   std::map<std::string, std::shared_ptr<Feed>> feeds_;
 };

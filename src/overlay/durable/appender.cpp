@@ -119,12 +119,13 @@ void Appender::note_positions(Append& append, const Answer& answer) {
       const bool repeated = has_repeat && repeat->index() <= index;
       std::uint32_t run_end = end;
       if (has_repeat) run_end = std::min(end, repeat->index() + (repeated ? repeat->count() : 0));
-      const std::uint32_t count = run_end - index;
+      std::uint32_t count = run_end - index;
       const std::uint64_t first = repeated ? repeat->position() + (index - repeat->index())
                                            : std::exchange(next_position, next_position + count);
-      append.runs.push_back(
-          {count, {position_in(answer.head(), first).epoch, first + count - 1}, repeated});
-      index = run_end;
+      const std::uint64_t epoch = position_in(answer.head(), first).epoch;
+      while (repeated && position_in(answer.head(), first + count - 1).epoch != epoch) count /= 2;
+      append.runs.push_back({count, {epoch, first + count - 1}, repeated});
+      index += count;
     }
   }
 }

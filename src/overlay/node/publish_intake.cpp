@@ -157,6 +157,10 @@ bool PublishIntake::is_open(const GroupName& group) const {
          index_->is_open(group.creator.empty() ? cluster_ : group.creator, group.name);
 }
 
+bool PublishIntake::is_wanted(const GroupName& group) const {
+  return index_->wants(group.creator.empty() ? cluster_ : group.creator, group.name);
+}
+
 // Only a group's latest batch is open, which keeps its order. A chain may span groups.
 PublishIntake::OpenBatch* PublishIntake::find_batch(const GroupName& group,
                                                     const PublishOptions& options,

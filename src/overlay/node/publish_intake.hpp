@@ -48,6 +48,8 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
 
   // Whether the group is known to have no access list.
   bool is_open(const GroupName& group) const;
+  // Whether a pattern, queue group or log may want the name, and so its order among other names.
+  bool is_wanted(const GroupName& group) const;
 
   // Call before posting any other operation, so that it keeps its place among the publishes.
   void seal();

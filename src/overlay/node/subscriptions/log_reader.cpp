@@ -189,8 +189,10 @@ void LogReader::add_named(Message first, const durable::Chunk& chunk) {
   const auto end_run = [&](std::uint32_t end) {
     if (taken.count() == 0) return;
     first.position = chunk.position() + end - taken.count();
-    node::Run run = run_of_named(first, taken.finish(), SIZE_MAX);
-    page_.push_back({std::move(run.message), run.count});
+    const wire::Batch batch = taken.finish();
+    page_.push_back(
+        {batch.count == 1 ? run_of_named(first, batch, SIZE_MAX).message : first, batch.count});
+    if (batch.count > 1) page_.back().message.payload = to_payload(batch.body);
   };
   wire::BatchReader contents(chunk.batch(), chunk.count());
   for (std::uint32_t index = 0; index < chunk.count(); ++index) {
