@@ -1,6 +1,13 @@
+#include <atomic>
+#include <cstdint>
 #include <string>
+#include <utility>
+
+#include <fmt/format.h>
 
 #include <canopy/error.hpp>
+
+#include "base/error_cause.hpp"
 
 namespace canopy {
 
@@ -13,7 +20,8 @@ const char* text_of(errc error) noexcept {
     case errc::shutting_down: return "this peer is shutting down";
     case errc::name_conflict: return "another group has the same id: choose another name";
     case errc::no_such_group:
-      return "no such group: nobody has created or joined it, or it was deleted";
+      return "no such group: nobody has created or joined it, or it was deleted; `canopy create` "
+             "creates it";
     case errc::no_member: return "no member of the group took the message";
     case errc::too_large:
       return "the message is too large: its payload exceeds --limit-payload, or it has more "
@@ -57,10 +65,87 @@ const char* text_of(errc error) noexcept {
   return "unknown error";
 }
 
+std::string storage_text(ErrorCause cause, const std::string& gateway_name) {
+  const std::string gateway = gateway_name.empty() ? "gateway" : "gateway '" + gateway_name + "'";
+  constexpr const char* if_lost =
+      "restore a backup, or start again with an empty group: `canopy delete`, then `canopy create "
+      "--mode durable`";
+  if (cause == ErrorCause::disk_full)
+    return fmt::format(
+        "the disk or database of the durable group's {} is full: free some space, for example "
+        "with `canopy purge` or `canopy retention`",
+        gateway);
+  if (cause == ErrorCause::gateway_away)
+    return fmt::format(
+        "the durable group's storage is unreachable: its {} must be running with --gateway and "
+        "the same --data or --storage as before. If that data is lost, {}",
+        gateway, if_lost);
+  return fmt::format(
+      "the durable group's {} is running, but its storage does not have the group. If `canopy "
+      "create` was interrupted, run it again. Otherwise restart the gateway with its original "
+      "--data or --storage. If that data is lost, {}",
+      gateway, if_lost);
+}
+
+std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
+  switch (cause) {
+    case ErrorCause::none: break;
+    case ErrorCause::deleted:
+      return "no such group: it was deleted; `canopy create` brings the name back, as an empty "
+             "group";
+    case ErrorCause::only_subscribers:
+      return fmt::format(
+          "the group was never created, and exists only through its subscribers, which may be "
+          "bridges or patterns: `canopy tree` shows their peers. {}",
+          error == errc::mode_conflict
+              ? "Its root cannot change its mode while they are there: stop them, and try again"
+              : "It ends when they leave. To manage or delete it, run `canopy create` first");
+    case ErrorCause::not_durable:
+      return fmt::format(
+          "the group's mode is {}, so it stores no messages: replaying (from, consumer), history, "
+          "retention and purge need a group that was created with `--mode durable`",
+          detail.empty() ? "not durable" : detail);
+    case ErrorCause::live_only:
+      return "a pattern or queue group gets live messages only, and cannot be combined with "
+             "`from`, "
+             "`consumer` or `filter`: subscribe to one durable group by its name";
+    case ErrorCause::too_many_consumers:
+      return "the group has 512 consumers, which is a fixed limit, so retrying does not help: "
+             "remove one with `canopy history GROUP --forget NAME`";
+    case ErrorCause::future_time:
+      return "the time is in the future, by the gateway's clock: give an earlier one (the default "
+             "time zone is UTC)";
+    case ErrorCause::disk_full:
+    case ErrorCause::gateway_away:
+    case ErrorCause::log_missing:
+      return (error == errc::timed_out ? "timed out, with an unknown outcome; " : "") +
+             storage_text(cause, detail);
+    case ErrorCause::old_gateway:
+      return "the durable group's gateway runs an earlier version without this operation: upgrade "
+             "it";
+  }
+  return text_of(error);
+}
+
 class Category final : public boost::system::error_category {
  public:
+  explicit Category(ErrorCause cause = ErrorCause::none, std::string detail = {})
+      : error_category(shared_id), cause_(cause), detail_(std::move(detail)) {}
+
   const char* name() const noexcept override { return "canopy"; }
-  std::string message(int value) const override { return text_of(static_cast<errc>(value)); }
+  std::string message(int value) const override {
+    return text_of(static_cast<errc>(value), cause_, detail_);
+  }
+  ErrorCause cause() const noexcept { return cause_; }
+  bool is(ErrorCause cause, std::string_view detail) const noexcept {
+    return cause == cause_ && detail == detail_;
+  }
+
+ private:
+  static constexpr std::uint64_t shared_id = 0x6c1f'a7d3'92e4'5b08;  // arbitrary
+
+  const ErrorCause cause_;
+  const std::string detail_;
 };
 
 }  // namespace
@@ -72,6 +157,47 @@ const boost::system::error_category& error_category() noexcept {
 
 boost::system::error_code make_error_code(errc error) noexcept {
   return {static_cast<int>(error), error_category()};
+}
+
+boost::system::error_code explained(errc error, ErrorCause cause, std::string_view detail) {
+  constexpr std::size_t categories_max = 1024;
+  if (cause <= ErrorCause::none || cause > ErrorCause::old_gateway) return error;
+  // The list only grows, because error codes point into it. A race may add a harmless duplicate.
+  struct Entry {
+    Category category;
+    const Entry* next;
+  };
+  static std::atomic<const Entry*> newest = nullptr;
+  std::size_t count = 0;
+  for (const Entry* entry = newest; entry != nullptr; entry = entry->next, ++count)
+    if (entry->category.is(cause, detail)) return {static_cast<int>(error), entry->category};
+  if (count >= categories_max && !detail.empty()) return explained(error, cause);
+  auto* added = new Entry{Category(cause, std::string(detail)), newest};
+  while (!newest.compare_exchange_weak(added->next, added)) {
+  }
+  return {static_cast<int>(error), added->category};
+}
+
+ErrorCause error_cause(const boost::system::error_code& error) noexcept {
+  const auto* category = dynamic_cast<const Category*>(&error.category());
+  return category != nullptr ? category->cause() : ErrorCause::none;
+}
+
+const char* to_string(ErrorCause cause) noexcept {
+  switch (cause) {
+    case ErrorCause::none: return "none";
+    case ErrorCause::deleted: return "deleted";
+    case ErrorCause::only_subscribers: return "only_subscribers";
+    case ErrorCause::not_durable: return "not_durable";
+    case ErrorCause::live_only: return "live_only";
+    case ErrorCause::too_many_consumers: return "too_many_consumers";
+    case ErrorCause::future_time: return "future_time";
+    case ErrorCause::disk_full: return "disk_full";
+    case ErrorCause::gateway_away: return "gateway_away";
+    case ErrorCause::log_missing: return "log_missing";
+    case ErrorCause::old_gateway: return "old_gateway";
+  }
+  return "unknown";
 }
 
 }  // namespace canopy

@@ -57,6 +57,11 @@ class ServiceLink {
     return service_ && service_->problem().empty();
   }
 
+  bool is_full() {
+    const std::lock_guard lock(mutex_);
+    return service_ && service_->is_full();
+  }
+
   void close() {
     const std::lock_guard lock(mutex_);
     service_ = nullptr;
@@ -104,6 +109,7 @@ journal::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
   journal::Partition partition;
   partition.call = std::bind_front(&ServiceLink::call, link);
   partition.has_room = std::bind_front(&ServiceLink::is_healthy, link);
+  partition.is_full = std::bind_front(&ServiceLink::is_full, link);
   partition.epochs_readable = [] { return true; };
   if (copies)
     partition.epochs_readable = std::bind_front(&ServiceLink::are_epochs_readable, link, &queues);

@@ -1,5 +1,6 @@
 """Data directories and databases that a release wrote open whole, including unflushed logs."""
 
+import datetime
 import json
 import unittest
 
@@ -85,6 +86,24 @@ class TopicAndDurableCases(QueueCases):
                                  ("flushed", ["flushed 2", "logged 1", "logged 2", "upgraded"])):
             self.assertEqual(self.client.run("join", "ledger", "--consumer", consumer, "--count",
                                              str(len(unread))).splitlines(), unread)
+
+    def test_replayed_messages_have_their_times_and_can_be_purged(self):
+        def replay(group, start, count):
+            lines = self.client.run("--json", "join", group, "--from", start, "--count", str(count))
+            return [json.loads(line) for line in lines.splitlines()[1:]]
+
+        times = [message["stored_at_ms"] for message in replay("ledger", "earliest", 4)]
+        self.assertEqual(times, sorted(times))
+        self.assertLess(times[0], times[3])
+        for position, time_ms in enumerate(times, 1):
+            self.assertEqual(replay("ledger", str(position), 1)[0]["stored_at_ms"], time_ms)
+            # The time index, which the release wrote, must lead back to the message.
+            start = datetime.datetime.fromtimestamp(time_ms / 1000, datetime.timezone.utc)
+            self.assertEqual(replay("ledger", start.isoformat(), 1)[0]["position"],
+                             times.index(time_ms) + 1)
+        second = replay("ledger-logged", "2", 1)
+        self.assertEqual(self.client.json("purge", "ledger-logged", "--before", "2")["removed"], 1)
+        self.assertEqual(replay("ledger-logged", "earliest", 1), second)
 
     def test_undelivered_job_is_delivered(self):
         self.assertEqual(self.bodies("late", "undelivered"), ["undelivered"])

@@ -100,6 +100,53 @@ TEST_F(GatewayTest, OnOnePage) {
   EXPECT_NE(received.find(R"("Body":"hello")"), std::string::npos) << received;
 }
 
+TEST_F(GatewayTest, LetsAProgramPurgeADurableGroupAndChangeItsRetention) {
+  const auto wait = [this](auto operation) {
+    while (operation.wait_for(std::chrono::seconds(0)) != std::future_status::ready) {
+      io_.restart();
+      io_.run_for(std::chrono::milliseconds(1));
+    }
+    return operation.get();
+  };
+  const auto unix_ms = [] {
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    return static_cast<double>(std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
+  };
+  Node node(io_.get_executor(), node_options(true));
+  const Gateway gateway(node, anonymous());
+  wait(node.async_start(asio::use_future));
+  const GroupName group{"orders", ""};
+  const CreateOptions options{.mode = GroupMode::durable};
+  EXPECT_EQ(wait(node.async_create(group, options, asio::use_future)).retention, Retention());
+  const double published = unix_ms();
+  for (const char* text : {"a", "b", "c"})
+    wait(node.async_publish(group, Payload(std::string(text)), {}, asio::use_future));
+
+  const Retention changed{Retention().age, 1000};
+  EXPECT_EQ(wait(node.async_set_retention(group, {.bytes = 1000}, "", asio::use_future)), changed);
+  const CreateResult again = wait(node.async_create(group, options, asio::use_future));
+  EXPECT_EQ(again.retention, changed);
+  EXPECT_TRUE(again.retention_differs);
+  EXPECT_FALSE(again.access_differs || again.flow_differs);
+
+  const ReplayStart third{ReplayStart::Kind::position, 3};
+  EXPECT_EQ(wait(node.async_purge(group, third, "", asio::use_future)).removed, 2U);
+  Subscription replay = wait(node.async_join(group, {.from = ReplayStart{}}, asio::use_future));
+  const auto message = std::get<Message>(wait(replay.async_receive(1, asio::use_future)).at(0));
+  EXPECT_EQ(message.payload.view(), "c");
+  EXPECT_GE(static_cast<double>(message.stored_at_ms), published - 50);
+  EXPECT_LE(static_cast<double>(message.stored_at_ms), unix_ms() + 50);
+
+  wait(node.async_delete_group(group, "", asio::use_future));
+  try {
+    wait(node.async_purge(group, std::nullopt, "", asio::use_future));
+    ADD_FAILURE() << "a deleted group was purged";
+  } catch (const boost::system::system_error& error) {
+    EXPECT_EQ(error.code(), errc::no_such_group);
+    EXPECT_EQ(error_cause(error.code()), ErrorCause::deleted);
+  }
+}
+
 TEST_F(GatewayTest, OutlivesItsNodeAndKeepsTheDirectory) {
   auto node = std::make_unique<Node>(io_.get_executor(), node_options(true));
   {

@@ -79,6 +79,14 @@ class FullDatabase(PostgresCase):
         a.call("DeleteQueue", "doomed")
         self.assert_sends_resume(a, "other")
 
+    def test_a_durable_group_reports_it_and_can_be_purged(self):
+        a = self.start("a", "--queue", "q")
+        a.cli("create", "g", "--mode", "durable")
+        a.cli("publish", "g", "first")
+        self.fill(a, "q")
+        self.assertIn("gateway 'a' is full", a.cli("--timeout", 10, "publish", "g", "x", status=1))
+        self.assertEqual(a.query("purge", "g")["removed"], 1)
+
     def test_a_backlog_in_several_partitions_can_be_received(self):
         a = self.start("a")
         queues = [self.queue_of("a") for _ in range(6)]

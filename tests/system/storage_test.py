@@ -2,9 +2,11 @@
 """The queue store of a real daemon: full disks, I/O errors and permissions."""
 import base64
 import contextlib
+import json
 import os
 import pathlib
 import random
+import shutil
 import stat
 import subprocess
 import tempfile
@@ -108,6 +110,27 @@ class FullDisk(StorageCase):
         self.fill("q")
         self.connection.call("PurgeQueue", QueueUrl=url_of("q"))
         self.expect_recovery(0.02)
+
+    def test_a_durable_group_reports_it_at_once_and_can_be_purged(self):
+        def canopy(*words):
+            # The daemon retries other faults of the storage for longer than this timeout.
+            return json.loads(subprocess.run(self.daemon.client("--json", "--timeout", 10, *words),
+                                             capture_output=True, check=False).stdout)
+
+        canopy("create", "g", "--mode", "durable")
+        canopy("publish", "g", "first")
+        filler = self.data.parent / "filler"
+        filler.write_bytes(bytes(shutil.disk_usage(self.data).free - (4 << 20)))
+        self.assertTrue(eventually(lambda: not accepted(self.connection, "q", "x")))
+        for words in (["publish", "g", "refused"], ["create", "h", "--mode", "durable"]):
+            error = canopy(*words)["error"]
+            self.assertEqual((error["code"], error["cause"]), (32, "disk_full"))
+            self.assertRegex(error["message"], "gateway '.+' is full.*canopy purge")
+        self.assertEqual(canopy("retention", "g", "--max-age", "1h")["max_age_ms"], 3_600_000)
+        self.assertEqual(canopy("purge", "g")["removed"], 1)
+        filler.unlink()
+        self.assertTrue(eventually(lambda: accepted(self.connection, "q", "x")))
+        self.assertEqual(canopy("publish", "g", "second")["position"], 2)
 
     def test_deleting_every_message(self):
         self.assertEqual(self.fill("q"), len(self.connection.take_all("q")))

@@ -1,10 +1,15 @@
 #!/usr/bin/env python3
 """Durable groups through the HTTP API."""
+import asyncio
+import json
 import shutil
 import subprocess
+import time
 import unittest
 
-from web_case import GATEWAY, WebCase, group_path
+from web_case import DEADLINE_S, GATEWAY, TOKENS, WebCase, group_path, require
+
+websockets = require("websockets")
 
 
 class Durable(WebCase):
@@ -96,6 +101,61 @@ class Durable(WebCase):
         self.a.canopy("create", "own", "--mode", "durable", "--subjects", "own.*",
                       "--allow-publish", "peer:a")
         self.assertEqual(self.a.call(group_path("own.x", "messages"), "x")[0], 403)
+
+    def test_a_replay_has_the_time_that_a_live_stream_of_the_same_message_lacked(self):
+        async def over_websocket():
+            url = f"ws://127.0.0.1:{self.a.port}/v1/ws?access_token={TOKENS['read']}"
+            async with websockets.connect(url) as socket:
+                await socket.send(json.dumps({"op": "subscribe", "group": "timed", "from": "1"}))
+                while "payload" not in (event := json.loads(await socket.recv())):
+                    self.assertNotIn("error", event)
+                return event
+
+        self.a.canopy("create", "timed", "--mode", "durable")
+        live = self.events(self.a, "timed")
+        before = time.time()
+        self.a.publish("timed", "a")
+        after = time.time()
+        self.assertEqual(live.next()["payload"], "a")
+        stored = self.events(self.a, "timed", "?from=earliest").next()["stored_at_ms"]
+        self.assertTrue(before - 0.05 <= stored / 1000 <= after + 0.05, (before, stored, after))
+        event = asyncio.run(asyncio.wait_for(over_websocket(), DEADLINE_S))
+        self.assertEqual(event["stored_at_ms"], stored)
+
+    def test_errors_keep_their_status_and_name_their_cause(self):
+        self.a.canopy("create", "sorted", "--mode", "ordered")
+        for group in ("gone", "log"):
+            self.a.canopy("create", group, "--mode", "durable")
+        self.a.canopy("delete", "gone")
+        self.events(self.a, "joined")
+        for group, route, expected, text in [
+                ("gone", "events", (404, "no_such_group", "deleted"), "canopy create"),
+                ("gone", "events?from=1", (404, "no_such_group", "deleted"), "canopy create"),
+                ("gone", "history", (404, "no_such_group", "deleted"), "canopy create"),
+                ("joined", "delete", (404, "no_such_group", "only_subscribers"), "canopy tree"),
+                ("sorted", "events?from=1", (400, "unsupported", "not_durable"), "is ordered"),
+                ("joined", "purge", (400, "unsupported", "not_durable"), "is best-effort"),
+                ("a.*", "events?pattern=true&from=1", (400, "unsupported", "live_only"), "`from`"),
+                ("log", "events?from=2999-01-31", (400, "bad_position", "future_time"), "future")]:
+            status, error = self.a.call(group_path(group, route),
+                                        "" if route in ("delete", "purge") else None)
+            self.assertEqual((status, error["error"], error.get("cause")), expected, route)
+            self.assertIn(text, error["message"])
+
+    def test_the_513th_consumer_is_told_not_to_retry(self):
+        self.a.canopy("create", "crowded", "--mode", "durable")
+        epoch = self.a.publish("crowded", "a")["epoch"]
+        commit = group_path("crowded", "commit") + f"?position={epoch}-1&consumer="
+        for number in range(512):
+            self.a.ok(commit + str(number), "")
+        for path, body in [(commit + "new", ""),
+                           (group_path("crowded", "events?consumer=x"), None)]:
+            with self.a.open(path, body) as response:
+                error = json.load(response)
+                self.assertEqual((response.status, error["error"], error["cause"]),
+                                 (429, "limit", "too_many_consumers"))
+                self.assertRegex(error["message"], "512 consumers.*--forget")
+                self.assertNotIn("Retry-After", response.headers)
 
     def test_the_hidden_queue_of_a_log_cannot_be_addressed(self):
         self.a.canopy("create", "hidden", "--mode", "durable")

@@ -71,6 +71,36 @@ class Verbs(WebCase):
                 self.assertEqual(call(self.b, "delete", group), {})
                 self.assertIn("no such group", call(self.b, "history", group)["message"])
 
+    def test_retention_and_purging_keep_consumers(self):
+        for call in PROTOCOLS:
+            with self.subTest(group := f"trimmed-{call.__name__}"):
+                call(self.b, "create", group, mode="durable", max_size="1MiB")
+                epoch = [self.b.publish(group, text) for text in "abcde"][0]["epoch"]
+                call(self.b, "commit", group, consumer="c", position=f"{epoch}-1")
+                self.assertEqual(call(self.b, "set-retention", group, max_age="90d"),
+                                 {"max_age_ms": 90 * 86_400_000, "max_size": 1 << 20})
+                self.assertEqual(call(self.b, "purge", group, before="4"),
+                                 {"removed": 3, "first": 4, "last": 5})
+                history = call(self.b, "history", group)
+                self.assertEqual((history["consumers"], history["lag"]),
+                                 ({"c": 1}, {"c": {"behind": 2, "expired": 2}}))
+                for before in ("", "0", "earliest", "soon"):
+                    self.assertIn("before", call(self.b, "purge", group, before=before)["message"])
+                self.assertIn("at least one", call(self.b, "set-retention", group)["message"])
+                self.assertEqual(call(self.b, "purge", group),
+                                 {"removed": 2, "first": 6, "last": 5})
+
+    def test_create_names_the_settings_that_it_has_not_applied(self):
+        over_control(self.b, "create", "settled", mode="durable", join="peer:a,peer:b")
+        limits = {"existed": True, "max_age_ms": 7 * 86_400_000, "max_size": 0}
+        for call in PROTOCOLS:
+            self.assertEqual(call(self.a, "create", "settled", mode="durable", max_age="7d",
+                                  join="peer:b,peer:a"), limits)
+            answer = call(self.a, "create", "settled", mode="durable", max_age="90d", max_size="0",
+                          join="anyone")
+            self.assertRegex(answer.pop("warning"), "not applied.*set-retention.*set-access")
+            self.assertEqual(answer, {**limits, "not_applied": ["max_age", "access"]})
+
     def test_verbs_without_a_group(self):
         for call in PROTOCOLS:
             self.assertEqual(len(call(self.b, "ring", None)["peers"]), 2)
@@ -98,10 +128,21 @@ class Verbs(WebCase):
                 self.assertNotEqual(over_control(self.b, "access", group)["join"], "anyone")
                 self.assertEqual(call(self.b, "delete", group, group_token=token), {})
 
+    def test_retention_and_purging_need_the_right_to_manage(self):
+        token, entry = self.group_token("trimmer")
+        self.b.canopy("create", "guarded", "--mode", "durable", "--allow-join", "peer:b",
+                      "--allow-manage", "peer:b", "--allow-manage", entry)
+        for call in REMOTE:
+            position = self.b.publish("guarded", "m")["position"]
+            for verb, parameters in (("set-retention", {"max_size": "1"}), ("purge", {})):
+                self.assertEqual(call(self.b, verb, "guarded", **parameters)["error"], "denied")
+            self.assertEqual(call(self.a, "purge", "guarded", group_token=token),
+                             {"removed": 1, "first": position + 1, "last": position})
+
     def test_changes_need_the_admin_right(self):
         over_control(self.b, "create", "kept")
         for call in REMOTE:
-            for verb in ("create", "set-access", "delete"):
+            for verb in ("create", "set-access", "delete", "set-retention", "purge"):
                 self.assertEqual(call(self.b, verb, "kept", token="read")["error"], "forbidden")
         self.assertTrue(over_control(self.b, "access", "kept")["created"])
 

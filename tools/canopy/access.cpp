@@ -1,12 +1,15 @@
 // create, access, delete and token.
 #include <map>
+#include <utility>
 
 #include <boost/json/array.hpp>
 #include <fmt/format.h>
 
 #include <canopy/error.hpp>
+#include <canopy/pattern.hpp>
 
 #include "canopy/commands.hpp"
+#include "canopy/durable/retention.hpp"
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
 #include "clients/control/control_values.hpp"
@@ -111,6 +114,45 @@ control::Access change(Context& context, const AccessCommand& command,
   }
 }
 
+// Warns of each option that an existing group has not taken, and returns their names. A daemon of
+// an earlier version does not report the limits, so none counts as applied.
+json::array report_unapplied(const CreateCommand& command, const control::Done& done) {
+  json::array names;
+  if (!done.existed()) return names;
+  const bool known = done.has_retention();
+  const control::Retention& kept = done.retention();
+  if (command.max_age && !(known && std::cmp_equal(command.max_age->count(), kept.age_ms())))
+    names.emplace_back("max_age");
+  if (command.max_size && !(known && *command.max_size == kept.bytes()))
+    names.emplace_back("max_size");
+  if (!names.empty())
+    complain(fmt::format(
+        "the group already exists, so it keeps its retention limits{}. The requested ones were not "
+        "applied: use `canopy retention`",
+        known ? fmt::format(" (max age {}, max size {})", age_limit_text(kept.age_ms()),
+                            size_limit_text(kept.bytes()))
+              : ""));
+  if (!command.access.empty() && done.access_differs()) {
+    names.emplace_back("access");
+    complain(
+        "the group already exists, so it keeps its access list. The requested one was not "
+        "applied: use `canopy access`");
+  }
+  if (command.flow && done.flow_differs()) {
+    names.emplace_back("flow");
+    complain(
+        "the group already exists, so it keeps its --flow setting. The requested one was not "
+        "applied: delete the group and create it again");
+  }
+  if (done.subjects_differ()) {
+    names.emplace_back("subjects");
+    complain(
+        "the group already exists, so it keeps its subjects. The requested ones were not "
+        "applied: create another group for them");
+  }
+  return names;
+}
+
 }  // namespace
 
 int run(Context& context, const CreateCommand& command) {
@@ -135,10 +177,9 @@ int run(Context& context, const CreateCommand& command) {
     return context.client.ask<control::Done>(request, context.deadline());
   });
   if (group.creator.empty()) group.creator = cluster;
-  if (done.existed() && (command.max_age || command.max_size))
-    complain("the group already exists, so it keeps its retention limits");
-  if (done.existed() && command.flow)
-    complain("the group already exists, so it keeps its --flow setting");
+  const json::array unapplied = report_unapplied(command, done);
+  if (looks_like_pattern(group.name))
+    complain(fmt::format("'{}' is taken as a literal name, and matches no other", command.group));
   const Id id = id_of(group);
   if (context.json) {
     json::object object;
@@ -146,6 +187,11 @@ int run(Context& context, const CreateCommand& command) {
     object["group_id"] = id.to_hex();
     object["mode"] = text_of(command.mode);
     object["existed"] = done.existed();
+    if (done.has_retention()) {
+      object["max_age_ms"] = done.retention().age_ms();
+      object["max_size"] = done.retention().bytes();
+    }
+    if (!unapplied.empty()) object["not_applied"] = unapplied;
     print_json(object);
   } else if (done.existed()) {
     print_line(fmt::format(

@@ -12,6 +12,7 @@
 #include "base/number.hpp"
 #include "base/option_value.hpp"
 #include "base/text.hpp"
+#include "canopy/durable/retention.hpp"
 #include "canopy/failure.hpp"
 #include "canopy/header_arguments.hpp"
 #include "canopy/queues/storage_arguments.hpp"
@@ -230,6 +231,10 @@ class Parser {
 
     add_group_command("history", "Show a durable group's stored range, limits and consumers",
                       declare_history);
+    add_group_command("retention", "Change how long and how much a durable group keeps",
+                      declare_retention);
+    add_group_command("purge", "Remove a durable group's messages, and keep its consumers",
+                      declare_purge);
 
     command =
         add("call", "Run one of the daemon's administrative verbs, and print its JSON", [this] {
@@ -269,16 +274,13 @@ class Parser {
         .check(group_mode)
         .value_name("best-effort|ordered|durable");
     command
-        .option_read_by(
-            "--max-age",
-            parse_into(create_.max_age, node::parse_age, "a duration such as 12h or 7d, or 0"),
-            "How long a durable group keeps messages (default 7d; 0 for no limit)")
+        .option_read_by("--max-age", parse_into(create_.max_age, node::parse_age, node::age_forms),
+                        "How long a durable group keeps messages (default 7d; 0 for no limit)")
         .value_name("DURATION");
     command
-        .option_read_by(
-            "--max-size",
-            parse_into(create_.max_size, parse_byte_size, "a size such as 500MiB or 2GiB, or 0"),
-            "How much a durable group keeps (default 0, no limit)")
+        .option_read_by("--max-size",
+                        parse_into(create_.max_size, parse_byte_size, node::size_forms),
+                        "How much a durable group keeps (default 0, no limit)")
         .value_name("SIZE");
     command
         .option("--subjects", subjects_,

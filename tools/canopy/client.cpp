@@ -44,7 +44,7 @@ Buffer content_body(const wire::Headers& headers, std::string_view payload) {
 
 void throw_if_failure(const control::AnswerEnvelope& answer) {
   if (const auto* failure = control::get_if<control::Failure>(answer))
-    throw Failure(failure->text(), failure->error());
+    throw Failure(failure->text(), failure->error(), failure->cause());
 }
 
 Client::Client(const std::string& path) : path_(path) {

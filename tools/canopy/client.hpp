@@ -110,7 +110,7 @@ T Client::ask(control::RequestEnvelope request, Deadline deadline, std::string* 
           else
             whole = *part;
         } else if (const auto* refusal = control::get_if<control::Failure>(answer)) {
-          failure.emplace(refusal->text(), refusal->error());
+          failure.emplace(refusal->text(), refusal->error(), refusal->cause());
         }
       });
   const bool in_time = run([&] { return done; }, deadline);

@@ -11,8 +11,9 @@ namespace canopy::tools {
 class Failure : public std::runtime_error {
  public:
   // `code`: the daemon's number of the error (canopy/error.hpp), or 0.
-  explicit Failure(const std::string& text, unsigned code = 0)
-      : std::runtime_error(text), code_(code) {}
+  // `cause`: its number of the ErrorCause.
+  explicit Failure(const std::string& text, unsigned code = 0, unsigned cause = 0)
+      : std::runtime_error(text), code_(code), cause_(cause) {}
   // `queue_code`: AWS's name of the error, as QueueDoesNotExist.
   Failure(const std::string& text, std::string queue_code)
       : std::runtime_error(text), queue_code_(std::move(queue_code)) {}
@@ -20,6 +21,7 @@ class Failure : public std::runtime_error {
   Failure(const std::string& text, const Failure& cause)
       : std::runtime_error(text),
         code_(cause.code_),
+        cause_(cause.cause_),
         queue_code_(cause.queue_code_),
         disconnected_(cause.disconnected_) {}
 
@@ -28,10 +30,12 @@ class Failure : public std::runtime_error {
   void set_disconnected(bool disconnected) noexcept { disconnected_ = disconnected; }
 
   unsigned code() const noexcept { return code_; }
+  unsigned cause() const noexcept { return cause_; }
   const std::string& queue_code() const noexcept { return queue_code_; }
 
  private:
   unsigned code_ = 0;
+  unsigned cause_ = 0;
   std::string queue_code_;
   bool disconnected_ = false;
 };

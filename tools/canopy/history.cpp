@@ -1,9 +1,10 @@
 // history: shows what a durable group has stored, and removes consumers.
-#include "base/option_value.hpp"
 #include "base/text.hpp"
 #include "canopy/commands.hpp"
+#include "canopy/durable/retention.hpp"
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
+#include "overlay/node/convert/replay_text.hpp"
 
 template <>
 struct canopy::control::AnswerField<canopy::control::History> {
@@ -18,16 +19,15 @@ void print_history(const control::History& history) {
                  ? fmt::format("messages   none; the next is #{}", history.first())
                  : fmt::format("messages   #{} to #{}, {} bytes", history.first(), history.last(),
                                history.bytes()));
-  const control::Retention& limits = history.retention();
-  print_line("max age    " + (limits.age_ms() == 0
-                                  ? "unlimited"
-                                  : format_duration(std::chrono::milliseconds(limits.age_ms()))));
-  print_line("max size   " +
-             (limits.bytes() == 0 ? "unlimited" : format_byte_size(limits.bytes())));
+  print_line("max age    " + age_limit_text(history.retention().age_ms()));
+  print_line("max size   " + size_limit_text(history.retention().bytes()));
   for (const std::string& pattern : history.subjects()) print_line("subject    " + pattern);
-  for (const control::Counter& consumer : history.consumers())
-    print_line(fmt::format("consumer   {}: at #{}, {} behind", consumer.name(), consumer.value(),
-                           history.last() - consumer.value()));
+  for (const control::Counter& consumer : history.consumers()) {
+    const auto lag = node::consumer_lag(consumer.value(), history.first(), history.last());
+    print_line(fmt::format(
+        "consumer   {}: at #{}, {} behind{}", consumer.name(), consumer.value(), lag.behind,
+        lag.expired == 0 ? "" : fmt::format(", {} expired unread", lag.expired)));
+  }
 }
 
 void print_history_json(const wire::GroupName& group, const control::History& history) {
@@ -41,8 +41,13 @@ void print_history_json(const wire::GroupName& group, const control::History& hi
   object["max_size"] = history.retention().bytes();
   object["subjects"] = boost::json::array(history.subjects().begin(), history.subjects().end());
   boost::json::object& consumers = object["consumers"].emplace_object();
-  for (const control::Counter& consumer : history.consumers())
+  boost::json::object lags;
+  for (const control::Counter& consumer : history.consumers()) {
+    const auto lag = node::consumer_lag(consumer.value(), history.first(), history.last());
     consumers[consumer.name()] = consumer.value();
+    lags[consumer.name()] = {{"behind", lag.behind}, {"expired", lag.expired}};
+  }
+  object["lag"] = std::move(lags);
   print_json(object);
 }
 

@@ -281,6 +281,7 @@ class Joining {
     control::Message message;
     *message.mutable_id() = run.id();
     message.set_epoch(run.epoch());
+    message.set_stored_at_ms(run.stored_at_ms());
     message.set_position(run.position());
     wire::Headers headers;
     for (wire::BatchReader reader(batch.view(), run.count()); !reader.done() && !enough();) {
@@ -311,6 +312,7 @@ class Joining {
         object["epoch"] = message.epoch();
         object["position"] = message.position();
       }
+      if (message.stored_at_ms() != 0) object["stored_at_ms"] = message.stored_at_ms();
       object["anycast"] = message.anycast();
       if (message.last()) object["last"] = true;
       put_headers(object, headers);
@@ -390,6 +392,8 @@ class Joining {
     if (context_.json) {
       json::object object = event(member.joined ? "detached" : "failed", member);
       object["error"] = failure.error();
+      if (failure.cause() != 0)
+        object["cause"] = to_string(static_cast<ErrorCause>(failure.cause()));
       object["text"] = failure.text();
       print_json(object);
     }

@@ -9,6 +9,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <canopy/error.hpp>
+
 #include "base/base64.hpp"
 #include "base/text.hpp"
 
@@ -39,6 +41,7 @@ void complain(const Failure& failure, bool json) {
   boost::json::object error;
   if (failure.code() != 0) error["code"] = failure.code();
   if (!failure.queue_code().empty()) error["code"] = failure.queue_code();
+  if (failure.cause() != 0) error["cause"] = to_string(static_cast<ErrorCause>(failure.cause()));
   put_bytes(error, "message", failure.what());
   boost::json::object object;
   object["error"] = std::move(error);

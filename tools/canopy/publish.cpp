@@ -337,7 +337,7 @@ class Publishing {
     return Failure(
         fmt::format("{}: {}{}", what(number), failure.text(),
                     could_discard ? " (use --allow-empty to publish without subscribers)" : ""),
-        failure.error());
+        failure.error(), failure.cause());
   }
 
   std::string what(std::uint64_t number) const {

@@ -179,7 +179,7 @@ control::Route to_answer(const Route& route, const PeerInfo& self) {
 control::AnswerEnvelope to_answer(const Message& message) {
   control::Message out;
   *out.mutable_id() = to_answer(message.id);
-  COPY(message, epoch, position, anycast, last);
+  COPY(message, epoch, position, anycast, last, stored_at_ms);
   if (message.request) out.set_reply_within_ms(control::to_ms(message.request->within));
   return with_content(std::move(out), message.headers, message.payload);
 }
@@ -187,7 +187,7 @@ control::AnswerEnvelope to_answer(const Message& message) {
 control::AnswerEnvelope to_answer(const Message& run, std::uint32_t count) {
   control::MessageBatch out;
   *out.mutable_id() = to_answer(run.id);
-  COPY(run, epoch, position);
+  COPY(run, epoch, position, stored_at_ms);
   out.set_count(count);
   const std::string_view bytes = run.payload.view();
   Buffer batch(std::shared_ptr<const char[]>(run.payload.owner(), bytes.data()), 0, bytes.size());
@@ -244,7 +244,9 @@ control::Lost to_answer(const Lost& lost) {
 }
 
 control::Failure to_answer(const boost::system::error_code& error) {
-  return failure_answer(static_cast<errc>(error.value()), error.message());
+  control::Failure out = failure_answer(static_cast<errc>(error.value()), error.message());
+  out.set_cause(static_cast<std::uint32_t>(error_cause(error)));
+  return out;
 }
 
 control::Failure failure_answer(errc error, std::string text) {

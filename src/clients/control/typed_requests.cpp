@@ -21,11 +21,28 @@ control::Failure create_failure(const error_code& error, const CreateResult& res
     failure.set_text(
         "the group was created, but anyone may join and publish, because its root runs an earlier "
         "version without access lists: upgrade that peer");
-  if (error == errc::mode_conflict)
+  if (error == errc::mode_conflict && error_cause(error) == ErrorCause::none)
     *failure.mutable_text() +=
         fmt::format(": it is {0}, and a mode cannot be changed. Use `--mode {0}` or another name",
                     to_string(result.mode));
   return failure;
+}
+
+control::Retention retention_answer(const Retention& limits) {
+  control::Retention answer;
+  answer.set_age_ms(static_cast<std::uint64_t>(limits.age.count()));
+  answer.set_bytes(limits.bytes);
+  return answer;
+}
+
+control::Done create_answer(const CreateResult& result) {
+  control::Done answer = done_answer(result.existed, result.mode);
+  if (result.retention) *answer.mutable_retention() = retention_answer(*result.retention);
+  answer.set_retention_differs(result.retention_differs);
+  answer.set_access_differs(result.access_differs);
+  answer.set_flow_differs(result.flow_differs);
+  answer.set_subjects_differ(result.subjects_differ);
+  return answer;
 }
 
 control::AnswerEnvelope history_answer(const GroupHistory& history) {
@@ -35,8 +52,7 @@ control::AnswerEnvelope history_answer(const GroupHistory& history) {
   answer.set_first(history.first);
   answer.set_last(history.last);
   answer.set_bytes(history.bytes);
-  answer.mutable_retention()->set_age_ms(static_cast<std::uint64_t>(history.retention.age.count()));
-  answer.mutable_retention()->set_bytes(history.retention.bytes);
+  *answer.mutable_retention() = retention_answer(history.retention);
   answer.mutable_subjects()->Add(history.subjects.begin(), history.subjects.end());
   for (const auto& [name, position] : history.consumers) {
     control::Counter& consumer = *answer.add_consumers();
@@ -170,7 +186,7 @@ void ControlSession::on_create(RequestId id, const control::Create& request) {
       bound(id, [id](ControlSession& self, error_code error, const CreateResult& result) {
         self.end(id);
         if (error) return self.send(id, create_failure(error, result));
-        self.send(id, done_answer(result.existed, result.mode));
+        self.send(id, create_answer(result));
       });
   host_->hub.node.async_create(group_named_by(request), std::move(options),
                                boost::asio::bind_cancellation_slot(slot(id), created));

@@ -55,6 +55,7 @@ Result describe_error(error_code error) {
 Result failure(error_code error) {
   Result result = describe_error(error);
   result.error = error;
+  if (error_cause(error) != ErrorCause::none) result.body["cause"] = to_string(error_cause(error));
   return result;
 }
 

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <sstream>
 
+#include <fmt/format.h>
+
 #include "base/option_value.hpp"
 #include "clients/session/id_text.hpp"
 #include "overlay/node/convert/replay_text.hpp"
@@ -50,17 +52,44 @@ json::object describe_access(const GroupDefinition& group) {
   return result;
 }
 
-Retention read_retention(Fields& fields) {
-  Retention retention;
+RetentionChange read_retention(Fields& fields) {
+  RetentionChange limits;
   if (const auto text = fields.text("max_age")) {
-    const auto age = node::parse_age(*text);
-    if (!age) fields.refuse("max_age", "must be a duration such as 12h or 7d, or 0");
-    retention.age = *age;
+    limits.age = node::parse_age(*text);
+    if (!limits.age) fields.refuse("max_age", fmt::format("must be {}", node::age_forms));
   }
-  const auto bytes = parse_byte_size(fields.text("max_size").value_or("0"));
-  if (!bytes) fields.refuse("max_size", "must be a size such as 500MiB, or 0");
-  retention.bytes = *bytes;
-  return retention;
+  if (const auto text = fields.text("max_size")) {
+    limits.bytes = parse_byte_size(*text);
+    if (!limits.bytes) fields.refuse("max_size", fmt::format("must be {}", node::size_forms));
+  }
+  return limits;
+}
+
+json::object describe_retention(const Retention& limits) {
+  return {{"max_age_ms", limits.age.count()}, {"max_size", limits.bytes}};
+}
+
+json::object describe_creation(const CreateResult& created, const RetentionChange& limits,
+                               bool has_grants) {
+  const std::optional<Retention>& kept = created.retention;
+  json::object result = created.existed && kept ? describe_retention(*kept) : json::object();
+  result["existed"] = created.existed;
+  json::array unapplied;
+  if (limits.age && (!kept || kept->age != *limits.age)) unapplied.emplace_back("max_age");
+  if (limits.bytes && (!kept || kept->bytes != *limits.bytes)) unapplied.emplace_back("max_size");
+  std::string remedy = unapplied.empty() ? "" : "; change the limits with set-retention";
+  if (has_grants && created.access_differs) {
+    unapplied.emplace_back("access");
+    remedy += "; change the access list with set-access";
+  }
+  if (created.subjects_differ) {
+    unapplied.emplace_back("subjects");
+    remedy += "; other subjects need another group";
+  }
+  if (unapplied.empty()) return result;
+  result["not_applied"] = std::move(unapplied);
+  result["warning"] = "the group already exists, so these settings were not applied" + remedy;
+  return result;
 }
 
 std::vector<std::string> read_subjects(Fields& fields) {
@@ -76,18 +105,47 @@ VerbAction create_verb(Fields& parameters) {
   constexpr GroupMode modes[] = {GroupMode::best_effort, GroupMode::ordered, GroupMode::durable};
   CreateOptions options;
   options.mode = modes[parameters.choice("mode", {"best-effort", "ordered", "durable"})];
-  if (options.mode == GroupMode::durable) options.retention = read_retention(parameters);
   if (options.mode == GroupMode::durable) options.subjects = read_subjects(parameters);
-  for (const auto& [member, grant] : read_grants(parameters)) options.access.*member = grant;
-  return [options](const VerbCall& call) mutable {
+  RetentionChange limits;
+  if (options.mode == GroupMode::durable) limits = read_retention(parameters);
+  options.retention = {limits.age.value_or(Retention().age), limits.bytes.value_or(0)};
+  const GrantChanges grants = read_grants(parameters);
+  for (const auto& [member, grant] : grants) options.access.*member = grant;
+  const auto describe = [limits, has_grants = !grants.empty()](const CreateResult& created) {
+    return describe_creation(created, limits, has_grants);
+  };
+  return [options, describe](const VerbCall& call) mutable {
     for (const std::string& pattern : options.subjects)
       if (!call.client.may(Rights::subscribe, {pattern, call.group.creator}, true))
         return call.done(
             failure(403, "forbidden", "this token may not subscribe to the subject " + pattern));
     options.token = call.token;
-    call.hub.node.async_create(call.group, options, call.answer([](const CreateResult& created) {
-      return json::object{{"existed", created.existed}};
-    }));
+    call.hub.node.async_create(call.group, options, call.answer(describe));
+  };
+}
+
+VerbAction set_retention_verb(Fields& parameters) {
+  const RetentionChange limits = read_retention(parameters);
+  if (!limits.age && !limits.bytes)
+    throw InvalidRequest("give at least one of the parameters max_age and max_size");
+  return [limits](const VerbCall& call) {
+    call.hub.node.async_set_retention(call.group, limits, call.token,
+                                      call.answer(describe_retention));
+  };
+}
+
+VerbAction purge_verb(Fields& parameters) {
+  std::optional<ReplayStart> before;
+  if (const auto text = parameters.text("before")) {
+    before = node::parse_purge_end(*text);
+    if (!before) parameters.refuse("before", fmt::format("must be {}", node::purge_end_forms));
+  }
+  return [before](const VerbCall& call) {
+    call.hub.node.async_purge(
+        call.group, before, call.token, call.answer([](const PurgeResult& purged) {
+          return json::object{
+              {"removed", purged.removed}, {"first", purged.first}, {"last", purged.last}};
+        }));
   };
 }
 
@@ -131,22 +189,28 @@ VerbAction members_verb(Fields& /*parameters*/) {
   };
 }
 
+json::object describe_history(const GroupHistory& history) {
+  json::object consumers;
+  json::object lags;
+  for (const auto& [name, position] : history.consumers) {
+    const node::ConsumerLag lag = node::consumer_lag(position, history.first, history.last);
+    consumers[name] = position;
+    lags[name] = {{"behind", lag.behind}, {"expired", lag.expired}};
+  }
+  return {{"epoch", history.epoch},
+          {"first", history.first},
+          {"last", history.last},
+          {"bytes", history.bytes},
+          {"max_age_ms", history.retention.age.count()},
+          {"max_size", history.retention.bytes},
+          {"subjects", json::array(history.subjects.begin(), history.subjects.end())},
+          {"consumers", std::move(consumers)},
+          {"lag", std::move(lags)}};
+}
+
 VerbAction history_verb(Fields& /*parameters*/) {
   return [](const VerbCall& call) {
-    call.hub.node.async_history(
-        call.group, call.token, call.answer([](const GroupHistory& history) {
-          json::object consumers;
-          for (const auto& [name, position] : history.consumers) consumers[name] = position;
-          return json::object{
-              {"epoch", history.epoch},
-              {"first", history.first},
-              {"last", history.last},
-              {"bytes", history.bytes},
-              {"max_age_ms", history.retention.age.count()},
-              {"max_size", history.retention.bytes},
-              {"subjects", json::array(history.subjects.begin(), history.subjects.end())},
-              {"consumers", std::move(consumers)}};
-        }));
+    call.hub.node.async_history(call.group, call.token, call.answer(describe_history));
   };
 }
 
@@ -177,6 +241,9 @@ constexpr Verb verb_table[] = {
     {"create", Verb::Kind::changes_group, Rights::admin, {}, create_verb},
     {"set-access", Verb::Kind::changes_group, Rights::admin, {}, set_access_verb},
     {"delete", Verb::Kind::changes_group, Rights::admin, GroupRight::manage, delete_verb},
+    {"set-retention", Verb::Kind::changes_group, Rights::admin, GroupRight::manage,
+     set_retention_verb},
+    {"purge", Verb::Kind::changes_group, Rights::admin, GroupRight::manage, purge_verb},
     {"commit", Verb::Kind::changes_group, Rights::read, GroupRight::join, commit_verb},
     {"forget", Verb::Kind::changes_group, Rights::admin, GroupRight::join, forget_verb},
 };

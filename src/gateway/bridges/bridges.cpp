@@ -15,6 +15,7 @@
 #include "base/text.hpp"
 #include "base/text_reader.hpp"
 #include "io/log.hpp"
+#include "overlay/durable/calls.hpp"
 #include "overlay/node/convert/values.hpp"
 #include "storage/topic/api/call.hpp"
 
@@ -330,6 +331,10 @@ BridgeInfo Bridges::info(const Bridge& bridge) const {
   }
   info.joined = bridge.joined;
   info.problem = shortened(bridge.problem);
+  if (info.problem.empty() && bridge.counts.sent == 0 && looks_like_pattern(bridge.group.name))
+    info.problem =
+        "the group is taken as a literal name, because a bridge matches no wildcards: "
+        "add a bridge for each group";
   info.counts = bridge.counts;
   info.counts.lost += bridge.lost;
   return info;
@@ -415,6 +420,12 @@ void Bridges::received(const BridgePtr& bridge, error_code error, std::vector<Ev
     } else if (const auto* detached = std::get_if<Detached>(&event)) {
       error = detached->reason;
     }
+  }
+  // A create has made the group durable. A new subscription reads its log, and so misses nothing.
+  if (!error && bridge->subscription.mode() != GroupMode::durable &&
+      durable::is_log_epoch(bridge->position.epoch)) {
+    bridge->subscription.leave();
+    bridge->joined = false;
   }
   if (error) {
     bridge->joined = false;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "gateway/durable/reading.hpp"
+#include "overlay/durable/calls.hpp"
 
 namespace canopy::journal {
 
@@ -33,11 +34,18 @@ void Logs::call(const queue::ExtensionCall& request, const OnOutcome& done) {
   if (call.kind() == durable::Call::READ || call.kind() == durable::Call::SEEK) {
     queue::ReadRecords read = records_to_read(call);
     read.queue = request.queue;
-    return partition_.call(std::move(read), [call, done](queue::Outcome&& outcome) {
+    const auto answer = [self = shared_from_this(), name = request.queue, now = partition_.now(),
+                         call, done](queue::Outcome&& outcome) {
       if (!outcome) return done(outcome.error());
-      done(to_outcome(answer_read(call, std::move(std::get<queue::Records>(*outcome).records))));
-    });
+      durable::Answer found =
+          answer_read(call, std::move(std::get<queue::Records>(*outcome).records));
+      found.set_time(now);
+      self->add_times(name, std::make_shared<ChunkTimes>(std::move(found), call.time()), done);
+    };
+    return partition_.call(std::move(read), answer);
   }
+  if (call.kind() == durable::Call::CREATE && partition_.is_full())
+    return done(to_outcome(durable::failure(errc::no_storage, ErrorCause::disk_full)));
   Lane& lane = lanes_[request.queue];
   lane.name = request.queue;
   if (lane.batches.size() > waiting_batches_max)
@@ -50,6 +58,19 @@ void Logs::call(const queue::ExtensionCall& request, const OnOutcome& done) {
   batch.callers.push_back(done);
   batch.bytes += request.body.size();
   if (lane.batches.size() == 1) begin(lane);
+}
+
+void Logs::add_times(const queue::QueueName& name, const std::shared_ptr<ChunkTimes>& times,
+                     const OnOutcome& done) {
+  if (times->done()) return done(to_outcome(times->answer()));
+  queue::ReadRecords read = times->next_read();
+  read.queue = name;
+  partition_.call(std::move(read),
+                  [self = shared_from_this(), name, times, done](queue::Outcome&& outcome) {
+                    if (!outcome) return done(outcome.error());
+                    times->take(std::get<queue::Records>(*outcome).records);
+                    self->add_times(name, times, done);
+                  });
 }
 
 void Logs::run(Lane& lane, queue::Action action, Step then) {
@@ -86,9 +107,10 @@ void Logs::on_loaded(Lane& lane, queue::Result& result) {
   auto& loaded = std::get<queue::Records>(result);
   lane.number = loaded.number;
   // A log that has been moved away and back has a new number, and so starts a new epoch too.
-  const Transaction& transaction = lane.batches.front().transaction.emplace(
+  Transaction& transaction = lane.batches.front().transaction.emplace(
       std::move(loaded.records), partition_.now(), partition_.opening + lane.number,
       partition_.epochs_readable());
+  for (const durable::Call& call : lane.batches.front().calls) transaction.prepare(call);
   if (!transaction.exceeds_retention()) return prepare_ids(lane);
   queue::ReadRecords read = transaction.oldest_extents();
   read.queue = lane.name;
@@ -103,6 +125,15 @@ void Logs::on_extents(Lane& lane, queue::Result& result) {
   // A batch without calls continues the trimming.
   if (!extents.next.empty() && transaction.exceeds_retention() && lane.batches.size() == 1)
     lane.batches.emplace_back();
+  auto read = transaction.chunk_to_split();
+  if (!read) return prepare_ids(lane);
+  read->queue = lane.name;
+  read->number = lane.number;
+  run(lane, std::move(*read), &Logs::on_chunk_to_split);
+}
+
+void Logs::on_chunk_to_split(Lane& lane, queue::Result& result) {
+  lane.batches.front().transaction->split(std::get<queue::Records>(result).records);
   prepare_ids(lane);
 }
 
@@ -148,9 +179,10 @@ void Logs::on_ids(Lane& lane, queue::Result& result) {
 void Logs::apply(Lane& lane) {
   Batch& batch = lane.batches.front();
   const bool has_room = partition_.has_room();
+  const auto cause = !has_room && partition_.is_full() ? ErrorCause::disk_full : ErrorCause::none;
   for (durable::Call& call : batch.calls) {
     const bool refused = !has_room && call.kind() == durable::Call::APPEND;
-    batch.answers.push_back(refused ? durable::failure(errc::no_storage)
+    batch.answers.push_back(refused ? durable::failure(errc::no_storage, cause)
                                     : batch.transaction->apply(std::move(call)));
   }
   std::vector<queue::RecordChange> changes = batch.transaction->take_changes();

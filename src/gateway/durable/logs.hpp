@@ -5,6 +5,7 @@
 
 #include <deque>
 
+#include "gateway/durable/chunk_times.hpp"
 #include "gateway/durable/transaction.hpp"
 
 namespace canopy::journal {
@@ -14,6 +15,7 @@ using OnOutcome = std::function<void(queue::Outcome&&)>;
 struct Partition {
   std::function<void(queue::Action, OnOutcome)> call;  // never completes within the call
   std::function<bool()> has_room;
+  std::function<bool()> is_full;          // that is why it has no room, and not a passing fault
   std::function<bool()> epochs_readable;  // by all gateways that share the storage
   std::function<std::uint64_t()> now;     // Unix milliseconds
   std::uint64_t opening = 0;  // random, and different each time that the partition is opened
@@ -47,12 +49,15 @@ class Logs : public std::enable_shared_from_this<Logs> {
   };
   using Step = void (Logs::*)(Lane&, queue::Result&);
 
+  void add_times(const queue::QueueName& name, const std::shared_ptr<ChunkTimes>& times,
+                 const OnOutcome& done);
   void run(Lane& lane, queue::Action action, Step then);
   OnOutcome continuation(Lane& lane, Step then);
   void begin(Lane& lane);
   void load(Lane& lane, queue::Result& result);
   void on_loaded(Lane& lane, queue::Result& result);
   void on_extents(Lane& lane, queue::Result& result);
+  void on_chunk_to_split(Lane& lane, queue::Result& result);
   void prepare_ids(Lane& lane);
   void read_ids(Lane& lane, const std::string& first);
   void on_ids(Lane& lane, queue::Result& result);

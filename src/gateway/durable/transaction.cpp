@@ -96,11 +96,35 @@ Transaction::Transaction(std::vector<queue::Record> records, std::uint64_t now,
   get(head_key, head_);
 }
 
-bool Transaction::exceeds_retention() const {
-  if (head_.bytes() == 0) return false;
+void Transaction::prepare(const Call& call) {
+  if (head_.epoch() == 0 || call.life() != head_.life()) return;
+  if (call.kind() == Call::SET_RETENTION) {
+    if (call.has_age_ms_max()) head_.set_age_ms_max(call.age_ms_max());
+    if (call.has_bytes_max()) head_.set_bytes_max(call.bytes_max());
+  } else if (call.kind() == Call::PURGE && may_purge(call)) {
+    purge_position_ = std::max(purge_position_, call.position());
+    purge_time_ = std::max(purge_time_, call.time());
+  }
+}
+
+// After a restore, the position may stand for a message that the caller has never seen.
+bool Transaction::may_purge(const Call& call) const {
+  return call.position() == 0 || durable::contains(head_, {call.epoch(), call.position() - 1});
+}
+
+bool Transaction::is_too_old() const {
   const std::uint64_t age = now_ - std::min(now_, head_.first_time());
-  return (head_.bytes_max() != 0 && head_.bytes() > head_.bytes_max()) ||
-         (head_.age_ms_max() != 0 && age > head_.age_ms_max());
+  return head_.first_time() < purge_time_ || (head_.age_ms_max() != 0 && age > head_.age_ms_max());
+}
+
+// The newest chunk stays, or a large one would be acknowledged and never be readable.
+bool Transaction::is_too_large() const {
+  return head_.bytes_max() != 0 && head_.bytes() > head_.bytes_max() && !only_newest_;
+}
+
+bool Transaction::exceeds_retention() const {
+  return head_.first() <= head_.last() && head_.epoch() != 0 &&
+         (is_too_old() || is_too_large() || head_.first() < purge_position_);
 }
 
 queue::ReadRecords Transaction::oldest_extents() const {
@@ -112,12 +136,40 @@ void Transaction::trim(const std::vector<queue::Record>& extents) {
     durable::Extent extent;
     if (!durable::parse(record.value, extent)) return;
     head_.set_first_time(extent.time());
-    if (!exceeds_retention()) return;
+    only_newest_ = extent.last() == head_.last();
+    if (!is_too_old() && !is_too_large() && extent.last() >= purge_position_) {
+      if (extent.first() < purge_position_) to_split_ = extent;
+      return;
+    }
     changes_.push_back({record.key, std::nullopt});
     changes_.push_back({chunk_key(extent.last()), std::nullopt});
     head_.set_first(extent.last() + 1);
     head_.set_bytes(head_.bytes() - extent.bytes());
   }
+  unfinished_ = !extents.empty() && exceeds_retention();
+}
+
+std::optional<queue::ReadRecords> Transaction::chunk_to_split() const {
+  if (!to_split_) return std::nullopt;
+  return queue::ReadRecords{.keys = {chunk_key(to_split_->last())}};
+}
+
+void Transaction::split(const std::vector<queue::Record>& chunks) {
+  durable::Extent extent = *std::exchange(to_split_, std::nullopt);
+  durable::Chunk chunk;
+  if (chunks.empty() || !durable::parse(chunks.front().value, chunk)) return;
+  const auto removed = static_cast<std::uint32_t>(purge_position_ - extent.first());
+  chunk = part_of(chunk, Buffer::copy_of(chunk.batch()), removed, chunk.count() - removed);
+  chunk.set_position(purge_position_);
+  chunk.set_time(extent.time());
+  changes_.push_back({chunk_key(extent.last()), chunk.SerializeAsString()});
+  changes_.push_back({extent_key(extent.time(), extent.first()), std::nullopt});
+  head_.set_first(purge_position_);
+  const std::size_t bytes = chunk.batch().size() + chunk.names().size();
+  head_.set_bytes(head_.bytes() - extent.bytes() + bytes);
+  extent.set_first(purge_position_);
+  extent.set_bytes(bytes);
+  changes_.push_back({extent_key(extent.time(), extent.first()), extent.SerializeAsString()});
 }
 
 Answer Transaction::apply(Call call) {
@@ -132,7 +184,7 @@ Answer Transaction::apply(Call call) {
     return durable::failure(errc::no_such_group);
   Answer answer;
   if (const errc error = execute(call, answer); error != errc{}) return durable::failure(error);
-  if (call.kind() != Call::CREATE) *answer.mutable_head() = head_;
+  if (call.kind() != Call::CREATE && !answer.has_head()) *answer.mutable_head() = head_;
   return answer;
 }
 
@@ -151,6 +203,17 @@ errc Transaction::execute(Call& call, Answer& answer) {
     case Call::DESCRIBE:
       for (const auto& record : records_)
         if (is_consumer(record)) durable::parse(record.second, *answer.add_consumers());
+      return {};
+    case Call::PURGE:
+      if (!may_purge(call)) return errc::bad_position;
+      [[fallthrough]];
+    case Call::SET_RETENTION:
+      answer.set_time(now_);
+      answer.set_more(unfinished_);
+      return {};
+    case Call::GET_RETENTION:
+      answer.mutable_head()->set_age_ms_max(head_.age_ms_max());
+      answer.mutable_head()->set_bytes_max(head_.bytes_max());
       return {};
     case Call::GET_DEFINITION: answer.set_definition(records_[definition_key]); return {};
     case Call::SET_DEFINITION: put(definition_key, call.definition()); return {};
@@ -269,6 +332,7 @@ void Transaction::add_chunk(durable::Chunk& chunk) {
   extent.set_bytes(chunk.batch().size() + chunk.names().size());
   extent.set_time(std::max(now_, head_.last_time()));  // the index must stay in position order
   chunk.set_position(extent.first());
+  chunk.set_time(extent.time());
   chunk.clear_ids();
   chunk.clear_first_number();
   changes_.push_back({chunk_key(extent.last()), chunk.SerializeAsString()});

@@ -21,10 +21,15 @@ class Transaction {
   Transaction(std::vector<queue::Record> records, std::uint64_t now, std::uint64_t writer,
               bool epochs_readable);
 
-  // Retention comes first: if it is exceeded, read oldest_extents() and pass them to trim().
+  // Retention comes first. Pass each call to prepare(), which takes new limits and purges from it.
+  // If retention is then exceeded, read oldest_extents() and pass them to trim(). If a purge ends
+  // within a chunk, read chunk_to_split() and pass it to split().
+  void prepare(const durable::Call& call);
   bool exceeds_retention() const;
   queue::ReadRecords oldest_extents() const;
   void trim(const std::vector<queue::Record>& extents);
+  std::optional<queue::ReadRecords> chunk_to_split() const;
+  void split(const std::vector<queue::Record>& chunks);
 
   const durable::Head& head() const { return head_; }
   // Needed for appends with publish ids. The index must agree with head().
@@ -42,6 +47,9 @@ class Transaction {
   bool changes_definition() const { return redefined_; }
 
  private:
+  bool may_purge(const durable::Call& call) const;
+  bool is_too_old() const;
+  bool is_too_large() const;
   void create(const durable::Call& call);
   errc append(durable::Call& call, durable::Answer& answer);
   void begin_epoch();
@@ -62,6 +70,11 @@ class Transaction {
   durable::Head head_;  // its epoch is 0 if there is no log
   std::vector<queue::RecordChange> changes_;
   PublishIds* ids_ = nullptr;
+  std::uint64_t purge_position_ = 0;  // messages before it are removed
+  std::uint64_t purge_time_ = 0;      // and so are those stored before this
+  std::optional<durable::Extent> to_split_;
+  bool only_newest_ = false;  // trim() has found that one chunk is left
+  bool unfinished_ = false;   // trim() has run out of extents
   bool deleted_ = false;
   bool redefined_ = false;
 };

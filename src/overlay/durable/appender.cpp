@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/error_cause.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/epochs.hpp"
 #include "overlay/wire/split.hpp"
@@ -100,7 +101,7 @@ void Appender::answered(const Id& group, std::uint64_t attempt, bool overlapped,
   const errc error = error_of(answer);
   const bool grows = error == errc{} && took <= quick_answer_max;
   lane.window = grows ? std::min(lane.window + 1, appends_in_flight_max) : 1;
-  if (error != errc{} && !overlapped) return fail(group, lane, error);
+  if (error != errc{} && !overlapped) return fail(group, lane, error_code_of(answer));
   append->state = error == errc{} ? Append::State::stored : Append::State::failed;
   if (error == errc{}) note_positions(*append, answer);
   finish_stored(group, lane);
@@ -149,14 +150,15 @@ void Appender::finish_stored(const Id& group, Lane& lane) {
     for (const Waiting& one : append.publishes) {
       const auto first = run;
       for (std::uint32_t left = one.publish.count; left > 0; ++run) left -= run->count;
-      one.done(errc{}, {first, run});
+      one.done({}, {first, run});
     }
   }
 }
 
-void Appender::fail(const Id& group, Lane& lane, errc error) {
+void Appender::fail(const Id& group, Lane& lane, boost::system::error_code error) {
   // The log cannot have stored a later append without the oldest one.
-  if (error == errc::no_storage && lane.appends.front().overlapped) error = errc::timed_out;
+  if (error == errc::no_storage && lane.appends.front().overlapped)
+    error = explained(errc::timed_out, error_cause(error));
   const auto credentials = lane.appends.front().publishes.front().credentials();
   std::vector<Waiting> failed;
   for (Append& append : std::exchange(lane.appends, {}))

@@ -63,7 +63,7 @@ class Appender {
                 const Answer& answer);
   static void note_positions(Append& append, const Answer& answer);
   void finish_stored(const Id& group, Lane& lane);
-  void fail(const Id& group, Lane& lane, errc error);
+  void fail(const Id& group, Lane& lane, boost::system::error_code error);
   void expire_later();
 
   LogCaller& caller_;

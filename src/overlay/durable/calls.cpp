@@ -2,6 +2,8 @@
 
 #include <cstring>
 
+#include "base/error_cause.hpp"
+#include "base/text.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/wire/batch.hpp"
 #include "overlay/wire/split.hpp"
@@ -31,6 +33,21 @@ wire::ProofRef proof_of(const Call& call) {
   std::memcpy(proof.key.data(), bytes.data(), proof.key.size());
   std::memcpy(proof.signature.data(), bytes.data() + proof.key.size(), proof.signature.size());
   return std::make_shared<const wire::Proof>(proof);
+}
+
+Answer failure(errc error, ErrorCause cause, const std::string& detail) {
+  Answer answer = failure(error);
+  answer.set_cause(static_cast<std::uint32_t>(cause));
+  answer.set_detail(detail);
+  return answer;
+}
+
+ErrorCause cause_of(const Answer& answer) { return static_cast<ErrorCause>(answer.cause()); }
+
+boost::system::error_code error_code_of(const Answer& answer) {
+  if (answer.error() == 0) return {};
+  return explained(error_of(answer), cause_of(answer),
+                   is_valid_name(answer.detail()) ? answer.detail() : std::string());
 }
 
 Chunk to_chunk(const wire::Publish& publish, const wire::LogLabels& labels) {

@@ -12,6 +12,15 @@ wire::GroupName name_of(const Call& call);
 Id group_of(const Call& call);
 wire::ProofRef proof_of(const Call& call);
 
+// For `detail`, see explained() in base/error_cause.hpp.
+Answer failure(errc error, ErrorCause cause, const std::string& detail = {});
+ErrorCause cause_of(const Answer& answer);
+// The answer's error with its cause.
+boost::system::error_code error_code_of(const Answer& answer);
+
+// A time that is further ahead of the gateway's clock is refused as being in the future.
+constexpr std::uint64_t clock_skew_ms_max = 5000;
+
 Chunk to_chunk(const wire::Publish& publish, const wire::LogLabels& labels = {});
 bool is_valid(const Chunk& chunk);
 // The chunk must be valid.

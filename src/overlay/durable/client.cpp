@@ -13,7 +13,28 @@ constexpr Duration attempt_timeout = std::chrono::seconds(2);  // grows with eac
 constexpr Duration retry_pause = std::chrono::milliseconds(200);
 // A gateway that has just started needs a moment to become known.
 constexpr Duration gateway_grace = std::chrono::seconds(2);
+// A creation defines the group before it makes the log.
+constexpr Duration creation_grace = std::chrono::seconds(5);
+constexpr Duration lost_store_grace = std::chrono::seconds(1);
 constexpr std::size_t homes_max = 100'000;
+
+// Why the search has found no home for a group that the root knows as durable.
+Answer absence_of(const wire::GroupState& group, const Location& location) {
+  const auto store = location.stores.find(group.first_store);
+  const bool has_store = store != location.stores.end();
+  if (location.uncertain || !(has_store || location.lacking.contains(group.first_gateway)))
+    return failure(errc::no_storage, ErrorCause::gateway_away, group.first_gateway);
+  return failure(errc::no_storage, ErrorCause::log_missing,
+                 has_store ? store->second.name : group.first_gateway);
+}
+
+// Done here, because gateways of earlier versions give no causes.
+Answer with_cause(Answer answer, const Call& call) {
+  if (error_of(answer) == errc::limit && !call.consumer().empty())
+    return failure(errc::limit, ErrorCause::too_many_consumers);
+  if (error_of(answer) == errc::version) return failure(errc::version, ErrorCause::old_gateway);
+  return answer;
+}
 }  // namespace
 
 void Client::call(Call call, OnAnswer done) {
@@ -47,9 +68,10 @@ void Client::attempt(const ExchangePtr& exchange) {
   if (const auto home = homes_.find(group); home != homes_.end())
     return send(exchange, home->second);
   finder_.find(name_of(exchange->call), [this, exchange, group](const Location& location) {
-    if (!location.home) return explain_absence(exchange, location.uncertain);
+    if (!location.home) return explain_absence(exchange, location);
     if (homes_.size() >= homes_max) homes_.erase(homes_.begin());
     homes_[group] = *location.home;
+    gateways_used_.insert(location.home->id);
     send(exchange, *location.home);
   });
 }
@@ -57,34 +79,63 @@ void Client::attempt(const ExchangePtr& exchange) {
 void Client::send(const ExchangePtr& exchange, const PeerDescriptor& gateway) {
   const Duration timeout = attempt_timeout * (exchange->timeouts + 1);
   transport_.call(gateway, exchange->call, timeout, [this, exchange](Answer&& answer) {
+    exchange->obstacle.Clear();
+    exchange->missing_since = never;
+    if (cause_of(answer) == ErrorCause::disk_full) {
+      exchange->obstacle = std::move(answer);
+      return give_up(*exchange);
+    }
     switch (error_of(answer)) {
       case errc::timed_out: ++exchange->timeouts; [[fallthrough]];
       case errc::unavailable: exchange->in_doubt = true; [[fallthrough]];
       case errc::no_storage:
       case errc::no_such_group: homes_.erase(group_of(exchange->call)); return retry(exchange);
-      default: return exchange->done(std::move(answer));
+      default: return exchange->done(with_cause(std::move(answer), exchange->call));
     }
   });
 }
 
 // Unless the root knows who created the group, a gateway that is away may still have it.
-void Client::explain_absence(const ExchangePtr& exchange, bool uncertain) {
+void Client::explain_absence(const ExchangePtr& exchange, const Location& location) {
   host_.scribe.look(name_of(exchange->call), [=, this](error_code error,
                                                        const wire::GroupState& state) {
-    const bool settled = state.created || !(uncertain || exchange->in_doubt);
-    if (!settled || state.mode == wire::GroupMode::durable) return retry(exchange);
+    if (state.mode == wire::GroupMode::durable) return await_log(exchange, state, location);
+    const bool deleted = error_cause(error) == ErrorCause::deleted;
+    const bool settled = state.created || !(location.uncertain || exchange->in_doubt);
+    if (!settled) return retry(exchange);
     if (error && error != errc::no_such_group) return retry(exchange);
     // Callers who know the group as durable wait for its definition to be restored.
     const bool was_durable = exchange->call.kind() == Call::APPEND || exchange->call.epoch() != 0;
     if (!error && !state.created && was_durable) return retry(exchange);
-    exchange->done(failure(error ? errc::no_such_group : errc::unsupported));
+    if (error)
+      return exchange->done(
+          failure(errc::no_such_group, deleted ? ErrorCause::deleted : ErrorCause::none));
+    exchange->done(failure(errc::unsupported, ErrorCause::not_durable,
+                           state.mode == wire::GroupMode::ordered ? "ordered" : "best-effort"));
   });
+}
+
+// A gateway that is away may come back. Waiting for one that lacks the log is of no use.
+void Client::await_log(const ExchangePtr& exchange, const wire::GroupState& group,
+                       const Location& location) {
+  const MonoTime now = host_.env.now();
+  exchange->obstacle = absence_of(group, location);
+  const bool missing = cause_of(exchange->obstacle) == ErrorCause::log_missing;
+  exchange->missing_since = missing ? std::min(exchange->missing_since, now) : never;
+  const Duration grace =
+      location.stores.contains(group.first_store) ? creation_grace : lost_store_grace;
+  if (missing && now - exchange->missing_since >= grace) return give_up(*exchange);
+  retry(exchange);
+}
+
+void Client::give_up(Exchange& exchange) {
+  exchange.done(failure(exchange.in_doubt ? errc::timed_out : errc::no_storage,
+                        cause_of(exchange.obstacle), exchange.obstacle.detail()));
 }
 
 void Client::retry(const ExchangePtr& exchange) {
   if (host_.is_stopping()) return exchange->done(failure(errc::shutting_down));
-  if (host_.env.now() - exchange->started >= call_time_max)
-    return exchange->done(failure(exchange->in_doubt ? errc::timed_out : errc::no_storage));
+  if (host_.env.now() - exchange->started >= call_time_max) return give_up(*exchange);
   host_.after(retry_pause, [this, exchange] { attempt(exchange); });
 }
 
@@ -94,12 +145,20 @@ void Client::create(Call call, Define define, scribe::CreateCompletion done) {
 
 void Client::place(const Creation& creation) {
   finder_.find(name_of(creation.call), [this, creation](const Location& location) {
-    if (location.home) return creation.define(0, creation.done);
+    if (location.home) return creation.define({}, creation.done);
     if (!location.stores.empty()) return define(creation, location);
     if (host_.is_stopping()) return creation.done(errc::shutting_down, {});
     if (host_.env.now() - creation.started >= (location.uncertain ? call_time_max : gateway_grace))
-      return creation.done(errc::no_storage, {});
+      return refuse(creation, location);
     host_.after(retry_pause, [this, creation] { place(creation); });
+  });
+}
+
+// No gateway has storage. If the group exists, its definition says which one is missing.
+void Client::refuse(const Creation& creation, const Location& location) {
+  host_.scribe.look(name_of(creation.call), [=](error_code, const wire::GroupState& state) {
+    const bool exists = state.mode == wire::GroupMode::durable;
+    creation.done(exists ? error_code_of(absence_of(state, location)) : errc::no_storage, {});
   });
 }
 
@@ -107,10 +166,11 @@ void Client::define(const Creation& creation, const Location& location) {
   const auto defined = [=, this](error_code error, const scribe::CreateOutcome& outcome) {
     if (error && error != errc::unconfirmed) return creation.done(error, outcome);
     create_log(creation.call, location, [done = creation.done, outcome](Answer&& answer) {
-      done(answer.error() == 0 ? error_code() : error_code(error_of(answer)), outcome);
+      done(error_code_of(answer), outcome);
     });
   };
-  creation.define(location.preferred_store, defined);
+  creation.define({location.preferred_store, location.stores.at(location.preferred_store).name},
+                  defined);
 }
 
 // Only the store that the definition names may create the log. If that store is away, it may have
@@ -126,6 +186,24 @@ void Client::create_log(const Call& request, const Location& location, const OnA
 
 void Client::definition_changed(const wire::GroupName& group, Host::Task done) {
   finder_.find(group, [done = std::move(done)](const Location&) { done(); });
+}
+
+void Client::check(const wire::GroupState& group, std::function<void(error_code)> done) {
+  finder_.find(group.name, [this, name = group.name, done](const Location& location) {
+    if (location.home) return done({});
+    // This peer's copy of the definition may be out of date.
+    host_.scribe.look(name, [location, done](error_code, const wire::GroupState& state) {
+      const bool exists = state.mode == wire::GroupMode::durable;
+      done(exists ? error_code_of(absence_of(state, location)) : error_code());
+    });
+  });
+}
+
+void Client::on_unreachable(const PeerDescriptor& peer) {
+  transport_.give_up(peer);
+  finder_.forget(peer);
+  if (gateways_used_.erase(peer.id) == 0) return;
+  std::erase_if(homes_, [&](const auto& home) { return home.second.id == peer.id; });
 }
 
 }  // namespace canopy::durable

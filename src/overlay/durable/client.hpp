@@ -9,7 +9,7 @@ namespace canopy::durable {
 class Client final : public LogCaller {
  public:
   // Creates the group at its root.
-  using Define = std::function<void(std::uint64_t first_store, const scribe::CreateCompletion&)>;
+  using Define = std::function<void(const scribe::LogDefinition&, const scribe::CreateCompletion&)>;
 
   Client(Host& host, Transport& transport)
       : host_(host), transport_(transport), finder_(host, transport) {}
@@ -32,6 +32,12 @@ class Client final : public LogCaller {
   // Makes the log's gateway fetch the group's definition, which has changed.
   void definition_changed(const wire::GroupName& group, Host::Task done);
 
+  // Says why no gateway serves this durable group, if none does. Makes one attempt.
+  void check(const wire::GroupState& group, std::function<void(boost::system::error_code)> done);
+
+  // The link to this peer is lost, or the peer has left. If it was a gateway, no call waits for it.
+  void on_unreachable(const PeerDescriptor& peer);
+
  private:
   struct Exchange {
     Call call;
@@ -40,6 +46,8 @@ class Client final : public LogCaller {
     std::optional<PeerDescriptor> gateway = {};  // if set, no other may be used
     unsigned timeouts = 0;
     bool in_doubt = false;
+    Answer obstacle = {};            // the cause of the latest failure, if one is known
+    MonoTime missing_since = never;  // the gateway has answered without having the log
   };
   struct Creation {
     Call call;
@@ -51,9 +59,13 @@ class Client final : public LogCaller {
 
   void attempt(const ExchangePtr& exchange);
   void send(const ExchangePtr& exchange, const PeerDescriptor& gateway);
-  void explain_absence(const ExchangePtr& exchange, bool uncertain);
+  void explain_absence(const ExchangePtr& exchange, const Location& location);
+  void await_log(const ExchangePtr& exchange, const wire::GroupState& group,
+                 const Location& location);
+  static void give_up(Exchange& exchange);
   void retry(const ExchangePtr& exchange);
   void place(const Creation& creation);
+  void refuse(const Creation& creation, const Location& location);
   void define(const Creation& creation, const Location& location);
   void create_log(const Call& request, const Location& location, const OnAnswer& done);
 
@@ -61,6 +73,7 @@ class Client final : public LogCaller {
   Transport& transport_;
   Finder finder_;
   std::map<Id, PeerDescriptor> homes_;
+  std::set<Id> gateways_used_;  // the peers that `homes_` may name
 };
 
 }  // namespace canopy::durable

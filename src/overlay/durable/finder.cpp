@@ -21,6 +21,10 @@ void Finder::find(const wire::GroupName& group, Found found) {
   search->waiting.push_back(std::move(found));
 }
 
+void Finder::forget(const PeerDescriptor& gateway) {
+  std::erase_if(gateways_, std::bind_front(is_same_process, gateway));
+}
+
 void Finder::list_gateways(const SearchPtr& search) {
   ++search->unanswered;
   awaiting_list_.push_back(search);
@@ -53,6 +57,7 @@ void Finder::ask(const SearchPtr& search, const PeerDescriptor& gateway) {
       if (location.stores.empty() || gateway.id == host_.env.peers().id(host_.self))
         location.preferred_store = answer.store();
       location.stores.try_emplace(answer.store(), gateway);
+      location.lacking.insert(gateway.name);
     }
     answered(*search);
   });

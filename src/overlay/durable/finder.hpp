@@ -14,7 +14,8 @@ struct Location {
   // preferably this node's.
   std::map<std::uint64_t, PeerDescriptor> stores;
   std::uint64_t preferred_store = 0;
-  bool uncertain = false;  // a gateway did not answer, or its storage is unavailable
+  std::set<std::string> lacking;  // the names of the gateways that do not have the log
+  bool uncertain = false;         // a gateway did not answer, or its storage is unavailable
 };
 
 class Finder {
@@ -25,6 +26,8 @@ class Finder {
 
   // Concurrent searches for one group are merged.
   void find(const wire::GroupName& group, Found found);
+  // The next search does not wait for this process, unless it is listed again.
+  void forget(const PeerDescriptor& gateway);
 
  private:
   struct Search {

@@ -17,8 +17,14 @@ constexpr std::size_t request_overhead_bytes = std::size_t{32} << 10;
 constexpr std::size_t concurrent_maintenance_max = 32;
 constexpr Duration background_retry_pause = std::chrono::milliseconds(250);
 
+bool is_management(const Call& call) {
+  return call.kind() == Call::SET_RETENTION || call.kind() == Call::PURGE;
+}
+
 errc check_call(const Call& call) {
-  if (call.kind() < Call::PROBE || call.kind() > Call::DESCRIBE) return errc::version;
+  const bool is_offered = (call.kind() >= Call::PROBE && call.kind() <= Call::DESCRIBE) ||
+                          is_management(call) || call.kind() == Call::GET_RETENTION;
+  if (!is_offered) return errc::version;
   const bool has_consumer =
       call.kind() == Call::COMMIT || call.kind() == Call::FORGET || !call.consumer().empty();
   if (!scribe::valid_name(name_of(call)) || (has_consumer && !is_valid_name(call.consumer())))
@@ -77,6 +83,8 @@ void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done
     request_bytes_ -= bytes;
     // A gateway that still waits for its database can neither rule a log out nor create one.
     if (store_ == 0 && error_of(answer) == errc::no_such_group) answer = failure(errc::unavailable);
+    if (cause_of(answer) == ErrorCause::disk_full)
+      answer.set_detail(host_.env.peers()[host_.self].name);
     answer.set_store(store_);
     done(std::move(answer));
   };
@@ -111,7 +119,10 @@ void Server::create(const std::shared_ptr<Request>& request) {
 }
 
 bool Server::is_allowed(const Request& request, const wire::GroupState& state) {
-  const auto right = request.call.kind() == Call::APPEND ? wire::Right::publish : wire::Right::join;
+  if (state.name != name_of(request.call)) return false;
+  if (request.call.kind() == Call::GET_RETENTION) return true;  // as public as the definition
+  auto right = request.call.kind() == Call::APPEND ? wire::Right::publish : wire::Right::join;
+  if (is_management(request.call)) right = wire::Right::manage;
   // The publisher's peer has not checked its client against this list, so its name does not count.
   const bool is_captured =
       !request.call.chunks().empty() && !request.call.chunks(0).names().empty();
@@ -120,8 +131,7 @@ bool Server::is_allowed(const Request& request, const wire::GroupState& state) {
     return host_.scribe.access_control().allows(
         tokens, right, state.group, host_.env.peers().intern(request.from), proof_of(request.call));
   }
-  return state.name == name_of(request.call) &&
-         host_.scribe.access_control().allows(state.access, right, state.group,
+  return host_.scribe.access_control().allows(state.access, right, state.group,
                                               host_.env.peers().intern(request.from),
                                               proof_of(request.call));
 }

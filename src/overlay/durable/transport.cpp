@@ -48,6 +48,11 @@ void Transport::handle(const PeerDescriptor& from, Frame&& frame) {
     pending_.extract(found).mapped().done(std::move(*frame.mutable_answer()));
 }
 
+void Transport::give_up(const PeerDescriptor& gateway) {
+  for (auto& [id, pending] : pending_)
+    pending.given_up |= is_same_process(pending.gateway, gateway);
+}
+
 // A large call or answer may need more than its timeout on the link. A retry would queue behind it.
 bool Transport::is_transferring(Pending& pending) {
   const MonoTime now = host_.env.now();
@@ -66,8 +71,8 @@ void Transport::watch_deadlines() {
     const MonoTime now = host_.is_stopping() ? never : host_.env.now();
     std::vector<std::uint64_t> overdue;
     for (auto& [id, pending] : pending_) {
-      if (pending.deadline > now) continue;
-      if (is_transferring(pending)) {
+      if (pending.deadline > now && !pending.given_up) continue;
+      if (!pending.given_up && is_transferring(pending)) {
         pending.deadline = now + transfer_extension;
       } else {
         overdue.push_back(id);

@@ -8,6 +8,10 @@
 
 namespace canopy::durable {
 
+inline bool is_same_process(const PeerDescriptor& a, const PeerDescriptor& b) {
+  return a.id == b.id && a.incarnation == b.incarnation;
+}
+
 class Transport {
  public:
   using Serve = std::function<void(const PeerDescriptor& from, Call&& call, const OnAnswer& done)>;
@@ -18,6 +22,8 @@ class Transport {
   // is extended while a slow link to the gateway is moving data.
   void call(const PeerDescriptor& to, Call call, Duration timeout, OnAnswer done);
   void receive(PeerRef from, const Buffer& bytes);
+  // Lets the calls to this process time out within 100 ms.
+  void give_up(const PeerDescriptor& gateway);
 
  private:
   struct Pending {
@@ -26,6 +32,7 @@ class Transport {
     MonoTime deadline;
     OnAnswer done;
     std::uint64_t delivered = 0;  // by the link, when the deadline was last extended
+    bool given_up = false;
   };
 
   void send(const PeerDescriptor& to, Frame&& frame);

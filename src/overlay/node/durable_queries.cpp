@@ -4,6 +4,7 @@
 #include "overlay/durable/epochs.hpp"
 #include "overlay/durable/peer.hpp"
 #include "overlay/node/convert/access_text.hpp"
+#include "overlay/node/log_trimming.hpp"
 #include "overlay/node/start_operation.hpp"
 
 namespace canopy::node {
@@ -13,6 +14,14 @@ wire::ProofRef proof_to_join(const OperationContext& node, const wire::GroupName
                              const std::string& secret) {
   return node.scribe().access_control().prove(scribe::group_id(name, Id::bits), wire::Right::join,
                                               token_key(secret));
+}
+
+// The caller sets the kind.
+durable::Call call_to_manage(const OperationContext& node, const wire::GroupName& name,
+                             const std::string& secret) {
+  const wire::ProofRef proof = node.scribe().access_control().prove(
+      scribe::group_id(name, Id::bits), wire::Right::manage, token_key(secret));
+  return durable::make_call(durable::Call::PROBE, name, proof);
 }
 
 }  // namespace
@@ -32,7 +41,7 @@ void perform(Overlay& overlay, const detail::CommitQuery& query,
     call.set_position(position->sequence);
   }
   overlay.durable_peer().client.commit(call, [done](durable::Answer&& answer) {
-    if (answer.error() != 0) return done->fail(error_of(answer));
+    if (answer.error() != 0) return done->fail(durable::error_code_of(answer));
     done->complete({});
   });
   node.after_input();
@@ -45,9 +54,9 @@ void perform(Overlay& overlay, const detail::HistoryQuery& query,
   const wire::GroupName name = node.full_name(group);
   if (node.refuse(done, &name)) return;
   const auto described = [done](durable::Answer&& answer) {
-    if (answer.error() != 0) return done->fail(error_of(answer));
+    if (answer.error() != 0) return done->fail(durable::error_code_of(answer));
     const durable::Head& head = answer.head();
-    const Retention retention{std::chrono::milliseconds(head.age_ms_max()), head.bytes_max()};
+    const Retention retention = retention_of(head);
     const std::uint64_t epoch = durable::position_in(head, head.last()).epoch;
     GroupHistory found{epoch, head.first(), head.last(), head.bytes(), retention, {}};
     for (const auto& consumer : answer.consumers())
@@ -61,9 +70,32 @@ void perform(Overlay& overlay, const detail::HistoryQuery& query,
   node.after_input();
 }
 
+void perform(Overlay& overlay, const detail::RetentionQuery& query,
+             const std::shared_ptr<Operation<Retention>>& done) {
+  const OperationContext& node = overlay.context();
+  const wire::GroupName name = node.full_name(query.group);
+  if (node.refuse(done, &name) || !done->commit()) return;
+  if (query.change.age && query.change.age->count() < 0) return done->fail(errc::limit);
+  set_retention(overlay.durable_peer().client, call_to_manage(node, name, query.secret),
+                query.change, std::bind_front(&Operation<Retention>::complete, done));
+  node.after_input();
+}
+
+void perform(Overlay& overlay, const detail::PurgeQuery& query,
+             const std::shared_ptr<Operation<PurgeResult>>& done) {
+  const OperationContext& node = overlay.context();
+  const wire::GroupName name = node.full_name(query.group);
+  if (node.refuse(done, &name) || !done->commit()) return;
+  purge_log(overlay.durable_peer().client, call_to_manage(node, name, query.secret), query.before,
+            std::bind_front(&Operation<PurgeResult>::complete, done));
+  node.after_input();
+}
+
 }  // namespace canopy::node
 
 namespace canopy::detail {
 template void NodeRef::run(CommitQuery, Completion<>) const;
 template void NodeRef::run(HistoryQuery, Completion<GroupHistory>) const;
+template void NodeRef::run(RetentionQuery, Completion<Retention>) const;
+template void NodeRef::run(PurgeQuery, Completion<PurgeResult>) const;
 }  // namespace canopy::detail

@@ -1,5 +1,6 @@
 #include "overlay/node/group_admin.hpp"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "overlay/node/convert/access_text.hpp"
 #include "overlay/node/convert/replay_text.hpp"
 #include "overlay/node/convert/values.hpp"
+#include "overlay/node/log_trimming.hpp"
 
 namespace canopy::node {
 namespace {
@@ -31,6 +33,19 @@ Buffer encode_subjects(const CreateOptions& options) {
   if (const scribe::TokenKey key = token_key(options.token))
     subjects.mutable_token_key()->assign(key->public_key().begin(), key->public_key().end());
   return durable::to_buffer(subjects);
+}
+
+bool grants_the_same(const Grant& a, const Grant& b) {
+  if (a.everybody || b.everybody) return a.everybody == b.everybody;
+  return std::ranges::is_permutation(a.peers, b.peers) &&
+         std::ranges::is_permutation(a.tokens, b.tokens);
+}
+
+// Any manager satisfies a caller who has named none.
+bool has_access_list(const wire::GroupState& group, const AccessList& wished) {
+  const AccessList list = group.access ? to_access_list(*group.access) : AccessList{{}, {}, {}};
+  return grants_the_same(list.publish, wished.publish) && grants_the_same(list.join, wished.join) &&
+         (wished.manage == AccessList().manage || grants_the_same(list.manage, wished.manage));
 }
 
 }  // namespace
@@ -54,11 +69,17 @@ void GroupAdmin::create(const GroupName& group, const CreateOptions& options,
   if (access.manage == Grant{.everybody = false})
     access.manage.peers.push_back(node_.info(node_.peer.pastry().self()).id);
   if (const errc error = check_subjects(options); error != errc{}) return done->fail(error);
-  const auto finish = [this, name, subjects = encode_subjects(options), done](
+  const OnCreated complete = [this, name, options, done](boost::system::error_code error,
+                                                         CreateResult result) {
+    if (!error && result.existed) return compare_settings(name, options, result, done);
+    if (!error && options.mode == GroupMode::durable) result.retention = options.retention;
+    done->complete(error, result);
+  };
+  const auto finish = [this, name, subjects = encode_subjects(options), complete](
                           boost::system::error_code error, const scribe::CreateOutcome& outcome) {
-    CreateResult result{outcome.existed, static_cast<GroupMode>(outcome.mode)};
-    if (error || subjects.empty()) return done->complete(error, result);
-    confirm_subjects(name, subjects, result, done);
+    const CreateResult result{outcome.existed, static_cast<GroupMode>(outcome.mode)};
+    if (error || subjects.empty()) return complete(error, result);
+    confirm_subjects(name, subjects, result, complete);
   };
   create_group(name, options, to_wire(access), finish);
   node_.after_input();
@@ -66,15 +87,38 @@ void GroupAdmin::create(const GroupName& group, const CreateOptions& options,
 
 // The group may have existed without these subjects, and a root of an earlier version drops them.
 void GroupAdmin::confirm_subjects(const wire::GroupName& name, const Buffer& subjects,
-                                  CreateResult result,
-                                  const std::shared_ptr<Operation<CreateResult>>& done) {
+                                  CreateResult result, const OnCreated& done) {
   node_.scribe().look(
       name, [=, this](boost::system::error_code error, const wire::GroupState& state) mutable {
         result.subjects_differ = !error && state.subjects != subjects;
         if (result.subjects_differ && !result.existed) error = errc::version;
-        if (error || result.subjects_differ) return done->complete(error, result);
-        interest_.introduce_log(name, subjects, [=] { done->complete({}, result); });
+        if (error || result.subjects_differ) return done(error, result);
+        interest_.introduce_log(name, subjects, [=] { done({}, result); });
       });
+  node_.after_input();
+}
+
+// The create has succeeded already, so a setting that cannot be read only counts as different.
+void GroupAdmin::compare_settings(const wire::GroupName& name, const CreateOptions& options,
+                                  const CreateResult& created,
+                                  const std::shared_ptr<Operation<CreateResult>>& done) {
+  node_.scribe().look(name, [=, this](boost::system::error_code error,
+                                      const wire::GroupState& group) {
+    CreateResult result = created;
+    result.access_differs = error || !has_access_list(group, options.access);
+    result.flow_differs = error || group.ignore_subscribers != (options.flow == FlowPolicy::drop);
+    if (options.mode != GroupMode::durable) return done->complete({}, result);
+    const auto compare = [=](const durable::Answer& answer) mutable {
+      if (answer.error() == 0) result.retention = retention_of(answer.head());
+      result.retention_differs = result.retention != options.retention;
+      done->complete({}, result);
+    };
+    logs_.call(durable::make_call(durable::Call::GET_RETENTION, name),
+               [this, name, report = durable::OnAnswer(compare)](durable::Answer&& answer) {
+                 if (error_of(answer) != errc::version) return report(std::move(answer));
+                 logs_.call(durable::make_call(durable::Call::DESCRIBE, name), report);
+               });
+  });
   node_.after_input();
 }
 
@@ -127,14 +171,14 @@ void GroupAdmin::delete_group(const GroupName& group, const std::string& secret,
 
 void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& options,
                               const wire::AccessRef& access, const scribe::CreateCompletion& done) {
-  const auto define = [=, this](std::uint64_t first_store,
+  const auto define = [=, this](scribe::LogDefinition log,
                                 const scribe::CreateCompletion& defined) {
+    log.subjects = encode_subjects(options);
     node_.scribe().create(name, static_cast<wire::GroupMode>(options.mode), access,
                           token_key(options.token), after_rematching(name, access, defined),
-                          options.flow == FlowPolicy::drop,
-                          {.first_store = first_store, .subjects = encode_subjects(options)});
+                          options.flow == FlowPolicy::drop, log);
   };
-  if (options.mode != GroupMode::durable) return define(0, done);
+  if (options.mode != GroupMode::durable) return define({}, done);
   if (options.retention.age.count() < 0) return done(errc::limit, {});
   durable::Call call = durable::make_call(durable::Call::CREATE, name);
   call.set_age_ms_max(static_cast<std::uint64_t>(options.retention.age.count()));

@@ -45,7 +45,11 @@ class GroupAdmin {
   scribe::StateCompletion after_storing(const scribe::StateCompletion& done);
   void create_group(const wire::GroupName& name, const CreateOptions& options,
                     const wire::AccessRef& access, const scribe::CreateCompletion& done);
+  using OnCreated = std::function<void(boost::system::error_code, CreateResult)>;
   void confirm_subjects(const wire::GroupName& name, const Buffer& subjects, CreateResult result,
+                        const OnCreated& done);
+  void compare_settings(const wire::GroupName& name, const CreateOptions& options,
+                        const CreateResult& created,
                         const std::shared_ptr<Operation<CreateResult>>& done);
   scribe::StateCompletion tells(const std::shared_ptr<Operation<GroupDefinition>>& done) const;
 

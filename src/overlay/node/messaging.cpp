@@ -7,6 +7,7 @@
 #include <canopy/error.hpp>
 #include <canopy/pattern.hpp>
 
+#include "base/error_cause.hpp"
 #include "base/text.hpp"
 #include "overlay/node/convert/access_text.hpp"
 #include "overlay/node/convert/shared_content.hpp"
@@ -48,7 +49,7 @@ void Messaging::join(const GroupName& group, const JoinOptions& options,
   const bool is_direct = options.direct || !options.queue_group.empty();
   if ((is_direct || options.pattern) &&
       (options.from || !options.consumer.empty() || !options.filter.empty()))
-    return done->fail(errc::unsupported);
+    return done->fail(explained(errc::unsupported, ErrorCause::live_only));
   if (!options.filter.empty() && !pattern_error(options.filter).empty())
     return done->fail(errc::bad_name);
   if (is_direct) {

@@ -15,6 +15,7 @@
 #include "overlay/durable/peer.hpp"
 #include "overlay/node/bootstrap/advertise.hpp"
 #include "overlay/node/convert/values.hpp"
+#include "overlay/node/diagnostics/log_check.hpp"
 #include "overlay/node/overlay_config.hpp"
 #include "overlay/node/overlay_counters.hpp"
 
@@ -238,7 +239,12 @@ void Overlay::diagnose(const FileFacts& files, Doctor::Done done) {
   Doctor::Subjects subjects{state_ == NodeState::active, {}, neighbors_.dead(), files};
   for (const pastry::Leaf& leaf : peer_.pastry().leaf_set().all())
     subjects.neighbors.push_back(peers_[leaf.peer]);
-  doctor_.diagnose(subjects, std::move(done));
+  if (!subjects.active) return doctor_.diagnose(subjects, std::move(done));
+  check_logs(durable_->client, [this, subjects, done](std::vector<Finding> findings) mutable {
+    subjects.logs = std::move(findings);
+    doctor_.diagnose(subjects, done);
+  });
+  after_input();
 }
 
 // --- wire::Env ---
@@ -381,6 +387,7 @@ void Overlay::disconnected(PeerRef peer, net::Disconnect reason) {
 void Overlay::unreachable(PeerRef peer, std::string_view) {
   peer_.unreachable(peer);
   interest_.unreachable(peer);
+  durable_->client.on_unreachable(peers_[peer]);
   after_input();
 }
 

@@ -72,8 +72,9 @@ void Job::report(PeerRef self, const wire::MessageId& publisher) {
     if (item.outcome == no_outcome && item.accepted) outcome.root = self;
     if (!item.in_group && !outcome.persisted) outcome.epoch = outcome.sequence = 0;
     if (outcome.epoch != 0) outcome.sequence += item.offset;
-    outcome.error = {};
-    if (const errc error = error_of(item); error != errc{}) outcome.error = error;
+    const errc error = error_of(item);
+    if (outcome.error != error) outcome.error = error;  // an equal one may have a cause
+    if (error == errc{}) outcome.error = {};
     outcome.id = {};
     if (item.sequence != 0)
       outcome.id = {publisher.publisher, publisher.incarnation, item.sequence};

@@ -96,8 +96,12 @@ void LogCopies::completed(Job& job, const Indices& items, scribe::PublishOutcome
   for (std::uint32_t offset = 0; offset < outcome.count; ++offset) {
     const std::uint32_t index = items[outcome.offset + offset];
     Job::Item& item = job.items[index];
-    if (error == errc{} &&
-        (!job.is_persisted(item) || outcome.stored_in < job.outcomes[item.outcome].stored_in)) {
+    // A failure describes the message too, because its error may have a cause.
+    const bool describes =
+        job.is_persisted(item)
+            ? error == errc{} && outcome.stored_in < job.outcomes[item.outcome].stored_in
+            : error != errc::no_such_group;
+    if (describes) {
       item.outcome = static_cast<std::uint32_t>(job.outcomes.size());
       item.offset = offset;
     }

@@ -52,6 +52,7 @@ class Partition final : public gateway::Service {
     queues_.give_back(std::move(queue), std::move(receipt_handles));
   }
   std::string problem() const override { return queues_.problem(); }
+  bool is_full() const override { return queues_.is_full(); }
 
   QueueService& queues() { return queues_; }
 

@@ -60,6 +60,7 @@ class QueueService final : public gateway::Service {
   void cancelled(const std::shared_ptr<gateway::Call>& call) override;
   void give_back(queue::QueueName queue, std::vector<std::string> receipt_handles) override;
   std::string problem() const override;
+  bool is_full() const override { return !has_room_; }
 
   // Calls `use` on the storage loop, between two batches, with null while the store is closed.
   using UseStore = std::function<void(store::KeyValueStore*)>;
@@ -126,6 +127,7 @@ class QueueService final : public gateway::Service {
   mutable std::mutex state_mutex_;
   std::string problem_;
   Counters counters_;
+  std::atomic<bool> has_room_ = true;
 
   // Of the loop's thread, once it runs.
   QueueHost host_;
@@ -133,7 +135,6 @@ class QueueService final : public gateway::Service {
   Incoming batch_;
   MonoTime room_seen_{};
   std::uint64_t bytes_since_room_seen_ = 0;  // of requests
-  bool has_room_ = true;
 
   std::thread thread_;
 };

@@ -82,6 +82,8 @@ class Service {
 
   // Why the service does not work at the moment; empty: it does.
   virtual std::string problem() const { return {}; }
+  // Whether the problem is a lack of space. Only the service of one partition knows.
+  virtual bool is_full() const { return false; }
 
   // Whether a gateway that reads only the oldest format is known to serve the same queues.
   virtual bool has_oldest_gateways() const { return false; }

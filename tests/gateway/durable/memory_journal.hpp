@@ -21,7 +21,9 @@ struct MemoryJournal {
 
   Answer run(const Call& call) {
     Transaction transaction(read(Transaction::records_for({call})), now, writer, true);
+    transaction.prepare(call);
     if (transaction.exceeds_retention()) transaction.trim(read(transaction.oldest_extents()));
+    if (const auto chunk = transaction.chunk_to_split()) transaction.split(read(*chunk));
     Answer answer = transaction.apply(call);
     write(transaction.take_changes());
     return answer;

@@ -63,11 +63,13 @@ class OverlappedAppends : public testing::TestWithParam<std::uint64_t>, public d
         wire::Publish message;
         message.id.sequence = sequence;
         message.body = body;
-        appender.append(message, {},
-                        [=, this](errc error, std::span<const scribe::StoredRun> runs) {
-                          EXPECT_EQ(results.size() + 1, sequence);
-                          results.push_back({error, runs.empty() ? 0 : runs.front().last.sequence});
-                        });
+        appender.append(
+            message, {},
+            [=, this](boost::system::error_code error, std::span<const scribe::StoredRun> runs) {
+              EXPECT_EQ(results.size() + 1, sequence);
+              results.push_back({static_cast<errc>(error.value()),
+                                 runs.empty() ? 0 : runs.front().last.sequence});
+            });
       });
     while (!tasks.empty()) {
       const auto next = tasks.extract(tasks.begin());

@@ -44,7 +44,10 @@ TEST_P(TransactionTest, RetriesAndRetentionLeaveConsecutivePositions) {
     }
     ASSERT_EQ(position, next);
     ASSERT_EQ(bytes, head.bytes());
-    ASSERT_LE(bytes, create.bytes_max());
+    ASSERT_GE(page.chunks_size(), 1);
+    if (page.chunks_size() > 1) {
+      ASSERT_LE(bytes, create.bytes_max());
+    }
   }
   create.set_life(2);
   run(create);

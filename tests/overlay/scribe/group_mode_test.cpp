@@ -39,6 +39,19 @@ TEST_P(GroupModeTest, AGroupHasOne) {
   EXPECT_EQ(net.create(ref, prices, wire::GroupMode::durable), errc::mode_conflict);
 }
 
+TEST_P(GroupModeTest, ACreateTakesOverAGroupThatWasOnlyJoined) {
+  grow(30);
+  ASSERT_FALSE(net.create(outsider(), prices, wire::GroupMode::ordered));
+  expect_all_of_it_in_order();
+}
+
+TEST_P(GroupModeTest, EveryMemberLearnsThatACreateHasMadeItsGroupDurable) {
+  grow(30);
+  ASSERT_FALSE(net.create(outsider(), prices, wire::GroupMode::durable));
+  net.run_for(1s);
+  for (const PeerRef ref : joined) EXPECT_TRUE(net[ref].scribe().is_durable(group));
+}
+
 // It was founded anew by who joined, and then one turns up who knows it from before.
 TEST_P(GroupModeTest, AGroupThatTurnsOutToBeOrderedIsServedInOrder) {
   grow(30);

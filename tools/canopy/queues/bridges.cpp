@@ -94,6 +94,8 @@ int run(Context& context, const BridgeAdd& command) {
   if (!bridge.joined())
     complain(fmt::format("the daemon has not joined {} yet and will keep trying: {}", command.group,
                          state_of(bridge)));
+  else if (!bridge.problem().empty())
+    complain(fmt::format("{}: {}", command.group, bridge.problem()));
   return 0;
 }
 

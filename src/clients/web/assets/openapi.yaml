@@ -137,7 +137,15 @@ paths:
         "200":
           description: The group exists. One that existed before keeps its settings.
           content:
-            application/json: {schema: {type: object, properties: {existed: {type: boolean}}}}
+            application/json:
+              schema:
+                type: object
+                properties:
+                  existed: {type: boolean}
+                  max_age_ms: {type: integer, description: In force in an existing durable group.}
+                  max_size: {type: integer, description: Like max_age_ms.}
+                  not_applied: {type: array, items: {type: string}}
+                  warning: {type: string, description: How to change what was not applied.}
         default: *error
   /v1/groups/{name}/access:
     get:
@@ -211,6 +219,55 @@ paths:
                   max_age_ms: {type: integer}
                   max_size: {type: integer}
                   consumers: {type: object, additionalProperties: {type: integer}}
+                  lag:
+                    type: object
+                    description: For each consumer, the unread messages that remain and are gone.
+                    additionalProperties:
+                      type: object
+                      properties: {behind: {type: integer}, expired: {type: integer}}
+        default: *error
+  /v1/groups/{name}/set-retention:
+    post:
+      operationId: setRetention
+      summary: Change the given limits of a durable group, and remove what exceeds them
+      x-right: admin
+      parameters:
+        - *group
+        - *groupToken
+        - {name: max_age, in: query, description: Such as 7d or 0., schema: {type: string}}
+        - {name: max_size, in: query, description: Such as 2GiB or 0., schema: {type: string}}
+      responses:
+        "200":
+          description: The limits now in force.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {max_age_ms: {type: integer}, max_size: {type: integer}}
+        default: *error
+  /v1/groups/{name}/purge:
+    post:
+      operationId: purgeGroup
+      summary: Remove messages of a durable group, and keep its consumers
+      x-right: admin
+      parameters:
+        - *group
+        - *groupToken
+        - name: before
+          in: query
+          description: A position, an ISO 8601 time, or an age such as `15min`. Omit it for all.
+          schema: {type: string}
+      responses:
+        "200":
+          description: The number of messages removed, and the positions that remain.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  removed: {type: integer}
+                  first: {type: integer}
+                  last: {type: integer}
         default: *error
   /v1/groups/{name}/commit:
     post:
@@ -411,6 +468,7 @@ components:
             type: object
             properties:
               error: {type: string, description: A stable code such as `no_such_group`.}
+              cause: {type: string, description: Tells apart the situations that share a code.}
               message: {type: string}
   schemas:
     Content:
@@ -462,6 +520,7 @@ components:
             id: {type: string}
             epoch: *long
             position: *long
+            stored_at_ms: {type: integer, format: int64, description: Unix time; set in a replay.}
             count: {type: integer, description: Messages lost; 0 if the number is unknown.}
             cause: {type: string}
     Peer:

@@ -67,6 +67,7 @@ void append_message_fields(std::string& out, const Message& message, std::string
   out.append(R"(,"id":")").append(format_id(message.id)) += '"';
   if (message.epoch != 0)
     out += fmt::format(R"(,"epoch":{},"position":{})", message.epoch, message.position);
+  if (message.stored_at_ms != 0) out += fmt::format(R"(,"stored_at_ms":{})", message.stored_at_ms);
   if (message.anycast) out += R"(,"anycast":true)";
   if (message.last) out += R"(,"last":true)";
   if (message.request)

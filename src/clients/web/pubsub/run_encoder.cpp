@@ -25,8 +25,8 @@ std::shared_ptr<const EncodedRun> RunEncoder::encode(const Message& run, std::ui
     bytes_ -= cached_bytes(*oldest->second);
     cache_.erase(oldest);
   }
-  const auto [entry, added] =
-      cache_.try_emplace(RunKey{run.id, count, binary, run.epoch, run.position, run.group});
+  const auto [entry, added] = cache_.try_emplace(
+      RunKey{run.id, count, binary, run.epoch, run.position, run.stored_at_ms, run.group});
   if (added) {
     entry->second = encode_now(run, count, binary);
     bytes_ += cached_bytes(*entry->second);

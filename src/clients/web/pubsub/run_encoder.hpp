@@ -31,8 +31,8 @@ class RunEncoder {
   void clear();
 
  private:
-  using RunKey =
-      std::tuple<MessageId, std::uint32_t, bool, std::uint64_t, std::uint64_t, GroupName>;
+  using RunKey = std::tuple<MessageId, std::uint32_t, bool, std::uint64_t, std::uint64_t,
+                            std::uint64_t, GroupName>;
   using Cache = std::map<RunKey, std::shared_ptr<const EncodedRun>>;
 
   std::shared_ptr<const EncodedRun> encode_now(Message run, std::uint32_t count, bool binary) const;

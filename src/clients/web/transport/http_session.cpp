@@ -15,12 +15,13 @@ void HttpSession::on_refusal(unsigned status, const std::string& reason) {
 void HttpSession::add_common_headers(unsigned status) {
   add_header_lines("Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n");
   if (status == 401) add_header("WWW-Authenticate", "Bearer realm=\"canopy\"");
-  if (status == 429 || status == 503) add_header("Retry-After", "1");
 }
 
 void HttpSession::respond(const Response& response) {
   if (observer_) std::exchange(observer_, nullptr)(response.status);
   add_common_headers(response.status);
+  if ((response.status == 429 || response.status == 503) && !response.permanent)
+    add_header("Retry-After", "1");
   HttpProtocol::respond(response.status, response.content_type, response.body);
 }
 

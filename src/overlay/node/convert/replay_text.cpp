@@ -22,6 +22,16 @@ std::optional<std::chrono::milliseconds> node::parse_age(std::string_view text) 
   return std::chrono::duration_cast<std::chrono::milliseconds>(*age);
 }
 
+std::optional<ReplayStart> node::parse_purge_end(std::string_view text) {
+  return text == "earliest" ? std::nullopt : ReplayStart::parse(text);
+}
+
+node::ConsumerLag node::consumer_lag(std::uint64_t position, std::uint64_t first,
+                                     std::uint64_t last) {
+  const std::uint64_t passed = std::max(position, first - 1);
+  return {last - std::min(last, passed), passed - position};
+}
+
 std::optional<ReplayStart> ReplayStart::parse(std::string_view text) {
   const auto at_time = [](std::int64_t ms) {
     return ReplayStart{Kind::time, static_cast<std::uint64_t>(std::max<std::int64_t>(ms, 0))};

@@ -65,6 +65,7 @@ void Doctor::check(const PeerDescriptor& peer, wire::Check kind, Checked done) {
 void Doctor::diagnose(const Subjects& subjects, Done done) {
   if (waiting_.size() == waiting_max) return done->fail(errc::busy);
   waiting_.push_back(std::move(done));
+  logs_ = subjects.logs;
   if (pending_ > 0) return;
   facts_ = {.active = subjects.active,
             .neighbors = subjects.neighbors.size(),
@@ -103,6 +104,7 @@ void Doctor::finish_if_complete() {
   if (pending_ > 0) return;
   std::ranges::sort(facts_.peers, {}, &PeerFacts::label);
   std::vector<Finding> findings = assess(facts_);
+  findings.insert(findings.end(), logs_.begin(), logs_.end());
   findings.insert(findings.end(), storage_.begin(), storage_.end());
   for (const Done& done : std::exchange(waiting_, {})) done->complete({}, findings);
 }

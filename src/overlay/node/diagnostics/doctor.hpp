@@ -27,6 +27,7 @@ class Doctor {
     std::vector<PeerDescriptor> neighbors;
     std::vector<PeerDescriptor> dead_neighbors;
     FileFacts files;
+    std::vector<Finding> logs = {};  // of check_logs()
   };
 
   Doctor(const NodeOptions& options, net::Links& links) : options_(options), links_(links) {}
@@ -58,6 +59,7 @@ class Doctor {
   net::Links& links_;
   NodeFacts facts_;
   std::vector<Finding> storage_;
+  std::vector<Finding> logs_;
   std::set<std::string> addresses_;  // that the run checks
   std::set<std::string> answered_;   // names
   std::vector<Done> waiting_;

@@ -2,6 +2,8 @@
 
 #include <canopy/pattern.hpp>
 
+#include "base/error_cause.hpp"
+#include "io/clock.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/client.hpp"
 #include "overlay/durable/read_progress.hpp"
@@ -47,7 +49,9 @@ void LogReader::ask(durable::Call call, Step then) {
     const bool fatal = self->join_ || error == errc::denied || error == errc::unsupported;
     self->reading_ = false;
     if (error == errc{}) return (*self.*then)(answer);
-    if (fatal) self->fail(error);
+    if (error == errc::bad_position && self->from_future_)
+      return self->fail(explained(error, ErrorCause::future_time));
+    if (fatal) self->fail(durable::error_code_of(answer));
   });
 }
 
@@ -55,14 +59,28 @@ void LogReader::start(std::shared_ptr<Operation<Subscription>> join) {
   join_ = std::move(join);
   subscription_->set_mode(GroupMode::durable);
   if (options_.resume_after || options_.from || !options_.consumer.empty()) options_.last = false;
-  if (!options_.from || options_.from->kind != ReplayStart::Kind::time) return open();
+  if (options_.resume_after) options_.from.reset();
+  options_.from&& options_.from->kind == ReplayStart::Kind::time ? seek() : open();
+}
+
+void LogReader::seek() {
   durable::Call call = durable::make_call(durable::Call::SEEK, name_, proof_);
   call.set_time(options_.from->value);
   ask(std::move(call), &LogReader::on_time_found);
 }
 
 void LogReader::on_time_found(const durable::Answer& answer) {
-  options_.from = ReplayStart{ReplayStart::Kind::position, answer.position()};
+  const std::uint64_t wanted = options_.from->value;
+  const auto here = static_cast<std::uint64_t>(net::wall_now().time_since_epoch().count());
+  const std::uint64_t now = answer.time() != 0 ? answer.time() : here;  // an earlier gateway
+  const bool ahead = wanted > now && answer.position() > answer.head().last();
+  if (ahead && wanted - now <= durable::clock_skew_ms_max)
+    return client_.host().after(std::chrono::milliseconds(wanted - now), [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->seek();
+    });
+  // The log refuses position 0, unless the consumer has a position of its own.
+  from_future_ = ahead && wanted > here;
+  options_.from = ReplayStart{ReplayStart::Kind::position, from_future_ ? 0 : answer.position()};
   open();
 }
 
@@ -131,12 +149,14 @@ void LogReader::read() {
   reading_ = true;
   durable::Call call = durable::make_call(durable::Call::READ, name_, proof_);
   call.set_position(progress_->next());
+  call.set_time(last_time_);
   ask(std::move(call), &LogReader::on_page);
 }
 
 void LogReader::on_page(const durable::Answer& answer) {
   const durable::Head& head = answer.head();
-  if (head.life() != progress_->head().life()) return fail(errc::no_such_group);
+  if (head.life() != progress_->head().life())
+    return fail(explained(errc::no_such_group, ErrorCause::deleted));
   if (const std::uint64_t lost = progress_->on_fetched(head, !answer.chunks().empty())) {
     marked_last_ = 0;
     subscription_->push(Lost{lost, true, LossCause::restored},
@@ -170,6 +190,7 @@ bool LogReader::add_chunk(const std::string& bytes, std::uint64_t& end) {
   message.id = to_message_id(durable::first_id(*chunk));
   message.epoch = durable::position_in(progress_->head(), chunk->position()).epoch;
   message.position = chunk->position();
+  message.stored_at_ms = last_time_ = chunk->time();
   if (!chunk->names().empty()) {
     add_named(std::move(message), *chunk);
     return true;
@@ -260,7 +281,7 @@ void LogReader::stop(boost::system::error_code reason) {
   subscription_->detach(reason);
 }
 
-void LogReader::fail(errc error) {
+void LogReader::fail(boost::system::error_code error) {
   stop(error);
   failed_();
 }

@@ -47,6 +47,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   using Step = void (LogReader::*)(const durable::Answer&);
 
   void ask(durable::Call call, Step then);
+  void seek();
   void on_time_found(const durable::Answer& answer);
   void open();
   void on_opened(const durable::Answer& answer);
@@ -59,7 +60,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   bool deliver(Run& run);
   void tick_later();
   void tick();
-  void fail(errc error);
+  void fail(boost::system::error_code error);
 
   durable::Client& client_;
   const wire::GroupName name_;
@@ -72,6 +73,8 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   std::unique_ptr<durable::ReadProgress> progress_;  // null until the log is open
   std::uint64_t marked_last_ = 0;                    // the position that JoinOptions::last asks for
   std::deque<Run> page_;
+  std::uint64_t last_time_ = 0;  // of the last chunk read; it helps the gateway to find the next
+  bool from_future_ = false;
   bool multicast_while_opening_ = false;
   std::uint64_t access_version_ = 0;
   int access_checks_left_ = 0;

@@ -66,7 +66,7 @@ class Events {
   // is known to be durable. store() returns false if this host has no access to storage; otherwise
   // it later reports the positions of all messages, in the order of the calls, or
   // errc::unsupported if the group is not durable after all. Neither may call Scribe.
-  using Stored = std::function<void(errc, std::span<const StoredRun>)>;
+  using Stored = std::function<void(boost::system::error_code, std::span<const StoredRun>)>;
   virtual bool stores(const Id& /*group*/) { return false; }
   virtual bool store(const wire::Publish& /*publish*/, wire::LogLabels&& /*labels*/,
                      const Stored& /*done*/) {

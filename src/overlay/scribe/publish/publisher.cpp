@@ -133,7 +133,8 @@ void Publisher::store(PendingPublish publish) {
   const auto waiting = std::make_shared<PendingPublish>(std::move(publish));
   if (!waiting->done) waiting->done = [](const PublishOutcome&) {};
   queued_bytes_ += memory_of(*waiting);
-  const auto done = [this, waiting](errc error, std::span<const StoredRun> runs) {
+  const auto done = [this, waiting](boost::system::error_code error,
+                                    std::span<const StoredRun> runs) {
     for (; runs.size() > 1; runs = runs.subspan(1)) {
       queued_bytes_ -= memory_of(*waiting);
       PendingPublish part = take_front(*waiting, runs.front().count);
@@ -147,8 +148,9 @@ void Publisher::store(PendingPublish publish) {
   if (!core_.events.store(waiting->message, std::move(labels), done)) done(errc::no_storage, {});
 }
 
-void Publisher::stored(PendingPublish& publish, errc error, const StoredRun& run) {
-  if (error == errc{}) {
+void Publisher::stored(PendingPublish& publish, boost::system::error_code error,
+                       const StoredRun& run) {
+  if (!error) {
     publish.message.stored = run.last;
     publish.chain = 0;  // it can no longer fail
   }
@@ -157,11 +159,11 @@ void Publisher::stored(PendingPublish& publish, errc error, const StoredRun& run
     publish.duplicate = true;
     return tell(publish, {});
   }
-  const bool proceeds = error == errc{} || error == errc::unsupported;
+  const bool proceeds = !error || error == errc::unsupported;
   if (!proceeds || core_.departing) {
     queued_bytes_ -= memory_of(publish);
     chains_.break_at(publish.chain);
-    return tell(publish, failure_ack(proceeds ? errc::shutting_down : error));
+    return tell(publish, {}, proceeds ? errc::shutting_down : error);
   }
   const Id group = publish.message.group;
   restart_timeout(publish, core_.now());
@@ -531,8 +533,10 @@ std::unique_ptr<PendingPublish> Publisher::conclude(std::uint64_t sequence,
   return pending;
 }
 
-void Publisher::tell(PendingPublish& pending, const wire::PublishAck& ack) {
+void Publisher::tell(PendingPublish& pending, const wire::PublishAck& ack,
+                     boost::system::error_code error) {
   PublishOutcome outcome;
+  outcome.error = error;
   if (ack.error != 0) outcome.error = static_cast<errc>(ack.error);
   outcome.id = wire::first_id(pending.message);
   outcome.offset = pending.offset;

@@ -101,7 +101,7 @@ class Publisher {
   bool postpone_retry(PendingPublish& pending);
 
   void store(PendingPublish publish);
-  void stored(PendingPublish& publish, errc error, const StoredRun& run);
+  void stored(PendingPublish& publish, boost::system::error_code error, const StoredRun& run);
   void store_all(const Id& group);
 
   bool is_local_root(const Id& group) const;
@@ -120,7 +120,8 @@ class Publisher {
   void give_up(const PendingPublish& pending, std::uint64_t sequence);
   void finish(std::uint64_t sequence, const wire::PublishAck& ack);
   std::unique_ptr<PendingPublish> conclude(std::uint64_t sequence, const wire::PublishAck& ack);
-  void tell(PendingPublish& pending, const wire::PublishAck& ack);
+  void tell(PendingPublish& pending, const wire::PublishAck& ack,
+            boost::system::error_code error = {});
   std::uint32_t time_left(const PendingPublish& pending) const;
 
   Environment& core_;

@@ -4,6 +4,7 @@
 
 #include <canopy/error.hpp>
 
+#include "base/error_cause.hpp"
 #include "overlay/scribe/common/answers.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/common/pending_calls.hpp"
@@ -120,7 +121,15 @@ void Administration::on_reply(const wire::GroupChangeReply& reply) {
   // By a root that has been replaced since, it seems; anyhow it is gone.
   const wire::GroupChange& asked = found->message;
   const bool removes = asked.kind == wire::ChangeKind::remove;
-  if (removes && asked.repeated && error == errc::no_such_group) error = {};
+  if (error == errc::no_such_group) {
+    if (!reply.states.empty()) {
+      error = explained(errc::no_such_group, ErrorCause::only_subscribers);
+    } else if (removes && asked.repeated) {
+      error = {};
+    } else if (reply.deleted) {
+      error = explained(errc::no_such_group, ErrorCause::deleted);
+    }
+  }
   end(reply.nonce, error, reply.states.empty() ? wire::GroupState{} : reply.states.front());
 }
 
@@ -172,8 +181,10 @@ void Administration::answer(const wire::GroupChange& change, boost::system::erro
     }
   } else if (const auto known = changes_.known(change.group)) {
     reply.states.push_back(*known);
-  } else if (change.kind == wire::ChangeKind::look) {
-    reply.error = static_cast<std::uint16_t>(errc::no_such_group);
+  } else {
+    reply.deleted = roots_.record(change.group) != nullptr;
+    if (change.kind == wire::ChangeKind::look)
+      reply.error = static_cast<std::uint16_t>(errc::no_such_group);
   }
   if (change.nonce != 0) state().answers.end(change.origin, change.nonce, reply);
   if (change.origin == core_.self) {

@@ -5,6 +5,7 @@
 
 #include <canopy/error.hpp>
 
+#include "base/error_cause.hpp"
 #include "overlay/pastry/proximity.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/common/time_left.hpp"
@@ -229,6 +230,8 @@ void Requests::on_create_reply(const wire::GroupCreateReply& reply) {
   if (!found || !std::holds_alternative<Creation>(found->what)) return;
   boost::system::error_code error;
   if (reply.error != 0) error = static_cast<errc>(reply.error);
+  if (error == errc::mode_conflict && !reply.existed)
+    error = explained(errc::mode_conflict, ErrorCause::only_subscribers);
   const auto& creation = std::get<Creation>(found->what);
   const wire::AccessRef& asked = creation.message.state.access;
   const bool closed = asked && !(asked->publish.everybody && asked->join.everybody);

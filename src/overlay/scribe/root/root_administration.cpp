@@ -106,16 +106,21 @@ boost::system::error_code RootAdministration::may_change(const wire::GroupChange
   return errc::denied;
 }
 
-// Only of a group that nobody has created, and nobody is in the tree of.
+// Only of a group that nobody has created. Members stay if it is best-effort, as when a root learns
+// of a definition that had been lost.
 boost::system::error_code RootAdministration::change_mode(RootRecord& record,
                                                           wire::GroupMode mode) {
   const Id id = record.state.group;
   const Group* group = table_.find(id);
-  if (record.state.created || !record.own || !group || group->member || !group->children.empty()) {
-    return errc::mode_conflict;
-  }
+  if (record.state.created || !record.own || !group) return errc::mode_conflict;
+  const bool in_use = group->member || !group->children.empty();
+  if (in_use && record.state.mode != wire::GroupMode::best_effort) return errc::mode_conflict;
   record.state.mode = mode;
-  roots_.begin_epoch(id, record);
+  if (!in_use) {
+    roots_.begin_epoch(id, record);
+  } else if (mode == wire::GroupMode::ordered && group->standing() == Standing::root) {
+    roots_.renew_epoch(id);
+  }
   return {};
 }
 

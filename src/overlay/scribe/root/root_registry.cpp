@@ -156,6 +156,9 @@ wire::GroupState merged(const wire::GroupState& a, const wire::GroupState& b) {
   state.created = a.created || b.created;
   state.ignore_subscribers = a.ignore_subscribers || b.ignore_subscribers;
   state.first_store = std::max(a.first_store, b.first_store);
+  const bool named_by_b =
+      std::tie(a.first_store, a.first_gateway) < std::tie(b.first_store, b.first_gateway);
+  state.first_gateway = named_by_b ? b.first_gateway : a.first_gateway;
   state.subjects = a.subjects.view() < b.subjects.view() ? b.subjects : a.subjects;
   state.access = merged(a.access, b.access);
   return state;

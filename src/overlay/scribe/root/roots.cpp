@@ -517,8 +517,8 @@ void Roots::on_states_ack(PeerRef from, const wire::RootStatesAck& message) {
 void Roots::access_changed(const Id& id, RootRecord& record) {
   ++record.state.version;
   if (Group* group = table_.find(id); group && record.own) {
-    group->durable = record.state.mode == wire::GroupMode::durable;
     tree_.take_list(*group, id, record.state.access, record.state.life);
+    tree_.set_durable(*group, id, record.state.mode == wire::GroupMode::durable);
     tree_.check_membership(id);
   }
   states_.replicate(id, record);

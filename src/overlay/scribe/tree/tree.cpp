@@ -7,6 +7,7 @@
 #include <canopy/error.hpp>
 
 #include "base/assert.hpp"
+#include "base/error_cause.hpp"
 #include "base/rare.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/common/planted_bug.hpp"
@@ -34,12 +35,15 @@ constexpr int farewell_share = 4;
 // How far down a tree nodes that have to relieve themselves may push others.
 constexpr std::size_t direct_join_depth_max = 32;
 
-boost::system::error_code error_of(wire::JoinRefusal reason) {
+boost::system::error_code error_of(wire::JoinRefusal reason, const Config& config) {
   switch (reason) {
     case wire::JoinRefusal::name_conflict: return errc::name_conflict;
     case wire::JoinRefusal::denied: return errc::denied;
     case wire::JoinRefusal::limit: return errc::limit;
-    case wire::JoinRefusal::no_such_group: return errc::no_such_group;
+    case wire::JoinRefusal::no_such_group:
+      // Unless creation is restricted, a join creates every group that has not been deleted.
+      return explained(errc::no_such_group,
+                       config.creators ? ErrorCause::none : ErrorCause::deleted);
     case wire::JoinRefusal::loop: break;
   }
   return errc::protocol;
@@ -389,7 +393,7 @@ void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
       plan_farewell(*group, id);
       refuse_pending_ancestors(*group, id);
       take_list(*group, id, ack.access, ack.life.value_or(group->life()));
-      group->durable = ack.durable;
+      set_durable(*group, id, ack.durable);
       group->attached_number = ack.stream.latest;
       listener_.attached(*group, ack);
       settled(id, group->root_path() != path_before);
@@ -496,7 +500,7 @@ void Tree::fail(const Id& id, wire::JoinRefusal reason) {
     }
     remove_child(*group, id, peer);
   }
-  tell_end(id, error_of(reason));
+  tell_end(id, error_of(reason, core_.config));
   if (group->root_role()) group->step_down();
   prune(id);
 }

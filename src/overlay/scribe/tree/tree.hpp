@@ -112,6 +112,8 @@ class Tree {
   // The list of the group in this life, which this node goes by from now on, and its
   // children; but what it has of a later life, or as a later version, it keeps.
   void take_list(Group& group, const Id& id, const wire::AccessRef& list, std::uint32_t life);
+  // Tells the subtree if the group has become durable, so that later subscriptions read its log.
+  void set_durable(Group& group, const Id& id, bool durable);
   // This node's membership ends if the list does not allow it.
   void check_membership(const Id& id);
   // The group cannot be: everybody below is told, the membership ends.

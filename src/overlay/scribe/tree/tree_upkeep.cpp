@@ -90,7 +90,8 @@ void Tree::tell_path(PeerRef child, const Id& id) {
   const Group* group = table_.find(id);
   if (!group || !group->in_tree()) return;
   core_.send(child, wire::RootPathUpdate{id, path_below(*group)});
-  if (group->access) core_.send(child, wire::AccessUpdate{id, group->list(), group->life()});
+  if (group->access)
+    core_.send(child, wire::AccessUpdate{id, group->list(), group->life(), group->durable});
 }
 
 void Tree::forget_parent(Group& group, const Id& id) {
@@ -168,6 +169,16 @@ void Tree::take_list(Group& group, const Id& id, const wire::AccessRef& list, st
   access_.doubt_children(group, id);
 }
 
+void Tree::set_durable(Group& group, const Id& id, bool durable) {
+  const bool becomes_durable = durable && !group.durable;
+  group.durable = durable;
+  if (!becomes_durable) return;
+  for (const Child& child : group.children) {
+    if (child.acknowledged)
+      core_.send(child.peer, wire::AccessUpdate{id, group.list(), group.life(), true});
+  }
+}
+
 void Tree::on_access_update(PeerRef from, const wire::AccessUpdate& update) {
   Group* group = table_.find(update.group);
   if (!group || group->judge(from, core_.now()) == SenderVerdict::stray) {
@@ -175,6 +186,7 @@ void Tree::on_access_update(PeerRef from, const wire::AccessUpdate& update) {
   }
   if (from != group->parent()) return;
   take_list(*group, update.group, update.access, update.life.value_or(group->life()));
+  if (update.durable) set_durable(*group, update.group, true);
   check_membership(update.group);
   group = table_.find(update.group);
   if (group) access_.send_claim(*group, update.group);

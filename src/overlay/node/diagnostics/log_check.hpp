@@ -1,0 +1,19 @@
+// Checks that a gateway serves the durable groups whose definitions this peer keeps. Runs on the
+// overlay's thread.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include <canopy/inspect.hpp>
+
+namespace canopy::durable {
+class Client;
+}
+
+namespace canopy::node {
+
+// Reports only problems, within a few seconds. It samples at most 64 groups, and 16 of each store.
+void check_logs(durable::Client& client, std::function<void(std::vector<Finding>)> done);
+
+}  // namespace canopy::node
