@@ -159,6 +159,34 @@ class SecondReleaseTest(RingCases, unittest.TestCase):
             with self.subTest(root=root, store=store), ExitStack() as stack:
                 self.check_durable_group(self.create_group(root, "durable", store), stack)
 
+    def test_old_peers_read_a_purged_log_and_an_old_gateway_refuses_to_purge(self):
+        new, old = self.clients["new-2"], self.clients["old-2"]
+        group = self.create_group("old-1", "durable", "new-2")
+        old.run("publish", group, "--lines", stdin="a\nb\nc\n")
+        self.assertEqual(new.json("purge", group, "--before", "3")["removed"], 2)
+        for client in self.clients.values():
+            self.assertEqual(client.run("join", group, "--from", "1", "--count", "1"), "c\n")
+
+        group = self.create_group("new-1", "durable", "old-2")
+        old.run("access", group, "--allow-manage", "anyone")
+        for words in (["purge", group], ["retention", group, "--max-age", "1d"]):
+            self.assertEqual(new.json(*words, status=1)["error"]["cause"], "old_gateway")
+        again = new.json("create", group, "--mode", "durable", "--max-age", "1d")
+        self.assertEqual((again["max_age_ms"], again["not_applied"]), (604_800_000, ["max_age"]))
+
+    def test_only_a_new_root_lets_create_take_over_from_members(self):
+        new = self.clients["new-2"]
+        for root in ROOTS:
+            group = next(name for name in (f"joined-{number}" for number in self.numbers)
+                         if not self.clients[root].json("route", "--group", name)["hops"])
+            with self.member("old-2", "join", group) as lines:
+                answer = new.json("create", group, "--mode", "durable", status=int(root == "old-1"))
+                self.assertEqual(answer.get("error", {}).get("cause"),
+                                 "only_subscribers" if root == "old-1" else None)
+                receipt = self.clients["old-1"].json("publish", group, "after")
+                self.assertEqual(receipt.get("position"), None if root == "old-1" else 1)
+                self.assertEqual(lines(1), ["after"])
+
     def test_old_cli_uses_the_topics_of_a_new_daemon(self):
         client = self.clients["old-cli"]
         group = self.create_group("old-1", "ordered")
