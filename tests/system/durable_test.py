@@ -134,8 +134,8 @@ class Embedded(Peers, RingCase):
         peer = self.peer("memory", gateway=True)
         self.assertIn("--data", peer.cli("create", "g", "--mode", "durable", status=1))
         self.assertFalse(peer.query("create", "g")["existed"])
-        for group in ("g", "unknown"):
-            self.assertIn("mode", peer.cli("join", group, "--from", "earliest", status=1))
+        self.assertIn("mode", peer.cli("join", "g", "--from", "earliest", status=1))
+        self.assertIn("no such group", peer.cli("join", "unknown", "--from", "earliest", status=1))
         for start in ("0", "yesterday", "2030-02-30", "9" * 30):
             self.assertIn("give earliest", peer.cli("join", "g", "--from", start, status=2))
         self.assertIn("--mode durable", peer.cli("create", "h", "--max-age", "1d", status=2))

@@ -198,6 +198,7 @@ class Access(WebCase):
             self.assertEqual(peer.call(path)[0], status)
             self.assertRegex(peer.ok(path, headers=resume),
                              f'^retry: 1000\nevent: ended\ndata: {{"error":"{error}".*}}\n\n$')
+            self.assertEqual(peer.ok(path + "?lastEventId=0-1"), peer.ok(path, headers=resume))
             self.assertEqual(peer.call(path, headers=resume, token="publish")[0], 403)
 
     def test_names_that_share_an_id_with_an_internal_group_are_refused(self):

@@ -6,6 +6,7 @@ import json
 import shutil
 import signal
 import ssl
+import time
 import unittest
 
 from web_case import DEADLINE_S, GATEWAY, TOKENS, WebCase, require, until
@@ -70,6 +71,42 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         await reader.socket.close()
         self.assertEqual(await reader.closed(), 1000)
         until(lambda: self.b.ok("/v1/status")["subscriptions"] == 0)
+
+    async def test_a_consumer_reads_to_the_end_and_commits(self):
+        peer = self.start("consumed", *GATEWAY)
+        client = await self.connect(peer, "read")
+        subscription = {"group": "g", "consumer": "c", "from": "earliest", "until_end": True}
+        self.assertEqual((await client.call("subscribe", **subscription))["error"], "no_such_group")
+        self.assertEqual(peer.call("/v1/groups/g/messages", "x")[0], 404)
+        peer.canopy("create", "g", "--mode", "durable")
+        epoch = [peer.publish("g", text) for text in "abc"][0]["epoch"]
+        for expected, position in (("abc", 1), ("bc", 3), ("", 3)):
+            await client.ok("subscribe", **subscription)
+            self.assertEqual([(await client.next())["payload"] for _ in expected], [*expected])
+            self.assertEqual(await client.next(), {"event": "ended", "complete": True,
+                                                   "after": f"{epoch}-3", "subscription": "g"})
+            await client.ok("commit", group="g", consumer="c", position=f"{epoch}-{position}")
+
+    async def test_replays_leave_room_for_a_live_subscription(self):
+        peer = self.start("replaying", *GATEWAY)
+        peer.canopy("create", "log", "--mode", "durable")
+        for _ in range(6):
+            peer.publish("log", "x" * 10**6)
+        client = await self.connect(peer)
+        await client.ok("subscribe", group="live")
+        for replay in range(40):
+            await client.send("subscribe", group="log", subscription=f"r{replay}",
+                              **{"from": "earliest"})
+        until(lambda: peer.ok("/v1/status")["subscriptions"] == 41)
+        time.sleep(1)  # the client reads nothing, while the replays fill their queues
+        for _ in range(20):
+            peer.publish("live", "y" * 20_000, "?ack=members")
+        live = []
+        while len(live) < 20 and "lost" not in live:
+            if (event := await client.next())["subscription"] == "live":
+                live.append(event["event"])
+        self.assertEqual(live, ["message"] * 20)
+        client.socket.transport.abort()
 
     async def test_a_resumed_subscription_is_told_of_a_restored_durable_group(self):
         peer = self.start("restored", *GATEWAY)

@@ -74,8 +74,9 @@ class ControlSink final : public clients::Sink {
     control::Answer& header = answer.header;
     if (const auto* ended = std::get_if<RequestEnded>(&event))
       *header.mutable_request_ended() = to_answer(*ended);
-    if (const auto* detached = std::get_if<Detached>(&event))
-      *header.mutable_failure() = to_answer(detached->reason);
+    const auto* detached = std::get_if<Detached>(&event);
+    if (detached && detached->reason) *header.mutable_failure() = to_answer(detached->reason);
+    if (detached && !detached->reason) header.mutable_done();
     if (const auto* gap = std::get_if<Gap>(&event)) *header.mutable_gap() = to_answer(*gap);
     if (const auto* lost = std::get_if<Lost>(&event)) *header.mutable_lost() = to_answer(*lost);
     if (const auto* presence = std::get_if<Presence>(&event))
@@ -140,6 +141,7 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
       request.subscriber().empty() ? fmt::format("client {}", client_) : request.subscriber();
   options.consumer = request.consumer();
   options.filter = request.filter();
+  options.until_end = request.until_end();
   if (request.from_kind() != 0)
     options.from =
         ReplayStart{static_cast<ReplayStart::Kind>(request.from_kind()), request.from_value()};

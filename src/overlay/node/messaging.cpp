@@ -47,8 +47,7 @@ void Messaging::join(const GroupName& group, const JoinOptions& options,
   if (!options.consumer.empty() && !is_valid_name(options.consumer))
     return done->fail(errc::bad_name);
   const bool is_direct = options.direct || !options.queue_group.empty();
-  if ((is_direct || options.pattern) &&
-      (options.from || !options.consumer.empty() || !options.filter.empty()))
+  if ((is_direct || options.pattern) && ReplayGate::needs_log(options))
     return done->fail(explained(errc::unsupported, ErrorCause::live_only));
   if (!options.filter.empty() && !pattern_error(options.filter).empty())
     return done->fail(errc::bad_name);

@@ -96,12 +96,21 @@ paths:
         - {name: group_token, in: query, description: Same as the header., schema: {type: string}}
         - {name: Last-Event-ID, in: header, description: Resume here., schema: {type: string}}
         - {name: after, in: query, description: Same as Last-Event-ID., schema: {type: string}}
+        - {name: lastEventId, in: query, description: Overrides `after`., schema: {type: string}}
+        - name: announce
+          in: query
+          description: Start with a `subscribed` event, which shows a page the first event id.
+          schema: {type: boolean}
         - name: from
           in: query
           description: Replay a durable group from `earliest`, a position, a time or an age.
           schema: {type: string}
         - {name: consumer, in: query, description: Resume this consumer., schema: {type: string}}
         - {name: filter, in: query, description: Stored names to take., schema: {type: string}}
+        - name: until_end
+          in: query
+          description: End after the last message that a durable group has stored now.
+          schema: {type: boolean}
         - {name: flow, in: query, schema: {type: string, enum: [drop, auto, wait], default: drop}}
         - {name: pattern, in: query, description: The name has wildcards., schema: {type: boolean}}
         - {name: queue_group, in: query, description: Share the messages., schema: {type: string}}
@@ -515,7 +524,7 @@ components:
         - *content
         - required: [event]
           properties:
-            event: {type: string, enum: [message, lost, gap, presence, no_last, ended]}
+            event: {type: string, enum: [message, lost, gap, presence, no_last, subscribed, ended]}
             group: {type: string}
             id: {type: string}
             epoch: *long
@@ -523,6 +532,8 @@ components:
             stored_at_ms: {type: integer, format: int64, description: Unix time; set in a replay.}
             count: {type: integer, description: Messages lost; 0 if the number is unknown.}
             cause: {type: string}
+            complete: {type: boolean, description: "In `ended`: `until_end` has reached the end."}
+            after: {type: string, description: "With it, the EPOCH-POSITION of that end."}
     Peer:
       type: object
       properties:

@@ -170,6 +170,7 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
       fields.refuse("filter", fmt::format("is invalid: {}", problem));
     options.filter = *filter;
   }
+  options.until_end = fields.flag("until_end");
   if (const auto after = fields.text("after")) {
     options.resume_after = parse_position(*after);
     if (!options.resume_after)

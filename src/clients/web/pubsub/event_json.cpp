@@ -83,7 +83,7 @@ void append_message_fields(std::string& out, const Message& message, std::string
   escape_unicode_line_breaks(out, start);
 }
 
-json::object notice_json(const Event& event) {
+json::object notice_json(const Event& event, const StreamPosition& position) {
   if (const auto* lost = std::get_if<Lost>(&event))
     return {{"event", "lost"}, {"count", lost->count}, {"cause", cause_name(lost->cause)}};
   if (const auto* gap = std::get_if<Gap>(&event))
@@ -102,6 +102,8 @@ json::object notice_json(const Event& event) {
   if (const auto* request = std::get_if<RequestEnded>(&event))
     return {{"event", "request_ended"}, {"id", format_id(request->id)}};
   const auto* detached = std::get_if<Detached>(&event);
+  if (detached && !detached->reason)
+    return {{"event", "ended"}, {"complete", true}, {"after", format_position(position)}};
   json::object notice = detached ? failure(detached->reason).body : json::object();
   notice["event"] = detached ? "ended" : "no_last";
   return notice;

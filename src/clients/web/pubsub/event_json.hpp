@@ -22,6 +22,6 @@ void append_message_fields(std::string& out, const Message& message, std::string
                            bool with_payload);
 
 // Describes any event but a Message. The field "event" has its name.
-json::object notice_json(const Event& event);
+json::object notice_json(const Event& event, const StreamPosition& position);
 
 }  // namespace canopy::clients::web

@@ -8,6 +8,7 @@
 
 #include "clients/web/pubsub/event_json.hpp"
 #include "io/clock.hpp"
+#include "io/http/http_text.hpp"
 
 namespace canopy::clients::web {
 namespace {
@@ -16,11 +17,13 @@ class EventStream final : public ConnectionSink,
                           public net::Protocol,
                           public std::enable_shared_from_this<EventStream> {
  public:
-  EventStream(WebContext& context, const std::shared_ptr<HttpSession>& http, const Client& client)
+  EventStream(WebContext& context, const std::shared_ptr<HttpSession>& http, const Client& client,
+              bool announces)
       : ConnectionSink(context, http->connection()),
         http_(http),
         session_(context.hub, client),
-        chunked_(http->supports_chunks()) {}
+        chunked_(http->supports_chunks()),
+        announces_(announces) {}
 
   // The session belongs to this object, so it must not own it in turn.
   void start(GroupName group, JoinOptions options) {
@@ -41,6 +44,8 @@ class EventStream final : public ConnectionSink,
     ++context_.counts.event_streams;
     // The id lets a client resume even if it is disconnected before the first message.
     write_event(": subscribed\nretry: 1000\nid: " + format_position(subscription.position()));
+    // A page sees an id only together with an event.
+    if (announces_) write_notice({{"event", "subscribed"}}, "");
     on_input();
   }
 
@@ -57,11 +62,13 @@ class EventStream final : public ConnectionSink,
   }
 
   void on_notice(const Event& event, const StreamPosition& position) override {
-    const auto* lost = std::get_if<Lost>(&event);
-    const bool rewinds = lost && lost->cause == LossCause::restored;
-    const bool moves = rewinds || std::holds_alternative<Gap>(event);
-    write_notice(notice_json(event), moves ? "id: " + format_position(position) + "\n" : "");
-    if (std::holds_alternative<Detached>(event)) finish();
+    const auto* detached = std::get_if<Detached>(&event);
+    const bool may_rewind = std::holds_alternative<Lost>(event) && position.epoch != 0;
+    const bool moves =
+        may_rewind || std::holds_alternative<Gap>(event) || (detached && !detached->reason);
+    write_notice(notice_json(event, position),
+                 moves ? "id: " + format_position(position) + "\n" : "");
+    if (detached) finish();
   }
 
   // Reading serves only to notice when the client disconnects.
@@ -109,22 +116,28 @@ class EventStream final : public ConnectionSink,
   std::weak_ptr<HttpSession> http_;  // owns this stream until it has started
   Session session_;
   const bool chunked_;
+  const bool announces_;
   MonoTime next_heartbeat_ = net::mono_now() + heartbeat_interval;
 };
 
 }  // namespace
 
 void serve_event_stream(WebContext& context, const std::shared_ptr<HttpSession>& session,
-                        const Client& client, GroupName group, JoinOptions options) {
-  const auto stream = std::make_shared<EventStream>(context, session, client);
+                        const Client& client, GroupName group, JoinOptions options, bool announce) {
+  const auto stream = std::make_shared<EventStream>(context, session, client, announce);
   session->keep(stream);
   stream->start(std::move(group), std::move(options));
 }
 
+std::string last_event_id(const gateway::Request& request) {
+  const std::string_view header = request.field("last-event-id");
+  if (!header.empty()) return std::string(header);
+  return gateway::form_parameter(request.query(), "lastEventId").value_or("");
+}
+
 void refuse_event_stream(HttpSession& session, const Result& refusal) {
   const bool temporary = refusal.status == 429 || refusal.status >= 500;
-  if (!temporary || session.request().field("last-event-id").empty())
-    return session.respond(refusal);
+  if (!temporary || last_event_id(session.request()).empty()) return session.respond(refusal);
   json::object notice = refusal.body;
   notice["event"] = "ended";
   session.respond(Response{200, "text/event-stream; charset=utf-8",

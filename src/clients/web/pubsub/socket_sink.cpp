@@ -68,8 +68,8 @@ Payload SocketSink::frames_of(const EncodedRun& run) const {
   return {frames, *frames};
 }
 
-void SocketSink::on_notice(const Event& event, const StreamPosition& /*position*/) {
-  json::object notice = notice_json(event);
+void SocketSink::on_notice(const Event& event, const StreamPosition& position) {
+  json::object notice = notice_json(event, position);
   notice["subscription"] = id_;
   write_json_frame(*connection_, notice);
 }

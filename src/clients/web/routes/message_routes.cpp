@@ -56,13 +56,16 @@ void post_request(Exchange& exchange) {
 
 void get_events(Exchange& exchange) {
   exchange.accept_group_token();
-  exchange.accept_header("last-event-id", "after");
+  exchange.query.find("lastEventId");  // makes it a known parameter
+  if (const std::string id = last_event_id(exchange.http->request()); !id.empty())
+    exchange.query.set("after", id);
+  const bool announce = exchange.query.flag("announce");
   GroupName group = read_group_name(exchange.name);
   JoinOptions options = read_join_options(group, exchange.query, exchange.session.client(),
                                           exchange.http->connection()->client());
   exchange.query.refuse_unknown();
   serve_event_stream(exchange.backend, exchange.http, exchange.session.client(), std::move(group),
-                     std::move(options));
+                     std::move(options), announce);
 }
 
 void get_websocket(Exchange& exchange) {

@@ -37,6 +37,7 @@ void Follower::multicast(const wire::Multicast& multicast, const Message& messag
   if (held_ || position <= position_) return;
   if (position_ == before && !behind_ && subscription_->offer(message, multicast.count)) {
     position_ = position;
+    ends_in_loss_ = false;
   } else {
     catch_up(history, translate);
   }
@@ -62,9 +63,8 @@ void Follower::catch_up(const scribe::OrderHistory* history, const Translate& tr
   }
   while (const scribe::OrderItem* item = history->next_after(position_)) {
     if (!subscription_->has_room()) return;
-    if (const auto missed = scribe::missed_by(*item, position_)) {
-      subscription_->push(to_gap(*missed));
-    }
+    report_unissued(*item);
+    if (const auto missed = scribe::missed_by(*item, position_)) report(to_gap(*missed));
     const auto* multicast = std::get_if<wire::Multicast>(item);
     const wire::Position position = scribe::position_of(*item);
     const scribe::Withheld withheld = history->withheld(position);
@@ -80,6 +80,7 @@ void Follower::catch_up(const scribe::OrderHistory* history, const Translate& tr
 
 // Offers the messages after position_. A malformed one is skipped alone.
 bool Follower::offer(const wire::Multicast& multicast, const Translate& translate) {
+  ends_in_loss_ = false;
   const wire::Multicast rest = scribe::rest_after(multicast, position_);
   if (Message message; translate(rest, message))
     return subscription_->offer(std::move(message), rest.count);
@@ -93,21 +94,51 @@ bool Follower::offer(const wire::Multicast& multicast, const Translate& translat
 
 // --- Resuming ---
 
-bool Follower::resume(const wire::Position& after, const scribe::OrderHistory* history,
-                      const Translate& translate) {
+bool Follower::resume(const wire::Position& after, bool wants_last,
+                      const scribe::OrderHistory* history, const Translate& translate) {
   position_ = after;
+  wants_last_ = wants_last;
   replaying_ = true;
   catch_up(history, translate);
   return replaying_;
 }
 
+void Follower::restart(const wire::Position& after, const wire::Position& start,
+                       const scribe::OrderHistory* history, const Translate& translate) {
+  const Lost unknown{0, true, LossCause::not_subscribed};
+  if (position_ != after) return subscription_->push(unknown);  // the group has passed it since
+  subscription_->push(unknown, {start.epoch, start.sequence});
+  ends_in_loss_ = true;
+  position_ = start;
+  catch_up(history, translate);
+}
+
+bool Follower::claim_last() {
+  return ends_in_loss_ && !replaying_ && !behind_ && std::exchange(wants_last_, false);
+}
+
+void Follower::report(const Gap& gap) {
+  ends_in_loss_ = true;
+  subscription_->push(gap);
+}
+
+// A subscriber may resume beyond the end of an epoch that has been closed.
+void Follower::report_unissued(const scribe::OrderItem& next) {
+  const auto* start = std::get_if<wire::EpochStart>(&next);
+  if (!start || !start->exact || start->previous.epoch != position_.epoch ||
+      position_ <= start->previous)
+    return;
+  ends_in_loss_ = true;
+  subscription_->push(Lost{0, true, LossCause::not_subscribed}, {start->epoch, 0});
+}
+
 void Follower::replayed(const scribe::OrderItem& item, const scribe::OrderHistory* history,
                         const Translate& translate) {
   if (!replaying_ || !scribe::follows(item, position_)) return;
+  report_unissued(item);
   if (const auto missed = scribe::missed_by(item, position_)) {
     const bool expired = std::holds_alternative<wire::LostUpTo>(item);
-    subscription_->push(
-        to_gap(*missed, expired ? LossCause::not_subscribed : LossCause::root_change));
+    report(to_gap(*missed, expired ? LossCause::not_subscribed : LossCause::root_change));
     // The part of an open gap that lies in the last epoch has a known size.
     if (const wire::Position end = scribe::position_of(item);
         missed->last == 0 && end.sequence != 0) {
@@ -182,6 +213,7 @@ bool Follower::is_over(const scribe::OrderHistory* history) const {
 void Follower::tell_rest() {
   subscription_->miss({position_.epoch, position_.sequence + 1, 0,
                        behind_ ? LossCause::slow_subscriber : LossCause::root_change});
+  ends_in_loss_ = true;
   replaying_ = false;
   position_ = {};
   behind_ = false;

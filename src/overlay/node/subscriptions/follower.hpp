@@ -39,8 +39,13 @@ class Follower {
   bool is_starting() const noexcept { return replaying_ || (held_ && position_); }
 
   // Continues an ordered group after this position. Returns true if that needs Scribe::replay().
-  bool resume(const wire::Position& after, const scribe::OrderHistory* history,
+  bool resume(const wire::Position& after, bool wants_last, const scribe::OrderHistory* history,
               const Translate& translate);
+  // The group has never issued `after`. Reports an unknown loss, and continues after `start`.
+  void restart(const wire::Position& after, const wire::Position& start,
+               const scribe::OrderHistory* history, const Translate& translate);
+  // Returns true, once, if the resumption ended with a loss that the last message is to follow.
+  bool claim_last();
   void replayed(const scribe::OrderItem& item, const scribe::OrderHistory* history,
                 const Translate& translate);
 
@@ -75,6 +80,8 @@ class Follower {
 
   bool is_over(const scribe::OrderHistory* history) const;
   void tell_rest();
+  void report(const Gap& gap);
+  void report_unissued(const scribe::OrderItem& next);
   void hold(Message message, std::uint32_t count);
   bool offer(const wire::Multicast& multicast, const Translate& translate);
   void release(const std::optional<Message>& last = {}, bool none = false);
@@ -83,6 +90,8 @@ class Follower {
   wire::Position position_;  // of an ordered group: up to here it was told everything
   bool behind_ = false;
   bool replaying_ = false;
+  bool wants_last_ = false;
+  bool ends_in_loss_ = false;   // no message has followed the latest report
   std::unique_ptr<Held> held_;  // while it waits
 };
 

@@ -10,23 +10,22 @@
 #include "overlay/node/convert/access_text.hpp"
 #include "overlay/node/convert/values.hpp"
 #include "overlay/node/subscriptions/message_run.hpp"
+#include "overlay/node/subscriptions/replay_gate.hpp"
 #include "overlay/wire/named_batch.hpp"
 
 namespace canopy::node {
 
 bool LogReader::is_needed(durable::Client& client, const Id& group, const JoinOptions& options) {
   const scribe::Scribe& scribe = client.host().scribe;
-  if (scribe.is_durable(group) || options.from || !options.consumer.empty() ||
-      !options.filter.empty())
-    return true;
-  // After a restart of the whole ring, the group may look new until a gateway has restored it.
-  return options.resume_after && durable::is_log_epoch(options.resume_after->epoch) &&
-         scribe.access_version(group) == 0 && !scribe.history(group);
+  if (scribe.is_durable(group) || ReplayGate::needs_log(options)) return true;
+  // After a restart of the whole ring, this peer may not have heard yet that the group is durable.
+  return ReplayGate::resumes_log(options) && scribe.access_version(group) == 0 &&
+         !scribe.history(group);
 }
 
 LogReader::LogReader(durable::Client& client, const wire::GroupName& group, JoinOptions options,
                      std::shared_ptr<detail::SubscriptionState> subscription,
-                     std::function<void()> failed)
+                     std::function<void()> ended)
     : client_(client),
       name_(group),
       group_(scribe::group_id(group, Id::bits)),
@@ -34,7 +33,7 @@ LogReader::LogReader(durable::Client& client, const wire::GroupName& group, Join
       proof_(client.host().scribe.access_control().prove(group_, wire::Right::join,
                                                          token_key(options_.token))),
       subscription_(std::move(subscription)),
-      failed_(std::move(failed)) {}
+      ended_(std::move(ended)) {}
 
 LogReader::~LogReader() = default;
 
@@ -102,6 +101,7 @@ void LogReader::on_opened(const durable::Answer& answer) {
   const std::uint64_t next = after ? resume(answer, *after) : answer.position();
   progress_ = std::make_unique<durable::ReadProgress>(head, next);
   subscription_->set_has_subjects(answer.has_subjects());
+  if (options_.until_end) end_ = head.last();
   if (multicast_while_opening_) progress_->poll();
   if (options_.last && next == head.last()) marked_last_ = next;
   if (options_.last && marked_last_ == 0) subscription_->push(NoLast{});
@@ -144,7 +144,15 @@ void LogReader::on_multicast(const wire::Multicast& multicast, Message run) {
   read();
 }
 
+// Batches are stored whole, so the end never lies within a run.
+bool LogReader::at_end() const { return end_ && progress_->next() > *end_; }
+
 void LogReader::read() {
+  if (at_end()) {
+    const StreamPosition last = durable::position_in(progress_->head(), progress_->next() - 1);
+    if (subscription_->detach({}, last)) ended_();
+    return;
+  }
   if (!progress_ || reading_ || !page_.empty() || !progress_->begin_fetch()) return;
   reading_ = true;
   durable::Call call = durable::make_call(durable::Call::READ, name_, proof_);
@@ -154,20 +162,24 @@ void LogReader::read() {
 }
 
 void LogReader::on_page(const durable::Answer& answer) {
+  if (at_end()) return;  // multicasts have brought the rest meanwhile
   const durable::Head& head = answer.head();
   if (head.life() != progress_->head().life())
     return fail(explained(errc::no_such_group, ErrorCause::deleted));
   if (const std::uint64_t lost = progress_->on_fetched(head, !answer.chunks().empty())) {
     marked_last_ = 0;
+    if (end_) end_ = head.last();
     subscription_->push(Lost{lost, true, LossCause::restored},
                         durable::position_in(head, progress_->next() - 1));
     return read();
   }
   if (progress_->next() < head.first()) {
     if (!subscription_->has_room()) return;  // on_drained() tries again
-    const StreamPosition last = durable::position_in(head, head.first() - 1);
+    const std::uint64_t expired = std::min(head.first() - 1, end_.value_or(UINT64_MAX));
+    const StreamPosition last = durable::position_in(head, expired);
     subscription_->push(Gap{last.epoch, progress_->next(), last.sequence, LossCause::expired});
-    progress_->advance_to(head.first());
+    progress_->advance_to(expired + 1);
+    if (at_end()) return read();
   }
   std::uint64_t end = progress_->next();
   for (const std::string& bytes : answer.chunks())
@@ -243,7 +255,7 @@ void LogReader::on_drained() {
 bool LogReader::deliver(Run& run) {
   const std::uint64_t next = progress_->next();
   const std::uint64_t known = next - run.message.position;
-  if (known >= run.count) return true;
+  if (known >= run.count || at_end()) return true;
   if (run.skipped) {
     progress_->advance_to(run.message.position + run.count);
     subscription_->skip_to(durable::position_in(progress_->head(), progress_->next() - 1));
@@ -283,7 +295,7 @@ void LogReader::stop(boost::system::error_code reason) {
 
 void LogReader::fail(boost::system::error_code error) {
   stop(error);
-  failed_();
+  ended_();
 }
 
 }  // namespace canopy::node

@@ -27,9 +27,9 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   // Whether a subscription to this group, which the node has joined, has to read a log.
   static bool is_needed(durable::Client& client, const Id& group, const JoinOptions& options);
 
-  // `failed` is called if the reader ends the subscription.
+  // `ended` is called if the reader ends the subscription.
   LogReader(durable::Client& client, const wire::GroupName& group, JoinOptions options,
-            std::shared_ptr<detail::SubscriptionState> subscription, std::function<void()> failed);
+            std::shared_ptr<detail::SubscriptionState> subscription, std::function<void()> ended);
   ~LogReader();
 
   // Completes `join` once the starting position is known.
@@ -58,6 +58,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   void add_named(Message first, const durable::Chunk& chunk);
   bool skips(std::string_view name) const;
   bool deliver(Run& run);
+  bool at_end() const;
   void tick_later();
   void tick();
   void fail(boost::system::error_code error);
@@ -68,10 +69,11 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   JoinOptions options_;
   const wire::ProofRef proof_;
   const std::shared_ptr<detail::SubscriptionState> subscription_;
-  const std::function<void()> failed_;
+  const std::function<void()> ended_;
   std::shared_ptr<Operation<Subscription>> join_;
   std::unique_ptr<durable::ReadProgress> progress_;  // null until the log is open
   std::uint64_t marked_last_ = 0;                    // the position that JoinOptions::last asks for
+  std::optional<std::uint64_t> end_;                 // with JoinOptions::until_end
   std::deque<Run> page_;
   std::uint64_t last_time_ = 0;  // of the last chunk read; it helps the gateway to find the next
   bool from_future_ = false;

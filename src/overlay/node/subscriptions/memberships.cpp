@@ -5,6 +5,7 @@
 
 #include "base/text.hpp"
 #include "io/log.hpp"
+#include "overlay/durable/client.hpp"
 #include "overlay/node/convert/access_text.hpp"
 #include "overlay/node/convert/shared_content.hpp"
 #include "overlay/node/convert/values.hpp"
@@ -45,15 +46,29 @@ Memberships::Memberships(scribe::Scribe& scribe, pattern::Peer& interest, durabl
       mailbox_(std::move(mailbox)),
       executor_(std::move(executor)),
       limits_(limits),
-      requests_(mailbox_, [this](const wire::MessageId& id) {
-        requests_.settled(id);
-        scribe_.decline(id);
-      }) {}
+      requests_(mailbox_,
+                [this](const wire::MessageId& id) {
+                  requests_.settled(id);
+                  scribe_.decline(id);
+                }),
+      replay_gate_(logs.host()) {}
 
 void Memberships::join(const wire::GroupName& name, const JoinOptions& options,
                        std::shared_ptr<Join> join) {
   if (options.token_only) return join->fail(errc::bad_name);
-  enter(name, {options, std::move(join)});
+  Waiting waiting{options, std::move(join)};
+  const Id id = scribe::group_id(name, Id::bits);
+  const bool replays = ReplayGate::needs_log(options) || ReplayGate::resumes_log(options);
+  if (!replays || (groups_.contains(id) && scribe_.is_durable(id)))
+    return enter(name, std::move(waiting));
+  if (replay_gate_.size() >= limits_.subscriptions_max) {
+    ++refused_;
+    return waiting.fail(id, errc::limit);
+  }
+  replay_gate_.check(name, options, [this, id, name, waiting](boost::system::error_code error) {
+    if (error) return waiting.fail(id, error);
+    if (!waiting.join->claimed()) enter(name, waiting);
+  });
 }
 
 void Memberships::observe(const wire::GroupName& name, const std::string& token,
@@ -206,7 +221,7 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) 
     follower.reader = std::make_shared<LogReader>(logs_, group.name, options, subscription, remove);
     follower.reader->start(waiting.join);
   } else if (options.resume_after) {
-    resume(id, group, follower, *options.resume_after);
+    resume(id, group, follower, *options.resume_after, options.last);
   } else if (options.last) {
     begin_last(id, follower);
   }
@@ -215,25 +230,52 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) 
 }
 
 void Memberships::resume(const Id& id, Group& group, Follower& follower,
-                         const StreamPosition& after) {
+                         const StreamPosition& after, bool wants_last) {
   if (const wire::Position position{after.epoch, after.sequence}) {
     follower.subscription().set_position(after);
-    if (follower.resume(position, scribe_.history(id), translation(group)))
+    const scribe::OrderHistory* history = scribe_.history(id);
+    if (follower.resume(position, wants_last, history, translation(group)))
       scribe_.replay(id, position);
+    if (history && position.epoch == history->end().epoch && position > history->end())
+      verify_position(id, group, follower, position);
+    if (follower.claim_last()) begin_last(id, follower);
   } else if (const auto missed = sent_since(after.sequence, scribe_.stream(id)); missed != 0U) {
     follower.subscription().push(Lost{missed.value_or(0), true, LossCause::not_subscribed});
     // Everything that the present root has sent was certainly missed.
     const std::uint64_t certain = missed ? 0 : scribe::count_of(scribe_.stream(id).latest);
     if (certain != 0) follower.subscription().push(Lost{certain, true, LossCause::not_subscribed});
+    if (wants_last) begin_last(id, follower);
   }
+}
+
+// The subscriber is ahead of this node. Either it comes from a peer that had got further, or the
+// group has never issued its position. Only the root can tell.
+void Memberships::verify_position(const Id& id, const Group& group, const Follower& follower,
+                                  const wire::Position& after) {
+  const auto judge = [this, id, after, start = scribe_.history(id)->end(),
+                      weak = std::weak_ptr(follower.handle())](boost::system::error_code,
+                                                               const wire::GroupState& root) {
+    const auto position = groups_.find(id);
+    const scribe::OrderHistory* history = scribe_.history(id);
+    if (position == groups_.end() || !history) return;
+    const auto found = find(position->second, weak.lock());
+    if (found == position->second.subscriptions.end()) return;
+    // A root of an earlier version does not give its position.
+    if (after <= (root.closed.epoch == after.epoch ? root.closed : history->end())) return;
+    found->restart(after, start, history, translation(position->second));
+    if (found->claim_last()) begin_last(id, *found);
+  };
+  scribe_.look(group.name, judge);
 }
 
 void Memberships::replayed(const scribe::OrderItem& item) {
   const Id& id = scribe::group_of(item);
   const auto position = groups_.find(id);
   if (position == groups_.end()) return;
-  for (Follower& follower : position->second.subscriptions)
+  for (Follower& follower : position->second.subscriptions) {
     follower.replayed(item, scribe_.history(id), translation(position->second));
+    if (follower.claim_last()) begin_last(id, follower);
+  }
   review_flow(id);
 }
 
@@ -611,6 +653,7 @@ void Memberships::detached(const Id& id, boost::system::error_code reason) {
 }
 
 void Memberships::end(boost::system::error_code reason) {
+  replay_gate_.end(reason);
   for (auto& [id, group] : groups_) end_group(id, group, reason);
   groups_.clear();
 }

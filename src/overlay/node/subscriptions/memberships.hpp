@@ -28,6 +28,7 @@
 #include "overlay/node/subscriptions/group_observer.hpp"
 #include "overlay/node/subscriptions/log_reader.hpp"
 #include "overlay/node/subscriptions/message_run.hpp"
+#include "overlay/node/subscriptions/replay_gate.hpp"
 #include "overlay/node/subscriptions/request_book.hpp"
 #include "overlay/pattern/peer.hpp"
 #include "overlay/scribe/common/id_map.hpp"
@@ -126,7 +127,10 @@ class Memberships {
   void admit(const Id& id, Group& group, Waiting waiting);
   void advertised(const Id& id, std::uint64_t number);
   void subscribe(const Id& id, Group& group, const Waiting& waiting);
-  void resume(const Id& id, Group& group, Follower& follower, const StreamPosition& after);
+  void resume(const Id& id, Group& group, Follower& follower, const StreamPosition& after,
+              bool wants_last);
+  void verify_position(const Id& id, const Group& group, const Follower& follower,
+                       const wire::Position& after);
   void review_flow(const Id& id);
   void update_access_version(const Id& id, const Group& group) const;
   void begin_presence(const Id& id, State& subscription);
@@ -153,6 +157,7 @@ class Memberships {
   boost::asio::any_io_executor executor_;
   Limits limits_;
   RequestBook requests_;
+  ReplayGate replay_gate_;
   scribe::IdMap<Group> groups_;
   std::set<Id> under_pressure_;  // groups to review when the timer fires
   net::LogLimit lag_log_;

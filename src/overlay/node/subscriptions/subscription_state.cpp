@@ -291,10 +291,16 @@ bool SubscriptionState::accepts(std::size_t bytes, std::size_t count) const noex
 }
 
 bool SubscriptionState::fits(std::size_t bytes, std::size_t count) const noexcept {
-  const auto* room = options_.shared_room.get();
   return size() + count <= options_.queue_messages_max &&
-         bytes_ + bytes <= options_.queue_bytes_max &&
-         (!room || room->bytes_.load(std::memory_order_relaxed) + bytes <= room->bytes_max_);
+         bytes_ + bytes <= options_.queue_bytes_max && fits_shared_room(bytes);
+}
+
+// A log can be read again later, so its readers leave three quarters of the room to the others.
+bool SubscriptionState::fits_shared_room(std::size_t bytes) const noexcept {
+  const auto* room = options_.shared_room.get();
+  if (!room) return true;
+  const std::size_t limit = mode_ == GroupMode::durable ? room->bytes_max_ / 4 : room->bytes_max_;
+  return room->bytes_.load(std::memory_order_relaxed) + bytes <= limit;
 }
 
 void SubscriptionState::copy_if_it_waits(Message& message) const {
@@ -448,20 +454,24 @@ bool SubscriptionState::give_at_once(std::unique_lock<std::mutex>& lock, Message
 
 void SubscriptionState::occupy(std::size_t bytes) {
   bytes_ += bytes;
-  if (options_.shared_room) options_.shared_room->bytes_ += bytes;
+  // An empty queue takes one run in any case. Those of many replays must not fill the room either.
+  if (!options_.shared_room || (mode_ == GroupMode::durable && !fits_shared_room(bytes))) return;
+  shared_bytes_ += bytes;
+  options_.shared_room->bytes_ += bytes;
 }
 
 void SubscriptionState::release(std::size_t bytes) {
   bytes_ -= bytes;
-  if (options_.shared_room) options_.shared_room->bytes_ -= bytes;
+  if (shared_bytes_ > bytes_)
+    options_.shared_room->bytes_ -= std::exchange(shared_bytes_, bytes_) - bytes_;
 }
 
-bool SubscriptionState::detach(boost::system::error_code reason) {
+bool SubscriptionState::detach(boost::system::error_code reason, const StreamPosition& reached) {
   std::unique_lock lock(mutex_);
   if (std::exchange(over_, true)) return false;
   ended_ = nullptr;
   drained_ = nullptr;
-  enqueue(queue_, Detached{reason}, 0);
+  enqueue(queue_, Detached{reason}, 0, 1, reached);
   hand_over(lock);
   return true;
 }

@@ -136,8 +136,9 @@ class SubscriptionState {
   // Becomes one with that which was not taken yet.
   void push(Presence presence);
   void push(const RequestEnded& ended);
-  // The last event; false if the subscription is over anyway.
-  bool detach(boost::system::error_code reason);
+  // The last event; false if the subscription is over anyway. Once it has been taken, position() is
+  // `reached`, if that is given.
+  bool detach(boost::system::error_code reason, const StreamPosition& reached = {});
 
   // Requests that it has and has not replied to.
   void request_begins() noexcept { requests_.fetch_add(1, std::memory_order_relaxed); }
@@ -159,6 +160,7 @@ class SubscriptionState {
   bool accepts(std::size_t bytes, std::size_t count) const noexcept;
   bool full() const noexcept;
   bool half_empty() const noexcept;
+  bool fits_shared_room(std::size_t bytes) const noexcept;
   void occupy(std::size_t bytes);
   void release(std::size_t bytes);
 
@@ -210,7 +212,8 @@ class SubscriptionState {
   Fifo<Queued> kept_;  // what is never dropped
   std::uint64_t arrivals_ = 0;
   std::size_t bytes_ = 0;
-  std::uint64_t lost_here_ = 0;  // dropped in front of what is queued
+  std::size_t shared_bytes_ = 0;  // those of them that count in the shared room
+  std::uint64_t lost_here_ = 0;   // dropped in front of what is queued
   std::unique_ptr<Presence> presence_;
   bool presence_told_ = false;  // before that, the number alone
   bool over_ = false;           // nothing comes any more

@@ -181,6 +181,10 @@ void Administration::answer(const wire::GroupChange& change, boost::system::erro
     }
   } else if (const auto known = changes_.known(change.group)) {
     reply.states.push_back(*known);
+    // A look at an ordered group also tells how far its order has got.
+    const Group* group = table_.find(change.group);
+    if (change.kind == wire::ChangeKind::look && known->mode == wire::GroupMode::ordered && group)
+      reply.states.back().closed = group->position();
   } else {
     reply.deleted = roots_.record(change.group) != nullptr;
     if (change.kind == wire::ChangeKind::look)
