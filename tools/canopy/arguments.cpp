@@ -334,6 +334,17 @@ class Parser {
                 "Of a durable group with --subjects, take only the names that match")
         .check([](const std::string& text) { return std::string(pattern_error(text)); })
         .value_name("PATTERN");
+    command.flag("--until-end", join_.until_end,
+                 "Exit after the last message that a durable group has stored now");
+    command
+        .option_read_by(
+            "--exec",
+            [this](const std::string& text) -> std::string {
+              join_.exec = text;
+              return text.empty() ? "give a shell command" : "";
+            },
+            "Run this for each message, and commit --consumer after it has succeeded")
+        .value_name("COMMAND");
     command.flag("--last", join_.last, "Print the group's most recent message first");
     command.flag("--presence", join_.presence, "Report arrivals and departures on standard error");
     add_token_option(command, token_file_);
@@ -356,6 +367,8 @@ class Parser {
         "--raw and --json keep the exact bytes.\n\n"
         "In a pattern, * matches one dot-separated segment, and a final > matches one or more.\n"
         "Each line starts with the group's name and a tab.\n\n"
+        "--exec gives the payload on standard input, and CANOPY_GROUP, CANOPY_POSITION and\n"
+        "CANOPY_HEADER_KEY in the environment. If the command fails, join exits with status 1.\n\n"
         "If the daemon restarts, the command resumes or reports what it missed. It waits for 10 s\n"
         "unless --reconnect DURATION|forever is given.\n\n"
         "--flow auto  Publishers wait while this command takes at least 256 KiB per 2 s. Below\n"
@@ -566,6 +579,10 @@ class Parser {
       throw UsageError("join: --from and --consumer cannot be used with --pattern or --last");
     if (!join_.filter.empty() && (join_.pattern || shares || join_.last))
       throw UsageError("join: --filter cannot be used with --pattern, --queue-group or --last");
+    if (join_.until_end && (join_.pattern || shares))
+      throw UsageError("join: --until-end cannot be used with --pattern or --queue-group");
+    if (join_.exec && (join_.raw.raw || join_.raw.delimiter))
+      throw UsageError("join: --exec always passes the exact bytes: omit --raw and --delimiter");
     join_.token = presented_token(token_file_);
     join_.flow = parse_flow(flow_);
     arguments_.command = join_;

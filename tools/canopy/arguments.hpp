@@ -63,6 +63,8 @@ struct JoinCommand {
   std::string consumer;
   std::string queue_group;
   std::string filter;
+  bool until_end = false;
+  std::optional<std::string> exec;
 };
 struct PublishCommand {
   std::string group;

@@ -110,6 +110,13 @@ std::uint64_t Client::start(control::RequestEnvelope request, Handler handler) {
   return id;
 }
 
+void Client::cancel(std::uint64_t id) {
+  if (handlers_.erase(id) == 0) return;
+  outbox_.push_back(
+      control::encode(id, control::request(&control::Request::mutable_cancel)).value());
+  flush();
+}
+
 bool Client::notify(control::RequestEnvelope request) {
   return channel_->send(control::encode(next_id_++, std::move(request)).value());
 }

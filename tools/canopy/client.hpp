@@ -36,6 +36,7 @@ class Client {
   Client& operator=(const Client&) = delete;
 
   boost::asio::io_context& io() noexcept { return io_; }
+  const std::string& path() const noexcept { return path_; }
 
   // Closes the connection and forgets its requests, then tries to open a new one. Returns the
   // problem if that fails. Not from within a handler.
@@ -49,6 +50,9 @@ class Client {
   // Starts a request; the handler gets each of its answers. It may throw, which
   // comes out of run(). The request's id.
   std::uint64_t start(control::RequestEnvelope request, Handler handler);
+
+  // Ends a request, if it is under way. Its handler is not called again. Not from within a handler.
+  void cancel(std::uint64_t id);
 
   // Sends a request that has no answer. Returns false, and sends nothing, if the daemon is behind.
   bool notify(control::RequestEnvelope request);

@@ -1,7 +1,5 @@
-// join: prints what is published to groups.
-#include <csignal>
+// join: prints what is published to groups, or runs a command for each message.
 
-#include <boost/asio/signal_set.hpp>
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 #include <unistd.h>
@@ -9,12 +7,14 @@
 #include <canopy/pattern.hpp>
 
 #include "canopy/commands.hpp"
-#include "canopy/consumer_position.hpp"
 #include "canopy/descriptor_watch.hpp"
-#include "canopy/loss_text.hpp"
 #include "canopy/output.hpp"
 #include "canopy/presence.hpp"
-#include "canopy/subscriber_output.hpp"
+#include "canopy/stop_signals.hpp"
+#include "canopy/subscriber/consumer_position.hpp"
+#include "canopy/subscriber/loss_text.hpp"
+#include "canopy/subscriber/message_command.hpp"
+#include "canopy/subscriber/subscriber_output.hpp"
 #include "canopy/values.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/wire/named_batch.hpp"
@@ -26,53 +26,64 @@ namespace json = boost::json;
 
 namespace {
 
+// How long a consumer that is exiting waits for a reader that takes nothing.
+constexpr std::chrono::seconds reader_patience{30};
+
 class Joining {
  public:
   Joining(Context& context, const JoinCommand& command)
       : context_(context),
         command_(command),
-        signals_(context.client.io(), SIGINT, SIGTERM),
+        signals_(context.client.io()),
         output_(context.client.io(), STDOUT_FILENO, 0),
         format_(command.raw, command.count == 1, context.json),
         lines_(context.client, format_.delimiter()) {
     // Where nobody reads standard output any more, the groups are left before
     // the next message comes.
     if (output_.works()) output_.wait([this] { output_closed_ = true; });
-    signals_.async_wait([this](boost::system::error_code error, int) {
-      if (!error) interrupted_ = true;
-    });
+    if (command.exec) exec_.emplace(*command.exec);
+    if (exec_ && !command.consumer.empty()) {
+      committer_.emplace(context.client.path());
+      committer_reconnector_.emplace(*committer_, context.reconnector.window());
+    }
   }
 
   int run() {
-    Client::Deadline deadline;
-    if (context_.timeout) deadline = std::chrono::steady_clock::now() + *context_.timeout;
+    if (context_.timeout) deadline_ = Clock::now() + *context_.timeout;
+    if (command_.until_end || !command_.filter.empty())
+      context_.client.require_log_labels(command_.until_end ? "--until-end" : "--filter",
+                                         context_.deadline());
     for (const std::string& text : command_.groups) add(parse_group(text));
-    bool in_time = false;
+    bool in_time = true;
     try {
-      in_time = follow(deadline);
+      in_time = follow(deadline_) && !out_of_time_;
+    } catch (const OutputClosed&) {
+      output_closed_ = true;
     } catch (const Failure&) {
       lines_.drain();
       throw;
     }
-    if (output_closed_) throw OutputClosed();
-    lines_.drain();
-    closing_ = true;
-    for (const auto& member : memberships_)
-      if (member->consumer && !member->ended) member->consumer->finish();
+    // A reader that has gone away by itself may have failed, so nothing more is committed.
+    if (output_closed_ && !stop_requested() && !enough() && !all_complete()) throw OutputClosed();
+    close();
     if (failed_on_loss_) return 1;
     // The end of the connection leaves the groups.
-    if (enough() || (command_.count == 0 && all_joined())) return 0;
-    if (interrupted_) return 1;
+    const bool endless = command_.count == 0 && !command_.until_end;
+    if (enough() || all_complete() || (endless && all_joined())) return 0;
+    if (stop_requested()) return 1;
     if (in_time) return 1;  // a membership ended; said already
     const std::string missing = not_in_time();
     if (!missing.empty())
       throw Failure(fmt::format("could not join {} in time: try a longer --timeout", missing));
-    if (command_.count == 0) return 1;  // a membership ended; said already
+    if (endless) return 1;  // a membership ended; said already
+    if (command_.until_end) throw Failure("--timeout expired before the end of the log");
     throw Failure(fmt::format("{} of {} messages arrived before --timeout expired", received_,
                               command_.count));
   }
 
  private:
+  using Clock = std::chrono::steady_clock;
+
   struct Membership {
     wire::GroupName group;
     std::string label;  // as the user called it
@@ -84,14 +95,62 @@ class Joining {
     std::optional<control::StreamPosition> position;  // to resume after
     std::optional<control::Failure> suspended;        // by the daemon's shutdown
     std::optional<ConsumerPosition> consumer;
+    std::uint64_t request = 0;
+    std::optional<std::uint64_t> log_end;  // for --until-end, as of the start
+    bool complete = false;                 // it has passed that
+    bool retrying = false;                 // it subscribes again when retry_timer_ expires
+    std::string retry_reason;              // as last reported
   };
+
+  // Writes the rest of the output, and commits what the reader takes.
+  void close() {
+    closing_ = true;
+    if (command_.consumer.empty() || exec_) {
+      if (!output_closed_ && !lines_.drain())
+        complain("warning: the output is full, so the last messages were not written");
+    } else {
+      for (const auto& member : memberships_) context_.client.cancel(member->request);
+      context_.client.set_reading(true);
+      await_reader();
+    }
+    for (const auto& member : memberships_)
+      if (member->consumer && !member->ended) member->consumer->finish();
+  }
+
+  void await_reader() {
+    asio::io_context& io = context_.client.io();
+    std::uint64_t consumed = 0;
+    for (auto give_up_at = Clock::now() + reader_patience;;) {
+      if (stop_requested()) drop_unwritten_messages();
+      lines_.count_read();
+      if (lines_.consumed() == lines_.appended() || output_closed_) return;
+      // The rest of the buffer waits for the reader without a limit, as any output does.
+      if (std::exchange(consumed, lines_.consumed()) != lines_.consumed() ||
+          lines_.written() < lines_.appended())
+        give_up_at = Clock::now() + reader_patience;
+      if (stop_overdue() || Clock::now() >= give_up_at)
+        return complain("warning: the output has unread messages, which the next run repeats");
+      try {
+        io.restart();
+        io.run_one_for(std::chrono::milliseconds(5));
+      } catch (const OutputClosed&) {
+        output_closed_ = true;
+      }
+    }
+  }
+
+  // The log still has them. A message that has been written in part is completed.
+  void drop_unwritten_messages() {
+    for (const auto& member : memberships_)
+      lines_.truncate(member->consumer->message_end(lines_.written()));
+  }
 
   // Receives across restarts of the daemon. Returns false if the deadline comes first.
   bool follow(Client::Deadline deadline) {
     while (true) {
       active_ = 0;
       for (const auto& member : memberships_)
-        if (!member->ended) subscribe(*member);
+        if (!member->ended && !member->complete) subscribe(*member);
       try {
         const bool in_time = context_.client.run([this] { return over(); }, deadline);
         if (finished() || !in_time || !outage_) return in_time;
@@ -99,13 +158,14 @@ class Joining {
         if (!is_outage(failure)) throw;
         outage_ = failure;
       }
+      for (const auto& member : memberships_) member->retrying = false;
       if (!context_.reconnector.reconnect(
               *outage_, DaemonService::groups, [this] { return finished(); }, deadline))
         break;
       outage_.reset();
       lines_.reconnected();
       for (const auto& member : memberships_)
-        if (member->consumer) member->consumer->reconnected();
+        if (member->consumer && !exec_) member->consumer->reconnected();
     }
     for (const auto& member : memberships_)
       if (member->suspended) end(*member, *member->suspended);
@@ -114,8 +174,14 @@ class Joining {
   }
 
   bool enough() const { return command_.count > 0 && received_ >= command_.count; }
-  bool finished() const { return interrupted_ || failed_on_loss_ || output_closed_ || enough(); }
+  bool finished() const {
+    return stop_requested() || out_of_time_ || failed_on_loss_ || output_closed_ || enough();
+  }
   bool over() const { return closing_ || finished() || active_ == 0; }
+
+  bool all_complete() const {
+    return std::ranges::all_of(memberships_, [](const auto& member) { return member->complete; });
+  }
 
   bool all_joined() const {
     for (const auto& membership : memberships_)
@@ -139,28 +205,46 @@ class Joining {
     if (command_.consumer.empty()) return;
     auto commit = control::group_request(&control::Request::mutable_commit, group, command_.token);
     commit.header.mutable_commit()->set_consumer(command_.consumer);
-    membership->consumer.emplace(context_.client, lines_, std::move(commit));
+    membership->consumer.emplace(committer_ ? *committer_ : context_.client,
+                                 committer_ ? *committer_reconnector_ : context_.reconnector,
+                                 lines_, std::move(commit));
   }
 
   void subscribe(Membership& member) {
     member.suspended.reset();
     ++active_;
+    if (command_.until_end && !member.log_end) return find_end(member);
+    start_join(member);
+  }
+
+  // The daemon stops at the end as of each subscription, but a reconnection must not move it.
+  void find_end(Membership& member) {
+    member.request = context_.client.start(
+        control::group_request(&control::Request::mutable_history, member.group, command_.token),
+        [this, &member](const control::AnswerEnvelope& answer, bool) {
+          if (over() || member.log_end) return;
+          if (answer.header.has_failure()) return on(member, answer.header.failure());
+          member.log_end = answer.header.history().last();
+          start_join(member);
+        });
+  }
+
+  void start_join(Membership& member) {
     auto request =
         control::group_request(&control::Request::mutable_join, member.group, command_.token);
     control::Join& join = *request.header.mutable_join();
     join.set_pattern(command_.pattern);
     join.set_queue_group(command_.queue_group);
     join.set_presence(command_.presence);
-    join.set_last(command_.last && !member.has_last);
-    if (join.last()) member.position.reset();
+    join.set_last(command_.last);
+    if (command_.last && !member.has_last) member.position.reset();
+    join.set_until_end(command_.until_end);
     if (member.position && !shares()) *join.mutable_resume_after() = *member.position;
     join.set_no_anycast(command_.no_anycast);
     if (command_.flow) join.set_flow(static_cast<std::uint32_t>(*command_.flow));
     join.set_batches(true);
     join.set_consumer(command_.consumer);
     join.set_named_batches(true);
-    if (!command_.filter.empty())
-      context_.client.require_log_labels("--filter", context_.deadline());
     join.set_filter(command_.filter);
     if (command_.from) {
       join.set_from_kind(static_cast<std::uint32_t>(command_.from->kind));
@@ -171,10 +255,10 @@ class Joining {
     join.set_messages_max(command_.count == 0 ? 0 : command_.count - received_);
     join.set_prefetch(
         static_cast<std::uint32_t>(std::min<std::uint64_t>(command_.prefetch, UINT32_MAX)));
-    context_.client.start(std::move(request),
-                          [this, &member](const control::AnswerEnvelope& answer, bool) {
-                            if (!over()) receive(member, answer);
-                          });
+    member.request = context_.client.start(
+        std::move(request), [this, &member](const control::AnswerEnvelope& answer, bool) {
+          if (!over() && !member.complete) receive(member, answer);
+        });
   }
 
   void receive(Membership& member, const control::AnswerEnvelope& answer) {
@@ -184,14 +268,11 @@ class Joining {
     if (member.named)
       set_matched_name(member,
                        header.matched_name().empty() ? member.group.name : header.matched_name());
-    const std::uint64_t before = received_;
     dispatch(member, answer);
     // A gap that makes the command fail is not committed, so the next run reports it again.
-    if (member.consumer && header.has_position() && !failed_on_loss_) {
-      const std::uint64_t unprinted =
-          header.has_message_batch() ? header.message_batch().count() - (received_ - before) : 0;
-      member.consumer->printed(header.position().epoch(), header.position().sequence() - unprinted);
-    }
+    const bool has_messages = header.has_message() || header.has_message_batch();
+    if (header.has_position() && !has_messages && !failed_on_loss_)
+      pass(member, header.position().epoch(), header.position().sequence());
     if (rejoined && (shares() || !(member.position && header.has_position()))) {
       control::Lost unknown;
       unknown.set_on_the_way(true);
@@ -202,7 +283,21 @@ class Joining {
       member.position = header.position();
     else if (header.has_joined())
       member.position.reset();
-    member.has_last |= header.has_message() || header.has_message_batch() || header.has_no_last();
+    member.has_last |= has_messages || header.has_no_last();
+  }
+
+  // Everything up to this position has been printed or processed.
+  void pass(Membership& member, std::uint64_t epoch, std::uint64_t sequence) {
+    if (!member.consumer) return;
+    if (exec_)
+      member.consumer->processed(epoch, sequence, deadline_);
+    else
+      member.consumer->printed(epoch, sequence);
+  }
+
+  void reach_end(Membership& member) {
+    member.complete = true;
+    --active_;
   }
 
   void set_matched_name(const Membership& member, std::string_view name) {
@@ -237,6 +332,7 @@ class Joining {
       case control::Answer::kLost: return on(member, header.lost());
       case control::Answer::kGap: return on(member, header.gap());
       case control::Answer::kFailure: return on(member, header.failure());
+      case control::Answer::kDone: return reach_end(member);
       default: return;  // of a later version
     }
   }
@@ -249,6 +345,7 @@ class Joining {
     if ((command_.from || member.consumer) &&
         control::mode_of(joined.mode()) != wire::GroupMode::durable)
       throw Failure("this daemon does not support durable groups: upgrade canopyd");
+    member.retry_reason.clear();
     const bool again = std::exchange(member.joined, true);
     member.group = from_proto(joined.group());  // with its creator
     if (context_.json) {
@@ -266,13 +363,15 @@ class Joining {
           "{} {}, {}", again ? "rejoined" : "joined", member.label,
           command_.pattern ? "as a pattern" : text_of(control::mode_of(joined.mode()))));
     }
+    if (!again && command_.until_end && !command_.from && !member.consumer && !command_.last)
+      complain("starting at the end of the log: add --from earliest to read what it holds");
     if (!again && !command_.pattern && looks_like_pattern(member.group.name))
       complain(fmt::format("'{}' is taken as a literal name: add --pattern to use wildcards",
                            member.label));
   }
 
   void on(Membership& member, const control::Message& message, const wire::Content& content) {
-    append(member, message, content.headers, content.payload.view());
+    take(member, message, content.headers, content.payload.view());
     lines_.commit(
         {wire::flow_bytes(content.payload.size(), 1), message.anycast() || shares() ? 1U : 0U});
   }
@@ -292,16 +391,48 @@ class Joining {
         message.mutable_id()->set_sequence(entry.number);
         content = entry.content;
       }
-      append(member, message, headers, wire::BatchReader(content, 1).next_payload(headers));
+      const std::string_view payload = wire::BatchReader(content, 1).next_payload(headers);
+      if (!take(member, message, headers, payload)) break;
       message.mutable_id()->set_sequence(message.id().sequence() + 1);
       message.set_position(message.position() + 1);
     }
     lines_.commit({wire::flow_bytes(batch.size(), run.count()), shares() ? run.count() : 0});
   }
 
+  // Returns false if this message and all later ones are left for the next run.
+  bool take(Membership& member, const control::Message& message, const wire::Headers& headers,
+            std::string_view payload) {
+    // After a reconnection, the daemon stops at a later end.
+    if (member.log_end && message.position() > *member.log_end && !message.last()) {
+      reach_end(member);
+      return false;
+    }
+    if (!exec_)
+      append(member, message, headers, payload);
+    else if (!execute(member, message, headers, payload))
+      return false;
+    ++received_;
+    if (message.epoch() != 0) pass(member, message.epoch(), message.position());
+    return true;
+  }
+
+  bool execute(const Membership& member, const control::Message& message,
+               const wire::Headers& headers, std::string_view payload) {
+    lines_.drain();  // events keep their place before the command's output
+    out_of_time_ = deadline_ && Clock::now() >= *deadline_;
+    if (finished()) return false;
+    const std::string& group = member.named ? matched_label_ : member.label;
+    const int status = exec_->run(group, message, headers, payload);
+    if (status == 0 || stop_requested()) return status == 0;
+    const bool stored = message.epoch() != 0;
+    throw Failure(fmt::format(
+        "{}: the command failed with status {}{}{}", group, status,
+        stored ? fmt::format(" for message #{}", message.position()) : "",
+        stored && member.consumer ? ", which was not committed: the next run starts with it" : ""));
+  }
+
   void append(const Membership& member, const control::Message& message,
               const wire::Headers& headers, std::string_view payload) {
-    ++received_;
     std::string& text = lines_.text();
     if (context_.json) {
       json::object object = event("message", member);
@@ -345,6 +476,8 @@ class Joining {
   }
 
   void on(Membership& member, const control::Lost& lost) {
+    // The positions now name other messages, so the daemon's end applies.
+    if (control::cause_of(lost.cause()) == LossCause::restored) member.log_end.reset();
     if (context_.json) {
       json::object object = event("lost", member);
       object["count"] = lost.count();
@@ -372,19 +505,33 @@ class Joining {
   }
 
   void on(Membership& member, const control::Failure& failure) {
-    --active_;
     const Failure cause(failure.text(), failure.error());
     // A subscription to a durable group outlasts an outage of the storage, and so must a
     // resumption.
-    const auto error = static_cast<errc>(failure.error());
-    if (member.joined && member.position && durable::is_log_epoch(member.position->epoch()) &&
-        (error == errc::no_storage || error == errc::timed_out)) {
-      complain(fmt::format("{}: {}; trying again", member.label, failure.text()));
-      return subscribe(member);
-    }
+    const bool resumes_log = member.position && durable::is_log_epoch(member.position->epoch());
+    if ((resumes_log && is_temporary(cause)) || context_.reconnector.may_retry(cause))
+      return retry_later(member, failure.text());
+    --active_;
     if (!is_outage(cause) || !context_.reconnector.enabled()) return end(member, failure);
     member.suspended = failure;
     outage_ = cause;
+  }
+
+  void retry_later(Membership& member, const std::string& reason) {
+    if (std::exchange(member.retry_reason, reason) != reason)
+      complain(fmt::format("{}: {}; trying again", member.label, reason));
+    member.retrying = true;
+    if (std::exchange(retry_timer_set_, true)) return;
+    retry_timer_.expires_after(Reconnector::retry_pause);
+    retry_timer_.async_wait([this](boost::system::error_code error) {
+      if (error) return;
+      retry_timer_set_ = false;
+      for (const auto& waiting : memberships_) {
+        if (closing_ || !std::exchange(waiting->retrying, false)) continue;
+        --active_;  // subscribe() counts it again
+        subscribe(*waiting);
+      }
+    });
   }
 
   void end(Membership& member, const control::Failure& failure) {
@@ -402,10 +549,17 @@ class Joining {
 
   Context& context_;
   const JoinCommand& command_;
-  asio::signal_set signals_;
+  StopSignals signals_;
   DescriptorWatch output_;
   PayloadFormat format_;
   SubscriberOutput lines_;
+  asio::steady_timer retry_timer_{context_.client.io()};
+  std::optional<MessageCommand> exec_;
+  // With --exec, commits have their own connection. On the other, their answers would wait behind
+  // the messages that have not been processed yet.
+  std::optional<Client> committer_;
+  std::optional<Reconnector> committer_reconnector_;
+  Client::Deadline deadline_;
   std::optional<Failure> outage_;
   std::vector<std::unique_ptr<Membership>> memberships_;
   // With --pattern or subjects, the group of the messages that are being printed.
@@ -413,7 +567,8 @@ class Joining {
   std::string matched_label_;
   std::uint64_t received_ = 0;
   std::size_t active_ = 0;
-  bool interrupted_ = false;
+  bool retry_timer_set_ = false;
+  bool out_of_time_ = false;  // --timeout has expired between two commands
   bool closing_ = false;
   bool failed_on_loss_ = false;
   bool output_closed_ = false;

@@ -13,6 +13,7 @@
 
 #include "base/base64.hpp"
 #include "base/text.hpp"
+#include "canopy/stop_signals.hpp"
 
 namespace canopy::tools {
 
@@ -26,6 +27,7 @@ void print(std::string_view text) {
     } else if (errno != EINTR) {
       throw Failure(fmt::format("cannot write to standard output: {}", std::strerror(errno)));
     }
+    if (!text.empty() && stop_overdue()) throw Failure("interrupted while the output was full");
   }
 }
 

@@ -17,7 +17,7 @@ namespace canopy::tools {
 // Nobody reads standard output any more: the program ends quietly.
 class OutputClosed {};
 
-// Throws OutputClosed, or Failure when it cannot be written (disk full).
+// Throws OutputClosed, or Failure when it cannot be written (disk full) or a stop is overdue.
 void print(std::string_view text);
 void print_line(std::string_view line);
 void print_json(const boost::json::object& object);

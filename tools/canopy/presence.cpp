@@ -1,19 +1,16 @@
 // members, and what join --presence prints.
 #include "canopy/presence.hpp"
 
-#include <csignal>
-
-#include <boost/asio/signal_set.hpp>
 #include <boost/json/array.hpp>
 #include <fmt/format.h>
 
 #include "canopy/commands.hpp"
 #include "canopy/output.hpp"
+#include "canopy/stop_signals.hpp"
 #include "canopy/values.hpp"
 
 namespace canopy::tools {
 
-namespace asio = boost::asio;
 namespace json = boost::json;
 
 namespace {
@@ -60,22 +57,19 @@ int watch(Context& context, const std::string& group, const control::RequestEnve
   Client& client = context.client;
   Client::Deadline end;
   if (context.timeout) end = std::chrono::steady_clock::now() + *context.timeout;
-  bool interrupted = false;
-  asio::signal_set signals(client.io(), SIGINT, SIGTERM);
-  signals.async_wait([&](boost::system::error_code error, int) {
-    if (!error) interrupted = true;
-  });
+  const StopSignals signals(client.io());
   std::optional<control::MemberCount> shown;
   while (true) {
     const auto count = context.reconnector.retry(
         DaemonService::groups, [&] { return ask_for_count(context, group, question); },
-        [&] { return interrupted; }, end);
+        stop_requested, end);
     if (!shown || count.members() != shown->members() || count.complete() != shown->complete())
       print_count(context, count);
     shown = count;
     const auto next = std::chrono::steady_clock::now() + watch_interval;
-    client.run([&] { return interrupted || client.hung_up(); }, std::min(next, end.value_or(next)));
-    if (interrupted || (end && std::chrono::steady_clock::now() >= *end)) return 0;
+    client.run([&] { return stop_requested() || client.hung_up(); },
+               std::min(next, end.value_or(next)));
+    if (stop_requested() || (end && std::chrono::steady_clock::now() >= *end)) return 0;
   }
 }
 

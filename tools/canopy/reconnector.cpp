@@ -23,6 +23,37 @@ bool is_outage(const Failure& failure) {
   return failure.disconnected() || failure.code() == static_cast<unsigned>(errc::shutting_down);
 }
 
+bool is_temporary(const Failure& failure) {
+  switch (static_cast<errc>(failure.code())) {
+    case errc::not_active:
+    case errc::timed_out:
+    case errc::queue_full:
+    case errc::unreachable:
+    case errc::lost_root:
+    case errc::unavailable:
+    case errc::no_storage: return true;
+    default: return false;
+  }
+}
+
+bool Reconnector::may_retry(const Failure& failure) const {
+  return is_temporary(failure) && reconnected_at_ != Clock::time_point() &&
+         Clock::now() - reconnected_at_ < window_;
+}
+
+bool Reconnector::recover(const Failure& cause, DaemonService service, const Stop& stop,
+                          Client::Deadline limit) {
+  if (service != DaemonService::groups || !may_retry(cause))
+    return reconnect(cause, service, stop, limit);
+  complain(fmt::format("{}; trying again", cause.what()));
+  pause();
+  if ((stop && stop()) || (limit && Clock::now() >= *limit)) return false;
+  // A connection whose handler has thrown is read no more. If this fails, the next attempt meets an
+  // outage.
+  client_.connect();
+  return true;
+}
+
 bool Reconnector::reconnect(const Failure& cause, DaemonService service, const Stop& stop,
                             Client::Deadline limit) {
   if (!enabled() || !is_outage(cause)) return false;

@@ -14,16 +14,20 @@ enum class DaemonService { groups, queues };
 
 // Whether the daemon has gone, or is shutting down.
 bool is_outage(const Failure& failure);
+// Whether the daemon is running, and the same request may succeed later.
+bool is_temporary(const Failure& failure);
 
 class Reconnector {
  public:
   using Clock = std::chrono::steady_clock;
   using Stop = std::function<bool()>;
+  static constexpr std::chrono::milliseconds retry_pause{250};
 
   // A window of 0 turns reconnecting off.
   explicit Reconnector(Client& client, Duration window = {}) : client_(client), window_(window) {}
 
   bool enabled() const noexcept { return window_ != Duration(); }
+  Duration window() const noexcept { return window_; }
   Clock::time_point window_end() const { return Clock::now() + window_; }
 
   // Runs the client's event loop until a new connection is ready for `service`. The caller must
@@ -32,7 +36,13 @@ class Reconnector {
   bool reconnect(const Failure& cause, DaemonService service, const Stop& stop = {},
                  Client::Deadline limit = {});
 
-  // Calls `attempt` again after each outage. Rethrows its Failure if reconnect() fails.
+  // Whether the failure is temporary, and the window has not expired since the last reconnection.
+  bool may_retry(const Failure& failure) const;
+  // Runs the client's event loop for `retry_pause`.
+  void pause() { wait_until(Clock::now() + retry_pause); }
+
+  // Calls `attempt` again after each outage, and for groups while may_retry() allows it. Otherwise
+  // rethrows its Failure.
   template <class Attempt>
   auto retry(DaemonService service, const Attempt& attempt, const Stop& stop = {},
              Client::Deadline limit = {}) {
@@ -40,12 +50,14 @@ class Reconnector {
       try {
         return attempt();
       } catch (const Failure& failure) {
-        if (!reconnect(failure, service, stop, limit)) throw;
+        if (!recover(failure, service, stop, limit)) throw;
       }
     }
   }
 
  private:
+  bool recover(const Failure& cause, DaemonService service, const Stop& stop,
+               Client::Deadline limit);
   control::Status probe(const Stop& stop, Clock::time_point until);
   void wait_until(Clock::time_point until);
 

@@ -10,6 +10,7 @@
 #include "canopy/commands.hpp"
 #include "canopy/output.hpp"
 #include "canopy/shell_command.hpp"
+#include "canopy/stop_signals.hpp"
 #include "canopy/values.hpp"
 
 namespace canopy::tools {
@@ -33,11 +34,8 @@ class Replying {
       : context_(context),
         command_(command),
         group_(group_of(context, command.group)),
-        signals_(context.client.io(), SIGINT, SIGTERM),
+        signals_(context.client.io()),
         children_(context.client.io(), SIGCHLD) {
-    signals_.async_wait([this](boost::system::error_code error, int) {
-      if (!error) interrupted_ = true;
-    });
     watch_children();
   }
 
@@ -45,8 +43,7 @@ class Replying {
     Client::Deadline deadline;
     if (context_.timeout) deadline = std::chrono::steady_clock::now() + *context_.timeout;
     const bool in_time = context_.reconnector.retry(
-        DaemonService::groups, [&] { return serve(deadline); }, [this] { return interrupted_; },
-        deadline);
+        DaemonService::groups, [&] { return serve(deadline); }, stop_requested, deadline);
     running_.clear();
     if (enough() || (command_.count == 0 && joined_)) return 0;
     if (in_time) return 1;
@@ -66,7 +63,7 @@ class Replying {
     join_ = context_.client.start(std::move(request), [this](const control::AnswerEnvelope& answer,
                                                              bool) { dispatch(answer); });
     try {
-      return context_.client.run([this] { return interrupted_ || enough(); }, deadline);
+      return context_.client.run([this] { return stop_requested() || enough(); }, deadline);
     } catch (const Failure&) {
       // Requests end with the subscription that they came by.
       running_.clear();
@@ -145,9 +142,8 @@ class Replying {
 
   void start(const control::Message& message, const wire::Content& content) {
     running_[from_proto(message.id())] = std::make_unique<ShellCommand>(
-        context_.client.io(), *command_.exec, mark_of(message.id()),
-        std::string(content.payload.view()), reply_bytes_max_,
-        [this, id = message.id()](const ShellCommand::Result& result) {
+        context_.client.io(), *command_.exec, mark_of(message.id()), content.payload.view(),
+        reply_bytes_max_, [this, id = message.id()](const ShellCommand::Result& result) {
           const auto child = running_.extract(from_proto(id));  // lives until this is over
           if (ended_.erase(from_proto(id)) != 0) return;
           finish(id, result);
@@ -219,7 +215,7 @@ class Replying {
   Context& context_;
   const ReplyCommand& command_;
   wire::GroupName group_;
-  asio::signal_set signals_;
+  StopSignals signals_;
   asio::signal_set children_;
   std::uint64_t join_ = 0;  // the request by which it has joined
   std::map<wire::MessageId, std::unique_ptr<ShellCommand>> running_;
@@ -228,7 +224,6 @@ class Replying {
   std::uint64_t unacknowledged_ = 0;  // replies
   std::size_t reply_bytes_max_ = 0;
   bool joined_ = false;
-  bool interrupted_ = false;
 };
 
 }  // namespace

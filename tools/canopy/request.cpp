@@ -1,10 +1,8 @@
 // request: a message to members of a group, and their replies.
 #include <algorithm>
 #include <chrono>
-#include <csignal>
 #include <optional>
 
-#include <boost/asio/signal_set.hpp>
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -13,11 +11,11 @@
 #include "canopy/commands.hpp"
 #include "canopy/input.hpp"
 #include "canopy/output.hpp"
+#include "canopy/stop_signals.hpp"
 #include "canopy/values.hpp"
 
 namespace canopy::tools {
 
-namespace asio = boost::asio;
 namespace json = boost::json;
 using namespace std::chrono_literals;
 
@@ -32,12 +30,7 @@ class Requesting {
       : context_(context),
         command_(command),
         group_(group_of(context, command.group)),
-        signals_(context.client.io(), SIGINT, SIGTERM) {
-    // The end of the connection cancels the request.
-    signals_.async_wait([this](boost::system::error_code error, int) {
-      if (!error) interrupted_ = true;
-    });
-  }
+        signals_(context.client.io()) {}
 
   int run() {
     const Buffer body =
@@ -56,8 +49,9 @@ class Requesting {
       if (const auto* replied = control::get_if<control::Replied>(answer))
         on(*replied, answer.content());
     });
-    const bool in_time = context_.client.run([this] { return ended_ || interrupted_; }, deadline());
-    if (interrupted_) return 1;
+    const bool in_time =
+        context_.client.run([this] { return ended_ || stop_requested(); }, deadline());
+    if (stop_requested()) return 1;  // the end of the connection cancels the request
     if (!in_time) throw Failure("the daemon did not answer in time: check it with `canopy status`");
     return status();
   }
@@ -148,12 +142,11 @@ class Requesting {
   Context& context_;
   const RequestCommand& command_;
   wire::GroupName group_;
-  asio::signal_set signals_;
+  StopSignals signals_;
   std::optional<control::Replied> ended_;
   // Replies, by what they say of themselves.
   std::uint64_t good_ = 0;
   std::uint64_t failed_ = 0;
-  bool interrupted_ = false;
 };
 
 }  // namespace

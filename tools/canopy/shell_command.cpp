@@ -1,9 +1,11 @@
 #include "canopy/shell_command.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
 #include <string_view>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <utility>
 #include <vector>
@@ -44,23 +46,44 @@ struct Pipe {
   int ends[2]{};  // to read, to write
 };
 
-// This program's environment, and the mark.
-std::vector<char*> environment_with(std::string& mark) {
-  std::vector<char*> entries{mark.data()};
-  const std::string_view name(mark.data(), mark.find('=') + 1);
+// The command's standard input. Unlike a pipe, it is complete even if this program is killed.
+struct InputFile {
+  explicit InputFile(std::string_view bytes) : descriptor(::memfd_create("input", MFD_CLOEXEC)) {
+    if (descriptor < 0) fail(errno);
+    const ssize_t written = ::pwrite(descriptor, bytes.data(), bytes.size(), 0);
+    if (std::cmp_equal(written, bytes.size())) return;
+    const int error = written < 0 ? errno : ENOSPC;
+    ::close(descriptor);
+    fail(error);
+  }
+  ~InputFile() { ::close(descriptor); }
+  InputFile(const InputFile&) = delete;
+  InputFile& operator=(const InputFile&) = delete;
+  int descriptor;
+};
+
+// This program's environment with the changes, and the mark.
+std::vector<std::string> environment_with(const std::string& mark,
+                                          const ShellCommand::Variables& variables) {
+  std::vector<std::string> entries{mark};
+  const auto name_of = [](std::string_view entry) { return entry.substr(0, entry.find('=')); };
   for (char** entry = environ; *entry; ++entry)
-    if (!std::string_view(*entry).starts_with(name)) entries.push_back(*entry);
-  entries.push_back(nullptr);
+    if (name_of(*entry) != name_of(mark) && !variables.contains(name_of(*entry)))
+      entries.emplace_back(*entry);
+  for (const auto& [name, value] : variables)
+    if (value) entries.push_back(name + '=' + *value);
   return entries;
 }
 
-pid_t spawn(const std::string& command, std::string mark, const Pipe& in, const Pipe& out) {
+pid_t spawn(const std::string& command, std::vector<std::string> environment, int in, int out) {
+  std::vector<char*> entries(environment.size() + 1);
+  std::ranges::transform(environment, entries.begin(), [](auto& entry) { return entry.data(); });
   posix_spawn_file_actions_t files;
   posix_spawnattr_t attributes;
   ::posix_spawn_file_actions_init(&files);
   ::posix_spawnattr_init(&attributes);
-  ::posix_spawn_file_actions_adddup2(&files, in.ends[0], STDIN_FILENO);
-  ::posix_spawn_file_actions_adddup2(&files, out.ends[1], STDOUT_FILENO);
+  ::posix_spawn_file_actions_adddup2(&files, in, STDIN_FILENO);
+  if (out != STDOUT_FILENO) ::posix_spawn_file_actions_adddup2(&files, out, STDOUT_FILENO);
   // Else it would keep the connection to the daemon open when this program is killed.
   ::posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
   sigset_t usual;  // what this program ignores the command need not
@@ -72,8 +95,7 @@ pid_t spawn(const std::string& command, std::string mark, const Pipe& in, const 
   std::string words[] = {"sh", "-c", command};
   char* const arguments[] = {words[0].data(), words[1].data(), words[2].data(), nullptr};
   pid_t pid = -1;
-  const int error =
-      ::posix_spawn(&pid, "/bin/sh", &files, &attributes, arguments, environment_with(mark).data());
+  const int error = ::posix_spawn(&pid, "/bin/sh", &files, &attributes, arguments, entries.data());
   ::posix_spawnattr_destroy(&attributes);
   ::posix_spawn_file_actions_destroy(&files);
   if (error != 0) fail(error);
@@ -83,23 +105,21 @@ pid_t spawn(const std::string& command, std::string mark, const Pipe& in, const 
 }  // namespace
 
 ShellCommand::ShellCommand(asio::io_context& io, const std::string& command, std::string mark,
-                           std::string input, std::size_t output_bytes_max,
-                           std::function<void(Result)> done)
-    : to_(io),
-      from_(io),
+                           std::string_view input, std::optional<std::size_t> output_bytes_max,
+                           std::function<void(Result)> done, const Variables& variables)
+    : from_(io),
       mark_(std::move(mark)),
-      input_(std::move(input)),
-      output_bytes_max_(output_bytes_max),
-      chunk_(pipe_read_bytes, '\0'),
+      output_bytes_max_(output_bytes_max.value_or(0)),
       done_(std::move(done)) {
-  Pipe in;
-  Pipe out;
-  pid_ = spawn(command, mark_, in, out);
-  to_.assign(in.release(1));
-  from_.assign(out.release(0));
-  to_.non_blocking(true);
+  const InputFile in(input);
+  std::optional<Pipe> out;
+  if (output_bytes_max) out.emplace();
+  pid_ = spawn(command, environment_with(mark_, variables), in.descriptor,
+               out ? out->ends[1] : STDOUT_FILENO);
+  if (!out) return;
+  chunk_.resize(pipe_read_bytes);
+  from_.assign(out->release(0));
   from_.non_blocking(true);
-  write();
   read();
 }
 
@@ -113,19 +133,6 @@ void ShellCommand::kill() noexcept {
   if (pid_ <= 0) return;
   ::kill(-pid_, SIGKILL);
   kill_marked_processes(mark_);
-}
-
-// It need not read all of it.
-void ShellCommand::write() {
-  to_.async_wait(to_.wait_write, [this, alive = std::weak_ptr(alive_)](error_code error) {
-    if (alive.expired()) return;
-    if (!error) written_ += to_.write_some(asio::buffer(input_) + written_, error);
-    const bool goes_on = !error || error == asio::error::would_block;
-    if (goes_on && written_ < input_.size())
-      write();
-    else
-      to_.close();
-  });
 }
 
 // Only waits: what a read had taken would not be there yet when the end is told.
@@ -150,11 +157,10 @@ bool ShellCommand::take(std::size_t size) {
 bool ShellCommand::reap() {
   int status = 0;
   if (pid_ < 0 || ::waitpid(pid_, &status, WNOHANG) != pid_) return false;
-  drain();
+  if (from_.is_open()) drain();
   ::kill(-pid_, SIGKILL);  // what it has left behind
   pid_ = -1;
   result_.status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-  to_.close();
   from_.close();
   const auto done = std::move(done_);
   done(std::move(result_));

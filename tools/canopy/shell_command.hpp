@@ -4,9 +4,11 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <sys/types.h>
 
 #include <boost/asio/io_context.hpp>
@@ -22,11 +24,16 @@ class ShellCommand {
     bool cut = false;    // there was more: it was killed for that
   };
 
+  // Changes to this program's environment. A variable without a value is removed.
+  using Variables = std::map<std::string, std::optional<std::string>, std::less<>>;
+
   // Starts it, in a process group of its own, with `mark` (NAME=VALUE, another one for
   // each) in its environment. `done` is the last call, unless the object goes before.
+  // Without `output_bytes_max`, it writes to this program's standard output.
   // Throws Failure if it cannot be started.
   ShellCommand(boost::asio::io_context& io, const std::string& command, std::string mark,
-               std::string input, std::size_t output_bytes_max, std::function<void(Result)> done);
+               std::string_view input, std::optional<std::size_t> output_bytes_max,
+               std::function<void(Result)> done, const Variables& variables = {});
   // Kills it.
   ~ShellCommand();
   ShellCommand(const ShellCommand&) = delete;
@@ -41,17 +48,13 @@ class ShellCommand {
   bool reap();
 
  private:
-  void write();
   void read();
   bool take(std::size_t size);
   void drain();
 
-  boost::asio::posix::stream_descriptor to_;
   boost::asio::posix::stream_descriptor from_;
   pid_t pid_ = -1;
   std::string mark_;
-  std::string input_;
-  std::size_t written_ = 0;  // of it
   std::size_t output_bytes_max_;
   std::string chunk_;
   Result result_;

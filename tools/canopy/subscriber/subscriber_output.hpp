@@ -2,7 +2,8 @@
 // reports to the daemon how much of that has been read.
 //
 // The reports let the daemon tell a slow reader from a stopped one, and share anycasts by backlog.
-// Bytes still in a pipe count as unread. While the buffer is full, nothing is read from the daemon.
+// Bytes still in a pipe or socket count as unread. While the buffer is full, nothing is read from
+// the daemon.
 #pragma once
 
 #include <chrono>
@@ -13,6 +14,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "canopy/client.hpp"
+#include "canopy/descriptor_watch.hpp"
 
 namespace canopy::tools {
 
@@ -35,10 +37,16 @@ class SubscriberOutput {
 
   // Bytes of output so far, and how many of them the reader has taken.
   std::uint64_t appended() const noexcept { return written_ + buffer_.size(); }
+  std::uint64_t written() const noexcept { return written_; }
   std::uint64_t consumed() const noexcept { return read_; }
+  // Brings consumed() up to date.
+  void count_read();
+  // Drops the output from this offset on, which must not have been written.
+  void truncate(std::uint64_t end);
 
-  // Writes the rest, blocking. Throws like print(), as the event loop may.
-  void drain();
+  // Writes the rest, blocking, until a stop is overdue. Returns false if some is left. Throws like
+  // print(), as the event loop may.
+  bool drain();
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -50,12 +58,13 @@ class SubscriberOutput {
 
   void write();
   std::size_t write_piece(std::string_view text);
-  void count_read();
+  std::uint64_t unread_bytes();
   void report();
 
   Client& client_;
   std::string delimiter_;
   boost::asio::posix::stream_descriptor pipe_;  // non-blocking; closed unless the output is a pipe
+  std::optional<DescriptorWatch> socket_;       // set if the output is a socket
   boost::asio::steady_timer timer_;
   bool seekable_;
   std::string buffer_;
@@ -66,6 +75,7 @@ class SubscriberOutput {
   std::uint32_t anycasts_unread_ = 0;
   Clock::time_point read_at_;
   bool writing_ = false;
+  bool write_failed_ = false;
   bool paused_ = false;
   bool timer_set_ = false;
 };

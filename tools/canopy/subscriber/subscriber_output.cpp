@@ -1,16 +1,20 @@
-#include "canopy/subscriber_output.hpp"
+#include "canopy/subscriber/subscriber_output.hpp"
 
 #include <algorithm>
 #include <cerrno>
 #include <climits>
+#include <sys/epoll.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 
 #include <boost/asio/post.hpp>
 #include <fcntl.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include "canopy/output.hpp"
+#include "canopy/stop_signals.hpp"
 
 namespace canopy::tools {
 namespace {
@@ -27,7 +31,9 @@ SubscriberOutput::SubscriberOutput(Client& client, std::string delimiter)
       timer_(client.io()),
       seekable_(::lseek(STDOUT_FILENO, 0, SEEK_CUR) >= 0) {
   struct stat status {};
-  if (::fstat(STDOUT_FILENO, &status) != 0 || !S_ISFIFO(status.st_mode)) return;
+  if (::fstat(STDOUT_FILENO, &status) != 0) return;
+  if (S_ISSOCK(status.st_mode)) socket_.emplace(client.io(), STDOUT_FILENO, EPOLLOUT);
+  if (!S_ISFIFO(status.st_mode)) return;
   // Opening it again keeps O_NONBLOCK away from the other processes that share the pipe.
   const int reopened = ::open("/proc/self/fd/1", O_WRONLY | O_NONBLOCK | O_CLOEXEC);
   if (reopened >= 0) pipe_.assign(reopened);
@@ -52,7 +58,20 @@ void SubscriberOutput::commit(const Progress& progress) {
   if (!std::exchange(writing_, true)) boost::asio::post(client_.io(), [this] { write(); });
 }
 
-void SubscriberOutput::drain() { print(std::exchange(buffer_, {})); }
+void SubscriberOutput::truncate(std::uint64_t end) {
+  if (end < appended()) buffer_.resize(end - written_);
+}
+
+bool SubscriberOutput::drain() {
+  while (!buffer_.empty() && !stop_overdue()) {
+    const std::size_t size = write_piece(buffer_);
+    buffer_.erase(0, size);
+    written_ += size;
+    pollfd output{STDOUT_FILENO, POLLOUT, 0};
+    if (size == 0) ::poll(&output, 1, -1);  // an overdue stop interrupts it
+  }
+  return buffer_.empty();
+}
 
 void SubscriberOutput::write() {
   // Blocking writes must leave time for the reports.
@@ -69,6 +88,8 @@ void SubscriberOutput::write() {
   if (buffer_.empty()) {
     writing_ = false;
     if (std::exchange(paused_, false)) client_.set_reading(true);
+  } else if (size == 0 && socket_) {
+    socket_->wait([this] { write(); });
   } else if (size == 0) {
     pipe_.async_wait(boost::asio::posix::stream_descriptor::wait_write,
                      [this](boost::system::error_code error) {
@@ -89,19 +110,33 @@ std::size_t SubscriberOutput::write_piece(std::string_view text) {
     if (end == std::string_view::npos) end = text.find(delimiter_);
     if (end != std::string_view::npos) text = text.substr(0, end + delimiter_.size());
   }
-  if (pipe_.is_open()) {
-    const ssize_t written = ::write(pipe_.native_handle(), text.data(), text.size());
+  if (pipe_.is_open() || socket_) {
+    const ssize_t written = socket_ ? ::send(STDOUT_FILENO, text.data(), text.size(), MSG_DONTWAIT)
+                                    : ::write(pipe_.native_handle(), text.data(), text.size());
     if (written >= 0) return static_cast<std::size_t>(written);
     if (errno == EAGAIN) return 0;
+    write_failed_ = true;
   }
   print(text);
   return text.size();
 }
 
+// An upper bound: a socket counts its bookkeeping too, and other writers may share the output.
+std::uint64_t SubscriberOutput::unread_bytes() {
+  int bytes = 0;
+  if (pipe_.is_open()) ::ioctl(pipe_.native_handle(), FIONREAD, &bytes);
+  if (socket_) {
+    ::ioctl(STDOUT_FILENO, TIOCOUTQ, &bytes);
+    // A reader that closes its socket discards what it has not read, which raises an error here.
+    pollfd output{STDOUT_FILENO, 0, 0};
+    if (write_failed_ || ::poll(&output, 1, 0) < 0 || (output.revents & POLLERR) != 0)
+      return written_;
+  }
+  return static_cast<std::uint64_t>(bytes);
+}
+
 void SubscriberOutput::count_read() {
-  int in_pipe = 0;
-  if (pipe_.is_open()) ::ioctl(pipe_.native_handle(), FIONREAD, &in_pipe);
-  const std::uint64_t read = written_ - std::min(written_, static_cast<std::uint64_t>(in_pipe));
+  const std::uint64_t read = written_ - std::min(written_ - read_, unread_bytes());
   if (read_ < read) read_at_ = Clock::now();
   // Empty payloads without a delimiter make a stretch of no bytes.
   while (!unread_.empty() && (read_ < read || unread_.front().end == read_)) {

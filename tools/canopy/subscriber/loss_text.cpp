@@ -1,4 +1,4 @@
-#include "canopy/loss_text.hpp"
+#include "canopy/subscriber/loss_text.hpp"
 
 #include <fmt/format.h>
 

@@ -1,0 +1,75 @@
+#include "canopy/subscriber/message_command.hpp"
+
+#include <cctype>
+#include <csignal>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "canopy/shell_command.hpp"
+#include "canopy/stop_signals.hpp"
+#include "canopy/values.hpp"
+
+namespace canopy::tools {
+namespace {
+
+constexpr std::string_view header_variable_prefix = "CANOPY_HEADER_";
+
+std::string header_variable(std::string_view key) {
+  std::string name(header_variable_prefix);
+  for (const unsigned char c : key)
+    name += std::isalnum(c) != 0 ? static_cast<char>(std::toupper(c)) : '_';
+  return name;
+}
+
+ShellCommand::Variables message_variables(const std::string& group, const control::Message& message,
+                                          const wire::Headers& headers) {
+  ShellCommand::Variables variables;
+  // This program may itself be the command for another message.
+  for (char** entry = environ; *entry != nullptr; ++entry)
+    if (const std::string_view text(*entry); text.starts_with(header_variable_prefix))
+      variables[std::string(text.substr(0, text.find('=')))] = std::nullopt;
+  for (const auto& [key, value] : headers)
+    if (value.find('\0') == std::string::npos) variables[header_variable(key)] = value;
+  const control::MessageId& id = message.id();
+  variables["CANOPY_GROUP"] = group;
+  variables["CANOPY_MESSAGE_ID"] =
+      fmt::format("{}-{}-{}", to_hex(id.publisher()), id.incarnation(), id.sequence());
+  variables["CANOPY_EPOCH"] = std::to_string(message.epoch());
+  variables["CANOPY_POSITION"] = std::to_string(message.position());
+  variables["CANOPY_STORED_AT_MS"] = std::to_string(message.stored_at_ms());
+  return variables;
+}
+
+}  // namespace
+
+MessageCommand::MessageCommand(std::string command)
+    : command_(std::move(command)), children_(io_, SIGCHLD) {
+  watch_children();
+}
+
+// The signal only has to wake the loop.
+void MessageCommand::watch_children() {
+  children_.async_wait([this](boost::system::error_code error, int) {
+    if (!error) watch_children();
+  });
+}
+
+int MessageCommand::run(const std::string& group, const control::Message& message,
+                        const wire::Headers& headers, std::string_view payload) {
+  // Other subscribers may be running a command for the same message, so its id cannot be the mark.
+  const std::string mark = fmt::format("CANOPY_RUN={}-{}", ::getpid(),
+                                       std::chrono::steady_clock::now().time_since_epoch().count());
+  int status = 0;
+  ShellCommand child(
+      io_, command_, mark, payload, std::nullopt,
+      [&status](const ShellCommand::Result& result) { status = result.status; },
+      message_variables(group, message, headers));
+  while (!child.reap()) {
+    if (stop_overdue()) child.kill();
+    io_.run_one_for(std::chrono::milliseconds(50));
+  }
+  return status;
+}
+
+}  // namespace canopy::tools

@@ -1,0 +1,35 @@
+// The command of `canopy join --exec`, which runs once for each message.
+//
+// It has an event loop of its own. While it runs, nothing is read from the daemon, so later
+// messages wait there.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/signal_set.hpp>
+
+#include "overlay/wire/content.hpp"
+#include "overlay/wire/control_codec.hpp"
+
+namespace canopy::tools {
+
+class MessageCommand {
+ public:
+  explicit MessageCommand(std::string command);
+
+  // Blocks, and returns the exit status. A command that is still running when a stop is overdue
+  // (stop_signals.hpp) is killed. Throws Failure if it cannot be started.
+  int run(const std::string& group, const control::Message& message, const wire::Headers& headers,
+          std::string_view payload);
+
+ private:
+  void watch_children();
+
+  std::string command_;
+  boost::asio::io_context io_;
+  boost::asio::signal_set children_;
+};
+
+}  // namespace canopy::tools
