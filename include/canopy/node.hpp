@@ -167,8 +167,8 @@ class Node {
   // Becomes a member. Complete when this node is in the tree: what anybody
   // publishes from then on arrives.
   //
-  // Completion: void(error_code, Subscription). bad_name, name_conflict, limit,
-  // denied (by the group's access list), no_such_group (it was deleted), timed_out.
+  // Completion: void(error_code, Subscription). bad_name, name_conflict, limit, denied (by its
+  // access list), no_such_group (it was deleted; a replay also never creates one), timed_out.
   // Cancellation gives the membership up.
   template <class Token>
   auto async_join(GroupName group, JoinOptions options, Token&& token) {

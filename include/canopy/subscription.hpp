@@ -68,8 +68,8 @@ struct JoinOptions {
   // the node's default.
   std::optional<FlowPolicy> flow = {};
   std::string name = {};  // identifies a slow subscriber in logs and in Node::async_tree
-  // Continues after an earlier Subscription::position(), and overrides `last`. An ordered group
-  // replays what its peers still retain. Everything else is reported as Gap or Lost.
+  // Continues after an earlier Subscription::position(). An ordered group replays what its peers
+  // retain. The rest is reported as Gap or Lost, and `last` applies only if no replay follows that.
   std::optional<StreamPosition> resume_after = {};
   // The name is a pattern (pattern.hpp). The subscription receives from every matching group that
   // this node or `token` may join, including groups that appear later, and Message::group names the
