@@ -83,8 +83,8 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
     message.count = writer.count();
     message.id.sequence = sequence += message.count;
     message.body = writer.finish().body;
-    appender.append(message, std::move(labels), [this](errc error, auto runs) {
-      EXPECT_EQ(error, errc{});
+    appender.append(message, std::move(labels), [this](auto error, auto runs) {
+      EXPECT_FALSE(error);
       for (const scribe::StoredRun& run : runs)
         for (std::uint32_t left = run.count; left > 0; --left)
           placed.push_back({run.last.sequence + 1 - left, run.repeated});
