@@ -165,6 +165,19 @@ class Http(TopicCase):
         self.assertEqual([post.body for post in self.endpoint.posts["/a"]], ["bad"] * 21 + ["good"])
         self.assertEqual(self.stats()["suspensions"], 0)
 
+    def test_a_good_message_ends_a_suspension_that_refused_ones_caused(self):
+        self.start("--sns-suspension=30s")
+        self.confirmed("/a", 500, DeliveryPolicy=immediate_retries(0))
+        for _ in range(10):
+            self.publish("bad")
+        self.wait_for_count("suspensions", 1)
+        self.endpoint.statuses["/a"] = [200]
+        self.publish("older")
+        self.publish("newest")
+        self.settle()
+        self.assertEqual([post.body for post in self.endpoint.posts["/a"]],
+                         ["bad"] * 10 + ["newest", "older"])
+
     def test_a_message_passes_one_whose_retry_hangs(self):
         self.start("--sns-http-timeout=5min")
         self.confirmed("/a", 500, HANG, 200, DeliveryPolicy=immediate_retries(5))

@@ -177,9 +177,71 @@ TEST(TopicService, ADeadEndpointIsProbedRarelyAndItsBacklogExpires) {
   scene.endpoint_failure_rate = 1;
   for (int i = 0; i < 700; ++i) scene.publish("m");
   scene.host.run_for(minute * 3 / 2);
-  EXPECT_EQ(scene.posts.size(), 20U);
+  const auto posts_within = [&scene](Millis span) {
+    const Millis end = scene.post_times.at(0) + span;
+    return std::ranges::count_if(scene.post_times, [end](Millis time) { return time < end; });
+  };
+  // Ten messages before each suspension, and a probe every 6 s during it.
+  EXPECT_EQ(posts_within(59'000), 10 + 9);
+  EXPECT_EQ(posts_within(87'000), 10 + 9 + 10 + 4);
   EXPECT_EQ(scene.stored("r"), 700U);
   scene.host.run_for(61 * minute);
+  EXPECT_EQ(scene.stored("dr"), 0U);
+  EXPECT_LT(scene.posts.size(), 63U * 21);
+}
+
+// An endpoint that refuses the message "bad" and accepts all others.
+struct SelectiveEndpoint : Scene {
+  explicit SelectiveEndpoint(std::uint64_t seed = 1) : Scene("t", seed) {
+    ask("ConfirmSubscription", subscribe_endpoint(R"("numRetries":0)"));
+    host.endpoint = [this](const HttpPost& post) {
+      posts.emplace_back(post.body.view());
+      return Attempt{posts.back() == "bad" ? Attempt::retry : Attempt::delivered};
+    };
+  }
+
+  void publish_many(const std::string& text, std::uint64_t count) {
+    while (count-- > 0) publish(text);
+  }
+
+  std::uint64_t accepted() const { return std::ranges::count(posts, "good"); }
+};
+
+TEST(TopicService, GoodMessagesPassARunOfRefusedOnes) {
+  for (std::uint64_t seed = 0; seed < seeds_or(30); ++seed) {
+    SelectiveEndpoint scene(seed);
+    const std::uint64_t before = scene.host.random.below(50);
+    const std::uint64_t after = 1 + scene.host.random.below(100);
+    scene.publish_many("good", before);
+    scene.publish_many("bad", 10 + scene.host.random.below(300));
+    scene.host.run_for(scene.host.random.below(2) * scene.host.random.below(2 * minute));
+    scene.publish_many("good", after);
+    scene.host.run_for(10'000);
+    ASSERT_EQ(scene.accepted(), before + after) << "seed " << seed;
+  }
+}
+
+TEST(TopicService, AFailedProbeUsesUpNoRetry) {
+  SelectiveEndpoint scene;
+  scene.publish_many("bad", 30);
+  scene.host.run_for(minute / 2);
+  EXPECT_GT(scene.posts.size(), 12U);
+  EXPECT_EQ(scene.ask("GetTopicStats").at("suspensions"), 1);
+  EXPECT_EQ(scene.ask("GetTopicStats").at("dropped"), 10);
+}
+
+TEST(TopicService, NoMessageExpiresUntriedWhileTheEndpointAcceptsOthers) {
+  SelectiveEndpoint scene;
+  // Neither the oldest messages nor the probes reach the good ones within the retention period.
+  scene.publish_many("bad", 1'000);
+  scene.publish_many("good", 5);
+  scene.publish_many("bad", 300);
+  scene.host.run_for(30 * minute);
+  scene.publish("good");
+  scene.host.run_for(29 * minute);
+  EXPECT_EQ(scene.accepted(), 1U);
+  scene.host.run_for(3 * minute);
+  EXPECT_EQ(scene.accepted(), 6U);
   EXPECT_EQ(scene.stored("dr"), 0U);
 }
 

@@ -1,10 +1,12 @@
 // The stored deliveries for one destination, ordered by the time at which they are due. Memory
-// holds only a read position and the keys of the deliveries that are being attempted.
+// holds only a read position, the keys of the deliveries that are being attempted, and those of up
+// to 256 of the newest, because the store cannot be read backwards.
 #pragma once
 
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "storage/topic/state/topic.hpp"
@@ -18,6 +20,8 @@ class Backlog {
     Delivery delivery;
   };
 
+  using OnTaken = std::function<void(std::vector<Entry>&)>;
+
   // `on_added` is called whenever a new delivery can be read.
   Backlog(Topic& topic, std::uint64_t id, Task on_added);
 
@@ -26,10 +30,14 @@ class Backlog {
   // No delivery that has not been taken is due before this time.
   std::optional<Millis> next_due() const;
 
-  // Deliveries with the same due time keep their order.
-  void add(const Delivery& delivery, Millis due);
+  // Deliveries with the same due time keep their order. `probe` offers it to take_probe().
+  void add(const Delivery& delivery, Millis due, bool probe = false);
   // Takes deliveries that are due, possibly none. Requires next_due(), and one call at a time.
-  void take(std::size_t count_max, std::function<void(std::vector<Entry>&)> done);
+  void take(std::size_t count_max, OnTaken done);
+  // Like take(), for the newest delivery that was offered as a probe. Each is offered only once.
+  // Requires has_probe().
+  void take_probe(OnTaken done);
+  bool has_probe() const noexcept { return !probes_.empty(); }
   // Each taken entry must be removed or put back.
   void remove(const std::string& key);
   void put_back(const std::string& key);
@@ -47,6 +55,7 @@ class Backlog {
   // Reads start here, so that they do not pass erased records. Empty if nothing is unread.
   std::string unread_;
   std::set<std::string> taken_;
+  std::set<std::pair<std::uint64_t, std::uint64_t>> probes_;  // due time and number
   Lifetime lifetime_;
 };
 

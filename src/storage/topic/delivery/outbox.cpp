@@ -13,7 +13,7 @@ Outbox::Outbox(Topic& topic, std::uint64_t id, Slots& slots, Settle settle)
 void Outbox::poll() {
   const auto due = backlog_.next_due();
   if (starting_ || !due || !has_capacity()) return;
-  const Millis time = std::max(*due, paused_until_);
+  const Millis time = std::max(*due, earliest_start());
   const Millis now = topic_.host.now();
   if (time <= now) {
     starting_ = true;
@@ -33,13 +33,20 @@ void Outbox::resume() {
   poll();
 }
 
-void Outbox::take(std::size_t count_max,
-                  std::function<void(std::vector<Backlog::Entry>&)> attempt) {
-  backlog_.take(count_max, [this, attempt = std::move(attempt)](std::vector<Backlog::Entry>& due) {
+void Outbox::take(std::size_t count_max, Backlog::OnTaken attempt) {
+  backlog_.take(count_max, then_poll(std::move(attempt)));
+}
+
+void Outbox::take_probe(Backlog::OnTaken attempt) {
+  backlog_.take_probe(then_poll(std::move(attempt)));
+}
+
+Backlog::OnTaken Outbox::then_poll(Backlog::OnTaken attempt) {
+  return [this, attempt = std::move(attempt)](std::vector<Backlog::Entry>& due) {
     if (!due.empty()) attempt(due);
     starting_ = false;
     poll();
-  });
+  };
 }
 
 // A dead letter is committed before its original is erased.

@@ -28,10 +28,13 @@ class Outbox {
 
  protected:
   virtual bool has_capacity() const = 0;
-  // Must call take().
+  // No attempt starts before this time.
+  virtual Millis earliest_start() const { return paused_until_; }
+  // Must call take() or take_probe().
   virtual void start(const Slot& slot) = 0;
 
-  void take(std::size_t count_max, std::function<void(std::vector<Backlog::Entry>&)> attempt);
+  void take(std::size_t count_max, Backlog::OnTaken attempt);
+  void take_probe(Backlog::OnTaken attempt);
   void settle(const Backlog::Entry& entry, const Attempt& attempt);
   Millis jittered(Millis delay);
 
@@ -44,6 +47,8 @@ class Outbox {
 
  private:
   static constexpr Millis no_timer = std::numeric_limits<Millis>::max();
+
+  Backlog::OnTaken then_poll(Backlog::OnTaken attempt);
 
   const Settle settle_;
   bool starting_ = false;  // waits for a slot or a read
