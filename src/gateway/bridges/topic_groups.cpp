@@ -31,6 +31,8 @@ void publish_chain(const detail::NodeRef& node, const topic::GroupBatch& batch,
   options.chain = system_entropy() | 1U;
   for (std::size_t i = 0; i < batch.deliveries.size(); ++i) {
     const topic::Delivery& delivery = batch.deliveries[i];
+    // A durable group recognizes a repeat after a crash. Several subscriptions may feed one log.
+    options.id = batch.subscription_arn + '/' + delivery.message_id;
     // The trail comes first, because a bridge keeps only the first few headers.
     options.headers = {{std::string(topic::trail_header), delivery.trail}};
     for (const auto& [name, attribute] : delivery.content.attributes)

@@ -58,8 +58,9 @@ void Outboxes::send(const Subscription& subscription, std::vector<Delivery> deli
   if (subscription.target_queue)
     return send_to_queue(topic_, *subscription.target_queue, contents_of(std::move(deliveries)),
                          std::move(done));
-  topic_.host.publish({subscription.endpoint, subscription.trusted, std::move(deliveries)},
-                      std::move(done));
+  topic_.host.publish(
+      {subscription.endpoint, subscription.trusted, std::move(deliveries), subscription.arn},
+      std::move(done));
 }
 
 // Takes the subscription's number, because it may be deleted while the signing key is fetched.

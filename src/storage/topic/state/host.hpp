@@ -36,6 +36,7 @@ struct GroupBatch {
   std::string group;
   bool trusted = false;  // may use this peer's own right to publish
   std::vector<Delivery> deliveries;
+  std::string subscription_arn;
 };
 
 class Host {
