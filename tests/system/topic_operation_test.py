@@ -33,6 +33,24 @@ class Operation(TopicCase):
         with self.assertRaisesRegex(AssertionError, "Topic does not exist.*canopy topic ls"):
             self.topic("rm", "t")
 
+    def test_a_queue_is_subscribed_by_its_url(self):
+        self.start()
+        west = self.client(region="eu-west-1")
+        url = west.create_queue(QueueName="q")["QueueUrl"]
+        arn = self.topic("subscribe", "t", "sqs", url, "--raw")["subscribed"]
+        self.assertEqual(self.attributes(arn)["Endpoint"], f"arn:aws:sqs:eu-west-1:{ACCOUNT}:q")
+        self.publish()
+        self.assertEqual(self.bodies(), [])
+        self.assertEqual(west.receive_message(QueueUrl=url)["Messages"][0]["Body"], "m")
+        with self.assertRaisesRegex(AssertionError, "is not a queue of this daemon"):
+            self.topic("subscribe", "t", "sqs", url + "-none")
+
+    def test_a_message_that_is_too_long_is_told_which_limit_applies(self):
+        self.start()
+        self.set_topic("MaximumMessageSize", "1024")
+        with self.assertRaisesRegex(AssertionError, "Message too long.*MaximumMessageSize"):
+            self.canopy("topic", "publish", "t", "x" * 1025)
+
     def test_the_operator_is_warned_of_a_subscription_that_cannot_deliver(self):
         refusal = "the policy of the queue 'q' does not admit the topic"
         declared = ["--credentials", self.keys, "--subscription", "t sqs q"]
@@ -103,6 +121,21 @@ class Groups(TopicCase):
             self.assertEqual([(one["Body"], one["MessageAttributes"]["k"]) for one in messages],
                              [(f"from the {place}", attribute("v"))
                               for place in ("topic", "group")])
+
+    def test_a_durable_group_knows_each_delivery_by_an_id(self):
+        self.start(data=True)
+        self.canopy("create", "log", "--mode", "durable", "--subjects", "log.>")
+        arns = {name: json.loads(self.canopy("topic", "subscribe", "t", "canopy", name, "--raw",
+                                             "--json"))["subscribed"]
+                for name in ("log.a", "log.b")}
+        ids = [self.publish(text)["MessageId"] for text in "xy"]
+        self.wait_for_count("delivered", 4)
+        # This is what the gateway sends again if it crashes before it has erased the delivery.
+        for name, arn in arns.items():
+            repeat = self.canopy("publish", name, "x", "--id", f"{arn}/{ids[0]}", "--json")
+            self.assertTrue(json.loads(repeat)["duplicate"])
+        stored = self.canopy("join", "log", "--from", "earliest", "--until-end")
+        self.assertCountEqual([line[-1] for line in stored.splitlines()], "xxyy")
 
     def test_a_bridge_survives_a_restart_and_goes_with_its_topic(self):
         self.start("--queue=q.fifo", "--subscription=t.fifo sqs q.fifo RawMessageDelivery=true",

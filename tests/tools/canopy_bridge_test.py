@@ -167,6 +167,18 @@ class BridgeTest(DaemonCase):
         self.output("bridge", "rm", self.name, "nowhere", status=1)
         self.assertIn("there is no queue nowhere", self.complaint)
 
+    def test_a_queue_of_another_region_is_listed_as_remove_takes_it(self):
+        url = self.ask("queue", "create", self.name, "--region", "eu-west-1")["url"]
+        self.output("bridge", "add", self.name, url)
+        rows = [line.split()[:2] for line in self.output("bridge", "list").splitlines()]
+        self.assertIn([self.name, url], rows)
+        self.assertEqual(self.bridge()["queue"], self.name)
+        self.output("queue", "stats", self.name, status=1)
+        self.assertIn("for a queue in another region, give --region", self.complaint)
+        self.output("bridge", "remove", self.name, self.name, status=1)
+        self.assertIn("for a queue in another region, give its URL", self.complaint)
+        self.output("bridge", "remove", self.name, url)
+
     def test_there_are_only_so_many(self):
         self.bridged()
         left = 64 - len(self.ask("bridge", "list")["bridges"])

@@ -29,7 +29,8 @@ std::string with_filter(const std::string& group, const std::string& filter) {
                                   queue.substr(queue.rfind(':') + 1)),
                       failure);
       throw Failure(fmt::format("there is no queue {0}: list queues with `canopy queue ls`, or "
-                                "create it with `canopy queue create {0}`",
+                                "create it with `canopy queue create {0}`; for a queue in another "
+                                "region, give its URL",
                                 name_of(queue)),
                     failure);
     case errc::no_such_bridge:
@@ -69,11 +70,14 @@ void print_bridges(const control::Bridges& all, const std::string& cluster) {
       {"GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE", "UNSEEN", "LOST", "REFUSED", "STATE"}};
   for (const control::Bridge& bridge : all.bridges()) {
     const control::BridgeCounts& counts = bridge.counts();
+    // A name alone means the daemon's region, also to `bridge remove`.
+    const std::string& queue =
+        names_region(bridge.queue_url()) ? bridge.queue_url() : bridge.queue();
     rows.push_back({with_filter(display_name(from_proto(bridge.group()), cluster), bridge.filter()),
-                    bridge.queue(), std::to_string(counts.sent()),
-                    std::to_string(counts.duplicates()), std::to_string(counts.late()),
-                    std::to_string(counts.unseen()), std::to_string(counts.lost()),
-                    std::to_string(counts.refused()), state_of(bridge)});
+                    queue, std::to_string(counts.sent()), std::to_string(counts.duplicates()),
+                    std::to_string(counts.late()), std::to_string(counts.unseen()),
+                    std::to_string(counts.lost()), std::to_string(counts.refused()),
+                    state_of(bridge)});
   }
   print(table(rows));
 }

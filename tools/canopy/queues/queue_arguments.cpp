@@ -135,7 +135,8 @@ class QueueParser::Words {
   }
 
   void add_list() {
-    cli::Command command = add("ls", "List the queues and how many messages are in them", list_);
+    cli::Command command =
+        add("ls", "List the queues of one region, with their message counts", list_);
     command.also_called("list");
     command.option("prefix", list_.prefix, "List only queues with this name prefix")
         .value_name("PREFIX");

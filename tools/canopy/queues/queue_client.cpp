@@ -1,5 +1,6 @@
 #include "canopy/queues/queue_client.hpp"
 
+#include <array>
 #include <memory>
 #include <utility>
 
@@ -60,7 +61,8 @@ Failure failure_of(const std::string& queue, const std::string& json) {
             code};
   if (code == "QueueDoesNotExist" && !name.empty())
     return {fmt::format("there is no queue {0}: list queues with `canopy queue ls`, or create it "
-                        "with `canopy queue create {0}`",
+                        "with `canopy queue create {0}`; for a queue in another region, give "
+                        "--region",
                         name),
             code};
   if (code == "UnknownOperationException")
@@ -151,6 +153,17 @@ std::string name_of(std::string_view queue) {
   return std::string(queue.substr(queue.rfind('/') + 1));
 }
 
+bool names_region(std::string_view url) {
+  std::array<std::string_view, 4> from_end;
+  for (std::string_view& segment : from_end) {
+    const std::size_t slash = url.rfind('/');
+    if (slash == std::string_view::npos) break;
+    segment = url.substr(slash + 1);
+    url = url.substr(0, slash);
+  }
+  return from_end[1].find('_') != std::string_view::npos || from_end[3] == "queue";
+}
+
 std::string_view host_of(std::string_view queue) {
   const std::size_t scheme = queue.find("://");
   if (scheme == std::string_view::npos) return {};
@@ -166,6 +179,15 @@ void tell_of_another_host(std::string_view queue, std::string_view own_url) {
   if (asked.host.empty() || (same && asked.port == gateway.port)) return;
   complain(fmt::format("note: ignoring the host {} and using this daemon's gateway, {}",
                        host_of(queue), host_of(own_url)));
+}
+
+void look_at_host(QueueClient& queues) {
+  if (host_of(queues.queue()).empty()) return;
+  json::object parameters;
+  parameters["QueueName"] = name_of(queues.queue());
+  const QueueReply reply = queues.ask("GetQueueUrl", json::serialize(parameters));
+  if (reply.failure) return;  // the command will say it, or it is another account's
+  tell_of_another_host(queues.queue(), text_of(reply.object(), "QueueUrl"));
 }
 
 std::string text_of(const json::object& object, std::string_view member) {

@@ -60,11 +60,16 @@ void require_utf8(std::string_view what, std::string_view text);
 // The last step of a queue's URL.
 std::string name_of(std::string_view queue);
 
+// Whether a URL from the daemon ends in /ACCOUNT_REGION/NAME or /queue/REGION/ACCOUNT/NAME.
+bool names_region(std::string_view url);
+
 // HOST:PORT of a queue's URL; empty if it names none.
 std::string_view host_of(std::string_view queue);
 // A URL's path alone says which queue is meant, one of the daemon's in any case: says so if the
 // host is not where the daemon's gateway listens, as one of its queues' URLs tells.
 void tell_of_another_host(std::string_view queue, std::string_view own_url);
+// The same for the client's queue, after asking the daemon for its URL.
+void look_at_host(QueueClient& queues);
 
 // A member that is text; empty if it is not there.
 std::string text_of(const boost::json::object& object, std::string_view member);

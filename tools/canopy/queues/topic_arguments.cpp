@@ -19,7 +19,7 @@ void declare_topic_subscribe(cli::Command command, TopicCommand& into) {
   command.option("protocol", into.protocol, "sqs, http, https or canopy")
       .required()
       .value_name("PROTOCOL");
-  command.option("endpoint", into.endpoint, "A queue's name or ARN, a URL, or a group")
+  command.option("endpoint", into.endpoint, "A queue's name, URL or ARN, an HTTP URL, or a group")
       .required()
       .value_name("ENDPOINT");
   command.flag("--raw", into.raw, "Deliver messages without the JSON envelope");

@@ -42,6 +42,12 @@ class TopicCommands {
     } catch (const Failure& failure) {
       if (failure.queue_code() == "UnknownOperationException")
         throw Failure("this daemon has no topics: upgrade canopyd", failure);
+      if (std::string_view(failure.what()).find("Message too long") != std::string_view::npos)
+        throw Failure(
+            fmt::format("{}: the text and attributes exceed the topic's MaximumMessageSize, "
+                        "or the daemon's --sns-message-size if the topic has none",
+                        failure.what()),
+            failure);
       if (failure.queue_code() != "NotFound") throw;
       throw Failure(fmt::format("{}: see `canopy topic ls`", failure.what()), failure);
     }
@@ -108,12 +114,24 @@ class TopicCommands {
     report({{"created", name}, {"arn", arn}}, fmt::format("created {}\n", arn));
   }
 
+  // The SNS API takes no queue URLs, so the daemon is asked for the ARN.
+  std::string endpoint() {
+    if (command_.protocol != "sqs" || command_.endpoint.find('/') == std::string::npos)
+      return command_.endpoint;
+    QueueClient queue = client_.of(command_.endpoint);
+    look_at_host(queue);
+    json::object parameters = queue.parameters();
+    parameters["AttributeNames"] = json::array{"QueueArn"};
+    return text_of(queue.ask("GetQueueAttributes", parameters).at("Attributes").as_object(),
+                   "QueueArn");
+  }
+
   void subscribe() {
     json::object settings = attributes();
     if (command_.raw) settings["RawMessageDelivery"] = "true";
     if (command_.filter) settings["FilterPolicy"] = *command_.filter;
     const json::object subscription = ask("Subscribe", {{"Protocol", command_.protocol},
-                                                        {"Endpoint", command_.endpoint},
+                                                        {"Endpoint", endpoint()},
                                                         {"Attributes", settings},
                                                         {"ReturnSubscriptionArn", "true"}});
     const std::string arn = text_of(subscription, "SubscriptionArn");
