@@ -148,6 +148,24 @@ class Embedded(Managing, RingCase):
         self.wait(lambda: store.depth("copy.fifo") >= 52)
         self.assertEqual(store.take_all("copy.fifo"), ["early", "late", *numbers(1, 50)])
 
+    def test_those_who_subscribed_before_the_create_resume_after_their_last_message(self):
+        store, plain = self.start_store(), self.peer("plain")
+        store.create("copy.fifo")
+        store.cli("bridge", "add", "g", "copy.fifo")
+        member = Follower(self, plain, "member", "g")
+        store.cli("create", "g", "--mode", "durable")
+        publish(store, numbers(1, 10))
+        self.wait(lambda: len(member.payloads()) == 10 and store.depth("copy.fifo") == 10)
+        store.cli("purge", "g")
+        plain.kill()
+        self.restart(store)
+        publish(store, ["11"])
+        self.restart(plain)
+        self.wait(lambda: "11" in member.payloads() and store.depth("copy.fifo") == 11)
+        self.assertEqual(member.payloads(), numbers(1, 11))
+        (bridge,) = store.query("bridge", "list")["bridges"]
+        self.assertEqual([bridge["lost"], bridge["duplicates"]], [0, 0])
+
     def test_create_says_what_it_has_not_applied(self):
         store, _ = self.pair("--max-size", "1MiB", "--allow-join", "peer:plain")
         same = run(store, "create", "g", "--mode", "durable", "--max-size", "1MiB",

@@ -112,6 +112,12 @@ class Subjects(Peers, RingCase):
                             (["--mode", "durable", "--subjects", ",".join(numbers(1, 17))], "16")]:
             self.assertIn(text, self.plain.cli("create", "g", *words, status=2))
         self.assertIn("empty segment", self.plain.cli("join", "g", "--filter", "a..b", status=2))
+        self.create("g", "o.*.paid,p.>")
+        for pattern, warns in [("typo.>", True), ("o.*", True), ("o.eu.paid.>", True), ("p", True),
+                               ("*.eu.*", False), ("o.>", False), ("p.a.b", False), ("g", False)]:
+            result = subprocess.run(command(self.plain, "join", "g", "--filter", pattern,
+                                            "--until-end"), capture_output=True, text=True)
+            self.assertEqual((result.returncode, "matches no message" in result.stderr), (0, warns))
 
 
 if __name__ == "__main__":

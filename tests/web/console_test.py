@@ -197,7 +197,8 @@ class Console(BrowserCase):
             self.browser.get(
                 f"{origin}/pubsub.html?{peer.name}#url={peer.url}&token={TOKENS['admin']}")
             self.see(text, "#log")
-        self.browser.get_log("browser")  # discards the expected CORS error
+        self.browser.get("about:blank")  # the page would keep retrying
+        self.browser.get_log("browser")  # discards the expected CORS errors
 
 
 class RelayPlan(BrowserCase):

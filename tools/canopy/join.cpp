@@ -8,6 +8,7 @@
 
 #include "canopy/commands.hpp"
 #include "canopy/descriptor_watch.hpp"
+#include "canopy/durable/filter_check.hpp"
 #include "canopy/output.hpp"
 #include "canopy/presence.hpp"
 #include "canopy/stop_signals.hpp"
@@ -53,6 +54,8 @@ class Joining {
     if (command_.until_end || !command_.filter.empty())
       context_.client.require_log_labels(command_.until_end ? "--until-end" : "--filter",
                                          context_.deadline());
+    for (const std::string& text : command_.groups)
+      warn_of_idle_filter(context_, text, command_.token, command_.filter);
     for (const std::string& text : command_.groups) add(parse_group(text));
     bool in_time = true;
     try {

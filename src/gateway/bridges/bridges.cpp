@@ -334,7 +334,7 @@ BridgeInfo Bridges::info(const Bridge& bridge) const {
   if (info.problem.empty() && bridge.counts.sent == 0 && looks_like_pattern(bridge.group.name))
     info.problem =
         "the group is taken as a literal name, because a bridge matches no wildcards: "
-        "add a bridge for each group";
+        "bridge a durable group with these --subjects instead";
   info.counts = bridge.counts;
   info.counts.lost += bridge.lost;
   return info;

@@ -34,6 +34,7 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
       tasks.emplace_back([=, this] { done(execute(action)); });
     };
     partition.has_room = partition.epochs_readable = [] { return true; };
+    partition.is_full = [] { return false; };
     partition.now = [this] { return stored.now; };
     partition.id_budget = budget;
     logs = std::make_shared<Logs>(partition);

@@ -5,6 +5,7 @@
 #include <canopy/error.hpp>
 
 #include "canopy/commands.hpp"
+#include "canopy/durable/filter_check.hpp"
 #include "canopy/output.hpp"
 #include "canopy/queues/queue_client.hpp"
 #include "canopy/values.hpp"
@@ -34,8 +35,9 @@ std::string with_filter(const std::string& group, const std::string& filter) {
                                 name_of(queue)),
                     failure);
     case errc::no_such_bridge:
-      throw Failure(fmt::format("there is no bridge from {} to {}: see `canopy bridge list`", group,
-                                name_of(queue)),
+      throw Failure(fmt::format("there is no bridge from {} to {}: see `canopy bridge list`, and "
+                                "give the bridge's --filter if it has one",
+                                group, name_of(queue)),
                     failure);
     case errc::limit:
       throw Failure("the daemon's bridge limit is reached: remove one with `canopy bridge remove`",
@@ -95,6 +97,7 @@ int run(Context& context, const BridgeAdd& command) {
   else
     print_line(fmt::format("bridged {} to {}", command.group, bridge.queue_url()));
   tell_of_another_host(command.queue, bridge.queue_url());
+  warn_of_idle_filter(context, command.group, {}, command.filter);
   if (!bridge.joined())
     complain(fmt::format("the daemon has not joined {} yet and will keep trying: {}", command.group,
                          state_of(bridge)));

@@ -13,7 +13,8 @@ const char* cause_text(LossCause cause) noexcept {
     case LossCause::root_change: return "the group's root failed or was cut off, and was replaced";
     case LossCause::not_subscribed:
       return "they were published while this command was not in the group";
-    case LossCause::expired: return "they have expired under the group's retention limits";
+    case LossCause::expired:
+      return "they have expired under the group's retention limits, or were purged";
     case LossCause::restored:
       return "the group's storage has gone back to an earlier state (a restore or a failover)";
     case LossCause::unknown: break;

@@ -6,6 +6,7 @@
 
 #include <boost/asio/system_executor.hpp>
 
+#include "overlay/durable/calls.hpp"
 #include "overlay/node/subscriptions/message_run.hpp"
 #include "overlay/node/subscriptions/open_request.hpp"
 #include "overlay/node/subscriptions/presence_merge.hpp"
@@ -388,7 +389,8 @@ void SubscriptionState::advance_position(const Queued& queued, std::uint32_t cou
   if (const auto* message = std::get_if<Message>(&queued.event)) {
     if (message->epoch != 0 && !message->last)
       position_ = {message->epoch, message->position + count - 1};
-    if (queued.position.sequence != 0)
+    // A best-effort subscriber whose group has become durable resumes in the log.
+    if (queued.position.sequence != 0 && !durable::is_log_epoch(position_.epoch))
       position_ = {0, queued.position.sequence - (queued.count - count)};
   } else if (const auto* gap = std::get_if<Gap>(&queued.event); gap && gap->last != 0) {
     position_ = {gap->epoch, gap->last};

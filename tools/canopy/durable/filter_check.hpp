@@ -1,0 +1,13 @@
+// Checks a --filter against the names that a durable group stores.
+#pragma once
+
+#include "canopy/commands.hpp"
+
+namespace canopy::tools {
+
+// Warns if no message of the group can match. It says nothing unless the group's storage answers
+// within two seconds.
+void warn_of_idle_filter(Context& context, const std::string& group, const std::string& token,
+                         const std::string& filter);
+
+}  // namespace canopy::tools
