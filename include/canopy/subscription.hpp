@@ -113,10 +113,10 @@ class Subscription {
   // Yields what the queue holds, at most max_events (>= 1), as soon as there is
   // something.
   //
-  // Completion: void(error_code, std::vector<Event>). Success comes with at
-  // least one event. errc::not_joined after the last event (Detached, or
-  // leave()), errc::shutting_down when the node is gone, errc::busy if a
-  // receive is already under way, errc::cancelled.
+  // Completion: void(error_code, std::vector<Event>). Success comes with at least one event, unless
+  // JoinOptions::filter has only moved position(), which happens at most once a second.
+  // errc::not_joined after the last event (Detached, or leave()), errc::shutting_down when the node
+  // is gone, errc::busy if a receive is already under way, errc::cancelled.
   // Cancellation: total; no event is lost by it.
   // Thread-safe. The handler runs on its associated executor, by default the
   // node's, never within this call.

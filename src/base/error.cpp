@@ -121,6 +121,9 @@ std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
       return (error == errc::timed_out ? "timed out, with an unknown outcome; " : "") +
              storage_text(cause, detail);
     case ErrorCause::old_gateway:
+      if (!detail.empty())
+        return detail +
+               " needs version 0.2.0 or later on every peer of the ring: upgrade the others first";
       return "the durable group's gateway runs an earlier version without this operation: upgrade "
              "it";
   }

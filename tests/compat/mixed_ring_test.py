@@ -174,6 +174,12 @@ class SecondReleaseTest(RingCases, unittest.TestCase):
         again = new.json("create", group, "--mode", "durable", "--max-age", "1d")
         self.assertEqual((again["max_age_ms"], again["not_applied"]), (604_800_000, ["max_age"]))
 
+    def test_subjects_are_refused_and_create_nothing(self):
+        new = self.clients["new-2"]
+        error = new.json("create", "log", "--mode", "durable", "--subjects", "log.>", status=1)
+        self.assertIn("--subjects needs version 0.2.0", str(error))
+        self.assertFalse(new.json("create", "log")["existed"])
+
     def test_only_a_new_root_lets_create_take_over_from_members(self):
         new = self.clients["new-2"]
         for root in ROOTS:

@@ -66,6 +66,31 @@ class Subjects(Peers, RingCase):
         self.assertIn("no bridge", self.store.cli("bridge", "remove", "g", "eu.fifo", status=1))
         self.store.cli("bridge", "remove", "g", "eu.fifo", "--filter", "o.eu.*")
 
+    def test_filtered_readers_move_past_what_they_skip(self):
+        self.create()
+        self.store.create("rare")
+        self.store.cli("bridge", "add", "g", "rare", "--filter", "o.rare")
+        reader = Follower(self, self.plain, "reader", "g", "--consumer", "c", "--filter", "o.rare")
+        self.spawn(command(self.plain, "join", "g", "--consumer", "e", "--from", 1,
+                           "--exec", "true", "--filter", "o.rare"), stderr=subprocess.DEVNULL)
+        publish(self.plain, ["1"], group="o.rare")
+        for last in (501, 1001):  # the bridge has passed the first 500 long before the purge
+            publish(self.plain, numbers(1, 500), group="o.common")
+            expected = {"c": last, "e": last}
+            self.wait(lambda: self.plain.query("history", "g")["consumers"] == expected)
+        self.plain.cli("purge", "g", "--before", 502)
+        self.restart(self.store)
+        publish(self.plain, ["2"], group="o.rare")
+        self.wait(lambda: self.store.depth("rare") == 2 and len(reader.payloads()) >= 2)
+        self.assertEqual(reader.payloads(), ["1", "2"])
+        self.assertEqual(self.store.query("bridge", "list")["bridges"][0]["lost"], 0)
+
+    def test_an_error_names_the_log(self):
+        self.create("g", "o.>", "--allow-publish", f"token:{self.token('writer')}")
+        self.assertRegex(self.plain.cli("publish", "o.a", "x", status=1),
+                         "not stored in 'g'.*denied")
+        self.plain.cli("publish", "o.a", "x", "--token-file", self.token("writer"))
+
     def test_a_log_captures_only_the_groups_that_its_token_may_join(self):
         secret, writer = self.token("secret"), self.token("writer")
         self.plain.cli("create", "o.early", "--allow-join", f"token:{secret}")

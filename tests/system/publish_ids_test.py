@@ -49,6 +49,14 @@ class Embedded(Peers, RingCase):
         self.assertEqual(take(self.plain, 5000, "--from", 1), numbers(1, 5000))
         self.assertEqual(self.plain.query("history", "g")["last"], 5000)
 
+    def test_a_failed_input_is_completed_with_the_id_that_it_printed(self):
+        self.plain.cli("create", "g", "--mode", "durable")
+        failed = subprocess.run(command(self.plain, "publish", "g", "--lines"), text=True,
+                                input="1\n2\n" + "x" * (2**20 + 1), capture_output=True)
+        self.assertEqual(failed.returncode, 1)
+        publish(self.plain, numbers(1, 3), "--id", failed.stderr.split("--id ")[1].split()[0])
+        self.assertEqual(self.plain.cli("join", "g", "--from", 1, "--until-end"), "1\n2\n3\n")
+
     def kill_while_publishing(self, name, *settings):
         count, kills = (600_000, 10) if FULL else (120_000, 4)
         lines = numbers(1, count, 60)

@@ -93,14 +93,17 @@ class Durable(WebCase):
         events = [stream.next(), stream.next()]
         self.assertEqual([(one["group"], one["position"]) for one in events],
                          [("shop.a", 1), ("shop.b", 3)])
-        resumed = self.events(self.a, "shop", headers={"Last-Event-ID": stream.last_id})
+        first = stream.last_id
+        self.assertEqual(stream.next()["position"], 4)
+        self.assertEqual(stream.next(), {"event": "skipped", "after": first[:-1] + "5"})
+        resumed = self.events(self.a, "shop", headers={"Last-Event-ID": first})
         self.assertEqual([resumed.next()["group"] for _ in range(2)], ["shop.c", "cart.b"])
         self.assert_refused(self.a.call(group_path("shop", "events?filter=a..b")), 400, "filter")
 
     def test_clients_cannot_write_to_a_log_with_the_rights_of_the_daemon(self):
         self.a.canopy("create", "own", "--mode", "durable", "--subjects", "own.*",
                       "--allow-publish", "peer:a")
-        self.assertEqual(self.a.call(group_path("own.x", "messages"), "x")[0], 403)
+        self.assert_refused(self.a.call(group_path("own.x", "messages"), "x"), 403, "in 'own'")
 
     def test_a_replay_has_the_time_that_a_live_stream_of_the_same_message_lacked(self):
         async def over_websocket():

@@ -148,6 +148,7 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         self.assertEqual([(event["group"], event["payload"]) for event in events], sent)
         again = await writer.ok("publish", group="kept.3", payload="x", id="7")
         self.assertEqual([again["position"], again["duplicate"]], [8, True])
+        self.assertEqual((await writer.ok("purge", group="kept", before=11))["removed"], 10)
 
     async def test_a_pattern(self):
         client = await self.connect(self.b)

@@ -72,7 +72,11 @@ class Publishing {
       publish_all();
     } catch (const Failure& failure) {
       if (!command_.lines) throw;
-      throw Failure(fmt::format("{}: {}", failure.what(), tally_.text(all_read())), failure.code());
+      const std::string remedy =
+          stored_any_ ? "; run it again with --id " + id_ + " to store only the missing lines" : "";
+      throw Failure(fmt::format("{}: {}{}", failure.what(), tally_.text(all_read()),
+                                command_.id.empty() ? remedy : ""),
+                    failure.code());
     }
     progress_.clear();
     report_.finish();
@@ -386,6 +390,7 @@ class Publishing {
       done_with(number, lines);
       if (command_.to_one) return report_.taken(*published, lines);
       report_.published(*published, lines);
+      stored_any_ |= published->persisted();
       in_durable_group_ = published->persisted() && published->stored_in().empty();
       if (const std::string problem = report_.shortfall(*published); !problem.empty() && !failure_)
         failure_.emplace(what(number) + ": " + problem);
@@ -407,7 +412,8 @@ class Publishing {
   std::optional<Failure> outage_;   // nothing is sent until the daemon is back
   std::optional<Failure> failure_;  // the first of the daemon's
   bool batches_ = false;            // the daemon accepts them
-  bool in_durable_group_ = false;   // whose subscribers get a line once, however often it is sent
+  bool stored_any_ = false;
+  bool in_durable_group_ = false;  // whose subscribers get a line once, however often it is sent
   wire::BatchWriter open_;
   ProgressBar progress_;
   LineBacklog backlog_;

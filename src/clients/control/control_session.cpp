@@ -85,6 +85,7 @@ control::Failure publish_failure(const error_code& error, const PublishResult& r
         "this peer exceeds the publish rate limit of the group's root: try again in {} ms",
         result.retry_after.count()));
   }
+  failure.mutable_text()->insert(0, clients::failed_log_text(result));
   return failure;
 }
 

@@ -70,6 +70,7 @@ class ControlSink final : public clients::Sink {
   }
 
   void on_notice(const Event& event, const StreamPosition& position) override {
+    if (detail::SubscriptionState::is_skip(event)) return send({}, position);
     control::AnswerEnvelope answer;
     control::Answer& header = answer.header;
     if (const auto* ended = std::get_if<RequestEnded>(&event))

@@ -17,7 +17,7 @@ control::Failure create_failure(const error_code& error, const CreateResult& res
     failure.set_text(
         "access denied: the group's root restricts group creation (--group-creators): give an "
         "authorised token with --token-file or CANOPY_TOKEN");
-  if (error == errc::version)
+  if (error == errc::version && error_cause(error) == ErrorCause::none)
     failure.set_text(
         "the group was created, but anyone may join and publish, because its root runs an earlier "
         "version without access lists: upgrade that peer");

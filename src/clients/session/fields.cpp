@@ -42,6 +42,12 @@ std::optional<std::string> Fields::text(std::string_view name) {
   return std::string(value->get_string().data(), value->get_string().size());
 }
 
+std::optional<std::string> Fields::text_or_number(std::string_view name) {
+  const json::value* value = find(name);
+  if (value && value->is_int64()) return std::to_string(value->get_int64());
+  return text(name);
+}
+
 std::string Fields::required_text(std::string_view name) {
   auto value = text(name);
   if (!value) refuse(name, "is required");

@@ -41,6 +41,8 @@ class Fields {
   // Names must outlive this object.
   json::value* find(std::string_view name);
   std::optional<std::string> text(std::string_view name);
+  // Also takes a whole number, as its digits.
+  std::optional<std::string> text_or_number(std::string_view name);
   std::string required_text(std::string_view name);
   // Reads either the text `name` or the Base64 in `base64_name`.
   std::optional<std::string> bytes(std::string_view name, std::string_view base64_name);

@@ -30,6 +30,12 @@ struct Content {
   std::string id = {};  // as in PublishOptions
 };
 
+// Precedes the error of a publish that a log with subjects has not stored. Otherwise empty.
+inline std::string failed_log_text(const PublishResult& result) {
+  if (result.stored_in.empty() || result.persisted) return {};
+  return "not stored in '" + result.stored_in + "', which has this name among its --subjects: ";
+}
+
 // Encodes the events of one subscription. While it is congested, events stay in the subscription's
 // queue, where its flow policy decides what happens to a slow client.
 class Sink {

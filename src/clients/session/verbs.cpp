@@ -54,11 +54,11 @@ json::object describe_access(const GroupDefinition& group) {
 
 RetentionChange read_retention(Fields& fields) {
   RetentionChange limits;
-  if (const auto text = fields.text("max_age")) {
+  if (const auto text = fields.text_or_number("max_age")) {
     limits.age = node::parse_age(*text);
     if (!limits.age) fields.refuse("max_age", fmt::format("must be {}", node::age_forms));
   }
-  if (const auto text = fields.text("max_size")) {
+  if (const auto text = fields.text_or_number("max_size")) {
     limits.bytes = parse_byte_size(*text);
     if (!limits.bytes) fields.refuse("max_size", fmt::format("must be {}", node::size_forms));
   }
@@ -136,7 +136,7 @@ VerbAction set_retention_verb(Fields& parameters) {
 
 VerbAction purge_verb(Fields& parameters) {
   std::optional<ReplayStart> before;
-  if (const auto text = parameters.text("before")) {
+  if (const auto text = parameters.text_or_number("before")) {
     before = node::parse_purge_end(*text);
     if (!before) parameters.refuse("before", fmt::format("must be {}", node::purge_end_forms));
   }

@@ -434,7 +434,8 @@ void Bridges::received(const BridgePtr& bridge, error_code error, std::vector<Ev
       log::warn("the bridge from {} to {} lost its subscription: {}", bridge->shown_group,
                 bridge->name.queue.name, bridge->problem);
   }
-  if (bridge->received.empty() && bridge->lost == 0) return go_on(bridge);
+  const bool has_skipped = !error && events.empty();
+  if (bridge->received.empty() && bridge->lost == 0 && !has_skipped) return go_on(bridge);
   send(bridge);
 }
 

@@ -7,6 +7,7 @@
 #include <canopy/error.hpp>
 #include <canopy/pattern.hpp>
 
+#include "base/error_cause.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/client.hpp"
 #include "overlay/node/convert/access_text.hpp"
@@ -23,6 +24,10 @@ errc check_subjects(const CreateOptions& options) {
   for (const std::string& pattern : options.subjects)
     if (!pattern_error(pattern).empty()) return errc::bad_name;
   return {};
+}
+
+boost::system::error_code too_old_for_subjects() {
+  return explained(errc::version, ErrorCause::old_gateway, "--subjects");
 }
 
 Buffer encode_subjects(const CreateOptions& options) {
@@ -69,6 +74,8 @@ void GroupAdmin::create(const GroupName& group, const CreateOptions& options,
   if (access.manage == Grant{.everybody = false})
     access.manage.peers.push_back(node_.info(node_.peer.pastry().self()).id);
   if (const errc error = check_subjects(options); error != errc{}) return done->fail(error);
+  if (!options.subjects.empty() && !interest_.is_table_usable())
+    return done->complete(too_old_for_subjects(), {});
   const OnCreated complete = [this, name, options, done](boost::system::error_code error,
                                                          CreateResult result) {
     if (!error && result.existed) return compare_settings(name, options, result, done);
@@ -91,7 +98,7 @@ void GroupAdmin::confirm_subjects(const wire::GroupName& name, const Buffer& sub
   node_.scribe().look(
       name, [=, this](boost::system::error_code error, const wire::GroupState& state) mutable {
         result.subjects_differ = !error && state.subjects != subjects;
-        if (result.subjects_differ && !result.existed) error = errc::version;
+        if (result.subjects_differ && !result.existed) error = too_old_for_subjects();
         if (error || result.subjects_differ) return done(error, result);
         interest_.introduce_log(name, subjects, [=] { done({}, result); });
       });

@@ -39,6 +39,8 @@ class Peer {
   std::uint64_t add_filter(Filter filter, Inlets::Member* member, Advertiser::Done done);
   void remove_filter(std::uint64_t id);
   bool has_room_for_filter() const noexcept { return index_->filters() < table_filters_max / 2; }
+  // False while a peer of the ring is too old to use the table.
+  bool is_table_usable() const noexcept { return table_.is_usable(); }
   void set_origin(std::uint64_t member, std::uint64_t origin) {
     router_.dispatcher().set_origin(member, origin);
   }

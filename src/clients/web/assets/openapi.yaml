@@ -524,7 +524,9 @@ components:
         - *content
         - required: [event]
           properties:
-            event: {type: string, enum: [message, lost, gap, presence, no_last, subscribed, ended]}
+            event:
+              type: string
+              enum: [message, lost, gap, presence, no_last, subscribed, skipped, ended]
             group: {type: string}
             id: {type: string}
             epoch: *long

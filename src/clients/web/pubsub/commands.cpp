@@ -161,7 +161,7 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
     fields.refuse("name", "must be at most 255 bytes of printable text");
   options.consumer = fields.text("consumer").value_or("");
   if (!options.consumer.empty()) client.require(Rights::read, group);  // a new name is stored
-  if (const auto from = fields.text("from")) {
+  if (const auto from = fields.text_or_number("from")) {
     options.from = ReplayStart::parse(*from);
     if (!options.from) fields.refuse("from", fmt::format("must be {}", node::replay_start_forms));
   }

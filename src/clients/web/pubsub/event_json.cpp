@@ -8,6 +8,7 @@
 #include "base/loss_cause.hpp"
 #include "base/text.hpp"
 #include "gateway/aws/json_writer.hpp"
+#include "overlay/node/subscriptions/subscription_state.hpp"
 
 namespace canopy::clients::web {
 namespace {
@@ -84,6 +85,8 @@ void append_message_fields(std::string& out, const Message& message, std::string
 }
 
 json::object notice_json(const Event& event, const StreamPosition& position) {
+  if (detail::SubscriptionState::is_skip(event))
+    return {{"event", "skipped"}, {"after", format_position(position)}};
   if (const auto* lost = std::get_if<Lost>(&event))
     return {{"event", "lost"}, {"count", lost->count}, {"cause", cause_name(lost->cause)}};
   if (const auto* gap = std::get_if<Gap>(&event))

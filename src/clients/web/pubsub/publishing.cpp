@@ -35,7 +35,8 @@ class Publication {
         done_(std::move(done)),
         results_(command.messages.size()) {}
 
-  void record(std::size_t index, error_code error, json::object receipt) {
+  void record(std::size_t index, error_code error, json::object receipt,
+              const std::string& preface = {}) {
     if (index == Session::refused) return done_(failure(error));
     Result& result = results_[index];
     if (!error) {
@@ -43,6 +44,7 @@ class Publication {
       result.body = std::move(receipt);
     } else if (error != errc::no_such_group) {
       result = failure(error);
+      result.body["message"] = preface + std::string(result.body["message"].as_string());
     } else if (allow_empty_) {
       result.body["discarded"] = true;
     } else {
@@ -102,7 +104,8 @@ void publish(WebContext& context, Session& session, PublishCommand command, Resu
                            [all, quiet = command.quiet](std::size_t index, error_code error,
                                                         const PublishResult& result) {
                              all->record(index, error,
-                                         quiet ? json::object() : receipt_json(result));
+                                         quiet ? json::object() : receipt_json(result),
+                                         failed_log_text(result));
                            });
   const auto within = command.options.members_time;
   session.anycast(

@@ -258,7 +258,7 @@ bool LogReader::deliver(Run& run) {
   if (known >= run.count || at_end()) return true;
   if (run.skipped) {
     progress_->advance_to(run.message.position + run.count);
-    subscription_->skip_to(durable::position_in(progress_->head(), progress_->next() - 1));
+    skipped_ = true;
     return true;
   }
   if (known != 0) take_from_run(run.message, run.count, static_cast<std::uint32_t>(known), nullptr);
@@ -266,6 +266,7 @@ bool LogReader::deliver(Run& run) {
   run.message.last = next == marked_last_;
   if (!subscription_->offer(run.message, run.count)) return false;
   progress_->advance_to(next + run.count);
+  skipped_ = false;
   return true;
 }
 
@@ -282,6 +283,11 @@ void LogReader::tick() {
   if (access_checks_left_ > 0) {
     --access_checks_left_;
     progress_->poll();
+  }
+  // Otherwise a consumer with a rare filter would seem to lag, and later to have missed messages.
+  if (skipped_ && progress_->next() > 1 && subscription_->has_room()) {
+    skipped_ = false;
+    subscription_->skip_to(durable::position_in(progress_->head(), progress_->next() - 1));
   }
   progress_->tick();
   read();

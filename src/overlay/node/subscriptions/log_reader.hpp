@@ -80,6 +80,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   bool multicast_while_opening_ = false;
   std::uint64_t access_version_ = 0;
   int access_checks_left_ = 0;
+  bool skipped_ = false;  // the subscriber has not been told of the latest positions
   bool reading_ = false;
 };
 

@@ -124,11 +124,6 @@ void SubscriptionState::set_position(const StreamPosition& position) {
   position_ = position;
 }
 
-void SubscriptionState::skip_to(const StreamPosition& position) {
-  const std::lock_guard lock(mutex_);
-  (queue_.empty() ? position_ : skipped_to_) = position;
-}
-
 // An ordered subscriber keeps its overshoot: it continues after the last message queued.
 void SubscriptionState::set_paced(bool paced) {
   std::lock_guard lock(mutex_);
@@ -358,7 +353,6 @@ void SubscriptionState::enqueue(Fifo<Queued>& queue, Event event, std::size_t by
   occupy(bytes);
   events_ += count;
   if (client_ && std::holds_alternative<Message>(event)) client_->messages += count;
-  if (&queue == &queue_ && !std::holds_alternative<Detached>(event)) skipped_to_ = {};
   queue.push({std::move(event), bytes, ++arrivals_, count, position});
 }
 
@@ -397,10 +391,6 @@ void SubscriptionState::advance_position(const Queued& queued, std::uint32_t cou
   } else if (queued.position != StreamPosition{}) {
     position_ = queued.position;
   }
-}
-
-void SubscriptionState::apply_skip() noexcept {
-  if (skipped_to_.sequence != 0 && queue_.empty()) position_ = std::exchange(skipped_to_, {});
 }
 
 // Not of empty ones.
@@ -511,8 +501,6 @@ std::optional<SubscriptionState::Delivery> SubscriptionState::take_next(bool fir
   Queued oldest = dequeue(next_queue());
   if (!first && is_idle(oldest.event)) return std::nullopt;
   advance_position(oldest, oldest.count);
-  // A client derives the positions of a run's messages from the one after it.
-  if (!std::holds_alternative<Message>(oldest.event)) apply_skip();
   const auto* message = std::get_if<Message>(&oldest.event);
   consumed_ += wire::flow_bytes(
       message ? oldest.bytes - std::min(oldest.bytes, sizeof(Message)) : 0, oldest.count);
@@ -529,10 +517,9 @@ std::vector<Event> SubscriptionState::take(std::size_t max_events) {
     if (run > 1) {
       take_part(static_cast<std::uint32_t>(std::min(run, max_events - events.size())), &events);
     } else if (auto next = take_next(events.empty())) {
-      events.push_back(std::move(next->event));
+      if (!is_skip(next->event)) events.push_back(std::move(next->event));
     }
   }
-  apply_skip();
   notify_if_drained();
   return events;
 }
@@ -545,7 +532,6 @@ std::vector<SubscriptionState::Delivery> SubscriptionState::take_runs(std::size_
     if (auto next = take_next(false)) taken.emplace_back(std::move(*next)).position = position_;
   }
   if (taken.empty()) ready_ = std::move(ready);
-  apply_skip();
   notify_if_drained();
   return taken;
 }

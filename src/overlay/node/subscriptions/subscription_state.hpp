@@ -95,8 +95,14 @@ class SubscriptionState {
   // after sample() said so. Must not block or call back.
   void on_drained(std::function<void()> drained);
   void set_position(const StreamPosition& position);
-  // Moves position() there, once the messages that are queued now have been taken.
-  void skip_to(const StreamPosition& position);
+  // Queues an event that only moves position(). receive() leaves it out, and take_runs() does not.
+  void skip_to(const StreamPosition& position) {
+    push(Gap{position.epoch, 0, position.sequence, LossCause::not_subscribed});
+  }
+  static bool is_skip(const Event& event) {
+    const auto* gap = std::get_if<Gap>(&event);
+    return gap && gap->first == 0 && gap->last != 0;
+  }
   void set_paced(bool paced);
   node::QueueSample sample();
   // Its unprocessed anycasts; nothing if it would not take another.
@@ -171,7 +177,6 @@ class SubscriptionState {
   Queued dequeue(Fifo<Queued>& queue);
   void take_part(std::uint32_t count, std::vector<Event>* events);
   void advance_position(const Queued& queued, std::uint32_t count) noexcept;
-  void apply_skip() noexcept;
   std::optional<Delivery> take_next(bool first);
   void notify_if_drained();
   Fifo<Queued>& next_queue() noexcept;
@@ -205,7 +210,6 @@ class SubscriptionState {
   bool overflowed_ = false;  // since the last sample
   std::function<void()> ready_;
   StreamPosition position_;
-  StreamPosition skipped_to_;  // behind the queued messages
   std::uint64_t consumed_ = 0;
   std::size_t events_ = 0;  // queued, with every message of a run
   Fifo<Queued> queue_;
