@@ -188,7 +188,7 @@ void Client::definition_changed(const wire::GroupName& group, Host::Task done) {
   finder_.find(group, [done = std::move(done)](const Location&) { done(); });
 }
 
-void Client::check(const wire::GroupState& group, std::function<void(error_code)> done) {
+void Client::check(const wire::GroupState& group, const std::function<void(error_code)>& done) {
   finder_.find(group.name, [this, name = group.name, done](const Location& location) {
     if (location.home) return done({});
     // This peer's copy of the definition may be out of date.

@@ -33,7 +33,8 @@ class Client final : public LogCaller {
   void definition_changed(const wire::GroupName& group, Host::Task done);
 
   // Says why no gateway serves this durable group, if none does. Makes one attempt.
-  void check(const wire::GroupState& group, std::function<void(boost::system::error_code)> done);
+  void check(const wire::GroupState& group,
+             const std::function<void(boost::system::error_code)>& done);
 
   // The link to this peer is lost, or the peer has left. If it was a gateway, no call waits for it.
   void on_unreachable(const PeerDescriptor& peer);

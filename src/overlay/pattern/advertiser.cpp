@@ -52,7 +52,7 @@ void Advertiser::remove_filter(std::uint64_t id) {
 // --- Logs ---
 
 std::vector<std::uint64_t> Advertiser::add_subjects(const wire::GroupName& log,
-                                                    const Buffer& subjects, Done done) {
+                                                    const Buffer& subjects, const Done& done) {
   durable::Subjects parsed;
   durable::parse(subjects.view(), parsed);
   const auto left = std::make_shared<int>(parsed.patterns_size());

@@ -79,7 +79,7 @@ class Advertiser {
   };
 
   std::vector<std::uint64_t> add_subjects(const wire::GroupName& log, const Buffer& subjects,
-                                          Done done);
+                                          const Done& done);
   void review_log(const Id& id);
   bool review(const Id& id);
   void find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found);

@@ -26,7 +26,7 @@ std::vector<wire::GroupState> sample_durable_groups(const scribe::Scribe& scribe
 
 }  // namespace
 
-void check_logs(durable::Client& client, std::function<void(std::vector<Finding>)> done) {
+void check_logs(durable::Client& client, const std::function<void(std::vector<Finding>)>& done) {
   struct Survey {
     std::size_t pending = 0;
     std::multimap<std::string, boost::system::error_code> problems;

@@ -14,6 +14,6 @@ class Client;
 namespace canopy::node {
 
 // Reports only problems, within a few seconds. It samples at most 64 groups, and 16 of each store.
-void check_logs(durable::Client& client, std::function<void(std::vector<Finding>)> done);
+void check_logs(durable::Client& client, const std::function<void(std::vector<Finding>)>& done);
 
 }  // namespace canopy::node
