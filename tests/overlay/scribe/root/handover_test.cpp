@@ -58,7 +58,7 @@ class BusyHandover : public testing::TestWithParam<wire::GroupMode> {
   // A name whose id is closest to many groups that the member is not the root of.
   std::string newcomer_name() {
     for (int attempt = 0;; ++attempt) {
-      const std::string name = "newcomer" + std::to_string(attempt);
+      std::string name = "newcomer" + std::to_string(attempt);
       const Id peer = Id::hash_of(name, 160);
       std::size_t taken = 0;
       for (std::size_t n = 0; n < groups; ++n) {
