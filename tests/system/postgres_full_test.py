@@ -52,7 +52,8 @@ class FullDatabase(PostgresCase):
             sent.append(body)
             return True
 
-        while eventually(send, 3):
+        # After a purge, sends resume while the rest of the space is still being reclaimed.
+        while eventually(send, 3 if len(sent) > 50 else RESUME_S):
             pass
         self.assertGreater(len(sent), 50)
         with self.assertRaisesRegex(Failed, "disk is full"):
