@@ -115,6 +115,7 @@ class Fuzz(unittest.TestCase):
                 "1668",  # somebody is alone after the faults: a daemon has its seeds
                 "10",  # an asker's own member had a request within the call that sent it
                 "927",  # who left, and was stopped meanwhile, passed old requests on as if fresh
+                "368",  # a new root held a request for longer than its sender waited
         )
         for seed in seeds if FULL else seeds[:4]:
             result = fuzz("--hard", "--seeds", seed)

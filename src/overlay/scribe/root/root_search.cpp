@@ -14,6 +14,14 @@ namespace {
 constexpr int search_timeouts_max = 16;
 constexpr int first_pause_share = 20;  // of a search timeout
 
+// A request or anycast must not reach a member after its sender has given it up.
+bool is_awaited(const wire::RoutedBody& body, Duration held_for) {
+  std::uint32_t within_ms = 0;
+  if (const auto* anycast = std::get_if<wire::Anycast>(&body)) within_ms = anycast->within_ms;
+  if (const auto* publish = std::get_if<wire::Publish>(&body)) within_ms = publish->reply_within_ms;
+  return within_ms == 0 || held_for < std::chrono::milliseconds(within_ms);
+}
+
 }  // namespace
 
 Duration RootSearch::patience() const {
@@ -42,6 +50,7 @@ bool RootSearch::hold(const Id& id, const wire::RoutedBody& body) {
     return false;
   }
   searches_[id].held.push_back(body);
+  searches_[id].held_since.push_back(core_.now());
   held_.take(bytes);
   return true;
 }
@@ -114,6 +123,12 @@ RootSearch::Search RootSearch::take(const Id& id) {
   searches_.erase(entry);
   timers_.cancel(id);
   give_back_room(search);
+  std::vector<wire::RoutedBody> awaited;
+  for (std::size_t i = 0; i < search.held.size(); ++i) {
+    if (is_awaited(search.held[i], core_.now() - search.held_since[i]))
+      awaited.push_back(std::move(search.held[i]));
+  }
+  search.held = std::move(awaited);
   return search;
 }
 
@@ -146,6 +161,7 @@ void RootSearch::drop_held() {
     core_.counters.publishes_shed += search.held.size();
     give_back_room(search);
     search.held.clear();
+    search.held_since.clear();
   }
 }
 

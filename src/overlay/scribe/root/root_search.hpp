@@ -23,6 +23,7 @@ class RootSearch {
     std::optional<wire::GroupState> best;
 
     std::vector<wire::RoutedBody> held;
+    std::vector<MonoTime> held_since;  // for each of them
     MonoTime started{};
     Duration wait{};      // for the answers; it doubles with each repetition
     Duration pause{};     // between two rounds of questions; the same
