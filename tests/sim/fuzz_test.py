@@ -49,14 +49,19 @@ class Fuzz(unittest.TestCase):
     def test_patterns_and_queue_groups_keep_their_guarantees(self):
         result = fuzz("--patterns", "--encode", "--seeds", "1..2000" if FULL else "1..64")
         self.assertEqual(result.returncode, 0, result.stderr)
-        result = fuzz("--patterns", "--seeds", "125")  # a partition hid the subscribers
-        self.assertEqual(result.returncode, 0, result.stderr)
+        for seed in ("125",  # a partition hid the subscribers
+                     "1028",  # a root that woke confirmed a join that its stand-in's peers lacked
+                     "1435",  # a departing root confirmed what a pattern had not yet joined for
+                     "71117"):  # a subscriber that joined during a partition was not told
+            result = fuzz("--patterns", "--seeds", seed)
+            self.assertEqual(result.returncode, 0, result.stderr)
 
     def test_seeds_that_once_failed_with_plans(self):
         for seed, fault in [(88, "a slow former parent was left before its messages had arrived"),
                             (345, "a new parent's barrier skipped the former parent's chunks"),
                             (352, "chunks that were only late were reported as lost"),
                             (431, "a new relay lacked the earlier chunks that its sinks needed"),
+                            (654, "a slow reader needed over 20 s for its backlog"),
                             (941, "retries postponed each other, to one a second"),
                             (6253, "two members took an anycast whose search was rerouted")]:
             result = fuzz("--plans", "--overload", "--seeds", str(seed))
@@ -120,6 +125,10 @@ class Fuzz(unittest.TestCase):
         for seed in seeds if FULL else seeds[:4]:
             result = fuzz("--hard", "--seeds", seed)
             self.assertEqual(result.returncode, 0, result.stderr)
+
+    def test_an_unreachable_child_causes_no_storm_of_announcements(self):
+        result = fuzz("--hard", "--seeds", "368", "--json")
+        self.assertLess(json.loads(result.stdout)["events"], 2_000_000)
 
     def test_neighbors_that_lose_only_each_other_do_not_both_act(self):
         for seed in ("2841", "5345"):

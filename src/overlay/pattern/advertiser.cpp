@@ -281,10 +281,12 @@ void Advertiser::send_request(const Buffer& body, std::vector<std::uint64_t> fil
 
 void Advertiser::send_change(const Buffer& body, std::uint64_t version, bool restricts,
                              unsigned attempts) {
+  const MonoTime sent_at = host_.now();
   const auto acknowledged = [=, this](const scribe::PublishOutcome& outcome) {
     if (outcome.error && attempts > 1) return send_change(body, version, restricts, attempts - 1);
     if (outcome.reach.complete) return confirm(version);
     quick_reminders_ = reminders_after_doubt;
+    doubted_ = std::max(doubted_, std::pair(version, sent_at));
     remind();
     if (!restricts) return confirm(version);
     // By then subscribers refuse the messages of a publisher that has not heard of the list.
@@ -356,8 +358,13 @@ void Advertiser::tick() {
   run_waiters();
 
   if (now >= remind_at_) {
+    interest::Update reminder = heading();
+    if (quick_reminders_ != 0) {
+      reminder.set_unconfirmed(doubted_.first);
+      reminder.set_unconfirmed_age_ms(age_ms(doubted_.second, now));
+    }
     host_.scribe.publish(table_group(), wire::AckMode::root,
-                         Buffer::copy_of(heading().SerializeAsString()), [](const auto&) {});
+                         Buffer::copy_of(reminder.SerializeAsString()), [](const auto&) {});
     reminded_at_ = now;
     remind_at_ =
         table_.has_entries(host_.self()) ? now + reminder_interval * host_.heartbeat() : never;

@@ -119,6 +119,7 @@ class Advertiser {
   MonoTime remind_at_ = never;
   MonoTime reminded_at_ = {};
   unsigned quick_reminders_ = 0;
+  std::pair<std::uint64_t, MonoTime> doubted_;  // the latest version that not all have confirmed
 };
 
 }  // namespace canopy::pattern

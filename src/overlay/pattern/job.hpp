@@ -5,6 +5,8 @@
 #include <map>
 #include <set>
 
+#include <canopy/error.hpp>
+
 #include "overlay/scribe/common/operations.hpp"
 #include "overlay/wire/named_batch.hpp"
 

@@ -5,6 +5,12 @@
 #include "overlay/pattern/directory.hpp"
 
 namespace canopy::pattern {
+namespace {
+
+constexpr std::size_t recent_max = 10'000;
+constexpr int recent_lifetime = 6;  // in heartbeats; it outlasts an owner's quick reminders
+
+}  // namespace
 
 std::size_t MissedEntries::bucket_of(std::string_view name) noexcept {
   std::size_t bucket = 0;
@@ -14,22 +20,65 @@ std::size_t MissedEntries::bucket_of(std::string_view name) noexcept {
 
 void MissedEntries::note_publish(std::string_view name, MonoTime now, bool skips_group) {
   published_at_[bucket_of(name)] = now;
-  if (skips_group) skipped_group_at_ = now;
+  if (skips_group) skipped_group_at_ = std::max(skipped_group_at_, std::optional(now));
 }
 
 void MissedEntries::skipped_members(std::uint64_t name_hash, MonoTime published_at) {
+  // The entries of members that joined beyond a partition are still to come.
+  skipped_group_at_ = std::max(skipped_group_at_, std::optional(published_at));
   for (const PeerRef member : table_.members_of(name_hash, published_at))
     reports_[member].names[name_hash] = published_at;
 }
 
+std::optional<MonoTime> MissedEntries::published_at(const Filter& filter) const {
+  const std::string& text = filter.name.name;
+  const bool matches_any = !filter.literal && scope_of(text) == Scope::all_names;
+  return matches_any ? std::ranges::max(published_at_) : published_at_[bucket_of(text)];
+}
+
+void MissedEntries::remember(const Table::News& news) {
+  const MonoTime now = host_.now();
+  const MonoTime oldest = now - recent_lifetime * host_.heartbeat();
+  const auto add = [&](bool is_filter, std::uint64_t id, std::optional<MonoTime> published) {
+    if (published && *published >= oldest)
+      recent_.push_back({news.owner, news.version, is_filter, id, *published, now});
+  };
+  for (const Filter& filter : news.new_filters) add(true, filter.id, published_at(filter));
+  for (const std::uint64_t hash : news.new_members) add(false, hash, skipped_group_at_);
+  while (!recent_.empty() && (recent_.size() > recent_max || recent_.front().arrived_at < oldest))
+    recent_.pop_front();
+}
+
+template <class Predicate>
+void MissedEntries::report_recent(const Predicate& was_late) {
+  std::erase_if(recent_, [&](const Recent& entry) {
+    if (!was_late(entry)) return false;
+    if (entry.is_filter) {
+      reports_[entry.owner].filters.insert(entry.id);
+    } else {
+      reports_[entry.owner].names[entry.id] = never;
+    }
+    return true;
+  });
+}
+
+void MissedEntries::on_table_lost() {
+  const MonoTime oldest = host_.now() - recent_lifetime * host_.heartbeat();
+  report_recent([&](const Recent& entry) {
+    return entry.arrived_at >= oldest && entry.published_at + host_.heartbeat() >= entry.arrived_at;
+  });
+}
+
 void MissedEntries::on_news(const Table::News& news, bool heard) {
-  for (const Filter& filter : news.late_filters) {
-    const std::string& text = filter.name.name;
-    const bool matches_any = !filter.literal && scope_of(text) == Scope::all_names;
-    if ((matches_any ? std::ranges::max(published_at_) : published_at_[bucket_of(text)]) >=
-        filter.since)
-      skipped(filter);
+  remember(news);
+  if (const auto unconfirmed = news.unconfirmed) {
+    report_recent([&](const Recent& entry) {
+      return entry.owner == news.owner && entry.version <= unconfirmed->first &&
+             entry.published_at > unconfirmed->second + age_error_max;
+    });
   }
+  for (const Filter& filter : news.late_filters)
+    if (published_at(filter) >= filter.since) skipped(filter);
   for (const auto& [hash, since] : news.late_members)
     if (skipped_group_at_ >= since) reports_[news.owner].names[hash] = never;
 
@@ -52,6 +101,7 @@ void MissedEntries::on_news(const Table::News& news, bool heard) {
 
 void MissedEntries::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const auto& [owner, report] : reports_) in_use.push_back(owner);
+  for (const Recent& entry : recent_) in_use.push_back(entry.owner);
 }
 
 }  // namespace canopy::pattern

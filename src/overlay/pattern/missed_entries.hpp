@@ -3,6 +3,7 @@
 #pragma once
 
 #include <array>
+#include <deque>
 #include <set>
 
 #include "overlay/pattern/host.hpp"
@@ -20,6 +21,9 @@ class MissedEntries {
   void skipped_members(std::uint64_t name_hash, MonoTime published_at);
   // Checks the entries that came late, and reports to their owner if it was `heard` itself.
   void on_news(const Table::News& news, bool heard);
+  // The table's group may have had two roots, of which one confirmed a change for the other's
+  // peers.
+  void on_table_lost();
 
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
@@ -32,9 +36,26 @@ class MissedEntries {
     std::map<std::uint64_t, MonoTime> names;  // for a member that had joined by then
   };
 
+  // An entry that came as a change after this peer had published a similar name. That is a loss
+  // only if the owner had stopped waiting, which this peer learns later.
+  struct Recent {
+    PeerRef owner;
+    std::uint64_t version = 0;
+    bool is_filter = false;
+    std::uint64_t id = 0;  // of the filter, or the hash of the name
+    MonoTime published_at;
+    MonoTime arrived_at;
+  };
+
+  std::optional<MonoTime> published_at(const Filter& filter) const;
+  void remember(const Table::News& news);
+  template <class Predicate>
+  void report_recent(const Predicate& was_late);
+
   const Host& host_;
   const Table& table_;
   std::map<PeerRef, Report> reports_;
+  std::deque<Recent> recent_;
   // When this peer last published, by the first two bytes of the name; and past a name's group.
   std::array<std::optional<MonoTime>, buckets> published_at_{};
   std::optional<MonoTime> skipped_group_at_;

@@ -164,6 +164,7 @@ bool Peer::on_multicast(const wire::Multicast& message) {
 
 void Peer::on_lost(const Id& group, LossCause cause) {
   replicator_.on_lost(group);
+  if (group == replicator_.group()) missed_.on_table_lost();
   announcer_.on_lost(group);
   wide_announcer_.on_lost(group);
   matcher_.on_lost(group, cause);

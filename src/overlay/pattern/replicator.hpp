@@ -24,6 +24,7 @@ class Replicator {
   // Calls `task` when the table is loaded, or after a heartbeat at most; possibly within the call.
   void when_loaded(std::function<void()> task);
   void depart();
+  const Id& group() const noexcept { return group_; }
 
   // A link to a peer without the table was opened or closed.
   void on_older_peer(PeerRef peer, bool linked);

@@ -14,19 +14,18 @@ namespace {
 constexpr std::size_t early_updates_max = 256;  // of one owner
 constexpr std::uint32_t owner_pages_max = 16'384;
 constexpr int owner_addresses_max = 16;
-constexpr Duration age_error_max = std::chrono::milliseconds(250);  // from the time in transit
 
 std::string id_text(const Id& id) {
   const Id::Bytes bytes = id.to_bytes();
   return {bytes.begin(), bytes.end()};
 }
 
+}  // namespace
+
 std::uint32_t age_ms(MonoTime since, MonoTime now) {
   const auto age = std::chrono::ceil<std::chrono::milliseconds>(now - since).count();
   return static_cast<std::uint32_t>(std::clamp<std::int64_t>(age, 1, UINT32_MAX));
 }
-
-}  // namespace
 
 void write_owner(const PeerDescriptor& peer, interest::Owner& to) {
   to.set_id(id_text(peer.id));
@@ -78,7 +77,11 @@ PeerRef Table::owner_of(const interest::Update& update) {
 }
 
 Table::News Table::apply(PeerRef ref, const interest::Update& update, MonoTime now) {
-  News news{ref, {}, {}, {}};
+  News news{ref, update.version()};
+  if (update.unconfirmed() != 0) {
+    news.unconfirmed.emplace(update.unconfirmed(),
+                             now - std::chrono::milliseconds(update.unconfirmed_age_ms()));
+  }
   Owner& owner = owners_[ref];
   const std::uint64_t before = owner.version;
   owner.latest = std::max(owner.latest, update.version());
@@ -172,7 +175,7 @@ void Table::set_filter(Owner& owner, const interest::Filter& entry, MonoTime now
       now - std::chrono::milliseconds(entry.age_ms()),
       entry.log()};
   if (index_.add(filter) && is_new) news.texts.push_back(filter);
-  if (filter.active && entry.age_ms() != 0) news.late_filters.push_back(filter);
+  if (filter.active) (entry.age_ms() == 0 ? news.new_filters : news.late_filters).push_back(filter);
 }
 
 void Table::remove_filter(Owner& owner, std::uint64_t id) {
@@ -191,8 +194,13 @@ void Table::set_name(Owner& owner, const interest::Name& entry, MonoTime now, Ne
   // An update after a gap may have made an old membership look new.
   const bool begins =
       (old_flags & name_flag::member) == 0 || since + age_error_max < known->second.since;
-  if (entry.age_ms() != 0 && begins && (entry.flags() & name_flag::member) != 0)
-    news.late_members.emplace_back(entry.hash(), since);
+  if (begins && (entry.flags() & name_flag::member) != 0) {
+    if (entry.age_ms() == 0) {
+      news.new_members.push_back(entry.hash());
+    } else {
+      news.late_members.emplace_back(entry.hash(), since);
+    }
+  }
   index_.change_name(entry.hash(), old_flags, entry.flags(), since);
   if (entry.flags() == 0) {
     names_ -= owner.names.erase(entry.hash());

@@ -18,15 +18,25 @@ inline constexpr std::size_t update_bytes_max = std::size_t{48} << 10;
 void write_owner(const PeerDescriptor& peer, interest::Owner& to);
 void write_filter(const Filter& filter, interest::Filter& to);
 
+// An age does not include the time in transit.
+inline constexpr Duration age_error_max = std::chrono::milliseconds(250);
+std::uint32_t age_ms(MonoTime since, MonoTime now);
+
 class Table {
  public:
   // What an update has added.
   struct News {
     PeerRef owner;
-    std::vector<Filter> texts;  // filters whose text no other had
+    std::uint64_t version = 0;
+    std::vector<Filter> texts = {};  // filters whose text no other had
+    // Entries that came as a change, which their owner waits for.
+    std::vector<Filter> new_filters = {};
+    std::vector<std::uint64_t> new_members = {};  // name hashes
     // Entries that have been in force for some time without this peer's knowledge.
-    std::vector<Filter> late_filters;
-    std::vector<std::pair<std::uint64_t, MonoTime>> late_members;  // name hash, and since when
+    std::vector<Filter> late_filters = {};
+    std::vector<std::pair<std::uint64_t, MonoTime>> late_members = {};  // name hash, and since when
+    // The owner has stopped waiting for this version, which it sent at that time.
+    std::optional<std::pair<std::uint64_t, MonoTime>> unconfirmed = {};
   };
 
   Table(PeerTable& peers, PeerRef self, Index& index) : peers_(peers), self_(self), index_(index) {}

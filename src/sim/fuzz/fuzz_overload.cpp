@@ -52,8 +52,9 @@ class OverloadRun final : public Observer {
     if (plans_) simulation_->links().set_rates(victim_, {link_rate, link_rate});
     load_for(Duration(random_.below(2) * 2'000'000), true);
     load_for(20s, false);
-    // Partitioned rings find each other again only after a while.
-    if (failure()) simulation_->run_for(fault_ == Fault::partition ? 150s : 20s);
+    // Partitioned rings find each other again only after a while, and a slow reader holds the
+    // publishers until it has read its backlog.
+    if (failure()) load_for(fault_ == Fault::partition ? 150s : 20s, false);
     judge();
   }
 

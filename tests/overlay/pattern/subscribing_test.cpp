@@ -239,6 +239,20 @@ TEST_P(PatternRing, DepartureSendsWhatWaitsForAnAnnouncement) {
   EXPECT_EQ(reader->received, Texts{"last"});
 }
 
+TEST_P(PatternRing, ARootThatDepartsDoesNotConfirmWhatWaitedForAnAnnouncement) {
+  build();
+  subscribe(reader, "orders.>");
+  ASSERT_FALSE(net.join(other->box.ref, eu));
+  scribe::test::Box& root = net[net.closest_live(id_of(eu))];
+  error_code error;
+  root.scribe().publish(eu, wire::AckMode::root, Buffer::copy_of("last"),
+                        [&](const scribe::PublishOutcome& outcome) { error = outcome.error; });
+  root.peer->depart();
+  net.run_for(3s);
+  EXPECT_EQ(error, errc::shutting_down);
+  EXPECT_EQ(other->received, Texts{"last"});
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, PatternRing, testing::Range(0, 6));
 
 }  // namespace

@@ -339,6 +339,35 @@ TEST_P(FailureTest, TheLastMessageBeforeADepartureArrives) {
   for (const PeerRef member : listeners()) EXPECT_EQ(net[member].count("the last"), 1U);
 }
 
+// A current root sends its state first, so the fuzzer does not produce this order.
+TEST_P(FailureTest, APublishThatADepartingRootPassesOnAheadOfItsStateArrivesOnce) {
+  grow(40);
+  const PeerRef leaver = root();
+  const PeerRef publisher = outsider();
+  const PeerRef successor = net[leaver].peer->pastry().closest(group, 2).back();
+  const PeerDescriptor& from = net.table()[publisher];
+  bool sent_back = false;
+  net.lost = [&](PeerRef sender, PeerRef to, const wire::Message& message) {
+    const auto* routed = std::get_if<wire::Routed>(&message);
+    sent_back |= sender == successor && to == leaver && routed &&
+                 std::holds_alternative<wire::Publish>(*routed->body);
+    return false;
+  };
+  net[successor].peer->receive(leaver, wire::Publish{.group = group,
+                                                     .name = prices,
+                                                     .id = {from.id, from.incarnation, 1},
+                                                     .origin = publisher,
+                                                     .body = Buffer::copy_of("ahead")});
+  net[leaver].peer->depart();
+  EXPECT_TRUE(net.run_until([&] { return net[leaver].peer->departed(); }, 2s));
+  net.run_for(1s);
+  net.lost = nullptr;
+  EXPECT_FALSE(sent_back);
+  for (const PeerRef member : listeners()) {
+    EXPECT_TRUE(member == leaver || net[member].count("ahead") == 1);
+  }
+}
+
 TEST_P(FailureTest, ADepartingRootLosesNothing) {
   grow(40);
   const PeerRef publisher = outsider();

@@ -58,6 +58,9 @@ class Box final : public wire::Env, public Events {
   bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
     return !upper || upper->ready_to_publish(group, name);
   }
+  void interest_data(PeerRef from, const wire::InterestData& data) override {
+    if (upper) upper->interest_data(from, data);
+  }
   void gap(const Id& group, const Missed& missed) override;
   void lost(const Id& group, std::uint64_t count, LossCause cause) override;
   void presence(const Id& group, const Presence& presence) override;

@@ -6,7 +6,6 @@
 
 #include <canopy/error.hpp>
 
-#include "base/rare.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/common/time_left.hpp"
 #include "overlay/scribe/flow/flow_control.hpp"
@@ -317,7 +316,6 @@ void Dissemination::on_direct_publish(PeerRef from, const wire::Publish& publish
   ++core_.counters.publishes_forwarded;
   const PeerRef next = core_.pastry.next_hop(publish.group);
   if (next == from && next && !core_.departing && is_closest(from, publish.group)) {
-    rare<"publishing: a root that departs passes on what came to it">();
     // The root itself sends it here: it departs, and its state is on the way.
     if (roots_.serve_or_hold(publish.group, publish)) serve(publish, Way::direct);
   } else {

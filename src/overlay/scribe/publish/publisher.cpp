@@ -49,6 +49,15 @@ void restart_timeout(PendingPublish& publish, MonoTime from) {
   if (!is_request(publish)) publish.deadline = std::max(publish.deadline, from + publish.time);
 }
 
+// A message that leaves before pattern subscribers have joined its group may not reach them.
+void put_in_doubt(PendingPublish& publish) {
+  if (!publish.done || publish.message.ack == wire::AckMode::none) return;
+  publish.done = [done = std::move(publish.done)](PublishOutcome outcome) {
+    if (!outcome.error && !outcome.persisted) outcome.error = errc::shutting_down;
+    done(outcome);
+  };
+}
+
 wire::PublishAck failure_ack(errc error) { return {{}, static_cast<std::uint16_t>(error)}; }
 
 // An old child is forgotten after the expiry period, so that nobody waits longer.
@@ -261,8 +270,10 @@ void Publisher::resume(const Id& group) {
 void Publisher::stop_waiting_for_host() {
   asks_host_ = false;
   std::vector<Id> waiting;
-  for (const auto& [group, lane] : lanes_) {
-    if (lane.waits_for_host) waiting.push_back(group);
+  for (auto& [group, lane] : lanes_) {
+    if (!lane.waits_for_host) continue;
+    waiting.push_back(group);
+    for (PendingPublish& queued : lane.queued) put_in_doubt(queued);
   }
   for (const Id& group : waiting) send_queued(group);
 }
