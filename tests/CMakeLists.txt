@@ -22,16 +22,21 @@ add_subdirectory(gateway)
 canopy_existing(tools_common canopy_tools_common)
 canopy_tests(tools SERIAL SERIAL_SCRIPTS canopy_bench_test canopy_flow_test
   DEPENDS web sim LIBS ${tools_common})
-canopy_tests(system SERIAL_SCRIPTS chaos_test DEPENDS web PROGRAMS canopyd canopy)
+canopy_tests(system SERIAL_SCRIPTS chaos_test procedures_test DEPENDS web PROGRAMS canopyd canopy)
 canopy_tests(compat SERIAL_SCRIPTS mixed_gateways_test mixed_ring_test mixed_stream_test
-  DEPENDS web)
+  package_upgrade_test DEPENDS web)
 set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
   ${CMAKE_CURRENT_LIST_DIR}/system/schedule.cmake)
 
 if(TEST compat.mixed_ring_test)
   # These tests may have to build the releases first.
   set_tests_properties(compat.mixed_gateways_test compat.mixed_ring_test compat.mixed_stream_test
-    compat.rolling_restart_test PROPERTIES TIMEOUT 2400)
+    compat.package_upgrade_test compat.rolling_restart_test PROPERTIES TIMEOUT 2400)
+endif()
+if(TEST system.procedures_test)
+  # These tests may have to make a Debian root first.
+  set_tests_properties(system.debian_build_test system.debian_service_test system.procedures_test
+    PROPERTIES TIMEOUT 2400)
 endif()
 if(TEST system.gateway_postgres_test)
   # A full run repeats most gateway tests.
@@ -40,6 +45,10 @@ endif()
 if(TEST system.postgres_history_test)
   # A full run promotes 26 standbys.
   set_tests_properties(system.postgres_history_test PROPERTIES TIMEOUT 1800)
+endif()
+if(TEST tools.install_test AND "$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
+  # The first builds the library from its sources. The second repeats tests that measure shares.
+  set_tests_properties(tools.install_test tools.canopy_remote_test PROPERTIES RUN_SERIAL ON)
 endif()
 if(TEST tools.manual_test)
   # The test runs the program that the manual shows.

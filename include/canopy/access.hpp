@@ -87,6 +87,7 @@ struct GroupDefinition {
   // None: everybody may do everything.
   std::optional<AccessList> access;
   std::uint64_t access_version = 0;  // names this version of the list; not ordered
+  std::string created_by = {};       // the name of that peer; empty if it is not known
 };
 
 // One entry as people write it: "peer:NAME", "id:HEX" (40 digits), "key:HEX" (64

@@ -37,6 +37,7 @@
 #include <boost/system/error_code.hpp>
 
 #include <canopy/access.hpp>
+#include <canopy/census.hpp>
 #include <canopy/detail/initiate.hpp>
 #include <canopy/detail/node_ref.hpp>
 #include <canopy/error.hpp>
@@ -52,8 +53,9 @@ namespace canopy {
 class Gateway;
 
 namespace node {
+class HealthQueries;
 class PublishIntake;
-}
+}  // namespace node
 
 enum class Beginning : std::uint8_t {
   founds,   // a new cluster
@@ -365,6 +367,27 @@ class Node {
                                                     &detail::NodeRef::groups, ref_);
   }
 
+  // A page of the cluster's created groups and of all stored logs. It asks up to 1,024 peers, and
+  // waits 4 s for each. Those that do not answer are named in the result, and cause no error.
+  //
+  // Completion: void(error_code, GroupList). busy if 16 lists are being compiled.
+  template <class Token>
+  auto async_list_groups(GroupListOptions options, Token&& token) {
+    return detail::initiate<GroupList>(std::forward<Token>(token),
+                                       &detail::NodeRef::run<GroupListOptions, GroupList>, ref_,
+                                       std::move(options));
+  }
+
+  // The version and resource use of every peer, with the limits of async_list_groups.
+  //
+  // Completion: void(error_code, PeerList).
+  template <class Token>
+  auto async_list_peers(Token&& token) {
+    return detail::initiate<PeerList>(std::forward<Token>(token),
+                                      &detail::NodeRef::run<detail::PeerListQuery, PeerList>, ref_,
+                                      detail::PeerListQuery{});
+  }
+
   // Checks connectivity in both directions, versions, clocks and certificates with up to 32 seeds
   // and neighbours, and the free disk space. Works while the node is still joining.
   //
@@ -396,6 +419,7 @@ class Node {
 
  private:
   friend class Gateway;
+  friend class node::HealthQueries;
   friend class node::PublishIntake;
 
   std::shared_ptr<detail::NodeCore> core_;

@@ -122,6 +122,10 @@ struct NodeOptions {
   std::string leave_cluster = {};
 
   RelayPolicy relay = RelayPolicy::automatic;
+
+  // Who may manage every group, besides those on its access list. A group's root and its gateway
+  // apply their own setting, so give all nodes the same.
+  Grant group_operators = {.everybody = false};
 };
 
 // A node or its gateway cannot start: what() says what is wrong and what to do.

@@ -94,10 +94,13 @@ endfunction()
 # Tests need not run fast, and compile a quarter faster so.
 set(CANOPY_TEST_OPTIONS "$<$<CONFIG:Release>:-O1;-g0>" CACHE STRING "Compiler options for tests")
 
-# The time limit of a Python test file, in seconds. scripts/test configures before every run.
+# The time limits of a Python test file and of a C++ test case, in seconds. scripts/test configures
+# before every run.
 set(CANOPY_SCRIPT_TIMEOUT 600)
+set(CANOPY_CASE_TIMEOUT 300)
 if(CANOPY_SANITIZE OR "$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
   set(CANOPY_SCRIPT_TIMEOUT 1800)
+  set(CANOPY_CASE_TIMEOUT 1800)
 endif()
 
 # Tests in these folders depend on real clocks. scripts/test gives them priority over the others.
@@ -150,7 +153,7 @@ function(canopy_tests folder)
       TEST_PREFIX "${folder}."
       DISCOVERY_MODE PRE_TEST
       DISCOVERY_TIMEOUT 60
-      PROPERTIES TIMEOUT 300 RUN_SERIAL ${serial} LABELS ${label})
+      PROPERTIES TIMEOUT ${CANOPY_CASE_TIMEOUT} RUN_SERIAL ${serial} LABELS ${label})
   endif()
 
   canopy_sources(scripts tests FOLDERS ${folder} PATTERNS *_test.py)

@@ -29,15 +29,22 @@ run_test_group() {
 
 # run_test_groups BUILD CTEST_ARGUMENT...
 run_test_groups() {
-    local build=$1 cores realtime_jobs
+    local build=$1 cores realtime_jobs in_turn=${CANOPY_TEST_FULL:-}
     shift
     cores=$(nproc)
     realtime_jobs=$((cores + 2))
     if grep -qs '^CANOPY_SANITIZE:STRING=.' "$build/CMakeCache.txt"; then
         realtime_jobs=$cores
+        in_turn=1
     fi
     # Listing the tests writes GoogleTest's discovery files, which both groups then only read.
     ctest --test-dir "$build" --show-only >/dev/null
+    # Long or instrumented real-time tests keep every core busy, and the others would time out.
+    if [[ $in_turn == 1 ]]; then
+        run_test_group "$build" realtime 0 -L realtime -j "${CANOPY_TEST_JOBS:-$realtime_jobs}" "$@"
+        run_test_group "$build" compute 0 -LE realtime -j "$cores" "$@"
+        return
+    fi
     # Unlike background jobs, both sides of a pipeline receive Ctrl-C.
     {
         run_test_group "$build" compute 15 -LE realtime -j "$cores" "$@" >&3 |

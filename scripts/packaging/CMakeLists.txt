@@ -17,8 +17,7 @@ install(FILES ${CMAKE_CURRENT_BINARY_DIR}/canopy-config.cmake
   DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/canopy)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/examples/embedding/
   DESTINATION ${CMAKE_INSTALL_DATADIR}/canopy/examples)
-install(FILES ${PROJECT_SOURCE_DIR}/LICENSE RENAME copyright
-  DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libcanopy-dev)
+install(FILES copyright DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libcanopy-dev)
 
 if(NOT CANOPY_TOOLS)
   return()
@@ -30,18 +29,22 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME runtime)
 install(TARGETS canopyd canopy)
 install(FILES canopyd.service DESTINATION lib/systemd/system)
 install(FILES canopy.sysusers DESTINATION lib/sysusers.d RENAME canopy.conf)
-install(FILES canopyd.toml DESTINATION ${CMAKE_INSTALL_DATADIR}/canopy)
-install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/CHANGELOG.md TYPE DOC)
-install(FILES ${PROJECT_SOURCE_DIR}/LICENSE TYPE DOC RENAME copyright)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs TYPE DOC)
+install(FILES canopyd.toml ${PROJECT_SOURCE_DIR}/docs/examples/prometheus/alerts.yml
+  DESTINATION ${CMAKE_INSTALL_DATADIR}/canopy)
+install(FILES copyright TYPE DOC)
 
 # Man pages and completion come from the programs' help, so the programs must be able to run.
-if(NOT CMAKE_CROSSCOMPILING)
+if(CMAKE_CROSSCOMPILING)
+  install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/CHANGELOG.md
+                ${PROJECT_SOURCE_DIR}/LICENSE TYPE DOC)
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs TYPE DOC)
+else()
   set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
   install(CODE "
     file(REMOVE_RECURSE [[${generated}]])
     execute_process(COMMAND python3 -B [[${PROJECT_SOURCE_DIR}/scripts/generate-manuals]]
       [[$<TARGET_FILE_DIR:canopy>]] [[${generated}]] COMMAND_ERROR_IS_FATAL ANY)")
+  install(DIRECTORY ${generated}/doc/ TYPE DOC)
   install(DIRECTORY ${generated}/man/ TYPE MAN)
   install(DIRECTORY ${generated}/bash-completion TYPE DATA)
   install(CODE "file(REMOVE_RECURSE [[${generated}]])")  # after sudo it would belong to root
@@ -55,9 +58,13 @@ set(CPACK_VERBATIM_VARIABLES ON)
 set(CPACK_GENERATOR DEB TGZ)
 set(CPACK_COMPONENTS_ALL runtime development)
 set(CPACK_STRIP_FILES ON)
-set(CPACK_PACKAGE_CONTACT "Canopy maintainers" CACHE STRING "Maintainer of the Debian packages")
+# Debian requires an address. Whoever distributes the packages puts theirs here.
+set(CANOPY_MAINTAINER "Canopy maintainers <maintainers@canopy.invalid>"
+  CACHE STRING "Maintainer of the Debian packages")
+set(CPACK_PACKAGE_CONTACT ${CANOPY_MAINTAINER})
 set(CPACK_PACKAGE_FILE_NAME canopy-${PROJECT_VERSION}-linux-${CMAKE_SYSTEM_PROCESSOR})
 set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_SOURCE_DIR}/cpack-generators.cmake)
+set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_SOURCE_DIR}/cpack-stage.cmake)
 set(CPACK_CANOPY_DEPENDENCY_FILES ${CANOPY_DEPENDENCY_FILES})
 set(CPACK_CANOPY_BOOST_PACKAGE libboost${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev)
 include(CPack)

@@ -27,6 +27,14 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # Different nodes, as far as there are enough of them.
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: {app: canopy}
       securityContext:
         runAsNonRoot: true
         fsGroup: 7400
@@ -50,6 +58,16 @@ spec:
           ports:
             - {name: peers, containerPort: 7400}
             - {name: http, containerPort: 7480}
+          # Opening a large store takes time, so liveness counts only after the first answer.
+          startupProbe:
+            httpGet: {path: /healthz, port: http}
+            periodSeconds: 5
+            failureThreshold: 120
+          livenessProbe:
+            httpGet: {path: /healthz, port: http}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
           readinessProbe:
             httpGet: {path: /readyz, port: http}
           resources:

@@ -78,7 +78,8 @@ std::string storage_text(ErrorCause cause, const std::string& gateway_name) {
   if (cause == ErrorCause::gateway_away)
     return fmt::format(
         "the durable group's storage is unreachable: its {} must be running with --gateway and "
-        "the same --data or --storage as before. If that data is lost, {}",
+        "the same --data or --storage as before, and its database, if any, must be available. "
+        "`canopy doctor` tells which, or that the ring is split. If that data is lost, {}",
         gateway, if_lost);
   return fmt::format(
       "the durable group's {} is running, but its storage does not have the group. If `canopy "

@@ -6,6 +6,7 @@
 #include <boost/json/stream_parser.hpp>
 #include <fmt/format.h>
 
+#include "base/text.hpp"
 #include "base/text_reader.hpp"
 
 namespace canopy {
@@ -15,6 +16,7 @@ std::string_view json_syntax_hint(std::string_view before, std::string_view rest
   if (rest.starts_with('/') || rest.starts_with('#')) return " (JSON has no comments)";
   if (rest.starts_with('\'') || rest.starts_with("\u201c")) return " (use plain double quotes)";
   if (rest.starts_with("\u00a0")) return " (this is a no-break space)";
+  if (!rest.empty() && utf8_size(rest) == 0) return " (the text is not UTF-8)";
   const bool closes = rest.starts_with(']') || rest.starts_with('}');
   if (closes && trim_blanks(before).ends_with(',')) return " (remove the trailing comma)";
   return {};
@@ -22,17 +24,26 @@ std::string_view json_syntax_hint(std::string_view before, std::string_view rest
 
 }  // namespace
 
+std::string describe_json_error(std::string_view text, std::size_t offset,
+                                const boost::system::error_code& error, std::size_t depth_max) {
+  if (const auto problem = encoding_problem(text); !problem.empty()) return std::string(problem);
+  const std::string position = describe_position(text, offset);
+  if (error == boost::json::error::too_deep)
+    return fmt::format("{}: too deep (the limit is {} levels)", position, depth_max);
+  return fmt::format("{}: {}{}", position, error.message(),
+                     json_syntax_hint(text.substr(0, offset), text.substr(offset)));
+}
+
 boost::json::value parse_json_text(std::string_view text) {
-  if (looks_like_utf16(text)) throw std::runtime_error(std::string(utf16_problem));
   text = without_byte_order_mark(text);
-  boost::json::stream_parser parser;
+  const boost::json::parse_options options;
+  boost::json::stream_parser parser({}, options);
   boost::json::error_code error;
   const std::size_t offset = parser.write(text.data(), text.size(), error);
   if (!error) parser.finish(error);
   if (!error) return parser.release();
-  throw std::runtime_error(
-      fmt::format("not JSON: {}: {}{}", describe_position(text, offset), error.message(),
-                  json_syntax_hint(text.substr(0, offset), text.substr(offset))));
+  const std::string cause = describe_json_error(text, offset, error, options.max_depth);
+  throw std::runtime_error(encoding_problem(text).empty() ? "not JSON: " + cause : cause);
 }
 
 }  // namespace canopy

@@ -17,6 +17,8 @@ namespace {
 
 constexpr std::string_view environment_prefix = "CANOPY_";
 
+constexpr std::size_t file_problems_max = 50;
+
 std::string joined_lines(const std::vector<std::string>& lines) {
   return fmt::format("{}", fmt::join(lines, "\n"));
 }
@@ -90,6 +92,7 @@ class OptionTable::Collector {
     OptionFile file = parse_option_file(file_name, text);
     for (std::string& problem : file.problems) problems.push_back(std::move(problem));
     for (OptionFileEntry& entry : file.entries) {
+      if (problems.size() > file_problems_max) break;
       const std::string place = fmt::format("{}:{}", file_name, entry.line);
       const std::size_t index = index_where(
           [&](const Option& option) { return option.in_file() && option.name() == entry.name; });
@@ -106,6 +109,9 @@ class OptionTable::Collector {
                         OptionSource::file};
       }
     }
+    if (problems.size() <= file_problems_max) return;
+    problems.resize(file_problems_max);
+    problems.push_back(fmt::format("{}: further problems are not shown", file_name));
   }
 
   void take_environment(const OptionInputs::Pairs& variables) {

@@ -31,6 +31,10 @@ bool looks_like_utf16(std::string_view text) noexcept;
 
 inline constexpr std::string_view utf16_problem = "the text is UTF-16: save it as UTF-8";
 
+// Says why a file or request is not UTF-8 text, if its first bytes show it: UTF-16 or UTF-32, with
+// or without a byte order mark, or gzip. Otherwise the result is empty.
+std::string_view encoding_problem(std::string_view text) noexcept;
+
 // Returns "line 3, column 7" for a byte offset. Both count from 1; columns count characters.
 std::string describe_position(std::string_view text, std::size_t offset);
 

@@ -17,6 +17,8 @@ std::string read_file(const std::string& path, std::size_t bytes_max, FileKind k
   std::error_code error;
   const bool regular = std::filesystem::is_regular_file(path, error);
   if (error) throw std::runtime_error(error.message());
+  if (std::filesystem::is_directory(path, error))
+    throw std::runtime_error("it is a directory, not a regular file");
   if (!regular && kind == FileKind::regular) throw std::runtime_error("it is not a regular file");
   std::ifstream file(path, std::ios::binary);
   std::string bytes;
@@ -32,8 +34,12 @@ std::string read_file(const std::string& path, std::size_t bytes_max, FileKind k
 }
 
 std::string read_text_file(const std::string& path, std::size_t bytes_max, FileKind kind) {
-  const std::string bytes = read_file(path, bytes_max, kind);
-  if (looks_like_utf16(bytes)) throw std::runtime_error(std::string(utf16_problem));
+  return text_of_file(read_file(path, bytes_max, kind));
+}
+
+std::string text_of_file(std::string_view bytes) {
+  if (const auto problem = encoding_problem(bytes); !problem.empty())
+    throw std::runtime_error(std::string(problem));
   return std::string(without_byte_order_mark(bytes));
 }
 

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace canopy {
 
@@ -18,7 +19,10 @@ enum class FileKind : std::uint8_t {
 std::string read_file(const std::string& path, std::size_t bytes_max,
                       FileKind kind = FileKind::regular);
 
-// Like read_file(), but removes a UTF-8 byte order mark and refuses UTF-16.
+// Removes a UTF-8 byte order mark, and refuses other encodings.
+std::string text_of_file(std::string_view bytes);
+
+// Applies text_of_file() to the result of read_file().
 std::string read_text_file(const std::string& path, std::size_t bytes_max,
                            FileKind kind = FileKind::regular);
 

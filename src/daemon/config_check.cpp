@@ -95,6 +95,7 @@ std::string find_start_problem(const DaemonSettings& settings, const Modules& mo
     check_control_option(settings);
     check_listen_options(settings, modules);
     for (const Module* module : modules) module->check(settings);
+    for (Module* module : modules) module->add_stored_settings(settings);
   } catch (const std::runtime_error& error) {
     return error.what();
   }

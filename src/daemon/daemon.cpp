@@ -11,6 +11,7 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -71,7 +72,9 @@ class Daemon {
  public:
   // Throws StartError.
   Daemon(const DaemonSettings& settings, const Modules& modules)
-      : settings_(settings), modules_(modules), node_(io_.get_executor(), options_) {}
+      : settings_(settings), modules_(modules), node_(io_.get_executor(), options_) {
+    hub_.access.set_operators(options_.group_operators);
+  }
 
   ~Daemon() {
     control_.reset();
@@ -83,18 +86,21 @@ class Daemon {
     const std::string socket = control_path(settings_);
     prepare_control_directory(socket);
     // Scripts wait for the line of the first module, so it comes last.
-    std::string listeners;
-    for (Module* module : modules_) listeners.insert(0, module->start({io_, settings_, hub_}));
+    for (Module* module : modules_) listeners_.insert(0, module->start({io_, settings_, hub_}));
     control_.emplace(
         io_, hub_, socket, [this] { stop(); }, control_limits(settings_));
     control_->serve_backups(settings_.data);
     signals_.add(SIGHUP);  // before anybody is told where to send it
-    announce();
-    write_out(STDOUT_FILENO, listeners);
+    // The first peer of a cluster is active once it has written to its disk, and scripts that wait
+    // for the announcement send commands at once.
+    if (node_.beginning() == Beginning::joins) announce();
+    announcement_timer_.expires_after(announcement_delay_max);
+    announcement_timer_.async_wait([this](error_code) { announce(); });
     wait_for_signal();
     node_.async_wait([this](error_code error) { ended(error); });
     notifier_.joining();
     node_.async_start([this](error_code error) {  // a failure ends the node, too
+      announce();
       if (!error && !stopping_) notifier_.active();
       drop_startup_code();
     });
@@ -109,6 +115,7 @@ class Daemon {
 
  private:
   void announce() {
+    if (std::exchange(announced_, true) || !control_) return;
     const PeerInfo self = node_.self();
     write_out(STDOUT_FILENO,
               fmt::format("canopyd {} listening on {}\nid {}\ncontrol socket {}\n{}\n", self.name,
@@ -118,6 +125,7 @@ class Daemon {
       write_out(STDOUT_FILENO,
                 fmt::format("bound to {}, advertised as {}\n", node_.listen_address(),
                             fmt::join(self.addresses, ", ")));
+    write_out(STDOUT_FILENO, listeners_);
   }
 
   void wait_for_signal() {
@@ -140,6 +148,7 @@ class Daemon {
 
   void reload() {
     if (stopping_) return;
+    hub_.reload_problems.clear();
     bool has_files = !settings_.tls.certificate_file.empty();
     for (Module* module : modules_) has_files |= module->reload();
     if (!has_files) return log::info("there are no credentials or certificates to reload");
@@ -183,9 +192,11 @@ class Daemon {
     if (!stopping_) notifier_.stopping();
     stopping_ = true;
     signals_.cancel();
+    announcement_timer_.cancel();
     io_.stop();
   }
 
+  static constexpr auto announcement_delay_max = std::chrono::seconds(3);
   static constexpr auto farewell_time_max = std::chrono::seconds(3);
   static constexpr Duration control_drain_max = std::chrono::seconds(2);
 
@@ -194,10 +205,13 @@ class Daemon {
   const NodeOptions options_ = to_node_options(settings_);
   boost::asio::io_context io_{1};
   boost::asio::signal_set signals_{io_, SIGTERM, SIGINT};
+  boost::asio::steady_timer announcement_timer_{io_};
   ServiceNotifier notifier_{io_};
   Node node_;
   clients::Hub hub_{node_, options_.cluster, options_.payload_bytes_max};
   std::optional<ControlServer> control_;
+  std::string listeners_;  // the modules' lines of the announcement
+  bool announced_ = false;
   bool stopping_ = false;
   bool at_once_ = false;
   int status_ = 0;

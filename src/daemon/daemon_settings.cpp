@@ -121,11 +121,12 @@ void declare_place(OptionTable& table, DaemonSettings& settings) {
       .choice("error", LogLevel::error);
 }
 
-std::optional<std::string> check_creators(const std::vector<std::string>& creators) {
+std::optional<std::string> check_grant(const std::string& option,
+                                       const std::vector<std::string>& entries) {
   Grant grant;
-  for (const std::string& creator : creators) {
-    if (const std::string problem = add_to(grant, creator); !problem.empty())
-      return "group-creators: " + problem;
+  for (const std::string& entry : entries) {
+    if (const std::string problem = add_to(grant, entry); !problem.empty())
+      return fmt::format("{}: {}", option, problem);
   }
   return std::nullopt;
 }
@@ -137,7 +138,14 @@ void declare_access(OptionTable& table, DaemonSettings& settings) {
            "anyone (the default). If creation is restricted, joining an unknown group does not "
            "create it")
       .value_name("WHO");
-  table.check([&settings] { return check_creators(settings.group_creators); });
+  table.check([&settings] { return check_grant("group-creators", settings.group_creators); });
+  table
+      .add("group-operators", settings.group_operators,
+           "who may manage every group, whatever its access list says: peer:NAME, id:HEX, key:HEX, "
+           "token:FILE, or anyone for all daemons. A daemon stands for its control socket and its "
+           "admin tokens. Give every peer the same value (default: nobody)")
+      .value_name("WHO");
+  table.check([&settings] { return check_grant("group-operators", settings.group_operators); });
 }
 
 void declare_cluster(OptionTable& table, DaemonSettings& settings) {
@@ -420,6 +428,7 @@ NodeOptions to_node_options(const DaemonSettings& settings) {
   options.tuning.path_collapse = overlay.scribe.path_collapse;
   for (const std::string& creator : settings.group_creators)
     add_creator(options.group_creators, creator);
+  for (const std::string& entry : settings.group_operators) add_to(options.group_operators, entry);
   options.groups_joined_max = settings.groups_joined_max;
   options.child_entries_max = overlay.scribe.child_entries_max;
   options.publish_messages_per_second = overlay.scribe.publish_messages_max;

@@ -42,7 +42,8 @@ struct DaemonSettings {
   std::size_t payload_max = std::size_t{1} << 20;
   std::size_t mailbox_max = std::size_t{64} << 20;
   Duration departure_time_max = std::chrono::seconds(5);
-  std::vector<std::string> group_creators;  // empty: anyone
+  std::vector<std::string> group_creators;   // empty: anyone
+  std::vector<std::string> group_operators;  // empty: nobody
   std::size_t groups_joined_max = 100'000;
 };
 

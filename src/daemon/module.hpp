@@ -37,6 +37,9 @@ class Module {
   virtual void prepare() const {}
   // Throws std::runtime_error for what would keep start() from working.
   virtual void check(const DaemonSettings& settings) const = 0;
+  // For --check-config: applies the settings that start() would find in the data directory. Throws
+  // std::runtime_error.
+  virtual void add_stored_settings(const DaemonSettings& /*settings*/) {}
   // Throws. Returns the lines that the daemon prints once it has started.
   virtual std::string start(const Host& host) = 0;
   // Reads its files again. Returns false if it has none.

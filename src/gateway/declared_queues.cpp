@@ -9,6 +9,7 @@
 
 #include "base/list_text.hpp"
 #include "gateway/gateway_options.hpp"
+#include "io/json_attribute.hpp"
 #include "storage/partition/blocking_call.hpp"
 #include "storage/partition/queue_service.hpp"
 #include "storage/queue/validation/redrive.hpp"
@@ -26,8 +27,8 @@ void create_or_update(gateway::Service& service, const queue::QueueName& name,
     outcome = call_and_wait(service, name.account, queue::SetQueueAttributes{name, attributes});
   }
   if (outcome.has_error())
-    throw StartError(
-        fmt::format("the queue '{}' cannot be created: {}", name.name, outcome.error().message));
+    throw StartError(fmt::format("the queue '{}' cannot be created: {}{}", name.name,
+                                 outcome.error().message, explain_attributes(attributes)));
 }
 
 void create_dead_letter_targets(gateway::Service& service, const GatewayOptions& options) {

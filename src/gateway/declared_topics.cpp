@@ -8,6 +8,7 @@
 #include "gateway/declared_queues.hpp"
 #include "gateway/gateway_options.hpp"
 #include "gateway/topic_runtime.hpp"
+#include "io/json_attribute.hpp"
 #include "io/log.hpp"
 #include "storage/partition/blocking_call.hpp"
 #include "storage/topic/api/call.hpp"
@@ -25,8 +26,9 @@ std::string take_word(std::string_view& text) {
 
 boost::json::object declare_one(gateway::Service& service, const GatewayOptions& options,
                                 const std::string& action, boost::json::object members,
-                                const std::string& description) {
+                                const topic::TextMap& attributes, const std::string& description) {
   const std::string& account = options.default_account;
+  members["Attributes"] = topic::to_json(attributes);
   members["Update"] = "true";
   try {
     const topic::Request request{
@@ -34,15 +36,15 @@ boost::json::object declare_one(gateway::Service& service, const GatewayOptions&
     return topic::decode_response(action,
                                   call_and_wait(service, account, topic::encode_request(request)));
   } catch (const topic::Rejection& rejection) {
-    throw StartError(fmt::format("{} cannot be created: {}", description, rejection.what()));
+    throw StartError(fmt::format("{} cannot be created: {}{}", description, rejection.what(),
+                                 explain_attributes(attributes)));
   }
 }
 
 void create_topics(gateway::Service& service, const GatewayOptions& options) {
   for (GatewayTopic declared : options.sns.topics) {
     if (declared.name.ends_with(".fifo")) declared.attributes.emplace("FifoTopic", "true");
-    declare_one(service, options, "CreateTopic",
-                {{"Name", declared.name}, {"Attributes", topic::to_json(declared.attributes)}},
+    declare_one(service, options, "CreateTopic", {{"Name", declared.name}}, declared.attributes,
                 fmt::format("the topic '{}'", declared.name));
   }
 }
@@ -54,9 +56,8 @@ void create_subscription(gateway::Service& service, const GatewayOptions& option
   const auto response = declare_one(service, options, "Subscribe",
                                     {{"TopicArn", declared.topic},
                                      {"Protocol", declared.protocol},
-                                     {"Endpoint", declared.endpoint},
-                                     {"Attributes", topic::to_json(declared.attributes)}},
-                                    description);
+                                     {"Endpoint", declared.endpoint}},
+                                    declared.attributes, description);
   if (const auto* warning = response.if_contains("Warning"); warning && warns)
     log::warn("{}: {}", description, warning->as_string().c_str());
 }

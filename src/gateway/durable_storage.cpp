@@ -3,6 +3,7 @@
 #include <random>
 
 #include "gateway/durable/logs.hpp"
+#include "gateway/durable/shelf.hpp"
 #include "io/handoff.hpp"
 #include "overlay/durable/peer.hpp"
 #include "overlay/node/node_core.hpp"
@@ -35,6 +36,13 @@ class ServiceLink {
     const std::lock_guard lock(mutex_);
     if (service_)
       service_->call(queue::Caller::local_root(journal::account), std::move(action), reply);
+  }
+
+  // Without its lease, a partition still has a copy in memory, which may be out of date.
+  void call_with_lease(const std::function<bool()>& has_lease, queue::Action action,
+                       journal::OnOutcome done) {
+    if (has_lease()) return call(std::move(action), std::move(done));
+    reply_to(std::move(done))->done(queue::unavailable_because("the lease has expired"));
   }
 
   // `copies` must outlive the service. `done` may be null.
@@ -130,10 +138,15 @@ journal::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
 class DurableExtension final : public Extension {
  public:
   DurableExtension(detail::NodeCore& node, const QueueBackend& queues, gateway::Service& local,
-                   routing::DefinitionCopies* copies)
+                   routing::DefinitionCopies* copies, const QueueBackend::Site& site)
       : link_(std::make_shared<ServiceLink>(node, local)),
-        logs_(std::make_shared<journal::Logs>(to_log_partition(link_, queues, copies))) {
-    link_->post([link = link_](durable::Peer& peer) { sweep_logs(peer, link, {}); });
+        logs_(std::make_shared<journal::Logs>(to_log_partition(link_, queues, copies))),
+        shelf_(std::make_shared<durable::LogShelf>(journal::make_shelf(
+            site.pool, std::bind_front(&ServiceLink::call_with_lease, link_, site.has_lease)))) {
+    link_->post([link = link_, shelf = shelf_](durable::Peer& peer) {
+      peer.inventory.add_shelf(shelf);
+      sweep_logs(peer, link, {});
+    });
   }
   ~DurableExtension() override { link_->close(); }
 
@@ -148,6 +161,7 @@ class DurableExtension final : public Extension {
  private:
   const std::shared_ptr<ServiceLink> link_;
   const std::shared_ptr<journal::Logs> logs_;
+  const std::shared_ptr<const durable::LogShelf> shelf_;
 };
 
 durable::Answer to_log_answer(const queue::Outcome& outcome) {
@@ -198,9 +212,11 @@ std::uint64_t store_identity(const detail::NodeCore& node, const QueueBackend& q
 
 std::unique_ptr<Extension> DurableStorage::make_extension(detail::NodeCore& node,
                                                           const QueueBackend& queues,
-                                                          gateway::Service& local) {
+                                                          gateway::Service& local,
+                                                          const QueueBackend::Site& site) {
   return std::make_unique<DurableExtension>(
-      node, queues, local, &local == queues.embedded() ? nullptr : queues.definition_copies());
+      node, queues, local, &local == queues.embedded() ? nullptr : queues.definition_copies(),
+      site);
 }
 
 DurableStorage::DurableStorage(detail::NodeCore& node, QueueBackend& queues)

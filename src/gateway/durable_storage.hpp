@@ -18,7 +18,8 @@ class DurableStorage {
   static constexpr const char* extension = "durable";
   static std::unique_ptr<Extension> make_extension(detail::NodeCore& node,
                                                    const QueueBackend& queues,
-                                                   gateway::Service& local);
+                                                   gateway::Service& local,
+                                                   const QueueBackend::Site& site);
 
   // Waits for the stored definitions and gives them to the node, so that a ring that has forgotten
   // a group does not create it anew as an open, best-effort one.

@@ -16,7 +16,10 @@
 #include "io/file_limit.hpp"
 #include "io/log.hpp"
 #include "io/signal_guard.hpp"
+#include "overlay/durable/peer.hpp"
+#include "overlay/node/bootstrap/advertise.hpp"
 #include "overlay/node/node_core.hpp"
+#include "storage/dispatch/migrator.hpp"
 #include "storage/dispatch/request.hpp"
 #include "storage/partition/blocking_call.hpp"
 #include "storage/queue/api/md5.hpp"
@@ -69,6 +72,8 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
     else
       start_local_bridges();
     if (durable()) durable_groups_ = std::make_unique<node::DurableStorage>(*node_, *queues_);
+    start_health();
+    announce_url(default_place().origin);
   } catch (const StartError&) {
     throw;
   } catch (const std::exception& error) {
@@ -77,6 +82,9 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
 }
 
 GatewayCore::~GatewayCore() {
+  health_->close();
+  node_->mailbox().post_always([core = node_.get()] { core->overlay().set_gateway_probe({}); });
+  announce_url({});
   stop_bridges();
   { const std::lock_guard attach_has_ended(attach_mutex_); }
   const std::uint64_t refused_by_gateway = shared().refusals.count();
@@ -90,16 +98,41 @@ GatewayCore::~GatewayCore() {
             counted.host.refused + counted.refused + refused_by_gateway);
 }
 
-node::Extensions GatewayCore::make_extensions(gateway::Service& local) {
+node::Extensions GatewayCore::make_extensions(gateway::Service& local,
+                                              const node::QueueBackend::Site& site) {
   node::Extensions extensions = make_topics_(local);
   if (queues_->is_clustered())
     extensions[ClusterBridges::extension] = cluster_bridges_->make_extension(local);
   else
     extensions[routing::storage_extension] = node::make_local_storage(
         local, node_->self().name, std::bind_front(&GatewayCore::attach_storage, this));
-  extensions[node::DurableStorage::extension] =
-      node::DurableStorage::make_extension(*node_, *queues_, local);
+  extensions[node::DurableStorage::extension] = node::DurableStorage::make_extension(
+      *node_, *queues_, local,
+      {site.pool.empty() ? placement::embedded_partition(node_->self().name).pool : site.pool,
+       site.has_lease});
   return extensions;
+}
+
+void GatewayCore::start_health() {
+  health_ = std::make_shared<node::GatewayHealth>(
+      NodeRef(node_, executor_),
+      node::GatewayHealth::Sources{*queues_, [this] { return bridges(); }, node_->self().name,
+                                   options_.default_account, queues_->secret(),
+                                   options_.storage.scope == QueueScope::local});
+  node_->mailbox().post_always(
+      [core = node_.get(), health = health_] { core->overlay().set_gateway_probe(health); });
+}
+
+void GatewayCore::announce_url(std::string url) const {
+  node_->mailbox().post_always([node = node_.get(), url = std::move(url)] {
+    node->overlay().census().set_gateway_url(url);
+  });
+}
+
+void GatewayCore::measure_logs(std::function<void(node::LogUsage)> done) const {
+  node_->mailbox().post_always([core = node_.get(), done = std::move(done)] {
+    node::measure_logs(core->overlay().durable_peer().inventory, done);
+  });
 }
 
 void GatewayCore::declare(gateway::Service& service) const {
@@ -213,8 +246,18 @@ void GatewayCore::stop_bridges() {
 }
 
 std::string GatewayCore::url() const {
-  return fmt::format("{}://{}", options_.certificate_file.empty() ? "http" : "https",
-                     format_endpoint(server_->endpoint()));
+  return fmt::format(
+      "{}://{}", options_.certificate_file.empty() ? "http" : "https",
+      format_endpoint(node::reachable_address(server_->endpoint(), node_->self().addresses)));
+}
+
+std::string GatewayCore::backup_omission() const {
+  if (!queues_->is_clustered()) return {};
+  if (options_.storage.is_postgres() || queues_->definition_copies() != nullptr)
+    return "The copy does not contain the queues, topics, bridges and durable groups that are "
+           "stored in PostgreSQL. Back up the database of each pool with PostgreSQL's tools.";
+  return "The copy does not contain the queues and topics that other gateways store. Back up each "
+         "gateway.";
 }
 
 gateway::Shared& GatewayCore::shared() noexcept { return server_->shared(); }
@@ -248,6 +291,8 @@ void GatewayCore::reload_certificate() {
   if (!options_.certificate_file.empty())
     log::info("reloaded the certificate in {}", options_.certificate_file);
 }
+
+std::uint64_t GatewayCore::certificate_expiry() const { return server_->certificate_expiry(); }
 
 bool GatewayCore::drain(std::chrono::milliseconds time_max) {
   stop_bridges();

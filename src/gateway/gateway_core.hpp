@@ -15,6 +15,8 @@
 #include "gateway/bridges/cluster_bridges.hpp"
 #include "gateway/cluster/storage_calls.hpp"
 #include "gateway/durable_storage.hpp"
+#include "gateway/gateway_health.hpp"
+#include "gateway/log_usage.hpp"
 #include "gateway/queue_backend.hpp"
 #include "gateway/topic_runtime.hpp"
 
@@ -37,10 +39,18 @@ class GatewayCore {
   std::string url() const;
   bool durable() const;
   std::string problem() const { return queues_->problem(); }
+  // What a copy of the data directory lacks, for people; empty if it has all queues.
+  std::string backup_omission() const;
   void reload_credentials();
   void reload_certificate();
+  std::uint64_t certificate_expiry() const;
   bool drain(std::chrono::milliseconds time_max);
   std::vector<Counter> counters() const;
+  // Both complete on another thread, or not at all if the gateway or the node is closing.
+  void measure_logs(std::function<void(node::LogUsage)> done) const;
+  void measure_topics(std::function<void(topic::TrafficReport)> done) const {
+    topics_->measure(std::move(done));
+  }
   void with_store(const node::QueueService::UseStore& use) {
     if (queues_->embedded() == nullptr) return use(nullptr);
     queues_->embedded()->queues().with_store(use);
@@ -51,7 +61,8 @@ class GatewayCore {
   std::shared_ptr<BridgeSet> bridges() const;
 
  private:
-  node::Extensions make_extensions(gateway::Service& local);
+  node::Extensions make_extensions(gateway::Service& local, const node::QueueBackend::Site& site);
+  void announce_url(std::string url) const;
   void declare(gateway::Service& service) const;
   void start_local_queues();
   void start_local_bridges();
@@ -60,6 +71,7 @@ class GatewayCore {
   routing::ClusterHooks cluster_hooks() const;
   void attach_storage(const node::AttachRequest& request);
   void stop_bridges();
+  void start_health();
   gateway::Place default_place();
 
   const std::shared_ptr<NodeCore> node_;  // holds the data directory's lock
@@ -77,6 +89,7 @@ class GatewayCore {
   std::unique_ptr<node::TopicRuntime> topics_;  // stops before the queues
   std::unique_ptr<gateway::HttpServer> server_;
   std::unique_ptr<node::DurableStorage> durable_groups_;
+  std::shared_ptr<node::GatewayHealth> health_;
 };
 
 }  // namespace canopy::detail

@@ -14,6 +14,7 @@
 #include "gateway/gateway_options.hpp"
 #include "gateway/storage_settings.hpp"
 #include "gateway/topic_settings.hpp"
+#include "io/json_attribute.hpp"
 #include "storage/queue/validation/attributes.hpp"
 #include "storage/queue/validation/message_checks.hpp"
 
@@ -117,7 +118,8 @@ std::optional<std::string> refused_queue(const GatewaySettings& settings) {
     queue::Attributes attributes = queue::normalised(queue.attributes);
     if (fifo) attributes.emplace("FifoQueue", "true");
     if (const auto error = queue::check_attributes(attributes, fifo, true, limits))
-      return fmt::format("the queue '{}' cannot be created: {}", queue.name, error->message);
+      return fmt::format("the queue '{}' cannot be created: {}{}", queue.name, error->message,
+                         explain_attributes(queue.attributes));
   }
   return std::nullopt;
 }
@@ -279,6 +281,13 @@ GatewayOptions to_gateway_options(const GatewaySettings& settings) {
     options.sns.topics.push_back(parse_topic(text).value());
   for (const std::string& text : settings.subscriptions)
     options.sns.subscriptions.push_back(parse_subscription(text).value());
+  const auto read_files = [](auto& declarations) {
+    for (auto& declared : declarations)
+      for (auto& [name, value] : declared.attributes) value = read_attribute_value(name, value);
+  };
+  read_files(options.queues);
+  read_files(options.sns.topics);
+  read_files(options.sns.subscriptions);
   for (const std::string& text : settings.bridge_token_files)
     options.bridge_token_files.push_back(parse_bridge_token_file(text).value());
   return options;

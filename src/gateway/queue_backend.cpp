@@ -58,11 +58,11 @@ void add_totals(QueueService::Counters& sum, const QueueService::Counters& more)
 QueueBackend::QueueBackend(const std::shared_ptr<detail::NodeCore>& node,
                            const boost::asio::any_io_executor& executor,
                            const GatewayOptions& options)
-    : options_(service_options(*node, options)) {
+    : options_(service_options(*node, options)),
+      secret_(options_.host.machine.clustered ? read_gateway_secret(options.storage) : "") {
   const queue::MachineConfig& machine = options_.host.machine;
   if (machine.clustered)
-    cluster_ = std::make_unique<routing::Cluster>(node, executor, options, machine.limits,
-                                                  read_gateway_secret(options.storage),
+    cluster_ = std::make_unique<routing::Cluster>(node, executor, options, machine.limits, secret_,
                                                   routing::IfAway::wait);
   router_ = cluster_.get();
   if (!options.storage.is_postgres() || !options_.directory.empty())
@@ -73,9 +73,9 @@ void QueueBackend::stop() {
   if (cluster_) cluster_->stop();
 }
 
-void QueueBackend::start(MakeExtensions make_extensions, routing::ClusterHooks hooks) {
+void QueueBackend::start(MakePoolExtensions make_extensions, routing::ClusterHooks hooks) {
   make_extensions_ = std::move(make_extensions);
-  if (embedded_) embedded_->start(make_extensions_);
+  if (embedded_) embedded_->start([this](Service& local) { return make_extensions_(local, {}); });
   if (!cluster_) return hooks.declare(*embedded_);
   start_cluster(std::move(hooks));
 }
@@ -131,9 +131,11 @@ std::string QueueBackend::problem() const {
   return is_clustered() ? cluster_->problem() : embedded_->problem();
 }
 
-std::shared_ptr<gateway::Service> QueueBackend::open_partition(std::uint64_t epoch,
+std::shared_ptr<gateway::Service> QueueBackend::open_partition(const std::string& pool,
+                                                               std::uint64_t epoch,
                                                                routing::OpenStore open,
-                                                               routing::RoomProblem room) {
+                                                               routing::RoomProblem room,
+                                                               std::function<bool()> has_lease) {
   QueueServiceOptions options = with_fresh_secrets(options_);
   options.directory.clear();
   options.open_remote = std::move(open);
@@ -143,7 +145,8 @@ std::shared_ptr<gateway::Service> QueueBackend::open_partition(std::uint64_t epo
   options.host.machine.limits.load_bytes_max = remote_load_bytes_max;
   options.host.machine.origin.incarnation = epoch << incarnation_shift;
   auto partition = std::make_unique<Partition>(options);
-  partition->start(make_extensions_);
+  const Site site{pool, std::move(has_lease)};
+  partition->start([&](Service& local) { return make_extensions_(local, site); });
   const std::lock_guard lock(mutex_);
   owned_.insert(partition.get());
   return {partition.release(), [this](Partition* closing) {

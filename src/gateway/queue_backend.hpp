@@ -13,6 +13,13 @@ namespace canopy::node {
 
 class QueueBackend final : public gateway::Service {
  public:
+  // Like MakeExtensions. The pool is empty for the embedded partition.
+  struct Site {
+    std::string pool;                                       // empty for the embedded partition
+    std::function<bool()> has_lease = [] { return true; };  // thread-safe
+  };
+  using MakePoolExtensions = std::function<Extensions(gateway::Service& local, const Site& site)>;
+
   // Throws StartError.
   QueueBackend(const std::shared_ptr<detail::NodeCore>& node,
                const boost::asio::any_io_executor& executor, const GatewayOptions& options);
@@ -20,7 +27,7 @@ class QueueBackend final : public gateway::Service {
 
   // Fills in the hooks that concern partitions. With local queues, only `declare` is used, before
   // this returns.
-  void start(MakeExtensions make_extensions, routing::ClusterHooks hooks);
+  void start(MakePoolExtensions make_extensions, routing::ClusterHooks hooks);
 
   // Turns a backend with local queues into one of a cluster, while calls go on. They wait until
   // the embedded queues are in the catalogue. `cluster` must not have been started.
@@ -40,6 +47,8 @@ class QueueBackend final : public gateway::Service {
   }
 
   bool is_clustered() const { return router_ != nullptr; }
+  // Of gateways that share queues without a database.
+  const std::string& secret() const { return secret_; }
   // Null on a gateway that has PostgreSQL and no data directory.
   Partition* embedded() const { return embedded_.get(); }
   bool awaits_database() const { return is_clustered() && cluster_->awaits_database(); }
@@ -52,6 +61,10 @@ class QueueBackend final : public gateway::Service {
     return is_clustered() ? cluster_->format().load() : queue::current_format;
   }
 
+  GatewayFacts facts() const {
+    return is_clustered() ? cluster_->facts() : GatewayFacts{.problem = embedded_->problem()};
+  }
+
   // Summed over the partitions that this gateway has served.
   QueueService::Counters queue_counters() const;
   std::vector<Counter> storage_counters() const {
@@ -62,11 +75,14 @@ class QueueBackend final : public gateway::Service {
   template <class Use>
   void route(const Use& use);
   void start_cluster(routing::ClusterHooks hooks);
-  std::shared_ptr<gateway::Service> open_partition(std::uint64_t epoch, routing::OpenStore open,
-                                                   routing::RoomProblem room);
+  std::shared_ptr<gateway::Service> open_partition(const std::string& pool, std::uint64_t epoch,
+                                                   routing::OpenStore open,
+                                                   routing::RoomProblem room,
+                                                   std::function<bool()> has_lease);
 
   QueueServiceOptions options_;
-  MakeExtensions make_extensions_;
+  const std::string secret_;
+  MakePoolExtensions make_extensions_;
   mutable std::mutex mutex_;
   std::set<Partition*> owned_;
   QueueService::Counters closed_;

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "base/text_reader.hpp"
-#include "base/user_file.hpp"
 #include "io/log.hpp"
+#include "io/piped_file.hpp"
 #include "storage/postgres/url.hpp"
 
 namespace canopy::node {
@@ -59,7 +59,9 @@ std::string read_gateway_secret(const StorageOptions& storage) {
   if (storage.secret_file.empty()) return {};
   try {
     // White space is ignored, so that copies saved by different editors agree.
-    std::string secret = read_text_file(storage.secret_file, secret_bytes_max, FileKind::any);
+    std::string secret = net::read_piped_file(storage.secret_file, secret_bytes_max);
+    // Any other bytes make a valid secret.
+    if (looks_like_utf16(secret)) throw std::runtime_error(std::string(utf16_problem));
     secret = std::string(trim_blanks(secret));
     std::erase_if(secret, [](unsigned char c) { return std::isspace(c) != 0; });
     if (secret.size() < secret_bytes_min)

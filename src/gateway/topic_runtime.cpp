@@ -2,6 +2,7 @@
 
 #include "gateway/gateway_options.hpp"
 #include "gateway/topics/topic_host.hpp"
+#include "storage/queue/api/activity.hpp"
 #include "storage/topic/api/call.hpp"
 
 namespace canopy::node {
@@ -120,6 +121,25 @@ MakeExtensions TopicRuntime::extensions() const {
 
 void TopicRuntime::start_deliveries(std::string base_url) {
   resources_->inbox->post_always([this, url = std::move(base_url)] { resources_->base_url = url; });
+}
+
+void TopicRuntime::measure(std::function<void(topic::TrafficReport)> done) const {
+  resources_->inbox->post_always([shared = resources_, done = std::move(done)] {
+    std::vector<topic::TopicTraffic> all;
+    for (const auto& host : shared->hosts) host->add_traffic(all);
+    // A topic that has moved between two partitions of this gateway may still be loaded in both.
+    std::map<std::string, topic::TopicTraffic> by_arn;
+    for (topic::TopicTraffic& traffic : all) {
+      topic::TopicTraffic& sum = by_arn[traffic.name.arn()];
+      sum.name = std::move(traffic.name);
+      sum.activity += traffic.activity;
+      for (std::size_t i = 0; i < sum.counts.size(); ++i) sum.counts.at(i) += traffic.counts.at(i);
+    }
+    topic::TrafficReport report{{}, by_arn.size() <= topic::reported_topics_max};
+    for (auto& [arn, traffic] : by_arn) report.topics.push_back(std::move(traffic));
+    queue::keep_largest(report.topics, topic::reported_topics_max, &topic::TopicTraffic::activity);
+    done(std::move(report));
+  });
 }
 
 void TopicRuntime::add_counters(std::vector<Counter>& counters) const {

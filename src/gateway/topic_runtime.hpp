@@ -11,6 +11,7 @@
 
 #include "io/event_loop.hpp"
 #include "storage/partition/partition.hpp"
+#include "storage/topic/state/traffic.hpp"
 
 namespace canopy::node {
 
@@ -31,6 +32,8 @@ class TopicRuntime {
   void start_deliveries(std::string base_url);
 
   void add_counters(std::vector<Counter>& counters) const;
+  // Completes on the thread of the topics.
+  void measure(std::function<void(topic::TrafficReport)> done) const;
 
  private:
   EventLoop loop_{"canopy-topics"};

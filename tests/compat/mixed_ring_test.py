@@ -15,6 +15,15 @@ BURST_LINES = {"none": 3000, "root": 3000, "members": 200}
 
 
 class RingCases(MixedCase):
+    def test_the_lists_of_the_cluster_name_the_released_peers_as_missing(self):
+        group = self.create_group("old-1", "ordered")
+        reason = "no_answer" if self.release == FIRST_RELEASE else "old_version"
+        for verb, settings in (("peers", []), ("groups", ["--set=all=true"])):
+            answer = self.clients["new-1"].json("call", verb, *settings)
+            self.assertEqual((answer["complete"], answer["reasons"]),
+                             (False, {"old-1": reason, "old-2": reason}))
+        self.assertIn((group, "old-1"), [(row["group"], row["root"]) for row in answer["groups"]])
+
     def check_bursts(self, root, mode, stack):
         group = self.create_group(root, mode)
         members = {name: stack.enter_context(self.member(name, "join", group))

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Tokens, TLS, access lists and limits of --nats."""
 
+import os
 import signal
 import ssl
 import subprocess
@@ -147,7 +148,8 @@ class Listener(NatsCase):
         for _ in range(300):
             sender.send(pub("flood", b"x" * 2**20))
         self.assertEqual(sender.flush(), [])
-        self.assertLess(self.daemons[0].memory_mib("VmHWM"), 200)
+        if not os.environ.get("CANOPY_SANITIZE"):  # which keeps freed memory for a while
+            self.assertLess(self.daemons[0].memory_mib("VmHWM"), 200)
         while isinstance(event := stuck.next(), Message):
             pass
         self.assertEqual(event, "")

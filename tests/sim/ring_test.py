@@ -41,7 +41,8 @@ class Ring(unittest.TestCase):
         self.assertLess(report["delay_stretch"], 1.1 * report["ideal_delay_stretch"])
         self.assertGreater(report["messages_per_join"], 10)
         self.assertLess(report["messages_per_join"], 300)
-        self.assertGreater(report["bytes_per_node"], 0)
+        if not SANITIZED:  # whose allocator does not count
+            self.assertGreater(report["bytes_per_node"], 0)
 
     def test_tables_hold_peers_of_the_own_zone_and_routes_get_no_longer(self):
         plain = ring_json("--nodes", NODES, "--seed", 3)

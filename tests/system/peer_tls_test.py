@@ -1,12 +1,16 @@
 """Mutual TLS between daemons, with certificates from `canopy ca` and from OpenSSL."""
 
+import io
 import json
 import signal
 import socket
 import ssl
+import subprocess
+import tarfile
 import time
 import unittest
 
+from harness.paths import BIN
 from lib.peer_case import DEADLINE_S, PeerCase, joins, run, tls_arguments
 
 OPENSSL_CA = """[ca]
@@ -190,6 +194,43 @@ class AuthorityTest(TlsCase):
         for words in (["ca"], ["crl"], ["../b"], [""], ["b\n"], ["b" * 248], ["b", "--days", "0"]):
             self.ca("issue", self.pki, "--renew", *words, status=2)
         self.assertEqual({file: file.read_text() for file in self.folder.rglob("*.*")}, before)
+
+    def bundle(self, *words):
+        """The owner, mode and content of each file, as tar reads them."""
+        archive = subprocess.check_output([BIN / "canopy", "ca", "bundle", self.pki, *words])
+        with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
+            return {file.name: (file.uname, file.gname, file.mode, tar.extractfile(file).read())
+                    for file in tar}
+
+    def test_bundle_has_the_files_of_a_host(self):
+        self.certify("b")
+        extras = {"empty": b"", "block": b"\xff" * 512, "\xe4" * 50: b"\0" * 513, "pgpass": b"x"}
+        for name, content in extras.items():
+            (self.folder / name).write_bytes(content)
+        found = self.bundle("a", *(self.folder / name for name in extras))
+        own = {name: (self.pki / name.replace("peer", "a")).read_bytes()
+               for name in ("ca.pem", "crl.pem", "peer.pem", "peer.key")}
+        self.assertEqual(found, {name: ("root", "canopy", 0o640, content)
+                                 for name, content in (own | extras).items()}
+                         | {"pgpass": ("canopy", "canopy", 0o600, b"x")})
+        self.assertEqual(self.bundle("a")["peer.key"], found["peer.key"])
+        self.ca("revoke", self.pki, "a")
+        self.assertIn("is revoked: use --renew", self.ca("bundle", self.pki, "a", status=1))
+        self.assertNotEqual(self.bundle("a", "--renew")["peer.key"], found["peer.key"])
+
+    def test_bundle_refuses_bad_files_before_it_issues(self):
+        self.certify("b")
+        (self.folder / "large").write_bytes(bytes(16 * 2**20 + 1))
+        (self.folder / "copy").write_text("# ours\n" + (self.pki / "ca.key").read_text())
+        for files, problem in ((["pki/ca.key"], "must not be on a peer"),
+                               (["copy"], "ca.key, which must not"), (["pki/b.key"], "must not"),
+                               (["pki/crl.pem"], "already has"), (["pki/b.pem"] * 2, "already has"),
+                               (["missing"], "No such file"), (["pki"], "not a regular file"),
+                               (["x" * 101], "longer than 100"), (["large"], "16")):
+            paths = [self.pki.parent / file for file in files]
+            self.assertIn(problem, self.ca("bundle", self.pki, "a", *paths, status=1))
+        self.ca("bundle", self.pki, "a", "--json", status=2)
+        self.assertFalse((self.pki / "a.pem").exists())
 
     def test_revocation_covers_replaced_certificates(self):
         self.certify("a")

@@ -40,7 +40,7 @@ class ServersCase(PostgresCase):
         output = subprocess.run([BIN / "canopy", "--control", gateway.out_path.with_suffix(".sock"),
                                  "--json", "doctor"], capture_output=True, check=False).stdout
         return [f"{one['severity']}: {one['message']}" for one in json.loads(output)["findings"]
-                if one["check"] == "storage"]
+                if one["check"] == "storage" and one["severity"] != "ok"]
 
     def url_at(self, *ports):
         hosts = ",".join(f"127.0.0.1:{port}" for port in ports)
@@ -218,6 +218,9 @@ class OneServer(ServersCase):
         self.assertIn(f"{file} is ignored, because others have access", self.refusal(*arguments))
         file.chmod(0o600)
         self.assertIn(f"{file} has no line for", self.refusal(*arguments))
+        for encoding, cause in (("utf-16", "UTF-16"), ("utf-8-sig", "byte order mark")):
+            file.write_text("*:*:*:reader:secret\n", encoding)
+            self.assertIn(cause, self.refusal(*arguments))
         file.write_text("*:*:*:reader:secret\n")
         if os.geteuid() == 0:
             without_override = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"]

@@ -220,6 +220,11 @@ class IoErrors(StorageCase):
             self.assertTrue(eventually(lambda: accepted(connection, "q", "x")))
             self.assertIn("kept", connection.take_all("q"))
 
+    def test_a_first_peer_with_a_slow_disk_takes_commands_once_it_has_announced_itself(self):
+        slow = self.environment | {"IO_ERROR_SLOW_SYNCS": "1"}
+        with Daemon(self.folder, environment=slow) as daemon:
+            self.assertEqual(daemon.query("status")["state"], "active")
+
     def test_the_parent_of_a_new_data_directory_is_synced(self):
         self.trigger.symlink_to("fsync */parent")
         daemon = Daemon(self.folder, data=self.folder / "parent/data", environment=self.environment)

@@ -8,7 +8,8 @@ import subprocess
 import tempfile
 import unittest
 
-from lib.daemon_case import BIN, DEADLINE_S, DaemonCase, add_daemon, eventually, start
+from lib.daemon_case import (BIN, DEADLINE_S, DaemonCase, add_daemon, eventually, local_only,
+                             start)
 
 ACCOUNT = "000000000000"
 NOTHING = {"duplicates": 0, "late": 0, "unseen": 0, "lost": 0, "refused": 0, "encoded": 0,
@@ -242,6 +243,7 @@ class TokenTest(DaemonCase):
         return next(bridge["joined"] for bridge in self.ask("bridge", "list")["bridges"]
                     if bridge["group"] == group)
 
+    @local_only("needs the daemon's place in an access list")
     def test_sighup_reads_the_tokens_of_a_group_and_of_all_others_anew(self):
         self.assertTrue(self.bridged("news", self.files["common"])["joined"])
         wanted = pathlib.Path(self.folder.name) / "wanted"

@@ -8,10 +8,11 @@ import tempfile
 import unittest
 
 from lib.canopy_case import CanopyCase
-from lib.daemon_case import eventually
+from lib.daemon_case import eventually, local_only
 
 
 class MembersTest(CanopyCase):
+    @local_only("needs the daemon's place in an access list")
     def test_who_may_not_join_is_not_told_of_members(self):
         group = "closed"
         with tempfile.TemporaryDirectory() as folder:

@@ -3,7 +3,7 @@
 import signal
 import unittest
 
-from lib.daemon_case import DEADLINE_S, eventually
+from lib.daemon_case import DEADLINE_S, eventually, local_only
 from lib.flow_case import FlowCase
 
 
@@ -103,6 +103,7 @@ class PatternTest(PatternCase):
         self.expect(wild, "2", "3")
         eventually(lambda: members() == 0, "the group to be left")
 
+    @local_only("needs the daemon's place in an access list")
     def test_access_lists_hold_for_each_pattern(self):
         token = self.new_file()
         token.touch(0o600)

@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 from harness.paths import BIN
-from lib.daemon_case import DEADLINE_S, add_daemon, eventually
+from lib.daemon_case import DEADLINE_S, add_daemon, eventually, local_only
 from lib.flow_case import FlowCase
 
 SOCKET_GROUP = 4242 if os.geteuid() == 0 else os.getegid()
@@ -104,6 +104,7 @@ class ScriptingTest(FlowCase):
             self.assertIn(text, self.complaint)
 
     @unittest.skipUnless(os.geteuid() == 0, "changing the user needs root")
+    @local_only("a rule of the socket")
     def test_only_members_of_the_control_group_get_in(self):
         program = shutil.copy(BIN / "canopy", self.ring.folder)
         self.ring.folder.chmod(0o755)

@@ -15,7 +15,7 @@ import unittest
 
 from harness.process import memory_mib
 from lib.canopy_case import PEERS, CanopyCase
-from lib.daemon_case import BIN, DEADLINE_S, Ring, eventually
+from lib.daemon_case import BIN, DEADLINE_S, Ring, eventually, local_only
 
 ID_BITS = 160
 
@@ -357,6 +357,7 @@ class CanopyTest(CanopyCase):
 
     # --- Ends of a join ---
 
+    @local_only("needs the daemon's place in an access list")
     def test_access_is_shown_changed_and_enforced(self):
         group = self.group()
         with tempfile.TemporaryDirectory() as folder:
@@ -626,6 +627,7 @@ class CanopyTest(CanopyCase):
         self.assertEqual(self.ask(self.first, "status")["state"], "active")
         self.assertIn("control client", self.first.log.read_text(encoding="utf-8"))
 
+    @local_only("a limit of the socket")
     def test_one_client_too_many_is_told_so(self):
         with contextlib.ExitStack() as stack:
             clients = [stack.enter_context(socket.socket(socket.AF_UNIX)) for _ in range(64)]

@@ -27,7 +27,8 @@ class Embedding(unittest.TestCase):
 
     def test_manuals_program_compiles(self):
         manual = (SOURCE / "docs/embedding.md").read_text(encoding="utf-8")
-        program, = re.findall(r"```cpp\n(.*?)```", manual, re.DOTALL)
+        blocks = re.findall(r"```cpp\n(.*?)```", manual, re.DOTALL)
+        program, = (block for block in blocks if "int main(" in block)
         with tempfile.TemporaryDirectory(prefix="canopy-embedding-") as folder:
             app = pathlib.Path(folder)
             (app / "CMakeLists.txt").write_text(PROJECT, encoding="utf-8")

@@ -91,6 +91,26 @@ class InstallTest(unittest.TestCase):
             for option in re.findall(r"^  (--[\w-]+)", run(BIN / program, *arguments), re.M):
                 self.assertRegex(shown, rf"\n +{option}\s")
 
+    def test_man_pages_have_the_usual_sections(self):
+        for page in "man8/canopyd.8", "man1/canopy.1":
+            lines = (self.prefix / "share/man" / page).read_text().splitlines()
+            for section in "EXIT STATUS", "SIGNALS", "FILES":
+                self.assertEqual(lines.count(f".SH {section}"), 1, (page, section))
+
+    def test_links_of_the_installed_manual_resolve(self):
+        manual = self.prefix / "share/doc/canopy"
+        for page in manual.rglob("*.md"):
+            for path in re.findall(r"\]\(([\w./-]+)[#)]", page.read_text(encoding="utf-8")):
+                self.assertTrue((page.parent / path).exists(), (page, path))
+        self.assertIn("`node.hpp` (`include/canopy/node.hpp` in the sources)",
+                      (manual / "docs/embedding.md").read_text(encoding="utf-8"))
+
+    def test_programs_need_no_shared_fmt_or_spdlog(self):
+        for program in "canopy", "canopyd":
+            needed = run("readelf", "--dynamic", self.prefix / "bin" / program)
+            self.assertIn("libssl", needed)
+            self.assertNotRegex(needed, "libfmt|libspdlog")
+
     def test_completion(self):
         script = ('source "./$1"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); '
                   '"_$1" "$1" "${!#}"; echo "${COMPREPLY[*]}"')
@@ -114,6 +134,7 @@ class InstallTest(unittest.TestCase):
         self.assertIn("libssl3", run("dpkg-deb", "--field", runtime, "Depends"))
         for package in "librocksdb-dev", "libprotobuf-dev", "libssl-dev":
             self.assertIn(package, run("dpkg-deb", "--field", development, "Depends"))
+        run("lintian", "--fail-on", "error", runtime, development)
         run("tar", "-xf", tarball, "-C", self.folder, "--strip-components=1")
         self.assertIn(", stripped", run("file", self.folder / "bin/canopyd"))
         self.assertTrue((self.folder / "include/canopy/node.hpp").exists())

@@ -57,8 +57,10 @@ class Manual(unittest.TestCase):
         self.follow("docs/getting-started.md")
 
     def test_embedding_example(self):
-        output = subprocess.check_output([BIN / "embedding_example"], text=True, timeout=DEADLINE_S)
-        self.assertIn("ACME 12.50", output.splitlines())
+        result = subprocess.run([BIN / "embedding_example"], text=True, timeout=DEADLINE_S,
+                                capture_output=True, check=True)
+        self.assertEqual(result.stdout, "ACME 12.50\n")
+        self.assertRegex(result.stderr, r"\[canopy\] \[info\] example: ")
 
     def test_option_list_is_current(self):
         subprocess.run([SOURCE / "scripts/update-option-docs", "--bin", BIN, "--check"], check=True)

@@ -5,61 +5,16 @@ import contextlib
 import functools
 import http.server
 import json
-import shutil
 import threading
 import unittest
-import urllib.parse
 import urllib.request
 
+from browser_case import BrowserCase, Keys, webdriver
 from busy_group import BusyGroup, copies_of, edges_of
 from harness.clients.nats import RawNats
 from harness.cluster.postgres import Cluster
 from harness.paths import SOURCE
-from web_case import GATEWAY, MARKUP, TOKENS, WebCase, require, until
-
-webdriver = require("selenium.webdriver")
-Keys = webdriver.Keys
-
-
-@unittest.skipUnless(shutil.which("chromedriver"), "chromium-driver is not installed")
-class BrowserCase(WebCase):
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        options = webdriver.ChromeOptions()
-        for flag in ("headless", "no-sandbox", "disable-gpu", "disable-dev-shm-usage",
-                     "no-proxy-server", "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-                     "window-size=1360,1000"):
-            options.add_argument(f"--{flag}")
-        service = webdriver.chrome.service.Service(shutil.which("chromedriver"))
-        cls.browser = cls.enterClassContext(webdriver.Chrome(service=service, options=options))
-
-    def tearDown(self):
-        problems = [entry for entry in self.browser.get_log("browser")
-                    if entry["level"] == "SEVERE" and entry["source"] != "network"]
-        self.assertEqual(problems, [])
-
-    def select(self, selector, expression="e.textContent"):
-        return self.browser.execute_script(
-            f"return [...document.querySelectorAll(arguments[0])].map(e => {expression})", selector)
-
-    def see(self, text, selector="main"):
-        until(lambda: text in "".join(self.select(selector)), lambda: self.select("body"))
-
-    def type(self, name, *keys):
-        until(lambda: self.select(f"[name={name}]", "e"))[0].send_keys(*keys)
-
-    def press(self, text):
-        path = f"//*[self::a or self::button][.='{text}'][not(@hidden)]"
-        until(lambda: self.browser.find_elements("xpath", path),
-              lambda: self.select("body"))[-1].send_keys(Keys.ENTER)
-
-    def visit(self, peer, page, name=""):
-        self.browser.get(f"{peer.url}/#/{page}/{urllib.parse.quote(name, safe='')}")
-        until(lambda: self.select("main > * > *"))
-        if self.select("[name=token]"):
-            self.type("token", TOKENS["admin"], Keys.ENTER)
-        self.see(peer.name, "#daemon")
+from web_case import GATEWAY, MARKUP, TOKENS, until
 
 
 class Console(BrowserCase):

@@ -28,8 +28,8 @@ class Access(WebCase):
         routes = re.findall(r'"(GET|POST)", "(/v1/.*?)"', router)
         verbs = (SOURCE / "src/clients/session/verbs.cpp").read_text()
         for verb, kind in re.findall(r'"([a-z-]+)", Verb::Kind::(\w+)', verbs):
-            routes.append(("POST" if kind == "changes_group" else "GET",
-                           "/v1/" + ("" if kind == "reads_daemon" else "groups/{name}/") + verb))
+            routes.append(("POST" if kind.startswith("changes") else "GET",
+                           "/v1/" + ("groups/{name}/" if kind.endswith("group") else "") + verb))
         self.assertCountEqual([path for _, path in routes], [p for p in described if "/v1/" in p])
         for method, path in routes:
             right = described[path][method.lower()].get("x-right")

@@ -89,6 +89,7 @@ class Monitoring(WebCase):
     def test_the_rules_name_existing_metrics(self):
         exported = {name.split("{")[0] for name in self.a.metrics()}
         exported.add("canopy_storage_partitions_unavailable")  # console_test.py has PostgreSQL
+        exported.add("canopy_tls_certificate_expiry_timestamp_seconds")  # diagnosis_test.py has TLS
         self.assertEqual(set(re.findall(r"canopy_\w+", RULES.read_text())) - exported, set())
         self.assertEqual([name for name in exported if not name.startswith("canopy_")], [])
 

@@ -83,6 +83,7 @@ class Peer(Daemon):
         self.wait_for_log(r"metrics at .*\n")
         assert self.has_announced_its_address(), self.log_tail()
         self.url = self.console_url()
+        self.host = urllib.parse.urlsplit(self.url).hostname
         self.port = urllib.parse.urlsplit(self.url).port
 
     def open(self, path, body=None, *, token="admin", headers=(), method=None):
@@ -90,7 +91,7 @@ class Peer(Daemon):
             client = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=DEADLINE_S,
                                                  context=self.tls)
         else:
-            client = http.client.HTTPConnection("127.0.0.1", self.port, timeout=DEADLINE_S)
+            client = http.client.HTTPConnection(self.host, self.port, timeout=DEADLINE_S)
         sent = {"Connection": "close", **dict(headers)}
         if token:
             sent["Authorization"] = f"Bearer {TOKENS.get(token, token)}"
@@ -145,12 +146,12 @@ class WebCase(unittest.TestCase):
         cls.token_file.write_text("".join(f"{token} {right}\n" for right, token in TOKENS.items()))
 
     @classmethod
-    def start(cls, name, *arguments, tokens=True, ready=True, before=()):
+    def start(cls, name, *arguments, web="127.0.0.1:0", tokens=True, ready=True, **options):
         access = ["--http-token-file", cls.token_file] if tokens else []
         peer = cls.enterClassContext(Peer(
             name, cls.folder, BIN,
-            ["--data", cls.folder / name, "--http", "127.0.0.1:0", *access, *arguments],
-            before=before, start_new_session=True))
+            ["--data", cls.folder / name, "--http", web, *access, *arguments],
+            start_new_session=True, **options))
         peer.wait_until_listening()
         if ready:
             until(lambda: peer.call("/readyz")[0] == 200, peer.log_tail)

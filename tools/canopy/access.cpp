@@ -44,14 +44,40 @@ json::value grant_json(const Grant& grant) {
   return entries;
 }
 
-// Of the peers that are there now.
-std::map<Id, std::string> peer_names(Context& context) {
+// Of the group's creator, and of the peers that are in the ring or are known to have left it. A
+// peer's id is the hash of its name.
+std::map<Id, std::string> peer_names(Context& context, const control::Access& access,
+                                     const std::string& token) {
   std::map<Id, std::string> names;
-  try {
-    const auto ring = context.client.ask<control::Ring>(
-        control::request(&control::Request::mutable_ring), context.deadline());
-    for (const control::Peer& peer : ring.peers()) names[control::id_of(peer.id())] = peer.name();
-  } catch (const Failure&) {  // ids do, too
+  const auto learn = [&names](std::string_view name) { names[Id::hash_of(name)] = name; };
+  const auto knows_all = [&names, list = list_of(access)] {
+    for (const Grant* grant : {&list.publish, &list.join, &list.manage})
+      for (const Key& peer : grant->peers)
+        if (!names.contains(node::to_id(peer))) return false;
+    return true;
+  };
+  const std::function<void()> sources[] = {
+      [&] {
+        const json::object group = call_verb(context, "access", from_proto(access.group()), token);
+        if (const json::value* name = group.if_contains("created_by")) learn(name->as_string());
+      },
+      [&] {
+        const json::object ring = call_verb(context, "ring", {}, {});
+        for (const char* part : {"peers", "gone"})
+          if (const json::value* peers = ring.if_contains(part))
+            for (const json::value& peer : peers->as_array()) learn(peer.at("name").as_string());
+      },
+      [&] {  // for a daemon that has no verbs
+        const auto ring = context.client.ask<control::Ring>(
+            control::request(&control::Request::mutable_ring), context.deadline());
+        for (const control::Peer& peer : ring.peers()) learn(peer.name());
+      }};
+  for (const auto& source : sources) {
+    try {
+      if (!knows_all()) source();
+    } catch (const Failure& failure) {  // ids do, too
+      if (failure.code() == static_cast<unsigned>(errc::timed_out)) break;
+    }
   }
   return names;
 }
@@ -69,7 +95,8 @@ std::string readable(const Grant& grant, const std::map<Id, std::string>& names)
   return others.peers.empty() && others.tokens.empty() ? text : text + ", " + to_text(others);
 }
 
-void show(Context& context, const control::Access& access, const std::string& cluster) {
+void show(Context& context, const control::Access& access, const std::string& cluster,
+          const std::string& token) {
   const AccessList list = list_of(access);
   if (context.json) {
     json::object object;
@@ -85,7 +112,7 @@ void show(Context& context, const control::Access& access, const std::string& cl
   print_line(fmt::format("{}  {}, {}", display_name(from_proto(access.group()), cluster),
                          text_of(control::mode_of(access.mode())),
                          access.created() ? "created" : "not created: open to anyone"));
-  const std::map<Id, std::string> names = peer_names(context);
+  const std::map<Id, std::string> names = peer_names(context, access, token);
   print(table({{"RIGHT", "WHO"},
                {"publish", readable(list.publish, names)},
                {"join", readable(list.join, names)},
@@ -96,9 +123,7 @@ void show(Context& context, const control::Access& access, const std::string& cl
 control::Access change(Context& context, const AccessCommand& command,
                        const wire::GroupName& group) {
   for (int tries = 1;; ++tries) {
-    const auto now = context.client.ask<control::Access>(
-        control::request(&control::Request::mutable_access, control::to_proto(group)),
-        context.deadline());
+    const auto now = access_of(context, group, command.token);
     AccessList list = list_of(now);
     command.changes.apply(list);
     auto request =
@@ -155,6 +180,13 @@ json::array report_unapplied(const CreateCommand& command, const control::Done& 
 
 }  // namespace
 
+control::Access access_of(Context& context, const wire::GroupName& group,
+                          const std::string& token) {
+  auto request = control::request(&control::Request::mutable_access, control::to_proto(group));
+  request.header.set_group_token(token);
+  return context.client.ask<control::Access>(std::move(request), context.deadline());
+}
+
 int run(Context& context, const CreateCommand& command) {
   const std::string cluster = cluster_name(context);
   wire::GroupName group = parse_group(command.group);
@@ -208,21 +240,18 @@ int run(Context& context, const CreateCommand& command) {
 int run(Context& context, const AccessCommand& command) {
   const std::string cluster = cluster_name(context);
   const wire::GroupName group = group_of(context, command.group);
-  const auto access = about(command.group, [&] {
-    return command.changes.empty()
-               ? context.client.ask<control::Access>(
-                     control::request(&control::Request::mutable_access, control::to_proto(group)),
-                     context.deadline())
-               : change(context, command, group);
-  });
-  show(context, access, cluster);
+  const auto access =
+      command.changes.empty()
+          ? about(command.group, [&] { return access_of(context, group, command.token); })
+          : managing(command.group, [&] { return change(context, command, group); });
+  show(context, access, cluster, command.token);
   return 0;
 }
 
 int run(Context& context, const DeleteCommand& command) {
   const std::string cluster = cluster_name(context);
   const wire::GroupName group = group_of(context, command.group);
-  about(command.group, [&] {
+  managing(command.group, [&] {
     return context.client.ask<control::Done>(
         control::group_request(&control::Request::mutable_delete_group, group, command.token),
         context.deadline());

@@ -16,6 +16,7 @@
 #include "canopy/failure.hpp"
 #include "canopy/header_arguments.hpp"
 #include "canopy/queues/storage_arguments.hpp"
+#include "canopy/remote/server_arguments.hpp"
 #include "clients/control/control_path.hpp"
 #include "common/cli.hpp"
 #include "common/whole_number.hpp"
@@ -48,7 +49,8 @@ constexpr const char* examples =
     "  canopy route --name order-4711          show the route to a key\n"
     "  canopy queue send jobs 'resize 17.png'  canopy queue --help shows more\n"
     "  canopy bridge add prices jobs           copy a group's messages into a queue\n"
-    "  canopy --control /tmp/a.sock status     use another daemon\n\n"
+    "  canopy --control /tmp/a.sock status     use another daemon\n"
+    "  canopy --server https://a:7480 doctor   use a daemon on another machine\n\n"
     "Exit status: 0 success, 1 failure, 2 usage error. With --json, a failure also prints\n"
     "{\"error\": {\"code\": C, \"message\": TEXT}} on standard output. C is a number for daemon\n"
     "errors, the AWS error name for queue errors, and absent otherwise. join reports the\n"
@@ -111,16 +113,22 @@ cli::Check parse_into(std::optional<Value>& value, std::optional<Value> (*parse)
   };
 }
 
+bool needs_daemon(const Command& command) {
+  return !std::holds_alternative<CaCommand>(command) &&
+         !std::holds_alternative<TokenCommand>(command);
+}
+
 class Parser {
  public:
   Parser() : line_("canopy", summary, "Print the version") {
     line_.footer(examples);
     line_.require_command();
     line_
-        .option("--control", arguments_.control,
-                "Socket of the daemon (default " + node::find_control_path() + ")")
-        .environment("CANOPY_CONTROL")
+        .option(
+            "--control", arguments_.control,
+            "Socket of the daemon (default CANOPY_CONTROL, or " + node::find_control_path() + ")")
         .value_name("SOCKET");
+    server_.declare(line_);
     line_.flag("--json", arguments_.json, "Print JSON, one object per line");
     line_.option("--timeout", timeout_, "Timeout in seconds (default 30; none for join)")
         .check(seconds)
@@ -156,6 +164,7 @@ class Parser {
     } catch (const cli::Mistake& mistake) {
       throw UsageError(mistake.what());
     }
+    if (needs_daemon(arguments_.command)) arguments_.server = server_.resolve(arguments_.control);
     if (arguments_.control.empty()) arguments_.control = node::find_control_path();
     if (timeout_ > 0)
       arguments_.timeout = Duration(static_cast<std::int64_t>(timeout_ * 1'000'000));
@@ -176,15 +185,18 @@ class Parser {
                                [this] { arguments_.command = status_; });
     command.flag("--counters", status_.counters, "Show all counters as well");
 
-    command = add("doctor", "Check connectivity, versions, clocks, certificates and disk space",
+    command = add("doctor", "Check the ring, certificates, disk space, storage and deliveries",
                   [this] { arguments_.command = doctor_; });
     command.flag("--strict", doctor_.strict, "Exit with status 1 on warnings, too");
     command.footer(
         "The daemon connects to up to 32 neighbours and seeds, and asks each to connect back.\n"
         "Each problem comes with a remedy. The exit status is 1 if there is an error.");
 
-    add("ring", "List every peer of the cluster, in id order",
-        [this] { arguments_.command = RingCommand{}; });
+    command = add("ring", "List every peer of the cluster, in id order",
+                  [this] { arguments_.command = ring_; });
+    command
+        .option("--forget", ring_.forget, "Stop reporting this failed peer, which is dead for good")
+        .value_name("NAME");
 
     command = add("route", "Show the route to a key", [this] { finish_route(); });
     command.footer("Give one of KEY, --name and --group.");
@@ -192,8 +204,22 @@ class Parser {
     command.option("--name", route_.name, "The key is the hash of this text").value_name("TEXT");
     command.option("--group", route_.group, "The key is the id of this group").value_name("GROUP");
 
-    add("groups", "List the groups that the daemon subscribes to, forwards or is the root of",
-        [this] { arguments_.command = GroupsCommand{}; });
+    add("peers", "Show the version and resource use of every peer", [this] {
+      arguments_.command = PeersCommand{};
+    }).footer("The exit status is 1 if a peer did not answer.");
+
+    command = add("groups", "List the daemon's groups, or with --all the cluster's", [this] {
+      if (groups_.all) groups_.token = presented_token(token_file_);
+      arguments_.command = groups_;
+    });
+    command.option("prefix", groups_.prefix, "List only the names that begin like this")
+        .value_name("PREFIX");
+    command.flag("--all", groups_.all, "List every created group, with the size of durable ones");
+    add_token_option(command, token_file_);
+    command.footer(
+        "Without --all, it lists the groups that the daemon subscribes to, forwards or is the\n"
+        "root of. With --all, the exit status is 1 if the list is incomplete. The size and the\n"
+        "consumers of a durable group need the right to join it.");
 
     command = add("tree", "Draw a group's multicast tree, with members marked *",
                   [this] { finish_tree(); });
@@ -615,7 +641,9 @@ class Parser {
   }
 
   cli::CommandLine line_;
+  ServerArguments server_;
   Arguments arguments_;
+  GroupsCommand groups_;
   double timeout_ = 0;
   std::string key_;
   std::vector<std::string> headers_;
@@ -627,6 +655,7 @@ class Parser {
   std::optional<cli::Option> text_;
   StatusCommand status_;
   DoctorCommand doctor_;
+  RingCommand ring_;
   CaCommand ca_;
   RouteCommand route_;
   BackupCommand backup_;

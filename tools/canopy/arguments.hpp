@@ -18,6 +18,7 @@
 #include "canopy/queues/bridge_arguments.hpp"
 #include "canopy/queues/queue_arguments.hpp"
 #include "canopy/queues/topic_arguments.hpp"
+#include "canopy/remote/server_address.hpp"
 #include "canopy/request_arguments.hpp"
 #include "overlay/wire/content.hpp"
 #include "overlay/wire/scribe_messages.hpp"
@@ -27,7 +28,9 @@ namespace canopy::tools {
 struct StatusCommand {
   bool counters = false;
 };
-struct RingCommand {};
+struct RingCommand {
+  std::optional<std::string> forget;
+};
 struct DoctorCommand {
   bool strict = false;
 };
@@ -94,7 +97,12 @@ struct CallCommand {
   std::vector<std::string> parameters;  // NAME=VALUE
   std::string group_token;
 };
-struct GroupsCommand {};
+struct GroupsCommand {
+  bool all = false;
+  std::string prefix = {};
+  std::string token = {};
+};
+struct PeersCommand {};
 struct TreeCommand {
   std::string group;
   bool dot = false;
@@ -112,13 +120,14 @@ struct BackupCommand {
 
 using Command =
     std::variant<StatusCommand, RingCommand, RouteCommand, CreateCommand, JoinCommand,
-                 PublishCommand, GroupsCommand, TreeCommand, ShutdownCommand, RequestCommand,
-                 ReplyCommand, QueueCommand, BridgeCommand, AccessCommand, DeleteCommand,
-                 TokenCommand, MembersCommand, BackupCommand, DoctorCommand, CaCommand,
-                 GroupCommand, CallCommand, TopicCommand>;
+                 PublishCommand, GroupsCommand, PeersCommand, TreeCommand, ShutdownCommand,
+                 RequestCommand, ReplyCommand, QueueCommand, BridgeCommand, AccessCommand,
+                 DeleteCommand, TokenCommand, MembersCommand, BackupCommand, DoctorCommand,
+                 CaCommand, GroupCommand, CallCommand, TopicCommand>;
 
 struct Arguments {
-  std::string control;  // the socket's path
+  std::string control;                  // the socket's path
+  std::optional<ServerAddress> server;  // in its place
   bool json = false;
   std::optional<Duration> timeout;
   Duration reconnect = std::chrono::seconds(10);

@@ -8,6 +8,7 @@
 #include "canopy/backup_writer.hpp"
 #include "canopy/commands.hpp"
 #include "canopy/output.hpp"
+#include "clients/control/backup_files.hpp"
 #include "common/progress_bar.hpp"
 
 namespace canopy::tools {
@@ -29,6 +30,7 @@ control::AnswerEnvelope next_backup_chunk(Context& context, bool start, const bo
 struct BackupSize {
   std::size_t files = 0;
   std::uint64_t bytes = 0;
+  std::string omission;
 };
 
 BackupSize copy_backup(Context& context, const std::string& directory) {
@@ -42,16 +44,18 @@ BackupSize copy_backup(Context& context, const std::string& directory) {
   ProgressBar progress;
   progress.show("taking a checkpoint", 0);
   std::uint64_t bytes = 0;
+  std::string omission;
   for (bool last = false; !last;) {
     const auto answer = next_backup_chunk(context, writer.file_count() == 0, interrupted);
     const control::BackupChunk& chunk = answer.header.backup_chunk();
     writer.append(chunk.path(), answer.body.view());
+    if (chunk.path() == node::omission_file) omission += answer.body.view();
     bytes += answer.body.size();
     last = chunk.last();
     progress.show("copying", static_cast<double>(bytes) / static_cast<double>(chunk.total_bytes()));
   }
   writer.finish();
-  return {writer.file_count(), bytes};
+  return {writer.file_count(), bytes, omission.substr(0, omission.find('\n'))};
 }
 
 }  // namespace
@@ -64,10 +68,12 @@ int run(Context& context, const BackupCommand& command) {
   if (context.json) {
     boost::json::object object{{"files", size.files}, {"bytes", size.bytes}};
     put_bytes(object, "directory", directory);
+    if (!size.omission.empty()) put_bytes(object, "not_included", size.omission);
     print_json(object);
   } else {
     print_line(fmt::format("backed up {} bytes in {} files to {}", size.bytes, size.files,
                            escaped(directory)));
+    if (!size.omission.empty()) print_line(escaped(size.omission));
   }
   return 0;
 }

@@ -1,5 +1,7 @@
 #include "canopy/client.hpp"
 
+#include <array>
+#include <sys/socket.h>
 #include <utility>
 
 #include <boost/asio/error.hpp>
@@ -11,10 +13,10 @@ namespace canopy::tools {
 
 namespace {
 
-constexpr Duration connect_time_max = std::chrono::seconds(5);
-
 std::string connect_problem(const std::string& path, const boost::system::error_code& error,
                             std::string_view text) {
+  if (path.starts_with("http://") || path.starts_with("https://"))
+    return "--control takes the path of a socket: give the URL of a remote daemon with --server";
   if (error == boost::system::errc::no_such_file_or_directory ||
       error == boost::asio::error::connection_refused) {
     return fmt::format(
@@ -47,11 +49,44 @@ void throw_if_failure(const control::AnswerEnvelope& answer) {
     throw Failure(failure->text(), failure->error(), failure->cause());
 }
 
-Client::Client(const std::string& path) : path_(path) {
+Client::Client(DaemonAddress address) : address_(std::move(address)) {
   if (const auto problem = connect()) throw Failure(*problem);
 }
 
-std::optional<std::string> Client::connect() {
+std::optional<Failure> Client::open_socket() {
+  std::optional<Failure> problem;
+  bool done = false;
+  net::connect_local(io_, address_.name, address_.connect_time_max,
+                     [&](boost::system::error_code error, std::string_view text,
+                         std::shared_ptr<net::FrameChannel> channel) {
+                       done = true;
+                       if (error)
+                         problem.emplace(connect_problem(address_.name, error, text));
+                       else
+                         channel_ = std::move(channel);
+                     });
+  while (!done) io_.run_one();
+  return problem;
+}
+
+std::optional<Failure> Client::open_tunnel() {
+  std::array<int, 2> ends{};
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
+    return Failure("cannot open a socket: " + std::generic_category().message(errno));
+  net::FrameChannel::Socket near(io_, {AF_UNIX, 0}, ends[0]);
+  try {
+    tunnel_.emplace(address_.server.value(), ends[1], address_.connect_time_max);
+  } catch (const UsageError&) {
+    throw;
+  } catch (const Failure& failure) {
+    return failure;
+  }
+  channel_ = std::make_shared<net::FrameChannel>(
+      std::move(near), std::make_shared<net::StreamPool>(), net::ChannelOptions());
+  return std::nullopt;
+}
+
+std::optional<Failure> Client::connect() {
   if (channel_) channel_->close();
   handlers_.clear();
   outbox_.clear();
@@ -59,19 +94,7 @@ std::optional<std::string> Client::connect() {
   refusal_.reset();
   hung_up_ = true;
   io_.restart();
-  std::optional<std::string> problem;
-  bool done = false;
-  net::connect_local(io_, path_, connect_time_max,
-                     [&](boost::system::error_code error, std::string_view text,
-                         std::shared_ptr<net::FrameChannel> channel) {
-                       done = true;
-                       if (error)
-                         problem = connect_problem(path_, error, text);
-                       else
-                         channel_ = std::move(channel);
-                     });
-  while (!done) io_.run_one();
-  if (problem) return problem;
+  if (auto problem = address_.server ? open_tunnel() : open_socket()) return problem;
   hung_up_ = false;
   net::ChannelHandlers handlers;
   handlers.frame = [this](const wire::Frame& frame) { on_frame(frame); };
@@ -128,14 +151,22 @@ void Client::flush() {
   }
 }
 
+Failure Client::hangup() const {
+  const std::string broken = tunnel_ ? tunnel_->problem() : "";
+  Failure failure = refusal_.value_or(Failure(
+      broken.empty() ? fmt::format("the daemon at {} closed the connection ({}): see its log",
+                                   address_.name, hangup_reason_)
+                     : fmt::format("the connection to {} broke: {}", address_.name, broken)));
+  // Reconnecting does not bring a revoked token back.
+  failure.set_disconnected(answered_ && failure.code() != static_cast<unsigned>(errc::denied));
+  return failure;
+}
+
 bool Client::run(const std::function<bool()>& done, Deadline deadline) {
   while (!done()) {
     if (hung_up_) {
       if (hangup_expected_ && !refusal_) return false;
-      Failure failure = refusal_.value_or(Failure(fmt::format(
-          "the daemon at {} closed the connection ({}): see its log", path_, hangup_reason_)));
-      failure.set_disconnected(answered_);
-      throw failure;
+      throw hangup();
     }
     io_.restart();
     if (!deadline) {
@@ -150,8 +181,8 @@ bool Client::run(const std::function<bool()>& done, Deadline deadline) {
 void Client::on_frame(const wire::Frame& frame) {
   auto decoded = control::decode_answer(frame);
   if (!decoded)
-    throw Failure(fmt::format("{} is not the socket of a canopyd of this version: {}", path_,
-                              decoded.error().reason));
+    throw Failure(fmt::format("{} is not the socket of a canopyd of this version: {}",
+                              address_.name, decoded.error().reason));
   if (decoded->header.id() == 0 && decoded->header.has_failure()) {
     refusal_.emplace(decoded->header.failure().text(), decoded->header.failure().error());
     hung_up_ = true;

@@ -1,4 +1,4 @@
-// A connection to a daemon's control socket, for a program that does one thing
+// A connection to a daemon, local or remote, for a program that does one thing
 // at a time: requests are started, and run() turns the event loop until
 // something has happened. One thread.
 #pragma once
@@ -18,11 +18,18 @@
 #include <canopy/error.hpp>
 
 #include "canopy/failure.hpp"
+#include "canopy/remote/tunnel.hpp"
 #include "overlay/links/frame_channel.hpp"
 #include "overlay/wire/control_codec.hpp"
 #include "overlay/wire/control_requests.hpp"
 
 namespace canopy::tools {
+
+struct DaemonAddress {
+  std::string name;  // the socket's path, or the server's URL
+  std::optional<ServerAddress> server = {};
+  Duration connect_time_max = std::chrono::seconds(5);
+};
 
 class Client {
  public:
@@ -30,17 +37,17 @@ class Client {
   using Handler = std::function<void(const control::AnswerEnvelope& answer, bool more)>;
 
   // Connects. Throws Failure that says how to get a daemon.
-  explicit Client(const std::string& path);
+  explicit Client(DaemonAddress address);
   ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
   boost::asio::io_context& io() noexcept { return io_; }
-  const std::string& path() const noexcept { return path_; }
+  const DaemonAddress& address() const noexcept { return address_; }
 
   // Closes the connection and forgets its requests, then tries to open a new one. Returns the
   // problem if that fails. Not from within a handler.
-  std::optional<std::string> connect();
+  std::optional<Failure> connect();
 
   // Asks the daemon once per connection.
   const control::Version& version(Deadline deadline);
@@ -76,11 +83,15 @@ class Client {
   bool hung_up() const noexcept { return hung_up_; }
 
  private:
+  std::optional<Failure> open_socket();
+  std::optional<Failure> open_tunnel();
+  Failure hangup() const;
   void on_frame(const wire::Frame& frame);
   void flush();
 
   boost::asio::io_context io_;
-  std::string path_;
+  const DaemonAddress address_;
+  std::optional<Tunnel> tunnel_;
   std::shared_ptr<net::FrameChannel> channel_;
   std::map<std::uint64_t, Handler> handlers_;
   std::deque<wire::EncodedFrame> outbox_;

@@ -9,6 +9,8 @@
 #include <boost/json/object.hpp>
 #include <fmt/format.h>
 
+#include <canopy/error.hpp>
+
 #include "canopy/arguments.hpp"
 #include "canopy/client.hpp"
 #include "canopy/failure.hpp"
@@ -34,6 +36,8 @@ int run(Context& context, const RingCommand& command);
 int run(Context& context, const DoctorCommand& command);
 int run(Context& context, const RouteCommand& command);
 int run(Context& context, const GroupsCommand& command);
+int list_all_groups(Context& context, const GroupsCommand& command);
+int run(Context& context, const PeersCommand& command);
 int run(Context& context, const TreeCommand& command);
 int run(Context& context, const ShutdownCommand& command);
 int run(Context& context, const BackupCommand& command);
@@ -62,6 +66,9 @@ std::string cluster_name(Context& context);
 wire::GroupName group_of(Context& context, const std::string& text);
 Id id_of(const wire::GroupName& group);
 
+// The token matters only with --server.
+control::Access access_of(Context& context, const wire::GroupName& group, const std::string& token);
+
 // Runs one of the daemon's verbs. The group's name is empty for a verb that has none.
 boost::json::object call_verb(Context& context, const std::string& verb,
                               const wire::GroupName& group, const std::string& token,
@@ -76,6 +83,23 @@ auto about(const std::string& group, const Ask& ask) {
     throw;
   } catch (const Failure& failure) {
     throw Failure(fmt::format("{}: {}", group, failure.what()), failure);
+  }
+}
+
+// Like about(), for what needs the right to manage the group.
+template <class Ask>
+auto managing(const std::string& group, const Ask& ask) {
+  try {
+    return about(group, ask);
+  } catch (const Failure& failure) {
+    if (failure.code() != static_cast<unsigned>(errc::denied) ||
+        std::string_view(failure.what()).find("needs a token with") != std::string_view::npos)
+      throw;
+    throw Failure(fmt::format("{}. `canopy access` shows who manages the group. If that daemon is "
+                              "gone, name this one or a token in --group-operators on every "
+                              "daemon. Peers before 0.2.0 know no operators",
+                              failure.what()),
+                  failure);
   }
 }
 

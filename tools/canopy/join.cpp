@@ -44,7 +44,7 @@ class Joining {
     if (output_.works()) output_.wait([this] { output_closed_ = true; });
     if (command.exec) exec_.emplace(*command.exec);
     if (exec_ && !command.consumer.empty()) {
-      committer_.emplace(context.client.path());
+      committer_.emplace(context.client.address());
       committer_reconnector_.emplace(*committer_, context.reconnector.window());
     }
   }

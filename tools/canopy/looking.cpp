@@ -1,6 +1,7 @@
 // status, ring, route, groups and shutdown.
 #include <boost/asio/steady_timer.hpp>
 #include <boost/json/array.hpp>
+#include <boost/json/parse.hpp>
 #include <fmt/format.h>
 
 #include <canopy/error.hpp>
@@ -31,7 +32,17 @@ std::string uptime_text(std::chrono::milliseconds uptime) {
   return fmt::format("{} d {} h", seconds / 86'400, seconds / 3600 % 24);
 }
 
-void print_status(const control::Status& status, bool counters) {
+// A daemon of an earlier release reports no health.
+void add_health(std::vector<std::vector<std::string>>& rows, const json::object& health) {
+  if (health.empty()) return;
+  rows.push_back({"ready", health.at("ready").as_bool() ? "yes" : "no"});
+  for (const json::value& finding : health.at("findings").as_array())
+    rows.push_back({finding.at("severity").as_string().c_str(),
+                    escaped(fmt::format("{}: {}", finding.at("check").as_string().c_str(),
+                                        finding.at("message").as_string().c_str()))});
+}
+
+void print_status(const control::Status& status, const json::object& health, bool counters) {
   std::string addresses;
   for (const std::string& address : status.self().addresses())
     addresses += (addresses.empty() ? "" : ", ") + address;
@@ -52,6 +63,7 @@ void print_status(const control::Status& status, bool counters) {
       {"groups",
        fmt::format("in {} trees, {} subscriptions", status.groups(), status.subscriptions())},
   };
+  add_health(rows, health);
   if (counters) {
     for (const control::Counter& counter : status.counters())
       rows.push_back({counter.name(), std::to_string(counter.value())});
@@ -96,6 +108,15 @@ control::Ring walk(Context& context, const Client::Deadline& deadline) {
     }
     wait(context, walk_pause);
   }
+}
+
+int forget_peer(Context& context, const std::string& name) {
+  const json::object result = call_verb(context, "forget-peer", {}, {}, {{"name", escaped(name)}});
+  if (context.json)
+    print_json(result);
+  else
+    print_line(fmt::format("forgot {}; the other peers follow within a minute", escaped(name)));
+  return 0;
 }
 
 Id key_of(Context& context, const RouteCommand& command) {
@@ -143,16 +164,25 @@ wire::GroupName group_of(Context& context, const std::string& text) {
 Id id_of(const wire::GroupName& group) { return scribe::group_id(group, Id::bits); }
 
 int run(Context& context, const StatusCommand& command) {
+  std::string body;
   const auto status = context.client.ask<control::Status>(
-      control::request(&control::Request::mutable_status), context.deadline());
-  if (context.json)
-    print_json(to_json(status));
-  else
-    print_status(status, command.counters);
+      control::request(&control::Request::mutable_status), context.deadline(), &body);
+  if (status.reduced())
+    throw Failure("access denied: this needs a token with the read right",
+                  static_cast<unsigned>(errc::denied));
+  const json::object health = body.empty() ? json::object() : json::parse(body).as_object();
+  if (context.json) {
+    json::object object = to_json(status);
+    object.insert(health.begin(), health.end());
+    print_json(object);
+  } else {
+    print_status(status, health, command.counters);
+  }
   return 0;
 }
 
-int run(Context& context, const RingCommand&) {
+int run(Context& context, const RingCommand& command) {
+  if (command.forget) return forget_peer(context, *command.forget);
   const Client::Deadline deadline = context.deadline();
   const std::string self =
       context.client
@@ -204,10 +234,16 @@ int run(Context& context, const RouteCommand& command) {
   return 0;
 }
 
-int run(Context& context, const GroupsCommand&) {
+int run(Context& context, const GroupsCommand& command) {
+  if (command.all) return list_all_groups(context, command);
   const std::string cluster = cluster_name(context);
-  const auto groups = context.client.ask<control::Groups>(
+  auto groups = context.client.ask<control::Groups>(
       control::request(&control::Request::mutable_groups), context.deadline());
+  auto& listed = *groups.mutable_groups();
+  const auto is_unwanted = [&](const control::Group& group) {
+    return !from_proto(group.name()).name.starts_with(command.prefix);
+  };
+  listed.erase(std::remove_if(listed.begin(), listed.end(), is_unwanted), listed.end());
   if (context.json) {
     json::array list;
     for (const control::Group& group : groups.groups()) list.push_back(to_json(group));

@@ -27,6 +27,12 @@ std::string control_socket(const std::string& given) {
   }
 }
 
+DaemonAddress daemon_address(const Arguments& arguments) {
+  if (!arguments.server) return {control_socket(arguments.control)};
+  return {arguments.server->url, arguments.server,
+          arguments.timeout.value_or(std::chrono::seconds(10))};
+}
+
 int run_command(int argc, const char* const* argv) {
   auto arguments = parse_arguments(argc, argv);
   if (!arguments) return end_output("canopy", 0);
@@ -34,7 +40,7 @@ int run_command(int argc, const char* const* argv) {
     return run(*ca, arguments->json);
   if (const auto* token = std::get_if<TokenCommand>(&arguments->command))
     return run(*token, arguments->json);
-  Client client(control_socket(arguments->control));
+  Client client(daemon_address(*arguments));
   Context context{client, arguments->json, arguments->timeout,
                   Reconnector(client, arguments->reconnect)};
   select_token_form(context, *arguments);

@@ -26,10 +26,7 @@ constexpr RequiredGrant required_grant() {
 bool needs_verbatim_token(Context& context, const std::string& group, RequiredGrant grant,
                           const std::string& verbatim) {
   try {
-    const auto answer = context.client.ask<control::Access>(
-        control::request(&control::Request::mutable_access,
-                         control::to_proto(group_of(context, group))),
-        context.deadline());
+    const auto answer = access_of(context, group_of(context, group), verbatim);
     if (!answer.has_access()) return false;
     const auto keys = from_proto((answer.access().*grant)()).keys;
     return std::ranges::count(keys, token_id(verbatim)) > 0 &&
@@ -48,7 +45,7 @@ void select_form_for(Context& context, T& command) {
   };
   if constexpr (std::is_same_v<T, JoinCommand>) {
     if (std::ranges::any_of(command.groups, needs_verbatim)) return;
-  } else {
+  } else if constexpr (requires { command.group; }) {
     if (needs_verbatim(command.group)) return;
   }
   command.token = trimmed;

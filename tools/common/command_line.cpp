@@ -23,6 +23,13 @@ std::string resolve_path(const std::string& path) {
   return resolve_user_path(path, std::getenv("HOME"));
 }
 
+// A message quotes the value between the place and the cause.
+std::string without_long_middle(const std::string& message) {
+  constexpr std::size_t end_bytes = 500;
+  if (message.size() <= 3 * end_bytes) return message;
+  return message.substr(0, end_bytes) + "..." + message.substr(message.size() - end_bytes);
+}
+
 struct ConfigPath {
   std::string place;  // the flag or variable that gave it
   std::string path;
@@ -147,7 +154,7 @@ std::optional<int> read_command_line(OptionTable& table, const CommandLineText& 
     std::cerr << program << escaped(words_for(error)) << "\n";
   } catch (const OptionError& error) {
     for (const std::string& problem : error.problems())
-      std::cerr << program << escaped(problem) << "\n";
+      std::cerr << program << escaped(without_long_middle(problem)) << "\n";
   } catch (const std::exception& error) {  // an unreadable file
     std::cerr << program << escaped(error.what()) << "\n";
   }

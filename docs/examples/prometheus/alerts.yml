@@ -17,12 +17,27 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} sees no other peer. Check its network."}
+      # A peer has lost others, or a ring has fewer peers than are scraped, or a name has two UUIDs.
       - alert: CanopyClusterSplit
         expr: >-
-          count by (cluster) (count by (cluster, cluster_uuid) (canopy_info{cluster_uuid!=""})) > 1
+          canopy_findings{check="split", severity="error"} > 0
+          or min by (cluster) (canopy_info * on (job, instance) group_left ()
+            (canopy_ring_leaves < canopy_ring_leaves_max and canopy_ring_active == 1)) + 1
+            < count by (cluster) (count by (cluster, peer)
+              (canopy_info and on (job, instance) canopy_ring_active == 1))
+          or count by (cluster) (count by (cluster, cluster_uuid) (canopy_info{cluster_uuid!=""})) > 1
         for: 2m
         labels: {severity: critical}
-        annotations: {summary: "Several rings are named {{ $labels.cluster }}. Check --join."}
+        annotations:
+          summary: >-
+            The cluster is split, or peers are down ({{ or $labels.instance $labels.cluster }}).
+            `canopy doctor` names them.
+      - alert: CanopyPeerUnreachable
+        expr: canopy_findings{check=~"inbound|outbound", severity="error"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Peers cannot connect to {{ $labels.instance }}, or it cannot connect to one."
       - alert: CanopyPeersFailing
         expr: increase(canopy_ring_evictions_total[15m]) > 3
         labels: {severity: warning}
@@ -30,9 +45,26 @@ groups:
       - alert: CanopyCertificateExpiring
         expr: >-
           min by (instance) ({__name__=~"canopy_.+_certificate_expiry_timestamp_seconds"})
-          - time() < 14 * 86400
+          - time() < 30 * 86400
         labels: {severity: warning}
-        annotations: {summary: "A certificate of {{ $labels.instance }} expires within 14 days."}
+        annotations: {summary: "A certificate of {{ $labels.instance }} expires within 30 days."}
+
+  # The other findings of `canopy doctor`. Running without TLS is a choice, and raises no alert.
+  - name: canopy-doctor
+    rules:
+      - alert: CanopyDoctorError
+        expr: canopy_findings{severity="error", check!~"ring|split|inbound|outbound"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "`canopy doctor` fails {{ $labels.check }} at {{ $labels.instance }}."}
+      - alert: CanopyDoctorWarning
+        expr: >-
+          canopy_findings{severity="warning"} > 0
+          unless (canopy_findings{check="certificate"}
+            unless on (job, instance) canopy_tls_certificate_expiry_timestamp_seconds)
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "`canopy doctor` warns of {{ $labels.check }} at {{ $labels.instance }}."}
 
   - name: canopy-groups
     rules:
@@ -50,6 +82,14 @@ groups:
           or increase(canopy_flow_peers_lagging_total[5m]) > 0
         labels: {severity: warning}
         annotations: {summary: "A consumer of {{ $labels.instance }} is lagging. The log names it."}
+      - alert: CanopyConsumerBehind
+        expr: max by (group, consumer) (canopy_consumer_lag_messages) > 10000
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The consumer {{ $labels.consumer }} of the durable group {{ $labels.group }} is
+            {{ $value }} messages behind. `canopy groups --all` lists all consumers.
 
   - name: canopy-queues
     rules:
@@ -79,6 +119,10 @@ groups:
         expr: max by (account, region, queue) (canopy_queue_dead_letters) > 0
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.queue }} holds {{ $value }} dead letters."}
+      - alert: CanopyTopicDropping
+        expr: increase(canopy_topic_dropped_total[5m]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "Topics at {{ $labels.instance }} have dropped messages."}
       - alert: CanopySlowSends
         expr: >-
           histogram_quantile(0.99, sum by (instance, le)

@@ -3,6 +3,7 @@
 import re
 
 from harness.manuals.help_text import Command, Entry
+from harness.manuals.sections import SECTIONS
 
 ESCAPES = str.maketrans({"\\": r"\e", "-": r"\-", "'": r"\(aq", "`": r"\(ga", "~": r"\(ti"})
 
@@ -38,5 +39,7 @@ def man_page(commands: list[Command], section: int, version: str) -> str:
         for entries in command.tables.values():
             lines += entry_lines([entry for entry in entries if "--help" not in entry.names])
         lines += footer_lines(command.footer)
+    for title, entries in SECTIONS[name].items():
+        lines += [f".SH {title.upper()}", *entry_lines(entries)]
     other = ".BR canopyd (8)" if name == "canopy" else ".BR canopy (1)"
     return "\n".join([*lines, ".SH SEE ALSO", other, ""])

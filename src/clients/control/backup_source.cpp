@@ -5,6 +5,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "clients/control/backup_files.hpp"
 #include "clients/control/control_values.hpp"
 
 namespace canopy::node {
@@ -17,8 +18,12 @@ constexpr std::uint64_t backup_chunk_bytes = std::uint64_t{1} << 20;
 
 }  // namespace
 
-BackupSource::BackupSource(fs::path data, fs::path staging, std::future<void> checkpoint)
-    : data_(std::move(data)), staging_(std::move(staging)), checkpoint_(std::move(checkpoint)) {}
+BackupSource::BackupSource(fs::path data, fs::path staging, std::future<void> checkpoint,
+                           std::string omission)
+    : data_(std::move(data)),
+      staging_(std::move(staging)),
+      checkpoint_(std::move(checkpoint)),
+      omission_(std::move(omission)) {}
 
 BackupSource::~BackupSource() {
   std::error_code ignored;  // the next start removes what is left
@@ -52,6 +57,11 @@ void BackupSource::prepare() {
     if (file.path().extension() == ".group") stage("groups" / file.path().filename());
   stage("peers.json");
   stage("storage.json");
+  if (!omission_.empty()) {
+    if (!(std::ofstream(staging_ / omission_file) << omission_ << std::endl))
+      throw std::runtime_error("cannot write " + (staging_ / omission_file).string());
+    list(omission_file);
+  }
   fs::copy_file(data_ / "node.json", staging_ / "node.json");
   list("node.json");
 }

@@ -15,7 +15,7 @@ class BackupSource {
  public:
   // `checkpoint` becomes ready when the queues are in `staging`. It is empty without a gateway.
   BackupSource(std::filesystem::path data, std::filesystem::path staging,
-               std::future<void> checkpoint);
+               std::future<void> checkpoint, std::string omission);
   ~BackupSource();
   BackupSource(const BackupSource&) = delete;
   BackupSource& operator=(const BackupSource&) = delete;
@@ -33,6 +33,7 @@ class BackupSource {
   const std::filesystem::path data_;
   const std::filesystem::path staging_;
   std::future<void> checkpoint_;
+  const std::string omission_;  // see omission_file
   bool prepared_ = false;
   std::deque<std::filesystem::path> remaining_;  // relative to the staging directory
   std::uint64_t offset_ = 0;                     // in the first of them

@@ -4,6 +4,7 @@
 
 #include <boost/asio/post.hpp>
 
+#include "clients/control/backup_files.hpp"
 #include "clients/control/control_values.hpp"
 #include "io/log.hpp"
 #include "io/signal_guard.hpp"
@@ -24,6 +25,7 @@ void ControlBackups::set_directory(const std::string& data_directory) {
   directory_ = data_directory;
   if (directory_.empty()) return;
   std::error_code error;
+  std::filesystem::remove(directory_ / omission_file, error);  // of a restored backup
   std::filesystem::remove_all(directory_ / staging_folder, error);
   if (error) log::warn("cannot remove {}/{}: {}", data_directory, staging_folder, error.message());
 }
@@ -41,7 +43,8 @@ std::optional<control::Failure> ControlBackups::start(std::uint64_t client,
   const std::filesystem::path staging = directory_ / staging_folder / std::to_string(++started_);
   client_ = client;
   source_ = std::make_shared<BackupSource>(
-      directory_, staging, queues ? queues->checkpoint(staging) : std::future<void>());
+      directory_, staging, queues ? queues->checkpoint(staging) : std::future<void>(),
+      queues ? queues->checkpoint_omission() : "");
   return std::nullopt;
 }
 

@@ -22,6 +22,23 @@ constexpr std::size_t farewells_max = 8;
 
 constexpr Duration drain_poll_interval = std::chrono::milliseconds(10);
 
+class SocketChannel final : public ControlChannel {
+ public:
+  explicit SocketChannel(std::shared_ptr<net::FrameChannel> frames) : frames_(std::move(frames)) {}
+
+  void start(net::ChannelHandlers handlers) override { frames_->start(std::move(handlers)); }
+  bool send(const wire::EncodedFrame& frame) override { return frames_->send(frame); }
+  std::size_t queued_bytes() const override { return frames_->queued_bytes(); }
+  void set_reading(bool reading) override {
+    reading ? frames_->resume_reading() : frames_->pause_reading();
+  }
+  void finish() override { frames_->finish(); }
+  void close() override { frames_->close(); }
+
+ private:
+  const std::shared_ptr<net::FrameChannel> frames_;
+};
+
 }  // namespace
 
 net::LocalListenerOptions ControlServer::listener_options() {
@@ -49,9 +66,11 @@ ControlServer::ControlServer(boost::asio::io_context& io, clients::Hub& hub, std
           [this](std::shared_ptr<net::FrameChannel> channel) { accept(std::move(channel)); },
           listener_options()) {
   host_->backups = backups_.get();
+  hub.control = this;
 }
 
 ControlServer::~ControlServer() {
+  host_->hub.control = nullptr;
   for (const auto& weak : sessions_)
     if (const auto session = weak.lock()) session->finish();
 }
@@ -86,12 +105,11 @@ std::size_t ControlServer::clients() const noexcept {
   return static_cast<std::size_t>(
       std::count_if(sessions_.begin(), sessions_.end(), [](const auto& weak) {
         const auto session = weak.lock();
-        return session && session->is_open();
+        return session && session->is_open() && session->is_local();
       }));
 }
 
 void ControlServer::accept(std::shared_ptr<net::FrameChannel> channel) {
-  std::erase_if(sessions_, [](const auto& weak) { return weak.expired(); });
   if (clients() >= host_->limits.clients_max) {
     return turn_away(
         *channel, errc::limit,
@@ -99,8 +117,15 @@ void ControlServer::accept(std::shared_ptr<net::FrameChannel> channel) {
             "this daemon has reached its limit of {} clients: close one, or try again later",
             host_->limits.clients_max));
   }
-  auto session =
-      std::make_shared<ControlSession>(host_, std::move(channel), ++host_->counters.clients);
+  serve(std::make_shared<SocketChannel>(std::move(channel)),
+        {.rights = clients::Rights::admin, .is_local = true});
+}
+
+std::shared_ptr<ControlSession> ControlServer::serve(std::shared_ptr<ControlChannel> channel,
+                                                     const clients::Client& client) {
+  std::erase_if(sessions_, [](const auto& weak) { return weak.expired(); });
+  auto session = std::make_shared<ControlSession>(host_, std::move(channel),
+                                                  ++host_->counters.clients, client);
   sessions_.push_back(session);
   session->start([this, number = session->number()](std::string_view reason) {
     const std::uint64_t malformed = counters().malformed;
@@ -108,6 +133,7 @@ void ControlServer::accept(std::shared_ptr<net::FrameChannel> channel) {
     log::write(odd ? spdlog::level::warn : spdlog::level::debug, "control client {} closed: {}",
                fmt::make_format_args(number, reason));
   });
+  return session;
 }
 
 // In a request that has no id yet: of the connection itself.

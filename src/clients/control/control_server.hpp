@@ -21,7 +21,9 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "clients/control/control_channel.hpp"
 #include "clients/session/hub.hpp"
+#include "clients/session/tokens.hpp"
 #include "io/log_limit.hpp"
 #include "overlay/links/local_socket.hpp"
 
@@ -80,13 +82,17 @@ class ControlServer {
   // Lets clients back up the node's data directory.
   void serve_backups(const std::string& data_directory);
 
+  // Serves a client that another listener has accepted, and which counts against that one's limits.
+  std::shared_ptr<ControlSession> serve(std::shared_ptr<ControlChannel> channel,
+                                        const clients::Client& client);
+
   // Refuses further messages, and calls `done` when those in flight are acknowledged, or after
   // `time_max`. Clients then know exactly which messages to send again after a restart.
   void drain(Duration time_max, std::function<void()> done);
 
   const std::string& path() const noexcept { return listener_.path(); }
   ControlCounters counters() const noexcept;
-  std::size_t clients() const noexcept;  // connected now
+  std::size_t clients() const noexcept;  // connected to the socket now
 
  private:
   void accept(std::shared_ptr<net::FrameChannel> channel);

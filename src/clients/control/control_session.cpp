@@ -14,6 +14,7 @@
 #include "base/mix.hpp"
 #include "clients/control/control_backups.hpp"
 #include "clients/control/control_values.hpp"
+#include "clients/control/request_rights.hpp"
 #include "clients/session/verbs.hpp"
 #include "overlay/node/convert/shared_content.hpp"
 #include "overlay/node/convert/values.hpp"
@@ -41,6 +42,12 @@ control::Failure request_failure(const error_code& error, const clients::Hub& hu
       fmt::format(
           "the message is too large: this daemon accepts at most {} bytes (--limit-payload)",
           hub.payload_bytes_max));
+}
+
+control::Failure refusal_of(const clients::Result& result) {
+  const std::string text = result.body.at("message").as_string().c_str();
+  return result.status == 403 ? failure_answer(errc::denied, "access denied: " + text)
+                              : failure_answer(errc::unsupported, text);
 }
 
 clients::Content content_in(const control::RequestEnvelope& request) {
@@ -92,13 +99,15 @@ control::Failure publish_failure(const error_code& error, const PublishResult& r
 }  // namespace
 
 ControlSession::ControlSession(std::shared_ptr<ControlHost> host,
-                               std::shared_ptr<net::FrameChannel> channel, std::uint64_t number)
+                               std::shared_ptr<ControlChannel> channel, std::uint64_t number,
+                               const clients::Client& client)
     : host_(std::move(host)),
       channel_(std::move(channel)),
       number_(number),
       outbox_(*channel_),
-      session_(host_->hub, {.rights = clients::Rights::admin, .is_local = true},
-               {host_->limits.joins_max, host_->limits.client_bytes_max, turn_bytes}),
+      session_(host_->hub, with_both_creator_forms(client, host_->hub.cluster),
+               {host_->limits.joins_max, host_->limits.client_bytes_max, turn_bytes,
+                clients::Freshness::recent}),
       subscriptions_(host_->limits, session_, outbox_, number) {}
 
 bool ControlSession::is_sending() const noexcept {
@@ -107,6 +116,7 @@ bool ControlSession::is_sending() const noexcept {
 
 void ControlSession::start(std::function<void(std::string_view)> ended) {
   ended_ = std::move(ended);
+  session_.list_as("control", channel_->address(), [this] { return channel_->queued_bytes(); });
   net::ChannelHandlers handlers;
   handlers.frame = [self = shared_from_this()](const wire::Frame& frame) { self->on_frame(frame); };
   handlers.writable = [self = shared_from_this()] {
@@ -124,6 +134,11 @@ void ControlSession::finish() {
   ended_ = nullptr;
   give_up();
   channel_->finish();
+}
+
+void ControlSession::dismiss(errc error, std::string text) {
+  send(0, failure_answer(error, std::move(text)));
+  finish();
 }
 
 void ControlSession::on_closed(std::string_view reason) {
@@ -163,13 +178,28 @@ void ControlSession::on_frame(const wire::Frame& frame) {
     refusal.set_not_started(true);
     send(id, std::move(refusal));
   } else {
-    dispatch(id, *decoded);
+    session_.client().is_local ? dispatch(id, *decoded) : authorize(id, *decoded);
     if (sends && operations_.contains(id)) operations_.at(id).sends = true;
   }
   update_reading();
 }
 
 // --- Requests ---
+
+void ControlSession::authorize(RequestId id, const control::RequestEnvelope& request) {
+  std::optional<GroupDemand> demand;
+  try {
+    demand = require_rights(session_.client(), request);
+  } catch (const clients::InvalidRequest& refusal) {
+    return send(id, refusal_of(refusal.result()));
+  }
+  if (!demand) return dispatch(id, request);
+  check_access_list(host_->hub, session_.client(), *demand,
+                    bound(id, [id, request](ControlSession& self, error_code error) {
+                      self.end(id);
+                      error ? self.fail(id, error) : self.dispatch(id, request);
+                    }));
+}
 
 void ControlSession::dispatch(RequestId id, const control::RequestEnvelope& request) {
   const control::Request& header = request.header;
@@ -204,7 +234,7 @@ void ControlSession::on_call(RequestId id, const control::Call& request) {
     self.end(id);
     if (result.ok()) return self.send_json(id, result.status, serialize(result.body));
     if (result.error) return self.fail(id, result.error);
-    self.send(id, failure_answer(errc::unsupported, result.body.at("message").as_string().c_str()));
+    self.send(id, refusal_of(result));
   });
   try {
     const clients::Verb* verb = clients::find_verb(request.verb());
@@ -385,10 +415,8 @@ void ControlSession::send_json(RequestId id, unsigned status, std::string_view j
 
 void ControlSession::update_reading() {
   if (!open_) return;
-  if (!outbox_.holds_answers() && operations_.size() < host_->limits.requests_max)
-    channel_->resume_reading();
-  else
-    channel_->pause_reading();
+  channel_->set_reading(!outbox_.holds_answers() &&
+                        operations_.size() < host_->limits.requests_max);
 }
 
 }  // namespace canopy::node

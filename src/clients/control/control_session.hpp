@@ -1,7 +1,7 @@
 // One client of the control socket: see control_server.hpp.
 //
-// It decodes the client's requests for a clients::Session with the daemon's own rights, and encodes
-// the answers. ControlSubscriptions does that for subscriptions.
+// It decodes the client's requests for a clients::Session, and encodes the answers.
+// ControlSubscriptions does that for subscriptions. A local client has the daemon's own rights.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,6 @@
 #include "clients/control/control_outbox.hpp"
 #include "clients/control/control_server.hpp"
 #include "clients/control/control_subscriptions.hpp"
-#include "overlay/links/frame_channel.hpp"
 #include "overlay/node/publish_handlers.hpp"
 #include "overlay/wire/control_codec.hpp"
 
@@ -25,17 +24,21 @@ namespace canopy::node {
 
 class ControlSession : public std::enable_shared_from_this<ControlSession> {
  public:
-  ControlSession(std::shared_ptr<ControlHost> host, std::shared_ptr<net::FrameChannel> channel,
-                 std::uint64_t number);
+  ControlSession(std::shared_ptr<ControlHost> host, std::shared_ptr<ControlChannel> channel,
+                 std::uint64_t number, const clients::Client& client);
 
   // `ended` is the last call, when the client has gone or was sent away.
   void start(std::function<void(std::string_view reason)> ended);
 
   // Gives up everything; lets the client read what is queued.
   void finish();
+  // Like finish(), but says why first.
+  void dismiss(errc error, std::string text);
+  void tick() { session_.tick(); }
 
   std::uint64_t number() const noexcept { return number_; }
   bool is_open() const noexcept { return open_; }
+  bool is_local() const noexcept { return session_.client().is_local; }
   // Whether a message for a group or queue awaits its acknowledgement.
   bool is_sending() const noexcept;
 
@@ -56,6 +59,8 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void on_closed(std::string_view reason);
   void give_up();
 
+  // Dispatches a remote client's request if it has the rights.
+  void authorize(RequestId id, const control::RequestEnvelope& request);
   // Calls the handler of the request's verb.
   void dispatch(RequestId id, const control::RequestEnvelope& request);
   // In typed_requests.cpp. Returns false for any other request.
@@ -118,7 +123,7 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void update_reading();
 
   std::shared_ptr<ControlHost> host_;
-  std::shared_ptr<net::FrameChannel> channel_;
+  std::shared_ptr<ControlChannel> channel_;
   std::uint64_t number_;
   std::function<void(std::string_view)> ended_;
   std::map<RequestId, Operation> operations_;

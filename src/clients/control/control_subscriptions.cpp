@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include <canopy/pattern.hpp>
+
 #include "clients/control/control_values.hpp"
 #include "overlay/node/subscriptions/message_run.hpp"
 #include "overlay/node/subscriptions/subscription_state.hpp"
@@ -132,7 +134,14 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
   options.last = request.last();
   options.pattern = request.pattern();
   options.queue_group = request.queue_group();
-  options.accept_anycast = !request.no_anycast();
+  // Taking an anycast keeps it from every other subscriber.
+  options.accept_anycast =
+      !request.no_anycast() &&
+      session_.client().may(clients::Rights::publish, group_named_by(request), request.pattern());
+  // A remote client's access to a single group is checked only in a plain join.
+  if (options.pattern && !session_.client().is_local && !looks_like_pattern(request.name()) &&
+      pattern_error(request.name()).empty())
+    options.pattern = options.accept_anycast = false;
   options.requests = request.requests();
   // A policy of a later version counts as unset.
   const bool has_flow =

@@ -1,9 +1,11 @@
 // The administrative requests that have Protobuf messages of their own, which released clients
 // send. A new verb needs none: see clients/session/verbs.hpp.
+#include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 
 #include "clients/control/control_session.hpp"
 #include "clients/control/control_values.hpp"
+#include "clients/session/health.hpp"
 #include "overlay/node/convert/values.hpp"
 
 namespace canopy::node {
@@ -62,9 +64,9 @@ control::AnswerEnvelope history_answer(const GroupHistory& history) {
   return envelope;
 }
 
-control::Diagnosis diagnosis_answer(const std::vector<Finding>& findings) {
+control::Diagnosis diagnosis_answer(const Health& health) {
   control::Diagnosis diagnosis;
-  for (const Finding& finding : findings) {
+  for (const Finding& finding : health.assessment.findings) {
     control::Finding& out = *diagnosis.add_findings();
     out.set_check(finding.check);
     out.set_severity(to_string(finding.severity));
@@ -72,6 +74,17 @@ control::Diagnosis diagnosis_answer(const std::vector<Finding>& findings) {
     out.set_remedy(finding.remedy);
   }
   return diagnosis;
+}
+
+// Every command needs the cluster's name, and one that reconnects needs the state.
+control::Status reduced_status(const control::Status& whole) {
+  control::Status status;
+  *status.mutable_self() = whole.self();
+  status.set_state(whole.state());
+  status.set_version(whole.version());
+  status.set_cluster(whole.cluster());
+  status.set_reduced(true);
+  return status;
 }
 
 std::optional<StreamPosition> position_to_commit(const control::Commit& request) {
@@ -90,7 +103,9 @@ bool ControlSession::dispatch_typed(RequestId id, const control::Request& reques
   switch (request.what_case()) {
     case Request::kStatus: on_status(id); break;
     case Request::kCreate: on_create(id, request.create()); break;
-    case Request::kDiagnose: node.async_diagnose(answers(id, diagnosis_answer)); break;
+    case Request::kDiagnose:
+      clients::assess(host_->hub, Effort::fresh, answers(id, diagnosis_answer));
+      break;
     case Request::kRing: node.async_ring(answers(id, paged)); break;
     case Request::kGroups: node.async_groups(answers(id, paged)); break;
     case Request::kRoute:
@@ -155,21 +170,28 @@ bool ControlSession::dispatch_typed(RequestId id, const control::Request& reques
   return true;
 }
 
+// The body has the problems of the assessment, in JSON. Earlier releases ignore it.
 void ControlSession::on_status(RequestId id) {
-  host_->hub.node.async_status(answers(id, [host = host_](NodeStatus status) {
-    if (host->hub.stopping && status.state == NodeState::active)
-      status.state = NodeState::departing;
-    const ControlCounters counters = host->all_counters();
-    status.counters.push_back({"control.clients", counters.clients});
-    status.counters.push_back({"control.refused", counters.refused});
-    status.counters.push_back({"control.accept_errors", counters.accept_errors});
-    status.counters.push_back({"control.requests", counters.requests});
-    status.counters.push_back({"control.malformed", counters.malformed});
-    if (host->hub.queues)
-      for (const Counter& counter : host->hub.queues->counters())
-        status.counters.push_back(counter);
-    return to_answer(status);
-  }));
+  const bool may_read = session_.client().may(clients::Rights::read);
+  clients::assess(
+      host_->hub, Effort::none, answers(id, [host = host_, may_read](const Health& health) {
+        NodeStatus status = health.status;
+        if (host->hub.stopping && status.state == NodeState::active)
+          status.state = NodeState::departing;
+        if (!may_read) return control::make_answer(reduced_status(to_answer(status)));
+        const ControlCounters counters = host->all_counters();
+        status.counters.push_back({"control.clients", counters.clients});
+        status.counters.push_back({"control.refused", counters.refused});
+        status.counters.push_back({"control.accept_errors", counters.accept_errors});
+        status.counters.push_back({"control.requests", counters.requests});
+        status.counters.push_back({"control.malformed", counters.malformed});
+        if (host->hub.queues)
+          for (const Counter& counter : host->hub.queues->counters())
+            status.counters.push_back(counter);
+        return control::make_answer(
+            to_answer(status),
+            Buffer::copy_of(serialize(clients::describe_health(health.assessment, true))));
+      }));
 }
 
 void ControlSession::on_create(RequestId id, const control::Create& request) {

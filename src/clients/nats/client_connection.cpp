@@ -49,7 +49,7 @@ std::string quoted_subject(std::string_view subject) {
 ClientConnection::ClientConnection(Context& context, std::shared_ptr<net::Connection> connection)
     : context_(context),
       connection_(std::move(connection)),
-      id_(++context.last_client_id),
+      id_(++context.hub.last_client_id),
       started_(net::mono_now()),
       session_(context.hub, context.tokens.identify(""),
                {.subscriptions_max = SIZE_MAX, .freshness = Freshness::recent}),
@@ -179,8 +179,12 @@ bool ClientConnection::execute(const Command& command) {
 }
 
 void ClientConnection::connect(std::string_view text) {
-  std::optional<ConnectOptions> options = parse_connect(text);
-  if (!options) return reject(ParseStatus::bad_arguments);
+  std::string problem;
+  std::optional<ConnectOptions> options = parse_connect(text, problem);
+  if (!options) {
+    ++connection_->traffic().malformed;
+    return fail({}, "it sent CONNECT with invalid arguments: " + problem);
+  }
   options_ = std::move(*options);
   const Client client = context_.tokens.identify(options_.token);
   if (!client.is_known() || !options_.account.empty()) {
@@ -571,6 +575,7 @@ void ClientConnection::shed(std::string_view reason) {
 
 json::object ClientConnection::describe() const {
   return {{"id", id_},
+          {"protocol", "nats"},
           {"address", format_endpoint(connection_->client())},
           {"name", printable_excerpt(options_.name, max_name_size)},
           {"language", printable_excerpt(options_.language, max_name_size)},

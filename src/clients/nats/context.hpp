@@ -35,7 +35,6 @@ struct Context {
   bool ready = false;                                       // the node can publish and subscribe
   std::map<std::uint64_t, ClientConnection*> clients = {};  // by id, until they are closed
   std::map<std::uint64_t, std::shared_ptr<ClientConnection>> closed_but_publishing = {};
-  std::uint64_t last_client_id = 0;
   std::size_t unacknowledged_bytes = 0;                   // of all clients' publishes
   std::vector<std::function<void()>> awaiting_room = {};  // called when that has fallen
   NativeResponders native_responders = {};

@@ -1,20 +1,30 @@
 #include "clients/nats/handshake.hpp"
 
-#include <boost/json/parse.hpp>
+#include <stdexcept>
+
 #include <boost/json/serialize.hpp>
+
+#include "base/json_text.hpp"
 
 namespace canopy::clients::nats {
 
-std::optional<ConnectOptions> parse_connect(std::string_view text) {
-  boost::system::error_code error;
-  const boost::json::value parsed = boost::json::parse(text, error);
-  if (error || !parsed.is_object()) return std::nullopt;
+std::optional<ConnectOptions> parse_connect(std::string_view text, std::string& problem) {
+  boost::json::value parsed;
+  problem = "it is not a JSON object";
+  try {
+    parsed = parse_json_text(text);
+  } catch (const std::runtime_error& error) {
+    problem = error.what();
+  }
+  if (!parsed.is_object()) return std::nullopt;
   bool valid = true;
   const auto find = [&](std::string_view key, boost::json::kind kind) -> const boost::json::value* {
     const boost::json::value* value = parsed.get_object().if_contains(key);
     if (!value || value->is_null()) return nullptr;
-    valid = valid && value->kind() == kind;
-    return valid ? value : nullptr;
+    if (value->kind() == kind) return value;
+    valid = false;
+    problem = "'" + std::string(key) + "' has the wrong type";
+    return nullptr;
   };
   const auto read_flag = [&](std::string_view key, bool& flag) {
     if (const auto* value = find(key, boost::json::kind::bool_)) flag = value->get_bool();

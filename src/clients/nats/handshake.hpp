@@ -25,8 +25,9 @@ struct ConnectOptions {
   std::string version;
 };
 
-// Returns nothing unless the text is an object whose known fields have the right types.
-std::optional<ConnectOptions> parse_connect(std::string_view text);
+// Returns nothing, and sets `problem`, unless the text is an object whose known fields have the
+// right types.
+std::optional<ConnectOptions> parse_connect(std::string_view text, std::string& problem);
 
 struct ServerInfo {
   std::string id;

@@ -4,6 +4,7 @@
 #include "clients/nats/client_connection.hpp"
 #include "io/http/tls_context.hpp"
 #include "io/log.hpp"
+#include "overlay/node/bootstrap/advertise.hpp"
 
 namespace canopy::clients::nats {
 namespace {
@@ -22,9 +23,7 @@ Tokens configured_tokens(const Settings& settings) {
 // A client cannot connect to a wildcard address, so it gets the host that other peers use.
 Endpoint advertised_address(const Settings& settings, std::uint16_t port, const PeerInfo& self) {
   if (settings.advertise) return *settings.advertise;
-  Endpoint own{settings.listen->host, port};
-  if (own.host != "0.0.0.0" && own.host != "::") return own;
-  return {parse_endpoint(self.addresses.front()).value_or(own).host, port};
+  return node::reachable_address({settings.listen->host, port}, self.addresses);
 }
 
 }  // namespace
@@ -70,14 +69,21 @@ Server::Server(boost::asio::io_context& io, const Settings& settings, Hub& hub)
                    .needs_token = !settings.allow_anonymous,
                    .needs_tls = listener_.tls() != nullptr};
   hub.nats = this;
+  if (listener_.tls())
+    hub.certificates["--nats-certificate"] = [this] { return listener_.tls()->expiry(); };
   if (settings.allow_anonymous)
     log::warn("NATS clients are accepted without a token (--nats-allow-anonymous)");
 }
 
-Server::~Server() { context_.hub.nats = nullptr; }
+Server::~Server() {
+  context_.hub.nats = nullptr;
+  context_.hub.certificates.erase("--nats-certificate");
+}
 
 std::string Server::url() const {
-  return (listener_.tls() ? "tls://" : "nats://") + format_endpoint(listener_.endpoint());
+  return (listener_.tls() ? "tls://" : "nats://") +
+         format_endpoint(
+             node::reachable_address(listener_.endpoint(), context_.hub.node.self().addresses));
 }
 
 void Server::update_info() {
@@ -98,9 +104,11 @@ bool Server::has_subscriber(std::string_view subject) const {
 
 void Server::reload() {
   const Settings& settings = context_.settings;
-  net::reload_file(settings.token_file, "--nats",
+  auto& problems = context_.hub.reload_problems;
+  net::reload_file(settings.token_file, "--nats", problems,
                    [&] { context_.tokens = configured_tokens(settings); });
-  net::reload_file(settings.certificate_file, "--nats", [&] { listener_.tls()->reload(); });
+  net::reload_file(settings.certificate_file, "--nats", problems,
+                   [&] { listener_.tls()->reload(); });
   for (const auto& [id, client] : context_.clients) client->review_rights();
 }
 

@@ -21,6 +21,16 @@ constexpr auto survey_timeout = std::chrono::seconds(4);  // below Prometheus's 
 constexpr std::size_t large_survey_queues = 100;
 constexpr std::size_t region_bytes_max = 64;
 
+// Measuring reads every log, so the more there are, the longer a result is reused.
+Duration log_usage_lifetime(const node::LogUsage& usage) {
+  if (usage.log_count < large_survey_queues) return {};
+  return std::chrono::milliseconds(std::min<std::uint64_t>(usage.log_count * 3, 60'000));
+}
+
+Duration topic_traffic_lifetime(const topic::TrafficReport& report) {
+  return std::chrono::seconds(report.complete ? 0 : 1);
+}
+
 queue::Error store_silence() {
   return {queue::ErrorCode::service_unavailable,
           "The store did not answer in time. A change may still take effect."};
@@ -63,8 +73,13 @@ GatewayQueues::GatewayQueues(boost::asio::io_context& io, Gateway& gateway)
       shared_(gateway.core().shared()),
       front_(shared_, node::system_entropy()),
       mailbag_(std::make_shared<gateway::Mailbag>(
-          std::shared_ptr<boost::asio::io_context>(std::shared_ptr<void>(), &io),
-          shared_.service)) {}
+          std::shared_ptr<boost::asio::io_context>(std::shared_ptr<void>(), &io), shared_.service)),
+      log_usage_(std::make_shared<SharedReading<node::LogUsage>>(
+          io, std::bind_front(&detail::GatewayCore::measure_logs, &gateway.core()),
+          log_usage_lifetime)),
+      topic_traffic_(std::make_shared<SharedReading<topic::TrafficReport>>(
+          io, std::bind_front(&detail::GatewayCore::measure_topics, &gateway.core()),
+          topic_traffic_lifetime)) {}
 
 GatewayQueues::~GatewayQueues() { mailbag_->close(); }
 
@@ -117,18 +132,30 @@ void GatewayQueues::survey(SurveyHandler done) {
   if (net::mono_now() < survey_expires_) return done(survey_);
   awaiting_survey_.push_back(std::move(done));
   if (awaiting_survey_.size() > 1) return;
-  const auto finished = [this](const queue::Outcome& outcome) {
-    if (outcome)
-      survey_ = queue::decode_survey(std::get<queue::ExtensionResult>(*outcome));
-    else
-      survey_ = outcome.error();
+  search({}, [this](const SurveyOutcome& outcome) {
+    survey_ = outcome;
     if (survey_ && survey_->queues.size() >= large_survey_queues)
       survey_expires_ = net::mono_now() + std::chrono::seconds(1);
     for (const SurveyHandler& waiting : std::exchange(awaiting_survey_, {})) waiting(survey_);
-  };
+  });
+}
+
+void GatewayQueues::search(std::string_view prefix, SurveyHandler done) {
   queue::ExtensionCall request;
   request.extension = queue::survey_extension;
-  submit(owner_of({}).caller, std::move(request), survey_timeout, finished);
+  request.body = Buffer::copy_of(prefix);
+  submit(owner_of({}).caller, std::move(request), survey_timeout,
+         [wanted = std::string(prefix), done = std::move(done)](const queue::Outcome& outcome) {
+           if (!outcome && outcome.error().message == store_silence().message)
+             return done(queue::Error{outcome.error().code, "The store did not answer in time."});
+           if (!outcome) return done(outcome.error());
+           queue::Survey found = queue::decode_survey(std::get<queue::ExtensionResult>(*outcome));
+           // Gateways of earlier releases ignore the prefix.
+           std::erase_if(found.queues, [&](const queue::QueueSummary& summary) {
+             return !summary.name.name.starts_with(wanted);
+           });
+           done(found);
+         });
 }
 
 Queues::CallId GatewayQueues::submit(queue::Caller caller, queue::Action action, Duration timeout,
@@ -152,6 +179,8 @@ void GatewayQueues::cancel(CallId id) { pending_.erase(id); }
 
 void GatewayQueues::fail_all() {
   while (!pending_.empty()) complete(pending_.begin()->first, store_silence());
+  topic_traffic_->answer();
+  log_usage_->answer();
 }
 
 void GatewayQueues::add_bridge(GroupName group, std::string queue, std::string filter,
@@ -180,6 +209,12 @@ std::future<void> GatewayQueues::checkpoint(const std::string& directory) {
   std::future<void> done = task->get_future();
   gateway_.core().with_store([task](store::KeyValueStore* open) { (*task)(open); });
   return done;
+}
+
+std::string GatewayQueues::checkpoint_omission() const { return gateway_.core().backup_omission(); }
+
+std::uint64_t GatewayQueues::certificate_expiry() const {
+  return gateway_.core().certificate_expiry();
 }
 
 boost::json::object GatewayQueues::describe() const {

@@ -7,10 +7,13 @@
 
 #include <canopy/gateway.hpp>
 
+#include "clients/queues/shared_reading.hpp"
 #include "clients/session/queues.hpp"
 #include "gateway/aws/front.hpp"
 #include "gateway/aws/pending_call.hpp"
+#include "gateway/log_usage.hpp"
 #include "storage/queue/handlers/survey.hpp"
+#include "storage/topic/state/traffic.hpp"
 
 namespace canopy::clients {
 
@@ -31,6 +34,14 @@ class GatewayQueues final : public Queues {
   void cancel(CallId id) override;
   // Concurrent callers share one survey, and a large one is reused for a second.
   void survey(SurveyHandler done);
+  // A survey of the queues whose names start with the prefix.
+  void search(std::string_view prefix, SurveyHandler done);
+  // These cover the partitions that this gateway serves.
+  void log_usage(SharedReading<node::LogUsage>::Handler done) { log_usage_->get(std::move(done)); }
+  void topic_traffic(SharedReading<topic::TrafficReport>::Handler done) {
+    topic_traffic_->get(std::move(done));
+  }
+  void rates(ResultHandler done) override;
   // Fails the calls in progress.
   void fail_all();
 
@@ -41,9 +52,12 @@ class GatewayQueues final : public Queues {
   void list_bridges(detail::Completion<std::vector<BridgeInfo>> done) override;
 
   std::future<void> checkpoint(const std::string& directory) override;
+  std::string checkpoint_omission() const override;
   std::vector<Counter> counters() const override { return gateway_.counters(); }
   std::string problem() const override { return gateway_.problem(); }
   boost::json::object describe() const override;
+  // In seconds since 1970; 0 without TLS.
+  std::uint64_t certificate_expiry() const;
   const gateway::Statistics& statistics() const noexcept { return shared_.statistics; }
 
  private:
@@ -58,6 +72,8 @@ class GatewayQueues final : public Queues {
   gateway::Shared& shared_;
   gateway::Front front_;
   const std::shared_ptr<gateway::Mailbag> mailbag_;
+  const std::shared_ptr<SharedReading<node::LogUsage>> log_usage_;
+  const std::shared_ptr<SharedReading<topic::TrafficReport>> topic_traffic_;
   std::map<CallId, std::shared_ptr<Pending>> pending_;
   CallId last_id_ = 0;
   std::vector<SurveyHandler> awaiting_survey_;

@@ -101,6 +101,7 @@ void Feed::deliver(const State::Delivery& delivery) {
   if (closed_) return;
   position_ = delivery.position;
   if (const auto* run = std::get_if<Message>(&delivery.event)) {
+    session_.delivered_ += delivery.count;
     if (run->request) {
       Message& kept = requests[run->id];
       kept.id = run->id;

@@ -12,6 +12,9 @@ class Feed : public std::enable_shared_from_this<Feed> {
   Feed(Session& session, std::string id, GroupName group, JoinOptions options,
        std::shared_ptr<Sink> sink);
 
+  const GroupName& group() const noexcept { return group_; }
+  const std::string& subscriber() const noexcept { return options_.name; }
+
   void start();
   // Repeats an access check that failed because the group's root was unavailable.
   void retry();

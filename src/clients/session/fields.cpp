@@ -10,6 +10,7 @@
 #include "base/option_value.hpp"
 #include "base/text.hpp"
 #include "base/text/excerpt.hpp"
+#include "base/text/json_scan.hpp"
 
 namespace canopy::clients {
 
@@ -22,6 +23,9 @@ Fields::Fields(json::value object, std::string path) : path_(std::move(path)) {
 }
 
 Fields Fields::from_json(std::string_view text) {
+  // The largest request is a batch of 1,000 messages with 64 headers each.
+  constexpr JsonCountLimits limits{.elements_max = 1'000, .values_max = 250'000};
+  if (const auto excess = find_json_excess(text, limits)) throw InvalidRequest(excess->message);
   try {
     return Fields(parse_json_text(text));
   } catch (const std::runtime_error& error) {

@@ -16,20 +16,28 @@ constexpr std::size_t access_lookups_max = 128;
 
 }  // namespace
 
+bool GroupAccess::lists_token(const Grant& grant, const std::string& token) {
+  if (token.empty() || grant.tokens.empty()) return false;
+  const auto [key, added] = keys_.try_emplace(token);
+  if (added) key->second = token_id(token);
+  return std::ranges::find(grant.tokens, key->second) != grant.tokens.end();
+}
+
+bool GroupAccess::is_operator(const Client& client, const std::string& token) {
+  if (lists_token(operators_, token)) return true;
+  return client.may(Rights::admin) &&
+         (operators_.everybody || std::ranges::count(operators_.peers, node_.self().id) != 0);
+}
+
 bool GroupAccess::allows(const AccessList& list, GroupRight right, const std::string& token) {
-  const auto lists_token = [&](const Grant& grant) {
-    if (token.empty() || grant.tokens.empty()) return false;
-    const auto [key, added] = keys_.try_emplace(token);
-    if (added) key->second = token_id(token);
-    return std::ranges::find(grant.tokens, key->second) != grant.tokens.end();
-  };
   // Managing a group that hides nothing gives no access, so the daemon's own right may be used.
   if (right == GroupRight::manage)
-    return list.manage.everybody || lists_token(list.manage) ||
+    return list.manage.everybody || lists_token(list.manage, token) ||
            (list.publish.everybody && list.join.everybody);
   const Grant& grant = right == GroupRight::publish ? list.publish : list.join;
-  return grant.everybody || lists_token(grant) ||
-         (right == GroupRight::inspect && (lists_token(list.publish) || lists_token(list.manage)));
+  return grant.everybody || lists_token(grant, token) ||
+         (right == GroupRight::inspect &&
+          (lists_token(list.publish, token) || lists_token(list.manage, token)));
 }
 
 void GroupAccess::check(const GroupName& group, GroupRight right, const std::string& token,

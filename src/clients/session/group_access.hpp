@@ -15,6 +15,7 @@
 
 #include "base/fifo.hpp"
 #include "base/time.hpp"
+#include "clients/session/tokens.hpp"
 
 namespace canopy::clients {
 
@@ -38,6 +39,16 @@ class GroupAccess {
   // For a list that the caller has just fetched.
   bool allows(const AccessList& list, GroupRight right, const std::string& token);
 
+  // As in NodeOptions::group_operators.
+  void set_operators(Grant operators) { operators_ = std::move(operators); }
+  // Whether the client has an operator's token, or the admin right at a daemon that is an operator.
+  // It may then manage and inspect every group, if the group's root agrees.
+  bool is_operator(const Client& client, const std::string& token);
+  bool exempts(const Client& client, GroupRight right, const std::string& token) {
+    return (right == GroupRight::manage || right == GroupRight::inspect) &&
+           is_operator(client, token);
+  }
+
   void expire(MonoTime now);
 
  private:
@@ -56,9 +67,11 @@ class GroupAccess {
 
   void fetch(const GroupName& group, Entry& entry);
   void start_lookups();
+  bool lists_token(const Grant& grant, const std::string& token);
   void fetched(const GroupName& group, boost::system::error_code error, AccessList list);
 
   Node& node_;
+  Grant operators_{.everybody = false};
   std::map<GroupName, Entry> entries_;
   std::map<std::string, TokenId> keys_;  // deriving a public key is slow
   Fifo<GroupName> queued_;

@@ -1,6 +1,8 @@
 // What all clients of a daemon share, whatever their protocol. Used on the node's executor only.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -10,6 +12,10 @@
 
 #include "clients/session/group_access.hpp"
 #include "clients/session/queues.hpp"
+
+namespace canopy::node {
+class ControlServer;
+}
 
 namespace canopy::clients {
 
@@ -21,18 +27,24 @@ class ClientDirectory {
   virtual std::vector<Counter> counters() = 0;
 };
 
+class Session;
+using ListedSessions = std::map<std::uint64_t, const Session*>;  // by the client's id
+
 struct Hub {
   Node& node;
   const std::string cluster;
   const std::size_t payload_bytes_max;
-  std::shared_ptr<Queues> queues = {};  // null without a gateway, and once it closes
-  ClientDirectory* nats = nullptr;      // null without --nats
+  std::shared_ptr<Queues> queues = {};     // null without a gateway, and once it closes
+  ClientDirectory* nats = nullptr;         // null without --nats
+  node::ControlServer* control = nullptr;  // null once it closes
+  // When the listeners' certificates expire, in seconds since 1970, by the name of their option.
+  std::map<std::string, std::function<std::uint64_t()>> certificates = {};
+  std::vector<std::string> reload_problems = {};  // of the last SIGHUP
   bool stopping = false;
   GroupAccess access{node};
+  std::uint64_t last_client_id = 0;  // of all protocols
+  // See Session::list_as(). It is shared, because a session may be destroyed after the hub.
+  const std::shared_ptr<ListedSessions> sessions = std::make_shared<ListedSessions>();
 };
-
-// Why the daemon should get no traffic; empty if it is ready.
-std::string readiness_problem(const Hub& hub, boost::system::error_code error,
-                              const NodeStatus& status);
 
 }  // namespace canopy::clients

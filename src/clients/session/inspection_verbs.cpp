@@ -2,8 +2,12 @@
 #include <algorithm>
 
 #include "base/text/excerpt.hpp"
+#include "clients/session/cluster_verbs.hpp"
+#include "clients/session/health.hpp"
 #include "clients/session/ring_probe.hpp"
+#include "clients/session/session.hpp"
 #include "clients/session/verbs.hpp"
+#include "io/clock.hpp"
 
 namespace canopy::clients {
 namespace {
@@ -18,12 +22,13 @@ json::object peer_json(const PeerInfo& peer) {
           {"addresses", json::array(peer.addresses.begin(), peer.addresses.end())}};
 }
 
-json::object describe_status(const Hub& hub, const Client& client, const NodeStatus& status) {
+json::object describe_status(const Hub& hub, const Client& client, const node::Health& health) {
+  const NodeStatus& status = health.status;
   json::object body = peer_json(status.self);
   body["version"] = CANOPY_VERSION;
   body["cluster"] = status.cluster;
   body["state"] = to_string(status.state);
-  body["problem"] = printable_excerpt(readiness_problem(hub, {}, status), 1000);
+  body["problem"] = printable_excerpt(health.assessment.not_ready, 1000);
   body["uptime_ms"] = status.uptime.count();
   body["links"] = status.links;
   body["groups"] = status.groups;
@@ -36,17 +41,40 @@ json::object describe_status(const Hub& hub, const Client& client, const NodeSta
   return body;
 }
 
-Result ring_result(const Ring& ring, const std::vector<PeerHealth>& health) {
+json::array describe_gone(const Ring& ring, const std::vector<node::Health::Gone>& gone) {
+  json::array list;
+  for (const node::Health::Gone& one : gone) {
+    if (std::ranges::count(ring.peers, one.peer.id, &PeerInfo::id) != 0) continue;
+    json::object& peer = list.emplace_back(peer_json(one.peer)).get_object();
+    peer["reason"] = one.failed ? "failed" : "left";
+    peer["since_ms"] = (net::wall_now() - one.since) / std::chrono::milliseconds(1);
+  }
+  return list;
+}
+
+Result ring_result(const Ring& ring, const node::Health& own,
+                   const std::vector<PeerHealth>& health) {
   json::array peers;
   for (std::size_t i = 0; i < ring.peers.size(); ++i) {
     json::object& peer = peers.emplace_back(peer_json(ring.peers[i])).get_object();
     if (health.empty()) continue;
     peer["health"] = health[i].state;
     if (health[i].state != "ok") continue;
+    if (std::ranges::count(own.assessment.one_way, ring.peers[i].name) != 0)
+      peer["health"] = "one-way";
     peer["round_trip_us"] = health[i].round_trip / std::chrono::microseconds(1);
     peer["hops"] = health[i].hops;
   }
-  return {json::object{{"peers", std::move(peers)}, {"complete", ring.complete}}};
+  return {json::object{{"peers", std::move(peers)},
+                       {"complete", ring.complete},
+                       {"gone", describe_gone(ring, own.gone)}}};
+}
+
+void answer_ring(const VerbCall& call, const Ring& ring, const std::vector<PeerHealth>& health) {
+  assess(call.hub, health.empty() ? node::Effort::none : node::Effort::recent,
+         [call, ring, health](error_code error, const node::Health& own) {
+           call.done(error ? failure(error) : ring_result(ring, own, health));
+         });
 }
 
 json::object describe_groups(std::vector<GroupInfo> groups, const std::string& prefix,
@@ -97,8 +125,8 @@ json::object describe_tree(const Tree& tree, const std::string& cluster) {
 
 VerbAction status_verb(Fields& /*parameters*/) {
   return [](const VerbCall& call) {
-    call.hub.node.async_status(
-        call.answer(std::bind_front(describe_status, std::cref(call.hub), call.client)));
+    assess(call.hub, node::Effort::none,
+           call.answer(std::bind_front(describe_status, std::cref(call.hub), call.client)));
   };
 }
 
@@ -106,15 +134,16 @@ VerbAction ring_verb(Fields& parameters) {
   return [probe = parameters.flag("probe")](const VerbCall& call) {
     call.hub.node.async_ring([call, probe](error_code error, const Ring& ring) {
       if (error) return call.done(failure(error));
-      if (!probe) return call.done(ring_result(ring, {}));
+      if (!probe) return answer_ring(call, ring, {});
       probe_peers(call.hub.node, ring.peers, [call, ring](const std::vector<PeerHealth>& health) {
-        call.done(ring_result(ring, health));
+        answer_ring(call, ring, health);
       });
     });
   };
 }
 
 VerbAction groups_verb(Fields& parameters) {
+  if (parameters.flag("all")) return all_groups_verb(parameters);
   return [prefix = parameters.text("prefix").value_or("")](const VerbCall& call) {
     call.hub.node.async_groups(
         call.answer([prefix, &hub = call.hub](const std::vector<GroupInfo>& groups) {
@@ -125,8 +154,15 @@ VerbAction groups_verb(Fields& parameters) {
 
 VerbAction clients_verb(Fields& /*parameters*/) {
   return [](const VerbCall& call) {
-    call.done({call.hub.nats ? call.hub.nats->describe(listed_clients_max)
-                             : json::object{{"clients", json::array()}, {"complete", true}}});
+    json::object body = call.hub.nats
+                            ? call.hub.nats->describe(listed_clients_max)
+                            : json::object{{"clients", json::array()}, {"complete", true}};
+    if (call.hub.sessions->size() > listed_clients_max) body["complete"] = false;
+    json::array& clients = body["clients"].as_array();
+    const std::size_t size_max = clients.size() + listed_clients_max;
+    for (const auto& [id, session] : *call.hub.sessions)
+      if (clients.size() < size_max) clients.push_back(session->describe());
+    call.done({std::move(body)});
   };
 }
 

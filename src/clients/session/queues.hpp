@@ -15,6 +15,7 @@
 #include <canopy/inspect.hpp>
 
 #include "base/time.hpp"
+#include "clients/session/result.hpp"
 
 namespace canopy::clients {
 
@@ -43,8 +44,13 @@ class Queues {
                              detail::Completion<> done) = 0;
   virtual void list_bridges(detail::Completion<std::vector<BridgeInfo>> done) = 0;
 
+  // The result of the verb of this name.
+  virtual void rates(ResultHandler done) = 0;
+
   // Writes a consistent copy of the embedded store.
   virtual std::future<void> checkpoint(const std::string& directory) = 0;
+  // What that copy lacks, for people; empty if it has all queues.
+  virtual std::string checkpoint_omission() const = 0;
   virtual std::vector<Counter> counters() const = 0;
   virtual std::string problem() const = 0;
   // The gateway's URL, and its default account and region.

@@ -27,6 +27,7 @@ constexpr ErrorMapping error_mappings[] = {
     {errc::shutting_down, 503, "shutting_down"}, {errc::queue_full, 503, "overloaded"},
     {errc::lost_root, 504, "lost_root"},         {errc::lost_member, 504, "lost_member"},
     {errc::timed_out, 504, "timed_out"},         {errc::conflict, 409, "conflict"},
+    {errc::no_such_queue, 404, "no_such_queue"}, {errc::no_such_bridge, 404, "no_such_bridge"},
 };
 
 }  // namespace
@@ -57,6 +58,16 @@ Result failure(error_code error) {
   result.error = error;
   if (error_cause(error) != ErrorCause::none) result.body["cause"] = to_string(error_cause(error));
   return result;
+}
+
+ResultHandler with_manage_remedy(ResultHandler done) {
+  return [done = std::move(done)](Result result) {
+    if (result.error == errc::denied)
+      result.body["message"].as_string().append(
+          ". To manage groups that were created elsewhere, name this daemon or a token in "
+          "--group-operators on every daemon");
+    done(std::move(result));
+  };
 }
 
 }  // namespace canopy::clients

@@ -25,5 +25,7 @@ using ResultHandler = std::function<void(Result)>;
 Result failure(unsigned status, std::string_view code, std::string_view message);
 // Translates a canopy::errc.
 Result failure(error_code error);
+// Adds to an errc::denied how the right to manage a group is obtained.
+ResultHandler with_manage_remedy(ResultHandler done);
 
 }  // namespace canopy::clients

@@ -6,8 +6,10 @@
 #include <boost/asio/post.hpp>
 #include <fmt/format.h>
 
+#include "base/text/excerpt.hpp"
 #include "clients/session/feed.hpp"
 #include "clients/session/verbs.hpp"
+#include "io/clock.hpp"
 #include "overlay/node/publish_intake.hpp"
 
 namespace canopy::clients {
@@ -36,16 +38,37 @@ auto sending_each(Options options, std::vector<Content> messages, Session::OnEac
 
 }  // namespace
 
-std::string readiness_problem(const Hub& hub, error_code error, const NodeStatus& status) {
-  if (hub.stopping) return "the daemon is shutting down";
-  if (error) return error.message();
-  if (status.state == NodeState::active) return hub.queues ? hub.queues->problem() : "";
-  return fmt::format("this peer is not a member of the ring: it is {}", to_string(status.state));
+void Session::list_as(std::string_view protocol, std::string address,
+                      std::function<std::size_t()> unsent_bytes) {
+  listing_ = Listing{hub_.sessions,      ++hub_.last_client_id,   protocol,
+                     std::move(address), std::move(unsent_bytes), net::mono_now()};
+  hub_.sessions->emplace(listing_->id, this);
+}
+
+json::object Session::describe() const {
+  constexpr std::size_t groups_max = 8;
+  constexpr std::size_t name_bytes_max = 512;
+  const Listing& listing = listing_.value();
+  json::array groups;
+  for (auto feed = feeds_.begin(); feed != feeds_.end() && groups.size() < groups_max; ++feed)
+    groups.emplace_back(
+        printable_excerpt(feed->second->group().to_string(hub_.cluster), name_bytes_max));
+  const std::string name = feeds_.empty() ? "" : feeds_.begin()->second->subscriber();
+  return {{"id", listing.id},
+          {"protocol", listing.protocol},
+          {"address", listing.address},
+          {"name", printable_excerpt(name, name_bytes_max)},
+          {"connected_ms", (net::mono_now() - listing.since) / std::chrono::milliseconds(1)},
+          {"subscriptions", feeds_.size()},
+          {"groups", std::move(groups)},
+          {"published", published_},
+          {"delivered", delivered_},
+          {"unsent_bytes", listing.unsent_bytes()}};
 }
 
 void Session::check(const GroupName& group, GroupRight right, const std::string& token,
                     Freshness freshness, GroupAccess::Handler done) const {
-  if (client_.is_local) return done({});
+  if (client_.is_local || hub_.access.exempts(client_, right, token)) return done({});
   hub_.access.check(group, right, token, freshness, std::move(done));
 }
 
@@ -69,15 +92,22 @@ void Session::check_sender(const GroupName& group, const std::string& token,
 
 void Session::publish(const GroupName& group, const PublishOptions& options,
                       std::vector<Content> messages, OnEach<PublishResult> done, Slot slot) {
+  published_ += messages.size();
   const auto send = [&node = hub_.node, group](const auto& each, Payload payload, auto sent) {
     node.async_publish(group, std::move(payload), each, std::move(sent));
   };
   check_sender(group, options.token,
-               sending_each(options, std::move(messages), std::move(done), slot, send));
+               [&node = hub_.node, chain = options.chain,
+                then = sending_each(options, std::move(messages), std::move(done), slot, send)](
+                   error_code refusal) mutable {
+                 if (refusal) node::PublishIntake::of(node).break_chain(chain);
+                 then(refusal);
+               });
 }
 
 void Session::anycast(const GroupName& group, const AnycastOptions& options,
                       std::vector<Content> messages, OnEach<AnycastResult> done, Slot slot) {
+  published_ += messages.size();
   const auto send = [&node = hub_.node, group](const auto& each, Payload payload, auto sent) {
     node.async_anycast(group, std::move(payload), each, std::move(sent));
   };
@@ -88,6 +118,7 @@ void Session::anycast(const GroupName& group, const AnycastOptions& options,
 void Session::publish(const GroupName& group, const PublishOptions& options,
                       const wire::Batch& batch, node::BatchCompletion done,
                       node::Recipients recipients, const wire::LabelsRef& labels) {
+  published_ += batch.count;
   const auto report = [executor = hub_.node.get_executor(),
                        done = std::move(done)](node::BatchOutcome outcome) {
     boost::asio::post(executor, [done, outcome = std::move(outcome)] { done(outcome); });
@@ -96,6 +127,7 @@ void Session::publish(const GroupName& group, const PublishOptions& options,
     if (!refusal)
       return node::PublishIntake::of(node).publish(group, batch, options, report, recipients,
                                                    labels);
+    node::PublishIntake::of(node).break_chain(options.chain);
     node::BatchOutcome outcome;
     outcome.count = batch.count;
     outcome.error = refusal;
@@ -106,6 +138,7 @@ void Session::publish(const GroupName& group, const PublishOptions& options,
 void Session::request(const GroupName& group, RequestOptions options, Content content,
                       const std::function<void(error_code, const RequestResult&)>& done,
                       Slot slot) {
+  ++published_;
   options.headers = std::move(content.headers);
   check_sender(group, options.token, [=, &node = hub_.node](error_code refusal) {
     if (refusal) return done(refusal, {});
@@ -119,6 +152,7 @@ void Session::call(const Verb& verb, GroupName group, std::string token, Fields&
   verb.has_group() ? client_.require(verb.rights, group) : client_.require(verb.rights);
   VerbAction action = verb.prepare(parameters);
   parameters.refuse_unknown();
+  if (verb.group_right == GroupRight::manage) done = with_manage_remedy(std::move(done));
   const VerbCall call{hub_, client_, std::move(group), std::move(token), std::move(done)};
   if (!verb.group_right) return action(call);
   check(call.group, *verb.group_right, call.token, Freshness::current,
@@ -189,6 +223,8 @@ void Session::tick() {
 }
 
 void Session::close() {
+  if (const auto listing = std::exchange(listing_, std::nullopt))
+    listing->sessions->erase(listing->id);
   while (!feeds_.empty()) std::shared_ptr(feeds_.begin()->second)->close();
 }
 

@@ -87,6 +87,12 @@ class Session {
   // Subscriptions that the new rights do not allow end with errc::denied.
   void set_client(const Client& client);
 
+  // Shows this client in the verb `clients` until close(). `protocol` must be a literal.
+  void list_as(std::string_view protocol, std::string address,
+               std::function<std::size_t()> unsent_bytes);
+  // Only for a listed session.
+  json::object describe() const;
+
   // The check that precedes all sending. After it, a protocol may call Node::async_publish itself.
   // The checks of names that a pattern or log wants complete in the order of the calls.
   void check_sender(const GroupName& group, const std::string& token,
@@ -135,6 +141,15 @@ class Session {
   void check(const GroupName& group, GroupRight right, const std::string& token,
              Freshness freshness, GroupAccess::Handler done) const;
 
+  struct Listing {
+    std::shared_ptr<ListedSessions> sessions;
+    std::uint64_t id;
+    std::string_view protocol;
+    std::string address;
+    std::function<std::size_t()> unsent_bytes;
+    MonoTime since;
+  };
+
   Hub& hub_;
   Client client_;
   const SessionLimits limits_;
@@ -145,6 +160,9 @@ class Session {
   const std::shared_ptr<std::deque<Sender>> senders_ = std::make_shared<std::deque<Sender>>();
   std::shared_ptr<QueueRoom> room_;
   std::map<std::string, std::shared_ptr<Feed>> feeds_;
+  std::optional<Listing> listing_;
+  std::uint64_t published_ = 0;  // messages and requests, whether or not they were accepted
+  std::uint64_t delivered_ = 0;
 };
 
 }  // namespace canopy::clients

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/option_value.hpp"
+#include "clients/session/cluster_verbs.hpp"
 #include "clients/session/id_text.hpp"
 #include "overlay/node/convert/replay_text.hpp"
 
@@ -48,6 +49,7 @@ AccessList list_of(const GroupDefinition& group) {
 
 json::object describe_access(const GroupDefinition& group) {
   json::object result{{"mode", to_string(group.mode)}, {"created", group.created}};
+  if (!group.created_by.empty()) result["created_by"] = group.created_by;
   for (const auto& [name, member] : grant_fields) result[name] = to_text(list_of(group).*member);
   return result;
 }
@@ -166,10 +168,12 @@ VerbAction set_access_verb(Fields& parameters) {
   const GrantChanges changes = read_grants(parameters);
   if (changes.empty())
     throw InvalidRequest("give at least one of the parameters publish, join and manage");
-  return [changes](const VerbCall& call) {
+  return [changes](VerbCall call) {
+    call.done = with_manage_remedy(std::move(call.done));
     call.hub.node.async_access(call.group, [=](error_code error, const GroupDefinition& group) {
       AccessList list = list_of(group);
       if (!error && !call.client.is_local &&
+          !call.hub.access.is_operator(call.client, call.token) &&
           !call.hub.access.allows(list, GroupRight::manage, call.token))
         error = errc::denied;
       if (error) return call.done(failure(error));
@@ -231,8 +235,13 @@ VerbAction forget_verb(Fields& parameters) { return set_consumer(parameters, std
 // Each verb is also described in src/clients/web/assets/openapi.yaml.
 constexpr Verb verb_table[] = {
     {"status", Verb::Kind::reads_daemon, Rights::read, {}, status_verb},
+    {"health", Verb::Kind::reads_daemon, Rights::read, {}, health_verb},
+    {"doctor", Verb::Kind::reads_daemon, Rights::read, {}, doctor_verb},
+    {"forget-peer", Verb::Kind::changes_daemon, Rights::admin, {}, forget_peer_verb},
     {"ring", Verb::Kind::reads_daemon, Rights::read, {}, ring_verb},
     {"groups", Verb::Kind::reads_daemon, Rights::read, {}, groups_verb},
+    {"peers", Verb::Kind::reads_daemon, Rights::read, {}, peers_verb},
+    {"rates", Verb::Kind::reads_daemon, Rights::read, {}, rates_verb},
     {"clients", Verb::Kind::reads_daemon, Rights::read, {}, clients_verb},
     {"tree", Verb::Kind::reads_group, Rights::read, GroupRight::inspect, tree_verb},
     {"members", Verb::Kind::reads_group, Rights::read, GroupRight::inspect, members_verb},
@@ -244,6 +253,9 @@ constexpr Verb verb_table[] = {
     {"set-retention", Verb::Kind::changes_group, Rights::admin, GroupRight::manage,
      set_retention_verb},
     {"purge", Verb::Kind::changes_group, Rights::admin, GroupRight::manage, purge_verb},
+    {"bridges", Verb::Kind::reads_daemon, Rights::read, {}, bridges_verb},
+    {"add-bridge", Verb::Kind::changes_group, Rights::admin, GroupRight::join, add_bridge_verb},
+    {"remove-bridge", Verb::Kind::changes_group, Rights::admin, {}, remove_bridge_verb},
     {"commit", Verb::Kind::changes_group, Rights::read, GroupRight::join, commit_verb},
     {"forget", Verb::Kind::changes_group, Rights::admin, GroupRight::join, forget_verb},
 };

@@ -32,7 +32,7 @@ struct VerbCall {
 using VerbAction = std::function<void(const VerbCall& call)>;
 
 struct Verb {
-  enum class Kind : std::uint8_t { reads_daemon, reads_group, changes_group };
+  enum class Kind : std::uint8_t { reads_daemon, changes_daemon, reads_group, changes_group };
 
   std::string_view name;
   Kind kind;
@@ -41,7 +41,12 @@ struct Verb {
   // Reads the parameters, or throws InvalidRequest. The action runs once access has been granted.
   VerbAction (*prepare)(Fields& parameters);
 
-  bool has_group() const noexcept { return kind != Kind::reads_daemon; }
+  bool has_group() const noexcept {
+    return kind == Kind::reads_group || kind == Kind::changes_group;
+  }
+  bool changes() const noexcept {
+    return kind == Kind::changes_daemon || kind == Kind::changes_group;
+  }
 };
 
 std::span<const Verb> all_verbs();
@@ -50,11 +55,21 @@ const Verb* find_verb(std::string_view name);
 // Their names, for error messages.
 std::string verb_names();
 
+// bridge_verbs.cpp
+VerbAction bridges_verb(Fields& parameters);
+VerbAction add_bridge_verb(Fields& parameters);
+VerbAction remove_bridge_verb(Fields& parameters);
+
 // inspection_verbs.cpp
 VerbAction status_verb(Fields& parameters);
 VerbAction ring_verb(Fields& parameters);
 VerbAction groups_verb(Fields& parameters);
 VerbAction clients_verb(Fields& parameters);
 VerbAction tree_verb(Fields& parameters);
+
+// health.cpp
+VerbAction health_verb(Fields& parameters);
+VerbAction doctor_verb(Fields& parameters);
+VerbAction forget_peer_verb(Fields& parameters);
 
 }  // namespace canopy::clients

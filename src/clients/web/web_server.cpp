@@ -6,6 +6,7 @@
 #include "clients/web/routes/router.hpp"
 #include "io/http/tls_context.hpp"
 #include "io/log.hpp"
+#include "overlay/node/bootstrap/advertise.hpp"
 
 namespace canopy::clients::web {
 namespace {
@@ -49,7 +50,10 @@ struct Server::Parts {
                  {std::bind_front(&Parts::serve, this), std::bind_front(&Parts::refused, this),
                   std::bind_front(&Parts::tick, this)}) {
     backend.listener = &listener;
+    if (listener.tls())
+      hub.certificates["--http-certificate"] = [this] { return listener.tls()->expiry(); };
   }
+  ~Parts() { backend.hub.certificates.erase("--http-certificate"); }
 
   std::shared_ptr<HttpSession> serve(std::size_t /*loop*/,
                                      const std::shared_ptr<Connection>& connection) {
@@ -91,14 +95,17 @@ Server::~Server() = default;
 
 std::string Server::url() const {
   return (parts_->listener.tls() ? "https://" : "http://") +
-         format_endpoint(parts_->listener.endpoint());
+         format_endpoint(node::reachable_address(parts_->listener.endpoint(),
+                                                 parts_->backend.hub.node.self().addresses));
 }
 
 void Server::reload() {
   const Settings& settings = parts_->settings;
-  net::reload_file(settings.token_file, "--http",
+  auto& problems = parts_->backend.hub.reload_problems;
+  net::reload_file(settings.token_file, "--http", problems,
                    [&] { parts_->backend.tokens = configured_tokens(settings); });
-  net::reload_file(settings.certificate_file, "--http", [&] { parts_->listener.tls()->reload(); });
+  net::reload_file(settings.certificate_file, "--http", problems,
+                   [&] { parts_->listener.tls()->reload(); });
 }
 
 void Server::stop() { parts_->listener.shut_down(); }

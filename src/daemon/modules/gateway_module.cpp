@@ -6,6 +6,7 @@
 
 #include "clients/queues/gateway_queues.hpp"
 #include "daemon/modules/modules.hpp"
+#include "gateway/cluster/attached_storage.hpp"
 #include "gateway/declared_queues.hpp"
 #include "gateway/declared_topics.hpp"
 #include "gateway/gateway_options.hpp"
@@ -44,10 +45,16 @@ class GatewayModule final : public Module {
     if (!problem.empty()) throw StartError(problem);
   }
 
+  void add_stored_settings(const DaemonSettings& daemon) override {
+    settings_.values.storage = with_attached_storage(daemon.data, settings_.values.storage);
+  }
+
   std::string start(const Host& host) override {
     host_.emplace(host);
     gateway_.emplace(host.hub.node, to_gateway_options(settings_));
     host.hub.queues = queues_ = std::make_shared<clients::GatewayQueues>(host.io, *gateway_);
+    if (queues_->certificate_expiry() != 0)
+      host.hub.certificates[certificate_option] = [this] { return queues_->certificate_expiry(); };
     if (!gateway_->durable())
       log::warn(
           "queues are kept in memory and will be lost on exit: use --data to store them on disk");
@@ -64,6 +71,7 @@ class GatewayModule final : public Module {
       gateway_->reload_certificate();
     } catch (const std::exception& problem) {
       log::error("{}: keeping the previous certificate and key", problem.what());
+      host_->hub.reload_problems.emplace_back(problem.what());
     }
     try {
       gateway_->reload_credentials();
@@ -71,6 +79,7 @@ class GatewayModule final : public Module {
         log::info("reloaded the bridge token in {}", file);
     } catch (const std::exception& problem) {
       log::error("{}: keeping the previous values", problem.what());
+      host_->hub.reload_problems.emplace_back(problem.what());
     }
     return true;
   }
@@ -86,6 +95,7 @@ class GatewayModule final : public Module {
         },
         [this, done] {
           host_->hub.queues = nullptr;
+          host_->hub.certificates.erase(certificate_option);
           std::exchange(queues_, nullptr)->fail_all();
           in_background([this] { gateway_.reset(); }, done);
         });
@@ -102,9 +112,12 @@ class GatewayModule final : public Module {
   void close() override {
     closing_ = true;
     if (worker_.joinable()) worker_.join();
+    if (host_) host_->hub.certificates.erase(certificate_option);
     if (host_) host_->hub.queues = queues_ = nullptr;
     gateway_.reset();
   }
+
+  static constexpr const char* certificate_option = "--gateway-certificate";
 
   GatewaySettings settings_;
   std::optional<Host> host_;

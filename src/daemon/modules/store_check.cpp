@@ -1,6 +1,7 @@
 #include "daemon/modules/store_check.hpp"
 
 #include <filesystem>
+#include <fstream>
 #include <optional>
 
 #include <boost/json/array.hpp>
@@ -8,6 +9,8 @@
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 
+#include "base/text/excerpt.hpp"
+#include "clients/control/backup_files.hpp"
 #include "io/clock.hpp"
 #include "overlay/node/disk/data_directory.hpp"
 #include "overlay/node/disk/group_files.hpp"
@@ -23,6 +26,7 @@ namespace json = boost::json;
 struct Reports {
   std::optional<store::Report> queues;
   std::optional<GroupFiles::Report> groups;
+  std::string omission;
 
   bool well() const {
     return (!queues || queues->findings.empty()) && (!groups || groups->findings.empty());
@@ -47,6 +51,7 @@ std::string to_json(const std::string& directory, const Reports& reports) {
     add(*groups);
     object["groups"] = {{"kept", groups->kept}, {"deleted", groups->deleted}};
   }
+  if (!reports.omission.empty()) object["not_included"] = reports.omission;
   object["findings"] = std::move(findings);
   return json::serialize(object) + "\n";
 }
@@ -66,7 +71,18 @@ std::string to_text(const std::string& directory, const Reports& reports) {
   std::string text;
   if (reports.queues) text += directory + ": " + store::to_text(*reports.queues);
   if (reports.groups) text += directory + ": " + to_text(*reports.groups);
+  if (!reports.omission.empty()) text += directory + ": " + reports.omission + '\n';
   return text;
+}
+
+std::string read_omission(const std::string& directory) {
+  std::string line(1'000, '\0');
+  std::ifstream(directory + '/' + omission_file).getline(line.data(), std::ssize(line));
+  line.resize(line.find('\0'));
+  std::error_code ignored;
+  if (line.empty() && std::filesystem::exists(directory + "/storage.json", ignored))
+    return "The queues that are stored in PostgreSQL are not in this directory.";
+  return printable_excerpt(line, line.size() + 1);
 }
 
 bool keeps_queues(const std::string& directory) {
@@ -92,6 +108,7 @@ StoreCheck check_store(const std::string& directory, bool json) {
   if (!hold.other().empty())
     return obstacle(directory, "is in use by " + hold.other() + ": stop that process first", json);
   Reports reports;
+  reports.omission = read_omission(directory);
   if (queues) reports.queues = store::check(directory);
   if (groups) reports.groups = GroupFiles::check(directory, net::wall_now());
   return {reports.well() ? 0 : 1, json ? to_json(directory, reports) : to_text(directory, reports)};

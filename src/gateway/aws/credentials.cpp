@@ -14,6 +14,7 @@
 #include "gateway/aws/profile_file.hpp"
 #include "gateway/aws/queue_url.hpp"
 #include "io/log.hpp"
+#include "io/piped_file.hpp"
 
 namespace canopy::gateway {
 
@@ -143,7 +144,7 @@ Credentials Credentials::parse(std::string_view text, std::string_view default_a
 Credentials Credentials::load(const std::filesystem::path& file, std::string_view default_account) {
   std::string text;
   try {
-    text = read_text_file(file.string(), credentials_bytes_max, FileKind::any);
+    text = text_of_file(net::read_piped_file(file.string(), credentials_bytes_max));
   } catch (const std::runtime_error& error) {
     throw std::runtime_error(
         fmt::format("cannot read the credentials in {}: {}: give a file of keys as --credentials",

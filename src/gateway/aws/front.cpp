@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/text_reader.hpp"
 #include "base/uuid.hpp"
 #include "gateway/aws/json_request.hpp"
 #include "gateway/aws/json_writer.hpp"
@@ -149,11 +150,16 @@ Front::Taken Front::take_query(Incoming& in) {
   const Protocol protocol = wants_json(request) ? Protocol::query_json : Protocol::query;
   QueryTree parameters;
   if (!parameters.add(request.query()) ||
-      (request.method == "POST" && !parameters.add(request.body)))
+      (request.method == "POST" && !parameters.add(without_byte_order_mark(request.body))))
     return fail(protocol, query_over_limit(parameters, shared_.options.batch_entries_max));
   const auto* node = parameters.root().child("Action");
-  if (!node || !node->value)
-    return fail(Protocol::query, is_for_others(request) ? other_service() : unknown_operation());
+  if (!node || !node->value) {
+    if (is_for_others(request)) return fail(Protocol::query, other_service());
+    const std::string_view problem = encoding_problem(request.body);
+    if (problem.empty()) return fail(Protocol::query, unknown_operation());
+    return fail(protocol, failure(queue::ErrorCode::invalid_parameter_value,
+                                  fmt::format("The request cannot be read: {}.", problem)));
+  }
   const std::string_view name = *node->value;
   if (auto taken = take_topic_query(in, name, parameters)) return *std::move(taken);
   const auto action = action_index(name);
@@ -191,7 +197,7 @@ Front::Taken Front::take_peek(Incoming& in, std::string_view rest) {
     context.path_queue = parse_queue_url("/queue" + std::string(rest), context.place);
   QueryTree parameters;
   if (!parameters.add(request.query()) ||
-      (request.method == "POST" && !sdk && !parameters.add(request.body)))
+      (request.method == "POST" && !sdk && !parameters.add(without_byte_order_mark(request.body))))
     return fail(protocol, action, query_over_limit(parameters, shared_.options.batch_entries_max));
   const auto value_of = [&parameters](std::string_view name) {
     const auto* node = parameters.root().child(name);

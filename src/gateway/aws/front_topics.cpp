@@ -1,6 +1,9 @@
 // The part of Front that takes SNS requests and writes their responses.
 #include <boost/json/serialize.hpp>
 
+#include "base/json_text.hpp"
+#include "base/text/json_scan.hpp"
+#include "base/text_reader.hpp"
 #include "gateway/aws/front.hpp"
 #include "gateway/aws/topic_protocol.hpp"
 #include "storage/topic/api/call.hpp"
@@ -81,9 +84,18 @@ std::optional<Front::Taken> Front::take_topic_query(Incoming& in, std::string_vi
 Front::Taken Front::take_topic_call(std::size_t action, std::string_view body,
                                     const Identity& who) {
   return topic_work({Protocol::json, action, {}, who.caller.source_ip}, who, {}, [body] {
-    auto parameters = topic::parse_json_object(body);
-    if (!parameters) throw topic::invalid("The request is not a JSON object in UTF-8");
-    return *std::move(parameters);
+    constexpr std::size_t values_max = 250'000;
+    if (const auto excess = find_json_excess(body, {values_max, values_max}))
+      throw topic::invalid(excess->message);
+    auto parameters = topic::parse_json_object(without_byte_order_mark(body));
+    if (parameters) return *std::move(parameters);
+    std::string problem = "The request is not a JSON object in UTF-8";
+    try {
+      parse_json_text(body);
+    } catch (const std::runtime_error& error) {
+      problem.append(": ").append(error.what());
+    }
+    throw topic::invalid(problem);
   });
 }
 

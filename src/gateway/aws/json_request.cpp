@@ -15,6 +15,9 @@
 #include <boost/throw_exception.hpp>
 
 #include "base/base64.hpp"
+#include "base/json_text.hpp"
+#include "base/text/json_scan.hpp"
+#include "base/text_reader.hpp"
 
 namespace canopy::gateway {
 
@@ -164,6 +167,19 @@ json::parse_options parse_options() {
   return options;
 }
 
+// Refuses a request with more values than any action takes, before they use memory.
+std::optional<Failure> too_many_values(std::string_view body, std::size_t entries_max) {
+  const std::size_t values_max = 10'000 + 5'000 * entries_max;
+  const auto excess = find_json_excess(body, {values_max, values_max});
+  if (!excess) return std::nullopt;
+  if (excess->member != "Entries" || excess->member_size <= entries_max)
+    return serialization_failure(fmt::format("The request is too large: {}", excess->message));
+  return failure(
+      queue::ErrorCode::too_many_entries_in_batch_request,
+      fmt::format("Maximum number of entries per request are {}. You have sent at least {}.",
+                  entries_max, excess->member_size));
+}
+
 }  // namespace
 
 void throw_exception_from_error(const Failure& failure, const boost::source_location& where) {
@@ -172,15 +188,18 @@ void throw_exception_from_error(const Failure& failure, const boost::source_loca
 
 ActionOrFailure read_json_request(std::string_view action, std::string_view body,
                                   const ReadContext& context) {
+  body = without_byte_order_mark(body);
+  if (auto refusal = too_many_values(body, context.batch_entries_max)) return *std::move(refusal);
   unsigned char first_block[8'192];
   json::monotonic_resource memory(first_block, sizeof first_block);
   unsigned char stack[4'096];
   json::parser parser(json::storage_ptr(), parse_options(), stack);
   parser.reset(&memory);
   boost::system::error_code error;
-  parser.write(body.empty() ? std::string_view("{}") : body, error);
+  const std::size_t offset = parser.write(body.empty() ? std::string_view("{}") : body, error);
   if (error)
-    return serialization_failure(fmt::format("The request is not valid JSON: {}", error.message()));
+    return serialization_failure(fmt::format("The request is not valid JSON: {}",
+                                             describe_json_error(body, offset, error, depth_max)));
   const json::value root = parser.release();
   if (!root.is_object()) return serialization_failure("Expected a structure");
 

@@ -1,5 +1,6 @@
 #include "gateway/bridges/bridges.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -158,6 +159,8 @@ struct Bridges::Bridge {
   bool over = false;
   bool verbatim_token = false;  // the form to present next (see TokenText)
   std::string problem;
+  std::string log_problem;      // a subscription waits for a missing log without an event
+  std::uint64_t log_check = 0;  // the number of its last one
   std::vector<std::shared_ptr<Add>> waiting;  // until it has been tried to join
 
   std::vector<Message> received;
@@ -269,6 +272,7 @@ void Bridges::list(Completion<std::vector<BridgeInfo>> done) {
     if (outcome.has_error()) return operation->fail(to_errc(outcome.error().code));
     const auto& known = std::get<queue::ListBridgesResult>(*outcome).bridges;
     self.reconcile(known);
+    self.check_logs();
     std::vector<BridgeInfo> all;
     for (const queue::Bridge& bridge : known)
       all.push_back(self.info(*self.bridges_.at(bridge.name)));
@@ -309,6 +313,31 @@ void Bridges::reconcile(const std::vector<queue::Bridge>& known) {
   for (const auto& [name, bridge] : gone) end(name);
 }
 
+// Takes the bridges from durable groups in turn. The next listing shows the results.
+void Bridges::check_logs() {
+  constexpr std::size_t log_checks_max = 64;
+  if (!log_checks_.expired()) return;
+  std::vector<BridgePtr> due;
+  for (const auto& [name, bridge] : bridges_)
+    if (bridge->joined && bridge->subscription.mode() == GroupMode::durable) due.push_back(bridge);
+  std::ranges::stable_sort(due, {}, &Bridge::log_check);
+  due.resize(std::min(due.size(), log_checks_max));
+  const auto round = std::make_shared<const std::uint64_t>(++log_check_rounds_);
+  log_checks_ = round;
+  for (const BridgePtr& bridge : due) {
+    bridge->log_check = *round;
+    const std::string_view token = tokens_.of(bridge->group);
+    Completion<GroupHistory> checked =
+        bound(bridge, [round](Bridges& /*self*/, const BridgePtr& one, error_code error,
+                              const GroupHistory& /*history*/) {
+          one->log_problem = error == errc::no_storage ? error.message() : "";
+        });
+    node_.run(HistoryQuery{bridge->group,
+                           std::string(bridge->verbatim_token ? token : trim_blanks(token))},
+              std::move(checked));
+  }
+}
+
 void Bridges::end(const queue::BridgeName& name) {
   const auto node = bridges_.extract(name);
   if (node.empty()) return;
@@ -330,7 +359,7 @@ BridgeInfo Bridges::info(const Bridge& bridge) const {
     info.queue_url = target->arn();
   }
   info.joined = bridge.joined;
-  info.problem = shortened(bridge.problem);
+  info.problem = shortened(bridge.problem.empty() ? bridge.log_problem : bridge.problem);
   if (info.problem.empty() && bridge.counts.sent == 0 && looks_like_pattern(bridge.group.name))
     info.problem =
         "the group is taken as a literal name, because a bridge matches no wildcards: "
@@ -410,6 +439,7 @@ void Bridges::receive(const BridgePtr& bridge) {
 
 void Bridges::received(const BridgePtr& bridge, error_code error, std::vector<Event> events) {
   bridge->position = bridge->subscription.position();
+  bridge->log_problem.clear();
   for (Event& event : events) {
     if (auto* message = std::get_if<Message>(&event)) {
       bridge->received.push_back(std::move(*message));

@@ -83,6 +83,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void end(const queue::BridgeName& name);
   BridgeInfo info(const Bridge& bridge) const;
 
+  void check_logs();
   void join(const BridgePtr& bridge);
   void joined(const BridgePtr& bridge, boost::system::error_code error, Subscription subscription);
   void receive(const BridgePtr& bridge);
@@ -106,6 +107,8 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   gateway::Service* service_;  // none: stopped
   node::BridgeTokens tokens_;
   std::map<queue::BridgeName, BridgePtr> bridges_;
+  std::weak_ptr<const std::uint64_t> log_checks_;  // alive while a round runs
+  std::uint64_t log_check_rounds_ = 0;
   BridgeCounts counted_;
   net::LogLimit log_;
 };

@@ -14,6 +14,7 @@
 #include "storage/dispatch/router.hpp"
 #include "storage/postgres/partition_store.hpp"
 #include "storage/postgres/schema.hpp"
+#include "storage/queue/api/arn.hpp"
 
 namespace canopy::routing {
 
@@ -79,6 +80,7 @@ class Cluster::Assembly : ClusterParts {
   void start(ClusterHooks hooks);
   void stop();
   std::vector<Counter> counters() const;
+  node::GatewayFacts facts() const;
 
   using ClusterParts::formats;
   std::optional<Router> router;
@@ -102,7 +104,7 @@ class Cluster::Assembly : ClusterParts {
   void heard(const Notice& notice);
   void announce();
   void update_status();
-  void update_findings(const std::string& problem);
+  void update_twins();
 
   const std::shared_ptr<detail::NodeCore> node_;
   const boost::asio::any_io_executor executor_;
@@ -113,10 +115,11 @@ class Cluster::Assembly : ClusterParts {
   std::map<PartitionId, std::shared_ptr<Courier>> couriers_;
   std::map<PartitionId, const postgres::Tenure*> attached_;
   std::string startup_problem_ = "the gateway is starting";
-  std::string reported_findings_;
+  std::string startup_error_;  // the same with what the database said
   std::future<void> startup_;
   mutable std::mutex mutex_;
   std::vector<Counter> counters_;
+  node::GatewayFacts facts_{.problem = startup_problem_};
 };
 
 Cluster::Assembly::Assembly(const std::shared_ptr<detail::NodeCore>& node,
@@ -226,6 +229,7 @@ void Cluster::Assembly::start(ClusterHooks hooks) {
   loop.every(100ms, [this] { update_status(); });
   loop.every(1s, [this] {
     announce();
+    update_twins();
     hooks_.tick();
   });
   loop.start();
@@ -262,8 +266,9 @@ void Cluster::Assembly::finish_startup() {
       if (std::exchange(problem, error.what()) != error.what())
         log::warn("the gateway is not ready: {}", problem);
       // Clients see this text, so it leaves out what the database said.
-      loop.post([this, shown = awaits_database() ? "waiting for the database" : problem] {
+      loop.post([this, problem, shown = awaits_database() ? "waiting for the database" : problem] {
         startup_problem_ = shown;
+        startup_error_ = problem;
       });
     }
   }
@@ -301,6 +306,7 @@ void Cluster::Assembly::admit_embedded_queues() {
 void Cluster::Assembly::attach(const PartitionId& id, gateway::Service& service,
                                LocalPartitions::HasLease has_lease) {
   local.attach(id, service, std::move(has_lease));
+  health.attach(id, service);
   (couriers_[id] = std::make_shared<Courier>(loop, *dispatcher, *locator, id, service))->poll();
 }
 
@@ -309,14 +315,16 @@ void Cluster::Assembly::serve(const PartitionId& id,
   try {
     const MonoTime claimed = loop.now();
     postgres::PartitionStore files(*tenure, memory_);
+    const auto has_lease = [tenure] { return tenure->has_lease(); };
     const auto service = hooks_.open_partition(
-        tenure->claim().epoch, std::bind_front(&postgres::PartitionStore::open, &files),
-        [&room = tenure->room()] { return room.accepts_messages() ? "" : database_is_full; });
+        id.pool, tenure->claim().epoch, std::bind_front(&postgres::PartitionStore::open, &files),
+        [&room = tenure->room()] { return room.accepts_messages() ? "" : database_is_full; },
+        has_lease);
     // A later tenure of this gateway can overtake one that has been lost.
     loop.run([&] {
       if (tenure->stage() != postgres::Tenure::Stage::serving) return;
       attached_[id] = tenure.get();
-      attach(id, *service, [tenure] { return tenure->has_lease(); });
+      attach(id, *service, has_lease);
     });
     log::info("serving {}, which took {} ms to open", to_string(id), (loop.now() - claimed) / 1ms);
     // A store that has failed is opened afresh by the next claim.
@@ -330,6 +338,7 @@ void Cluster::Assembly::serve(const PartitionId& id,
       attached_.erase(id);
       couriers_.erase(id);
       local.detach(id);
+      health.detach(id);
     });
     log::info("closing {}", to_string(id));
   } catch (const std::exception& error) {
@@ -359,16 +368,13 @@ void Cluster::Assembly::update_status() {
   std::map<std::string, std::string> pool_problems;
   std::uint64_t unavailable = 0;
   const std::vector<PartitionId> all = directory().partitions();
+  health.watch_leases();
   for (const PartitionId& id : all) {
-    const bool available = dispatcher->is_available(id);
-    unavailable += available ? 0 : 1;
-    if (!placement::is_embedded(id.pool) && pool_problems[id.pool].empty() && !available)
-      pool_problems[id.pool] = dispatcher->why_unavailable(id);
+    const StorageHealth::Verdict verdict = health.verdict(id);
+    unavailable += verdict.available ? 0 : 1;
+    if (!placement::is_embedded(id.pool) && pool_problems[id.pool].empty() && !verdict.available)
+      pool_problems[id.pool] = verdict.problem;
   }
-  if (pools)
-    for (const auto& [name, member] : pools->members())
-      if (member.view.lacks_connections)
-        pool_problems[name] = fmt::format("the database of pool {} refuses connections", name);
   std::string problem = local.problem();
   if (!router->is_open()) problem = startup_problem_;
   if (ring && !ring->is_settled())
@@ -376,10 +382,14 @@ void Cluster::Assembly::update_status() {
   if (pools &&
       std::ranges::none_of(pool_problems, [](const auto& pool) { return pool.second.empty(); }))
     problem = pool_problems[placement::first_pool];
-  if (tables) update_findings(problem);
-  router->set_problem(std::move(problem));
+  std::vector<node::PoolFacts> pool_facts;
+  if (!awaits_database()) pool_facts = health.pools();
 
   const std::lock_guard lock(mutex_);
+  router->set_problem(problem);
+  facts_.startup_error = problem == startup_problem_ ? startup_error_ : "";
+  facts_.problem = std::move(problem);
+  facts_.pools = std::move(pool_facts);
   counters_ = {{"storage.partitions", all.size()},
                {"storage.partitions_owned", couriers_.size()},
                {"storage.partitions_unavailable", unavailable},
@@ -389,30 +399,16 @@ void Cluster::Assembly::update_status() {
                 forwarder->channel().rejected() + (group ? group->rejected() : 0)}};
 }
 
-// Tells `canopy doctor`.
-void Cluster::Assembly::update_findings(const std::string& problem) {
-  using Severity = Finding::Severity;
-  std::vector<Finding> findings;
-  const char* remedy = "See `canopy storage ls` and the daemon's log.";
-  if (!problem.empty())
-    findings.push_back(
-        {"storage", Severity::error, "the gateway is not ready: " + problem, remedy});
-  if (pools) {
-    for (const auto& [name, member] : pools->members()) {
-      const auto add = [&, &pool = name](Severity severity, const std::string& text, auto advice) {
-        if (!text.empty())
-          findings.push_back({"storage", severity, fmt::format("pool {}: {}", pool, text), advice});
-      };
-      add(Severity::error, member.view.problem, remedy);
-      add(Severity::warning, member.view.warning, postgres::standby_names_remedy);
-    }
-  }
-  std::string all;
-  for (const Finding& finding : findings) all += finding.message;
-  if (std::exchange(reported_findings_, all) == all) return;
-  node_->mailbox().post_always([core = node_.get(), findings = std::move(findings)] {
-    core->overlay().set_storage_findings(findings);
-  });
+node::GatewayFacts Cluster::Assembly::facts() const {
+  const std::lock_guard lock(mutex_);
+  return facts_;
+}
+
+void Cluster::Assembly::update_twins() {
+  std::vector<std::string> twins;
+  for (const QueueName& twin : directory().twins()) twins.push_back(queue::arn_of(twin));
+  const std::lock_guard lock(mutex_);
+  facts_.twins = std::move(twins);
 }
 
 std::vector<Counter> Cluster::Assembly::counters() const {
@@ -465,6 +461,7 @@ void Cluster::give_back(QueueName queue, std::vector<std::string> receipt_handle
 
 std::string Cluster::problem() const { return assembly_->router->problem(); }
 std::vector<Counter> Cluster::counters() const { return assembly_->counters(); }
+node::GatewayFacts Cluster::facts() const { return assembly_->facts(); }
 bool Cluster::has_oldest_gateways() const { return assembly_->formats.has_oldest(); }
 
 const std::atomic<queue::FormatVersion>& Cluster::format() const {

@@ -9,6 +9,7 @@
 
 #include <canopy/gateway.hpp>
 
+#include "overlay/node/diagnostics/gateway_facts.hpp"
 #include "storage/partition/service.hpp"
 #include "storage/queue/api/limits.hpp"
 #include "storage/queue/format/format_version.hpp"
@@ -31,8 +32,9 @@ class DefinitionCopies;
 
 struct ClusterHooks {
   // Opens a partition in PostgreSQL, on a thread that also releases the result. May throw.
-  std::function<std::shared_ptr<gateway::Service>(std::uint64_t epoch, OpenStore open,
-                                                  RoomProblem room)>
+  std::function<std::shared_ptr<gateway::Service>(const std::string& pool, std::uint64_t epoch,
+                                                  OpenStore open, RoomProblem room,
+                                                  std::function<bool()> has_lease)>
       open_partition;
   // The embedded store, if there is one, and a number that changes with its list of queues.
   gateway::Service* embedded = nullptr;
@@ -68,6 +70,8 @@ class Cluster final : public gateway::Service {
   bool has_oldest_gateways() const override;
 
   std::vector<Counter> counters() const;
+  // Those about readiness, pools and twins.
+  node::GatewayFacts facts() const;
   // The newest format that all gateways can read.
   const std::atomic<queue::FormatVersion>& format() const;
   bool awaits_database() const;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "gateway/cluster/placement_group.hpp"
+#include "gateway/cluster/storage_health.hpp"
 #include "storage/dispatch/catalogue.hpp"
 #include "storage/dispatch/migrator.hpp"
 #include "storage/dispatch/pool_set.hpp"
@@ -27,6 +28,7 @@ struct ClusterParts {
   std::optional<Locator> locator;
   std::optional<PlacementGroup> group;
   std::optional<Migrator> migrator;
+  StorageHealth health{*this};
 };
 
 }  // namespace canopy::routing

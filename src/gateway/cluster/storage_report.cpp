@@ -18,8 +18,7 @@ json::object describe_partition(ClusterParts& parts, const PartitionId& id) {
     row["owner"] = owner.peer.name;
     row["zone"] = owner.peer.zone;
     row["local"] = owner.id == parts.self.id;
-    row["problem"] =
-        parts.dispatcher->is_available(id) ? "" : parts.dispatcher->why_unavailable(id);
+    row["problem"] = parts.health.verdict(id).whole_problem();
   });
   return row;
 }
@@ -36,8 +35,9 @@ void add_partitions(ClusterParts& parts, const std::string& pool, std::uint32_t 
     try {
       if (answers && member.pool && index == 0) bytes = member.pool->stored_bytes();
       if (answers && member.pool) row["bytes"] = bytes[index];
-      if (answers && row["problem"].as_string().empty())
-        row["queues"] = parts.migrator->list({pool, index}).names.size();
+      bool available = false;
+      parts.loop.run([&] { available = parts.health.verdict({pool, index}).available; });
+      if (answers && available) row["queues"] = parts.migrator->list({pool, index}).names.size();
     } catch (const std::runtime_error&) {
       answers = false;
     }

@@ -56,6 +56,10 @@ class TopicHost final : public topic::Host {
   // Any thread. The partition's queues are not called after this.
   void detach();
 
+  void add_traffic(std::vector<topic::TopicTraffic>& all) {
+    if (service_) service_->add_traffic(all);
+  }
+
   // Drops `done` if the service has stopped.
   void call(queue::Caller caller, const queue::ExtensionCall& request, topic::OnOutcome done);
 

@@ -195,6 +195,10 @@ void Connection::write_failed() {
   std::shared_ptr(protocol_)->on_output_failed();
 }
 
+void Connection::extend_write_deadline() {
+  if (is_open() && deadline_ != never) deadline_ = mono_now() + write_timeout;
+}
+
 void Connection::finish() {
   if (is_open()) state_ = State::flushing;
   if (!writing_ && !is_closed()) linger();

@@ -86,6 +86,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool congested() const noexcept { return unsent() >= congestion_bytes; }
   // Call while congested. The waiting functions take turns as room becomes available.
   void when_writable(std::function<void()> resume) { waiting_.push(std::move(resume)); }
+  // For a client that takes no output for now, but has shown that it is alive.
+  void extend_write_deadline();
 
   // Closes after the output has been sent and the client has had time to read it.
   void finish();

@@ -40,13 +40,14 @@ std::size_t client_descriptors_max() {
 }
 
 void reload_file(const std::string& path, std::string_view option,
-                 const std::function<void()>& load) {
+                 std::vector<std::string>& problems, const std::function<void()>& load) {
   if (path.empty()) return;
   try {
     load();
     log::info("reloaded {} for {}", path, option);
   } catch (const std::runtime_error& error) {
     log::error("{}: keeping the previous values", error.what());
+    problems.emplace_back(error.what());
   }
 }
 

@@ -88,7 +88,8 @@ std::unique_ptr<gateway::TlsContext> load_tls(const std::string& certificate_fil
 std::size_t client_descriptors_max();
 
 // Calls `load` unless the path is empty, and logs the outcome. `option` names the listener.
+// A failure is also added to `problems`.
 void reload_file(const std::string& path, std::string_view option,
-                 const std::function<void()>& load);
+                 std::vector<std::string>& problems, const std::function<void()>& load);
 
 }  // namespace canopy::net

@@ -9,7 +9,33 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+#include "io/log.hpp"
+#include "io/pem_file.hpp"
+
 namespace canopy::gateway {
+namespace {
+
+// Passes the file's text to `use`, which returns what is wrong with it, or nothing.
+template <class Use>
+void use_pem_file(const std::string& path, std::string_view expected, Use use) {
+  std::string text;
+  std::string damage;
+  try {
+    text = net::read_pem_text(path, FileKind::any);
+    text = net::normalize_pem(text);
+  } catch (const std::runtime_error& error) {
+    damage = error.what();
+  }
+  // Earlier releases served whatever OpenSSL could read of a damaged file.
+  const std::string problem = text.empty() ? damage : use(text);
+  ERR_clear_error();
+  if (!problem.empty())
+    throw std::runtime_error(
+        fmt::format("{}: not {} in PEM: {}", path, expected, damage.empty() ? problem : damage));
+  if (!damage.empty()) log::warn("a part of {} is ignored: {}", path, damage);
+}
+
+}  // namespace
 
 TlsContext::TlsContext(std::string certificate_file, std::string key_file)
     : certificate_file_(std::move(certificate_file)), key_file_(std::move(key_file)) {
@@ -24,17 +50,21 @@ void TlsContext::reload() {
   // By default OpenSSL would block while it asks the terminal for a passphrase.
   SSL_CTX_set_default_passwd_cb(context->native_handle(), [](char*, int, int, void*) { return 0; });
   boost::system::error_code error;
-  context->use_certificate_chain_file(certificate_file_, error);
-  if (error)
-    throw std::runtime_error(
-        fmt::format("{}: not a certificate in PEM: {}", certificate_file_, error.message()));
-  context->use_private_key_file(key_file_, Context::pem, error);
-  // Loading compares the key only with a certificate of the same algorithm.
-  if (error || SSL_CTX_check_private_key(context->native_handle()) != 1) {
-    ERR_clear_error();
-    throw std::runtime_error(fmt::format("{}: not the certificate's key in PEM: {}", key_file_,
-                                         error ? error.message() : "the key types do not match"));
-  }
+  use_pem_file(certificate_file_, "a certificate", [&](const std::string& text) -> std::string {
+    if (text.find("CERTIFICATE-----") == std::string::npos) return "it has no CERTIFICATE block";
+    context->use_certificate_chain(boost::asio::buffer(text), error);
+    return error ? error.message() : "";
+  });
+  use_pem_file(key_file_, "the certificate's key", [&](const std::string& text) -> std::string {
+    context->use_private_key(boost::asio::buffer(text), Context::pem, error);
+    // Loading compares the key only with a certificate of the same algorithm.
+    if (!error)
+      return SSL_CTX_check_private_key(context->native_handle()) == 1
+                 ? ""
+                 : "the key types do not match";
+    const bool mismatch = ERR_GET_LIB(static_cast<unsigned long>(error.value())) == ERR_LIB_X509;
+    return mismatch ? error.message() : std::string(net::why_no_private_key(text));
+  });
   const std::lock_guard lock(mutex_);
   current_.swap(context);
 }

@@ -3,6 +3,7 @@
 
 #include "overlay/durable/appender.hpp"
 #include "overlay/durable/client.hpp"
+#include "overlay/durable/inventory.hpp"
 #include "overlay/durable/server.hpp"
 
 namespace canopy::durable {
@@ -12,9 +13,17 @@ struct Peer {
   Peer(const Peer&) = delete;
   Peer& operator=(const Peer&) = delete;
 
+  void serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done) {
+    const bool is_census = call.kind() == Call::LIST_GROUPS || call.kind() == Call::REPORT_PEER;
+    (is_census ? answer_census : serve_log)(from, std::move(call), done);
+  }
+
   Host host;
   Server server{host};
-  Transport transport{host, std::bind_front(&Server::serve, &server)};
+  Inventory inventory{host};
+  const Transport::Serve serve_log = std::bind_front(&Server::serve, &server);
+  Transport::Serve answer_census = serve_log;  // the node replaces it
+  Transport transport{host, std::bind_front(&Peer::serve, this)};
   Client client{host, transport};
   Appender appender{client};
 };

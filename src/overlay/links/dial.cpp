@@ -99,7 +99,8 @@ void Dial::add_in_turn(const std::vector<Tcp::endpoint>& addresses) {
 void Dial::advance() {
   if (!dialer_ || asked_) return;
   if (untried_.empty()) {
-    if (connecting_.empty() && resolving_.empty()) finish(asio::error::host_unreachable, nullptr);
+    if (connecting_.empty() && resolving_.empty())
+      finish(refused_ ? asio::error::connection_refused : asio::error::host_unreachable, nullptr);
     return;
   }
   if (staggering_ && !connecting_.empty()) return;
@@ -137,6 +138,7 @@ void Dial::connected(const std::shared_ptr<Attempt>& attempt, const error_code& 
   if (!dialer_) return;
   if (!error) return finish({}, attempt);
   note(text_of(attempt->address), error.message());
+  refused_ |= error == asio::error::connection_refused;
   std::erase(connecting_, attempt);
   dialer_->release();
   staggering_ = false;

@@ -61,6 +61,7 @@ class Dial : public std::enable_shared_from_this<Dial> {
   bool asked_ = false;                                 // for a socket
   bool staggering_ = false;                            // waits before the next address
   bool tried_ = false;                                 // the first attempt was made
+  bool refused_ = false;                               // by one of the addresses
   std::string failures_;
 };
 

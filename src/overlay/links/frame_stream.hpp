@@ -52,6 +52,7 @@ struct StreamEnd {
     truncated,  // the other side has finished in the middle of a frame
     malformed,  // it sent something that is no frame
     failed,     // the connection broke
+    silent,     // it did not answer the handshake in time
   };
   Kind kind = Kind::closed;
   std::string reason;  // for people

@@ -256,7 +256,7 @@ void Link::out_of_time() {
   if (state_ == State::leaving) return finish();
   const auto time_ms =
       std::chrono::duration_cast<std::chrono::milliseconds>(options_.handshake_time_max).count();
-  fail({StreamEnd::Kind::failed, fmt::format("no handshake within {} ms", time_ms)});
+  fail({StreamEnd::Kind::silent, fmt::format("no handshake within {} ms", time_ms)});
 }
 
 void Link::finish() {

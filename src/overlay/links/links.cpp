@@ -49,6 +49,7 @@ Disconnect reason_of(StreamEnd::Kind kind) {
     case StreamEnd::Kind::closed: return Disconnect::closed;
     case StreamEnd::Kind::malformed: return Disconnect::malformed;
     case StreamEnd::Kind::truncated:
+    case StreamEnd::Kind::silent:
     case StreamEnd::Kind::failed: return Disconnect::broken;
   }
   return Disconnect::broken;
@@ -198,7 +199,8 @@ void Links::link_lost(Link& link, const StreamEnd& end) {
   if (stranger) {
     if (PeerEntry* old = std::exchange(link.use.challenged, nullptr)) old->challenge.reset();
     if (link.side() == Link::Side::dialled)
-      greeting_failed(link, make_error_code(errc::protocol), end.reason);
+      greeting_failed(link, end.kind == StreamEnd::Kind::silent ? errc::timed_out : errc::protocol,
+                      end.reason);
     return;
   }
   if (!entry || entry->link.get() != &link) return;

@@ -8,6 +8,9 @@ namespace canopy::node {
 // Remote clients have no rights for names of this creator.
 inline constexpr std::string_view daemon_creator = "$canopy-daemon";
 
+// Gateways tell each other here where they keep their queues.
+inline constexpr std::string_view storage_places_group = "storage.places";
+
 // A request that no member of its group takes goes to this group, whose members are the daemons
 // with NATS clients. Its last header names the original group.
 inline constexpr std::string_view nats_requests_group = "nats.requests";

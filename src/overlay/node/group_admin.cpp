@@ -137,6 +137,7 @@ scribe::StateCompletion GroupAdmin::tells(
     group.id = to_key(state.group);
     group.mode = static_cast<GroupMode>(state.mode);
     group.created = state.created;
+    if (state.created && is_valid_name(state.created_by)) group.created_by = state.created_by;
     if (state.access) {
       group.access = to_access_list(*state.access);
       group.access_version = state.access->mark;
@@ -181,6 +182,7 @@ void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& 
   const auto define = [=, this](scribe::LogDefinition log,
                                 const scribe::CreateCompletion& defined) {
     log.subjects = encode_subjects(options);
+    log.created_by = node_.options.name;
     node_.scribe().create(name, static_cast<wire::GroupMode>(options.mode), access,
                           token_key(options.token), after_rematching(name, access, defined),
                           options.flow == FlowPolicy::drop, log);

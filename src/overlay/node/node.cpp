@@ -145,11 +145,14 @@ void NodeRef::status(Completion<NodeStatus> done) const {
 void NodeRef::diagnose(Completion<std::vector<Finding>> done) const {
   const std::shared_ptr<NodeCore> core = core_.lock();
   // The overlay's thread must not wait for the disk.
-  const node::FileFacts files = core ? core->inspect_files() : node::FileFacts{};
-  start_on(core_, executor_, std::move(done), 0,
-           [files](node::Overlay& overlay, const auto& operation) {
-             overlay.diagnose(files, operation);
-           });
+  node::NodeFacts known;
+  if (core) known.files = core->inspect_files(node::Effort::fresh);
+  start_on(
+      core_, executor_, std::move(done), 0, [known](node::Overlay& overlay, const auto& operation) {
+        overlay.assess(node::Effort::fresh, known, [operation](auto error, node::Health health) {
+          operation->complete(error, std::move(health.assessment.findings));
+        });
+      });
 }
 
 void NodeRef::ring(Completion<Ring> done) const {

@@ -101,7 +101,10 @@ void NodeCore::reload_certificates() {
   }
 }
 
-node::FileFacts NodeCore::inspect_files() const {
+node::FileFacts NodeCore::inspect_files(node::Effort effort) {
+  if (const std::lock_guard lock(mutex_);
+      effort != node::Effort::fresh && net::mono_now() < files_expire_)
+    return files_;
   node::FileFacts facts{.data_directory = data_directory_};
   if (!data_directory_.empty())
     facts.space = std::filesystem::space(data_directory_, facts.space_error);
@@ -110,7 +113,9 @@ node::FileFacts NodeCore::inspect_files() const {
   } catch (const StartError& error) {
     facts.tls_problem = error.what();
   }
-  return facts;
+  const std::lock_guard lock(mutex_);
+  files_expire_ = net::mono_now() + std::chrono::seconds(5);
+  return files_ = facts;
 }
 
 node::OverlayHooks NodeCore::hooks() {

@@ -47,7 +47,8 @@ class NodeCore {
 
   // Both block on the disk.
   void reload_certificates();
-  node::FileFacts inspect_files() const;
+  // Unless the effort is `fresh`, the result may be 5 s old.
+  node::FileFacts inspect_files(node::Effort effort);
 
  private:
   using Kept = std::function<void(boost::system::error_code)>;
@@ -74,6 +75,8 @@ class NodeCore {
   Beginning beginning_ = Beginning::founds;
   mutable std::mutex mutex_;
   std::string failure_;
+  node::FileFacts files_;
+  MonoTime files_expire_{};
 };
 
 }  // namespace canopy::detail

@@ -15,7 +15,6 @@
 #include "overlay/durable/peer.hpp"
 #include "overlay/node/bootstrap/advertise.hpp"
 #include "overlay/node/convert/values.hpp"
-#include "overlay/node/diagnostics/log_check.hpp"
 #include "overlay/node/overlay_config.hpp"
 #include "overlay/node/overlay_counters.hpp"
 
@@ -67,12 +66,13 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
       admin_(context_, interest_, durable_->client),
       inspector_(context_, memberships_, *this, inspector_limits(options)),
       tls_(options_, links_, timers_),
-      doctor_(options_, links_),
       bootstrap_({loop, options_, peers_, timers_, links_, peer_.pastry(), *this}, random_.fork(),
                  hooks_.keep_cluster, hooks_.keep_peers),
       name_guard_(peer_, peers_, links_, *this),
       neighbors_(peer_.pastry(), peers_, links_, timers_,
                  [this](PeerRef found) { peer_.pastry().meet(found); }),
+      monitor_({options_, state_, peers_, peer_.pastry(), durable_->client, neighbors_.gone(),
+                doctor_, timers_, mailbox_, [this] { after_input(); }}),
       groups_kept_(options.name, timers_, hooks_.keep_groups,
                    [this](const wire::GroupState& state) {
                      peer_.scribe().written(state.group, state.epoch, state.version);
@@ -168,6 +168,7 @@ void Overlay::stop(std::shared_ptr<Operation<>> done) {
   start_done_.reset();
   bootstrap_.stop();
   neighbors_.stop();
+  monitor_.stop();
   stop_timer_ =
       timers_.after(options_.departure_time_max, [this] { departure_over(errc::timed_out); });
   if (member) {
@@ -187,7 +188,10 @@ void Overlay::wait(std::shared_ptr<Operation<>> done) {
 }
 
 void Overlay::status(const std::shared_ptr<Operation<NodeStatus>>& done) {
-  if (done->claimed()) return;
+  if (!done->claimed()) done->complete({}, current_status());
+}
+
+NodeStatus Overlay::current_status() {
   const pastry::Pastry& pastry = peer_.pastry();
   NodeStatus status;
   status.self = to_peer_info(self());
@@ -210,7 +214,7 @@ void Overlay::status(const std::shared_ptr<Operation<NodeStatus>>& done) {
   status.links = links.links;
   status.counters = counters(links);
   tls_.add_counters(status.counters);
-  done->complete({}, std::move(status));
+  return status;
 }
 
 std::vector<Counter> Overlay::counters(const net::LinkCounters& links) const {
@@ -234,17 +238,34 @@ std::vector<Counter> Overlay::counters(const net::LinkCounters& links) const {
   return all;
 }
 
-void Overlay::diagnose(const FileFacts& files, Doctor::Done done) {
-  if (state_ != NodeState::joining && context_.refuse(done, nullptr)) return;
-  Doctor::Subjects subjects{state_ == NodeState::active, {}, neighbors_.dead(), files};
-  for (const pastry::Leaf& leaf : peer_.pastry().leaf_set().all())
-    subjects.neighbors.push_back(peers_[leaf.peer]);
-  if (!subjects.active) return doctor_.diagnose(subjects, std::move(done));
-  check_logs(durable_->client, [this, subjects, done](std::vector<Finding> findings) mutable {
-    subjects.logs = std::move(findings);
-    doctor_.diagnose(subjects, done);
-  });
-  after_input();
+void Overlay::assess(Effort effort, const NodeFacts& facts, const Assessed& done) {
+  if (effort == Effort::fresh && state_ != NodeState::joining && state_ != NodeState::active)
+    return done(context_.is_stopping() ? errc::shutting_down : errc::not_active, {});
+  if (!monitor_.prepare(effort, [this, facts, done] { done({}, current_health(facts)); }))
+    done(errc::busy, {});
+}
+
+Health Overlay::current_health(NodeFacts facts) {
+  facts.name = options_.name;
+  facts.software = CANOPY_VERSION;
+  facts.now = net::wall_now();
+  facts.tls = tls_facts(options_, links_);
+  monitor_.add_facts(facts);
+  Health health{current_status(), node::assess(facts), {}};
+  const MonoTime at = net::mono_now();
+  for (const GonePeer& gone : neighbors_.gone().list(at))
+    if (gone.reason != GonePeer::Reason::forgotten)
+      health.gone.push_back(
+          {to_peer_info(gone.peer), gone.reason == GonePeer::Reason::failed,
+           facts.now - std::chrono::duration_cast<std::chrono::milliseconds>(at - gone.since)});
+  return health;
+}
+
+bool Overlay::forget_peer(const std::string& name) {
+  const MonoTime at = net::mono_now();
+  for (const GonePeer& gone : neighbors_.gone().list(at))
+    if (gone.peer.name == name) return neighbors_.gone().forget(gone.peer.id, at);
+  return false;
 }
 
 // --- wire::Env ---
@@ -416,6 +437,7 @@ void Overlay::become_active() {
   state_ = NodeState::active;
   bootstrap_.activated();
   interest_.start();
+  monitor_.start();
   log::info(
       "{}: active in the ring after {} ms", options_.name,
       std::chrono::duration_cast<std::chrono::milliseconds>(net::mono_now() - started_at_).count());
@@ -451,6 +473,7 @@ void Overlay::departure_over(boost::system::error_code error) {
 void Overlay::stopped(boost::system::error_code error) {
   state_ = NodeState::stopped;
   ended_by_ = error;
+  monitor_.stop();
   timers_.cancel(wake_timer_);
   end_subscriptions();
   for (const auto& done : std::exchange(wait_done_, {})) done->complete(error);

@@ -32,11 +32,14 @@
 #include "overlay/node/bootstrap/bootstrap.hpp"
 #include "overlay/node/bootstrap/name_guard.hpp"
 #include "overlay/node/bootstrap/neighbor_watch.hpp"
+#include "overlay/node/census_taker.hpp"
 #include "overlay/node/diagnostics/doctor.hpp"
+#include "overlay/node/diagnostics/monitor.hpp"
 #include "overlay/node/disk/cluster_record.hpp"
 #include "overlay/node/disk/group_record.hpp"
 #include "overlay/node/disk/peer_record.hpp"
 #include "overlay/node/group_admin.hpp"
+#include "overlay/node/health_queries.hpp"
 #include "overlay/node/inspector.hpp"
 #include "overlay/node/messaging.hpp"
 #include "overlay/node/peer_tls.hpp"
@@ -106,9 +109,9 @@ class Overlay final : private wire::Env,
     if (state_ == NodeState::active) send(peers_.intern(to), wire::GatewayData{std::move(data)});
   }
 
-  // What diagnose() reports about the gateway's databases.
-  void set_storage_findings(std::vector<Finding> findings) {
-    doctor_.set_storage_findings(std::move(findings));
+  // Adds a gateway's facts to the assessment. Null removes them.
+  void set_gateway_probe(std::shared_ptr<GatewayProbe> probe) {
+    monitor_.set_gateway(std::move(probe));
   }
   // Ends the node with this error, as a failed start does.
   void give_up(boost::system::error_code error, const std::string& text) override;
@@ -118,11 +121,15 @@ class Overlay final : private wire::Env,
   void stop(std::shared_ptr<Operation<>> done);
   void wait(std::shared_ptr<Operation<>> done);
   void status(const std::shared_ptr<Operation<NodeStatus>>& done);
-  void diagnose(const FileFacts& files, Doctor::Done done);
+  // `facts` has what only the caller knows: those of the files and of the daemon.
+  using Assessed = std::function<void(boost::system::error_code, Health)>;
+  void assess(Effort effort, const NodeFacts& facts, const Assessed& done);
+  bool forget_peer(const std::string& name);
   const OperationContext& context() const noexcept { return context_; }
   GroupAdmin& admin() noexcept { return admin_; }
   Messaging& messaging() noexcept { return messaging_; }
   Inspector& inspector() noexcept { return inspector_; }
+  CensusTaker& census() noexcept { return census_; }
 
  private:
   // wire::Env
@@ -201,6 +208,8 @@ class Overlay final : private wire::Env,
   std::shared_ptr<durable::Peer> make_durable_peer();
   pattern::Peer::OnMissed on_missed();
   void end_subscriptions();
+  NodeStatus current_status();
+  Health current_health(NodeFacts facts);
   std::vector<Counter> counters(const net::LinkCounters& links) const;
 
   MonoTime step_time_ = never;  // within at_one_time()
@@ -231,10 +240,12 @@ class Overlay final : private wire::Env,
   Messaging messaging_{context_, memberships_, patterns_, queue_members_, interest_};
   Inspector inspector_;
   PeerTls tls_;
-  Doctor doctor_;
   Bootstrap bootstrap_;
   NameGuard name_guard_;
   NeighborWatch neighbors_;
+  CensusTaker census_{context_, *durable_, neighbors_.gone()};
+  Doctor doctor_{options_, links_, neighbors_.gone(), [this] { monitor_.suspect(); }};
+  HealthMonitor monitor_;
   GroupRecord groups_kept_;
 
   MonoTime started_at_{};

@@ -43,6 +43,8 @@ scribe::OverlayConfig overlay_config(const NodeOptions& options) {
   if (!options.group_creators.everybody) {
     config.scribe.creators = std::make_shared<const wire::Grant>(to_wire(options.group_creators));
   }
+  if (options.group_operators != Grant{.everybody = false})
+    config.scribe.operators = std::make_shared<const wire::Grant>(to_wire(options.group_operators));
   config.scribe.keeps_states = !options.data_directory.empty();
   // The interest table's group must not take the place of one of the user's.
   ++config.scribe.groups_max;

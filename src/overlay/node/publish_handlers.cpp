@@ -3,7 +3,7 @@
 namespace canopy::node {
 namespace {
 
-PublishResult result_at(const PublishResult& first, std::size_t index) {
+[[gnu::flatten]] PublishResult result_at(const PublishResult& first, std::size_t index) {
   PublishResult result = first;
   if (result.id.sequence != 0) result.id.sequence += index;
   if (result.epoch != 0) result.position += index;

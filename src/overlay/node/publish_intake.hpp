@@ -53,6 +53,8 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
 
   // Call before posting any other operation, so that it keeps its place among the publishes.
   void seal();
+  // For a message of the chain that has failed before it came here.
+  void break_chain(std::uint64_t chain);
   // Fails what has not been handed over. The mailbox must be closed first.
   void close();
 
@@ -77,7 +79,6 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
     bool posted = false;
   };
 
-  void break_chain(std::uint64_t chain);
   void completed(std::size_t messages, std::uint64_t wide_round);
   // With the lock held:
   bool goes_by_name(const GroupName& group, const PublishOptions& options);

@@ -223,7 +223,8 @@ void Pastry::tick() {
   // Messages that were in flight at the departure are still retried.
   if (state_.has_left) return parts_.forwarder.retry_overdue();
   for (const PeerRef peer : parts_.prober.expire()) {
-    ++state_.counters.evictions;
+    // Failed peers are probed again from time to time, in case the ring has split.
+    if (state_.holds(peer) || !state_.departed.contains(peer)) ++state_.counters.evictions;
     parts_.membership.drop(peer, Loss::failed);
   }
   parts_.forwarder.retry_overdue();

@@ -80,6 +80,7 @@ struct GroupState {
   LogRemoval log_removed = {};       // the latest one, of any life
   std::string first_gateway = {};    // the name of a gateway of `first_store`, for error messages
   Buffer subjects = {};              // of a durable group: an encoded durable::Subjects
+  std::string created_by = {};       // the name of that peer, for people; it grants nothing
 
   bool deleted() const noexcept { return life % 2 == 1; }
 };

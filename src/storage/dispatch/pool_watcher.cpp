@@ -12,7 +12,7 @@ void PoolWatcher::update(const postgres::PoolView& view) {
   // that was never seen registered is dead, like the owners in a restored dump.
   std::vector<GatewayAddress> readers = view.gateways;
   for (const placement::PartitionState& partition : view.partitions) {
-    const char* problem = view.problem.empty() ? "" : "is unavailable, because its database is";
+    const char* problem = view.problem.empty() ? "" : "is unavailable: its database cannot be used";
     dispatcher_.set_owner({pool_, partition.index}, partition.owner,
                           partition.halted.empty() ? problem : "is halted after a loss of data");
     if (readers_.contains(partition.owner.id)) readers.push_back(partition.owner);

@@ -27,8 +27,8 @@ void check_durability(Connection& connection, Durability durability) {
   if (durability == Durability::standby && settings.view(0, 0).empty())
     throw SetupError(
         "the server has no synchronous replication, so losing it would lose messages: set "
-        "synchronous_standby_names, pass --storage-replicated-disk if its disk is replicated "
-        "instead, or accept the risk with --storage-allow-unreplicated");
+        "synchronous_standby_names, start canopyd with --storage-replicated-disk if its disk is "
+        "replicated instead, or accept the risk with --storage-allow-unreplicated");
   if (settings.view(0, 1) != "on")
     throw SetupError(
         "the server runs with fsync = off, so a power cut would lose messages: turn it on, or "

@@ -13,6 +13,8 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "base/text_reader.hpp"
+#include "base/user_file.hpp"
 #include "io/clock.hpp"
 
 namespace canopy::postgres {
@@ -58,6 +60,16 @@ std::string why_no_password(const std::string& file) {
   if (!S_ISREG(status.st_mode)) return start + " is not a regular file";
   if ((status.st_mode & (S_IRWXG | S_IRWXO)) != 0)
     return start + " is ignored, because others have access to it: give it mode 0600";
+  try {
+    constexpr std::size_t bytes_max = std::size_t{1} << 20;
+    const std::string text = read_file(file, bytes_max);
+    if (const auto problem = encoding_problem(text); !problem.empty())
+      return fmt::format("{} cannot be used: {}", start, problem);
+    if (without_byte_order_mark(text).size() != text.size())
+      return start + " starts with a byte order mark, which hides its first line: remove it";
+  } catch (const std::runtime_error& error) {
+    return fmt::format("{} cannot be examined: {}", start, error.what());
+  }
   return start + " has no line for this host, port, database and user";
 }
 

@@ -7,6 +7,10 @@
 #include <rocksdb/options.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_buffer_manager.h>
+// Since RocksDB 8, this header defines the class Cache.
+#if __has_include(<rocksdb/advanced_cache.h>)
+#include <rocksdb/advanced_cache.h>
+#endif
 
 #include "storage/postgres/partition_log.hpp"
 #include "storage/postgres/rocks_file_system.hpp"

@@ -138,6 +138,7 @@ void Pool::wait_for_admission() {
 void Pool::fail(const Error& error) {
   ++counters_.errors;
   connection_.reset();
+  view_.has_wrong_clock = false;
   writer_.doubt_all("the connection failed");
   writer_.abandon(net::mono_now() - outage_max);
   if (std::exchange(view_.problem, error.what()) != error.what())
@@ -218,6 +219,7 @@ void Pool::report() {
   database_.close_spare_connections();
   std::string problem = database_.refusal();
   view_.lacks_connections = !problem.empty();
+  view_.has_wrong_clock = !view_.lacks_connections && !clock_is_right_;
   if (view_.lacks_connections)
     problem = "the database refuses the connections that its partitions need: " + problem;
   else if (!clock_is_right_)

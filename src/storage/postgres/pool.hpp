@@ -19,6 +19,7 @@ struct PoolView {
   placement::Renewals renewals;
   std::string problem;             // if set, the rest may be outdated
   bool lacks_connections = false;  // the problem also stops partitions that are open
+  bool has_wrong_clock = false;    // the problem is this gateway's, and other owners work
   std::string warning;             // a risk in the server's settings
 };
 

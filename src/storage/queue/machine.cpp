@@ -113,7 +113,8 @@ Prepared Machine::prepare(Action action, const Caller& caller, WallTime now, Tok
         } else if constexpr (is_one_of<T, AddBridge, RemoveBridge, SendMulticasts>) {
           return parts_->bridging.prepare(std::move(request), caller);
         } else if constexpr (std::is_same_v<T, ExtensionCall>) {
-          if (request.extension == survey_extension) return survey_queues(parts_->state);
+          if (request.extension == survey_extension)
+            return survey_queues(parts_->state, request.body.view());
           return parts_->partitioning.prepare(std::move(request), caller, token);
         } else if constexpr (std::is_same_v<T, ReadRecords>) {
           return read_records(state, request, caller);

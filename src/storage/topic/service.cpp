@@ -1,10 +1,12 @@
 #include "storage/topic/service.hpp"
 
 #include <algorithm>
+#include <numeric>
 
 #include "storage/topic/delivery/queue_delivery.hpp"
 #include "storage/topic/delivery/scanner.hpp"
 #include "storage/topic/handlers/access.hpp"
+#include "storage/topic/handlers/delivery_check.hpp"
 #include "storage/topic/handlers/exchange.hpp"
 #include "storage/topic/handlers/listings.hpp"
 #include "storage/topic/handlers/operations.hpp"
@@ -132,11 +134,23 @@ bool Service::stop_deliveries() {
   return running == 0;
 }
 
+void Service::add_traffic(std::vector<TopicTraffic>& all) {
+  const queue::Millis now = context_.host.now();
+  registry_->for_each({}, [&](ActiveTopic& topic) {
+    const auto& counts = topic.counts();
+    const std::uint64_t events = std::accumulate(counts.begin(), counts.end(), std::uint64_t{0});
+    all.push_back({topic.name, counts, topic.activity.update(events, now)});
+    return true;
+  });
+}
+
 void Service::call(queue::Caller caller, const queue::ExtensionCall& call, OnOutcome done) {
   const auto exchange = std::make_shared<Exchange>(std::move(done));
   exchange->attempt([&] {
     exchange->request = decode_request(std::move(caller), call);
-    if (call.queue.name.empty())
+    if (exchange->request.caller.local && exchange->request.action == delivery_check_action)
+      check_deliveries(*registry_, exchange);
+    else if (call.queue.name.empty())
       call_partition(exchange);
     else
       call_topic(exchange, false);

@@ -3,8 +3,10 @@
 #pragma once
 
 #include <memory>
+#include <vector>
 
 #include "storage/topic/state/context.hpp"
+#include "storage/topic/state/traffic.hpp"
 
 namespace canopy::topic {
 
@@ -23,6 +25,9 @@ class Service {
 
   // Starts no more deliveries, and returns whether those under way have ended.
   bool stop_deliveries();
+
+  // Appends the counts of every loaded topic.
+  void add_traffic(std::vector<TopicTraffic>& all);
 
  private:
   using ExchangePtr = std::shared_ptr<Exchange>;

@@ -229,6 +229,16 @@ TEST(Pastry, NodeThatWasStoppedComesBackIntoTheRing) {
   EXPECT_EQ(sleeper.pastry->counters().evictions, evictions) << "it blames nobody for its sleep";
 }
 
+TEST(Pastry, ADeadPeerCountsAsOneEviction) {
+  TestNetwork network{Config{}, 7};
+  network.grow(5);
+  network.run_for(2s);
+  TestNode& survivor = *network.ring()[0];
+  network.crash(*network.ring()[1]);
+  network.run_for(20min);
+  EXPECT_EQ(survivor.pastry->counters().evictions, 1U);
+}
+
 TEST(Pastry, RestartedNodeReplacesItsOldSelfAtOnce) {
   TestNetwork network{Config{}, 8};
   network.grow(40);

@@ -86,7 +86,8 @@ class RingCase(unittest.TestCase):
         gateway = Gateway(self.folder, *(self.arguments if arguments is None else arguments), *more,
                           *(["--join", seeds[0]] if seeds else []), name=name, data=data)
         self.gateways[name] = self.enterContext(gateway)
-        self.wait(gateway.is_ready)
+        # A gateway with local queues serves them before its peer is in the ring.
+        self.wait(lambda: gateway.is_ready() and gateway.query("status")["state"] == "active")
         return gateway
 
     def wait(self, condition):

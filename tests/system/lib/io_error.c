@@ -2,6 +2,7 @@
 //
 // A test arms it by creating the symbolic link $IO_ERROR_TRIGGER with the target
 // "OPERATION PATTERN". The first such operation on a matching path removes the link and fails.
+// With $IO_ERROR_SLOW_SYNCS, each fsync takes 0.1 s longer.
 #define _GNU_SOURCE
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -56,7 +57,10 @@ ssize_t pread(int fd, void* data, size_t size, off_t at) {
 ssize_t readahead(int fd, off64_t at, size_t size) {
   return FORWARD(readahead, fd, NULL, fd, at, size);
 }
-int fsync(int fd) { return FORWARD(fsync, fd, NULL, fd); }
+int fsync(int fd) {
+  if (getenv("IO_ERROR_SLOW_SYNCS") != NULL) usleep(100000);
+  return FORWARD(fsync, fd, NULL, fd);
+}
 int fdatasync(int fd) { return FORWARD(fdatasync, fd, NULL, fd); }
 int sync_file_range(int fd, off64_t at, off64_t size, unsigned flags) {
   return FORWARD(sync_file_range, fd, NULL, fd, at, size, flags);

@@ -1,6 +1,7 @@
 """What the tests of the command line share: a daemon of its own ring, and `canopy` against it."""
 
 import json
+import os
 import pathlib
 import subprocess
 import tempfile
@@ -78,3 +79,8 @@ class DaemonCase(RingCase):
 
     def ask(self, *arguments, **options):
         return json.loads(self.output(*arguments, "--json", **options))
+
+
+def local_only(reason):
+    """Skips a test when canopy_remote_test.py repeats it through --server."""
+    return unittest.skipIf(os.environ.get("CANOPY_TEST_REMOTE") == "1", reason)

@@ -2,6 +2,7 @@
 
 #include <boost/json/array.hpp>
 #include <fmt/core.h>
+#include <unistd.h>
 
 #include "canopy/ca/ca_directory.hpp"
 #include "canopy/output.hpp"
@@ -15,7 +16,8 @@ constexpr const char* ca_footer =
     "  canopy ca init pki\n"
     "  canopy ca issue pki a\n"
     "  canopyd --name a --tls-ca pki/ca.pem --tls-certificate pki/a.pem --tls-key pki/a.key \\\n"
-    "          --tls-crl pki/crl.pem\n\n"
+    "          --tls-crl pki/crl.pem\n"
+    "  canopy ca bundle pki b canopyd.toml | ssh b sudo tar -xmC /etc/canopy\n\n"
     "Anyone who has DIR/ca.key can join the cluster under any name. Peers do not need it.";
 
 WallTime expiry_after(std::uint64_t days) { return net::wall_now() + std::chrono::days(days); }
@@ -63,6 +65,17 @@ void report_issued(const CaDirectory& directory, bool as_json) {
   print_json(object);
 }
 
+void print_bundle(CaDirectory& directory, const CaCommand& command, bool as_json) {
+  if (as_json) throw UsageError("ca bundle prints a tar archive, so it cannot be used with --json");
+  if (::isatty(STDOUT_FILENO) == 1)
+    throw UsageError("ca bundle prints a tar archive: redirect it to a file or a pipe");
+  BundleFiles files = read_bundle_files(command.files);
+  refuse_foreign_keys(files, directory.path_of(""), command.name);
+  files.merge(
+      directory.files_of(command.name, expiry_after(command.days.value_or(365)), command.renew));
+  print(to_tar(files));
+}
+
 }  // namespace
 
 void add_ca_commands(cli::Command ca, CaCommand& command) {
@@ -74,7 +87,7 @@ void add_ca_commands(cli::Command ca, CaCommand& command) {
     added.take_options_of_parent();
     added.action([&command, action] { command.action = action; });
     added.option("directory", command.directory, "The CA's directory").required().value_name("DIR");
-    if (action == Action::issue || action == Action::revoke)
+    if (action != Action::init && action != Action::list)
       added.option("name", command.name, "The peer's --name")
           .required()
           .check(CaDirectory::name_problem)
@@ -90,6 +103,12 @@ void add_ca_commands(cli::Command ca, CaCommand& command) {
       add(Action::issue, "issue", "Issue a peer certificate: DIR/NAME.pem and DIR/NAME.key");
   add_days(issue, "Days of validity (default 365), limited by the CA's");
   issue.flag("--renew", command.renew, "Replace existing files; the old certificate stays valid");
+  cli::Command bundle = add(Action::bundle, "bundle",
+                            "Print a tar archive of a host's files for /etc/canopy: ca.pem, "
+                            "crl.pem, peer.pem and peer.key. Issues a missing certificate");
+  bundle.option("files", command.files, "Further files, such as canopyd.toml").value_name("FILE");
+  add_days(bundle, "Days of validity of a new certificate (default 365)");
+  bundle.flag("--renew", command.renew, "Issue a new certificate; the old one stays valid");
   add(Action::revoke, "revoke", "Add all certificates of a peer to DIR/crl.pem")
       .flag("--keep-current", command.keep_current, "Do not revoke the one in DIR/NAME.pem");
   add(Action::list, "list", "List the issued certificates");
@@ -109,6 +128,7 @@ int run(const CaCommand& command, bool as_json) {
           directory.issue(command.name, expiry_after(command.days.value_or(365)), command.renew),
           as_json);
       break;
+    case Action::bundle: print_bundle(directory, command, as_json); break;
     case Action::revoke:
       report_revocation(directory, directory.revoke(command.name, command.keep_current), as_json);
       break;

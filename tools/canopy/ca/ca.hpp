@@ -4,17 +4,19 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "common/cli.hpp"
 
 namespace canopy::tools {
 
 struct CaCommand {
-  enum class Action { init, issue, revoke, list };
+  enum class Action { init, issue, bundle, revoke, list };
 
   Action action = Action::list;
   std::string directory;
   std::string name;
+  std::vector<std::string> files;
   std::optional<std::uint64_t> days;
   bool renew = false;
   bool keep_current = false;

@@ -11,6 +11,7 @@
 
 #include "base/text.hpp"
 #include "canopy/failure.hpp"
+#include "io/clock.hpp"
 #include "io/durable_file.hpp"
 
 namespace canopy::tools {
@@ -70,6 +71,24 @@ WallTime CaDirectory::issue(const std::string& name, WallTime expiry, bool renew
   std::filesystem::create_directory(path_of("issued"), reported_by_write);
   write(archive_file(serial_of(*peer.certificate)), net::to_pem(*peer.certificate));
   return write_pair(name, peer);
+}
+
+BundleFiles CaDirectory::files_of(const std::string& name, WallTime expiry, bool renew) {
+  const auto revoked = read_list();
+  if (renew || !has(name + ".pem")) issue(name, expiry, renew);
+  const auto certificate = read_certificate(name + ".pem");
+  const bool expired = net::expiry_of(*certificate) < net::wall_now();
+  if (expired || X509_CRL_get0_by_cert(revoked.get(), nullptr, certificate.get()) == 1)
+    throw Failure(fmt::format("{} {}: use --renew to replace it", path_of(name + ".pem"),
+                              expired ? "has expired" : "is revoked"));
+  // During a change of CA, ca.pem holds both.
+  std::string authorities;
+  for (const auto& authority : net::read_certificates(path_of("ca.pem")))
+    authorities += net::to_pem(*authority);
+  return {{"ca.pem", authorities},
+          {"crl.pem", net::to_pem(*revoked)},
+          {"peer.pem", net::to_pem(*certificate)},
+          {"peer.key", net::to_pem(*net::read_private_key(path_of(name + ".key")))}};
 }
 
 std::size_t CaDirectory::revoke(const std::string& name, bool keep_current) {

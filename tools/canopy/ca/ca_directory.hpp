@@ -10,6 +10,7 @@
 
 #include <dirent.h>
 
+#include "canopy/ca/bundle.hpp"
 #include "overlay/links/tls/certificate_authority.hpp"
 
 namespace canopy::tools {
@@ -32,6 +33,9 @@ class CaDirectory {
   // Both return the new certificate's expiry.
   WallTime init(WallTime expiry);
   WallTime issue(const std::string& name, WallTime expiry, bool renew);
+  // What the peer needs: ca.pem, crl.pem, and its certificate and key as peer.pem and peer.key.
+  // Issues the certificate if there is none, or with `renew`. Refuses a revoked or expired one.
+  BundleFiles files_of(const std::string& name, WallTime expiry, bool renew);
   // Returns the number of newly revoked certificates.
   std::size_t revoke(const std::string& name, bool keep_current);
   std::vector<Issued> list() const;

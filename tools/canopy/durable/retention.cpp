@@ -24,7 +24,7 @@ cli::Check pass_on(const std::shared_ptr<json::object>& parameters, const char* 
 json::object run_verb(Context& context, const GroupCommand& command, const char* verb,
                       const json::object& parameters) {
   const wire::GroupName group = group_of(context, command.group);
-  const json::object answer = about(
+  const json::object answer = managing(
       command.group, [&] { return call_verb(context, verb, group, command.token, parameters); });
   json::object result;
   put_group(result, group);

@@ -49,7 +49,12 @@ class BridgeParser::Words {
   explicit Words(cli::Command bridge) : bridge_(bridge) {
     bridge.require_command();
     bridge.footer(bridge_footer);
-    add_names(add("add", "Subscribe a queue to a group", add_footer, add_), add_);
+    cli::Command subscribe = add("add", "Subscribe a queue to a group", add_footer, add_);
+    add_names(subscribe, add_);
+    subscribe
+        .option("--token-file", add_.token_file,
+                "With --server, a token that may join the group (default: that in CANOPY_TOKEN)")
+        .value_name("FILE");
     add("list", "List bridges and their counters", list_footer, list_).also_called("ls");
     cli::Command remove =
         add("remove", "End a queue's subscription to a group", remove_footer, remove_);

@@ -15,6 +15,7 @@ struct BridgeAdd {
   std::string group;
   std::string queue;
   std::string filter = {};
+  std::string token_file = {};
 };
 struct BridgeRemove {
   std::string group;

@@ -4,6 +4,7 @@
 
 #include <canopy/error.hpp>
 
+#include "base/text_reader.hpp"
 #include "canopy/commands.hpp"
 #include "canopy/durable/filter_check.hpp"
 #include "canopy/output.hpp"
@@ -48,15 +49,19 @@ std::string with_filter(const std::string& group, const std::string& filter) {
 
 template <class Answer>
 Answer ask_of_bridge(Context& context, control::BridgeName* (control::Request::*verb)(),
-                     const auto& command) {
-  const auto& [group, queue, filter] = command;
+                     const auto& command, const std::string& token = {}) {
+  const std::string& group = command.group;
+  const std::string& queue = command.queue;
+  const std::string& filter = command.filter;
   if (!filter.empty()) context.client.require_log_labels("--filter", context.deadline());
   control::BridgeName name;
   name.set_filter(filter);
   *name.mutable_group() = control::to_proto(parse_group(group));
   name.set_queue(queue);
+  auto request = control::request(verb, std::move(name));
+  request.header.set_group_token(token);
   try {
-    return context.client.ask<Answer>(control::request(verb, std::move(name)), context.deadline());
+    return context.client.ask<Answer>(std::move(request), context.deadline());
   } catch (const Failure& failure) {
     throw_of_bridge(failure, with_filter(group, filter), queue);
   }
@@ -86,8 +91,10 @@ void print_bridges(const control::Bridges& all, const std::string& cluster) {
 
 int run(Context& context, const BridgeAdd& command) {
   require_utf8("the queue", command.queue);
-  const auto added =
-      ask_of_bridge<control::Bridges>(context, &control::Request::mutable_add_bridge, command);
+  const std::string token(
+      context.client.address().server ? trim_blanks(presented_token(command.token_file)) : "");
+  const auto added = ask_of_bridge<control::Bridges>(context, &control::Request::mutable_add_bridge,
+                                                     command, token);
   if (added.bridges().empty())
     throw Failure(
         "unexpected response from the daemon: check that canopy and canopyd have the same version");

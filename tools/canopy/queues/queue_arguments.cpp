@@ -153,9 +153,9 @@ class QueueParser::Words {
         .required()
         .value_name("NAME");
     command.flag("--fifo", create_.fifo, "Create a FIFO queue; appends .fifo to the name");
-    add_attributes(
-        command, attributes_, "K=V",
-        "Queue attribute, such as VisibilityTimeout, DelaySeconds or RedrivePolicy; repeatable");
+    add_attributes(command, attributes_, "K=V",
+                   "Queue attribute, such as VisibilityTimeout, DelaySeconds or "
+                   "Policy=file://PATH; repeatable");
   }
 
   void add_send() {
@@ -251,7 +251,9 @@ class QueueParser::Words {
     command.option("action", call_.action, "SendMessage, ListQueueTags...")
         .required()
         .value_name("ACTION");
-    command.option("json", call_.parameters, "Its parameters (default {}); - for standard input")
+    command
+        .option("json", call_.parameters,
+                "Its parameters (default {}), file://PATH, or - for standard input")
         .value_name("JSON");
   }
 

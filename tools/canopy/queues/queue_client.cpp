@@ -9,7 +9,9 @@
 #include <fmt/format.h>
 
 #include "base/text.hpp"
+#include "base/text_reader.hpp"
 #include "canopy/output.hpp"
+#include "io/json_attribute.hpp"
 
 namespace canopy::tools {
 
@@ -75,7 +77,34 @@ Failure failure_of(const std::string& queue, const std::string& json) {
           code};
 }
 
+// The daemon would report a position in a request that the user never saw.
+void require_utf8_strings(std::string_view name, const json::value& value) {
+  if (const json::object* object = value.if_object())
+    for (const auto& member : *object) {
+      require_utf8("the name", member.key());
+      require_utf8_strings(member.key(), member.value());
+    }
+  const json::string* text = value.if_string();
+  if (text == nullptr || is_utf8(*text)) return;
+  std::string_view rest = *text;
+  while (const std::size_t size = utf8_size(rest)) rest.remove_prefix(size);
+  const std::string_view problem = encoding_problem(*text);
+  throw Failure(fmt::format("{}: {}: {}", name,
+                            describe_position(*text, text->size() - rest.size()),
+                            problem.empty() ? "the text is not UTF-8" : problem));
+}
+
 }  // namespace
+
+Failure explained(const Failure& failure, const json::object& parameters) {
+  std::string sentences = explain_attribute(text_of(parameters, "AttributeName"),
+                                            text_of(parameters, "AttributeValue"));
+  if (const json::value* given = parameters.if_contains("Attributes"); given && given->is_object())
+    for (const auto& attribute : given->get_object())
+      sentences +=
+          explain_attribute(attribute.key(), text_of(given->get_object(), attribute.key()));
+  return {failure.what() + sentences, failure};
+}
 
 json::object QueueReply::object() const {
   if (failure) throw Failure(*failure);
@@ -108,6 +137,8 @@ void QueueClient::start(std::string_view action, std::string json,
   call.set_region(command_.region);
   auto request = control::request(&control::Request::mutable_queue_call, std::move(call),
                                   Buffer::copy_of(json));
+  if (context_.client.address().server && action == "SNS.Subscribe")
+    request.header.set_group_token(std::string(trim_blanks(presented_token({}))));
   auto whole = std::make_shared<std::string>();
   context_.client.start(std::move(request), [queue = queue_, whole, done = std::move(done)](
                                                 const control::AnswerEnvelope& answer, bool more) {
@@ -132,7 +163,10 @@ void QueueClient::start(std::string_view action, const json::object& parameters,
 
 json::object QueueClient::ask(std::string_view action, const json::object& parameters,
                               Duration wait) {
-  return ask(action, json::serialize(parameters), wait).object();
+  for (const auto& parameter : parameters) require_utf8_strings(parameter.key(), parameter.value());
+  const QueueReply reply = ask(action, json::serialize(parameters), wait);
+  if (reply.failure) throw explained(*reply.failure, parameters);
+  return reply.object();
 }
 
 QueueReply QueueClient::ask(std::string_view action, std::string json, Duration wait) {

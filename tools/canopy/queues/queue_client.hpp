@@ -74,4 +74,7 @@ void look_at_host(QueueClient& queues);
 // A member that is text; empty if it is not there.
 std::string text_of(const boost::json::object& object, std::string_view member);
 
+// Adds what is wrong with the JSON attributes among the parameters of a refused action.
+Failure explained(const Failure& failure, const boost::json::object& parameters);
+
 }  // namespace canopy::tools

@@ -13,6 +13,7 @@
 #include "canopy/input.hpp"
 #include "canopy/output.hpp"
 #include "canopy/queues/queue_commands.hpp"
+#include "io/json_attribute.hpp"
 
 namespace canopy::tools {
 
@@ -173,7 +174,8 @@ int run(QueueClient& queues, const QueueCreate& command) {
   if (command.fifo && !name.ends_with(fifo_ending)) name += fifo_ending;
   json::object attributes;
   if (name.ends_with(fifo_ending)) attributes["FifoQueue"] = "true";
-  for (const auto& [key, value] : command.attributes) attributes[key] = value;
+  for (const auto& [key, value] : command.attributes)
+    attributes[key] = read_attribute_value(key, value);
   json::object parameters;
   parameters["QueueName"] = name;
   parameters["Attributes"] = std::move(attributes);
@@ -230,15 +232,18 @@ int run(QueueClient& queues, const QueueCallAction& command) {
   const bool piped = command.parameters == "-";
   const std::string text(without_byte_order_mark(
       piped ? read_input({control::queue_call_bytes_max, "the limit of a request"})
-            : command.parameters));
+            : read_json_argument(command.parameters)));
   const QueueReply reply = queues.ask(command.action, text, wait_max);
   if (reply.failure) {
+    json::value parameters;
     try {
-      if (!text.empty()) parse_json_text(text);  // the daemon does not report positions
+      if (!text.empty()) parameters = parse_json_text(text);
     } catch (const std::runtime_error& error) {
-      throw Failure(fmt::format("{}: {}", error.what(), reply.failure->what()), *reply.failure);
+      throw Failure(fmt::format("{} ({})", error.what(), reply.failure->queue_code()),
+                    *reply.failure);
     }
-    throw Failure(*reply.failure);
+    throw explained(*reply.failure,
+                    parameters.is_object() ? parameters.get_object() : json::object());
   }
   print_line(reply.json);
   return 0;

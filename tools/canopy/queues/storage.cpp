@@ -48,7 +48,9 @@ std::string describe_result(const StorageAction& action, const json::object& res
   if (command == "attach")
     return fmt::format(
         "attached the pool {}, which takes new queues; `canopy storage drain {}` moves the "
-        "existing ones",
+        "existing ones\nAdd `storage = \"URL\"` to the configuration of every gateway, because a "
+        "host "
+        "with a new data directory does not know the database",
         of("pool"), of("embedded"));
   if (command == "add") return "added the pool " + of("pool");
   if (command == "rm") return "removed the pool " + of("pool");

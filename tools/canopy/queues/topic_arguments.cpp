@@ -23,7 +23,7 @@ void declare_topic_subscribe(cli::Command command, TopicCommand& into) {
       .required()
       .value_name("ENDPOINT");
   command.flag("--raw", into.raw, "Deliver messages without the JSON envelope");
-  command.option("--filter", into.filter, "Filter policy").value_name("JSON");
+  command.option("--filter", into.filter, "Filter policy, or file://PATH").value_name("JSON");
   command
       .option("--attribute", into.attributes,
               "Subscription attribute, such as RedrivePolicy; repeatable")

@@ -2,15 +2,26 @@
 #include <boost/json/serialize.hpp>
 #include <unistd.h>
 
+#include "base/json_text.hpp"
 #include "canopy/input.hpp"
 #include "canopy/output.hpp"
 #include "canopy/queues/queue_client.hpp"
+#include "io/json_attribute.hpp"
 
 namespace canopy::tools {
 
 namespace json = boost::json;
 
 namespace {
+
+// Amazon accepts such a value, and filters then see one string.
+void warn_unless_json(const std::string& name, const std::string& value) {
+  try {
+    parse_json_text(value);
+  } catch (const std::runtime_error& error) {
+    complain(fmt::format("warning: the attribute {} is no array: {}", name, error.what()));
+  }
+}
 
 class TopicCommands {
  public:
@@ -72,7 +83,7 @@ class TopicCommands {
     json::object object;
     for (const std::string& text : command_.attributes) {
       const auto [key, value] = key_and_value(text, "topic");
-      object[key] = value;
+      object[key] = read_attribute_value(key, value);
     }
     return object;
   }
@@ -129,7 +140,8 @@ class TopicCommands {
   void subscribe() {
     json::object settings = attributes();
     if (command_.raw) settings["RawMessageDelivery"] = "true";
-    if (command_.filter) settings["FilterPolicy"] = *command_.filter;
+    if (command_.filter)
+      settings["FilterPolicy"] = read_attribute_value("FilterPolicy", *command_.filter);
     const json::object subscription = ask("Subscribe", {{"Protocol", command_.protocol},
                                                         {"Endpoint", endpoint()},
                                                         {"Attributes", settings},
@@ -163,6 +175,7 @@ class TopicCommands {
     json::object& typed = parameters["MessageAttributes"].emplace_object();
     for (const std::string& text : command_.attributes) {
       const auto [name, type, value] = message_attribute(text, "topic");
+      if (type == "String.Array") warn_unless_json(name, value);
       typed[name] = json::object{
           {"DataType", type}, {type.starts_with("Binary") ? "BinaryValue" : "StringValue", value}};
     }

@@ -1,6 +1,9 @@
 // Calls the daemon's HTTP API. URLs are relative, so the console works below a proxy's prefix.
+import { sentence } from './format.js';
 
 const TIMEOUT_MS = 35000;
+const READING_ACTION = /^gateway\/(SNS\.)?(Get|List)/;
+const TOKEN_ADVICE = 'give a listed token in the Canopy-Group-Token header or as group_token';
 
 // The token lasts as long as the browser tab.
 export const token = {
@@ -8,34 +11,74 @@ export const token = {
   set: (value) => sessionStorage.setItem('canopy-token', value),
 };
 
-export async function open(path, { body, groupToken, signal, headers = {} } = {}) {
-  const request = new Request(`v1/${path}`, {
-    method: body ? 'POST' : 'GET',
+// Leaves out the parameters that are empty.
+function withQuery(path, query) {
+  const given = Object.entries(query).filter(([, value]) => value || value === 0);
+  return given.length ? `${path}?${new URLSearchParams(given)}` : path;
+}
+
+export async function open(path, options = {}) {
+  const { query = {}, body, groupToken, signal, headers = {} } = options;
+  const request = new Request(`v1/${withQuery(path, query)}`, {
+    method: options.method ?? (body ? 'POST' : 'GET'),
     body: body && JSON.stringify(body),
-    signal: signal ?? AbortSignal.timeout(TIMEOUT_MS),
+    signal,
     headers: {
       ...headers,
       ...(token.get() && { Authorization: `Bearer ${token.get()}` }),
       ...(groupToken && { 'Canopy-Group-Token': groupToken }),
     },
   });
-  const response = await fetch(request).catch(() => {
-    throw new Error('The daemon cannot be reached.');
+  const response = await fetch(request).catch((error) => {
+    const known = { TimeoutError: 'The daemon did not answer in time.', AbortError: 'Cancelled.' };
+    throw new Error(known[error.name] ?? 'The daemon cannot be reached.');
   });
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({}));
-  const message = problem.message || `The request failed with status ${response.status}.`;
-  throw Object.assign(new Error(message[0].toUpperCase() + message.slice(1)),
+  const message = (problem.message || `The request failed with status ${response.status}.`)
+    .replace(TOKEN_ADVICE, 'enter a group token that it lists');
+  throw Object.assign(new Error(sentence(message)),
     { status: response.status, code: problem.error });
 }
 
-export const call = async (path, options) => (await open(path, options)).json();
+const reads = new Set();
+
+// A browser opens only six connections to a server. While storage is away, the unanswered reads of
+// a page that the user has left would occupy them.
+export const abortReads = () => reads.forEach((read) => read.abort());
+
+// Changes, and calls that are `lasting`, are not ended by abortReads().
+export async function call(path, options = {}) {
+  const request = new AbortController();
+  const timer = setTimeout(() => request.abort(new DOMException('', 'TimeoutError')), TIMEOUT_MS);
+  const isRead = options.body ? READING_ACTION.test(path) : !options.method;
+  if (isRead && !options.lasting) reads.add(request);
+  try {
+    return await (await open(path, { ...options, signal: request.signal })).json();
+  } finally {
+    clearTimeout(timer);
+    reads.delete(request);
+  }
+}
 
 // A browser would resolve "." and ".." in a path. A trailing @ means the default creator.
 export const groupPath = (name) => `groups/${encodeURIComponent(name.replace(/^\.\.?$/, '$&@'))}`;
 
-export function gateway(action, { account, region }, body) {
-  return call(`gateway/${action}?${new URLSearchParams({ account, region })}`, { body });
+export function changeGroup(name, verb, query, groupToken) {
+  return call(`${groupPath(name)}/${verb}`, { method: 'POST', query, groupToken });
+}
+
+export function gateway(action, { account, region }, body, groupToken) {
+  return call(`gateway/${action}`, { query: { account, region }, body, groupToken });
+}
+
+// The daemon cuts long lists short. Then it is also asked for the names that start with `prefix`.
+export async function searchList(path, query, prefix, identify) {
+  const list = await call(path, { query });
+  if (list.complete || !prefix) return list;
+  const more = await call(path, { query: { ...query, prefix } });
+  const items = new Map([...list[path], ...more[path]].map((item) => [identify(item), item]));
+  return { ...list, [path]: [...items.values()] };
 }
 
 // Yields the server-sent events of a response, as lists of { id, data }.

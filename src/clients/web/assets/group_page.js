@@ -1,103 +1,157 @@
-// One group: its tree with rates and slow consumers, a live tail, and a form to publish.
+// One group: its tree and rates, its log if it is durable, a live tail, and its settings.
 import { call, groupPath } from './api.js';
+import { bridgesCard } from './bridges_page.js';
+import { chartCard, rateMeter } from './chart.js';
 import { div, html, update } from './dom.js';
+import { durableCards, retentionText } from './durable_cards.js';
 import { count, plural, rate } from './format.js';
+import { button, form, parsePairs, select, submit, textarea } from './forms.js';
+import {
+  createGroup, deleteGroup, editAccess, editRetention, purgeGroup, readGroup,
+} from './group_actions.js';
+import { dataTable, textColumn } from './table.js';
 import { tailCard } from './tail.js';
 import { treeCard } from './tree_card.js';
 import {
-  badge, card, empty, field, form, heading, needsRight, poll, stats, submit, table,
+  badge, card, code, empty, facts, heading, isAdmin, loading, needsRight, poll, refreshNow, stats,
 } from './widgets.js';
 
-const RATE_SAMPLES = 4;
-
-// Returns a function that sets each node's rate from the last few readings of its message number.
-function rateMeter() {
-  let samples = [];
-  return (nodes) => {
-    const answered = nodes.filter((node) => node.answered);
-    const now = {
-      time: performance.now(),
-      root: nodes[0].id,
-      messages: new Map(answered.map((node) => [node.id, node.messages])),
-    };
-    samples = samples.filter((sample) => sample.root === now.root).slice(-RATE_SAMPLES);
-    for (const node of answered) {
-      const base = samples.find((sample) => sample.messages.get(node.id) <= node.messages);
-      if (!base) continue;
-      node.rate = (node.messages - base.messages.get(node.id)) * 1000 / (now.time - base.time);
-    }
-    samples.push(now);
-  };
-}
-
-function parseHeaders(text) {
-  return text.split(/\r?\n/).filter((line) => line.trim()).map((line) => {
-    const [, key, value] = line.match(/^([^:]+):(.*)$/s) ?? [];
-    if (!key) throw new Error(`Write the header “${line}” as key: value.`);
-    return { key: key.trim(), value: value.trim() };
-  });
-}
-
-function publishForm(name, groupToken) {
+function publishForm(group) {
   const publish = async ({ payload, headers, ack }) => {
-    const body = { messages: [{ payload, headers: parseHeaders(headers) }] };
-    const path = `${groupPath(name)}/batch?allow_empty=true&ack=${ack}`;
-    const [result] = (await call(path, { body, groupToken: groupToken() })).results;
+    const pairs = parsePairs(headers).map(([key, value]) => ({ key, value }));
+    const { results: [result] } = await call(`${groupPath(group.name)}/batch`, {
+      query: { allow_empty: true, ack },
+      body: { messages: [{ payload, headers: pairs }] },
+      groupToken: group.token(),
+    });
     if (result.discarded) throw new Error('Not published: the group has no subscribers.');
-    if (ack !== 'members') return 'Published.';
+    refreshNow();
+    const place = result.position ? ` at #${count(result.position)}` : '';
+    if (ack !== 'members') return `Published${place}.`;
     const doubt = result.complete ? '' : ' Others may have missed it.';
     return `Published, and confirmed by ${plural(result.members_reached, 'member')}.${doubt}`;
   };
-  return div('padded', form(publish,
-    field('Payload', 'textarea', { name: 'payload', rows: 2 }),
-    field('Headers, one per line', 'textarea',
-      { name: 'headers', rows: 1, placeholder: 'key: value' }),
-    div('row', field('Acknowledgement', 'select', { name: 'ack' },
-      ['root', 'members', 'none'].map((level) => html('option', {}, level))), submit('Publish'))));
+  return div('padded', form(publish, textarea('Payload', 'payload', { rows: 2 }),
+    textarea('Headers, one per line', 'headers', { rows: 1, placeholder: 'key: value' }),
+    div('row', select('Acknowledgement', 'ack', { root: 'root', members: 'members', none: 'none' }),
+      submit('Publish'))));
 }
 
-function slowConsumerCard(consumers) {
-  return card('Slow consumers', table(consumers, [
-    ['Subscriber or link', (slow) => slow.name],
-    ['Peer', (slow) => slow.peer],
-    ['Effect', (slow) => badge(slow.lagging ? 'may lose messages' : 'slows publishers', 'warn')],
-  ]));
+function slowConsumerCard() {
+  const table = dataTable({
+    id: 'slow',
+    columns: [textColumn('Subscriber or link', (slow) => slow.name),
+      textColumn('Peer', (slow) => slow.peer),
+      textColumn('Effect', (slow) => Number(slow.lagging),
+        (slow) => badge(slow.lagging ? 'may lose messages' : 'slows publishers', 'warn'))],
+  });
+  const element = html('div', { hidden: true }, card('Slow consumers', table.element));
+  return {
+    element,
+    show(consumers) {
+      element.hidden = !consumers.length;
+      table.show(consumers);
+    },
+  };
+}
+
+function settingsView(access, history) {
+  return facts([['Mode', access.mode],
+    !access.created && ['Created', 'No. It exists while it has subscribers.'],
+    ['Created by', access.created_by],
+    history && ['Retention', retentionText(history)],
+    history?.subjects.length > 0 && ['Subjects', code(history.subjects.join(', '))],
+    ['Who may publish', access.publish], ['Who may subscribe', access.join],
+    ['Who may manage', access.manage]]);
+}
+
+const RESTRICTED = ['This group is restricted', 'Enter a token from its access list above.'];
+
+// Resolves to { refusal } if the group does not exist or the token is not listed.
+function readIfAllowed(group, verb) {
+  return readGroup(group, verb).catch((error) => {
+    if (error.code !== 'no_such_group' && error.code !== 'denied') throw error;
+    return { refusal: error.code };
+  });
 }
 
 export function groupPage({ name, status, signal }) {
-  const [summary, drawing, slowList] = [div(''), treeCard(), div('')];
+  const admin = isAdmin(status);
   const tokenInput = html('input', {
     type: 'password', placeholder: 'Group token, if needed', 'aria-label': 'Group token',
+    autocomplete: 'new-password', onchange: refreshNow,
   });
-  const groupToken = () => tokenInput.value.trim();
-  const measureRates = rateMeter();
+  const group = { name, token: () => tokenInput.value.trim() };
+  const [summary, subtitle, settings] = [div(''), html('span', {}, 'Group'), loading('settings')];
+  const [drawing, slowCard] = [treeCard(), slowConsumerCard()];
+  const durable = durableCards(group, admin, signal);
+  const chart = chartCard('rates', 'Rate', { published: ['published', 'good'] }, rate);
+  const [treeMeter, logMeter] = [rateMeter(), rateMeter()];
+  const action = (text, handler, tone) => (
+    button(text, () => handler(group), { class: tone, hidden: true }));
+  const buttons = {
+    create: action('Create…', () => createGroup(name)),
+    access: action('Access…', editAccess),
+    retention: action('Retention…', editRetention),
+    purge: action('Purge…', purgeGroup, 'bad'),
+    delete: action('Delete…', deleteGroup, 'bad'),
+  };
+  let [isDurable, history] = [false, null];
 
   function showTree(tree) {
-    const { nodes, mode } = tree;
-    measureRates(nodes);
+    const { nodes } = tree;
+    // A new root numbers the messages anew.
+    const key = (node) => `${nodes[0].id} ${node.id}`;
+    const rateOf = treeMeter(
+      nodes.filter((node) => node.answered).map((node) => [key(node), node.messages]));
+    for (const node of nodes) node.rate = rateOf(key(node));
     const members = nodes.filter((node) => node.member).length;
     const slow = nodes.flatMap((node) => (
       node.slow_consumers.map((consumer) => ({ ...consumer, peer: node.name }))));
-    update(summary, stats(['Messages', rate(nodes[0].rate)], ['Member peers', count(members)],
-      ['Forwarding only', count(nodes.length - members)],
-      ['Slow consumers', count(slow.length), slow.length && 'warn'], ['Mode', mode]));
+    update(summary, !isDurable && stats(
+      ['Slow consumers', count(slow.length), slow.length && 'warn'],
+      ['Messages', rate(nodes[0].rate)], ['Member peers', count(members)],
+      ['Forwarding only', count(nodes.length - members)]));
+    if (!isDurable) chart.add({ published: nodes[0].rate });
     drawing.showTree(tree);
-    update(slowList, slow.length > 0 && slowConsumerCard(slow));
+    slowCard.show(slow);
   }
 
-  function showRefusal(error) {
-    if (error.code !== 'no_such_group' && error.code !== 'denied') throw error;
+  function showNoTree(refusal) {
     update(summary);
-    update(slowList);
-    drawing.showInstead(error.code === 'denied'
-      ? empty('This group is restricted', 'Enter a token from its access list above.')
+    slowCard.show([]);
+    if (!isDurable) chart.add({});
+    drawing.showInstead(refusal === 'denied' ? empty(...RESTRICTED)
       : empty('This group has no tree', 'Nobody subscribes to it. Start the tail to join it.'));
   }
 
-  const errors = poll(signal, 1000, () => (
-    call(`${groupPath(name)}/tree`, { groupToken: groupToken() }).then(showTree, showRefusal)));
-  return [heading(name, 'Group', tokenInput), errors, summary, div('columns',
-    div('stack', drawing.element, slowList),
-    div('stack', tailCard(name, groupToken, signal), card('Publish',
-      status.rights.includes('publish') ? publishForm(name, groupToken) : needsRight('publish'))))];
+  const treeErrors = poll(signal, 1000, async () => {
+    const tree = await readIfAllowed(group, 'tree');
+    if (tree.refusal) showNoTree(tree.refusal);
+    else showTree(tree);
+  });
+  const errors = poll(signal, 1000, async () => {
+    const access = await readIfAllowed(group, 'access');
+    isDurable = access.mode === 'durable';
+    buttons.create.hidden = access.created || access.refusal === 'denied';
+    for (const one of [buttons.access, buttons.delete]) one.hidden = !access.created;
+    for (const one of [buttons.retention, buttons.purge]) one.hidden = !isDurable;
+    update(subtitle, access.mode ? `Group · ${access.mode}` : 'Group');
+    const showSettings = () => update(settings, access.refusal
+      ? empty(...(access.refusal === 'denied' ? RESTRICTED : ['This group does not exist']))
+      : settingsView(access, history));
+    showSettings(); // the history takes long to fail if its storage is away
+    const answer = isDurable && await readIfAllowed(group, 'history');
+    history = answer && !answer.refusal ? answer : null;
+    durable.show(history);
+    if (history) chart.add({ published: logMeter([['last', history.last]])('last') });
+    showSettings();
+  });
+  return [heading(name, subtitle, tokenInput, admin && Object.values(buttons)), errors,
+    durable.summary, summary, slowCard.element, durable.element,
+    div('columns', div('stack', div('stack', treeErrors, drawing.element), chart.element,
+      card('Settings', settings)),
+    div('stack', tailCard(group, signal), card('Publish',
+      status.rights.includes('publish') ? publishForm(group) : needsRight('publish')))),
+    status.gateway && bridgesCard({ status, signal, group: name, groupToken: group.token })];
 }

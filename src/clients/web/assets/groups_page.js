@@ -1,35 +1,89 @@
-// The groups that this daemon takes part in.
-import { call } from './api.js';
-import { div, html, update } from './dom.js';
-import { count } from './format.js';
+// The groups of the whole cluster, and this daemon's part in each.
+import { searchList } from './api.js';
+import { div, update } from './dom.js';
+import { LAG_NOTABLE, storedCount, worstLag } from './durable_cards.js';
+import { bytes, count, sum } from './format.js';
+import { button, form } from './forms.js';
+import { createGroup } from './group_actions.js';
+import { dataTable, filterInput, numberColumn, optionalColumn, textColumn } from './table.js';
 import {
-  badge, card, empty, form, heading, link, loading, notice, pageUrl, poll, submit, table,
+  absent, badge, card, empty, heading, isAdmin, link, muted, notice, pageUrl, poll, refreshNow,
+  stats,
 } from './widgets.js';
 
-function roles(group) {
-  return [group.root && badge('root', 'info'), group.member && badge('member', 'good'),
-    !group.root && !group.member && badge('forwarder'),
-    !group.attached && badge('reconnecting', 'warn')];
+function trouble({ local, expired, behind, problem }) {
+  if (problem || local?.attached === false) return 3;
+  return expired ? 2 : Number(behind >= LAG_NOTABLE);
+}
+
+function roleOf({ local }) {
+  if (!local) return '';
+  return [local.root && 'root', local.member && 'member'].filter(Boolean).join(', ') || 'forwarder';
+}
+
+const COLUMNS = [
+  textColumn('Group', (row) => row.group, (row) => [link('groups', row.group),
+    row.problem && badge(row.problem.replace('_', ' '), 'bad'),
+    row.restricted && badge('restricted'),
+    row.local?.attached === false && badge('reconnecting', 'warn'),
+    row.expired > 0 && badge('expired unread', 'bad'),
+    row.behind >= LAG_NOTABLE && badge('lagging', 'warn')]),
+  numberColumn('Largest lag', (row) => row.behind),
+  numberColumn('Stored', (row) => row.stored),
+  numberColumn('Size', (row) => row.bytes, bytes),
+  numberColumn('Consumers', (row) => row.consumers && Object.keys(row.consumers).length),
+  textColumn('Mode', (row) => row.mode),
+  optionalColumn('Root', (row) => row.root),
+  textColumn('Stored in', (row) => row.place ?? '', ({ place, gateway }) => (
+    place ? [place, !place.includes(gateway) && muted(` at ${gateway}`)] : absent())),
+  optionalColumn('This peer', roleOf),
+];
+
+// If the cluster's list cannot be read, this daemon's own groups are still shown.
+async function listGroups(prefix) {
+  const list = (query) => searchList('groups', query, prefix, (row) => row.group);
+  const [local, all] = await Promise.all([list({}), list({ all: true }).catch((error) => (
+    { groups: [], complete: true, error: error.message }))]);
+  const rows = new Map(all.groups.map((row) => [row.group, {
+    ...row, ...(row.consumers && { ...worstLag(row.consumers), stored: storedCount(row) }),
+  }]));
+  for (const row of local.groups) {
+    rows.set(row.group, { group: row.group, mode: row.mode, ...rows.get(row.group), local: row });
+  }
+  return { ...all, groups: [...rows.values()], complete: all.complete && local.complete };
+}
+
+function doubts({ error, missing = [], reasons = {}, complete }) {
+  if (error) return `Only this daemon’s groups are listed. ${error}`;
+  const why = (name) => (reasons[name] ? `${name} (${reasons[name].replaceAll('_', ' ')})` : name);
+  if (missing.length) return `Groups may be missing from ${missing.map(why).join(', ')}.`;
+  return !complete && 'The list is incomplete. To find another group, type the start of its name.';
 }
 
 export function groupsPage({ status, signal }) {
-  const list = loading('groups');
-  const name = html('input', {
-    name: 'group', required: true, placeholder: 'Group name', 'aria-label': 'Group name',
+  const summary = div('stack');
+  const filter = filterInput('Filter or open a group', { name: 'group', required: true });
+  const table = dataTable({
+    id: 'groups', columns: COLUMNS, trouble, filter,
+    nothing: () => empty('No groups here', 'A group exists once it is created or joined.'),
   });
-  const errors = poll(signal, 1000, async () => {
-    const { groups, complete } = await call(`groups?prefix=${encodeURIComponent(name.value)}`);
-    update(list, groups.length ? table(groups, [
-      ['Group', (group) => link('groups', group.group)],
-      ['Mode', (group) => group.mode],
-      ['Role of this peer', roles],
-      ['Children', (group) => count(group.children), 'number'],
-      ['Local subscriptions', (group) => count(group.subscriptions), 'number'],
-    ]) : empty('No groups here', 'Enter a name above to open any group in the cluster.'),
-    !complete && notice('Only the first 1,000 are listed. Type a prefix to find others.', 'warn'));
+  const errors = poll(signal, 4000, async () => {
+    const list = await listGroups(filter.value.trim());
+    const { groups } = list;
+    const troubled = groups.filter(trouble).length;
+    const more = list.complete ? '' : '+';
+    update(summary, doubts(list) && notice(doubts(list), 'warn'),
+      stats(['Need attention', count(troubled), troubled && 'warn'],
+        ['Groups', count(groups.length) + more],
+        ['Durable', count(groups.filter((row) => row.mode === 'durable').length) + more],
+        ['Stored', bytes(sum(groups, 'bytes')) + more]));
+    filter.oninput = list.complete ? null : refreshNow;
+    table.show(groups);
   });
-  const open = form(() => { location.hash = pageUrl('groups', name.value); },
-    div('row', name, submit('Open')));
-  return [heading('Groups', 'Open a group to see its tree and its messages', open), errors,
-    card(`Groups whose tree includes ${status.name}`, list)];
+  const open = form(() => { location.hash = pageUrl('groups', filter.value); },
+    div('row', filter, button('Open', () => open.requestSubmit())));
+  const subtitle = `The cluster’s created groups, and others whose tree includes ${status.name}`;
+  return [heading('Groups', subtitle, isAdmin(status)
+    && button('Create group…', () => createGroup(), { class: 'solid good' })),
+  errors, summary, card('All groups', table.element, open)];
 }

@@ -1,44 +1,58 @@
 // Signs the user in, shows the daemon's state, and opens the page that the URL names.
-import { call, pause, token } from './api.js';
+import { abortReads, call, pause, token } from './api.js';
+import { bridgesPage } from './bridges_page.js';
 import { clientsPage } from './clients_page.js';
 import { div, html, update } from './dom.js';
+import { form, input, submit, toasts } from './forms.js';
 import { groupPage } from './group_page.js';
 import { groupsPage } from './groups_page.js';
+import { healthBadge, healthBanner, readHealth } from './health.js';
+import { overviewPage } from './overview_page.js';
 import { queuePage } from './queue_page.js';
 import { queuesPage } from './queues_page.js';
 import { ringPage } from './ring_page.js';
 import { storagePage } from './storage_page.js';
-import { topicPage, topicsPage } from './topic_pages.js';
-import { badge, card, empty, field, form, muted, notice, submit } from './widgets.js';
+import { topicPage } from './topic_page.js';
+import { topicsPage } from './topics_page.js';
+import { badge, card, empty, heading, muted, notice } from './widgets.js';
 
 const SECTIONS = new Map([
+  ['overview', { list: overviewPage }],
   ['ring', { list: ringPage }],
   ['groups', { list: groupsPage, item: groupPage }],
-  ['clients', { list: clientsPage }],
   ['queues', { list: queuesPage, item: queuePage, needsGateway: true }],
   ['topics', { list: topicsPage, item: topicPage, needsGateway: true }],
+  ['bridges', { list: bridgesPage, needsGateway: true }],
+  ['clients', { list: clientsPage }],
   ['storage', { list: storagePage, needsGateway: true }],
 ]);
 
 const main = document.querySelector('main');
-const problem = div('');
+const problems = html('div', { id: 'problems' });
 let status = null;
 let page = new AbortController();
 
 function show(render) {
   page.abort();
+  abortReads();
   page = new AbortController();
-  main.replaceChildren(problem, ...render(page.signal));
+  main.replaceChildren(problems, ...render(page.signal).filter(Boolean), toasts);
+}
+
+function gatewayAdvice(section) {
+  const others = div('');
+  call('peers').then(({ peers }) => peers.filter((peer) => peer.gateway), () => [])
+    .then((gateways) => update(others, gateways.length > 0
+      && `These peers do: ${gateways.map((peer) => peer.name).join(', ')}.`));
+  return [heading('No gateway'), div('card', empty(`This daemon serves no ${section}`,
+    ['Open the console of a daemon that runs with --gateway.', others]))];
 }
 
 function renderPage(section, encodedName, signal) {
   const pages = SECTIONS.get(section);
   const render = encodedName ? pages?.item : pages?.list;
   if (!render) return [div('card', empty('Page not found', 'Choose a page from the menu.'))];
-  if (pages.needsGateway && !status.gateway) {
-    return [div('card', empty(`This daemon serves no ${section}`,
-      'Open the console of a daemon that runs with --gateway.'))];
-  }
+  if (pages.needsGateway && !status.gateway) return gatewayAdvice(section);
   // Unlike decodeURIComponent, this tolerates a stray percent sign.
   const name = new URLSearchParams(`name=${encodedName}`).get('name');
   return render({ name, status, signal });
@@ -46,10 +60,11 @@ function renderPage(section, encodedName, signal) {
 
 function navigate() {
   if (!status) return;
-  const [, section = 'ring', name = ''] = location.hash.match(/^#\/([^/]+)\/?(.*)/) ?? [];
+  const [, section = 'overview', name = ''] = location.hash.match(/^#\/([^/]+)\/?(.*)/) ?? [];
   for (const item of document.querySelectorAll('nav a')) {
     item.ariaCurrent = item.hash === `#/${section}` ? 'page' : null;
   }
+  main.dataset.page = section;
   show((signal) => renderPage(section, name, signal));
 }
 
@@ -58,12 +73,12 @@ function signOut() {
   location.reload();
 }
 
-function showDaemon(trouble) {
-  update(problem, trouble && notice(trouble));
+function showDaemon(state, trouble) {
+  update(problems, trouble);
   update(document.querySelector('#daemon'), status && [
     html('span', {}, status.name), muted(`v${status.version}`),
-    trouble ? badge('not ready', 'bad') : badge('ready', 'good'),
-    token.get() && html('button', { onclick: signOut }, 'Sign out')]);
+    html('a', { href: '#/overview' }, state),
+    token.get() && html('button', { class: 'small', onclick: signOut }, 'Sign out')]);
 }
 
 // Resolves once the user has entered a valid token.
@@ -75,8 +90,7 @@ function signIn() {
     };
     show(() => [div('narrow', card('Sign in', div('padded', form(check,
       muted('Enter a token from this daemon’s --http-token-file. It needs the read right.'),
-      field('Token', 'input', { name: 'token', type: 'password', required: true }),
-      submit('Sign in')))))]);
+      input('Token', 'token', { type: 'password', required: true }), submit('Sign in')))))]);
     main.querySelector('input').focus();
   });
 }
@@ -85,9 +99,10 @@ async function watchDaemon() {
   for (;;) {
     try {
       const first = !status;
-      status = await call('status');
-      showDaemon(status.problem && `This daemon is not ready: ${status.problem}`);
+      status = await call('status', { lasting: true });
       if (first) navigate();
+      const health = await readHealth(status);
+      showDaemon(healthBadge(health), healthBanner(health));
     } catch (error) {
       if (error.code === 'unauthorized' || error.code === 'forbidden') {
         status = null;
@@ -95,7 +110,8 @@ async function watchDaemon() {
         await signIn();
         continue;
       }
-      showDaemon(`${error.message} The page may be out of date. Retrying…`);
+      showDaemon(badge('unreachable', 'bad'),
+        notice(`${error.message} The page may be out of date. Retrying…`));
     }
     await pause(2000);
   }
@@ -103,6 +119,7 @@ async function watchDaemon() {
 
 addEventListener('hashchange', () => {
   navigate();
+  scrollTo(0, 0);
   main.focus({ preventScroll: true });
 });
 watchDaemon();

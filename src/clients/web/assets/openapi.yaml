@@ -172,6 +172,7 @@ paths:
                 properties:
                   mode: {type: string}
                   created: {type: boolean}
+                  created_by: {type: string, description: "The name of that peer, if known."}
                   publish: {type: string}
                   join: {type: string}
                   manage: {type: string}
@@ -298,6 +299,45 @@ paths:
       x-right: admin
       parameters: [*group, *groupToken, *consumer]
       responses: *stored
+  /v1/bridges:
+    get:
+      operationId: listBridges
+      summary: List the bridges from groups into queues and topics
+      x-right: read
+      responses:
+        "200":
+          description: The bridges.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  bridges: {type: array, items: &bridge {$ref: "#/components/schemas/Bridge"}}
+        default: *error
+  /v1/groups/{name}/add-bridge:
+    post:
+      operationId: addBridge
+      summary: Feed a queue or topic from a group that the caller may join
+      x-right: admin
+      parameters: &bridgeParameters
+        - *group
+        - *groupToken
+        - name: queue
+          in: query
+          required: true
+          description: A queue's name or URL, `topic:NAME`, or a topic's ARN.
+          schema: {type: string}
+        - {name: filter, in: query, description: Stored names to take., schema: {type: string}}
+      responses:
+        "200": {description: The bridge., content: {application/json: {schema: *bridge}}}
+        default: *error
+  /v1/groups/{name}/remove-bridge:
+    post:
+      operationId: removeBridge
+      summary: Remove a bridge, and keep the messages in its queue
+      x-right: admin
+      parameters: *bridgeParameters
+      responses: *stored
   /v1/ws:
     get:
       operationId: openWebSocket
@@ -306,6 +346,15 @@ paths:
       security: *streamSecurity
       responses:
         "101": {description: The connection follows the protocol in docs/websocket.md.}
+        default: *error
+  /v1/control:
+    get:
+      operationId: openControlSocket
+      summary: Open a WebSocket for `canopy --server`
+      description: Any valid token may connect. Each request needs its own right.
+      security: *streamSecurity
+      responses:
+        "101": {description: Binary messages carry the frames of proto/control.proto.}
         default: *error
   /v1/status:
     get:
@@ -316,6 +365,34 @@ paths:
         "200":
           description: The status.
           content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}
+        default: *error
+  /v1/health:
+    get:
+      operationId: getHealth
+      summary: Read this daemon's standing assessment
+      x-right: read
+      responses: &assessed
+        "200":
+          description: The findings, worst first.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
+        default: *error
+  /v1/doctor:
+    get:
+      operationId: runDoctor
+      summary: Check peers and storage now, and read the assessment
+      x-right: read
+      responses: *assessed
+  /v1/forget-peer:
+    post:
+      operationId: forgetPeer
+      summary: Stop reporting a failed neighbour that is dead for good
+      x-right: admin
+      parameters: [{name: name, in: query, required: true, schema: {type: string}}]
+      responses:
+        "200":
+          description: The peer's name.
+          content:
+            application/json: {schema: {type: object, properties: {forgotten: {type: string}}}}
         default: *error
   /v1/ring:
     get:
@@ -332,22 +409,53 @@ paths:
   /v1/groups:
     get:
       operationId: listGroups
-      summary: List the groups whose tree includes this daemon
+      summary: List the groups whose tree includes this daemon, or all created groups
       x-right: read
-      parameters: [{name: prefix, in: query, schema: {type: string}}]
+      parameters:
+        - {name: prefix, in: query, schema: {type: string}}
+        - {name: all, in: query, schema: {type: boolean},
+           description: Lists the cluster's created groups and stored logs.}
+        - {name: after, in: query, schema: {type: string},
+           description: "With `all`, the `next` of the previous page."}
+        - *groupToken
       responses:
         "200":
-          description: The first 1,000 groups by name.
-          content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}
+          description: The first 1,000 groups by name; with `all`, a page of up to 1,000.
+          content:
+            application/json:
+              schema:
+                anyOf:
+                  - $ref: "#/components/schemas/Groups"
+                  - $ref: "#/components/schemas/AllGroups"
+        default: *error
+  /v1/peers:
+    get:
+      operationId: listPeers
+      summary: Ask every peer for its version and resource use
+      x-right: read
+      responses:
+        "200":
+          description: Up to 1,024 peers by name.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Peers"}}}
+        default: *error
+  /v1/rates:
+    get:
+      operationId: getRates
+      summary: Read the running totals of the busiest queues and topics
+      x-right: read
+      responses:
+        "200":
+          description: Up to 1,000 of each. A total restarts when its queue or topic moves.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Rates"}}}
         default: *error
   /v1/clients:
     get:
       operationId: listClients
-      summary: List the NATS clients of this daemon
+      summary: List the clients that are connected to this daemon
       x-right: read
       responses:
         "200":
-          description: The first 1,000 clients, oldest first.
+          description: The oldest 1,000 NATS clients, and then the oldest 1,000 others.
           content: {application/json: {schema: {$ref: "#/components/schemas/Clients"}}}
         default: *error
   /v1/groups/{name}/tree:
@@ -366,6 +474,7 @@ paths:
       operationId: listQueues
       summary: List the queues of all accounts and regions
       x-right: read
+      parameters: [{name: prefix, in: query, description: Of the names., schema: {type: string}}]
       responses:
         "200":
           description: Up to 1,000 queues.
@@ -434,10 +543,15 @@ paths:
           required: true
           schema:
             type: string
-            enum: [PeekMessage, SendMessage, PurgeQueue, StartMessageMoveTask, ListMessageMoveTasks,
-                   SNS.ListTopics, SNS.ListSubscriptionsByTopic, SNS.GetTopicStats]
+            enum: [CreateQueue, DeleteQueue, GetQueueAttributes, SetQueueAttributes, PeekMessage,
+                   SendMessage, PurgeQueue, StartMessageMoveTask, ListMessageMoveTasks,
+                   SNS.CreateTopic, SNS.DeleteTopic, SNS.ListTopics, SNS.GetTopicAttributes,
+                   SNS.SetTopicAttributes, SNS.GetTopicStats, SNS.Publish, SNS.Subscribe,
+                   SNS.Unsubscribe, SNS.ListSubscriptionsByTopic, SNS.GetSubscriptionAttributes,
+                   SNS.SetSubscriptionAttributes]
         - {name: account, in: query, schema: {type: string}}
         - {name: region, in: query, schema: {type: string}}
+        - *groupToken
       requestBody: {content: {application/json: {schema: {type: object}}}}
       responses:
         "200": {description: The result., content: {application/json: {schema: {type: object}}}}
@@ -569,9 +683,50 @@ components:
             allOf:
               - *peer
               - properties:
-                  health: {type: string, enum: [ok, unreachable, unknown]}
+                  health: {type: string, enum: [ok, one-way, unreachable, unknown]}
                   round_trip_us: {type: integer}
                   hops: {type: integer}
+        gone:
+          type: array
+          description: Up to 64 former neighbours of this peer.
+          items:
+            allOf:
+              - *peer
+              - properties:
+                  reason: {type: string, enum: [left, failed]}
+                  since_ms: {type: integer, description: How long ago it went.}
+    Health:
+      type: object
+      required: [ready, findings]
+      properties:
+        ready: {type: boolean, description: Whether /readyz succeeds.}
+        findings:
+          type: array
+          items:
+            type: object
+            properties:
+              check: {type: string}
+              severity: {type: string, enum: [ok, warning, error]}
+              message: {type: string}
+              remedy: {type: string}
+    Bridge:
+      type: object
+      description: "`canopy bridge list --help` explains the counters."
+      properties:
+        group: {type: string}
+        queue: {type: string, description: "The queue's name, or `topic:NAME`."}
+        url: {type: string, description: The queue's URL or the topic's ARN.}
+        filter: {type: string}
+        joined: {type: boolean}
+        problem: {type: string, description: Empty if it works.}
+        sent: *long
+        duplicates: *long
+        late: *long
+        unseen: *long
+        lost: *long
+        refused: *long
+        encoded: *long
+        headers_left_out: *long
     Clients:
       type: object
       required: [clients, complete]
@@ -584,10 +739,15 @@ components:
             type: object
             properties:
               id: {type: integer}
-              address: {type: string}
+              protocol: {type: string, enum: [nats, control, events, websocket]}
+              address: {type: string, description: Empty for the local control socket.}
               name: {type: string}
-              language: {type: string}
-              version: {type: string}
+              language: {type: string, description: NATS only.}
+              version: {type: string, description: NATS only.}
+              groups:
+                type: array
+                description: Up to 8 of its subscriptions. Absent for NATS.
+                items: {type: string}
               connected_ms: {type: integer}
               subscriptions: {type: integer}
               published: {type: integer}
@@ -610,6 +770,89 @@ components:
               attached: {type: boolean}
               children: {type: integer}
               subscriptions: {type: integer}
+    AllGroups:
+      type: object
+      properties:
+        complete: {type: boolean, description: Nothing is missing and no page follows.}
+        next: {type: string, description: Present if another page follows.}
+        page_complete: {type: boolean, description: "With `next`: nothing is missing in this page."}
+        missing: &missingPeers {type: array, items: {type: string}, description: Names of peers.}
+        reasons: &missingReasons
+          type: object
+          additionalProperties:
+            {type: string, enum: [no_answer, old_version, storage_failed, not_in_ring]}
+        groups:
+          type: array
+          items:
+            type: object
+            properties:
+              group: {type: string}
+              mode: *mode
+              root: {type: string, description: The name of a peer.}
+              problem: {type: string, enum: [log_unavailable, orphaned]}
+              place: {type: string, description: The pool of a durable group's log.}
+              gateway: {type: string, description: The peer that serves the log.}
+              max_age_ms: {type: integer}
+              max_size: {type: integer}
+              restricted: {type: boolean, description: The caller may not see the fields below.}
+              bytes: {type: integer}
+              first: {type: integer}
+              last: {type: integer}
+              consumers:
+                type: object
+                additionalProperties:
+                  type: object
+                  properties: {behind: {type: integer}, expired: {type: integer}}
+    Peers:
+      type: object
+      properties:
+        complete: {type: boolean}
+        missing: *missingPeers
+        reasons: *missingReasons
+        peers:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              id: {type: string}
+              version: {type: string}
+              uptime_ms: {type: integer}
+              memory_bytes: {type: integer}
+              cpu_seconds: {type: number}
+              open_files: {type: integer}
+              gateway: {type: string, description: Its URL. Absent without a gateway.}
+    Rates:
+      type: object
+      properties:
+        complete: {type: boolean}
+        queues:
+          type: array
+          description: Those that this gateway serves or shares.
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              account: {type: string}
+              region: {type: string}
+              sent: {type: integer}
+              received: {type: integer}
+              deleted: {type: integer}
+        topics:
+          type: array
+          description: Those in the partitions that this gateway owns.
+          items:
+            type: object
+            additionalProperties: {type: integer}
+            properties:
+              name: {type: string}
+              account: {type: string}
+              region: {type: string}
+              published: {type: integer}
+              delivered: {type: integer}
+              dropped: {type: integer}
+              filtered: {type: integer}
+              retried: {type: integer}
     Tree:
       type: object
       properties:

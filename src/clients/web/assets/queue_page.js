@@ -1,24 +1,44 @@
-// One queue: its depth over time, and peek, send, purge and redrive.
-import { gateway } from './api.js';
-import { depthChart, sampleQueues } from './depth_chart.js';
+// One queue: its depth and rates, its messages, its settings and its place.
+import { call, gateway } from './api.js';
+import { bridgesCard } from './bridges_page.js';
+import { chartCard } from './chart.js';
 import { div, html, update } from './dom.js';
-import { count, duration, parseArn, plural } from './format.js';
-import { placementCard } from './storage_page.js';
+import { bytes, count, date, duration, parseArn, period, plural, rate } from './format.js';
+import { button, form, input, parsePairs, submit, textarea } from './forms.js';
 import {
-  badge, card, confirmAction, empty, field, form, heading, legend, link, loading, messageView,
-  muted, needsRight, notice, poll, report, stats, submit,
+  NUMBERS, act, attributesOf, deleteQueue, editQueue, purgeQueue, redriveQueue,
+} from './queue_actions.js';
+import { QUEUE_RATES, rateReader } from './rates.js';
+import { placementCard } from './storage_page.js';
+import { filterInput } from './table.js';
+import {
+  badge, card, code, empty, facts, heading, isAdmin, link, loading, messageView, muted, needsRight,
+  notice, poll, refreshNow, stats,
 } from './widgets.js';
 
-const PEEKED_MAX = 20;
+const PEEKED_MAX = 100;
+const SHOWN_ELSEWHERE = /^(Approximate|QueueArn$|RedrivePolicy$)/;
 
-function act(queue, action, parameters) {
-  const QueueUrl = `${location.origin}/${queue.account}/${queue.name}`;
-  return gateway(action, queue, { QueueUrl, ...parameters });
+export const DEPTHS = {
+  visible: ['visible', 'good'], in_flight: ['in flight', 'info'], delayed: ['delayed', 'warn'],
+};
+
+export const uniqueId = () => crypto.getRandomValues(new Uint32Array(4)).join('-');
+
+export const attributesField = () => textarea('Attributes, one per line', 'attributes',
+  { rows: 1, placeholder: 'key: value' });
+
+export function messageAttributes(text) {
+  const pairs = parsePairs(text);
+  return pairs.length ? Object.fromEntries(
+    pairs.map(([key, StringValue]) => [key, { DataType: 'String', StringValue }])) : undefined;
 }
 
 function peekedView({ Attributes: system, MessageAttributes: own = {}, MessageId, Body }) {
-  const details = [muted(new Date(Number(system.SentTimestamp)).toLocaleString('en-GB')),
-    muted(MessageId), system.IsVisible === 'false' && badge('in flight', 'info'),
+  const received = Number(system.ApproximateReceiveCount);
+  const details = [muted(date(Number(system.SentTimestamp))), muted(MessageId),
+    received > 0 && badge(`received ${plural(received, 'time')}`),
+    system.IsVisible === 'false' && badge('in flight', 'info'),
     system.IsDelayed === 'true' && badge('delayed', 'warn')];
   const attributes = Object.entries(own)
     .map(([key, value]) => [key, value.StringValue ?? value.BinaryValue]);
@@ -28,39 +48,66 @@ function peekedView({ Attributes: system, MessageAttributes: own = {}, MessageId
 function peekCard(queue) {
   const list = html('div', { id: 'peeked', class: 'scroll', tabindex: 0 },
     empty('Look without receiving', `Peek shows up to ${PEEKED_MAX} messages and changes none.`));
-  const options = { MaxNumberOfMessages: PEEKED_MAX, ShowInvisible: true, ShowDelayed: true };
-  const peek = () => act(queue, 'PeekMessage', options).then(
-    ({ Messages = [] }) => (Messages.length ? Messages.map(peekedView) : empty('No messages')),
-    (error) => div('padded', notice(error.message))).then((content) => update(list, content));
-  return card('Messages', list, html('button', { onclick: peek }, 'Peek'));
+  const filter = filterInput('Filter messages');
+  let messages = null;
+  filter.oninput = () => {
+    if (!messages) return;
+    const wanted = filter.value.toLowerCase();
+    const shown = messages.filter((message) => (
+      [message.Body, message.MessageId, JSON.stringify(message.MessageAttributes ?? '')]
+        .some((text) => text.toLowerCase().includes(wanted))));
+    list.replaceChildren(...(shown.length ? shown.map(peekedView) : [empty('No messages')]));
+  };
+  const peek = async () => {
+    const options = { MaxNumberOfMessages: PEEKED_MAX, ShowInvisible: true, ShowDelayed: true };
+    messages = (await act(queue, 'PeekMessage', options)).Messages ?? [];
+    filter.oninput();
+  };
+  return card('Messages', list, filter, button('Peek', peek));
 }
 
 function sendCard(queue) {
   const fifo = queue.name.endsWith('.fifo');
-  const send = async (values) => {
-    const unique = crypto.getRandomValues(new Uint32Array(4)).join('-');
-    const sent = await act(queue, 'SendMessage',
-      { ...values, ...(fifo && { MessageDeduplicationId: unique }) });
+  const send = async ({ attributes, ...values }) => {
+    const sent = await act(queue, 'SendMessage', {
+      ...values,
+      MessageAttributes: messageAttributes(attributes),
+      ...(fifo && { MessageDeduplicationId: uniqueId() }),
+    });
+    refreshNow();
     return `Sent as ${sent.MessageId}.`;
   };
-  return card('Send a message', div('padded', form(send,
-    field('Body', 'textarea', { name: 'MessageBody', rows: 4, required: true }),
-    fifo && field('Message group', 'input', { name: 'MessageGroupId', required: true }),
-    div('row', submit('Send')))));
+  return card('Send a message', div('padded', form(send, attributesField(),
+    fifo && input('Message group', 'MessageGroupId', { required: true }),
+    textarea('Body', 'MessageBody', { required: true }), div('row', submit('Send')))));
 }
 
-async function purge(queue) {
-  const consequence = 'All its messages are deleted, even those in flight. This cannot be undone.';
-  if (!await confirmAction(`Purge ${queue.name}?`, consequence, 'Purge')) return '';
-  await act(queue, 'PurgeQueue');
-  return 'The queue was purged.';
+// `shown` maps the names of attributes to the [label, value] that replaces them, or to null.
+export function attributeFacts(attributes, shown) {
+  return facts(Object.entries(attributes).map(([name, value]) => {
+    const fact = shown(name, value);
+    return fact === undefined ? [name, value.startsWith('{') ? code(value) : value] : fact;
+  }));
 }
 
-async function redrive(queue) {
-  const consequence = 'Each message moves back to the queue it came from, and is delivered again.';
-  if (await confirmAction(`Redrive ${queue.name}?`, consequence, 'Redrive')) {
-    await gateway('StartMessageMoveTask', queue, { SourceArn: queue.arn });
-  }
+function settingsCard(queue, signal) {
+  const list = loading('settings');
+  const shown = (name, value) => {
+    if (SHOWN_ELSEWHERE.test(name)) return null;
+    if (name.endsWith('Timestamp')) {
+      return [name.startsWith('Created') ? 'Created' : 'Changed', date(value * 1000)];
+    }
+    const [label, unit] = NUMBERS[name] ?? [];
+    return label && [label, unit === 'bytes' ? bytes(Number(value)) : period(value * 1000)];
+  };
+  const errors = poll(signal, 5000, async () => {
+    const attributes = await attributesOf(queue);
+    const { maxReceiveCount } = JSON.parse(attributes.RedrivePolicy || '{}');
+    const limit = maxReceiveCount
+      && { 'Dead letters': `after ${plural(maxReceiveCount, 'receive')}` };
+    update(list, attributeFacts({ ...limit, ...attributes }, shown));
+  });
+  return card('Settings', div('', errors, list), button('Edit…', () => editQueue(queue)));
 }
 
 async function redriveProgress(queue) {
@@ -72,7 +119,7 @@ async function redriveProgress(queue) {
     + (task.FailureReason ?? ''), task.Status === 'FAILED' ? 'bad' : 'info');
 }
 
-function relations({ arn, sources, dead_letter_arn: target }) {
+function relations({ arn, dead_letter_arn: target }, sources) {
   return [arn, target && [' · dead letters go to ', link('queues', target, parseArn(target).name)],
     sources.map((source, i) => [i ? ', ' : ' · takes the dead letters of ',
       link('queues', source.arn, source.name)])];
@@ -80,29 +127,39 @@ function relations({ arn, sources, dead_letter_arn: target }) {
 
 export function queuePage({ name: arn, status, signal }) {
   const queue = { arn, ...parseArn(arn) };
-  const admin = status.rights.includes('admin');
-  const [summary, progress, outcome, chart] = [div(''), div(''), div(''), loading('depth')];
-  const subtitle = html('span', {}, arn);
-  const button = (text, action, attributes) => html('button',
-    { disabled: !admin, onclick: () => report(outcome, () => action(queue)), ...attributes }, text);
-  const redriveButton = button('Redrive…', redrive, { hidden: true });
+  const admin = isAdmin(status);
+  const [summary, progress, subtitle] = [div(''), div(''), html('span', {}, arn)];
+  const depth = chartCard('depth', 'Depth', DEPTHS);
+  const rates = chartCard('rates', 'Rates', QUEUE_RATES, rate);
+  const readRates = rateReader();
+  const redriveButton = button('Redrive…', () => redriveQueue(queue), { hidden: true });
+  let sources = [];
 
+  const sourceErrors = poll(signal, 5000, async () => {
+    const { queues } = await call('queues').catch(() => ({ queues: [] }));
+    sources = queues.filter((other) => other.dead_letter_arn === arn);
+    redriveButton.hidden = !sources.length;
+  });
   const errors = poll(signal, 1000, async () => {
-    const found = (await sampleQueues()).queues.find((other) => other.arn === arn);
-    update(summary, found && stats(['Visible', count(found.visible)],
+    const [{ queues }, latest] = await Promise.all(
+      [call('queues', { query: { prefix: queue.name } }), readRates()]);
+    const found = queues.find((other) => other.arn === arn);
+    if (!found) throw new Error('This queue does not exist, or its storage is unavailable.');
+    update(summary, stats(
+      ['Visible', count(found.visible), sources.length && found.visible && 'bad'],
       ['In flight', count(found.in_flight)], ['Delayed', count(found.delayed)],
       ['Oldest message', found.oldest_age_ms ? duration(found.oldest_age_ms) : '–']));
-    update(chart, found ? depthChart(found.history, chart.clientWidth)
-      : empty('Queue not found', 'It may have been deleted.'));
-    if (!found) return;
-    update(subtitle, relations(found));
-    redriveButton.hidden = !found.sources.length;
-    if (admin && found.sources.length) update(progress, await redriveProgress(queue));
+    depth.add(found);
+    rates.add(latest.ofQueue(arn));
+    update(subtitle, relations(found, sources));
+    if (admin && sources.length) update(progress, await redriveProgress(queue));
   });
-  return [heading(queue.name, subtitle, redriveButton, button('Purge…', purge, { class: 'bad' })),
-    errors, outcome, progress, summary,
-    card('Depth', chart, legend({ visible: 'good', 'in flight': 'info', delayed: 'warn' })),
-    admin ? div('columns', peekCard(queue), sendCard(queue))
-      : card('Messages', needsRight('admin')),
-    placementCard(queue, signal)];
+  return [heading(queue.name, subtitle, admin && [redriveButton,
+    button('Purge…', () => purgeQueue(queue), { class: 'bad' }),
+    button('Delete…', () => deleteQueue(queue), { class: 'bad' })]),
+  errors, sourceErrors, progress, summary, div('columns even', depth.element, rates.element),
+  admin ? div('columns', peekCard(queue),
+    div('stack', sendCard(queue), settingsCard(queue, signal)))
+    : card('Messages and settings', needsRight('admin')),
+  bridgesCard({ status, signal, target: arn }), placementCard(queue, signal)];
 }

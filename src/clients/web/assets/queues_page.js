@@ -1,42 +1,63 @@
 // The queues of all accounts and regions.
-import { sampleQueues, sparkline } from './depth_chart.js';
-import { div, html, update } from './dom.js';
-import { count, duration } from './format.js';
+import { searchList } from './api.js';
+import { div, update } from './dom.js';
+import { count, duration, rate, sum } from './format.js';
+import { button } from './forms.js';
+import { createQueue } from './queue_actions.js';
+import { rateReader } from './rates.js';
+import { dataTable, filterInput, numberColumn, textColumn } from './table.js';
 import {
-  badge, card, empty, heading, link, loading, muted, notice, poll, stats, table,
+  absent, badge, card, empty, heading, isAdmin, link, notice, poll, refreshNow, stats,
 } from './widgets.js';
 
-const total = (queues, key) => queues.reduce((sum, queue) => sum + queue[key], 0);
+// Gives each queue `dead`: its number of visible messages if it is a dead-letter queue.
+export function withDeadLetters(queues) {
+  const targets = new Set(queues.map((queue) => queue.dead_letter_arn));
+  return queues.map((queue) => (
+    targets.has(queue.arn) ? { ...queue, dead: queue.visible } : queue));
+}
 
-function queueTable(queues) {
-  return table(queues, [
-    ['Queue', (queue) => [link('queues', queue.arn, queue.name),
-      queue.sources.length > 0 && badge('dead letters', queue.visible ? 'bad' : 'plain')]],
-    ['Region and account', (queue) => muted(`${queue.region} · ${queue.account}`)],
-    ['Depth', (queue) => sparkline(queue.history)],
-    ['Visible', (queue) => count(queue.visible), 'number'],
-    ['In flight', (queue) => count(queue.in_flight), 'number'],
-    ['Delayed', (queue) => count(queue.delayed), 'number'],
-    ['Oldest', (queue) => (queue.oldest_age_ms ? duration(queue.oldest_age_ms) : '–'), 'number'],
-  ]);
+const placeOf = ({ region, account }) => `${region} · ${account}`;
+
+function placeColumn(defaults) {
+  return textColumn('Region and account', placeOf,
+    (row) => (placeOf(row) === placeOf(defaults) ? absent('default') : placeOf(row)));
 }
 
 export function queuesPage({ status, signal }) {
-  const [summary, list] = [div(''), loading('queues')];
-  const filter = html('input', { type: 'search', placeholder: 'Filter', 'aria-label': 'Filter' });
-  const errors = poll(signal, 1000, async () => {
-    const { queues, complete } = await sampleQueues();
-    const dead = total(queues.filter((queue) => queue.sources.length), 'visible');
-    update(summary, stats(['Queues', count(queues.length)],
-      ['Visible messages', count(total(queues, 'visible'))],
-      ['In flight', count(total(queues, 'in_flight'))],
-      ['Dead letters', count(dead), dead && 'bad']));
-    const shown = queues.filter((queue) => queue.name.includes(filter.value));
-    const advice = queues.length ? 'No name matches the filter.'
-      : 'Create one with an AWS SDK, or with: canopy queue create NAME';
-    update(list, shown.length ? queueTable(shown) : empty('No queues', advice),
-      !complete && notice('Only the first 1,000 queues are listed.', 'warn'));
+  const [summary, filter] = [div('stack'), filterInput('Filter queues')];
+  const readRates = rateReader();
+  const table = dataTable({
+    id: 'queues', filter,
+    trouble: (queue) => queue.dead ?? 0,
+    nothing: () => empty('No queues', 'Create one here, with an AWS SDK, or with canopy queue.'),
+    columns: [
+      textColumn('Queue', (queue) => queue.name, (queue) => [link('queues', queue.arn, queue.name),
+        'dead' in queue && badge('dead letters', queue.dead ? 'bad' : 'plain')]),
+      numberColumn('Visible', (queue) => queue.visible),
+      numberColumn('In flight', (queue) => queue.in_flight),
+      numberColumn('Delayed', (queue) => queue.delayed),
+      numberColumn('Oldest', (queue) => queue.oldest_age_ms || null, duration),
+      numberColumn('Sent', (queue) => queue.sent, rate),
+      numberColumn('Received', (queue) => queue.received, rate),
+      numberColumn('Deleted', (queue) => queue.deleted, rate),
+      placeColumn(status.gateway)],
   });
-  return [heading('Queues', `SQS endpoint ${status.gateway.url}`), errors, summary,
-    card('All queues', list, filter)];
+  const errors = poll(signal, 2000, async () => {
+    const [list, rates] = await Promise.all(
+      [searchList('queues', {}, filter.value.trim(), (queue) => queue.arn), readRates()]);
+    const queues = withDeadLetters(list.queues);
+    const dead = sum(queues, 'dead');
+    update(summary, stats(['Dead letters', count(dead), dead && 'bad'],
+      ['Queues', count(queues.length) + (list.complete ? '' : '+')],
+      ['Visible messages', count(sum(queues, 'visible'))],
+      ['In flight', count(sum(queues, 'in_flight'))]),
+    !list.complete && notice('Only 1,000 queues are counted. To find another, type the '
+      + 'start of its name in the filter.', 'warn'));
+    filter.oninput = list.complete ? null : refreshNow;
+    table.show(queues.map((queue) => ({ ...queue, ...rates.ofQueue(queue.arn) })));
+  });
+  return [heading('Queues', `SQS endpoint ${status.gateway.url}`, isAdmin(status)
+    && button('Create queue…', () => createQueue(status.gateway), { class: 'solid good' })),
+  errors, summary, card('All queues', table.element, filter)];
 }

@@ -1,32 +1,27 @@
-// The ring: every peer at the position of its id, with its health.
+// The ring: every peer with its health, version and resources, and its place in the id space.
 import { call } from './api.js';
+import { rateMeter } from './chart.js';
 import { div, html, svg, update } from './dom.js';
-import { byName, count, duration, latency, shortName } from './format.js';
+import { bytes, count, duration, latency, shortName } from './format.js';
+import { openDialog, rowButton } from './forms.js';
+import { actionColumn, dataTable, filterInput, numberColumn, textColumn } from './table.js';
 import {
-  badge, card, code, heading, legend, loading, notice, poll, stats, table,
+  absent, badge, card, code, facts, heading, isAdmin, legend, loading, muted, notice, poll, stats,
+  toned,
 } from './widgets.js';
 
 const RADIUS = 170;
 const LABELS_MAX = 72;
-const DEPARTED_SHOWN_MS = 5 * 60e3;
 const HEALTH = {
-  ok: { label: 'healthy', tone: 'good' },
-  unreachable: { label: 'unreachable', tone: 'bad' },
-  gone: { label: 'gone', tone: 'warn' },
-  unknown: { label: 'not probed', tone: 'plain' },
+  ok: { label: 'healthy', tone: 'good', trouble: 0 },
+  unknown: { label: 'not probed', tone: 'plain', trouble: 0 },
+  left: { label: 'left', tone: 'warn', trouble: 1 },
+  'one-way': { label: 'one-way', tone: 'bad', trouble: 2 },
+  unreachable: { label: 'unreachable', tone: 'bad', trouble: 3 },
+  failed: { label: 'failed', tone: 'bad', trouble: 3 },
 };
 
-const seen = new Map();
-
-// Adds the peers that have recently left the ring, and sorts by id.
-function withDeparted(peers) {
-  for (const [id, peer] of seen) {
-    if (Date.now() - peer.seenAt > DEPARTED_SHOWN_MS) seen.delete(id);
-    else seen.set(id, { ...peer, health: 'gone', round_trip_us: undefined });
-  }
-  for (const peer of peers) seen.set(peer.id, { ...peer, seenAt: Date.now() });
-  return [...seen.values()].sort((a, b) => a.id.localeCompare(b.id));
-}
+const healthOf = (peer) => HEALTH[peer.health] ?? HEALTH.unknown;
 
 // Pushes sorted angles apart until the labels no longer overlap.
 function spreadAngles(angles, gap) {
@@ -63,7 +58,7 @@ function ringView(peers, members, self) {
   const labels = peers.length <= LABELS_MAX && spreadAngles(angles, crowded ? 4.5 : 22);
   const marks = peers.map((peer, i) => {
     const [cx, cy] = point(angles[i], RADIUS);
-    const { label, tone } = HEALTH[peer.health];
+    const { label, tone } = healthOf(peer);
     return svg('g', { class: peer.id === self ? 'info' : tone },
       svg('title', {}, `${peer.name}: ${label}`),
       labels && peerLabel(peer, angles[i], labels[i], crowded),
@@ -78,34 +73,86 @@ function ringView(peers, members, self) {
     svg('text', { class: 'muted', y: 24, 'text-anchor': 'middle' }, 'in the ring'), marks);
 }
 
-function peerTable(peers) {
-  const troubleFirst = (a, b) => (a.health === 'ok') - (b.health === 'ok') || byName(a, b);
-  return table([...peers].sort(troubleFirst), [
-    ['Peer', (peer) => [html('span', {}, peer.name), peer.zone && badge(peer.zone)]],
-    ['Health', (peer) => badge(HEALTH[peer.health].label, HEALTH[peer.health].tone)],
-    ['Address', (peer) => code(peer.addresses[0])],
-    ['Id', (peer) => code(peer.id.slice(0, 8))],
-    ['Round trip', (peer) => latency(peer.round_trip_us), 'number'],
-  ]);
+function forgetPeer(name) {
+  openDialog({
+    title: `Forget ${name}?`,
+    text: 'Do this if the peer will not return. It is then no longer reported as missing.',
+    verb: 'Forget',
+    dangerous: true,
+    async action() {
+      await call('forget-peer', { method: 'POST', query: { name } });
+      return `${name} was forgotten.`;
+    },
+  });
+}
+
+function peerColumns(status) {
+  return [
+    textColumn('Peer', (peer) => peer.name,
+      (peer) => [html('span', {}, peer.name), peer.zone && badge(peer.zone)]),
+    textColumn('Health', (peer) => healthOf(peer).label, (peer) => [
+      badge(healthOf(peer).label, healthOf(peer).tone),
+      'since_ms' in peer && muted(` ${duration(peer.since_ms)} ago`)]),
+    textColumn('Version', (peer) => peer.version ?? '', ({ version }) => (
+      version ? toned(version, version !== status.version && 'warn') : absent())),
+    numberColumn('Round trip', (peer) => peer.round_trip_us, latency),
+    numberColumn('CPU', (peer) => peer.load, (load) => `${count(load * 100)} %`),
+    numberColumn('Memory', (peer) => peer.memory_bytes, bytes),
+    numberColumn('Open files', (peer) => peer.open_files),
+    numberColumn('Uptime', (peer) => peer.uptime_ms, duration),
+    textColumn('Address', (peer) => peer.addresses[0] ?? '', (peer) => code(peer.addresses[0])),
+    textColumn('Gateway', (peer) => peer.gateway ?? '',
+      ({ gateway }) => (gateway ? code(gateway) : absent())),
+    isAdmin(status) && actionColumn(({ name, health }) => (
+      health === 'failed' && rowButton('Forget…', name, () => forgetPeer(name)))),
+  ];
+}
+
+function selfView(self) {
+  return facts([['Name', self.name], ['Id', code(self.id)], ['Zone', self.zone],
+    ['Addresses', code(self.addresses.join(', '))], ['State', self.state],
+    ['Uptime', duration(self.uptime_ms)], ['Links', count(self.links)],
+    ['Trees', count(self.groups)], ['Subscriptions', count(self.subscriptions)],
+    ['Your rights', self.rights.join(', ')]]);
 }
 
 export function ringPage({ status, signal }) {
-  const content = loading('ring');
+  const [summary, drawing, details] = [div('stack'), loading('id-space'), loading('self')];
+  const filter = filterInput('Filter peers');
+  const table = dataTable({
+    id: 'ring', columns: peerColumns(status), filter, trouble: (peer) => healthOf(peer).trouble,
+  });
+  const meter = rateMeter();
+  let [peers, resources] = [null, new Map()];
+  const showTable = () => peers
+    && table.show(peers.map((peer) => ({ ...resources.get(peer.id), ...peer })));
+
+  const resourceErrors = poll(signal, 5000, async () => {
+    const answer = await call('peers').finally(() => { resources = new Map(); });
+    const loadOf = meter(answer.peers.map((peer) => [peer.id, peer.cpu_seconds]));
+    resources = new Map(answer.peers.map((peer) => [peer.id, { ...peer, load: loadOf(peer.id) }]));
+    showTable();
+  });
   const errors = poll(signal, 3000, async () => {
     const [ring, self] = await Promise.all([call('ring?probe=true'), call('status')]);
-    const peers = withDeparted(ring.peers);
-    const having = (...states) => peers.filter((peer) => states.includes(peer.health)).length;
-    const missing = having('unreachable', 'gone');
-    update(content, div('stack',
-      !ring.complete && notice('The ring is too large to list completely.', 'warn'),
-      stats(['Healthy peers', count(having('ok'))],
-        ['Unreachable or gone', count(missing), missing && 'bad'],
-        ['Links of this peer', count(self.links)],
-        ['Local subscriptions', count(self.subscriptions)], ['Uptime', duration(self.uptime_ms)]),
-      div('columns reverse',
-        card('Id space', ringView(peers, ring.peers.length, self.id),
-          legend({ 'this peer': 'info', healthy: 'good', unreachable: 'bad', gone: 'warn' })),
-        card('Peers', peerTable(peers)))));
+    const present = new Set(ring.peers.map((peer) => peer.id));
+    const gone = (ring.gone ?? []).filter((peer) => !present.has(peer.id));
+    peers = [...ring.peers, ...gone.map((peer) => ({ ...peer, health: peer.reason }))]
+      .sort((a, b) => a.id.localeCompare(b.id));
+    const missing = peers.filter((peer) => healthOf(peer).trouble);
+    const tone = missing.some((peer) => healthOf(peer).tone === 'bad') ? 'bad' : 'warn';
+    update(summary, !ring.complete && notice('The ring could not be listed completely.', 'warn'),
+      stats(['Unreachable or gone', count(missing.length), missing.length && tone],
+        ['Healthy peers', count(peers.filter((peer) => peer.health === 'ok').length)],
+        ['Zones', count(new Set(ring.peers.map((peer) => peer.zone)).size)],
+        ['Links of this peer', count(self.links)]));
+    showTable();
+    update(drawing, ringView(peers, ring.peers.length, self.id));
+    update(details, selfView(self));
   });
-  return [heading('Ring', `Cluster ${status.cluster}, as ${status.name} sees it`), errors, content];
+  return [heading('Ring', `Cluster ${status.cluster}, as ${status.name} sees it`), errors, summary,
+    card('Peers', [table.element, resourceErrors], filter),
+    div('columns even', card('Id space', drawing,
+      legend({ 'this peer': 'info', healthy: 'good', failing: 'bad', left: 'warn' })),
+    card('This peer', details))];
 }

@@ -1,30 +1,23 @@
 // The live tail of a group. It subscribes only on request, because that changes the tree.
 import { groupPath, open, pause, readEvents } from './api.js';
 import { div, html, update } from './dom.js';
-import { clock, plural } from './format.js';
-import { badge, card, empty, messageView, muted, notice } from './widgets.js';
+import { eventView, matches } from './events.js';
+import { count } from './format.js';
+import { filterInput } from './table.js';
+import { badge, card, empty, notice } from './widgets.js';
 
-const EVENTS_SHOWN = 100;
+const EVENTS_SHOWN = 200;
+const EVENTS_KEPT = 2000; // for the filter to search
+const CHARACTERS_KEPT = 16e6;
 const REDRAW_MS = 100;
-
-function eventView(event) {
-  if (event.event === 'ended') return div('message', notice(event.message));
-  if (event.event !== 'message') {
-    const what = event.count ? `${plural(event.count, 'message')} lost` : 'Messages may be missing';
-    return div('message', notice(`${what}: ${event.cause.replace('_', ' ')}`, 'warn'));
-  }
-  const headers = (event.headers ?? [])
-    .map((header) => [header.key ?? header.key_base64, header.value ?? header.value_base64]);
-  return messageView([muted(clock(Date.now())), event.position && muted(`#${event.position}`),
-    event.payload_base64 && badge('Base64')], headers, event.payload ?? event.payload_base64);
-}
+const WILDCARD = /(^|\.)[*>](\.|@|$)/;
 
 // Reconnects until the signal aborts. Throws if the subscription is refused.
 async function follow(name, options, showState, showEvents) {
-  const headers = {};
+  const [headers, query] = [{}, { name: 'web console', pattern: WILDCARD.test(name) }];
   for (; !options.signal.aborted; await pause(1000)) {
     try {
-      const response = await open(`${groupPath(name)}/events`, { ...options, headers });
+      const response = await open(`${groupPath(name)}/events`, { ...options, headers, query });
       showState(badge('live', 'good'));
       for await (const events of readEvents(response)) {
         for (const { id } of events) if (id) headers['Last-Event-ID'] = id;
@@ -38,37 +31,73 @@ async function follow(name, options, showState, showEvents) {
   }
 }
 
-export function tailCard(name, groupToken, pageSignal) {
+export function tailCard(group, pageSignal) {
   const list = html('div', { id: 'tail', class: 'scroll', tabindex: 0 },
     empty('Not subscribed', 'Starting the tail makes this daemon a member of the group.'));
   const state = html('span', { id: 'tail-state', role: 'status' });
-  const button = html('button', { onclick: () => (running ? stop() : start()) }, 'Start tail');
-  let running = null;
+  const total = html('span', { id: 'tail-count', class: 'muted' });
+  const filter = filterInput('Filter the tail', { oninput: redraw });
+  const startButton = html('button', { onclick: () => (running ? stop() : start()) }, 'Start tail');
+  const pauseButton = html('button', { onclick: () => setPaused(!paused) }, 'Pause');
+  const tools = html('div', { class: 'row padded toolbar', hidden: true }, filter, pauseButton,
+    html('button', { onclick: clear }, 'Clear'), total);
+  let [running, paused, kept, received] = [null, false, [], 0];
 
-  function showEvents(events) {
-    if (events.length) list.querySelector('.empty')?.remove();
-    for (const { data } of events.slice(-EVENTS_SHOWN)) list.prepend(eventView(JSON.parse(data)));
+  function prepend(events) {
+    const shown = events.filter((event) => matches(event, filter.value)).slice(-EVENTS_SHOWN);
+    if (shown.length) list.querySelector('.empty')?.remove();
+    for (const event of shown) list.prepend(eventView(event, group.name));
     while (list.children.length > EVENTS_SHOWN) list.lastChild.remove();
+  }
+
+  function redraw() {
+    list.replaceChildren(kept.length ? empty('Nothing matches the filter')
+      : empty('No new messages yet', 'They appear here, the latest first.'));
+    prepend(kept);
+    update(total, `${count(received)} received`);
+  }
+
+  function showEvents(texts) {
+    const events = texts.map(({ data }) => (
+      { ...JSON.parse(data), size: data.length, seenAt: Date.now() }));
+    received += events.filter(({ event }) => event === 'message').length;
+    kept = [...kept, ...events].slice(-EVENTS_KEPT);
+    let room = CHARACTERS_KEPT;
+    kept = kept.slice(kept.findLastIndex(({ size }) => (room -= size) < 0) + 1);
+    update(total, `${count(received)} received`);
+    if (!paused) prepend(events);
+  }
+
+  function setPaused(wanted) {
+    paused = wanted;
+    update(pauseButton, paused ? 'Resume' : 'Pause');
+    if (!paused) redraw();
+  }
+
+  function clear() {
+    [kept, received] = [[], 0];
+    redraw();
   }
 
   function stop() {
     running?.abort();
     running = null;
     update(state, badge('stopped'));
-    update(button, 'Start tail');
+    update(startButton, 'Start tail');
   }
 
   function start() {
     running = new AbortController();
-    update(button, 'Stop tail');
-    update(list, empty('No messages yet', 'New messages appear here, the latest first.'));
-    const options = { groupToken: groupToken(), signal: running.signal };
-    follow(name, options, (shown) => update(state, shown), showEvents).catch((error) => {
+    tools.hidden = false;
+    update(startButton, 'Stop tail');
+    setPaused(false);
+    const options = { groupToken: group.token(), signal: running.signal };
+    follow(group.name, options, (shown) => update(state, shown), showEvents).catch((error) => {
       stop();
-      update(list, div('padded', notice(error.message)));
+      list.replaceChildren(div('empty', notice(error.message)));
     });
   }
 
   pageSignal.addEventListener('abort', stop);
-  return card('Live tail', list, div('row spread', state, button));
+  return card('Live tail', [tools, list], state, startButton);
 }

@@ -29,7 +29,7 @@ function layOut(nodes, above) {
 function draw(nodes, availableWidth, { label, above, edge, planned }) {
   const { placed, rows, depth } = layOut(nodes, above);
   const nodeWidth = pillWidth(nodes, planned);
-  const rowHeight = Math.max(24, 460 / rows);
+  const rowHeight = Math.max(24, Math.min(100, 460 / rows));
   const needed = 2 * MARGIN + nodeWidth + depth * (nodeWidth + LEVEL_GAP);
   const [width, height] = [Math.max(availableWidth, needed), rows * rowHeight + 2 * MARGIN];
   const step = Math.min(360, (width - 2 * MARGIN - nodeWidth) / depth || 0);

@@ -1,17 +1,20 @@
-// The building blocks that the pages share.
-import { pause } from './api.js';
+// The building blocks that the pages share. Forms, tables and charts have their own modules.
 import { div, html, update } from './dom.js';
 import { shorten } from './format.js';
 
-const BODY_CHARACTERS_MAX = 4000;
+const BODY_CHARACTERS_MAX = 2000;
+const SLOW_MS = 5000;
 
 export const muted = (text) => html('span', { class: 'muted' }, text);
+// On a phone, a table leaves out a cell that holds only this.
+export const absent = (text = '–') => html('span', { class: 'muted absent' }, text);
 export const code = (text) => html('code', {}, text);
 export const badge = (text, tone = 'plain') => html('span', { class: `badge ${tone}` }, text);
+export const toned = (text, tone) => html('span', { class: tone ? `toned ${tone}` : '' }, text);
 export const pageUrl = (page, name) => `#/${page}/${encodeURIComponent(name)}`;
 export const link = (page, name, text = name) => html('a', { href: pageUrl(page, name) }, text);
-export const submit = (text) => html('button', { class: 'solid good' }, text);
-export const loading = (id) => html('div', { id }, div('empty muted', 'Loading…'));
+export const loading = (id) => html('div', { id }, div('empty loading muted', 'Loading…'));
+export const isAdmin = (status) => status.rights.includes('admin');
 
 export function notice(text, tone = 'bad') {
   return html('p', { class: `notice ${tone}`, role: tone === 'bad' ? 'alert' : 'status' }, text);
@@ -29,13 +32,19 @@ export function heading(title, subtitle, ...actions) {
 
 export function card(title, content, ...actions) {
   return html('section', { class: 'card', 'aria-label': title },
-    div('row spread', html('h2', {}, title), actions), content);
+    div('row spread', html('h2', {}, title), div('row', actions)), content);
 }
 
-// Each item is [label, value, tone].
+// Each item is [label, value, tone], or false.
 export function stats(...items) {
-  return div('stats', items.map(([label, value, tone]) => (
+  return div('stats', items.filter(Boolean).map(([label, value, tone]) => (
     div(`card ${tone || ''}`, muted(label), html('strong', {}, value)))));
+}
+
+// Each item is [label, value]. Those without a value are left out.
+export function facts(items) {
+  return html('dl', {}, items.filter((item) => item?.[1])
+    .map(([label, value]) => [html('dt', {}, label), html('dd', {}, value)]));
 }
 
 export function legend(tones) {
@@ -43,79 +52,51 @@ export function legend(tones) {
     Object.entries(tones).map(([label, tone]) => html('span', { class: tone }, label)));
 }
 
-// Each column is [title, function that renders a row's cell, class].
-export function table(rows, columns) {
-  const titles = columns.map(([title, , kind]) => html('th', { class: kind }, title));
-  const cells = (row) => columns.map(([, cell, kind]) => html('td', { class: kind }, cell(row)));
-  return html('div', { class: 'scroll', tabindex: 0 }, html('table', {},
-    html('thead', {}, html('tr', {}, titles)),
-    html('tbody', {}, rows.map((row) => html('tr', {}, cells(row))))));
-}
-
 export function messageView(details, attributes, body) {
+  const text = html('pre', {}, body ? shorten(body, BODY_CHARACTERS_MAX) : muted('(empty)'));
+  const showAll = ({ target }) => {
+    update(text, body);
+    target.remove();
+  };
   return div('message',
     div('row', details,
-      attributes.map(([key, value]) => badge(shorten(`${key}: ${value}`, 200), 'info'))),
-    html('pre', {}, body ? shorten(body, BODY_CHARACTERS_MAX) : muted('(empty)')));
-}
-
-export function field(label, tag, attributes, ...children) {
-  return html('label', {}, label, html(tag, { autocomplete: 'off', ...attributes }, children));
-}
-
-// Shows the text that the action returns, or its error.
-export async function report(output, action) {
-  update(output);
-  try {
-    const text = await action();
-    update(output, text && notice(text, 'good'));
-  } catch (error) {
-    update(output, notice(error.message));
-  }
-}
-
-// Calls the action with the fields' values, one submission at a time.
-export function form(action, ...children) {
-  const output = div('');
-  const element = html('form', {}, html('fieldset', { class: 'stack' }, children, output));
-  element.onsubmit = async (event) => {
-    event.preventDefault();
-    if (element.hasAttribute('aria-busy')) return;
-    element.setAttribute('aria-busy', true);
-    await report(output, () => action(Object.fromEntries(new FormData(element))));
-    element.removeAttribute('aria-busy');
-  };
-  return element;
-}
-
-// Resolves to true if the user agrees. The focus starts on Cancel.
-export function confirmAction(question, consequence, verb) {
-  const dialog = html('dialog', { 'aria-label': question }, div('stack',
-    html('h2', {}, question), html('p', { class: 'muted' }, consequence),
-    div('row', html('button', { autofocus: true, onclick: () => dialog.close() }, 'Cancel'),
-      html('button', { class: 'solid bad', onclick: () => dialog.close('yes') }, verb))));
-  document.querySelector('main').append(dialog);
-  dialog.showModal();
-  return new Promise((resolve) => {
-    dialog.onclose = () => {
-      dialog.remove();
-      resolve(dialog.returnValue === 'yes');
-    };
-  });
-}
-
-// Refreshes until the signal aborts. Returns the element that shows the current error.
-export function poll(signal, intervalMs, refresh) {
-  const output = div('');
-  (async () => {
-    for (; !signal.aborted; await pause(intervalMs)) {
-      if (document.hidden) continue;
-      await refresh().then(() => update(output), (error) => update(output, notice(error.message)));
-    }
-  })();
-  return output;
+      attributes.map(([key, value]) => badge(shorten(`${key}: ${value}`, 200), 'info')),
+      body?.length > BODY_CHARACTERS_MAX
+        && html('button', { class: 'small', onclick: showAll }, 'Show all')),
+    text);
 }
 
 export function needsRight(right) {
   return empty('Not allowed', `Sign in with a token that has the ${right} right.`);
+}
+
+const refreshes = new EventTarget();
+
+// Makes every poll() refresh at once, as after a change.
+export const refreshNow = () => refreshes.dispatchEvent(new Event('refresh'));
+document.addEventListener('visibilitychange', refreshNow);
+
+// Refreshes until the signal aborts. Returns the element that shows the current error. The style
+// sheet dims whatever follows that element, because it is then out of date.
+export function poll(signal, intervalMs, refresh) {
+  const output = div('refresh-error');
+  (async () => {
+    await null; // lets the caller finish the page
+    while (!signal.aborted) {
+      let wake;
+      const woken = new Promise((resolve) => { wake = resolve; });
+      refreshes.addEventListener('refresh', wake);
+      if (!document.hidden) {
+        const slow = setTimeout(() => output.firstChild
+          || update(output, notice('Still waiting for the daemon’s answer…', 'warn')), SLOW_MS);
+        await refresh().then(() => update(output),
+          (error) => update(output, notice(error.message)));
+        clearTimeout(slow);
+      }
+      setTimeout(wake, intervalMs);
+      await woken;
+      refreshes.removeEventListener('refresh', wake);
+    }
+  })();
+  return output;
 }

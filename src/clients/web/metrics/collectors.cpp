@@ -1,12 +1,11 @@
 #include "clients/web/metrics/collectors.hpp"
 
-#include <ctime>
-#include <fstream>
+#include <algorithm>
 #include <set>
 #include <sys/statvfs.h>
 
-#include <unistd.h>
-
+#include "io/process_usage.hpp"
+#include "overlay/node/diagnostics/assessment.hpp"
 #include "storage/queue/api/arn.hpp"
 
 namespace canopy::clients::web {
@@ -21,11 +20,24 @@ void collect_node(Exposition& out, const NodeStatus& status) {
   out.gauge("ring_active", "1 if this peer is a full member of the ring.",
             status.state == NodeState::active ? 1 : 0);
   out.gauge("ring_leaves", "Ring neighbours in the leaf set.", status.leaves.size());
+  out.gauge("ring_leaves_max", "The size of a full leaf set.", status.leaf_set_size);
   out.gauge("ring_table_entries", "Peers in the routing table.", status.table_entries);
   out.gauge("links", "Open connections to other peers.", status.links);
   out.gauge("groups", "Groups whose tree includes this peer.", status.groups);
   out.gauge("subscriptions", "Subscriptions at this peer.", status.subscriptions);
   out.add_all(status.counters);
+}
+
+void collect_findings(Exposition& out, const std::vector<Finding>& findings) {
+  for (const std::string_view check : node::check_names) {
+    for (const auto severity : {Finding::Severity::warning, Finding::Severity::error}) {
+      const auto count = std::ranges::count_if(findings, [&](const Finding& finding) {
+        return finding.check == check && finding.severity == severity;
+      });
+      out.gauge("findings", "The problems that `canopy doctor` reports.", count,
+                {{"check", std::string(check)}, {"severity", to_string(severity)}});
+    }
+  }
 }
 
 void collect_actions(Exposition& out, const gateway::Statistics& statistics) {
@@ -57,10 +69,67 @@ void collect_queues(Exposition& out, const queue::Survey& survey) {
     out.gauge("queue_messages_delayed", "Messages that are not due yet.", queue.delayed, labels);
     out.gauge("queue_oldest_message_age_seconds", "Time since the oldest message was sent.",
               queue.oldest_age_ms / 1e3, labels);
+    out.counter("queue_messages_sent_total", "Messages that entered the queue.", queue.sent,
+                labels);
+    out.counter("queue_messages_received_total", "Messages given to receivers, including repeats.",
+                queue.received, labels);
+    out.counter("queue_messages_deleted_total", "Messages that receivers deleted.", queue.deleted,
+                labels);
     if (dead_letter_arns.contains(queue::arn_of(queue.name)))
       out.gauge("queue_dead_letters", "Visible messages in a dead-letter queue.", queue.visible,
                 labels);
   }
+}
+
+void collect_topics(Exposition& out, const topic::TrafficReport& report) {
+  using topic::Count;
+  out.gauge("topics_truncated", "1 if some topics are left out of the metrics.",
+            report.complete ? 0 : 1);
+  for (const topic::TopicTraffic& topic : report.topics) {
+    const Exposition::Labels labels{
+        {"account", topic.name.account}, {"region", topic.name.region}, {"topic", topic.name.name}};
+    out.counter("topic_messages_published_total", "Messages published to the topic.",
+                topic[Count::published], labels);
+    out.counter("topic_messages_delivered_total", "Deliveries to the topic's subscriptions.",
+                topic[Count::delivered], labels);
+    out.counter("topic_messages_filtered_total", "Deliveries that a filter policy skipped.",
+                topic[Count::filtered], labels);
+    out.counter("topic_messages_retried_total", "Deliveries of the topic that were retried.",
+                topic[Count::retried], labels);
+    out.counter("topic_messages_dropped_total",
+                "Failed deliveries of the topic that were discarded.", topic[Count::dropped],
+                labels);
+  }
+}
+
+void collect_logs(Exposition& out, const node::LogUsage& usage, const std::string& cluster) {
+  const auto labels_of = [&cluster](const auto& row) {
+    return Exposition::Labels{{"group", row.group.to_string(cluster)}, {"pool", row.pool}};
+  };
+  const auto add_log = [&](const node::LogUsage::Log& log) {
+    out.gauge("durable_group_bytes",
+              "Stored bytes. The empty group is the sum of the unnamed ones.", log.bytes,
+              labels_of(log));
+    out.gauge("durable_group_messages", "Stored messages, with the labels of the bytes.",
+              log.messages, labels_of(log));
+  };
+  const auto add_consumer = [&](const node::LogUsage::Consumer& consumer) {
+    Exposition::Labels labels = labels_of(consumer);
+    labels.push_back({"consumer", consumer.name});
+    out.gauge("consumer_lag_messages",
+              "Stored messages after a consumer's position. The empty consumer is the largest "
+              "value among the unnamed ones.",
+              consumer.behind, labels);
+    out.gauge("consumer_expired_messages", "Messages after a consumer's position that are gone.",
+              consumer.expired, labels);
+  };
+  out.gauge("durable_groups", "Durable groups whose logs this gateway serves.", usage.log_count);
+  out.gauge("durable_groups_unreadable", "1 if some logs could not be read for the metrics.",
+            usage.failed ? 1 : 0);
+  for (const node::LogUsage::Log& log : usage.logs) add_log(log);
+  add_log(usage.other_logs);
+  for (const node::LogUsage::Consumer& consumer : usage.consumers) add_consumer(consumer);
+  add_consumer(usage.other_consumers);
 }
 
 void collect_http(Exposition& out, const net::Traffic& traffic, const StreamCounts& streams,
@@ -87,11 +156,10 @@ void collect_http(Exposition& out, const net::Traffic& traffic, const StreamCoun
 }
 
 void collect_process(Exposition& out, const std::string& data_directory) {
-  out.counter("process_cpu_seconds_total", "Processor time used.",
-              static_cast<double>(std::clock()) / CLOCKS_PER_SEC);
-  double mapped_pages = 0, resident_pages = 0;
-  if (std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages)
-    out.gauge("process_resident_memory_bytes", "Memory in use.", resident_pages * ::getpagesize());
+  const node::ProcessUsage usage = node::process_usage();
+  out.counter("process_cpu_seconds_total", "Processor time used.", usage.cpu_ms / 1e3);
+  if (usage.memory_bytes != 0)
+    out.gauge("process_resident_memory_bytes", "Memory in use.", usage.memory_bytes);
   struct statvfs disk {};
   if (data_directory.empty() || ::statvfs(data_directory.c_str(), &disk) != 0) return;
   out.gauge("store_disk_size_bytes", "Size of the file system of --data.",

@@ -8,7 +8,9 @@
 #include "clients/web/metrics/exposition.hpp"
 #include "clients/web/pubsub/web_context.hpp"
 #include "gateway/aws/statistics.hpp"
+#include "gateway/log_usage.hpp"
 #include "storage/queue/handlers/survey.hpp"
+#include "storage/topic/state/traffic.hpp"
 
 namespace canopy::clients::web {
 
@@ -20,8 +22,11 @@ struct RouteCounts {
 using RequestCounts = std::map<std::string_view, RouteCounts>;
 
 void collect_node(Exposition& out, const NodeStatus& status);
+void collect_findings(Exposition& out, const std::vector<Finding>& findings);
 void collect_actions(Exposition& out, const gateway::Statistics& statistics);
 void collect_queues(Exposition& out, const queue::Survey& survey);
+void collect_topics(Exposition& out, const topic::TrafficReport& report);
+void collect_logs(Exposition& out, const node::LogUsage& usage, const std::string& cluster);
 void collect_http(Exposition& out, const net::Traffic& traffic, const StreamCounts& streams,
                   const RequestCounts& requests);
 // The data directory may be empty.

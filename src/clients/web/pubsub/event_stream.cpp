@@ -6,6 +6,7 @@
 #include <boost/json/value.hpp>
 #include <fmt/format.h>
 
+#include "base/option_value.hpp"
 #include "clients/web/pubsub/event_json.hpp"
 #include "io/clock.hpp"
 #include "io/http/http_text.hpp"
@@ -42,6 +43,8 @@ class EventStream final : public ConnectionSink,
     session->begin_stream("text/event-stream; charset=utf-8");
     session->take_connection(200, self);
     ++context_.counts.event_streams;
+    session_.list_as("events", format_endpoint(connection_->client()),
+                     [this] { return connection_->unsent(); });
     // The id lets a client resume even if it is disconnected before the first message.
     write_event(": subscribed\nretry: 1000\nid: " + format_position(subscription.position()));
     // A page sees an id only together with an event.

@@ -3,6 +3,7 @@
 #include <list>
 #include <utility>
 
+#include "base/option_value.hpp"
 #include "base/text.hpp"
 #include "clients/session/id_text.hpp"
 #include "clients/session/verbs.hpp"
@@ -35,6 +36,8 @@ class SocketSession final : public net::Protocol,
     if (!reader_) return;
     session.take_connection(101, shared_from_this());
     ++context_.counts.websockets;
+    session_.list_as("websocket", format_endpoint(connection_->client()),
+                     [this] { return connection_->unsent(); });
     reader_->read();
   }
 
@@ -167,7 +170,7 @@ class SocketSession final : public net::Protocol,
     Fields& fields = command.fields;
     const GroupName group =
         verb.has_group() ? read_group_name(fields.required_text("group")) : GroupName();
-    const std::string token = verb.has_group() ? read_group_token(fields) : "";
+    const std::string token = read_group_token(fields);
     session_.call(verb, group, token, fields, count_request(command));
   }
 
@@ -257,12 +260,6 @@ class SocketSession final : public net::Protocol,
 }  // namespace
 
 void serve_websocket(WebContext& context, HttpSession& session, const Client& client) {
-  if (!gateway::equal_ignoring_case(session.request().field("upgrade"), "websocket")) {
-    session.add_header("Upgrade", "websocket");
-    return session.respond(
-        failure(426, "invalid_request",
-                "this route needs a WebSocket client: the Upgrade header is missing"));
-  }
   std::make_shared<SocketSession>(context, session.connection(), client)->start(session);
 }
 

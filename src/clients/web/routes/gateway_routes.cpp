@@ -5,6 +5,8 @@
 #include <fmt/format.h>
 
 #include "base/text.hpp"
+#include "clients/session/group_subscription.hpp"
+#include "clients/web/pubsub/commands.hpp"
 #include "clients/web/routes/handlers.hpp"
 #include "gateway/aws/queue_url.hpp"
 #include "storage/queue/api/arn.hpp"
@@ -14,14 +16,27 @@ namespace {
 
 constexpr auto action_timeout = std::chrono::seconds(30);
 
-constexpr std::string_view console_actions[] = {"PeekMessage",
+constexpr std::string_view console_actions[] = {"CreateQueue",
+                                                "DeleteQueue",
+                                                "GetQueueAttributes",
+                                                "SetQueueAttributes",
+                                                "PeekMessage",
                                                 "SendMessage",
                                                 "PurgeQueue",
                                                 "StartMessageMoveTask",
                                                 "ListMessageMoveTasks",
+                                                "SNS.CreateTopic",
+                                                "SNS.DeleteTopic",
                                                 "SNS.ListTopics",
+                                                "SNS.GetTopicAttributes",
+                                                "SNS.SetTopicAttributes",
+                                                "SNS.GetTopicStats",
+                                                "SNS.Publish",
+                                                "SNS.Subscribe",
+                                                "SNS.Unsubscribe",
                                                 "SNS.ListSubscriptionsByTopic",
-                                                "SNS.GetTopicStats"};
+                                                "SNS.GetSubscriptionAttributes",
+                                                "SNS.SetSubscriptionAttributes"};
 
 GatewayQueues& required_gateway(const Backend& backend) {
   if (backend.gateway()) return *backend.gateway();
@@ -84,16 +99,18 @@ void post_storage_command(Exchange& exchange) {
 }
 
 void get_queues(Exchange& exchange) {
+  const std::string prefix = exchange.query.text("prefix").value_or("");
   exchange.query.refuse_unknown();
-  required_gateway(exchange.backend)
-      .survey([session = exchange.http](const GatewayQueues::SurveyOutcome& survey) {
-        session->respond(survey ? queues_result(*survey)
-                                : failure(503, "unavailable", survey.error().message));
-      });
+  GatewayQueues& queues = required_gateway(exchange.backend);
+  const auto respond = [session = exchange.http](const GatewayQueues::SurveyOutcome& survey) {
+    session->respond(survey ? queues_result(*survey)
+                            : failure(503, "unavailable", survey.error().message));
+  };
+  prefix.empty() ? queues.survey(respond) : queues.search(prefix, respond);
 }
 
 void post_gateway_action(Exchange& exchange) {
-  GatewayQueues& client = required_gateway(exchange.backend);
+  required_gateway(exchange.backend);
   if (std::ranges::find(console_actions, exchange.name) == std::end(console_actions))
     throw InvalidRequest(
         fmt::format("the action must be one of: {}", fmt::join(console_actions, ", ")));
@@ -103,13 +120,23 @@ void post_gateway_action(Exchange& exchange) {
     exchange.query.refuse("account", "must be twelve digits");
   if (region && (!is_valid_name(*region) || queue::is_hidden_region(*region)))
     exchange.query.refuse("region", "must be a name such as us-east-1");
+  exchange.accept_group_token();
+  const std::string group_token = read_group_token(exchange.query);
   exchange.query.refuse_unknown();
-  client.call({exchange.name, exchange.http->request().body, account.value_or(""),
-               region.value_or(""), action_timeout},
-              [session = exchange.http](unsigned status, std::string body) {
-                session->respond(
-                    Response{status, "application/json", body.empty() ? "{}" : std::move(body)});
-              });
+  const auto run = [&hub = exchange.backend.hub, session = exchange.http, action = exchange.name,
+                    account, region](error_code refusal) {
+    if (!hub.queues) refusal = errc::shutting_down;
+    if (refusal) return session->respond(failure(refusal));
+    hub.queues->call({action, session->request().body, account.value_or(""), region.value_or(""),
+                      action_timeout},
+                     [session](unsigned status, std::string body) {
+                       session->respond(Response{status, "application/json",
+                                                 body.empty() ? "{}" : std::move(body)});
+                     });
+  };
+  // The topic will publish with the daemon's rights, which an HTTP client does not have.
+  const auto group = subscribed_group(exchange.name, exchange.http->request().body);
+  group ? exchange.session.check_sender(*group, group_token, run) : run({});
 }
 
 }  // namespace canopy::clients::web

@@ -53,6 +53,7 @@ void post_batch(Exchange& exchange);
 void post_request(Exchange& exchange);
 void get_events(Exchange& exchange);
 void get_websocket(Exchange& exchange);
+void get_control_socket(Exchange& exchange);
 
 // gateway_routes.cpp
 void get_queues(Exchange& exchange);

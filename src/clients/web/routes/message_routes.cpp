@@ -1,9 +1,11 @@
 // The routes that publish and subscribe.
 #include "base/text/wildcard.hpp"
+#include "clients/web/pubsub/control_socket.hpp"
 #include "clients/web/pubsub/event_stream.hpp"
 #include "clients/web/pubsub/publishing.hpp"
 #include "clients/web/pubsub/socket_session.hpp"
 #include "clients/web/routes/handlers.hpp"
+#include "io/http/http_text.hpp"
 
 namespace canopy::clients::web {
 namespace {
@@ -25,6 +27,13 @@ PublishCommand publish_parameters(Exchange& exchange) {
   PublishCommand command = read_publish(exchange.name, exchange.query);
   exchange.query.refuse_unknown();
   return command;
+}
+
+void require_upgrade(Exchange& exchange) {
+  exchange.query.refuse_unknown();
+  if (gateway::equal_ignoring_case(exchange.http->request().field("upgrade"), "websocket")) return;
+  exchange.http->add_header("Upgrade", "websocket");
+  throw InvalidRequest("this route needs a WebSocket client: the Upgrade header is missing", 426);
 }
 
 }  // namespace
@@ -69,8 +78,13 @@ void get_events(Exchange& exchange) {
 }
 
 void get_websocket(Exchange& exchange) {
-  exchange.query.refuse_unknown();
+  require_upgrade(exchange);
   serve_websocket(exchange.backend, *exchange.http, exchange.session.client());
+}
+
+void get_control_socket(Exchange& exchange) {
+  require_upgrade(exchange);
+  serve_control_socket(exchange.backend, *exchange.http, exchange.session.client());
 }
 
 }  // namespace canopy::clients::web

@@ -1,5 +1,6 @@
 // /healthz, /readyz and /metrics.
 #include "base/text/excerpt.hpp"
+#include "clients/session/health.hpp"
 #include "clients/web/routes/handlers.hpp"
 #include "io/http/tls_context.hpp"
 
@@ -17,17 +18,36 @@ Response metrics_response(const Exposition& metrics) {
   return {200, "text/plain; version=0.0.4; charset=utf-8", metrics.text()};
 }
 
-void respond_with_gateway_metrics(GatewayQueues& client,
+// A scrape whose parts are gathered at the same time.
+struct Scrape {
+  void part_done() {
+    if (--parts == 0) session->respond(metrics_response(out));
+  }
+
+  std::shared_ptr<HttpSession> session;
+  Exposition out;
+  int parts = 3;
+};
+
+void respond_with_gateway_metrics(GatewayQueues& client, const std::string& cluster,
                                   const std::shared_ptr<HttpSession>& session, Exposition metrics) {
   metrics.add_all(client.counters());
   collect_actions(metrics, client.statistics());
+  const auto scrape = std::make_shared<Scrape>(Scrape{session, std::move(metrics)});
   const bool writable = client.problem().empty();
-  client.survey([session, writable,
-                 out = std::move(metrics)](const GatewayQueues::SurveyOutcome& survey) mutable {
-    out.gauge("store_healthy", "1 if the queue store answers and accepts writes.",
-              writable && survey ? 1 : 0);
-    if (survey) collect_queues(out, *survey);
-    session->respond(metrics_response(out));
+  client.survey([scrape, writable](const GatewayQueues::SurveyOutcome& survey) {
+    scrape->out.gauge("store_healthy", "1 if the queue store answers and accepts writes.",
+                      writable && survey ? 1 : 0);
+    if (survey) collect_queues(scrape->out, *survey);
+    scrape->part_done();
+  });
+  client.topic_traffic([scrape](const topic::TrafficReport* report) {
+    if (report != nullptr) collect_topics(scrape->out, *report);
+    scrape->part_done();
+  });
+  client.log_usage([scrape, cluster](const node::LogUsage* usage) {
+    if (usage != nullptr) collect_logs(scrape->out, *usage, cluster);
+    scrape->part_done();
   });
 }
 
@@ -41,30 +61,31 @@ void get_health(Exchange& exchange) {
 }
 
 void get_readiness(Exchange& exchange) {
-  Backend& backend = exchange.backend;
-  backend.hub.node.async_status(
-      [&backend, session = exchange.http](error_code error, const NodeStatus& status) {
-        session->respond(probe_result(readiness_problem(backend.hub, error, status)));
-      });
+  assess(exchange.backend.hub, node::Effort::none,
+         [session = exchange.http](error_code error, const node::Health& health) {
+           session->respond(probe_result(error ? error.message() : health.assessment.not_ready));
+         });
 }
 
 void get_metrics(Exchange& exchange) {
   Backend& backend = exchange.backend;
-  backend.hub.node.async_status(
-      [&backend, session = exchange.http](error_code error, const NodeStatus& status) {
-        Exposition out;
-        out.gauge("ready", "1 if /readyz succeeds.",
-                  readiness_problem(backend.hub, error, status).empty() ? 1 : 0);
-        if (!error) collect_node(out, status);
-        collect_process(out, backend.data_directory);
-        collect_http(out, backend.listener->traffic(), backend.counts, backend.requests);
-        if (backend.hub.nats) out.add_all(backend.hub.nats->counters());
-        if (const gateway::TlsContext* tls = backend.listener->tls())
-          out.gauge("http_certificate_expiry_timestamp_seconds", "When --http-certificate expires.",
-                    tls->expiry());
-        if (!backend.gateway()) return session->respond(metrics_response(out));
-        respond_with_gateway_metrics(*backend.gateway(), session, std::move(out));
-      });
+  assess(backend.hub, node::Effort::background,
+         [&backend, session = exchange.http](error_code error, const node::Health& health) {
+           Exposition out;
+           out.gauge("ready", "1 if /readyz succeeds.",
+                     !error && health.assessment.not_ready.empty() ? 1 : 0);
+           if (!error) collect_node(out, health.status);
+           if (!error) collect_findings(out, health.assessment.findings);
+           collect_process(out, backend.data_directory);
+           collect_http(out, backend.listener->traffic(), backend.counts, backend.requests);
+           if (backend.hub.nats) out.add_all(backend.hub.nats->counters());
+           if (const gateway::TlsContext* tls = backend.listener->tls())
+             out.gauge("http_certificate_expiry_timestamp_seconds",
+                       "When --http-certificate expires.", tls->expiry());
+           if (!backend.gateway()) return session->respond(metrics_response(out));
+           respond_with_gateway_metrics(*backend.gateway(), backend.hub.cluster, session,
+                                        std::move(out));
+         });
 }
 
 }  // namespace canopy::clients::web

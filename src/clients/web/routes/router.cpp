@@ -39,6 +39,7 @@ std::vector<HttpRoute> list_routes() {
       {"POST", "/v1/groups/{name}/batch", RouteKind::api, Rights::publish, post_batch},
       {"POST", "/v1/groups/{name}/requests", RouteKind::api, Rights::publish, post_request},
       {"GET", "/v1/ws", RouteKind::stream, Rights::none, get_websocket},  // checks each command
+      {"GET", "/v1/control", RouteKind::stream, Rights::none, get_control_socket},  // likewise
       {"GET", "/v1/queues", RouteKind::api, Rights::read, get_queues},
       {"GET", "/v1/placement", RouteKind::api, Rights::read, get_placement},
       {"GET", "/v1/storage", RouteKind::api, Rights::read, get_storage},
@@ -46,7 +47,7 @@ std::vector<HttpRoute> list_routes() {
       {"POST", "/v1/gateway/{name}", RouteKind::api, Rights::admin, post_gateway_action},
   };
   for (const Verb& verb : all_verbs())
-    routes.push_back({verb.kind == Verb::Kind::changes_group ? "POST" : "GET",
+    routes.push_back({verb.changes() ? "POST" : "GET",
                       (verb.has_group() ? "/v1/groups/{name}/" : "/v1/") + std::string(verb.name),
                       RouteKind::api, verb.rights, nullptr, &verb});
   return routes;
@@ -67,10 +68,8 @@ Fields read_query(std::string_view query) {
 }
 
 void call_verb(const Verb& verb, Exchange& exchange) {
-  if (!verb.has_group())
-    return exchange.session.call(verb, {}, {}, exchange.query, exchange.responder());
   exchange.accept_group_token();
-  const GroupName group = read_group_name(exchange.name);
+  const GroupName group = verb.has_group() ? read_group_name(exchange.name) : GroupName();
   exchange.session.call(verb, group, read_group_token(exchange.query), exchange.query,
                         exchange.responder());
 }

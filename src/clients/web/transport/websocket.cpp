@@ -32,6 +32,7 @@ class BeastStream {
 
   executor_type get_executor() noexcept { return executor_; }
   Connection& connection() { return *connection_; }
+  const std::string& close_frame() const { return close_frame_; }
 
   void wake() {
     if (retry_) std::exchange(retry_, nullptr)();
@@ -54,11 +55,12 @@ class BeastStream {
   std::size_t write_some(const Buffers& buffers) {
     std::string bytes(asio::buffer_size(buffers), '\0');
     asio::buffer_copy(asio::buffer(bytes), buffers);
-    connection_->write(bytes);
-    // No frame may follow a close frame.
+    // The reader sends a close frame, once it knows the reason.
     if (bytes.starts_with(
             static_cast<char>(final_frame_bit | static_cast<unsigned>(Opcode::close))))
-      connection_->finish();
+      close_frame_ = bytes;
+    else
+      connection_->write(bytes);
     return bytes.size();
   }
   template <class Buffers>
@@ -92,7 +94,9 @@ class BeastStream {
     asio::post(stream.get_executor(),
                [done = std::forward<Handler>(handler)]() mutable { done(error_code()); });
   }
-  friend void beast_close_socket(BeastStream& stream) { stream.connection_->finish(); }
+  friend void beast_close_socket(BeastStream& stream) {
+    if (stream.close_frame_.empty()) stream.connection_->finish();
+  }
 
  private:
   template <class Handler>
@@ -104,13 +108,14 @@ class BeastStream {
   const std::shared_ptr<Connection> connection_;
   const net::BurstExecutor executor_ = net::BurstExecutor::on(connection_->executor());
   std::function<void()> retry_;
+  std::string close_frame_;
 };
 
 class BeastReader final : public WebSocketReader, public std::enable_shared_from_this<BeastReader> {
  public:
   BeastReader(const std::shared_ptr<Connection>& connection, std::size_t bytes_max, Handler handler)
       : stream_(connection), bytes_max_(bytes_max), handler_(std::move(handler)) {
-    stream_.read_message_max(0);  // Beast's own refusal would not name the limit
+    stream_.read_message_max(bytes_max);
   }
 
   bool handshake(const gateway::Request& request) {
@@ -133,18 +138,34 @@ class BeastReader final : public WebSocketReader, public std::enable_shared_from
  private:
   void received(error_code error) {
     Connection& connection = stream_.next_layer().connection();
-    if (error || !connection.is_open()) return connection.finish();
-    if (message_.size() > bytes_max_)
-      return close_websocket(
-          connection, CloseCode::too_large,
-          fmt::format("the message is too long: the limit is {} bytes (--limit-http-request)",
-                      bytes_max_));
+    if (!connection.is_open()) return connection.finish();
+    if (error) return close(error);
     reading_ = false;
     if (!stream_.is_message_done()) return read();
     // The handler may start the next read, which needs an empty buffer.
     const beast::flat_buffer message = std::exchange(message_, {});
     handler_({static_cast<const char*>(message.data().data()), message.size()},
              stream_.got_binary());
+  }
+
+  // Beast's close frames have a code, but no reason.
+  void close(error_code error) {
+    constexpr std::size_t bare_frame_size = 4;
+    constexpr std::size_t reason_bytes_max = 123;
+    Connection& connection = stream_.next_layer().connection();
+    const std::string& frame = stream_.next_layer().close_frame();
+    if (error == beast::websocket::error::closed || frame.size() != bare_frame_size) {
+      if (!frame.empty()) connection.write(frame);
+      return connection.finish();
+    }
+    const auto code = static_cast<CloseCode>(static_cast<unsigned char>(frame[2]) << 8 |
+                                             static_cast<unsigned char>(frame[3]));
+    close_websocket(
+        connection, code,
+        code == CloseCode::too_large
+            ? fmt::format("the message is too long: the limit is {} bytes (--limit-http-request)",
+                          bytes_max_)
+            : error.message().substr(0, reason_bytes_max));
   }
 
   beast::websocket::stream<BeastStream, /*deflateSupported=*/false> stream_;

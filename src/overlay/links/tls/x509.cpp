@@ -12,44 +12,23 @@
 #include <openssl/x509v3.h>
 
 #include "base/text.hpp"
-#include "base/text_reader.hpp"
-#include "base/user_file.hpp"
+#include "io/pem_file.hpp"
 
 namespace canopy::net {
 namespace {
 
-constexpr std::size_t pem_file_bytes_max = std::size_t{16} << 20;
-
 // OpenSSL's default would block while it asks the terminal.
 int no_passphrase(char*, int, int, void*) { return -1; }
 
-// OpenSSL silently skips a block with a damaged first line, which would lose a CA or a
-// revocation list. Indentation is therefore removed, and unbalanced markers are an error.
-std::string normalize_pem(const std::string& text) {
-  TextLines lines(text);
-  std::string normalized;
-  bool in_block = false;
-  while (const auto raw = lines.next()) {
-    const std::string_view line = trim_blanks(*raw);
-    if (line.empty()) continue;
-    if (line.starts_with("-----BEGIN") || line.starts_with("-----END")) {
-      if (line.starts_with("-----END") != in_block || !line.ends_with("-----"))
-        throw std::runtime_error("its BEGIN and END lines do not match");
-      in_block = !in_block;
-    }
-    normalized.append(line).push_back('\n');
-  }
-  if (in_block) throw std::runtime_error("it ends in the middle of a PEM block");
-  return normalized;
-}
-
-OpenSslPtr<BIO> open_pem(const std::string& path) {
-  std::string text;
+std::string read_normalized_pem(const std::string& path) {
   try {
-    text = normalize_pem(read_text_file(path, pem_file_bytes_max));
+    return normalize_pem(read_pem_text(path));
   } catch (const std::runtime_error& error) {
     throw std::runtime_error(fmt::format("cannot read {}: {}", path, error.what()));
   }
+}
+
+OpenSslPtr<BIO> open_pem(const std::string& path, const std::string& text) {
   ERR_clear_error();
   OpenSslPtr<BIO> input(BIO_new(BIO_s_mem()));
   require_openssl(input && BIO_write(input.get(), text.data(), static_cast<int>(text.size())) >= 0,
@@ -61,7 +40,7 @@ OpenSslPtr<BIO> open_pem(const std::string& path) {
 template <class T>
 std::vector<OpenSslPtr<T>> read_pem_items(const std::string& path, const char* kind,
                                           T* (*read)(BIO*, T**, pem_password_cb*, void*)) {
-  const auto input = open_pem(path);
+  const auto input = open_pem(path, read_normalized_pem(path));
   std::vector<OpenSslPtr<T>> items;
   while (T* item = read(input.get(), nullptr, no_passphrase, nullptr)) items.emplace_back(item);
   require_openssl(ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE,
@@ -120,10 +99,13 @@ std::vector<OpenSslPtr<X509_CRL>> read_revocation_lists(const std::string& path)
 }
 
 OpenSslPtr<EVP_PKEY> read_private_key(const std::string& path) {
+  const std::string text = read_normalized_pem(path);
   OpenSslPtr<EVP_PKEY> key(
-      PEM_read_bio_PrivateKey(open_pem(path).get(), nullptr, no_passphrase, nullptr));
+      PEM_read_bio_PrivateKey(open_pem(path, text).get(), nullptr, no_passphrase, nullptr));
   ERR_clear_error();
-  if (!key) throw std::runtime_error(path + " contains no unencrypted private key in PEM format");
+  if (!key)
+    throw std::runtime_error(fmt::format("{} contains no unencrypted private key in PEM format: {}",
+                                         path, why_no_private_key(text)));
   return key;
 }
 

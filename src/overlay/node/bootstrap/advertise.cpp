@@ -94,6 +94,20 @@ std::vector<Endpoint> advertised(const std::vector<std::string>& given, const En
   return addresses;
 }
 
+Endpoint reachable_address(const Endpoint& listening, const std::vector<std::string>& advertised) {
+  boost::system::error_code not_numeric;
+  const ip::address bound = ip::make_address(listening.host, not_numeric);
+  if (not_numeric || !bound.is_unspecified()) return listening;
+  for (const std::string& text : advertised) {
+    const auto endpoint = parse_endpoint(text);
+    if (!endpoint) continue;
+    const ip::address address = ip::make_address(endpoint->host, not_numeric);
+    if (not_numeric || (!address.is_unspecified() && (address.is_v4() || bound.is_v6())))
+      return {endpoint->host, listening.port};
+  }
+  return {bound.is_v6() ? "::1" : "127.0.0.1", listening.port};
+}
+
 bool is_loopback(const Endpoint& endpoint) {
   boost::system::error_code not_numeric;
   return endpoint.host == "localhost" || ip::make_address(endpoint.host, not_numeric).is_loopback();

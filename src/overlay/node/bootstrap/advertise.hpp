@@ -16,6 +16,10 @@ namespace canopy::node {
 std::vector<Endpoint> advertised(const std::vector<std::string>& given, const Endpoint& listening,
                                  const std::vector<std::string>& seeds);
 
+// The address under which clients reach a listener: its own, unless that is a wildcard. The host is
+// then taken from the addresses that the peer advertises.
+Endpoint reachable_address(const Endpoint& listening, const std::vector<std::string>& advertised);
+
 // Whether the host is "localhost" or a numeric loopback address.
 bool is_loopback(const Endpoint& endpoint);
 

@@ -23,7 +23,8 @@ bool is_self(boost::system::error_code error) { return error == errc::denied; }
 
 // Somebody is there and says why it cannot be now.
 bool is_refusal(boost::system::error_code error) {
-  return error.category() == error_category() && error != errc::protocol;
+  return error.category() == error_category() && error != errc::protocol &&
+         error != errc::timed_out;
 }
 
 double in_seconds(Duration span) { return std::chrono::duration<double>(span).count(); }

@@ -42,26 +42,27 @@ void NeighborWatch::update() {
 
 void NeighborWatch::added(const PeerDescriptor& peer) {
   std::erase_if(absent_, [&](const Absent& absent) { return absent.peer.id == peer.id; });
+  gone_.returned(peer);
   log::info("{}: {} joined", links_.self().peer.name, neighbor_label(peer));
 }
 
 void NeighborWatch::removed(const PeerDescriptor& peer) {
   const std::string& self = links_.self().peer.name;
   const std::string label = neighbor_label(peer);
-  bool dead = false;
+  const MonoTime now = net::mono_now();
   if (pastry_.counters().departures != departures_) {
     log::info("{}: {} left", self, label);
+    gone_.add(peer, GonePeer::Reason::left, now);
   } else if (pastry_.counters().replaced != replacements_) {
     log::info("{}: {} restarted", self, label);
   } else if (pastry_.leaf_set().would_take(peer.id)) {
     log::warn("{}: {} does not answer and is declared dead", self, label);
-    dead = true;
+    gone_.add(peer, GonePeer::Reason::failed, now);
   } else {
     return log::debug("{}: {} is replaced by a closer peer", self, label);
   }
   if (absent_.size() == absent_max) absent_.erase(absent_.begin());
-  const MonoTime now = net::mono_now();
-  absent_.push_back({peer, dead, now, now + pause_min});
+  absent_.push_back({peer, now, now + pause_min});
 }
 
 void NeighborWatch::stop() {
@@ -105,17 +106,11 @@ void NeighborWatch::call_ended(const Id& id, boost::system::error_code error, Pe
   const Duration away = now - absent->since;
   absent->next_call = now + std::clamp(away / 20, pause_min, pause_max);
   const bool address_reused = error == errc::wrong_cluster || (peer && peers_.id(peer) != id);
+  if (peer && peers_.id(peer) != id) gone_.returned(peers_[peer]);
   if (address_reused || away > memory || (peer && ++absent->meetings == meetings_max))
     absent_.erase(absent);
   schedule();
   if (peer) found_(peer);
-}
-
-std::vector<PeerDescriptor> NeighborWatch::dead() const {
-  std::vector<PeerDescriptor> peers;
-  for (const Absent& absent : absent_)
-    if (absent.dead) peers.push_back(absent.peer);
-  return peers;
 }
 
 void NeighborWatch::collect_peers(std::vector<PeerRef>& in_use) const {

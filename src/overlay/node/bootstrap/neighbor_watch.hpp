@@ -9,6 +9,7 @@
 
 #include "io/timer_queue.hpp"
 #include "overlay/links/links.hpp"
+#include "overlay/node/bootstrap/gone_peers.hpp"
 #include "overlay/pastry/pastry.hpp"
 
 namespace canopy::node {
@@ -26,8 +27,7 @@ class NeighborWatch {
   void update();
   void stop();
 
-  // Neighbours that were declared dead in the last day and have not returned.
-  std::vector<PeerDescriptor> dead() const;
+  GonePeers& gone() noexcept { return gone_; }
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
@@ -39,7 +39,6 @@ class NeighborWatch {
 
   struct Absent {
     PeerDescriptor peer;
-    bool dead = false;
     MonoTime since;
     MonoTime next_call;  // `never` during a call
     unsigned meetings = 0;
@@ -60,6 +59,7 @@ class NeighborWatch {
   // Pastry's counters before the last input, which show why a neighbour was removed.
   std::uint64_t departures_ = 0;
   std::uint64_t replacements_ = 0;
+  GonePeers gone_;
   std::vector<Absent> absent_;  // oldest first
   TimerQueue::Entry timer_ = TimerQueue::none;
 };

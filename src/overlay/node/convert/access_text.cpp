@@ -16,6 +16,7 @@
 #include "base/text_reader.hpp"
 #include "base/user_file.hpp"
 #include "io/entropy.hpp"
+#include "io/piped_file.hpp"
 #include "overlay/node/convert/values.hpp"
 
 namespace canopy {
@@ -205,7 +206,7 @@ scribe::TokenKey token_key(std::string_view token) {
 TokenText read_token(const std::string& path) {
   try {
     const std::string resolved = resolve_user_path(path, std::getenv("HOME"));
-    return checked(read_file(resolved, token_bytes_max, FileKind::any), path);
+    return checked(net::read_piped_file(resolved, token_bytes_max), path);
   } catch (const std::runtime_error& error) {
     return {{}, fmt::format("cannot read the token in {}: {}", path, error.what())};
   }

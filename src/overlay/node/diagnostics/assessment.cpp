@@ -1,10 +1,13 @@
 #include "overlay/node/diagnostics/assessment.hpp"
 
 #include <algorithm>
+#include <map>
 
 #include <fmt/core.h>
 
+#include "base/option_value.hpp"
 #include "overlay/links/tls/x509.hpp"
+#include "overlay/node/diagnostics/gateway_assessment.hpp"
 
 namespace canopy {
 
@@ -32,12 +35,55 @@ constexpr std::uintmax_t disk_reserve_max = 256U << 20;  // below the reserve, q
 constexpr const char* renew_remedy =
     "Install a new certificate (canopy ca issue DIR NAME --renew) and send SIGHUP to the daemon.";
 
+constexpr const char* forget_remedy =
+    "If a peer is dead for good or was excluded, run `canopy ring --forget NAME`.";
+
+std::string readiness_problem(const NodeFacts& facts) {
+  if (facts.daemon.stopping) return "the daemon is shutting down";
+  if (facts.state == NodeState::active) return facts.gateway ? facts.gateway->problem : "";
+  return fmt::format("this peer is not a member of the ring: it is {}", to_string(facts.state));
+}
+
 Finding assess_ring(const NodeFacts& facts) {
-  if (facts.active)
+  if (facts.daemon.stopping || facts.state > NodeState::active)
+    return {"ring", Severity::error, "the daemon is shutting down", "Start it again."};
+  if (facts.state == NodeState::active)
     return {"ring", Severity::ok, fmt::format("active, with {} neighbour(s)", facts.neighbors)};
   return {"ring", Severity::error, "this peer has not joined a ring",
           "Check --join. An existing cluster needs one reachable seed, and a new one needs a "
           "majority of its seeds."};
+}
+
+// A peer cannot tell a split from the failure of other hosts. It assumes a crash only for a single
+// peer whose host refuses connections, because a firewall can also do that for many.
+bool may_be_split(const NodeFacts& facts) {
+  if (facts.failed.size() > 1) return true;
+  const bool alone = facts.state == NodeState::active && facts.neighbors == 0;
+  return std::ranges::any_of(facts.peers, [alone](const PeerFacts& peer) {
+    if (peer.role == PeerFacts::Role::failed) return peer.outcome != PeerOutcome::closed;
+    return alone && peer.outcome == PeerOutcome::unreachable;
+  });
+}
+
+void assess_split(const NodeFacts& facts, Findings& findings) {
+  std::string names;
+  for (const PeerDescriptor& peer : facts.failed)
+    names += fmt::format("{}'{}' ({})", names.empty() ? "" : ", ", peer.name,
+                         peer.addresses.empty() ? "" : format_endpoint(peer.addresses.front()));
+  if (may_be_split(facts)) {
+    findings.push_back(
+        {"split", Severity::error,
+         names.empty()
+             ? "the ring may be split: this peer is alone, and cannot reach a seed"
+             : fmt::format("the ring is split, or peers are down: this peer has lost {}", names),
+         fmt::format("Repair the network or start the peers; the ring then merges by itself. {}",
+                     forget_remedy)});
+  } else if (!names.empty() &&
+             std::ranges::count(facts.peers, PeerFacts::Role::failed, &PeerFacts::role) == 0) {
+    findings.push_back({"outbound", Severity::warning,
+                        fmt::format("former neighbour {} has failed", names),
+                        fmt::format("Start it again. {}", forget_remedy)});
+  }
 }
 
 void assess_answer(const NodeFacts& facts, const PeerFacts& peer, Findings& findings) {
@@ -70,21 +116,33 @@ void assess_answer(const NodeFacts& facts, const PeerFacts& peer, Findings& find
 }
 
 void assess_peer(const NodeFacts& facts, const PeerFacts& peer, Findings& findings) {
-  const auto outbound = [&](Severity severity, const char* remedy) {
+  const auto outbound = [&](Severity severity, const std::string& remedy) {
     findings.push_back({"outbound", severity,
                         fmt::format("cannot connect to {}: {}", peer.label, peer.error), remedy});
   };
   switch (peer.outcome) {
+    case PeerOutcome::busy:
     case PeerOutcome::self: return;
     case PeerOutcome::answered: return assess_answer(facts, peer, findings);
+    case PeerOutcome::closed:
     case PeerOutcome::unreachable:
-      return outbound(peer.is_neighbor || !facts.active ? Severity::error : Severity::warning,
+      if (peer.role == PeerFacts::Role::failed)
+        return outbound(
+            Severity::warning,
+            fmt::format(
+                "Start it again. If it is running, a firewall has split it from the ring. {}",
+                forget_remedy));
+      return outbound(peer.role == PeerFacts::Role::neighbor || facts.state != NodeState::active
+                          ? Severity::error
+                          : Severity::warning,
                       "Check that it is running, that its address is correct, and that no firewall "
                       "blocks the port.");
     case PeerOutcome::refused:
       return outbound(
           Severity::error,
-          "Read that peer's log, and compare the names and --tls options of both peers.");
+          fmt::format(
+              "Read that peer's log, and compare the names and --tls options of both peers. {}",
+              forget_remedy));
     case PeerOutcome::other_cluster:
       return outbound(
           Severity::error,
@@ -102,9 +160,10 @@ void assess_peers(const NodeFacts& facts, Findings& findings) {
   const auto answered = std::ranges::count(facts.peers, PeerOutcome::answered, &PeerFacts::outcome);
   const auto confirm = [&](const std::string& check, const std::string& result) {
     if (std::ranges::count(findings, check, &Finding::check) != 0) return;
+    const char* none =
+        facts.neighbors == 0 ? "no other peer to check with" : "no neighbour has answered yet";
     findings.push_back({check, Severity::ok,
-                        answered == 0 ? "no other peer to check with"
-                                      : fmt::format("{} peer(s) {}", answered, result)});
+                        answered == 0 ? none : fmt::format("{} peer(s) {}", answered, result)});
   };
   confirm("outbound", "accept connections from this peer");
   confirm("inbound", "can connect to this peer");
@@ -125,6 +184,47 @@ Finding assess_disk(const FileFacts& files) {
   if (available >= 4 * reserve) return {"disk", Severity::ok, message};
   return {"disk", available < reserve ? Severity::error : Severity::warning, message,
           "Free some space or enlarge the volume. Queues refuse messages when it is nearly full."};
+}
+
+void assess_listeners(const NodeFacts& facts, Findings& findings) {
+  for (const auto& [option, expiry] : facts.daemon.certificates) {
+    if (expiry >= facts.now + expiry_warning) continue;
+    const bool expired = expiry < facts.now;
+    findings.push_back({"certificate", expired ? Severity::error : Severity::warning,
+                        fmt::format("the certificate of {} {} at {}", option,
+                                    expired ? "expired" : "expires", net::format_utc(expiry)),
+                        "Install a new certificate and send SIGHUP to the daemon."});
+  }
+}
+
+// The usual remedy includes deleting the group, which is bad advice while the log may be intact.
+void assess_logs(const NodeFacts& facts, Findings& findings) {
+  std::string first_step;
+  for (const Finding& finding : findings)
+    if (finding.severity == Severity::error && first_step.empty() &&
+        (finding.check == "split" || finding.check == "storage"))
+      first_step = fmt::format("Repair the {} first.", finding.check);
+  std::map<std::string, std::vector<std::string>> by_remedy;
+  for (const LogFacts& log : facts.logs)
+    by_remedy[first_step.empty() ? log.cause : first_step].push_back(log.group);
+  for (const auto& [remedy, groups] : by_remedy) {
+    std::string message = fmt::format("no gateway serves the durable group '{}'", groups.front());
+    if (groups.size() > 1)
+      message +=
+          fmt::format(" and at least {} more: `canopy groups --all` lists them", groups.size() - 1);
+    findings.push_back({"durable", Severity::error, message, remedy});
+  }
+}
+
+std::vector<std::string> one_way_peers(const NodeFacts& facts) {
+  std::vector<std::string> names;
+  for (const PeerFacts& peer : facts.peers) {
+    if (peer.outcome == PeerOutcome::answered && !peer.error.empty())
+      names.push_back(facts.name);
+    else if (peer.role == PeerFacts::Role::neighbor && peer.outcome <= PeerOutcome::refused)
+      names.push_back(peer.peer.name);
+  }
+  return names;
 }
 
 }  // namespace
@@ -156,17 +256,26 @@ Findings assess_certificate(const TlsFacts& tls, WallTime now) {
   return findings;
 }
 
-Findings assess(const NodeFacts& facts) {
+Assessment assess(const NodeFacts& facts) {
   Findings findings{assess_ring(facts)};
+  assess_split(facts, findings);
   assess_peers(facts, findings);
   for (Finding& finding : assess_certificate(facts.tls, facts.now))
     findings.push_back(std::move(finding));
   if (facts.tls.problem.empty() && !facts.files.tls_problem.empty())
+    findings.push_back({"certificate", Severity::error, facts.files.tls_problem,
+                        "Repair the file, or issue a new certificate, before the next restart. The "
+                        "daemon still uses what it loaded earlier."});
+  assess_listeners(facts, findings);
+  for (const std::string& problem : facts.daemon.reload_problems)
     findings.push_back(
-        {"certificate", Severity::error, facts.files.tls_problem,
-         "Repair the file before the next restart. The daemon still uses what it loaded earlier."});
+        {"reload", Severity::error, "the last reload failed: " + problem,
+         "Repair the file and send SIGHUP. The daemon still uses what it loaded earlier."});
   findings.push_back(assess_disk(facts.files));
-  return findings;
+  if (facts.gateway)
+    for (Finding& finding : assess_gateway(*facts.gateway)) findings.push_back(std::move(finding));
+  assess_logs(facts, findings);
+  return {readiness_problem(facts), std::move(findings), one_way_peers(facts)};
 }
 
 }  // namespace node

@@ -1,17 +1,36 @@
-// Turns facts about a node and its peers into findings with remedies. No I/O.
+// Turns facts about a node, its peers and its gateway into findings with remedies, and decides
+// whether the daemon is ready. Every report of health derives from this one function. No I/O.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <filesystem>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <vector>
 
 #include <canopy/inspect.hpp>
 
+#include "base/peer.hpp"
 #include "base/time.hpp"
+#include "overlay/node/diagnostics/gateway_facts.hpp"
 
 namespace canopy::node {
+
+// Every value of Finding::check.
+inline constexpr auto check_names = std::to_array<std::string_view>(
+    {"ring", "split", "outbound", "inbound", "version", "clock", "certificate", "disk", "durable",
+     "storage", "bridge", "subscription", "dead-letter", "reload"});
+
+// How recent the facts must be that come from connecting to peers and calling the storage.
+enum class Effort : std::uint8_t {
+  none,        // whatever is known
+  background,  // the same, but outdated facts are renewed for the next caller
+  recent,      // waits until outdated facts have been renewed
+  fresh,       // waits for new facts
+};
 
 struct FileFacts {
   std::string data_directory = {};  // empty if there is none
@@ -30,10 +49,21 @@ struct TlsFacts {
 };
 
 struct PeerFacts {
-  enum class Outcome { unreachable, refused, other_cluster, older_version, self, answered };
+  enum class Role { seed, neighbor, failed };
+  enum class Outcome {
+    unreachable,
+    closed,  // the host answers, but the peer does not listen there
+    refused,
+    busy,  // or leaving, which says nothing about its health
+    other_cluster,
+    older_version,
+    self,
+    answered,
+  };
 
   std::string label = {};  // as in "seed 10.0.0.1:7400"
-  bool is_neighbor = false;
+  Role role = Role::seed;
+  PeerDescriptor peer = {};  // a seed has only an address
   Outcome outcome = Outcome::unreachable;
   std::string error = {};  // if it answered: why it could not connect back
   std::string software = {};
@@ -41,14 +71,45 @@ struct PeerFacts {
   WallTime certificate_expiry = {};
 };
 
+// A durable group that no gateway serves.
+struct LogFacts {
+  std::string group;
+  std::string cause;
+};
+
+struct ListenerCertificate {
+  std::string option;  // as in "--http-certificate"
+  WallTime expiry;
+};
+
+// What only the program around the node knows.
+struct DaemonFacts {
+  bool stopping = false;
+  std::vector<ListenerCertificate> certificates = {};
+  std::vector<std::string> reload_problems = {};
+};
+
 struct NodeFacts {
-  bool active = false;
+  NodeState state = NodeState::created;
+  std::string name = {};
   std::size_t neighbors = 0;
   std::string software = {};
   WallTime now = {};
   FileFacts files = {};
   TlsFacts tls = {};
   std::vector<PeerFacts> peers = {};
+  std::vector<PeerDescriptor> failed = {};  // neighbours that have not returned
+  std::vector<LogFacts> logs = {};
+  std::optional<GatewayFacts> gateway = {};
+  DaemonFacts daemon = {};
+};
+
+struct Assessment {
+  // Why the daemon should get no traffic; empty if it is ready. Anyone may read this text. If it is
+  // set, one of the findings is an error.
+  std::string not_ready;
+  std::vector<Finding> findings;
+  std::vector<std::string> one_way;  // peers in the ring that do not accept new connections
 };
 
 inline constexpr const char* inbound_remedy =
@@ -56,6 +117,6 @@ inline constexpr const char* inbound_remedy =
     "the firewall.";
 
 std::vector<Finding> assess_certificate(const TlsFacts& tls, WallTime now);
-std::vector<Finding> assess(const NodeFacts& facts);
+Assessment assess(const NodeFacts& facts);
 
 }  // namespace canopy::node

@@ -1,8 +1,13 @@
 #include "overlay/node/diagnostics/doctor.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <utility>
+
+#include <boost/asio/error.hpp>
+
+#include <canopy/error.hpp>
 
 #include "base/option_value.hpp"
 #include "io/clock.hpp"
@@ -17,9 +22,11 @@ PeerFacts facts_of_answer(const wire::HelloReject& answer, const std::string& ex
   PeerFacts facts{.outcome = Outcome::refused, .error = answer.text};
   switch (answer.code) {
     case wire::RejectCode::checked: facts.outcome = Outcome::answered; break;
+    case wire::RejectCode::busy:
+    case wire::RejectCode::shutting_down: facts.outcome = Outcome::busy; break;
     case wire::RejectCode::version: facts.outcome = Outcome::older_version; break;
     case wire::RejectCode::self:
-      facts.outcome = expected_name.empty() ? Outcome::self : Outcome::unreachable;
+      facts.outcome = expected_name.empty() ? Outcome::self : Outcome::closed;
       break;
     case wire::RejectCode::wrong_cluster:
     case wire::RejectCode::parameters: facts.outcome = Outcome::other_cluster; break;
@@ -27,7 +34,8 @@ PeerFacts facts_of_answer(const wire::HelloReject& answer, const std::string& ex
   }
   if (facts.outcome != Outcome::answered) return facts;
   if (!expected_name.empty() && answer.name != expected_name)
-    return {.error = fmt::format("the address leads to '{}' instead", answer.name)};
+    return {.outcome = Outcome::closed,
+            .error = fmt::format("the address leads to '{}' instead", answer.name)};
   facts.software = answer.software;
   facts.clock_offset = answer.time - net::wall_now();
   facts.certificate_expiry = answer.certificate_expiry;
@@ -50,11 +58,17 @@ TlsFacts tls_facts(const NodeOptions& options, const net::Links& links) {
 
 void Doctor::check(const PeerDescriptor& peer, wire::Check kind, Checked done) {
   const auto answer = std::make_shared<std::optional<wire::HelloReject>>();
-  auto ended = [answer, name = peer.name, done = std::move(done)](boost::system::error_code error,
-                                                                  PeerRef, std::string_view text) {
+  auto ended = [this, answer, name = peer.name, done = std::move(done)](
+                   boost::system::error_code error, PeerRef, std::string_view text) {
+    if (*answer && (*answer)->code == wire::RejectCode::checked)
+      for (const wire::Candidate& dead : (*answer)->candidates)
+        gone_.forget(dead.id, net::mono_now() - std::chrono::milliseconds(dead.age_ms));
     if (*answer) return done(facts_of_answer(**answer, name), (*answer)->name);
     PeerFacts facts{.error = std::string(text)};
-    if (error.category() == error_category()) facts.outcome = PeerFacts::Outcome::refused;
+    // The kernel accepts connections for a process that is paused or hangs.
+    if (error.category() == error_category() && error != errc::timed_out)
+      facts.outcome = PeerFacts::Outcome::refused;
+    if (error == boost::asio::error::connection_refused) facts.outcome = PeerFacts::Outcome::closed;
     done(std::move(facts), {});
   };
   links_.dial_address(
@@ -62,58 +76,18 @@ void Doctor::check(const PeerDescriptor& peer, wire::Check kind, Checked done) {
       {std::move(ended), [answer](const wire::HelloReject& reject) { *answer = reject; }, kind});
 }
 
-void Doctor::diagnose(const Subjects& subjects, Done done) {
-  if (waiting_.size() == waiting_max) return done->fail(errc::busy);
-  waiting_.push_back(std::move(done));
-  logs_ = subjects.logs;
-  if (pending_ > 0) return;
-  facts_ = {.active = subjects.active,
-            .neighbors = subjects.neighbors.size(),
-            .software = CANOPY_VERSION,
-            .now = net::wall_now(),
-            .files = subjects.files,
-            .tls = tls_facts(options_, links_)};
-  addresses_.clear();
-  answered_.clear();
-  for (const PeerDescriptor& peer : subjects.neighbors)
-    add_to_run(peer, fmt::format("peer '{}'", peer.name), true);
-  for (const std::string& seed : options_.join)
-    add_to_run({.addresses = {*parse_endpoint(seed)}}, "seed " + seed, false);
-  for (const PeerDescriptor& peer : subjects.dead_neighbors)
-    add_to_run(peer, fmt::format("former neighbour '{}'", peer.name), false);
-  finish_if_complete();
-}
-
-void Doctor::add_to_run(const PeerDescriptor& peer, const std::string& label, bool is_neighbor) {
-  if (pending_ == peers_max || peer.addresses.empty()) return;
-  if (!addresses_.insert(format_endpoint(peer.addresses.front())).second && !is_neighbor) return;
-  ++pending_;
-  check(peer, wire::Check::both_ways,
-        [this, label, is_neighbor](PeerFacts facts, const std::string& name) {
-          facts.label = label;
-          facts.is_neighbor = is_neighbor;
-          // A seed may be a neighbour under another address.
-          if (facts.outcome != PeerFacts::Outcome::answered || answered_.insert(name).second)
-            facts_.peers.push_back(std::move(facts));
-          --pending_;
-          finish_if_complete();
-        });
-}
-
-void Doctor::finish_if_complete() {
-  if (pending_ > 0) return;
-  std::ranges::sort(facts_.peers, {}, &PeerFacts::label);
-  std::vector<Finding> findings = assess(facts_);
-  findings.insert(findings.end(), logs_.begin(), logs_.end());
-  findings.insert(findings.end(), storage_.begin(), storage_.end());
-  for (const Done& done : std::exchange(waiting_, {})) done->complete({}, findings);
-}
-
 wire::HelloReject Doctor::report(std::string error) const {
   const auto& credentials = links_.tls().credentials();
+  const MonoTime now = net::mono_now();
+  wire::Candidates forgotten;
+  for (const GonePeer& gone : gone_.list(now))
+    if (gone.reason == GonePeer::Reason::forgotten)
+      forgotten.push_back({gone.peer.id, static_cast<std::uint32_t>((now - gone.since) /
+                                                                    std::chrono::milliseconds(1))});
   return {.code = wire::RejectCode::checked,
           .text = std::move(error),
           .name = options_.name,
+          .candidates = std::move(forgotten),
           .software = CANOPY_VERSION,
           .time = net::wall_now(),
           .certificate_expiry = credentials ? credentials->expiry() : WallTime{}};
@@ -147,9 +121,10 @@ void Doctor::verify_advertised(const wire::Hello& linked_peer) {
   advertised_verified_ = true;
   check(peer, wire::Check::both_ways,
         [this, address](const PeerFacts& facts, const std::string& name) {
-          if (facts.outcome == PeerFacts::Outcome::answered && !facts.error.empty())
-            log::warn("{}: peer '{}' cannot connect to the advertised address {} ({}). {}",
-                      options_.name, name, address, facts.error, inbound_remedy);
+          if (facts.outcome != PeerFacts::Outcome::answered || facts.error.empty()) return;
+          suspect_();
+          log::warn("{}: peer '{}' cannot connect to the advertised address {} ({}). {}",
+                    options_.name, name, address, facts.error, inbound_remedy);
         });
 }
 

@@ -2,8 +2,6 @@
 
 #include <map>
 
-#include <fmt/format.h>
-
 #include "overlay/durable/client.hpp"
 
 namespace canopy::node {
@@ -26,7 +24,7 @@ std::vector<wire::GroupState> sample_durable_groups(const scribe::Scribe& scribe
 
 }  // namespace
 
-void check_logs(durable::Client& client, const std::function<void(std::vector<Finding>)>& done) {
+void check_logs(durable::Client& client, const std::function<void(std::vector<LogFacts>)>& done) {
   struct Survey {
     std::size_t pending = 0;
     std::multimap<std::string, boost::system::error_code> problems;
@@ -38,12 +36,10 @@ void check_logs(durable::Client& client, const std::function<void(std::vector<Fi
     client.check(group, [survey, done, name = group.name.name](boost::system::error_code error) {
       if (error) survey->problems.emplace(name, error);
       if (--survey->pending != 0) return;
-      std::vector<Finding> findings;
+      std::vector<LogFacts> logs;
       for (const auto& [unserved, problem] : survey->problems)
-        findings.push_back({"durable", Finding::Severity::error,
-                            fmt::format("no gateway serves the durable group '{}'", unserved),
-                            problem.message()});
-      done(std::move(findings));
+        logs.push_back({unserved, problem.message()});
+      done(std::move(logs));
     });
   }
 }

@@ -5,7 +5,7 @@
 #include <functional>
 #include <vector>
 
-#include <canopy/inspect.hpp>
+#include "overlay/node/diagnostics/assessment.hpp"
 
 namespace canopy::durable {
 class Client;
@@ -14,6 +14,6 @@ class Client;
 namespace canopy::node {
 
 // Reports only problems, within a few seconds. It samples at most 64 groups, and 16 of each store.
-void check_logs(durable::Client& client, const std::function<void(std::vector<Finding>)>& done);
+void check_logs(durable::Client& client, const std::function<void(std::vector<LogFacts>)>& done);
 
 }  // namespace canopy::node

@@ -17,8 +17,8 @@ bool follows(const wire::NamedEntry& entry, const wire::NamedEntry& first, std::
   return entry.number == first.number + distance && entry.name == first.name;
 }
 
-void take_from_mixed_run(Message& run, std::uint32_t count, std::uint32_t taken,
-                         std::vector<Event>* events) {
+[[gnu::noinline]] void take_from_mixed_run(Message& run, std::uint32_t count, std::uint32_t taken,
+                                           std::vector<Event>* events) {
   wire::BatchReader reader(run.payload.view(), count);
   const Payload batch = std::exchange(run.payload, {});
   for (std::uint32_t i = 0; i < taken; ++i) {
@@ -33,8 +33,9 @@ void take_from_mixed_run(Message& run, std::uint32_t count, std::uint32_t taken,
 
 }  // namespace
 
-void take_from_run(Message& run, std::uint32_t count, std::uint32_t taken,
-                   std::vector<Event>* events) {
+// Inlining the copy of a Message saves a call for each of its members.
+[[gnu::flatten]] void take_from_run(Message& run, std::uint32_t count, std::uint32_t taken,
+                                    std::vector<Event>* events) {
   if (run.group.name.empty()) return take_from_mixed_run(run, count, taken, events);
   wire::BatchReader reader(run.payload.view(), count);
   const Payload batch = std::exchange(run.payload, {});

@@ -108,7 +108,9 @@ bool AccessControl::allows(const wire::Grant& grant, wire::Right right, const Id
 
 bool AccessControl::allows(const wire::AccessRef& list, wire::Right right, const Id& group,
                            PeerRef who, const wire::ProofRef& proof) {
-  return !list || allows(grant_of(list, right), right, group, who, proof);
+  if (!list || allows(grant_of(list, right), right, group, who, proof)) return true;
+  return right == wire::Right::manage && config_.operators &&
+         allows(*config_.operators, right, group, who, proof);
 }
 
 bool AccessControl::may_create(const Id& group, PeerRef who, const wire::ProofRef& proof) {

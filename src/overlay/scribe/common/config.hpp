@@ -119,6 +119,8 @@ struct Config {
   // Access. Null: whoever likes may create groups, and a JOIN founds one that nobody
   // knows. Otherwise groups are those that were created.
   std::shared_ptr<const wire::Grant> creators = {};
+  // Who may manage every group, whatever its list says. Null: nobody.
+  std::shared_ptr<const wire::Grant> operators = {};
   Duration deletion_memory = 7 * 24h;  // so long a deleted group is known to be
   bool keeps_states = false;           // the host has a disk for them: Events::keep_state
   // Of one peer. 0: any number.

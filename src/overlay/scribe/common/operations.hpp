@@ -63,6 +63,7 @@ struct LogDefinition {
   std::uint64_t first_store = 0;
   std::string first_gateway = {};
   Buffer subjects = {};
+  std::string created_by = {};  // in any mode
 };
 
 // Of a create. `mode`: the group's, also where that is the error.

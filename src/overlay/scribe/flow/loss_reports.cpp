@@ -1,5 +1,7 @@
 #include "overlay/scribe/flow/loss_reports.hpp"
 
+#include "overlay/scribe/common/housekeeping.hpp"
+
 namespace canopy::scribe {
 namespace {
 
@@ -70,10 +72,14 @@ void LossReports::on_update(PeerRef from, const wire::StreamUpdate& update) {
   if (from == group->parent() || !group->parent()) expect(*group, update.group, update.stream);
 }
 
+// An announcement to a child that cannot be reached breaks the link again, so the next one waits.
 void LossReports::link_broken(PeerRef peer) {
   for (const auto& [id, group] : table_.groups) {
-    if (count_of(state(group).latest) != 0 && group.children.contains(peer))
-      schedule_announcement(id);
+    if (count_of(state(group).latest) == 0 || !group.children.contains(peer) ||
+        announcements_.contains(id))
+      continue;
+    const Duration pause = repeats_.contains(id) ? core_.config.heartbeat_interval / 4 : Duration();
+    core_.start_timer(announcements_, id, core_.now() + pause);
   }
 }
 
@@ -87,7 +93,7 @@ void LossReports::schedule_report(const Group& group, const Id& id) {
 void LossReports::report(Group& group, const Id& id) {
   const auto tell = [&](std::uint64_t count, LossCause cause) {
     if (!group.member) return;
-    core_.counters.multicasts_missed += count;
+    if (!is_housekeeping(*group.name())) core_.counters.multicasts_missed += count;
     core_.upcalls.call(
         [&events = core_.events, id, count, cause] { events.lost(id, count, cause); });
   };

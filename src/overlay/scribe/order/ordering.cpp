@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/rare.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/common/planted_bug.hpp"
 #include "overlay/scribe/members/tracking.hpp"
 #include "overlay/scribe/tree/tree.hpp"
@@ -209,12 +210,13 @@ void Ordering::advance(Group& group, const std::vector<OrderStream::Step>& steps
 }
 
 void Ordering::miss(const Id& id, const Missed& missed, bool member) {
-  ++core_.counters.order_gaps;
-  if (missed.last != 0) {
-    core_.counters.order_lost += missed.last - missed.first + 1;
-  } else {
-    rare<"ordering: a gap without a known end">();
-    ++core_.counters.order_gaps_open;
+  if (missed.last == 0) rare<"ordering: a gap without a known end">();
+  if (const Group* group = table_.find(id); !group || !is_housekeeping(*group->name())) {
+    ++core_.counters.order_gaps;
+    if (missed.last != 0)
+      core_.counters.order_lost += missed.last - missed.first + 1;
+    else
+      ++core_.counters.order_gaps_open;
   }
   if (member && planted_bug != PlantedBug::gap_not_told) core_.upcalls.gap(id, missed);
 }

@@ -32,6 +32,7 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
     state.first_store = wished.first_store;
     state.first_gateway = wished.first_gateway;
     state.subjects = wished.subjects;
+    state.created_by = wished.created_by;
     state.created = true;
     state.access = new_list(nullptr, wished.access);
     if (record) {  // once more
@@ -53,6 +54,7 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
     record->state.first_store = wished.first_store;
     record->state.first_gateway = wished.first_gateway;
     record->state.subjects = wished.subjects;
+    record->state.created_by = wished.created_by;
     if (wished.access) record->state.access = new_list(record->state.access, wished.access);
     roots_.access_changed(id, *record);
   }

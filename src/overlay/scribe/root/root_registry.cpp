@@ -160,6 +160,7 @@ wire::GroupState merged(const wire::GroupState& a, const wire::GroupState& b) {
       std::tie(a.first_store, a.first_gateway) < std::tie(b.first_store, b.first_gateway);
   state.first_gateway = named_by_b ? b.first_gateway : a.first_gateway;
   state.subjects = a.subjects.view() < b.subjects.view() ? b.subjects : a.subjects;
+  state.created_by = std::max(a.created_by, b.created_by);
   state.access = merged(a.access, b.access);
   return state;
 }

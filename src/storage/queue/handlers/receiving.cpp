@@ -97,6 +97,7 @@ Receiving::Taken Receiving::take_standard(Queue& queue, const ReceiveMessage& ac
     queue.delayed.remove(picked.at.time);
     result.messages.push_back(answer(queue, picked, state_.term_of(queue), action));
   }
+  queue.received += pick.given.size();
   moving_.dispose(queue, pick);
   if (over_limit) {
     return Error{ErrorCode::over_limit,
@@ -319,6 +320,7 @@ Outcome Receiving::apply(Command& command, command::Receive& receive) {
         queue->fifo_messages->receive(state_.tx, receive, i, command.time, queue->counters);
     if (given && answers) result.messages.push_back(std::move(command.received[i]));
   }
+  queue->received += result.messages.size();
   queue->fifo_messages->end_attempt(receive.attempt);
   release_groups(*queue, receive.messages, false);
   state_.raise_head(*queue, receive.head);

@@ -123,7 +123,7 @@ Outcome Removing::apply(Command& command, const command::Remove& remove) {
   if (queue == nullptr) return outcome(command);
   if (queue->fifo()) queue->fifo_messages->forget_expired(command.time);
   for (const command::MessagePlace& place : remove.messages) {
-    remove_message(state_, *queue, place, command.time);
+    if (remove_message(state_, *queue, place, command.time) && state_.term != 0) ++queue->deleted;
   }
   if (queue->fifo()) {
     release_groups(*queue, remove.messages, false);

@@ -216,6 +216,7 @@ std::uint64_t Sending::put(Queue& queue, const command::NewMessage& message, Mil
   Counters& counters = queue.counters;
   const std::uint64_t sequence = counters.next_sequence++;
   ++counters.messages;
+  if (state_.term != 0) ++queue.sent;  // and not replayed from the log
   if (message.due > time) {
     counters.delayed_until = std::max(counters.delayed_until, message.due);
     queue.delayed.add(message.due, time);

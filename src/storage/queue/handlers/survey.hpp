@@ -1,4 +1,4 @@
-// Reports the depth and age of the queues of all accounts and regions, for monitoring.
+// Reports the depth, age and traffic of the queues of all accounts and regions, for monitoring.
 //
 // A survey is an ExtensionCall that the queue machine answers itself. It changes nothing, and its
 // cost is bounded.
@@ -25,15 +25,20 @@ struct QueueSummary {
   std::uint64_t delayed = 0;
   std::uint64_t oldest_age_ms = 0;  // a lower bound if the queue has very many message groups
   std::string dead_letter_arn;      // empty without a redrive policy
+  // Messages since its partition loaded the queue; 0 from gateways of earlier versions.
+  std::uint64_t sent = 0;
+  std::uint64_t received = 0;
+  std::uint64_t deleted = 0;
+  std::uint64_t activity = 0;  // see Activity
 };
 
 struct Survey {
-  std::vector<QueueSummary> queues;  // sorted; at most survey_queues_max
+  std::vector<QueueSummary> queues;  // sorted; the survey_queues_max busiest, then by name
   bool complete = true;
 };
 
-// Returns an ExtensionResult for one partition.
-Outcome survey_queues(State& state);
+// Returns an ExtensionResult for one partition. The prefix of the names is the call's body.
+Outcome survey_queues(State& state, std::string_view prefix);
 
 // Combines the results of all partitions.
 Survey decode_survey(const ExtensionResult& result);

@@ -62,6 +62,19 @@ std::optional<Policy> Policy::parse(std::string_view text,
   return policy;
 }
 
+std::string malformed_statement(std::string_view text) {
+  const auto document = parse_document(text);
+  if (!document) return {};
+  PolicyReader reader(text, *document, {});
+  std::size_t number = 0;
+  for (const json::value& item : statements_of(*document)) {
+    const std::string place = "Statement " + std::to_string(++number);
+    if (!item.is_object()) return place + " is not an object.";
+    if (!reader.read_statement(item.get_object())) return place + ": " + reader.problem();
+  }
+  return {};
+}
+
 Decision Policy::evaluate(const AccessRequest& request, std::string_view resource_arn,
                           PolicyRules rules) const {
   Decision decision = Decision::implicit_deny;

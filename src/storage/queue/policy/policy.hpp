@@ -43,6 +43,10 @@ class Policy {
   std::string problem_;
 };
 
+// Names the statement for which Policy::parse() returns nothing, and its fault. Empty if the text
+// has no statements or all can be read.
+std::string malformed_statement(std::string_view text);
+
 // The document as it is stored: without members that are null. A condition key keeps its null and
 // so stays invalid, because dropping the condition would widen an Allow.
 std::string normalised_policy(std::string text);

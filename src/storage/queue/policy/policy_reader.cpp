@@ -93,21 +93,30 @@ PolicyReader::PolicyReader(std::string_view text, const json::object& document,
 
 std::optional<PolicyStatement> PolicyReader::read_statement(const json::object& object) {
   const json::value* effect = object.if_contains("Effect");
-  if (effect == nullptr || (*effect != "Allow" && *effect != "Deny")) return std::nullopt;
+  if (effect == nullptr || (*effect != "Allow" && *effect != "Deny"))
+    return malformed("Effect must be Allow or Deny.");
   PolicyStatement statement;
   statement.allow = *effect == "Allow";
-  if (!read_element(object, "Principal", principals_of, statement.principals) ||
-      !read_element(object, "Action", scalars_of, statement.actions) ||
-      (!read_element(object, "Resource", scalars_of, statement.resources) &&
-       object.contains("Resource")))
-    return std::nullopt;
+  if (!read_element(object, "Principal", principals_of, statement.principals))
+    return malformed("Principal is missing, or is not a string, a list or a map of these.");
+  if (!read_element(object, "Action", scalars_of, statement.actions))
+    return malformed("Action is missing, or is not a string or a list of strings.");
+  if (!read_element(object, "Resource", scalars_of, statement.resources) &&
+      object.contains("Resource"))
+    return malformed("Resource is not a string or a list of strings.");
   statement.ambiguous =
       !check_member_names(object, statement_members) || !check_elements(object, statement);
   statement.resource_has_variable = !check_no_variables(statement.resources.values);
   check_names(statement);
   const json::value* conditions = object.if_contains("Condition");
-  if (conditions != nullptr && !read_conditions(*conditions, statement)) return std::nullopt;
+  if (conditions != nullptr && !read_conditions(*conditions, statement))
+    return malformed("Condition is not of the form {operator: {key: value or list}}.");
   return statement;
+}
+
+std::nullopt_t PolicyReader::malformed(std::string problem) {
+  problem_ = std::move(problem);
+  return std::nullopt;
 }
 
 void PolicyReader::report(std::string problem) {

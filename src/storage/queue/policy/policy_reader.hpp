@@ -27,6 +27,7 @@ class PolicyReader {
   const std::string& problem() const noexcept { return problem_; }
 
  private:
+  std::nullopt_t malformed(std::string problem);
   void report(std::string problem);
   bool check_member_names(const boost::json::object& object,
                           std::span<const std::string_view> known);

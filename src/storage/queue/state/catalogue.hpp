@@ -50,6 +50,10 @@ class Catalogue {
   }
 
   std::size_t loaded() const { return loaded_.size(); }
+  template <typename Visit>
+  void for_each_loaded(const Visit& visit) {
+    for (const QueueNumber number : use_) visit(*loaded_.at(number));
+  }
   std::uint64_t name_changes() const { return name_changes_; }
 
  private:

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "storage/queue/api/activity.hpp"
 #include "storage/queue/format/counters.hpp"
 #include "storage/queue/format/definition.hpp"
 #include "storage/queue/policy/policy.hpp"
@@ -61,6 +62,11 @@ struct Queue {
   std::string swept_upto;    // message group
   std::uint64_t swept_lane = 0;
   std::list<QueueNumber>::iterator used;  // place in the catalogue's order of use
+  // Messages since the queue was loaded, for monitoring.
+  std::uint64_t sent = 0;
+  std::uint64_t received = 0;
+  std::uint64_t deleted = 0;
+  Activity activity;
 };
 
 }  // namespace canopy::queue

@@ -126,6 +126,8 @@ Error invalid_value(std::string_view name, std::string_view reason) {
 
 std::optional<Error> check_policy(const std::string& value, const Limits& limits) {
   const auto policy = Policy::parse(value);
+  if (const std::string fault = policy ? "" : malformed_statement(value); !fault.empty())
+    return invalid_value("Policy", fault);
   if (!policy || statement_count(value) > limits.permission_statements_max)
     return invalid_value("Policy");
   if (policy->problem().empty() || limits.relaxed_policies) return {};

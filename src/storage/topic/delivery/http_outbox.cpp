@@ -77,6 +77,7 @@ void HttpOutbox::finish(Backlog::Entry entry, const Attempt& attempt, bool probe
     settle(entry, attempt);
     return poll();
   }
+  topic_.note_failure(subscription_, attempt.reason);
   // Overdue messages cause no suspension, or the backlog could grow without limit.
   const bool counts = probe || (entry.delivery.failures == 0 && !is_overdue(entry.delivery));
   if (probe) {

@@ -1,5 +1,7 @@
 #include "storage/topic/delivery/outboxes.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "storage/topic/delivery/dead_letters.hpp"
@@ -40,7 +42,16 @@ Outbox& Outboxes::open(std::uint64_t id) {
       give_up(subscription, delivery, attempt.reason);
   };
   const auto sender = [this, &subscription, dead_letters](std::vector<Delivery> deliveries,
-                                                          OnAttempts done) {
+                                                          OnAttempts finish) {
+    OnAttempts done =
+        lifetime_.guard([this, number = subscription.number,
+                         finish = std::move(finish)](const std::vector<Attempt>& attempts) {
+          const auto retried = std::ranges::find(attempts, Attempt::retry, &Attempt::verdict);
+          const Subscription* current = topic_.subscriptions().find(number);
+          if (retried != attempts.end() && current != nullptr)
+            topic_.note_failure(*current, retried->reason);
+          finish(attempts);
+        });
     if (dead_letters)
       send_dead_letters(subscription.number, std::move(deliveries), std::move(done));
     else
@@ -99,6 +110,7 @@ void Outboxes::give_up(const Subscription& subscription, Delivery delivery,
   // A token in the subscriber's own dead-letter queue would let it confirm any endpoint.
   if (!subscription.dead_letter_queue || delivery.type != MessageType::notification)
     return drop(subscription, delivery, reason);
+  topic_.note_failure(subscription, reason);
   topic_.host.warn(fmt::format("message {} for {} goes to the dead-letter queue: {}",
                                delivery.message_id, subscription.arn, reason));
   delivery.time = topic_.host.now();
@@ -108,6 +120,7 @@ void Outboxes::give_up(const Subscription& subscription, Delivery delivery,
 void Outboxes::drop(const Subscription& subscription, const Delivery& delivery,
                     const std::string& reason) {
   topic_.count(Count::dropped);
+  topic_.note_failure(subscription, reason);
   topic_.host.warn(
       fmt::format("dropped message {} for {}: {}", delivery.message_id, subscription.arn, reason));
 }

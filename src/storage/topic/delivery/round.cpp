@@ -134,6 +134,7 @@ Round::Selection Round::select(const Subscription& subscription) {
       subscription.is_group())
     return selection;
   topic_.count(Count::unsupported, selection.size());
+  topic_.note_failure(subscription, "Canopy does not deliver by " + subscription.protocol);
   topic_.host.warn(fmt::format("{} gets no messages: Canopy does not deliver by {}",
                                subscription.arn, subscription.protocol));
   return {};
@@ -183,6 +184,7 @@ void Round::settle(const Subscription& subscription, const Selection& selection,
       outboxes_.give_up(subscription, std::move(delivery), attempts[i].reason);
     } else {
       topic_.count(Count::retried);
+      topic_.note_failure(subscription, attempts[i].reason);
       outboxes_.add(subscription, delivery);
     }
   }

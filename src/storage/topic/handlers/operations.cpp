@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "base/text/excerpt.hpp"
 #include "storage/topic/handlers/access.hpp"
+#include "storage/topic/handlers/endpoints.hpp"
 
 namespace canopy::topic {
 
@@ -17,13 +19,22 @@ void require_operator(const Context& context, const Request& request) {
 
 }  // namespace
 
-json::object get_topic_stats(ActiveTopic& topic, const Request&) {
+json::object get_topic_stats(ActiveTopic& topic, const Request& request) {
+  constexpr std::size_t error_bytes_max = 1000;
   json::object stats{
       {"subscriptions", topic.subscriptions().count(Subscription::State::confirmed)},
       {"pending_subscriptions", topic.subscriptions().count(Subscription::State::pending)},
       {"jobs", topic.fan_out.jobs()},
       {"backlog", topic.outboxes.backlog_size()}};
   for (std::size_t i = 0; i < count_names.size(); ++i) stats[count_names[i]] = topic.counts()[i];
+  // Other callers may lack the right to list the endpoints.
+  if (const auto& failure = topic.last_failure(); failure && request.caller.local) {
+    stats["last_error"] = printable_excerpt(
+        fmt::format("{}: {}", without_password(failure->endpoint),
+                    failure->reason.empty() ? "it is unavailable" : failure->reason),
+        error_bytes_max);
+    stats["last_error_at_ms"] = failure->time;
+  }
   return stats;
 }
 

@@ -24,7 +24,11 @@ std::string checked_policy(const std::string& given, bool relaxed) {
   if (given.empty()) return {};
   std::string text = queue::normalised_policy(given);
   const auto policy = parse_topic_policy(text);
-  if (!policy) throw invalid("Policy Error: the value is not a policy document");
+  if (!policy) {
+    const std::string fault = queue::malformed_statement(text);
+    throw invalid("Policy Error: " +
+                  (fault.empty() ? "the value is not a policy document" : fault));
+  }
   if (!relaxed && !policy->problem().empty()) throw invalid("Policy Error: " + policy->problem());
   return text;
 }

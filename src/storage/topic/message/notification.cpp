@@ -75,7 +75,7 @@ bool Notification::passes(const FilterPolicy& filter, std::string_view protocol)
     return filter.matches(*attribute_document_);
   }
   Text& text = text_for(protocol);
-  if (!text.document) text.document = parse_json(text.body.view()).value_or(nullptr);
+  if (!text.document) text.document = parse_filtered_json(text.body.view()).value_or(nullptr);
   return filter.matches(*text.document);
 }
 

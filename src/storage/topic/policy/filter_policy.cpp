@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <charconv>
 
+#include <boost/json/parse.hpp>
 #include <fmt/format.h>
 
+#include "base/text/json_scan.hpp"
+#include "base/text_reader.hpp"
 #include "storage/queue/api/json_members.hpp"
 #include "storage/queue/validation/message_checks.hpp"
 
@@ -148,13 +151,28 @@ std::string normalised_filter(std::string text) {
       });
 }
 
+std::optional<json::value> parse_filtered_json(std::string_view text) {
+  text = without_byte_order_mark(text);
+  if (auto document = parse_json(text)) return document;
+  const std::string_view start = trim_blanks(text).substr(0, 1);
+  if (start != "{" && start != "[") return std::nullopt;
+  // Each level of the deepest policy can look into an object and an array.
+  constexpr std::size_t depth_max = 256;
+  json::parse_options options;
+  options.max_depth = depth_max + 1;
+  json::error_code error;
+  json::value document = json::parse(flattened_json(text, depth_max), error, {}, options);
+  if (error) return std::nullopt;
+  return document;
+}
+
 json::value filter_document(const queue::MessageAttributes& attributes) {
   json::object document;
   for (const auto& [name, attribute] : attributes) {
     const std::string& text = attribute.value;
     if (attribute.type == "String.Array" || queue::is_number_array(attribute)) {
       // A single number matches like an array of it.
-      auto list = parse_json(text);
+      auto list = parse_filtered_json(text);
       const bool is_list = list && (list->is_array() || list->is_number());
       document[name] = is_list ? std::move(*list) : json::value(text);
     } else if (attribute.type.starts_with("Number")) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -54,6 +55,10 @@ class FilterPolicy {
 // The policy as it is stored: without members that are null. An operator that stands alone keeps
 // its null, and so gets Amazon's error.
 std::string normalised_filter(std::string text);
+
+// A body or an array attribute as filters see it, however deeply it is nested. Returns nothing if
+// the text is not JSON.
+std::optional<json::value> parse_filtered_json(std::string_view text);
 
 // Message attributes as the JSON object that filters see. Binary attributes are left out.
 json::value filter_document(const queue::MessageAttributes& attributes);

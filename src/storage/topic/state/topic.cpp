@@ -60,6 +60,10 @@ void Topic::erase(std::uint64_t subscription) {
   filter_policies_.value().set(subscriptions_.filter_policies());
 }
 
+void Topic::note_failure(const Subscription& subscription, const std::string& reason) {
+  last_failure_ = Failure{subscription.endpoint, reason, host.now()};
+}
+
 void Topic::count(Count what, std::uint64_t amount) {
   counts_.at(static_cast<std::size_t>(what)) += amount;
   host.count(what, amount);

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "storage/queue/api/activity.hpp"
 #include "storage/queue/policy/policy.hpp"
 #include "storage/topic/state/context.hpp"
 #include "storage/topic/state/journal.hpp"
@@ -42,6 +43,15 @@ class Topic {
   void count(Count what, std::uint64_t amount = 1);
   const auto& counts() const noexcept { return counts_; }
 
+  // The latest failed delivery since the topic was loaded, whether or not it is retried.
+  struct Failure {
+    std::string endpoint;
+    std::string reason;
+    queue::Millis time = 0;
+  };
+  void note_failure(const Subscription& subscription, const std::string& reason);
+  const std::optional<Failure>& last_failure() const noexcept { return last_failure_; }
+
   Context& context;
   Host& host;
   const TopicLimits& limits;
@@ -49,6 +59,7 @@ class Topic {
   const std::string arn;
   const bool fifo;
   Journal journal;
+  queue::Activity activity;
 
  private:
   Definition definition_;
@@ -58,6 +69,7 @@ class Topic {
   std::optional<Share> existence_;
   std::optional<Share> filter_policies_;
   std::array<std::uint64_t, count_names.size()> counts_{};
+  std::optional<Failure> last_failure_;
 };
 
 }  // namespace canopy::topic

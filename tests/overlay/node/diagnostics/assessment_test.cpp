@@ -1,6 +1,10 @@
 #include "overlay/node/diagnostics/assessment.hpp"
 
+#include <algorithm>
+
 #include <gtest/gtest.h>
+
+#include "base/random.hpp"
 
 namespace canopy::node {
 namespace {
@@ -9,7 +13,7 @@ class AssessmentTest : public ::testing::Test {
  protected:
   std::string problems() const {
     std::string text;
-    for (const Finding& finding : assess(facts_)) {
+    for (const Finding& finding : assess(facts_).findings) {
       EXPECT_EQ(finding.remedy.empty(), finding.severity == Finding::Severity::ok);
       if (!finding.remedy.empty())
         text += finding.check + " " + to_string(finding.severity) + ": " + finding.message;
@@ -18,7 +22,9 @@ class AssessmentTest : public ::testing::Test {
   }
 
   NodeFacts facts_{
-      .active = true,
+      .state = NodeState::active,
+      .name = "a",
+      .neighbors = 1,
       .software = "2",
       .tls = {.loopback_only = true},
       .peers = {{.label = "b", .outcome = PeerFacts::Outcome::answered, .software = "2"}}};
@@ -45,6 +51,80 @@ TEST_F(AssessmentTest, GradesFreeSpace) {
   EXPECT_EQ(problems(), "disk warning: 900 MiB free in /data");
   facts_.files.space.available = 200 << 20;
   EXPECT_EQ(problems(), "disk error: 200 MiB free in /data");
+}
+
+TEST_F(AssessmentTest, TakesOnlyOneClosedPortForACrash) {
+  facts_.failed = {{.name = "c", .addresses = {{"10.0.0.3", 7400}}}};
+  EXPECT_EQ(problems(), "outbound warning: former neighbour 'c' (10.0.0.3:7400) has failed");
+  facts_.peers.push_back({.label = "c",
+                          .role = PeerFacts::Role::failed,
+                          .outcome = PeerFacts::Outcome::closed,
+                          .error = "refused"});
+  EXPECT_EQ(problems(), "outbound warning: cannot connect to c: refused");
+  facts_.peers.back().outcome = PeerFacts::Outcome::unreachable;
+  EXPECT_TRUE(problems().starts_with("split error: "));
+  facts_.peers.pop_back();
+  facts_.failed.push_back({.name = "d", .addresses = {{"10.0.0.4", 7400}}});
+  EXPECT_EQ(problems(),
+            "split error: the ring is split, or peers are down: this peer has lost 'c' "
+            "(10.0.0.3:7400), 'd' (10.0.0.4:7400)");
+}
+
+TEST_F(AssessmentTest, GradesTheCertificatesOfListeners) {
+  facts_.daemon.certificates = {{"--x", facts_.now + std::chrono::days(30)}};
+  EXPECT_EQ(problems(), "");
+  facts_.now += std::chrono::days(1);
+  EXPECT_EQ(problems(),
+            "certificate warning: the certificate of --x expires at 1970-01-31T00:00:00Z");
+  facts_.now += std::chrono::days(30);
+  EXPECT_EQ(problems(),
+            "certificate error: the certificate of --x expired at 1970-01-31T00:00:00Z");
+}
+
+TEST_F(AssessmentTest, BlamesTheStorageBeforeADurableGroup) {
+  facts_.logs = {{"g", "delete it"}};
+  EXPECT_EQ(assess(facts_).findings.back().remedy, "delete it");
+  facts_.gateway = {.pools = {{.name = "default", .problem = "down"}}};
+  EXPECT_TRUE(problems().starts_with("storage error: pool default: downdurable error"));
+  EXPECT_EQ(assess(facts_).findings.back().remedy, "Repair the storage first.");
+}
+
+TEST_F(AssessmentTest, DoesNotAdviseDeletingAGroupDuringASplit) {
+  facts_.logs = {{"g", "delete it"}};
+  facts_.failed.resize(2);
+  EXPECT_EQ(assess(facts_).findings.back().remedy, "Repair the split first.");
+}
+
+TEST_F(AssessmentTest, NoProblemGoesUnreportedOrUnexported) {
+  Random random(48);
+  const auto text = [&] { return std::string(random.below(4) == 0 ? "trouble" : ""); };
+  for (int round = 0; round < 2'000; ++round) {
+    facts_.state =
+        random.below(4) != 0 ? NodeState::active : static_cast<NodeState>(random.below(5));
+    facts_.daemon.stopping = random.below(8) == 0;
+    const PoolFacts pool{.is_embedded = random.below(2) == 0,
+                         .problem = text(),
+                         .troubled = random.below(2),
+                         .halted = text()};
+    facts_.gateway = {.problem = text(), .pools = {pool}};
+    for (auto* list : {&facts_.gateway->twins, &facts_.gateway->bridges,
+                       &facts_.gateway->subscriptions, &facts_.gateway->dead_letter_queues})
+      list->resize(random.below(8) == 0 ? 100 : 0);
+    const Assessment assessment = assess(facts_);
+    bool has_error = false;
+    bool has_storage_problem = false;
+    for (const Finding& finding : assessment.findings) {
+      has_storage_problem |=
+          finding.check == "storage" && finding.severity != Finding::Severity::ok;
+      ASSERT_EQ(std::ranges::count(check_names, finding.check), 1) << finding.check;
+      has_error |= finding.severity == Finding::Severity::error;
+    }
+    ASSERT_TRUE(assessment.not_ready.empty() || has_error);
+    ASSERT_LT(assessment.findings.size(), 80U);
+    ASSERT_EQ(has_storage_problem,
+              !(facts_.gateway->problem + pool.problem + pool.halted).empty() ||
+                  pool.troubled != 0 || !facts_.gateway->twins.empty());
+  }
 }
 
 }  // namespace

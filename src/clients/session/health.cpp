@@ -1,0 +1,58 @@
+#include "clients/session/health.hpp"
+
+#include "base/text/excerpt.hpp"
+#include "clients/session/verbs.hpp"
+
+namespace canopy::clients {
+namespace {
+
+VerbAction assessing(node::Effort effort) {
+  return [effort](const VerbCall& call) {
+    assess(call.hub, effort, call.answer([](const node::Health& health) {
+      return describe_health(health.assessment, false);
+    }));
+  };
+}
+
+}  // namespace
+
+void assess(const Hub& hub, node::Effort effort, detail::Completion<node::Health> done) {
+  node::DaemonFacts daemon{.stopping = hub.stopping, .reload_problems = hub.reload_problems};
+  for (const auto& [option, expiry] : hub.certificates)
+    daemon.certificates.push_back({option, WallTime(std::chrono::seconds(expiry()))});
+  node::HealthQueries::assess(hub.node, effort, std::move(daemon), std::move(done));
+}
+
+json::object describe_health(const node::Assessment& assessment, bool problems_only) {
+  constexpr std::size_t text_bytes_max = 2'000;
+  json::array findings;
+  for (const auto severity :
+       {Finding::Severity::error, Finding::Severity::warning, Finding::Severity::ok}) {
+    if (problems_only && severity == Finding::Severity::ok) break;
+    for (const Finding& finding : assessment.findings)
+      if (finding.severity == severity)
+        findings.push_back(
+            json::object{{"check", finding.check},
+                         {"severity", to_string(severity)},
+                         {"message", printable_excerpt(finding.message, text_bytes_max)},
+                         {"remedy", printable_excerpt(finding.remedy, text_bytes_max)}});
+  }
+  return {{"ready", assessment.not_ready.empty()}, {"findings", std::move(findings)}};
+}
+
+VerbAction health_verb(Fields& /*parameters*/) { return assessing(node::Effort::background); }
+VerbAction doctor_verb(Fields& /*parameters*/) { return assessing(node::Effort::fresh); }
+
+VerbAction forget_peer_verb(Fields& parameters) {
+  return [name = parameters.required_text("name")](const VerbCall& call) {
+    node::HealthQueries::forget(call.hub.node, name, [call, name](error_code error, bool known) {
+      if (error) return call.done(failure(error));
+      if (known) return call.done({json::object{{"forgotten", name}}});
+      call.done(failure(404, "not_found",
+                        "this peer knows of no failed neighbour '" + name +
+                            "': ask a peer whose `canopy doctor` names it"));
+    });
+  };
+}
+
+}  // namespace canopy::clients

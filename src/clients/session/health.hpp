@@ -1,0 +1,17 @@
+// The daemon's assessment, as its clients get it.
+#pragma once
+
+#include <boost/json/object.hpp>
+
+#include "clients/session/hub.hpp"
+#include "overlay/node/health_queries.hpp"
+
+namespace canopy::clients {
+
+// Adds what the hub knows to the facts of the node and its gateway.
+void assess(const Hub& hub, node::Effort effort, detail::Completion<node::Health> done);
+
+// {"ready": BOOLEAN, "findings": [...]}, with the worst findings first.
+boost::json::object describe_health(const node::Assessment& assessment, bool problems_only);
+
+}  // namespace canopy::clients

@@ -1,0 +1,153 @@
+#include "gateway/gateway_health.hpp"
+
+#include <set>
+
+#include <boost/json/parse.hpp>
+#include <fmt/format.h>
+
+#include "base/id.hpp"
+#include "io/clock.hpp"
+#include "storage/dispatch/definition_copies.hpp"
+#include "storage/queue/api/arn.hpp"
+#include "storage/queue/handlers/survey.hpp"
+#include "storage/topic/handlers/delivery_check.hpp"
+
+namespace canopy::node {
+namespace {
+
+// Collects the answers of one examination, which arrive on several threads. The last owner reports.
+class Answers {
+ public:
+  explicit Answers(std::function<void(const Answers&)> report) : report_(std::move(report)) {}
+  ~Answers() { report_(*this); }
+  Answers(const Answers&) = delete;
+  Answers& operator=(const Answers&) = delete;
+
+  std::vector<std::string> bridges;
+  std::vector<std::string> subscriptions;
+  std::vector<std::string> dead_letter_queues;  // of subscriptions
+  std::vector<std::string> redrives;            // of queues
+  bool too_many_queues = false;
+
+ private:
+  const std::function<void(const Answers&)> report_;
+};
+
+// A queue is known to be missing only if the survey lists all of them.
+void take_survey(const queue::Outcome& outcome, Answers& answers) {
+  if (!outcome) return;
+  const queue::Survey survey = queue::decode_survey(std::get<queue::ExtensionResult>(*outcome));
+  answers.too_many_queues = !survey.complete;
+  if (!survey.complete) return;
+  std::set<std::string> arns;
+  for (const queue::QueueSummary& one : survey.queues) arns.insert(queue::arn_of(one.name));
+  for (const queue::QueueSummary& one : survey.queues)
+    if (!one.dead_letter_arn.empty() && !arns.contains(one.dead_letter_arn))
+      answers.redrives.push_back(fmt::format("the dead-letter queue {} of {} does not exist",
+                                             one.dead_letter_arn, queue::arn_of(one.name)));
+}
+
+// Partitions of an earlier release answer with an error, which has neither list.
+void take_deliveries(const queue::Outcome& outcome, Answers& answers) {
+  if (!outcome) return;
+  for (const Buffer& body : std::get<queue::ExtensionResult>(*outcome).bodies) {
+    boost::system::error_code error;
+    const boost::json::value response = boost::json::parse(body.view(), error);
+    const auto take = [&](std::string_view pointer, std::vector<std::string>& texts) {
+      const boost::json::value* list = response.find_pointer(pointer, error);
+      if (list == nullptr || !list->is_array()) return;
+      for (const boost::json::value& text : list->get_array())
+        if (text.is_string()) texts.emplace_back(text.get_string());
+    };
+    take("/Subscriptions", answers.subscriptions);
+    take("/DeadLetterQueues", answers.dead_letter_queues);
+  }
+}
+
+void take_bridges(const std::vector<BridgeInfo>& bridges, Answers& answers) {
+  for (const BridgeInfo& bridge : bridges)
+    if (!bridge.problem.empty())
+      answers.bridges.push_back(fmt::format("the bridge from '{}' to '{}' does not work: {}",
+                                            bridge.group.name, bridge.queue, bridge.problem));
+}
+
+bool has_all_partitions(const GatewayFacts& facts) {
+  return std::ranges::all_of(facts.pools, [](const PoolFacts& pool) { return pool.troubled == 0; });
+}
+
+}  // namespace
+
+void GatewayHealth::close() {
+  agreement_->stop();
+  const std::lock_guard lock(mutex_);
+  closed_ = true;
+}
+
+StoragePlace GatewayHealth::place() const {
+  const auto digest = [](const std::string& text) {
+    return Id::hash_of("storage place " + text).to_hex().substr(0, 8);
+  };
+  if (const routing::DefinitionCopies* copies = sources_.queues.definition_copies())
+    return {sources_.name, StoragePlace::Kind::database, digest(copies->cluster_uuid())};
+  if (sources_.queues.is_clustered())
+    return {sources_.name, StoragePlace::Kind::ring, digest(sources_.secret)};
+  return {sources_.name, StoragePlace::Kind::local, {}};
+}
+
+void GatewayHealth::tick() {
+  const std::lock_guard lock(mutex_);
+  if (!closed_ && !sources_.is_separate && !sources_.queues.awaits_database())
+    agreement_->tick(place(), net::mono_now());
+}
+
+GatewayFacts GatewayHealth::facts() {
+  const std::lock_guard lock(mutex_);
+  if (closed_) return {};
+  GatewayFacts all = sources_.queues.facts();
+  all.place = place();
+  all.other_places = agreement_->others(net::mono_now());
+  const std::lock_guard reading(examined_->mutex);
+  all.bridges = examined_->facts.bridges;
+  all.subscriptions = examined_->facts.subscriptions;
+  all.dead_letter_queues = examined_->facts.dead_letter_queues;
+  all.too_many_queues = examined_->facts.too_many_queues;
+  return all;
+}
+
+void GatewayHealth::examine(std::function<void()> done) {
+  const std::lock_guard lock(mutex_);
+  if (closed_ || sources_.queues.awaits_database() || examined_->running.exchange(true))
+    return done();
+  const auto answers =
+      std::make_shared<Answers>([examined = examined_, done = std::move(done)](const Answers& all) {
+        const std::lock_guard writing(examined->mutex);
+        GatewayFacts& found = examined->facts;
+        found.bridges = all.bridges;
+        found.too_many_queues = all.too_many_queues;
+        found.subscriptions = all.subscriptions;
+        found.dead_letter_queues = all.redrives;
+        for (const std::string& text : all.dead_letter_queues)
+          found.dead_letter_queues.push_back(text);
+        examined->running = false;
+        done();
+      });
+  const auto ask = [&](const queue::ExtensionCall& request, auto take) {
+    sources_.queues.call(queue::Caller::local_root(sources_.account), request,
+                         gateway::make_call([owner = answers, take](const auto& outcome) mutable {
+                           take(outcome, *std::exchange(owner, nullptr));
+                         }));
+  };
+  // A survey leaves out the partitions that are away.
+  if (has_all_partitions(sources_.queues.facts())) {
+    queue::ExtensionCall survey;
+    survey.extension = queue::survey_extension;
+    ask(survey, take_survey);
+  }
+  ask(topic::internal_call(topic::delivery_check_action, {}), take_deliveries);
+  sources_.bridges()->list(
+      [answers](boost::system::error_code /*error*/, const std::vector<BridgeInfo>& bridges) {
+        take_bridges(bridges, *answers);
+      });
+}
+
+}  // namespace canopy::node

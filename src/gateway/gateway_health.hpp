@@ -1,0 +1,54 @@
+// Collects a gateway's facts for the assessment of its node. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <mutex>
+
+#include "gateway/bridges/bridge_set.hpp"
+#include "gateway/queue_backend.hpp"
+#include "gateway/storage_agreement.hpp"
+
+namespace canopy::node {
+
+class GatewayHealth final : public GatewayProbe {
+ public:
+  // All of it must stay valid until close().
+  struct Sources {
+    QueueBackend& queues;
+    std::function<std::shared_ptr<detail::BridgeSet>()> bridges;
+    std::string name;
+    std::string account;
+    std::string secret;  // of gateways that share queues without a database
+    bool is_separate;    // its queues are local on purpose
+  };
+
+  GatewayHealth(detail::NodeRef node, Sources sources)
+      : agreement_(std::make_shared<StorageAgreement>(std::move(node))),
+        sources_(std::move(sources)) {}
+
+  void close();
+
+  GatewayFacts facts() override;
+  void examine(std::function<void()> done) override;
+  void tick() override;
+
+ private:
+  // The storage's threads write this, possibly after close().
+  struct Examined {
+    std::atomic<bool> running = false;
+    std::mutex mutex;
+    GatewayFacts facts;
+  };
+
+  StoragePlace place() const;
+
+  const std::shared_ptr<StorageAgreement> agreement_;
+  const std::shared_ptr<Examined> examined_ = std::make_shared<Examined>();
+  std::mutex mutex_;  // held while the sources are used
+  const Sources sources_;
+  bool closed_ = false;
+};
+
+}  // namespace canopy::node

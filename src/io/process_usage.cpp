@@ -1,0 +1,40 @@
+#include "io/process_usage.hpp"
+
+#include <ctime>
+#include <filesystem>
+#include <fstream>
+#include <sys/stat.h>
+
+#include <unistd.h>
+
+namespace canopy::node {
+namespace {
+
+std::uint64_t count_open_files() {
+  constexpr const char* folder = "/proc/self/fd";
+  // Recent kernels give the number as the folder's size.
+  struct stat facts {};
+  if (::stat(folder, &facts) == 0 && facts.st_size > 0)
+    return static_cast<std::uint64_t>(facts.st_size);
+  std::uint64_t count = 0;
+  std::error_code error;
+  for (std::filesystem::directory_iterator next(folder, error), end; !error && next != end;
+       next.increment(error))
+    ++count;
+  return count == 0 ? 0 : count - 1;  // without the iterator's own
+}
+
+}  // namespace
+
+ProcessUsage process_usage() {
+  ProcessUsage usage;
+  usage.cpu_ms = static_cast<std::uint64_t>(std::clock() / (CLOCKS_PER_SEC / 1000));
+  std::uint64_t mapped_pages = 0;
+  std::uint64_t resident_pages = 0;
+  if (std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages)
+    usage.memory_bytes = resident_pages * static_cast<std::uint64_t>(::getpagesize());
+  usage.open_files = count_open_files();
+  return usage;
+}
+
+}  // namespace canopy::node

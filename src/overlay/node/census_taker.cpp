@@ -1,0 +1,106 @@
+#include "overlay/node/census_taker.hpp"
+
+#include "io/process_usage.hpp"
+#include "overlay/durable/calls.hpp"
+#include "overlay/durable/peer.hpp"
+#include "overlay/node/bootstrap/gone_peers.hpp"
+#include "overlay/node/census_lists.hpp"
+#include "overlay/node/convert/access_text.hpp"
+#include "overlay/node/start_operation.hpp"
+
+namespace canopy::node {
+namespace {
+
+constexpr std::size_t concurrent_censuses_max = 16;
+
+}  // namespace
+
+CensusTaker::CensusTaker(const OperationContext& node, durable::Peer& peer, const GonePeers& gone)
+    : node_(node), peer_(peer), gone_(gone) {
+  peer.answer_census = [this](const PeerDescriptor& from, durable::Call&& call,
+                              const durable::OnAnswer& done) {
+    const auto with_leaves = [this, done](durable::Answer&& answer) {
+      for (const PeerDescriptor& leaf : leaves())
+        durable::add_leaf(*answer.mutable_listing(), leaf);
+      done(std::move(answer));
+    };
+    if (call.kind() == durable::Call::REPORT_PEER) return with_leaves(describe_process());
+    peer_.inventory.list(from, call, with_leaves);
+  };
+}
+
+std::vector<PeerDescriptor> CensusTaker::leaves() const {
+  std::vector<PeerDescriptor> all;
+  for (const pastry::Leaf& leaf : node_.peer.pastry().leaf_set().all())
+    all.push_back(node_.peers[leaf.peer]);
+  return all;
+}
+
+durable::Answer CensusTaker::describe_process() const {
+  constexpr std::chrono::milliseconds millisecond(1);
+  const ProcessUsage usage = process_usage();
+  durable::Answer answer;
+  durable::Listing::Process& process = *answer.mutable_listing()->mutable_process();
+  process.set_version(CANOPY_VERSION);
+  process.set_uptime_ms(static_cast<std::uint64_t>((net::mono_now() - started_at_) / millisecond));
+  process.set_cpu_ms(usage.cpu_ms);
+  process.set_memory_bytes(usage.memory_bytes);
+  process.set_open_files(usage.open_files);
+  process.set_gateway_url(gateway_url_);
+  return answer;
+}
+
+template <class List, class Combine>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved in a dependent call
+void CensusTaker::take(durable::Call call, const std::shared_ptr<Operation<List>>& done,
+                       Combine combine) {
+  if (running_ == concurrent_censuses_max) return done->fail(errc::busy);
+  ++running_;
+  std::vector<PeerDescriptor> first = leaves();
+  first.push_back(node_.peers[peer_.host.self]);
+  durable::take_census(
+      peer_.transport, first, std::move(call), [this, done, combine](durable::Census&& census) {
+        --running_;
+        for (const GonePeer& gone : gone_.list(net::mono_now()))
+          if (gone.reason == GonePeer::Reason::failed && !census.entries.contains(gone.peer.id))
+            census.lost.push_back(gone.peer.name);
+        done->complete({}, combine(census));
+      });
+  node_.after_input();
+}
+
+void CensusTaker::list_groups(const GroupListOptions& options,
+                              const std::shared_ptr<Operation<GroupList>>& done) {
+  if (node_.refuse(done, nullptr)) return;
+  const wire::ProofRef proof = node_.scribe().access_control().prove(
+      durable::listing_id(), wire::Right::join, token_key(options.token));
+  durable::Call call = durable::make_call(durable::Call::LIST_GROUPS, {}, proof);
+  durable::ListRequest& request = *call.mutable_list();
+  request.set_prefix(options.prefix);
+  if (options.after) request.set_after(durable::id_field(to_id(*options.after)));
+  request.set_as_peer(options.as_peer);
+  request.set_as_operator(options.as_operator);
+  take(std::move(call), done, to_group_list);
+}
+
+void CensusTaker::list_peers(const std::shared_ptr<Operation<PeerList>>& done) {
+  if (node_.refuse(done, nullptr)) return;
+  take(durable::make_call(durable::Call::REPORT_PEER, {}), done, to_peer_list);
+}
+
+void perform(Overlay& overlay, const GroupListOptions& options,
+             const std::shared_ptr<Operation<GroupList>>& done) {
+  overlay.census().list_groups(options, done);
+}
+
+void perform(Overlay& overlay, const detail::PeerListQuery& /*query*/,
+             const std::shared_ptr<Operation<PeerList>>& done) {
+  overlay.census().list_peers(done);
+}
+
+}  // namespace canopy::node
+
+namespace canopy::detail {
+template void NodeRef::run(GroupListOptions, Completion<GroupList>) const;
+template void NodeRef::run(PeerListQuery, Completion<PeerList>) const;
+}  // namespace canopy::detail

@@ -1,0 +1,51 @@
+// Compiles the lists of the whole cluster, and answers other peers that do. For the overlay's
+// thread.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include <canopy/census.hpp>
+
+#include "io/clock.hpp"
+#include "overlay/node/operation_context.hpp"
+
+namespace canopy::durable {
+class Answer;
+class Call;
+struct Peer;
+}  // namespace canopy::durable
+
+namespace canopy::node {
+
+class GonePeers;
+
+class CensusTaker {
+ public:
+  CensusTaker(const OperationContext& node, durable::Peer& peer, const GonePeers& gone);
+  CensusTaker(const CensusTaker&) = delete;
+  CensusTaker& operator=(const CensusTaker&) = delete;
+
+  // Empty once the gateway has closed.
+  void set_gateway_url(std::string url) { gateway_url_ = std::move(url); }
+
+  void list_groups(const GroupListOptions& options,
+                   const std::shared_ptr<Operation<GroupList>>& done);
+  void list_peers(const std::shared_ptr<Operation<PeerList>>& done);
+
+ private:
+  template <class List, class Combine>
+  void take(durable::Call call, const std::shared_ptr<Operation<List>>& done, Combine combine);
+  std::vector<PeerDescriptor> leaves() const;
+  durable::Answer describe_process() const;
+
+  const OperationContext& node_;
+  durable::Peer& peer_;
+  const GonePeers& gone_;
+  const MonoTime started_at_ = net::mono_now();
+  std::string gateway_url_;
+  std::size_t running_ = 0;
+};
+
+}  // namespace canopy::node

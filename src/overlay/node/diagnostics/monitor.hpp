@@ -1,0 +1,103 @@
+// Keeps the facts that the assessment needs. Some are read when they are asked for. The others come
+// from examinations, which connect to peers and call the storage: one runs every minute, every 10 s
+// while the last one found a problem, and on demand.
+//
+// Runs on the overlay's thread. What it is given by reference must outlive it.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "io/mailbox.hpp"
+#include "io/timer_queue.hpp"
+#include "overlay/node/diagnostics/doctor.hpp"
+#include "overlay/pastry/pastry.hpp"
+
+namespace canopy::durable {
+class Client;
+}
+
+namespace canopy::node {
+
+class HealthMonitor {
+ public:
+  using Task = std::function<void()>;
+  struct Parts {
+    const NodeOptions& options;
+    const NodeState& state;
+    const PeerTable& peers;
+    pastry::Pastry& pastry;
+    durable::Client& logs;
+    GonePeers& gone;
+    Doctor& doctor;
+    TimerQueue& timers;
+    std::shared_ptr<Mailbox> mailbox;
+    Task after_input;
+  };
+
+  explicit HealthMonitor(Parts parts) : parts_(std::move(parts)) {}
+  ~HealthMonitor() { cancel_timers(); }
+  HealthMonitor(const HealthMonitor&) = delete;
+  HealthMonitor& operator=(const HealthMonitor&) = delete;
+
+  // The node has joined the ring.
+  void start();
+  // Ends the examinations, and calls those who wait for one.
+  void stop();
+  // Null removes it.
+  void set_gateway(std::shared_ptr<GatewayProbe> gateway);
+  // Something hints at a problem, so the next examination comes soon.
+  void suspect();
+
+  // Calls `ready` once the facts are as recent as `effort` demands. Returns false instead if too
+  // many callers are waiting.
+  bool prepare(Effort effort, Task ready);
+  // Fills in the ring's, the peers', the durable groups' and the gateway's facts.
+  void add_facts(NodeFacts& facts) const;
+
+ private:
+  static constexpr std::size_t waiting_max = 16;
+  static constexpr std::size_t peers_max = 32;
+  static constexpr Duration recent = std::chrono::seconds(10);
+  static constexpr Duration idle_pause = std::chrono::minutes(1);
+  static constexpr Duration gateway_time_max = std::chrono::seconds(4);
+
+  struct Examination {
+    std::vector<PeerFacts> peers;
+    std::vector<LogFacts> logs;
+    std::vector<Task> waiting;
+    std::size_t pending = 1;
+  };
+  using ExaminationPtr = std::shared_ptr<Examination>;
+
+  std::vector<PeerFacts> subjects(bool with_seeds) const;
+  bool is_current(const PeerFacts& subject) const;
+  bool is_outdated() const;
+  void examine();
+  void check_peer(const ExaminationPtr& run, const PeerFacts& subject);
+  void look_for(const PeerDescriptor& failed);
+  void check_gateway(const ExaminationPtr& run);
+  void step_done(const ExaminationPtr& run);
+  void schedule(Duration pause);
+  void tick();
+  void cancel_timers();
+
+  const Parts parts_;
+  std::shared_ptr<GatewayProbe> gateway_;
+  ExaminationPtr running_;
+  std::vector<Task> waiting_;  // for an examination that has not begun
+  // The results of the last examination.
+  std::vector<PeerFacts> peers_;
+  std::vector<LogFacts> logs_;
+  std::vector<PeerFacts> subjects_;  // the neighbours and failed peers that it knew of
+  MonoTime examined_ = never;
+  bool found_problem_ = false;
+  std::map<std::string, std::string> seed_names_;  // by address, as they last answered
+  TimerQueue::Entry timer_ = TimerQueue::none;
+  TimerQueue::Entry tick_timer_ = TimerQueue::none;
+  TimerQueue::Entry gateway_timer_ = TimerQueue::none;
+};
+
+}  // namespace canopy::node

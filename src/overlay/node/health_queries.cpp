@@ -1,0 +1,25 @@
+#include "overlay/node/health_queries.hpp"
+
+#include "overlay/node/start_operation.hpp"
+
+namespace canopy::node {
+
+void HealthQueries::assess(Node& node, Effort effort, DaemonFacts daemon,
+                           detail::Completion<Health> done) {
+  const NodeFacts known{.files = node.core_->inspect_files(effort), .daemon = std::move(daemon)};
+  detail::start_on(node.core_, node.executor_, std::move(done), 0,
+                   [effort, known](Overlay& overlay, const auto& operation) {
+                     overlay.assess(effort, known, [operation](auto error, Health health) {
+                       operation->complete(error, std::move(health));
+                     });
+                   });
+}
+
+void HealthQueries::forget(Node& node, std::string name, detail::Completion<bool> done) {
+  detail::start_on(node.core_, node.executor_, std::move(done), 0,
+                   [name = std::move(name)](Overlay& overlay, const auto& operation) {
+                     operation->complete({}, overlay.forget_peer(name));
+                   });
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,27 @@
+// The daemon that --server names, with the token and the authorities to reach it.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "base/peer.hpp"
+
+namespace canopy::tools {
+
+struct ServerAddress {
+  std::string url;  // as given
+  bool tls = false;
+  Endpoint endpoint;
+  std::string authority;  // the Host header
+  std::string path;       // a proxy's prefix, without a final slash
+  std::string token;
+  std::string ca_file;  // empty selects the system's authorities
+};
+
+// Reads http[s]://HOST[:PORT][/PATH]. Throws UsageError, which begins with `source`.
+ServerAddress parse_server_url(std::string_view text, std::string_view source);
+
+// From the file, or else from CANOPY_SERVER_TOKEN; empty if there is neither. Throws UsageError.
+std::string read_server_token(const std::string& file);
+
+}  // namespace canopy::tools
