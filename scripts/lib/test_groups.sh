@@ -54,21 +54,33 @@ run_test_groups() {
 }
 
 # summarize_tests CTEST_LOG...: fails if a test failed, ctest itself failed, a sanitizer found
-# something, or there was no test.
+# something, or there was no test. Failures come last, with the end of their output, because a CI
+# service may show only the end of a log.
 summarize_tests() {
-    awk '
+    awk -v shown_lines=40 '
+        /^ *[0-9]+\/[0-9]+ +Test +#[0-9]+: / || /^ +Start +[0-9]+: / || /^[0-9]+% tests passed/ {
+            collecting = 0
+        }
+        collecting && NF { output[failed, ++lines[failed]] = substr($0, 1, 300) }
         /^ *[0-9]+\/[0-9]+ +Test +#[0-9]+: / {
             if (/ Passed +[0-9.]+ sec$/) passed++
             else if (/\*\*\*Skipped/) { skipped++; print "skipped: " $4 }
             else if (/\(Disabled\)/) { skipped++; print "skipped: " $4 " (needs --full)" }
-            else { failed++; has_failure[FILENAME] = 1; print "FAILED: " $4 " (" FILENAME ")" }
+            else {
+                failure[++failed] = $4 " (" FILENAME ")"
+                has_failure[FILENAME] = collecting = 1
+            }
         }
         /^ctest exited with status/ && !has_failure[FILENAME] {
-            failed++
-            print "FAILED: " $0 " (" FILENAME ")"
+            failure[++failed] = $0 " (" FILENAME ")"
         }
-        /^sanitizer report / { failed++; print "FAILED: " $0 }
+        /^sanitizer report / { failure[++failed] = $0 }
         END {
+            for (test = 1; test <= failed; test++) {
+                print "FAILED: " failure[test]
+                for (line = 1; line <= lines[test]; line++)
+                    if (lines[test] - line < shown_lines / failed) print "    " output[test, line]
+            }
             none = passed + failed + skipped == 0
             if (none) print "no tests ran"
             printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped

@@ -19,6 +19,7 @@ add_test(good.disabled false)
 add_test(bad.compute false)
 add_test(bad.realtime sh -c "kill -KILL $$")
 add_test(bad.missing ./missing)
+add_test(verbose sh -c "seq 100; false")
 add_test(once sh -c "test -e failed || ! touch failed")
 add_test(interrupted sh -c "kill -KILL $PPID")
 add_test(unnoticed sh -c "./overflow 2>/dev/null || true")
@@ -29,6 +30,18 @@ set_tests_properties(good.disabled PROPERTIES DISABLED ON)
 
 
 class Summary(unittest.TestCase):
+    def test_ends_with_the_last_output_of_a_failed_test(self):
+        with tempfile.TemporaryDirectory() as folder:
+            build = pathlib.Path(folder) / "build"
+            build.mkdir()
+            (build / "CTestTestfile.cmake").write_text(TESTS, encoding="utf-8")
+            result = subprocess.run(["bash", "-c", SCRIPT, LIBRARY, "good|verbose"], cwd=folder,
+                                    capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual(result.stdout.splitlines()[-42:],
+                         ["FAILED: verbose (build/test-groups/compute/ctest.log)",
+                          *(f"    {number}" for number in range(61, 101)),
+                          "2 passed, 1 failed, 2 skipped"])
+
     def test_counts_and_exit_status(self):
         with tempfile.TemporaryDirectory() as folder:
             build = pathlib.Path(folder) / "build"
