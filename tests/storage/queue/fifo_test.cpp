@@ -96,6 +96,28 @@ TEST(FifoQueue, IsTheSameAfterARestart) {
   EXPECT_EQ(loop.bodies("q.fifo"), (Texts{"2", "3"}));
 }
 
+TEST(FifoQueue, AHandleFromALostHistoryLeavesTheMessageWithItsNumbersAlone) {
+  Loop lost;
+  lost.create("q.fifo");
+  lost.send("q.fifo", "lost", "g");
+  const Message old = lost.receive("q.fifo", 1, 60).at(0);
+  for (const bool restarted : {false, true}) {
+    Loop loop;
+    loop.create("q.fifo");
+    loop.advance(1'000);
+    loop.send("q.fifo", "new", "g");
+    const Message current = loop.receive("q.fifo", 1, 60).at(0);
+    ASSERT_EQ(current.attributes.at("SequenceNumber"), old.attributes.at("SequenceNumber"));
+    if (restarted) loop.restart();
+    EXPECT_EQ(loop.fails(ChangeMessageVisibility{named("q.fifo"), old.receipt_handle, 0}).code,
+              ErrorCode::invalid_parameter_value);
+    loop.remove("q.fifo", old.receipt_handle);
+    EXPECT_EQ(loop.counts("q.fifo"), (Texts{"0", "1", "0"}));
+    loop.remove("q.fifo", current.receipt_handle);
+    EXPECT_EQ(loop.counts("q.fifo"), (Texts{"0", "0", "0"}));
+  }
+}
+
 TEST(FifoQueue, RefusesHandlesThatHaveExpired) {
   Loop loop;
   loop.create("q.fifo");

@@ -100,6 +100,7 @@ struct ReceivedMessage {
   std::uint64_t receive = 0;
   std::uint32_t count = 0;
   Millis first_received = 0;
+  Millis due = 0;  // not logged
 };
 
 // FIFO only.

@@ -125,7 +125,7 @@ Receiving::Taken Receiving::take_fifo(Queue& queue, const ReceiveMessage& action
   for (PickedMessage& picked : pick.given) {
     command.received.push_back(answer(queue, picked, state_.term_of(queue), action));
     messages.push_back({std::move(picked.group), picked.at.sequence, picked.receive, picked.count,
-                        picked.first_received});
+                        picked.first_received, picked.at.time});
   }
   reserve_groups(queue, messages);
   if (action.attempt_id) queue.fifo_messages->begin_attempt(*action.attempt_id);

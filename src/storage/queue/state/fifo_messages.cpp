@@ -161,7 +161,7 @@ bool FifoMessages::receive(Transaction& tx, const command::Receive& receive, std
   if (!known) return false;
   land(message.sequence);
   Flight flight{message.group,   receive.visible_at, time, message.first_received,
-                message.receive, message.count,      {}};
+                message.receive, message.count,      {},   message.due};
   if (!receive.attempt.empty())
     flight.attempt = {receive.attempt, receive.messages.front().receive, receive.messages.size()};
   store_flight(tx, message.sequence, flight, message.sequence <= known->received_upto);
@@ -400,12 +400,23 @@ std::vector<PickedMessage> FifoMessages::attempt(const store::Reader& reader, co
   return received;
 }
 
+Millis FifoMessages::due_of(const store::Reader& reader, std::uint64_t sequence,
+                            const Flight& flight) const {
+  if (flight.due != 0) return flight.due;
+  const auto record = read(reader, keys::of(keys::fifo_message, queue_, flight.group, sequence));
+  const auto times = record ? times_of(*record) : std::nullopt;
+  return times ? times->sent + times->delay : 0;
+}
+
 HandleState FifoMessages::state_of(const store::Reader& reader, const ReceiptHandle& handle,
                                    Millis now) const {
   const std::uint64_t sequence = handle.at.sequence;
   if (removing_.contains(sequence)) return HandleState::leaving;
   const auto found = flights_.find(sequence);
   if (found != flights_.end() && found->second.visible_at > now) {
+    // After a restore or a failover that lost commits, sequences and receives are numbered again.
+    // A handle from the lost history must not affect the message that now has its numbers.
+    if (due_of(reader, sequence, found->second) != handle.at.time) return HandleState::gone;
     return found->second.receive == handle.receive ? HandleState::current : HandleState::stale;
   }
   const bool there = read(reader, receive_key(sequence)).has_value();

@@ -113,6 +113,7 @@ class FifoMessages {
     std::uint64_t receive = 0;
     std::uint32_t count = 0;
     AttemptId attempt;
+    Millis due = 0;  // of the message; not stored, and 0 if unknown
   };
   // The last one with its id, and those of its messages that are in flight.
   struct Attempt {
@@ -133,6 +134,7 @@ class FifoMessages {
   void store_flight(Transaction& tx, std::uint64_t sequence, const Flight& flight, bool again);
   void fly(std::uint64_t sequence, Flight flight);
   void land(std::uint64_t sequence);
+  Millis due_of(const store::Reader& reader, std::uint64_t sequence, const Flight& flight) const;
   // The end of the first visibility timeout of its messages, or `otherwise`.
   Millis blocked_until(const std::string& group, Millis otherwise) const;
   bool skip_reserved(const std::string& group);
