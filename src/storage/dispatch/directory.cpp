@@ -1,5 +1,7 @@
 #include "storage/dispatch/directory.hpp"
 
+#include <algorithm>
+
 #include "storage/queue/format/definition.hpp"
 
 namespace canopy::routing {
@@ -23,29 +25,71 @@ std::optional<Home> redirect_of(const Outcome& outcome) {
   return queue::unpack<Home>(queue::buffer_from(outcome.error().redirect));
 }
 
-void search(Dispatcher& dispatcher, std::vector<PartitionId> partitions, const QueueName& name,
-            Found found) {
-  std::erase_if(partitions,
-                [&](const PartitionId& partition) { return !dispatcher.is_available(partition); });
+namespace {
+
+constexpr unsigned search_rounds_max = 8;
+
+struct Findings {
+  std::optional<Home> oldest;
+  std::optional<queue::Error> doubt;
+  // The partition with the newest redirect to one of the others, and that redirect's generation.
+  std::optional<Home> last_left;
+};
+
+Findings findings_of(const std::vector<PartitionId>& partitions,
+                     const std::vector<Outcome>& outcomes) {
+  Findings findings;
+  queue::Millis created = 0;
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    const auto definition =
+        queue::decode_definition(op::result<std::string>(outcomes[i]).value_or(""));
+    if (definition && (!findings.oldest || definition->created < created)) {
+      findings.oldest = Home{partitions[i], definition->cluster.generation};
+      created = definition->created;
+    } else if (const auto redirect = redirect_of(outcomes[i])) {
+      if (std::ranges::count(partitions, redirect->partition) > 0 &&
+          (!findings.last_left || findings.last_left->generation < redirect->generation))
+        findings.last_left = Home{partitions[i], redirect->generation};
+    } else if (failed_with(outcomes[i], ErrorCode::service_unavailable)) {
+      findings.doubt = outcomes[i].error();
+    }
+  }
+  return findings;
+}
+
+// A redirect to a partition without the queue does not prove that the queue was deleted. It may
+// have moved during the search, or a failover may have undone the move while the old owner still
+// answers from memory. Resolve is logged, so its success proves that the owner's state is that of
+// the database. The queue is absent if the next round ends at the same redirect.
+void search_round(Dispatcher& dispatcher, const std::vector<PartitionId>& partitions,
+                  const QueueName& name, const Found& found, unsigned round,
+                  std::optional<std::uint64_t> confirmed) {
   dispatcher.send_to_all(
       partitions, operation(name, op::Describe{}),
-      [partitions, found = std::move(found)](const std::vector<Outcome>& outcomes) {
-        std::optional<Home> oldest;
-        std::optional<queue::Error> doubt;
-        queue::Millis created = 0;
-        for (std::size_t i = 0; i < outcomes.size(); ++i) {
-          const auto definition =
-              queue::decode_definition(op::result<std::string>(outcomes[i]).value_or(""));
-          if (definition && (!oldest || definition->created < created)) {
-            oldest = Home{partitions[i], definition->cluster.generation};
-            created = definition->created;
-          } else if (failed_with(outcomes[i], ErrorCode::service_unavailable) &&
-                     !redirect_of(outcomes[i])) {
-            doubt = outcomes[i].error();
-          }
-        }
-        found(doubt && !oldest ? Lookup(*doubt) : Lookup(oldest));
+      [=, &dispatcher](const std::vector<Outcome>& outcomes) {
+        const Findings findings = findings_of(partitions, outcomes);
+        if (findings.doubt && !findings.oldest) return found(*findings.doubt);
+        if (findings.oldest || !findings.last_left || findings.last_left->generation == confirmed)
+          return found(findings.oldest);
+        if (round == search_rounds_max)
+          return found(queue::unavailable_because("the queue keeps moving"));
+        const Home left = *findings.last_left;
+        dispatcher.send(left.partition, operation(name, op::Resolve{}),
+                        [=, &dispatcher](const Outcome& committed) {
+                          if (!committed) return found(committed.error());
+                          search_round(dispatcher, partitions, name, found, round + 1,
+                                       left.generation);
+                        });
       });
+}
+
+}  // namespace
+
+void search(Dispatcher& dispatcher, std::vector<PartitionId> partitions, const QueueName& name,
+            const Found& found) {
+  std::erase_if(partitions,
+                [&](const PartitionId& partition) { return !dispatcher.is_available(partition); });
+  search_round(dispatcher, partitions, name, found, 1, std::nullopt);
 }
 
 void list_names(Dispatcher& dispatcher, const PartitionId& partition,

@@ -37,7 +37,7 @@ class Directory {
 
 // Asks those of the partitions that are available. Of twins it finds the oldest.
 void search(Dispatcher& dispatcher, std::vector<PartitionId> partitions, const QueueName& name,
-            Found found);
+            const Found& found);
 
 using Listing = boost::system::result<op::NamePage, queue::Error>;
 // Reads all pages.

@@ -140,6 +140,7 @@ void Locator::answered(const TripPtr& trip, Outcome outcome) {
   if (const auto redirect = redirect_of(outcome)) {
     if (directory_.is_removed(redirect->partition)) return dead_end(trip, *redirect);
     trip->is_news = true;
+    if (trip->creation) return create_at_new_home(trip, *redirect);
     return visit(trip, *redirect, trip->source);
   }
   if (trip->creation && failed_with(outcome, ErrorCode::service_unavailable) &&

@@ -44,6 +44,10 @@ TEST_F(Failover, LosesOnlyWhatTheDatabaseLacksAndReportsIt) {
   EXPECT_GT(runs_with_loss, seeds / 5);
 }
 
+TEST_F(Failover, ARedirectThatTheDatabaseHasLostDoesNotHideTheQueue) {
+  EXPECT_EQ(simulate_failover(1634).violations, std::vector<std::string>());
+}
+
 TEST_F(Failover, ASeedDeterminesTheRun) {
   const FailoverResult first = simulate_failover(7);
   const FailoverResult second = simulate_failover(7);
