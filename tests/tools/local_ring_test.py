@@ -116,14 +116,26 @@ class LocalRingTest(unittest.TestCase):
         programs = self.stand_in("canopy", """
             case "$*" in
                 *" ring "*) echo '{"complete": true, "peers": [{}]}';;
-                *" groups "*) echo '{"groups": [{"group": "demo", "member": true}]}';;
                 *" publish "*) echo no such luck >&2; exit 1;;
-                *) exec tail -f /dev/null;;
+                *) echo joined demo >&2; exec tail -f /dev/null;;
             esac""")
         status, _, errors = self.run_ring("--once", "--peers", "1", programs=programs)
         self.assertEqual(status, 1)
         self.assertIn("publishing failed: no such luck", errors)
         self.assert_nothing_left()
+
+    def test_publishes_only_when_the_join_has_completed(self):
+        self.stand_in("canopyd", "echo canopyd x listening on 127.0.0.1:1; exec tail -f /dev/null")
+        programs = self.stand_in("canopy", f"""cd {self.folder}
+            case "$*" in
+                *" ring "*) echo '{{"complete": true, "peers": [{{}}]}}';;
+                *" groups "*) echo '{{"groups": [{{"group": "demo", "member": true}}]}}';;
+                *" publish "*) test -e joined;;
+                *) sleep 1; touch joined; echo joined demo >&2; echo hello from peer-1;;
+            esac""")
+        status, _, errors = self.run_ring("--once", "--groups-only", "--peers", "1",
+                                          programs=programs)
+        self.assertEqual(status, 0, errors)
 
     def test_a_demonstration_that_is_interrupted_has_failed(self):
         programs = self.stand_in("canopyd", "exec tail -f /dev/null")

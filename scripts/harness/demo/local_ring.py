@@ -38,18 +38,21 @@ def show_once(ring):
     member, publisher = ring.daemons[-1], ring.daemons[0]
     group, text = "demo", f"hello from {publisher.name}"
     print(f"{member.name} joins the group {group}, {publisher.name} publishes into it")
-    join = subprocess.Popen(
-        member.client("join", group, "--count", "1", "--timeout", str(DELIVERY_TIMEOUT_S)),
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    notices = ring.folder / "join.log"
+    with notices.open("w") as errors:
+        join = subprocess.Popen(
+            member.client("join", group, "--count", "1", "--timeout", str(DELIVERY_TIMEOUT_S)),
+            stdout=subprocess.PIPE, stderr=errors, text=True)
     try:
-        ring.wait_for(lambda: join.poll() is not None or is_member(ring, member, group),
+        # `canopy groups` already lists the member while its join is still on the way to the root.
+        ring.wait_for(lambda: join.poll() is not None or f"joined {group}" in notices.read_text(),
                       DELIVERY_TIMEOUT_S, f"{member.name} to become a member of {group}")
         publish = subprocess.run(publisher.client("publish", group, text),
                                  capture_output=True, text=True, timeout=DELIVERY_TIMEOUT_S,
                                  check=False)
         if publish.returncode != 0:
             raise Failure(f"publishing failed: {publish.stderr.strip()}")
-        arrived, complaint = join.communicate(timeout=DELIVERY_TIMEOUT_S + UP_TIMEOUT_S)
+        arrived, _ = join.communicate(timeout=DELIVERY_TIMEOUT_S + UP_TIMEOUT_S)
     except subprocess.TimeoutExpired as expired:
         raise Failure(f"timed out: {' '.join(map(str, expired.cmd))}") from expired
     finally:
@@ -57,7 +60,7 @@ def show_once(ring):
             join.kill()
             join.wait()
     if join.returncode != 0 or text not in arrived:
-        raise Failure(f"the message did not arrive: {complaint.strip()}\n{member.log_tail()}")
+        raise Failure(f"the message did not arrive: {notices.read_text()}{member.log_tail()}")
     print(f"{member.name} received: {arrived.strip()}")
 
 
@@ -97,12 +100,6 @@ def gateway_address(port=GATEWAY_PORT):
         except OSError:
             return "127.0.0.1:0"
     return f"127.0.0.1:{port}"
-
-
-def is_member(ring, daemon, group):
-    answer = ring.ask(daemon, "groups")
-    return answer is not None and any(
-        entry["group"] == group and entry["member"] for entry in answer["groups"])
 
 
 def explain(ring, program):
