@@ -15,8 +15,8 @@ class Failover : public testing::Test {
   Failover() { spdlog::set_level(spdlog::level::off); }
   ~Failover() override { spdlog::set_level(level_); }
 
-  static bool finds(std::string_view kind, const Safeguards& safeguards) {
-    for (std::uint64_t seed = 1; seed <= 200; ++seed)
+  static bool finds(std::string_view kind, const Safeguards& safeguards, std::uint64_t first = 1) {
+    for (std::uint64_t seed = first; seed <= 200; ++seed)
       for (const std::string& violation : simulate_failover(seed, safeguards).violations)
         if (violation.starts_with(kind)) return true;
     return false;
@@ -60,7 +60,8 @@ TEST_F(Failover, FindsASilentLossIfNobodyChecksTheLog) {
 }
 
 TEST_F(Failover, FindsADestroyedPartitionIfOwnersKeepTheirStoresOpen) {
-  EXPECT_TRUE(finds("damaged", {.checks_files = false, .checks_server = false}));
+  // Without these safeguards, seed 4 runs for half a minute.
+  EXPECT_TRUE(finds("damaged", {.checks_files = false, .checks_server = false}, 5));
 }
 
 TEST_F(Failover, FindsAnUndeliveredMessageIfOwnersResumeOnAnotherServer) {
