@@ -304,9 +304,10 @@ void FuzzRunner::judge_last(const std::map<std::uint32_t, wire::MessageId>& publ
   run_until(simulation_->now() + 3min);
   const RingOrder ring = running_nodes(*simulation_);
   for (const auto& [group, id] : published) {
-    const auto newcomer = std::ranges::find_if(ring.members(), [&](const auto& member) {
-      return !memberships_[member.node].contains(group);
-    });
+    const auto is_outside = [this, name = group](const auto& member) {
+      return !memberships_[member.node].contains(name);
+    };
+    const auto newcomer = std::ranges::find_if(ring.members(), is_outside);
     if (newcomer == ring.members().end() || members_of(ring, group) == 0) continue;
     const NodeIndex node = newcomer->node;
     join_group(node, group);
