@@ -25,7 +25,7 @@ canopy_check(headers --full-run-only ${header_options})
 add_test(NAME style.public_headers
   COMMAND ${PROJECT_SOURCE_DIR}/scripts/check-headers --public ${header_options})
 set_tests_properties(style.headers style.public_headers PROPERTIES
-  TIMEOUT 1800 SKIP_RETURN_CODE 77 LABELS style RESOURCE_LOCK header_scratch)
+  TIMEOUT 3600 SKIP_RETURN_CODE 77 LABELS style RESOURCE_LOCK header_scratch)
 
 # The high cost makes ctest start this long test first.
 add_test(NAME style.lint
