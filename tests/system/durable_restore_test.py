@@ -37,6 +37,19 @@ class Restoring(Peers):
             self.assertEqual([loss["count"], loss["cause"]], [5, "restored"])
         self.assertEqual(take(plain, 9, "--from", 1, "--consumer", "c"), OLD[:1] + NEW)
 
+    def check_newer_group(self, back_up, restore):
+        plain = self.peer("plain")
+        plain.cli("create", "older", "--mode", "durable")
+        back_up()
+        plain.cli("create", "g", "--mode", "durable")
+        publish(plain, OLD)
+        gateway = restore()
+        self.wait(lambda: "backup from before it" in subprocess.run(
+            command(gateway, "doctor"), capture_output=True, text=True, timeout=DEADLINE_S).stdout)
+        plain.cli("create", "g", "--mode", "durable")
+        publish(plain, NEW)
+        self.assertEqual(take(plain, len(NEW), "--from", 1), NEW)
+
     def check_deletions(self, back_up, restore):
         """The peers that keep running remember the deletions."""
         plain = self.peer("plain", data=True)
@@ -83,6 +96,9 @@ class Embedded(Restoring, RingCase):
 
     def test_readers_are_told_of_a_restored_backup(self):
         self.check_restore(self.back_up, self.restore)
+
+    def test_a_group_newer_than_the_backup_is_created_again(self):
+        self.check_newer_group(self.back_up, self.restore)
 
     def test_a_restored_backup_undoes_deletions(self):
         self.check_deletions(self.back_up, self.restore)
@@ -187,6 +203,10 @@ class OnPostgres(Restoring, PostgresCase):
     def test_readers_are_told_of_a_restored_dump(self):
         self.peer("a", *self.arguments, gateway=True)
         self.check_restore(self.back_up, self.restore)
+
+    def test_a_group_newer_than_the_dump_is_created_again(self):
+        self.peer("a", *self.arguments, gateway=True)
+        self.check_newer_group(self.back_up, self.restore)
 
     def test_a_restored_dump_undoes_deletions(self):
         self.peer("a", *self.arguments, gateway=True)

@@ -115,10 +115,16 @@ void assess_answer(const NodeFacts& facts, const PeerFacts& peer, Findings& find
   }
 }
 
+// An error begins with the address that was tried, which is left out if the label names it too.
+std::string connection_failure(const PeerFacts& peer) {
+  const std::string address = peer.error.substr(0, peer.error.find(": "));
+  if (peer.label == "seed " + address) return "cannot connect to seed " + peer.error;
+  return fmt::format("cannot connect to {}: {}", peer.label, peer.error);
+}
+
 void assess_peer(const NodeFacts& facts, const PeerFacts& peer, Findings& findings) {
   const auto outbound = [&](Severity severity, const std::string& remedy) {
-    findings.push_back({"outbound", severity,
-                        fmt::format("cannot connect to {}: {}", peer.label, peer.error), remedy});
+    findings.push_back({"outbound", severity, connection_failure(peer), remedy});
   };
   switch (peer.outcome) {
     case PeerOutcome::busy:

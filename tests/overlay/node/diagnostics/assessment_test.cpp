@@ -70,6 +70,16 @@ TEST_F(AssessmentTest, TakesOnlyOneClosedPortForACrash) {
             "(10.0.0.3:7400), 'd' (10.0.0.4:7400)");
 }
 
+TEST_F(AssessmentTest, NamesTheAddressOfASeedOnce) {
+  facts_.peers.push_back({.label = "seed 10.0.0.3:7400",
+                          .role = PeerFacts::Role::seed,
+                          .outcome = PeerFacts::Outcome::closed,
+                          .error = "10.0.0.3:7400: refused"});
+  EXPECT_EQ(problems(), "outbound warning: cannot connect to seed 10.0.0.3:7400: refused");
+  facts_.peers.back().label = "seed c:7400";
+  EXPECT_EQ(problems(), "outbound warning: cannot connect to seed c:7400: 10.0.0.3:7400: refused");
+}
+
 TEST_F(AssessmentTest, GradesTheCertificatesOfListeners) {
   facts_.daemon.certificates = {{"--x", facts_.now + std::chrono::days(30)}};
   EXPECT_EQ(problems(), "");
