@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Durable groups on real daemons: replay, consumers, retention, access, bridges and crashes."""
+import concurrent.futures
 import datetime
 import json
 import os
@@ -215,6 +216,22 @@ class OnPostgres(Peers, PostgresCase):
         self.assertIn("denied", fresh.cli("join", "closed", status=1))
         self.start("owner")
         self.check_definitions(fresh)
+
+    def test_changes_of_a_definition_wait_for_a_slow_database(self):
+        a = self.start("a")
+        a.cli("create", "g", "--mode", "durable")
+        copies = "select * from canopy.definition"
+        stall = "begin; lock canopy.definition in exclusive mode; select pg_sleep(3.5); commit"
+        locks = ("select 1 from pg_locks where relation = 'canopy.definition'::regclass "
+                 "and mode = 'ExclusiveLock' and granted")
+        for change in (["access", "g", "--allow-join", "peer:nobody"], ["delete", "g"]):
+            with self.subTest(change[0]), concurrent.futures.ThreadPoolExecutor() as pool:
+                before = self.sql(copies)
+                stalled = pool.submit(self.sql, stall)
+                self.wait(lambda: self.sql(locks) or stalled.done())
+                a.cli(*change)
+                self.assertNotEqual(self.sql(copies), before)
+                stalled.result()
 
     def test_lost_copies_of_definitions_are_written_again(self):
         a = self.start("a")

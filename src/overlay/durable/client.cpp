@@ -16,6 +16,7 @@ constexpr Duration gateway_grace = std::chrono::seconds(2);
 // A creation defines the group before it makes the log.
 constexpr Duration creation_grace = std::chrono::seconds(5);
 constexpr Duration lost_store_grace = std::chrono::seconds(1);
+constexpr Duration definition_time_max = std::chrono::seconds(5);
 constexpr std::size_t homes_max = 100'000;
 
 // Why the search has found no home for a group that the root knows as durable.
@@ -34,6 +35,19 @@ Answer with_cause(Answer answer, const Call& call) {
     return failure(errc::limit, ErrorCause::too_many_consumers);
   if (error_of(answer) == errc::version) return failure(errc::version, ErrorCause::old_gateway);
   return answer;
+}
+
+// A gateway stores the current definition before it answers a probe, unless it is slow or its
+// partition is changing owners. Peers without data directories would then hold the only copies.
+void probe_until_stored(Host& host, Finder& finder, const wire::GroupName& group, MonoTime deadline,
+                        const Host::Task& done) {
+  if (host.is_stopping() || host.env.now() >= deadline) return done();
+  finder.find(group, [&host, &finder, group, deadline, done](const Location& location) {
+    if (location.home || !location.uncertain) return done();
+    host.after(retry_pause, [&host, &finder, group, deadline, done] {
+      probe_until_stored(host, finder, group, deadline, done);
+    });
+  });
 }
 }  // namespace
 
@@ -185,7 +199,11 @@ void Client::create_log(const Call& request, const Location& location, const OnA
 }
 
 void Client::definition_changed(const wire::GroupName& group, Host::Task done) {
-  finder_.find(group, [done = std::move(done)](const Location&) { done(); });
+  const MonoTime deadline = host_.env.now() + definition_time_max;
+  // The first search may be one that began before the change.
+  finder_.find(group, [this, group, deadline, done = std::move(done)](const Location&) {
+    probe_until_stored(host_, finder_, group, deadline, done);
+  });
 }
 
 void Client::check(const wire::GroupState& group, const std::function<void(error_code)>& done) {

@@ -169,8 +169,13 @@ void GroupAdmin::delete_group(const GroupName& group, const std::string& secret,
   const wire::GroupName name = node_.full_name(group);
   if (node_.refuse(done, &name) || !done->commit()) return;
   // The answer to a deletion does not say whether the group had a log to delete as well.
+  // Assume that it had, in case the deletion overtakes the question.
   const auto before = std::make_shared<wire::GroupState>();
-  node_.scribe().look(name, [before](auto, const wire::GroupState& state) { *before = state; });
+  before->name = name;
+  before->mode = wire::GroupMode::durable;
+  node_.scribe().look(name, [before](auto error, const wire::GroupState& state) {
+    if (!error) *before = state;
+  });
   const auto finish = after_storing([done](auto error, const auto&) { done->complete(error); });
   node_.scribe().remove(name, token_key(secret),
                         [before, finish](auto error, const auto&) { finish(error, *before); });
