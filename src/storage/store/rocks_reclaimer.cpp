@@ -51,6 +51,7 @@ void RocksReclaimer::set_space_low(bool low) {
   if (std::exchange(space_low_, low) || !low) return;
   // This also finds what earlier passes left, and what was erased before a restart.
   add_all_keys(erased_);
+  had_shortage_ = true;
   wake_.notify_one();
 }
 
@@ -70,11 +71,13 @@ void RocksReclaimer::run() {
     } else {
       const ErasedRanges erased = std::exchange(erased_, {});
       const bool space_low = space_low_;
+      // Resting after a search of all keys would delay the purge that often follows a shortage.
+      const bool rests = !std::exchange(had_shortage_, false) && !space_low;
       lock.unlock();
       const PassResult pass = reclaim(erased, space_low);
       lock.lock();
       last_pass_end_ = Clock::now();
-      last_fruitless_ = space_low ? Clock::duration() : pass.fruitless;
+      last_fruitless_ = rests ? pass.fruitless : Clock::duration();
       if (pass.failed) {
         add_all_keys(erased_);
         wake_.wait_for(lock, reclaim_retry_pause, [this] { return stopping_.load(); });

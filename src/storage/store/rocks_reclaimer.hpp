@@ -49,6 +49,7 @@ class RocksReclaimer {
   std::atomic<bool> stopping_ = false;
   ErasedRanges erased_;  // since the last pass began
   bool space_low_ = false;
+  bool had_shortage_ = false;  // since the last pass began
   Clock::time_point last_erasure_;
   Clock::time_point deadline_;  // for the next pass, even if erasures continue
   Clock::time_point last_pass_end_;
