@@ -13,6 +13,7 @@ namespace {
 // A range is short if listing it reads no more than this.
 constexpr std::size_t short_range_keys_max = 64;
 constexpr std::size_t short_range_bytes_max = std::size_t{256} << 10;
+constexpr std::uint64_t anchor_skipped_keys_max = 100'000;
 constexpr std::size_t write_overhead_bytes = 32;
 
 using PutKeys = std::set<std::string_view>;
@@ -38,8 +39,34 @@ std::optional<std::vector<std::string>> list_short_range(rocksdb::DB& db, const 
   return keys;
 }
 
-void add_range_erasure(const Batch::Write& range, rocksdb::DB& db, const PutKeys& put,
-                       RocksBatch& out) {
+// Compactions start new files only at keys. A range tombstone that does not begin at one joins the
+// file of the key before it, which then spans the families in between. Moving that file down
+// rewrites them all, which an almost full disk cannot hold.
+//
+// Returns the first stored key of a whole family's range, if the tombstone can begin there: no
+// earlier write of the batch may have put a smaller key or erased this one.
+std::optional<std::string> find_anchor(rocksdb::DB& db, const Batch& batch,
+                                       const Batch::Write& range, std::string_view first) {
+  if (range.key.size() > key_family_bytes) return std::nullopt;
+  const rocksdb::Slice bound(range.value);
+  rocksdb::ReadOptions options;
+  options.iterate_upper_bound = &bound;
+  options.max_skippable_internal_keys = anchor_skipped_keys_max;
+  const std::unique_ptr<rocksdb::Iterator> entry(db.NewIterator(options));
+  entry->Seek(first);
+  if (!entry->Valid()) return std::nullopt;
+  std::string anchor = entry->key().ToString();
+  for (const Batch::Write& write : batch.writes()) {
+    if (&write == &range) break;
+    const bool is_range = write.kind == Batch::Kind::erase_range;
+    if (write.key <= anchor && (is_range ? write.value > anchor : write.key >= first))
+      return std::nullopt;
+  }
+  return anchor;
+}
+
+void add_range_erasure(const Batch& batch, const Batch::Write& range, rocksdb::DB& db,
+                       const PutKeys& put, RocksBatch& out) {
   const std::string_view first = std::max<std::string_view>(range.key, first_user_key);
   if (first >= range.value) return;
   const auto keys = list_short_range(db, put, first, range.value);
@@ -47,7 +74,10 @@ void add_range_erasure(const Batch::Write& range, rocksdb::DB& db, const PutKeys
   if (keys && (keys->empty() || range.retired)) {
     for (const std::string& key : *keys) out.writes.Delete(key);
   } else {
-    out.writes.DeleteRange(first, range.value);
+    const std::optional<std::string> anchor = find_anchor(db, batch, range, first);
+    out.writes.DeleteRange(anchor ? *anchor : first, range.value);
+    // This only supplies the key. Unlike a Delete, it may be followed by a SingleDelete.
+    if (anchor) out.writes.SingleDelete(*anchor);
     ++out.range_tombstones;
   }
 }
@@ -72,7 +102,7 @@ RocksBatch translate_batch(const Batch& batch, rocksdb::DB& db) {
         break;
       case Batch::Kind::erase: out.writes.Delete(write.key); break;
       case Batch::Kind::erase_put_once: out.writes.SingleDelete(write.key); break;
-      case Batch::Kind::erase_range: add_range_erasure(write, db, put, out); break;
+      case Batch::Kind::erase_range: add_range_erasure(batch, write, db, put, out); break;
     }
   }
   return out;

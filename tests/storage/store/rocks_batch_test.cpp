@@ -8,6 +8,8 @@
 
 #include "base/random.hpp"
 #include "storage/store/erased_ranges.hpp"
+#include "storage/store/noise.hpp"
+#include "storage/store/rocks_layout.hpp"
 #include "storage/store/scratch_directory.hpp"
 
 namespace canopy::store {
@@ -49,6 +51,85 @@ TEST(RocksBatch, ErasesExactlyTheRangeAndAvoidsTombstonesForShortOnes) {
     ASSERT_TRUE(entry->Valid());
     EXPECT_EQ(entry->key().ToString(), last);
   }
+}
+
+TEST(RocksBatch, TheTombstoneOfAFamilyDoesNotSpanTheFamilyBeforeIt) {
+  for (const bool retired : {false, true}) {
+    const ScratchDirectory directory;
+    rocksdb::Options options;
+    options.create_if_missing = true;
+    options.disable_auto_compactions = true;
+    configure_layout(options, 0);
+    rocksdb::DB* opened = nullptr;
+    ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
+    const std::unique_ptr<rocksdb::DB> db(opened);
+    const auto flush_to_level = [&](const Batch& batch, int level) {
+      RocksBatch translated = translate_batch(batch, *db);
+      EXPECT_TRUE(db->Write({}, &translated.writes).ok());
+      EXPECT_TRUE(db->Flush({}).ok());
+      rocksdb::ColumnFamilyMetaData files;
+      db->GetColumnFamilyMetaData(&files);
+      EXPECT_TRUE(db->CompactFiles({}, {files.levels[0].files.at(0).name}, level).ok());
+      rocksdb::ColumnFamilyMetaData compacted;
+      db->GetColumnFamilyMetaData(&compacted);
+      return compacted.levels.at(static_cast<std::size_t>(level)).files;
+    };
+    Batch batch;
+    for (const char* key : {"m00000001a", "m00000001b", "m00000002a", "m00000002b"})
+      batch.put(key, noise(1 << 20, 1));
+    flush_to_level(batch, 3);
+    batch.clear();
+    batch.put("k", "x");
+    if (retired)
+      batch.retire_range("m00000002", "m00000003");
+    else
+      batch.erase_range("m00000002", "m00000003");
+    const auto files = flush_to_level(batch, 1);
+    ASSERT_EQ(files.size(), 2U);
+    EXPECT_EQ(files[0].largestkey, "k");
+    EXPECT_EQ(files[1].smallestkey, "m00000002a");
+  }
+}
+
+TEST(RocksBatch, ErasedFamiliesStayErasedThroughCompactions) {
+  const ScratchDirectory directory;
+  rocksdb::Options options;
+  options.create_if_missing = true;
+  options.level0_file_num_compaction_trigger = 2;
+  options.max_bytes_for_level_base = 2048;
+  options.max_bytes_for_level_multiplier = 2;
+  rocksdb::DB* opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  Random random(1);
+  std::set<std::string> model;
+  for (int round = 0; round < 1500; ++round) {
+    Batch batch;
+    for (int step = 0; step < 6; ++step) {
+      const std::string family = fmt::format("m0000000{}", random.next() % 3);
+      const bool put_once = random.chance(0.5);
+      const std::string key = fmt::format("{}{}{}", family, random.next() % 4, put_once);
+      if (random.chance(0.05)) {
+        batch.erase_range(family, family + "z");
+        std::erase_if(model, [&](const std::string& one) { return one.starts_with(family); });
+      } else if (!model.contains(key) || (!put_once && random.chance(0.5))) {
+        batch.put(key, "x");
+        model.insert(key);
+      } else {
+        put_once ? batch.erase_put_once(key) : batch.erase(key);
+        model.erase(key);
+      }
+    }
+    RocksBatch translated = translate_batch(batch, *db);
+    ASSERT_TRUE(db->Write({}, &translated.writes).ok()) << round;
+    ASSERT_TRUE(random.chance(0.9) || db->Flush({}).ok()) << round;
+    std::set<std::string> stored;
+    const std::unique_ptr<rocksdb::Iterator> entry(db->NewIterator({}));
+    for (entry->SeekToFirst(); entry->Valid(); entry->Next())
+      stored.insert(entry->key().ToString());
+    ASSERT_EQ(stored, model) << round;
+  }
+  EXPECT_TRUE(db->CompactRange({}, nullptr, nullptr).ok());
 }
 
 TEST(ErasedRanges, CoverEveryKeyBeyondTheirBound) {
