@@ -20,7 +20,8 @@ void add_all_keys(ErasedRanges& ranges) { ranges.add("", "\xff"); }
 
 }  // namespace
 
-RocksReclaimer::RocksReclaimer(rocksdb::DB& db) : db_(db), thread_([this] { run(); }) {}
+RocksReclaimer::RocksReclaimer(rocksdb::DB& db, Stopwatch stopwatch)
+    : db_(db), stopwatch_(std::move(stopwatch)), thread_([this] { run(); }) {}
 
 RocksReclaimer::~RocksReclaimer() {
   {
@@ -105,9 +106,9 @@ RocksReclaimer::PassResult RocksReclaimer::reclaim(const ErasedRanges& erased, b
     if (stopping_ || pass.failed) break;
     if (file.size < reclaim_bytes_min || !erased.overlaps(file.smallestkey, file.largestkey))
       continue;
-    const Clock::time_point start = Clock::now();
+    const Clock::time_point start = stopwatch_();
     if (!is_worth_compacting(file, space_low)) {
-      pass.fruitless += Clock::now() - start;
+      pass.fruitless += stopwatch_() - start;
       continue;
     }
     if (!std::exchange(flushed, true) && !db_.Flush(flush).ok()) return {.failed = true};

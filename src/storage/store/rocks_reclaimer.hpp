@@ -8,6 +8,7 @@
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
+#include <functional>
 #include <mutex>
 #include <thread>
 
@@ -20,8 +21,12 @@ namespace canopy::store {
 
 class RocksReclaimer {
  public:
+  using Clock = std::chrono::steady_clock;
+  using Stopwatch = std::function<Clock::time_point()>;
+
   // The database must outlive the reclaimer, whose destructor cancels a running compaction.
-  explicit RocksReclaimer(rocksdb::DB& db);
+  // `stopwatch` times the searches.
+  explicit RocksReclaimer(rocksdb::DB& db, Stopwatch stopwatch = Clock::now);
   ~RocksReclaimer();
   RocksReclaimer(const RocksReclaimer&) = delete;
   RocksReclaimer& operator=(const RocksReclaimer&) = delete;
@@ -31,8 +36,6 @@ class RocksReclaimer {
   void set_space_low(bool low);
 
  private:
-  using Clock = std::chrono::steady_clock;
-
   struct PassResult {
     bool failed = false;
     Clock::duration fruitless{};  // time spent reading ranges that were not worth compacting
@@ -44,6 +47,7 @@ class RocksReclaimer {
   bool is_worth_compacting(const rocksdb::SstFileMetaData& file, bool space_low);
 
   rocksdb::DB& db_;
+  const Stopwatch stopwatch_;
   std::mutex mutex_;
   std::condition_variable wake_;
   std::atomic<bool> stopping_ = false;

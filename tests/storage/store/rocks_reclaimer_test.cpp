@@ -47,7 +47,8 @@ TEST(RocksReclaimerTest, ASlowSearchAfterAShortageDoesNotDelayAPurge) {
   ASSERT_TRUE(opened->Flush({}).ok());
   const std::future<void> compaction = database.compacts.get_future();
 
-  RocksReclaimer reclaimer(database);
+  RocksReclaimer::Clock::time_point time;
+  RocksReclaimer reclaimer(database, [&time] { return time; });
   database.on_read = [&, reads = 0]() mutable {
     ++reads;
     if (reads == 1) {  // A second shortage is over before its pass begins.
@@ -57,8 +58,7 @@ TEST(RocksReclaimerTest, ASlowSearchAfterAShortageDoesNotDelayAPurge) {
       Batch purge;
       purge.erase_range("a", "b");
       reclaimer.note_erasures(purge, true);
-      // An ordinary pass of this length would be followed by a rest of a minute.
-      std::this_thread::sleep_for(std::chrono::seconds(3));
+      time += std::chrono::hours(1);
     }
   };
   reclaimer.set_space_low(true);
