@@ -83,7 +83,7 @@ std::string storage_text(ErrorCause cause, const std::string& gateway_name) {
         gateway, if_lost);
   return fmt::format(
       "the durable group's {} is running, but its storage does not have the group. If `canopy "
-      "create` was interrupted, or a backup from before it was restored, run it again. Otherwise "
+      "create` was interrupted, or you restored a backup from before it, run it again. Otherwise "
       "restart the gateway with its original --data or --storage. If that data is lost, {}",
       gateway, if_lost);
 }
