@@ -38,5 +38,6 @@ canopy_reuse_precompiled(canopy_base canopy_tools_common canopy-sim canopy-bench
 canopy_reuse_precompiled(canopy_io canopyd canopy)
 
 if(PROJECT_IS_TOP_LEVEL)
+  canopy_program(delay-router)
   add_subdirectory(bench-fanout EXCLUDE_FROM_ALL)
 endif()

@@ -100,6 +100,15 @@ class RunTest(unittest.TestCase):
         self.assertLess(run["zone_entries"][0], 1)
         self.assertGreaterEqual(run["zone_entries"][1], 1)
 
+    def test_delivers_everything_across_continents_with_loss(self):
+        result = self.bench("--rows", "no-zones", "--hosts", "6", "--loss", "0.5", "--seconds", "1",
+                            "--mode", "ordered")
+        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+        run = json.loads(result.stdout)
+        self.assertEqual([run[fault] for fault in (*FAULTS, "evictions")], [0] * (len(FAULTS) + 1))
+        self.assertGreater(run["published"], 1000)
+        self.assertGreaterEqual(run["quiet_p99_ms"], 80)  # the router does delay packets
+
     def test_fails_if_the_output_differs(self):
         result = self.bench("--hosts", "2", "--seconds", "0.2", "--drain", "1",
                             "--daemon-flags=--limit-payload 500")

@@ -30,5 +30,6 @@ def build(systems: list[str]) -> Path:
         run("micromamba", "create", "--yes", "--quiet", "--prefix", zenoh, "--override-channels",
             "--channel", "conda-forge", "libzenohc=1.7", check=False)
     run("cmake", "--preset", "release", "--log-level=WARNING")
-    run("cmake", "--build", "build/release", "--target", "canopyd", "canopy", "fanout-workers")
+    run("cmake", "--build", "build/release", "--target", "canopyd", "canopy", "fanout-workers",
+        "delay-router")
     return RELEASE_BIN

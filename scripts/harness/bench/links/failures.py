@@ -35,10 +35,11 @@ def busiest_relays(sent_bytes: list[int], spared: set[int], count: int) -> list[
     return sorted(candidates, key=lambda host: -sent_bytes[host])[:count]
 
 
-def recovery_s(slowest: Progress, killed_at: float) -> float | None:
+def recovery_s(slowest: Progress, killed_at: float, usual_until: float = 0) -> float | None:
     """The time until a delivery that is followed by two seconds at speed, if there is one."""
-    period = min(REFERENCE_S, killed_at)
-    wanted = AT_SPEED * slowest.between(killed_at - period, killed_at) / period
+    until = usual_until or killed_at
+    period = min(REFERENCE_S, until)
+    wanted = AT_SPEED * slowest.between(until - period, until) / period
     for moment in slowest.times:
         if moment > killed_at and all(slowest.between(start, start + 1) >= max(wanted, 1)
                                       for start in (moment, moment + 1)):
@@ -63,7 +64,7 @@ def silence_root(run: Deployment, victim: int, group: str) -> dict[str, float]:
     if run.row.silence == "stop":
         run.peers[victim].signal(signal.SIGSTOP)
     else:
-        unplug(victim)
+        unplug(victim, run.router)
     # A request would reveal the failure sooner, so only the logs are read until the eviction.
     wait_until(lambda: all(victim in evicted_by(run, host) for host in neighbours),
                f"every neighbour to evict {name}", 60, POLL_S)

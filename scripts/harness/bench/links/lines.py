@@ -13,16 +13,17 @@ CACHE_BYTES = 64 << 20
 class Lines:
     """An endless stream of lines of one length, which is generated in blocks on demand."""
 
-    def __init__(self, seed: str, message_bytes: int) -> None:
+    def __init__(self, seed: str, message_bytes: int, pool_bytes: int = POOL_BYTES) -> None:
         self.message_bytes = message_bytes
         self.line_bytes = message_bytes + 1
         self.block_lines = max(1, BLOCK_BYTES // self.line_bytes)
         self.block_bytes = self.block_lines * self.line_bytes
-        self.pool = base64.b64encode(random.Random(seed).randbytes(POOL_BYTES + message_bytes))
+        self.pool_bytes = pool_bytes
+        self.pool = base64.b64encode(random.Random(seed).randbytes(pool_bytes + message_bytes))
         self.block = functools.lru_cache(CACHE_BYTES // self.block_bytes)(self.make_block)
 
     def line(self, number: int) -> bytes:
-        start = number * self.message_bytes % POOL_BYTES
+        start = number * self.message_bytes % self.pool_bytes
         text = self.pool[start:start + self.message_bytes - NUMBER_BYTES]
         return b"%0*d%b\n" % (NUMBER_BYTES, number, text)
 

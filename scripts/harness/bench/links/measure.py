@@ -6,6 +6,7 @@ import subprocess
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import replace
 from statistics import mean
 from typing import Any
 
@@ -13,7 +14,7 @@ from harness.bench.links.failures import (busiest_relays, count_live_evictions, 
                                           recovery_s, silence_root)
 from harness.bench.links.network import SCRATCH, ByteCounters
 from harness.bench.links.rows import COMPETITORS, host_name, root_of
-from harness.bench.links.systems import COMMAND_TIMEOUT_S, Deployment
+from harness.bench.links.systems import COMMAND_TIMEOUT_S, Deployment, start_joins
 from harness.bench.links.traffic import Traffic
 from harness.bench.rounds import Figures
 from harness.errors import Failure
@@ -24,7 +25,7 @@ COMMANDS_AT = 0.5
 
 
 def find_roots(run: Deployment) -> list[int]:
-    if run.daemons:
+    if run.daemons and not run.row.far_member:
         names = [run.ask(min(run.daemons), "route", "--group", stream.group)["root"]["name"]
                  for stream in run.busy]
         return [int(name.removeprefix("host-")) for name in names]
@@ -43,7 +44,9 @@ def inspect_peers(run: Deployment) -> Figures:
             path = run.logs / f"{host_name(host)}.status.json"
             path.write_text(json.dumps(statuses[host], indent=1))
     evictions = count_live_evictions(run, statuses) if run.peers else None
-    return {"evictions": evictions, "failures": failures}
+    peaks = [peer.memory_mib("VmHWM") for peer in run.peers.values() if peer.is_running()]
+    return {"evictions": evictions, "failures": failures,
+            "memory_max_mib": max(peaks, default=None)}
 
 
 def measure_idle_ring(run: Deployment) -> Figures:
@@ -61,6 +64,7 @@ class Measurement:
         self.due_commands = commands
         self.commands: list[Process] = []
         self.killed_at: float | None = None
+        self.rerouted_at: list[float] = []
         self.sent_by_second: list[list[int]] = []
         self.roots = find_roots(run)
         for number in range(self.row.busy_loops):
@@ -70,13 +74,17 @@ class Measurement:
 
     def measure(self, drain_s: float) -> Figures:
         machine_s, own_s = machine_cpu_seconds(), time.process_time()
+        if self.row.replay and self.run.daemons:
+            for stream in self.run.busy:
+                start_joins(self.run, stream, "--from", "earliest")
         self.traffic.run(drain_s, self.on_tick)
         elapsed = self.traffic.now()
         figures: Figures = {
             "groups": [stream.group for stream in self.run.busy], "roots": self.roots,
             "cores": (machine_cpu_seconds() - machine_s) / elapsed,
             "harness_cores": (time.process_time() - own_s) / elapsed,
-            **self.rates(), **self.faults(), **self.latencies(), **self.recovery()}
+            **self.rates(), **self.faults(), **self.latencies(), **self.recovery(),
+            **self.detour_recovery()}
         self.write_timeline()
         for command in self.commands:
             with suppress(subprocess.TimeoutExpired):
@@ -96,6 +104,12 @@ class Measurement:
             for host in busiest_relays(self.counters.sent_by_hosts(), spared, self.row.kill):
                 self.run.kill(host)
                 self.traffic.forget_host(host)
+        changes = len(self.rerouted_at)
+        if self.row.detour and changes < 2 and now >= (changes + 1) * self.row.seconds / 3:
+            assert self.run.router
+            self.rerouted_at.append(now)
+            self.run.router.configure(self.row if changes
+                                      else replace(self.row, round_trip=self.row.detour))
         if self.due_commands and now >= COMMANDS_AT * self.row.seconds:
             self.start_commands()
 
@@ -121,10 +135,10 @@ class Measurement:
                    "copies": max(sent) / stream_bytes}
         if link := self.row.link_bytes_per_s():
             figures["share"] = bytes_per_s / link
-        if self.row.zones > 1:
+        if self.row.has_trunks():
             entries = [count / stream_bytes for count in self.counters.entered_zones()]
             figures |= {"zone_entries": entries, "zone_entries_max": max(entries)}
-        if self.row.groups > 1:
+        if len(self.run.busy) > 1 and not self.row.far_member:
             # Only the feeding time counts: afterwards a starved group would catch up.
             period = min(self.row.seconds, seconds)
             rates = [each.at(self.row.seconds) / period for each in self.traffic.slowest.values()]
@@ -145,9 +159,18 @@ class Measurement:
                    for fault in ("duplicates", "reordered", "malformed")}}
 
     def latencies(self) -> Figures:
-        values = sorted(self.traffic.latencies_s)
-        return {f"quiet_p{percent}_ms": values[len(values) * percent // 100] * 1000
-                for percent in (50, 99) if values}
+        samples = self.traffic.latencies_s
+        series = {"quiet": sorted(delay for _, delay in samples),
+                  "quiet_added": sorted(delay - each.idle_delay_s for each, delay in samples)}
+        return {f"{name}_p{percent}_ms": values[len(values) * percent // 100] * 1000
+                for name, values in series.items() for percent in (50, 99) if values}
+
+    def detour_recovery(self) -> Figures:
+        times = [recovery_s(each, moment, self.rerouted_at[0])
+                 for each in self.traffic.slowest.values() for moment in self.rerouted_at]
+        if not times:
+            return {}
+        return {"detour_recovery_s": None if None in times else max(each or 0 for each in times)}
 
     def recovery(self) -> Figures:
         if self.killed_at is None:

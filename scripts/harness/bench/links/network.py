@@ -1,5 +1,7 @@
 """The test bed of scripts/bench-links: hosts with rate-limited links, on one bridge per zone.
 
+If the row has delay or loss, a router replaces the bridges and the links between zones.
+
 It must be used inside chaos_network.enter(). Its names and files are then invisible to other
 processes, and the kernel removes everything when the benchmark ends, however it ends.
 """
@@ -8,9 +10,10 @@ import ctypes
 import itertools
 import os
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from harness.bench.links.router import Router
 from harness.bench.links.rows import WEAK_UPLINK, Row, host_name
 from harness.cluster.network import CLONE_NEWNET, Network, run
 from harness.errors import NotAllowed
@@ -32,14 +35,16 @@ def trunk(zone: int, other: int) -> str:
     return f"trunk-{zone}-{other}"
 
 
-def shaping(device: str, mbit_per_s: float, delay_ms: float = 0) -> Iterator[str]:
-    parent = "root"
-    if delay_ms:
-        yield f"qdisc add dev {device} root handle 1: netem delay {delay_ms}ms limit 100000"
-        parent = "parent 1:1"
+def shaping(device: str, mbit_per_s: float) -> Iterator[str]:
     if mbit_per_s:
-        yield (f"qdisc add dev {device} {parent} tbf rate {mbit_per_s * 1e6:.0f}bit "
+        yield (f"qdisc add dev {device} root tbf rate {mbit_per_s * 1e6:.0f}bit "
                "burst 32kb latency 50ms")
+
+
+def move_router_ports(row: Row) -> Iterator[str]:
+    for host in range(row.hosts):
+        yield f"netns add {host_name(host)}"
+        yield f"link set {Network.port(host)} netns {host_name(host)} name eth0"
 
 
 def add_bridges(row: Row) -> Iterator[str]:
@@ -59,50 +64,67 @@ def add_bridges(row: Row) -> Iterator[str]:
         yield f"link set {Network.port(host)} master zone-{row.zone_of(host)} up"
 
 
-def configure_host(row: Row, host: int, congestion: str | None) -> Iterator[str]:
+def configure_host(row: Row, host: int) -> Iterator[str]:
     yield "link set lo up"
     yield "link set eth0 addrgenmode none"
     yield f"address add {Network.address(host)}/16 dev eth0 noprefixroute"
     yield "link set eth0 up"
-    yield "route add 10.77.0.0/16 dev eth0" + (f" congctl {congestion}" if congestion else "")
+    yield "route add 10.77.0.0/16 dev eth0" + (row.congestion and f" congctl lock {row.congestion}")
+    if row.is_routed():
+        yield f"link set eth0 mtu {row.mtu} txqueuelen 10000"
+        return
     # All namespaces share one ARP table, which by default holds only 1,024 learned entries.
     for other in range(row.hosts):
         if other != host:
             yield f"neighbour add {Network.address(other)} lladdr {mac_address(other)} dev eth0"
 
 
-def shape_ports(row: Row, delay_ms: float) -> Iterator[str]:
+def shape_ports(row: Row) -> Iterator[str]:
     for host in range(row.hosts):
-        yield from shaping(Network.port(host), row.rate, delay_ms)
+        yield from shaping(Network.port(host), row.rate_of(host))
     for one, other in itertools.permutations(range(row.zones), 2):
         yield from shaping(trunk(one, other), row.zone_rate)
 
 
 @contextmanager
-def test_bed(row: Row, congestion: str | None, delay_ms: float) -> Iterator[None]:
-    """Moves this process into a new network namespace, which holds the bridges."""
+def test_bed(row: Row, programs: Path) -> Iterator[Router | None]:
+    """Moves this process into a new network namespace, which holds the bridges or the router."""
     if LIBC.unshare(CLONE_NEWNET) != 0:
         raise NotAllowed(f"cannot create a network namespace: {os.strerror(ctypes.get_errno())}")
     run("mount", "-t", "tmpfs", "tmpfs", str(SCRATCH))
-    try:
-        batch("ip", lines=add_bridges(row))
-        try:
-            batch("tc", lines=shape_ports(row, delay_ms))
-        except NotAllowed as error:
-            needs = "sch_tbf, and sch_netem for --delay" if delay_ms else "sch_tbf"
-            raise NotAllowed(f"the kernel needs {needs}: {error}") from error
+    with ExitStack() as cleanup:
+        cleanup.callback(run, "umount", "--lazy", str(SCRATCH))
+        router = cleanup.enter_context(Router(row, programs, SCRATCH)) if row.is_routed() else None
+        batch("ip", lines=move_router_ports(row) if router else add_bridges(row))
+        if not router:
+            batch("tc", lines=shape_ports(row))
         for host in range(row.hosts):
-            batch("ip", "-n", host_name(host), lines=configure_host(row, host, congestion))
-            uplink = row.rate * (WEAK_UPLINK if row.is_weak(host) else 1)
+            batch("ip", "-n", host_name(host), lines=configure_host(row, host))
+            uplink = row.rate_of(host) * (WEAK_UPLINK if row.is_weak(host) else 1)
             batch("tc", "-n", host_name(host), lines=shaping("eth0", uplink))
-        yield
-    finally:
-        run("umount", "--lazy", str(SCRATCH))
+        yield router
 
 
-def unplug(host: int) -> None:
+def unplug(host: int, router: Router | None) -> None:
+    if router:
+        return router.cut_off(host)
     # Removing the port from its bridge keeps the carrier, so neither side is told.
     run("ip", "link", "set", Network.port(host), "nomaster")
+
+
+def device_counters() -> dict[str, list[int]]:
+    lines = Path("/proc/thread-self/net/dev").read_text().splitlines()[2:]
+    return {name.strip(): list(map(int, values.split()))
+            for name, values in (line.split(":") for line in lines)}
+
+
+def bytes_sent_by(host: int) -> int:
+    with open("/proc/thread-self/ns/net") as own, open(SCRATCH / "netns" / host_name(host)) as its:
+        LIBC.setns(its.fileno(), CLONE_NEWNET)
+        try:
+            return device_counters()["eth0"][8]
+        finally:
+            LIBC.setns(own.fileno(), CLONE_NEWNET)
 
 
 class ByteCounters:
@@ -112,11 +134,10 @@ class ByteCounters:
         self.row = row
         self.start = self.read()
 
-    @staticmethod
-    def read() -> dict[str, int]:
-        lines = Path("/proc/net/dev").read_text().splitlines()[2:]
-        return {name.strip(): int(values.split()[0])
-                for name, values in (line.split(":") for line in lines)}
+    def read(self) -> dict[str, int]:
+        if self.row.is_routed():
+            return {Network.port(host): bytes_sent_by(host) for host in range(self.row.hosts)}
+        return {name: values[0] for name, values in device_counters().items()}
 
     def received(self) -> dict[str, int]:
         return {port: count - self.start[port] for port, count in self.read().items()}

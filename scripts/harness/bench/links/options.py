@@ -23,11 +23,14 @@ FIGURES = """figures:
   pending   deliveries that were outstanding when --drain ended
   evicted   how often a live peer was declared dead, from the peers' counters and logs
   p50, p99  latency of a quiet group of 100-byte messages from host 0 to all other hosts
+  added     the p99 of that latency, after subtracting each subscriber's latency in the idle ring
+  MiB       peak resident memory of the largest peer
   cores     processor use of the whole machine; near the number of cores, it limits the share
   clean run every output equals the input, no process fails and no live peer is evicted
   back at speed
             time from the kill to the first delivery after which the slowest survivor receives,
-            in each of the next two seconds, 75 % of its rate in the two seconds before the kill
+            in each of the next two seconds, 75 % of its rate in the two seconds before the kill;
+            with --detour, the longer of these times after the two changes
   replaced  time until all neighbours have evicted the silent peer and a route to one of its
             keys ends at another peer
 
@@ -59,32 +62,42 @@ def add_row_options(parser: argparse.ArgumentParser) -> None:
         ("--message-bytes", int, 16, 1_000_000, "size of a message"),
         ("--seconds", float, 0.1, 3600, "feeding time; feeding ends sooner once a link would "
          "need this long for the stream"),
-        ("--groups", int, 1, 32, "busy groups; host N publishes to group N, and all others join"),
+        ("--groups", int, 1, 2000, "busy groups; host N publishes to group N, and all others join"),
         ("--quiet-rate", float, 0, 50, "messages a second in the quiet group; 0 omits it"),
         ("--zones", int, 1, 8, "zones of consecutive hosts, with a link between each pair"),
-        ("--zone-rate", float, 0.1, 100_000, "Mbit/s of a link between zones"),
+        ("--zone-rate", float, 0.1, 100_000, "Mbit/s of a link between zones, without delay or loss"),
+        ("--round-trip", float, 0, 2000, "ms between any two hosts, or between any two zones"),
+        ("--detour", float, 0, 2000, "the round trip in the middle third of the feeding time"),
+        ("--loss", float, 0, 50, "percent of the packets that are lost, in each direction"),
+        ("--mtu", int, 576, 65_000, "bytes in a packet, in rows with delay or loss"),
+        ("--members", int, 0, HOSTS_MAX, "only the last N hosts subscribe; 0 means all"),
         ("--weak", int, 0, HOSTS_MAX, "give the last N hosts a tenth of the uplink"),
         ("--kill", int, 0, HOSTS_MAX, "after 40 %% of the feeding time, send SIGKILL to the N "
          "peers that have sent the most, except publishers, roots and gateways"),
         ("--busy-loops", int, 0, 64, "run all hosts on one core, beside N busy loops"),
     ]:
         add(option, type=between(kind, low, high), metavar="N", help=text)
+    add("--delay", type=between(float, 0, 1000), metavar="MS", help="half of --round-trip")
+    add("--unnamed-zones", action="store_true", default=None, help="give the peers no --zone")
+    add("--congestion", type=plain_name, metavar="NAME",
+        help="the only TCP congestion control that hosts may use, such as cubic or bbr")
     add("--mode", choices=("best-effort", "ordered", "durable"), help="mode of Canopy's groups")
     add("--gateways", type=host_numbers, metavar="N,N",
         help="in durable mode, the hosts whose daemons store groups, on tmpfs (default: 1)")
 
 
 def links_parser(description: str) -> argparse.ArgumentParser:
-    rows = "".join(f"  {row.name:<11}{row.title}\n" for row in ROWS.values())
+    rows = "".join(f"  {row.name:<13}{row.title}\n" for row in ROWS.values())
     parser = make_parser(description, epilog=f"rows:\n{rows}\n{FIGURES}")
     add_build_option(parser)
     add = parser.add_argument
     add("--rows", type=list_of([*ROWS, "all"]), default=["16-hosts"], metavar="A,B",
         help="rows from the list below, or all (default: 16-hosts)")
-    add("--systems", type=list_of(SYSTEMS), default=["canopy", *COMPETITORS], metavar="A,B",
+    add("--systems", type=list_of(SYSTEMS), default=["canopy", *COMPETITORS, "tcp"], metavar="A,B",
         help="any of canopy (daemons), embedded (nodes in one process per host; no quiet group), "
-        "libnats (a daemon and a NATS client per host), nats (server on host 0) and zenoh "
-        "(default: canopy, nats and zenoh)")
+        "libnats (a daemon and a NATS client per host), nats (a server on host 0, and one in each "
+        "distant zone), zenoh, and tcp (one connection over the longest path) "
+        "(default: canopy, nats, zenoh and tcp)")
     add("--root", type=lambda text: text.split(","), default=["subscriber"], metavar="A,B",
         help="where the root is, with one run for each: subscriber (not a weak one; the default), "
         "publisher, weak, remote (in another zone than the publisher), any, or a host number")
@@ -98,10 +111,6 @@ def links_parser(description: str) -> argparse.ArgumentParser:
         help="cut a run off this long after the feeding time (default: 30)")
     add("--daemon-flags", type=shlex.split, default=[], metavar="TEXT",
         help="further options for canopyd, as in --daemon-flags='--log-level debug'")
-    add("--congestion", type=plain_name, metavar="NAME",
-        help="TCP congestion control, such as cubic or bbr (default: the machine's)")
-    add("--delay", type=between(float, 0, 1000), default=0, metavar="MS",
-        help="one-way delay between any two hosts; needs the kernel's sch_netem")
     add("--during", action="append", default=[], metavar="COMMAND",
         help="shell command to run on host 0 after half of the feeding time, such as "
         "'canopy tree $GROUP'; host N's control socket is /run/host-N.sock; needs --logs; "
@@ -115,6 +124,8 @@ def parse_arguments(description: str) -> argparse.Namespace:
     """In the result, `rows` holds the Row objects with all changes applied."""
     parser = links_parser(description)
     args = parser.parse_args()
+    if args.delay is not None:
+        args.round_trip = 2 * args.delay
     changes = {field.name: value for field in dataclasses.fields(Row) if field.name != "systems"
                and (value := getattr(args, field.name, None)) is not None}
     args.rows = [dataclasses.replace(ROWS[name], **changes)
@@ -123,7 +134,8 @@ def parse_arguments(description: str) -> argparse.Namespace:
         if problem := row.problem():
             parser.error(f"row {row.name}: {problem}")
         for root in args.root:
-            if not all(root_candidates(row, root, host) for host in range(row.groups)):
+            if not all(root_candidates(row, root, row.publisher_of(group))
+                       for group in range(row.groups)):
                 parser.error(f"row {row.name}: no host fits --root {root}; it takes a host number "
                              f"or one of {', '.join(ROOTS)}")
     if args.during and not args.logs:

@@ -4,7 +4,7 @@ from harness.bench.links.rows import CANOPY, Row
 from harness.bench.rounds import Figures, target
 
 FAULTS = ("lost", "pending", "duplicates", "reordered", "malformed")
-COLUMNS = "  {:<9}{:>5}{:>7}{:>8}{:>7}{:>8}{:>8}{:>9}{:>8}{:>8}{:>7}".format
+COLUMNS = "  {:<9}{:>5}{:>7}{:>8}{:>7}{:>8}{:>8}{:>9}{:>8}{:>8}{:>7}{:>5}{:>7}".format
 INDENT = " " * 6
 
 
@@ -31,12 +31,15 @@ def format_heading(row: Row) -> str:
     parts = [f"{row.hosts} hosts", f"{row.rate:g} Mbit/s" if row.rate else "unshaped"]
     optional = {f"{row.message_bytes:,} B, {row.mode}": not row.silence,
                 f"{row.groups} groups": row.groups > 1, f"{row.weak} weak": row.weak,
-                f"{row.zones} zones joined at {row.zone_rate:g} Mbit/s": row.zones > 1,
+                f"{row.zones} zones joined at {row.zone_rate:g} Mbit/s": row.has_trunks(),
+                f"{row.zones} distant zones": row.zones > 1 and row.is_routed(),
+                f"{row.round_trip:g} ms": row.round_trip, f"{row.loss:g} % loss": row.loss,
+                row.congestion: row.congestion,
                 f"one core with {row.busy_loops} busy loops": row.busy_loops}
     parts += [text for text, applies in optional.items() if applies]
     return f"{row.name}: {', '.join(parts)}\n" + COLUMNS(
         "", "root", "share", "Mbit/s", "time", "copies", "lost", "evicted", "p50 ms", "p99 ms",
-        "cores")
+        "added", "MiB", "cores")
 
 
 def number(value: float | None, form: str = ".2f") -> str:
@@ -61,6 +64,8 @@ def notes(run: Figures) -> list[str]:
                     else f"back at speed after {run['recovery_s']:.2f} s")
         lines.append(f"killed hosts {', '.join(map(str, run['killed']))}: {recovery}; "
                      f"longest pause {number(run['pause_s'])} s")
+    if "detour_recovery_s" in run:
+        lines.append(f"back at speed {number(run['detour_recovery_s'])} s after a change of route")
     if "replaced_s" in run:
         lines.append(f"evicted after {run['evicted_s']:.2f} s, "
                      f"replaced after {run['replaced_s']:.2f} s")
@@ -74,7 +79,8 @@ def format_run(run: Figures) -> str:
         if outcome in run:
             return f"  {run['system']:<9} {outcome}: {run[outcome]}"
     forms = {"share": ".2f", "mbit_per_s": ".1f", "seconds": ".1f", "copies": ".2f", "lost": ",",
-             "evictions": ",", "quiet_p50_ms": ".1f", "quiet_p99_ms": ".1f", "cores": ".2f"}
+             "evictions": ",", "quiet_p50_ms": ".1f", "quiet_p99_ms": ".1f",
+             "quiet_added_p99_ms": ".0f", "memory_max_mib": ".0f", "cores": ".2f"}
     line = COLUMNS(run["system"], run["roots"][0] if len(run["roots"]) == 1 else "-",
                    *(number(run.get(key), form) for key, form in forms.items()))
     return "\n".join([line, *(INDENT + note for note in notes(run))])

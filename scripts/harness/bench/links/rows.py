@@ -2,16 +2,19 @@
 
 import hashlib
 import random
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from typing import Any
 
 from harness.errors import Failure
 
 CANOPY = ("canopy", "embedded", "libnats")
 COMPETITORS = ("nats", "zenoh")
-SYSTEMS = (*CANOPY, *COMPETITORS)
+SYSTEMS = (*CANOPY, *COMPETITORS, "tcp")
 ROOTS = ("subscriber", "publisher", "weak", "remote", "any")
 WEAK_UPLINK = 0.1
 GROUP_NAMES_MAX = 1_000_000
+NEAR_MS = 1  # the round trip within a site
+CONTINENTS_MS = {(0, 1): 80, (0, 2): 160, (1, 2): 220}
 
 
 @dataclass(frozen=True)
@@ -29,6 +32,18 @@ class Row:
     quiet_rate: float = 10  # messages per second
     zones: int = 1
     zone_rate: float = 50  # Mbit/s
+    unnamed_zones: bool = False  # the peers get no --zone
+    round_trip: float = 0  # ms between any two hosts, or between zones if there are several
+    continents: bool = False  # three zones with the round trips of CONTINENTS_MS
+    detour: float = 0  # the round trip in the middle third of the feeding time, in ms
+    loss: float = 0  # percent of the packets in each direction
+    mtu: int = 1500
+    congestion: str = ""  # TCP's algorithm; empty leaves the choice to the machine and the system
+    # With far_member, only the last host is distant and limited, and host 0 publishes everything.
+    far_member: bool = False
+    members: int = 0  # only this many of the last hosts subscribe; 0 means all
+    queue_group: bool = False
+    replay: bool = False  # the subscribers join when the log has the whole stream
     weak: int = 0
     kill: int = 0
     busy_loops: int = 0  # if there are any, they share one core with all hosts
@@ -41,6 +56,34 @@ class Row:
     def zone_of(self, host: int) -> int:
         return host * self.zones // self.hosts
 
+    def is_routed(self) -> bool:
+        """Whether the hosts are connected by a router with delay, instead of bridges."""
+        return bool(self.round_trip or self.continents or self.detour or self.loss)
+
+    def has_trunks(self) -> bool:
+        return self.zones > 1 and not self.is_routed()
+
+    def round_trip_ms(self, one: int, other: int) -> float:
+        low, high = sorted((self.zone_of(one), self.zone_of(other)))
+        if (self.zones > 1 and low == high) or (self.far_member
+                                                and self.hosts - 1 not in (one, other)):
+            return NEAR_MS
+        return CONTINENTS_MS[low, high] if self.continents else self.round_trip
+
+    def rate_of(self, host: int) -> float:
+        return 0 if self.far_member and host != self.hosts - 1 else self.rate
+
+    def publisher_of(self, group: int) -> int:
+        return 0 if self.far_member else group
+
+    def subscribers_of(self, publisher: int) -> list[int]:
+        return [host for host in range(self.hosts) if host != publisher][-self.members:]
+
+    def stream_bytes(self) -> float:
+        """The most that one group publishes."""
+        total = self.link_bytes_per_s() * self.seconds or float("inf")
+        return total / self.groups if self.far_member else total
+
     def is_weak(self, host: int) -> bool:
         return host >= self.hosts - self.weak
 
@@ -49,14 +92,20 @@ class Row:
 
     def link_bytes_per_s(self) -> float:
         """The rate that shares refer to, or 0 if no link is shaped."""
-        rates = [self.rate, self.zone_rate if self.zones > 1 else 0]
+        rates = [self.rate, self.zone_rate if self.has_trunks() else 0]
         return min(filter(None, rates), default=0) * 1e6 / 8
 
     def problem(self) -> str | None:
         """Why these settings contradict each other, if they do."""
         protected = 2 * self.groups + len(self.gateway_hosts())
         problems = {
-            "--groups and --weak together exceed --hosts": self.groups + self.weak > self.hosts,
+            "--groups and --weak together exceed --hosts":
+                self.publisher_of(self.groups - 1) + self.weak >= self.hosts,
+            "continents need --zones 3, and have their own round trips":
+                self.continents and (self.zones != 3 or self.round_trip or self.detour),
+            "a queue group is measured with --members 1": self.queue_group and self.members != 1,
+            "a replay needs --mode durable and a --rate":
+                self.replay and (self.mode != "durable" or not self.rate),
             "--zones exceeds --hosts": self.zones > self.hosts,
             "--weak needs a --rate": self.weak and not self.rate,
             "--kill must spare the publishers, roots, gateways and one more host":
@@ -65,6 +114,16 @@ class Row:
                 any(host >= self.hosts for host in self.gateway_hosts()),
         }
         return next((text for text, applies in problems.items() if applies), None)
+
+
+def distant(name: str, title: str, share: float, **changes: Any) -> Row:
+    return replace(Row(name, title, hosts=12, rate=20, at_least={"share": share},
+                       at_most={"quiet_added_p99_ms": 250, "memory_max_mib": 256}), **changes)
+
+
+def transfer(name: str, title: str, **changes: Any) -> Row:
+    return distant(name, f"{title}, 100 ms away at 50 Mbit/s", 0.75, hosts=2, members=1, rate=50,
+                   round_trip=100, quiet_rate=0, systems=("canopy", "tcp"), **changes)
 
 
 ROWS = {row.name: row for row in [
@@ -88,6 +147,28 @@ ROWS = {row.name: row for row in [
           at_most={"replaced_s": 4})
       for name, silence, what in [("stopped", "stop", "one gets SIGSTOP"),
                                   ("unplugged", "unplug", "one loses its link")]),
+    Row("durable", "16 hosts at 50 Mbit/s, a durable group", mode="durable", systems=CANOPY,
+        at_least={"share": 0.75}),
+    distant("2ms", "12 hosts at 20 Mbit/s with a round trip of 2 ms", 0.85, round_trip=2),
+    distant("30ms", "the same with 30 ms", 0.8, round_trip=30),
+    distant("cubic", "30 ms, with CUBIC as the only choice", 0.8, round_trip=30,
+            congestion="cubic"),
+    distant("lossy", "30 ms, and one packet in 200 is lost", 0.75, round_trip=30, loss=0.5),
+    distant("100ms", "12 hosts at 20 Mbit/s with a round trip of 100 ms", 0.75, round_trip=100),
+    distant("world", "the same on three continents, 80, 160 and 220 ms apart", 0.7, zones=3,
+            continents=True),
+    distant("no-zones", "the same without --zone", 0.7, zones=3, continents=True,
+            unnamed_zones=True),
+    distant("fast", "6 hosts at 300 Mbit/s, 80 ms, MTU 9000, 20 kB messages", 0.7, hosts=6,
+            rate=300, round_trip=80, mtu=9000, message_bytes=20_000),
+    Row("detour", "12 hosts at 20 Mbit/s; the round trip changes from 10 to 200 ms and back",
+        hosts=12, rate=20, round_trip=10, detour=200, seconds=27, at_most={"detour_recovery_s": 5}),
+    transfer("queue-group", "one member of a queue group", queue_group=True),
+    transfer("append", "appending to a durable group", mode="durable"),
+    transfer("replay", "replaying a durable group", mode="durable", gateways=(0,), replay=True),
+    Row("500-groups", "500 busy groups towards one member, 100 ms away at 10 Mbit/s", hosts=3,
+        rate=10, round_trip=100, groups=500, far_member=True, members=1, seconds=100,
+        systems=("canopy",), at_most={"memory_max_mib": 256}),
 ]}
 
 
@@ -120,11 +201,12 @@ def root_candidates(row: Row, root: str, publisher: int) -> list[int]:
     return list(filter(fits, range(row.hosts)))
 
 
-def group_name(row: Row, root: str, publisher: int, seed: int) -> str:
+def group_name(row: Row, root: str, group: int, seed: int) -> str:
     """A name whose root is a host of the wanted kind. The seed decides which one."""
-    wanted = random.Random(f"{seed}/{publisher}").choice(root_candidates(row, root, publisher))
+    candidates = root_candidates(row, root, row.publisher_of(group))
+    wanted = random.Random(f"{seed}/{group}").choice(candidates)
     for attempt in range(GROUP_NAMES_MAX):
-        name = f"busy-{publisher}-{attempt}"
+        name = f"busy-{group}-{attempt}"
         if root_of(name, row.hosts) == wanted:
             return name
     raise Failure(f"found no group name whose root is {host_name(wanted)}")

@@ -2,6 +2,7 @@
 
 import fcntl
 import os
+import select
 import time
 from contextlib import ExitStack, suppress
 from typing import BinaryIO
@@ -12,6 +13,8 @@ from harness.errors import Failure
 PIPE_BYTES = 1 << 20
 PROBE = b"probe\n"  # is repeated until it has reached every subscriber
 START = b"start\n"  # follows the last probe
+IDLE_PROBES = 2
+IDLE_TIMEOUT_MS = 20_000
 
 
 def open_pipe(files: ExitStack) -> tuple[BinaryIO, BinaryIO]:
@@ -28,6 +31,7 @@ class Subscriber:
         self.preamble = b""
         self.output = Comparison(lines)
         self.last_delivery = 0.0
+        self.idle_delay_s = float("inf")
 
     def read(self) -> bytes:
         return self.pipe.read(PIPE_BYTES) or b""
@@ -40,15 +44,14 @@ class Subscriber:
 class Stream:
     """One group. A system connects its processes to the `child_end` of each pipe."""
 
-    def __init__(self, group: str, publisher: int, hosts: int, message_bytes: int,
+    def __init__(self, group: str, publisher: int, hosts: list[int], lines: Lines,
                  files: ExitStack) -> None:
         self.group = group
         self.publisher = publisher
-        self.lines = Lines(group, message_bytes)
+        self.lines = lines
         self.child_end, self.pipe = open_pipe(files)
         os.set_blocking(self.pipe.fileno(), False)
-        self.subscribers = [Subscriber(host, self.lines, files)
-                            for host in range(hosts) if host != publisher]
+        self.subscribers = [Subscriber(host, self.lines, files) for host in hosts]
         self.written_bytes = 0
 
     @property
@@ -69,6 +72,22 @@ class Stream:
 
     def all_have_seen(self, marker: bytes) -> bool:
         return all(subscriber.has_seen(marker) for subscriber in self.subscribers)
+
+    def measure_idle_delays(self) -> None:
+        for number in range(IDLE_PROBES):
+            marker, start = b"idle %d\n" % number, time.monotonic()
+            self.write_marker(marker)
+            waiting, pipes = {each.pipe.fileno(): each for each in self.subscribers}, select.poll()
+            for descriptor in waiting:
+                pipes.register(descriptor, select.POLLIN)
+            while waiting:
+                if (time.monotonic() - start) * 1000 > IDLE_TIMEOUT_MS:
+                    raise Failure(f"a probe of {self.group} did not reach every subscriber")
+                for descriptor, _ in pipes.poll(IDLE_TIMEOUT_MS):
+                    if waiting[descriptor].has_seen(marker):
+                        pipes.unregister(descriptor)
+                        each = waiting.pop(descriptor)
+                        each.idle_delay_s = min(each.idle_delay_s, time.monotonic() - start)
 
     def feed(self, count: int) -> None:
         """Writes as much of the first `count` lines as the pipe takes."""

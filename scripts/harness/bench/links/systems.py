@@ -2,18 +2,21 @@
 
 import os
 import signal
+import sys
 import time
 from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 from harness.bench.links.network import SCRATCH
+from harness.bench.links.router import Router
 from harness.bench.links.rows import Row, host_name
 from harness.bench.links.streams import PROBE, START, Stream
 from harness.bench.workers import Worker, ask_all
 from harness.cluster.daemon import ANY_PORT, Daemon
-from harness.cluster.nats import Nats, nats_server
+from harness.cluster.nats import RAISED_LIMITS, Nats, nats_server
 from harness.cluster.network import Network
 from harness.errors import Failure
 from harness.process import AnyProcess, Process, Words
@@ -21,8 +24,10 @@ from harness.waiting import wait_until
 
 PORT = 7400
 NATS_PORT = 4222
+NATS_ROUTE_PORT = 6222
 COMMAND_TIMEOUT_S = 20
 SETTLE_S = 2  # lets a new ring finish measuring round trips and filling its tables
+CREATIONS_AT_ONCE = 32
 PROBE_INTERVAL_S = 0.1
 WORKERS = {"embedded": "fanout-canopy", "nats": "fanout-nats", "libnats": "fanout-nats",
            "zenoh": "fanout-zenoh"}
@@ -51,6 +56,7 @@ class Deployment:
     programs: Path
     logs: Path
     daemon_flags: list[str]
+    router: Router | None
     busy: list[Stream]
     quiet: Stream | None
     processes: list[Process] = field(default_factory=list)
@@ -68,7 +74,9 @@ class Deployment:
     def start(self) -> None:
         """Returns when every subscriber has received a probe from its publisher."""
         {"canopy": start_canopy, "embedded": start_embedded, "nats": start_nats,
-         "libnats": start_libnats, "zenoh": start_zenoh}[self.system](self)
+         "libnats": start_libnats, "zenoh": start_zenoh, "tcp": start_tcp}[self.system](self)
+        if self.row.replay and self.daemons:
+            return self.fill_logs()
         for worker in self.publishing_workers:
             worker.send("publish")
         for stream in self.streams:
@@ -83,10 +91,20 @@ class Deployment:
             return not waiting
 
         wait_until(probe, "a probe to reach every subscriber", interval_s=PROBE_INTERVAL_S)
+        if self.quiet:
+            self.quiet.measure_idle_delays()
         for stream in self.streams:
             stream.write_marker(START)
         wait_until(lambda: all(stream.all_have_seen(START) for stream in self.streams),
                    "the last probe to reach every subscriber")
+
+    def fill_logs(self) -> None:
+        for stream, publisher in zip(self.busy, self.publishers):
+            stream.child_end.close()
+            os.set_blocking(stream.pipe.fileno(), True)
+            stream.feed(int(-(-self.row.stream_bytes() // self.row.message_bytes)))
+            stream.finish()
+            publisher.wait_or_kill(COMMAND_TIMEOUT_S + self.row.seconds)
 
     def add(self, host: int, process: AnyProcess) -> AnyProcess:
         """Starts a process on a host."""
@@ -139,7 +157,7 @@ def client_name(stream: Stream, host: int) -> str:
 
 
 def zone_name(row: Row, host: int) -> str:
-    return f"zone-{row.zone_of(host)}" if row.zones > 1 else ""
+    return f"zone-{row.zone_of(host)}" if row.zones > 1 and not row.unnamed_zones else ""
 
 
 def start_daemons(run: Deployment, hosts: Sequence[int]) -> None:
@@ -160,17 +178,28 @@ def start_daemons(run: Deployment, hosts: Sequence[int]) -> None:
     wait_until(lambda: len(run.ask(hosts[0], "ring")["peers"]) == len(hosts), "a complete ring")
 
 
+def start_joins(run: Deployment, stream: Stream, *flags: str) -> list[Process]:
+    return [run.spawn(each.host, client_name(stream, each.host),
+                      run.daemons[each.host].client("join", stream.group, *flags),
+                      stdout=each.child_end)
+            for each in stream.subscribers if each.host in run.daemons]
+
+
 def attach_clients(run: Deployment) -> None:
     """Creates the groups, and starts `canopy join` and `canopy publish` where daemons run."""
     creators = run.row.gateway_hosts() or list(run.daemons)
-    for number, stream in enumerate(run.streams):
+
+    def create(number: int, stream: Stream) -> None:
         run.ask(creators[number % len(creators)], "create", stream.group, "--mode", run.row.mode)
-        joins = [run.spawn(each.host, client_name(stream, each.host),
-                           run.daemons[each.host].client("join", stream.group),
-                           stdout=each.child_end)
-                 for each in stream.subscribers if each.host in run.daemons]
-        for join in joins:
+
+    if not run.row.queue_group or run.row.mode != "best-effort":
+        with ThreadPoolExecutor(CREATIONS_AT_ONCE) as pool:
+            list(pool.map(create, range(len(run.streams)), run.streams))
+    flags = ["--queue-group", "workers"] if run.row.queue_group else []
+    if not run.row.replay:
+        for join in [join for each in run.streams for join in start_joins(run, each, *flags)]:
             join.wait_for_log("joined")
+    for stream in run.streams:
         if (host := stream.publisher) in run.daemons:
             command = run.daemons[host].client("publish", stream.group, "--lines")
             run.publishers.append(
@@ -204,16 +233,41 @@ def start_embedded(run: Deployment) -> None:
     ask_all([worker for worker in workers if worker not in run.publishing_workers], "prepare")
 
 
-def start_clients(run: Deployment, stream: Stream, address: str) -> None:
+def start_clients(run: Deployment, stream: Stream, *addresses: str) -> None:
+    """There is one address, or one for each zone."""
     for host in (stream.publisher, *(subscriber.host for subscriber in stream.subscribers)):
+        address = addresses[run.row.zone_of(host) % len(addresses)]
         ask_all([run.add_worker(stream, host, [f"endpoint={address}"])], "prepare")
 
 
 def start_nats(run: Deployment) -> None:
-    """The server shares the first publisher's host, which saves that stream one link."""
-    port = run.add(0, Nats(run.logs, address=Network.address(0))).port()
+    """A server shares the first publisher's host, which saves that stream one link.
+
+    Distant zones have a server each, on their first host.
+    """
+    zones = list(map(run.row.zone_of, range(run.row.hosts)))
+    hosts = [zones.index(zone) for zone in range(run.row.zones if run.row.is_routed() else 1)]
+    routes = ", ".join(f"nats://{endpoint(host, NATS_ROUTE_PORT)}" for host in hosts)
+    urls = []
+    for host in hosts:
+        cluster = (f'cluster {{ name: bench, listen: "{endpoint(host, NATS_ROUTE_PORT)}", '
+                   f"routes: [{routes}] }}\n") if len(hosts) > 1 else ""
+        folder = run.logs / host_name(host) if host else run.logs
+        folder.mkdir(exist_ok=True)
+        server = run.add(host, Nats(folder, RAISED_LIMITS + cluster, Network.address(host)))
+        urls.append(f"nats://{endpoint(host, server.port())}")
     for stream in run.streams:
-        start_clients(run, stream, f"nats://{endpoint(0, port)}")
+        start_clients(run, stream, *urls)
+
+
+def start_tcp(run: Deployment) -> None:
+    (stream,) = run.streams
+    (receiver,) = stream.subscribers
+    program = [sys.executable, "-I", str(Path(__file__).with_name("tcp_pipe.py"))]
+    address = [Network.address(receiver.host), str(PORT)]
+    run.spawn(receiver.host, "receive", [*program, "receive", *address],
+              stdout=receiver.child_end).wait_for_log("listening")
+    run.spawn(stream.publisher, "send", [*program, "send", *address], stdin=stream.child_end)
 
 
 def start_libnats(run: Deployment) -> None:

@@ -54,7 +54,7 @@ class Traffic:
         self.slowest = {stream.group: Progress() for stream in busy}
         self.fastest = {stream.group: Progress() for stream in busy}
         self.quiet_sent: list[float] = []
-        self.latencies_s: list[float] = []
+        self.latencies_s: list[tuple[Subscriber, float]] = []
         self.cut_off = False  # by the deadline, while messages were still arriving
         self.busy_pipes, self.quiet_pipes = select.poll(), select.poll()
         self.readers: dict[int, tuple[Stream, Subscriber]] = {}
@@ -95,7 +95,7 @@ class Traffic:
 
     def feed(self, stream: Stream, now: float) -> None:
         size = stream.lines.message_bytes
-        capacity = self.row.link_bytes_per_s() * self.row.seconds or float("inf")
+        capacity = self.row.stream_bytes()
         if now >= self.row.seconds or stream.published * size >= capacity:
             return stream.finish()
         positions = [subscriber.output.position for subscriber in stream.subscribers]
@@ -103,6 +103,8 @@ class Traffic:
             front, progress, least = min(positions) * size, self.slowest, PACED_AHEAD_BYTES_MIN
         else:
             front, progress, least = max(positions) * size, self.fastest, AHEAD_BYTES_MIN
+            if self.row.is_routed():  # a long path holds this much before anything is delivered
+                least = max(least, int(self.row.link_bytes_per_s() * AHEAD_S))
         ahead = min(max(progress[stream.group].between(now - AHEAD_S, now), least), AHEAD_BYTES_MAX)
         stream.feed(int(-(-min(front + ahead, capacity) // size)))
 
@@ -133,8 +135,9 @@ class Traffic:
                 subscriber = self.readers[descriptor][1]
                 before = subscriber.output.position
                 self.read(descriptor)
-                self.latencies_s += [subscriber.last_delivery - self.quiet_sent[number]
-                                     for number in range(before, subscriber.output.position)
-                                     if number not in subscriber.output.skipped]
+                self.latencies_s += [
+                    (subscriber, subscriber.last_delivery - self.quiet_sent[number])
+                    for number in range(before, subscriber.output.position)
+                    if number not in subscriber.output.skipped]
             if self.now() >= until:
                 return
