@@ -25,6 +25,9 @@ struct FlowOptions {
   std::chrono::microseconds period = std::chrono::seconds(2);
   std::chrono::microseconds wait_timeout = std::chrono::seconds(30);  // for FlowPolicy::wait
   std::chrono::microseconds recovery_time = std::chrono::seconds(10);
+  // The bytes that all busy groups of this peer may have in flight together, from 1 MiB to 1 GiB.
+  // One group gets at most half.
+  std::size_t budget_bytes = std::size_t{32} << 20;
 };
 
 // Whether a peer passes on the messages of busy groups to other members.

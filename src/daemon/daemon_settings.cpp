@@ -347,6 +347,13 @@ void declare_flow(OptionTable& table, FlowOptions& flow) {
            "longer slows publishers")
       .bytes()
       .range(1, std::size_t{1} << 40);
+  table
+      .add(
+          "flow-budget", flow.budget_bytes,
+          "bytes that all busy groups may have in flight together; raise it on all peers for links "
+          "that are both fast and long")
+      .bytes()
+      .range(std::size_t{1} << 20, std::size_t{1} << 30);
   table.add("flow-period", flow.period, "the period for --flow-min-bytes").range(100ms, 24h);
   table
       .add("flow-wait-timeout", flow.wait_timeout,

@@ -7,23 +7,23 @@
 //
 //     path FROM TO MICROSECONDS LOSS    one direction; LOSS is a probability, and 1 cuts the path
 //     downlink HOST MBIT_PER_S          with a queue of 50 ms; 0 removes the limit
-#include <fcntl.h>
-#include <linux/if_tun.h>
-#include <net/if.h>
-#include <poll.h>
-#include <sys/ioctl.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
 #include <chrono>
 #include <iostream>
+#include <linux/if_tun.h>
 #include <map>
+#include <net/if.h>
 #include <random>
 #include <sstream>
 #include <string>
+#include <sys/ioctl.h>
 #include <system_error>
 #include <vector>
+
+#include <fcntl.h>
+#include <poll.h>
+#include <unistd.h>
 
 namespace {
 

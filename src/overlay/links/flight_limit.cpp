@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "overlay/wire/env.hpp"
+
 namespace canopy::net {
 namespace {
 
@@ -29,13 +31,32 @@ bool FlightLimit::is_congested(Duration round_trip) const noexcept {
   return round_trip > shortest_ + shortest_ / 2 + long_queue_min;
 }
 
+void FlightLimit::limit_distant_path(const Sample& sample, std::uint64_t elapsed) noexcept {
+  const Duration needed = 3 * sample.path + flight_time_min;
+  const std::size_t recent = (sample.written - previous_.written) *
+                             static_cast<std::uint64_t>(needed.count()) / (elapsed + 1);
+  floor_ = std::max(floor_ - floor_ / 8, recent);
+  const std::size_t current = bytes_ != 0 ? bytes_ : sample.in_flight;
+  if (sample.round_trip > needed + long_queue_min) {
+    bytes_ = std::max({current * 3 / 4, floor_, flight_bytes_min});
+  } else if (bytes_ != 0) {
+    bytes_ = sample.round_trip < 2 * sample.path ? 0 : std::max(bytes_ + bytes_ / 8, floor_);
+  }
+  // The system's ceiling for a chosen send buffer may be this low.
+  if (bytes_ > flight_bytes_max) bytes_ = 0;
+}
+
 bool FlightLimit::update(const Sample& sample, MonoTime now) noexcept {
   const Duration round_trip = sample.round_trip;
   const std::size_t before = bytes_;
   const auto elapsed = static_cast<std::uint64_t>((now - updated_at_).count());
   const std::size_t recent = (sample.written - previous_.written) *
                              static_cast<std::uint64_t>(flight_time_min.count()) / (elapsed + 1);
-  floor_ = (3 * floor_ + std::min(recent, flight_bytes_max)) / 4;
+  const bool distant = sample.path >= wire::distant_round_trip;
+  if (distant)
+    limit_distant_path(sample, elapsed);
+  else
+    floor_ = (3 * floor_ + std::min(recent, flight_bytes_max)) / 4;
   const bool overflowing =
       sample.retransmissions != previous_.retransmissions && is_congested(round_trip);
   previous_ = sample;
@@ -43,6 +64,7 @@ bool FlightLimit::update(const Sample& sample, MonoTime now) noexcept {
   due_at_ = now + std::max(round_trip, flight_step_time);
   shortest_ = std::min(shortest_, round_trip);
   base_ = std::min(base_, round_trip);
+  if (distant) return bytes_ != before;
   const bool queued = round_trip > base_ + base_ / 2 + queue_time_max;
   // A node's other links can cause a short queue even with the smallest limits.
   if (round_trip < base_ + own_queue_max || bytes_ > flight_bytes_min || bytes_ == 0 || overflowing)

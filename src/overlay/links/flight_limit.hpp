@@ -7,7 +7,9 @@
 // that. On a very slow link, even the smallest limits of several connections overflow the queue,
 // so losses in a long queue shrink the limit further. An idle connection starts small again,
 // because a burst on all links at once would overflow the queue before any round trip shows it.
-// No I/O and no clock.
+//
+// A distant path needs far more in flight than its queues hold. It is left to the kernel, unless
+// its queue grows very long, and always keeps three round trips of data. No I/O and no clock.
 #pragma once
 
 #include <chrono>
@@ -26,6 +28,7 @@ class FlightLimit {
     // Totals since the connection began.
     std::uint64_t written = 0;
     std::uint32_t retransmissions = 0;
+    Duration path{};  // the round trip without queues
   };
 
   // 0 for no limit.
@@ -40,6 +43,8 @@ class FlightLimit {
   bool update(const Sample& sample, MonoTime now) noexcept;
 
  private:
+  void limit_distant_path(const Sample& sample, std::uint64_t elapsed) noexcept;
+
   std::size_t bytes_ = 0;
   std::size_t floor_ = 0;
   bool starting_ = true;  // like slow start

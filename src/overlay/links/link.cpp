@@ -1,6 +1,7 @@
 #include "overlay/links/link.hpp"
 
 #include <algorithm>
+#include <cstdlib>  //KNOB
 #include <utility>
 
 #include <fmt/format.h>
@@ -174,21 +175,47 @@ void Link::apply_budget() {
   set_unsent_limit(socket().native_handle(), std::min(2 * budget(), SendBudget::bytes_max / 2));
 }
 
+void Link::follow_path(MonoTime now) {
+  const int descriptor = socket().native_handle();
+  const PathState path = path_state(descriptor).value_or(PathState{});
+  const auto kind_of_path = [this] {
+    return std::pair(length_.is_detour(), round_trip() >= wire::distant_round_trip);
+  };
+  const auto before = kind_of_path();
+  length_.update({path.round_trip, path.shortest_round_trip, bytes_written(), path.retransmissions},
+                 now);
+  if (kind_of_path() != before) choose_congestion_control();
+  if (flight_.update({path.round_trip, undelivered_bytes(descriptor), bytes_written(),
+                      path.retransmissions, round_trip()},
+                     now)) {
+    set_undelivered_limit(descriptor, flight_.bytes());
+    apply_budget();
+  }
+}
+
+// BBR keeps its rate on a long path that loses packets, but cannot be told of a detour. An
+// algorithm that takes over from a fresh BBR begins with slow start. Linux lets every process use
+// Reno.
+void Link::choose_congestion_control() {
+  const int descriptor = socket().native_handle();
+  if (system_algorithm_.empty()) system_algorithm_ = congestion_control(descriptor);
+  if (length_.is_detour()) {
+    fmt::print(stderr, "DETOUR {} {}\n", remote_.host, round_trip().count());  // KNOB
+    for (const char* name : {"reno", "bbr", "reno", "cubic"})
+      set_congestion_control(descriptor, name);
+  } else if (round_trip() < wire::distant_round_trip ||
+             !set_congestion_control(descriptor, "bbr")) {
+    set_congestion_control(descriptor, system_algorithm_);
+  }
+}
+
 // The kernel would accept up to 64 KiB beyond its limit, so the unsent bytes are checked here.
 bool Link::socket_is_full() {
   if (!leaves_machine_) return false;
   const int descriptor = socket().native_handle();
   const MonoTime now = mono_now();
   if (budget_.update(bytes_written(), now)) apply_budget();
-  if (flight_.is_due(now)) {
-    const PathState path = path_state(descriptor).value_or(PathState{});
-    if (flight_.update(
-            {path.round_trip, undelivered_bytes(descriptor), bytes_written(), path.retransmissions},
-            now)) {
-      set_undelivered_limit(descriptor, flight_.bytes());
-      apply_budget();
-    }
-  }
+  if (flight_.is_due(now)) follow_path(now);
   if (unsent_when_checked_ + (bytes_written() - written_when_checked_) < budget()) return false;
   written_when_checked_ = bytes_written();
   unsent_when_checked_ = unsent_bytes(descriptor);

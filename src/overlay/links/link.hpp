@@ -16,6 +16,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include <boost/asio/ip/tcp.hpp>
@@ -28,6 +29,7 @@
 #include "overlay/links/frame_stream.hpp"
 #include "overlay/links/link_use.hpp"
 #include "overlay/links/options.hpp"
+#include "overlay/links/path_length.hpp"
 #include "overlay/links/send_budget.hpp"
 #include "overlay/wire/env.hpp"
 #include "overlay/wire/hello.hpp"
@@ -118,6 +120,7 @@ class Link final : public FrameStream {
     return std::min(budget_.bytes(), flight_.write_bytes_max());
   }
   wire::LinkProgress progress();
+  Duration round_trip() const noexcept { return length_.round_trip(); }
 
   LinkUse use;  // the host's
 
@@ -134,6 +137,8 @@ class Link final : public FrameStream {
   void on_reject(const wire::Frame& frame);
   void on_fragment(const wire::Frame& frame);
   void apply_budget();
+  void follow_path(MonoTime now);
+  void choose_congestion_control();
   void send_own(wire::EncodedFrame frame);
   void begin_leaving();
   void limit_time(Duration time_max);
@@ -150,6 +155,8 @@ class Link final : public FrameStream {
   const bool leaves_machine_;
   SendBudget budget_{leaves_machine_};
   FlightLimit flight_;
+  PathLength length_;
+  std::string system_algorithm_;  // of congestion control; empty until another was asked for
   std::uint64_t written_when_checked_ = 0;  // by socket_is_full()
   std::size_t unsent_when_checked_ = 0;
   std::uint64_t delivered_ = 0;

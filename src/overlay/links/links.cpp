@@ -368,7 +368,8 @@ wire::LinkStatus Links::status(PeerRef peer) {
   if (!entry || !entry->link) return {};
   const LinkUse& use = entry->link->use;
   return {use.supports(wire::feature::flow_control), use.bytes_sent,
-          use.supports(wire::feature::relay_plans), entry->link->leaves_machine()};
+          use.supports(wire::feature::relay_plans), entry->link->leaves_machine(),
+          entry->link->round_trip()};
 }
 
 wire::LinkProgress Links::progress(PeerRef peer) {

@@ -38,10 +38,15 @@ void Outbox::push(wire::Message message) {
 void Outbox::push_bulk(wire::Message&& message, std::size_t bytes) {
   const Id id = wire::lane_of(message);
   Lane& lane = lanes_[id];
-  const std::uint64_t turn = std::max(turn_, lane.next_turn);
+  // If a credit request waited for its lane's next turn, hundreds of lanes would get no credit
+  // for a whole round.
+  const bool follows = std::holds_alternative<wire::CreditRequest>(message);
+  const std::uint64_t next_turn = std::max(turn_, lane.next_turn);
+  const std::uint64_t turn = follows ? std::max(turn_, lane.last_turn) : next_turn;
+  lane.last_turn = turn;
   bulk_bytes_ += bytes;
   lane.bytes += bytes;
-  lane.next_turn = turn + (bulk_bytes_ > in_order_bytes_max ? bytes : 0);
+  lane.next_turn = next_turn + (bulk_bytes_ > in_order_bytes_max ? bytes : 0);
   bulk_.emplace_hint(bulk_.end(), std::piecewise_construct, std::tuple(turn),
                      std::forward_as_tuple(std::move(message), bytes, id));
 }

@@ -72,6 +72,7 @@ class Outbox {
   };
 
   struct Lane {
+    std::uint64_t last_turn = 0;
     std::uint64_t next_turn = 0;
     std::size_t bytes = 0;
   };

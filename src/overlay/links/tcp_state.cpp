@@ -1,5 +1,8 @@
 #include "overlay/links/tcp_state.hpp"
 
+#include <algorithm>
+#include <array>
+#include <cstring>
 #include <linux/sockios.h>
 #include <netinet/tcp.h>
 #include <sys/ioctl.h>
@@ -9,6 +12,10 @@
 
 namespace canopy::net {
 namespace {
+
+// The C library's tcp_info ends before tcpi_min_rtt, and the kernel's header conflicts with it.
+constexpr std::size_t min_rtt_offset = 148;
+constexpr std::size_t algorithm_name_bytes = 16;
 
 std::size_t queue_length(int socket, unsigned long request) {
   int bytes = 0;
@@ -49,15 +56,32 @@ void set_undelivered_limit(int socket, std::size_t bytes) {
     setsockopt(socket, SOL_SOCKET, SO_SNDBUF, &half, sizeof half);
 }
 
+std::string congestion_control(int socket) {
+  std::array<char, algorithm_name_bytes + 1> name{};
+  socklen_t size = algorithm_name_bytes;
+  getsockopt(socket, IPPROTO_TCP, TCP_CONGESTION, name.data(), &size);
+  return name.data();
+}
+
+bool set_congestion_control(int socket, const std::string& name) {
+  return setsockopt(socket, IPPROTO_TCP, TCP_CONGESTION, name.data(),
+                    static_cast<socklen_t>(name.size())) == 0;
+}
+
 std::optional<PathState> path_state(int socket) {
   using std::chrono::milliseconds;
   tcp_info info{};
-  socklen_t size = sizeof info;
-  if (getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return std::nullopt;
+  std::uint32_t shortest = 0;
+  std::array<char, std::max(sizeof info, min_rtt_offset + sizeof shortest)> bytes{};
+  socklen_t size = bytes.size();
+  if (getsockopt(socket, IPPROTO_TCP, TCP_INFO, bytes.data(), &size) != 0) return std::nullopt;
+  std::memcpy(&info, bytes.data(), sizeof info);
+  std::memcpy(&shortest, bytes.data() + min_rtt_offset, sizeof shortest);
   const bool unread = queue_length(socket, SIOCINQ) != 0;
   return PathState{std::chrono::microseconds(info.tcpi_rtt), info.tcpi_total_retrans,
                    milliseconds(unread ? 0 : info.tcpi_last_data_recv),
-                   milliseconds(info.tcpi_last_ack_recv)};
+                   milliseconds(info.tcpi_last_ack_recv),
+                   std::chrono::microseconds(std::min(shortest, info.tcpi_rtt))};
 }
 
 }  // namespace canopy::net

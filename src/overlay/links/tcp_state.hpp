@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "base/time.hpp"
 
@@ -19,11 +20,16 @@ std::size_t undelivered_bytes(int socket);
 // 0 lets the kernel choose again. Linux before 5.14 cannot do that, so there this has no effect.
 void set_undelivered_limit(int socket, std::size_t bytes);
 
+std::string congestion_control(int socket);
+// Returns false if the kernel lacks the algorithm, or does not let this process or route use it.
+bool set_congestion_control(int socket, const std::string& name);
+
 struct PathState {
   Duration round_trip{};  // smoothed
   std::uint32_t retransmissions = 0;
   Duration data_silence{};  // since data last arrived; zero while data waits to be read
   Duration acknowledgement_silence{};
+  Duration shortest_round_trip{};
 };
 std::optional<PathState> path_state(int socket);
 

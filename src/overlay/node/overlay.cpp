@@ -23,6 +23,8 @@ namespace {
 
 net::LinkOptions link_options(const NodeOptions& options) {
   net::LinkOptions links;
+  links.outbox.bulk.bytes_max =
+      std::max(links.outbox.bulk.bytes_max, 4 * options.flow.budget_bytes);
   if (options.profile == Profile::wan) {
     links.dial.time_max = std::chrono::seconds(10);
     links.handshake_time_max = std::chrono::seconds(10);

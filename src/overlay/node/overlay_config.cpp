@@ -57,6 +57,7 @@ scribe::OverlayConfig overlay_config(const NodeOptions& options) {
   // The rest of the time is for the goodbye.
   config.scribe.departure_time_max = options.departure_time_max - options.departure_time_max / 10;
   config.scribe.flow = options.flow;
+  config.scribe.set_budget(options.flow.budget_bytes);
   config.scribe.relay = options.relay;
   return config;
 }
@@ -106,6 +107,8 @@ std::string problem_with(const NodeOptions& options) {
              "h";
   }
   if (options.flow.min_bytes == 0) return "flow.min_bytes must be at least 1";
+  if (options.flow.budget_bytes < 1U << 20 || options.flow.budget_bytes > 1U << 30)
+    return "flow.budget_bytes must be between 1 MiB and 1 GiB";
   const pastry::Config ring = overlay_config(options).pastry;
   if (ring.probes_per_second == 0) return "tuning.probes_per_second must be at least 1";
   if (ring.entry_probe_min > ring.entry_probe_max)

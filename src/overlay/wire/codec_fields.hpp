@@ -611,7 +611,7 @@ FIELDS_OF(PlanEntry) {
   PART(peer);
   SCALARS(status, version, from);
   codec.bound(value.from, chunk_number_max, "from");
-  SCALARS(invited, relays, uplink, saturated);
+  SCALARS(invited, relays, uplink, saturated, site);
 }
 
 FIELDS_OF(PlanReport) {

@@ -12,11 +12,15 @@
 
 namespace canopy::wire {
 
+// From this round trip on, a path is distant: it holds more data than the queues along it.
+inline constexpr Duration distant_round_trip = std::chrono::milliseconds(8);
+
 struct LinkStatus {
   bool flow_control = true;      // false once the peer is known not to support it
   std::uint64_t bytes_sent = 0;  // that have left the backlog; 0 if unknown
   bool relay_plans = true;       // false once the peer is known not to support them
   bool remote = false;           // the link is known to leave this machine
+  Duration round_trip{};         // of the path, without its queues; 0 if unknown
 };
 
 // What the transport knows below the level of messages. All zero if it knows nothing.

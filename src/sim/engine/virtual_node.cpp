@@ -30,7 +30,9 @@ std::size_t VirtualNode::group_backlog(PeerRef to, const Id& group) {
 wire::LinkStatus VirtualNode::link_status(PeerRef to) {
   const NodeIndex target = simulation_.node_of(to);
   if (!simulation_.links().limits(index_, target)) return {};
-  return {.bytes_sent = simulation_.links().progress(index_, target).delivered, .remote = true};
+  return {.bytes_sent = simulation_.links().progress(index_, target).delivered,
+          .remote = true,
+          .round_trip = 2 * simulation_.network().delay(index_, target)};
 }
 
 wire::LinkProgress VirtualNode::link_progress(PeerRef to) {

@@ -177,6 +177,7 @@ Follower Memberships::make_follower(const wire::GroupName& name, JoinOptions opt
   // A worker that holds few messages at a time cannot keep a minimum rate.
   if (!options.queue_group.empty() && state->has_prefetch() && policy == FlowPolicy::automatic)
     policy = FlowPolicy::wait;
+  state->allow_overshoot(limits_.flow.budget_bytes);
   Follower follower(state, policy);
   follower.subscription().set_paced(follower.lag.paced());
   return follower;

@@ -130,6 +130,11 @@ void SubscriptionState::set_paced(bool paced) {
   if (std::exchange(paced_, paced) && !paced && mode_ != GroupMode::ordered) shed();
 }
 
+void SubscriptionState::allow_overshoot(std::size_t bytes) {
+  std::lock_guard lock(mutex_);
+  overshoot_bytes_ = bytes;
+}
+
 node::QueueSample SubscriptionState::sample() {
   std::lock_guard lock(mutex_);
   reported_full_ = paced_ && full();
@@ -279,7 +284,8 @@ bool SubscriptionState::half_empty() const noexcept {
 bool SubscriptionState::accepts(std::size_t bytes, std::size_t count) const noexcept {
   if (!paced_) return fits(bytes, count);
   const auto within = [&](std::size_t used, std::size_t max) {
-    return used + bytes - std::min(used + bytes, max) <= overshoot_bytes_max;
+    return used + bytes - std::min(used + bytes, max) <=
+           std::max(overshoot_bytes_max, overshoot_bytes_);
   };
   const auto* room = options_.shared_room.get();
   return within(bytes_, options_.queue_bytes_max) &&

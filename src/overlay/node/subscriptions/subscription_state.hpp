@@ -104,6 +104,8 @@ class SubscriptionState {
     return gap && gap->first == 0 && gap->last != 0;
   }
   void set_paced(bool paced);
+  // Lets a paced queue take this much beyond its bounds, if that is more than the default.
+  void allow_overshoot(std::size_t bytes);
   node::QueueSample sample();
   // Its unprocessed anycasts; nothing if it would not take another.
   std::optional<std::uint32_t> anycast_backlog();
@@ -206,6 +208,7 @@ class SubscriptionState {
   bool refused_ = false;            // has had no room since drained_ was called
   bool queue_limits_room_ = false;  // so taking from it raises room_signal_
   bool paced_ = false;
+  std::size_t overshoot_bytes_ = 0;
   bool reported_full_ = false;
   bool overflowed_ = false;  // since the last sample
   std::function<void()> ready_;

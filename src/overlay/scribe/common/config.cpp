@@ -1,6 +1,17 @@
 #include "overlay/scribe/common/config.hpp"
 
+#include <algorithm>
+
 namespace canopy::scribe {
+
+void Config::set_budget(std::size_t bytes) {
+  window_budget = bytes;
+  window_max = bytes / 2;
+  held_bytes_max = std::max(held_bytes_max, bytes);
+  held_items_bytes_max = std::max(held_items_bytes_max, bytes);
+  pending_bytes_max = std::max(pending_bytes_max, 2 * bytes);
+  plan_bytes_max = std::max(plan_bytes_max, 3 * bytes);
+}
 
 Config Config::wan() {
   Config config;

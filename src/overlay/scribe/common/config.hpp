@@ -85,10 +85,12 @@ struct Config {
   FlowOptions flow = {};
   std::size_t window_min = std::size_t{512} << 10;
   std::size_t window_usual = std::size_t{2} << 20;  // unless the bandwidth-delay product is larger
-  std::size_t window_max = std::size_t{8} << 20;
+  std::size_t window_max = std::size_t{16} << 20;
   std::size_t window_budget = std::size_t{32} << 20;  // shared by the node's busy groups
   // Best-effort messages for a lagging child are dropped while this much waits for its link.
   std::size_t lagging_backlog_max = std::size_t{8} << 20;
+  // Sets the budget, and raises the limits of everything that must hold its windows.
+  void set_budget(std::size_t bytes);
 
   // Relay plans (plan/README.md).
   RelayPolicy relay = RelayPolicy::automatic;

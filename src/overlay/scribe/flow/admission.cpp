@@ -7,12 +7,7 @@
 
 namespace canopy::scribe {
 
-std::vector<Id> Admission::groups() const {
-  std::vector<Id> ids;
-  ids.reserve(groups_.size());
-  for (const auto& [id, turns] : groups_) ids.push_back(id);
-  return ids;
-}
+std::vector<Id> Admission::groups() const { return {waiting_.begin(), waiting_.end()}; }
 
 std::uint32_t Admission::publisher_window() const noexcept {
   const std::size_t share = config_.held_bytes_max / 2 / (sources_ + 1);
@@ -33,6 +28,7 @@ bool Admission::hold(const wire::Publish& publish, MonoTime now) {
     return false;
   }
   Turns& turns = groups_[publish.group];
+  if (turns.sources.empty()) turns.place = waiting_.insert(waiting_.end(), publish.group);
   Source& source = turns.sources[publish.origin];
   if (!known) {
     ++sources_;
@@ -69,10 +65,14 @@ wire::Publish Admission::take(const Id& group, PeerRef publisher, MonoTime now) 
   }
   bytes_ -= credit_cost(publish);
   turns.clock = source.served;
+  waiting_.splice(waiting_.end(), waiting_, turns.place);
   if (source.held.empty()) {
     --sources_;
     turns.sources.erase(publisher);
-    if (turns.sources.empty()) groups_.erase(publish.group);
+    if (turns.sources.empty()) {
+      waiting_.pop_back();
+      groups_.erase(publish.group);
+    }
   } else {
     source.served += credit_cost(source.held.begin()->second.publish);
   }
@@ -116,6 +116,7 @@ std::vector<Admission::Notice> Admission::notices(MonoTime now) {
 
 void Admission::clear() {
   groups_.clear();
+  waiting_.clear();
   sources_ = bytes_ = 0;
 }
 

@@ -4,6 +4,7 @@
 // queueing). Holds at most Config::held_bytes_max. No I/O. Not thread-safe.
 #pragma once
 
+#include <list>
 #include <map>
 #include <optional>
 #include <vector>
@@ -24,6 +25,7 @@ class Admission {
 
   bool empty() const noexcept { return groups_.empty(); }
   bool holds(const Id& group) const { return groups_.contains(group); }
+  // Those that have waited longest for a turn come first, because groups share links.
   std::vector<Id> groups() const;
 
   // The unacknowledged bytes that each publisher may have, so that all of them fit.
@@ -62,6 +64,7 @@ class Admission {
   struct Turns {
     std::map<PeerRef, Source> sources;  // never empty
     std::uint64_t clock = 0;
+    std::list<Id>::iterator place;  // in waiting_
   };
 
   const Source* find(const Id& group, PeerRef publisher) const;
@@ -69,6 +72,7 @@ class Admission {
 
   const Config& config_;
   std::map<Id, Turns> groups_;
+  std::list<Id> waiting_;
   std::size_t sources_ = 0;
   std::size_t bytes_ = 0;
 };

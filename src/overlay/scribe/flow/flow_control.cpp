@@ -7,9 +7,12 @@
 namespace canopy::scribe {
 namespace {
 
-constexpr std::size_t marks_max = 1024;  // unreturned, per group; far more than a window holds
-// A slow group keeps only this much time's worth in flight, so that it moves in small steps.
-constexpr Duration window_time = std::chrono::milliseconds(250);
+constexpr std::size_t marks_max = 4096;  // unreturned, per group; far more than a window holds
+// On a crowded link, a group is busy from this many bytes on.
+constexpr std::size_t quiet_bytes_max = std::size_t{8} << 10;
+
+std::size_t crowded_backlog(const Config& config) { return config.window_budget / 32; }
+std::size_t full_backlog(const Config& config) { return config.window_budget / 8; }
 
 bool is_catching_up(const Group& group, PeerRef child) {
   return group.order && group.order->refills.catching_up(child);
@@ -17,9 +20,13 @@ bool is_catching_up(const Group& group, PeerRef child) {
 
 }  // namespace
 
-FlowControl::Stream& FlowControl::activate(const Id& id) {
+FlowControl::Stream& FlowControl::activate(const Group& group, const Id& id) {
   Stream& stream = streams_[id];
-  if (stream.window == 0) stream.window = std::min(core_.config.window_min, window_limit(stream));
+  if (stream.window.bytes() == 0) {
+    stream.distance = distance_of(group);
+    stream.ordered = group.order != nullptr;
+    stream.window.start(core_.config, stream.distance, window_limit(stream));
+  }
   stream.active_at = core_.now();
   if (review_at_ == never) {
     review_at_ = stream.active_at + review_interval();
@@ -37,9 +44,24 @@ const FlowControl::ChildCredit* FlowControl::find(const Id& id, PeerRef child) c
 
 // --- The root's window ---
 
-bool FlowControl::has_credit(const Id& id) const {
-  const auto stream = streams_.find(id);
-  return stream == streams_.end() || stream->second.in_flight < stream->second.window;
+bool FlowControl::has_credit(const Group& group, const wire::Publish& publish) {
+  const Id& id = publish.group;
+  const auto found = streams_.find(id);
+  const Stream* stream = found == streams_.end() ? nullptr : &found->second;
+  if (stream && stream->in_flight >= stream->window.bytes()) return false;
+  if (!waits_for_link(group, publish)) return true;
+  // Only a mark can show that the child has stopped, which ends the wait.
+  if (!stream ||
+      (stream->marks.empty() && core_.now() >= stream->active_at + core_.config.flow.period / 2))
+    add_mark(group, id, activate(group, id), {});
+  return false;
+}
+
+Duration FlowControl::distance_of(const Group& group) const {
+  Duration longest{};
+  for (const Child& child : group.children)
+    longest = std::max(longest, core_.pastry.link_status(child.peer).round_trip);
+  return longest;
 }
 
 std::size_t FlowControl::in_flight(const Id& id) const {
@@ -52,33 +74,57 @@ void FlowControl::charge(Group& group, const wire::Multicast& message) {
   group.unmarked_bytes += static_cast<std::uint32_t>(credit_cost(message));
   const auto known = streams_.find(message.group);
   const std::size_t usual = core_.config.window_min;
-  const std::size_t window = known == streams_.end() ? usual : known->second.window;
-  if (group.unmarked_bytes < std::min(window, usual) / 2) return;
-  add_mark(group, message.group, activate(message.group),
+  const std::size_t window = known == streams_.end() ? usual : known->second.window.bytes();
+  const bool crowded =
+      group.unmarked_bytes >= quiet_bytes_max &&
+      std::ranges::any_of(crowded_, [&](PeerRef child) { return group.children.contains(child); });
+  if (group.unmarked_bytes < std::min(window, usual) / 2 && !crowded) return;
+  add_mark(group, message.group, activate(group, message.group),
            {.bytes = std::exchange(group.unmarked_bytes, 0)});
-}
-
-void FlowControl::resize_window(Stream& stream, const Mark& returned) const {
-  const Config& config = core_.config;
-  const Duration elapsed = std::max(core_.now() - returned.sent_at, Duration(1));
-  stream.round_trip = std::min(stream.round_trip, elapsed);
-  const auto delivered_in = [&](Duration time) -> std::size_t {
-    return (stream.returned_bytes - returned.returned_before) *
-           static_cast<std::uint64_t>(time.count()) / static_cast<std::uint64_t>(elapsed.count());
-  };
-  const std::size_t wanted =
-      std::max({config.window_min, std::min(delivered_in(window_time), config.window_usual),
-                delivered_in(2 * stream.round_trip)});
-  stream.window = std::min(wanted, window_limit(stream));
 }
 
 std::size_t FlowControl::window_limit(const Stream& stream) const {
   std::size_t limit =
       std::min(core_.config.window_max, core_.config.window_budget / streams_.size());
+  // After a failure, the history must still have what was in flight.
+  const std::size_t history = std::max(core_.config.history_bytes_max, Config().history_bytes_max);
+  if (stream.ordered) limit = std::min(limit, history - history / 4);
   for (const auto& [peer, child] : stream.children) {
     if (child.window != 0 && !child.lagging) limit = std::min(limit, child.window);
   }
   return std::max(limit, core_.config.window_min / 16);
+}
+
+// --- Links that groups share ---
+
+void FlowControl::watch_link(const Group& group, const Id& id, PeerRef child) {
+  const Config& config = core_.config;
+  const std::size_t backlog = core_.pastry.backlog(child);
+  if (backlog < crowded_backlog(config) || !config.uses_windows) return;
+  const std::size_t own = core_.pastry.group_backlog(child, id);
+  if (own < quiet_bytes_max && backlog < config.window_budget) return;
+  if (backlog - own < crowded_backlog(config) || !core_.pastry.link_status(child).flow_control)
+    return;
+  crowded_.insert(child);
+  if (!streams_.contains(id)) offer_window(group, id, activate(group, id));
+}
+
+// Parents before 0.3.0 ignore a window that they have not asked for.
+void FlowControl::offer_window(const Group& group, const Id& id, const Stream& stream) {
+  const std::size_t window = std::min(window_limit(stream), quiet_bytes_max);
+  if (group.parent())
+    core_.send(group.parent(), wire::Credit{id, 0, static_cast<std::uint32_t>(window)});
+}
+
+bool FlowControl::waits_for_link(const Group& group, const wire::Publish& publish) const {
+  return std::ranges::any_of(crowded_, [&](PeerRef peer) {
+    const Child* child = group.children.find(peer);
+    if (!child || !group.may_get(*child)) return false;
+    const std::size_t backlog = core_.pastry.backlog(peer);
+    if (backlog < full_backlog(core_.config) || is_lagging(publish.group, peer)) return false;
+    return backlog >= core_.config.window_budget ||
+           core_.pastry.group_backlog(peer, publish.group) + publish.body.size() > quiet_bytes_max;
+  });
 }
 
 // --- Marks ---
@@ -118,7 +164,7 @@ void FlowControl::on_request(PeerRef from, const wire::CreditRequest& request) {
     return core_.send(from, wire::Credit{id, request.mark, 0});
   }
   group->ignore_subscribers = request.ignore_subscribers;
-  Stream& stream = activate(id);
+  Stream& stream = activate(*group, id);
   const bool repeated = std::ranges::any_of(stream.marks, [&](const Mark& mark) {
     return mark.parent == from && mark.parent_number >= request.mark;
   });
@@ -134,7 +180,15 @@ void FlowControl::on_request(PeerRef from, const wire::CreditRequest& request) {
 
 void FlowControl::on_credit(PeerRef from, const wire::Credit& credit) {
   const Group* group = table_.find(credit.group);
-  if (!group || !find(credit.group, from)) return;
+  if (!group) return;
+  if (!find(credit.group, from)) {
+    if (credit.mark != 0 || credit.window == 0 || !group->children.contains(from)) return;
+    Stream& stream = activate(*group, credit.group);
+    stream.children[from].window = credit.window;
+    stream.children[from].waiting_since = core_.now();
+    stream.window.restrict_to(window_limit(stream));
+    return offer_window(*group, credit.group, stream);
+  }
   Stream& stream = streams_.at(credit.group);
   ChildCredit& child = stream.children.at(from);
   const MonoTime now = core_.now();
@@ -171,6 +225,7 @@ void FlowControl::release(const Group& group, const Id& id, Stream& stream) {
 }
 
 void FlowControl::return_marks(const Id& id, Stream& stream, std::size_t count) {
+  const std::uint64_t returned_before = stream.returned_bytes;
   for (std::size_t i = 0; i < count; ++i) {
     const Mark& mark = stream.marks[i];
     stream.in_flight -= mark.bytes;
@@ -180,8 +235,12 @@ void FlowControl::return_marks(const Id& id, Stream& stream, std::size_t count) 
       stream.answered_at = core_.now();
       core_.send(mark.parent, wire::Credit{id, mark.parent_number,
                                            static_cast<std::uint32_t>(window_limit(stream))});
-    } else {
-      resize_window(stream, mark);
+    } else if (stream.returned_bytes != returned_before) {
+      stream.window.update(
+          core_.config,
+          {core_.now() - mark.sent_at, stream.returned_bytes - mark.returned_before,
+           stream.returned_bytes - returned_before},
+          stream.distance, window_limit(stream));
     }
   }
   stream.marks.erase(stream.marks.begin(),
@@ -209,7 +268,8 @@ bool FlowControl::is_dropping(const Id& id, PeerRef child) const {
 bool FlowControl::is_congested(PeerRef child, bool paced) const {
   const Config& config = core_.config;
   return core_.pastry.backlog(child) >
-         (paced ? config.window_budget * 3 / 2 : config.lagging_backlog_max);
+         (paced ? 3 * std::max(config.window_budget, config.lagging_backlog_max)
+                : config.lagging_backlog_max);
 }
 
 void FlowControl::forward(const Group& group, PeerRef child, const wire::Multicast& message) {
@@ -217,7 +277,7 @@ void FlowControl::forward(const Group& group, PeerRef child, const wire::Multica
   const bool lagging = credit && credit->lagging;
   if (is_congested(child, false) &&
       is_congested(child, !lagging && core_.pastry.link_status(child).flow_control)) {
-    ChildCredit& behind = activate(message.group).children[child];
+    ChildCredit& behind = activate(group, message.group).children[child];
     set_lagging(group, child, behind, true);
     if (behind.dropped) core_.counters.congestion_drops += behind.dropped->count;
     behind.dropped = message;
@@ -230,6 +290,7 @@ void FlowControl::forward(const Group& group, PeerRef child, const wire::Multica
                          *std::exchange(streams_.at(message.group).children.at(child).dropped, {}));
   }
   table_.send_in_order(group, child, message);
+  watch_link(group, message.group, child);
 }
 
 void FlowControl::set_lagging(const Group& group, PeerRef peer, ChildCredit& child, bool lagging) {
@@ -288,7 +349,9 @@ void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, C
   if (behind) child.behind_at = now;
   if (child.returned < child.sent || behind) {
     if (bottleneck && is_moving(child)) child.excused_at = now;
-    if (now >= std::max({child.waiting_since, progress_of(peer), child.excused_at}) + flow.period)
+    // TCP needs several round trips to reach any rate.
+    const Duration patience = flow.period + 4 * core_.pastry.link_status(peer).round_trip;
+    if (now >= std::max({child.waiting_since, progress_of(peer), child.excused_at}) + patience)
       set_lagging(group, peer, child, true);
     if (child.sent != 0 && now >= child.asked_at + flow.period / 5) {
       child.asked_at = now;
@@ -310,6 +373,7 @@ bool FlowControl::review(const Id& id, Stream& stream) {
   }
   std::erase_if(stream.children,
                 [&](const auto& child) { return !group->children.contains(child.first); });
+  if (group->serves_as_root()) stream.distance = distance_of(*group);
   bool any_lagging = false;
   for (auto& [peer, child] : stream.children) watch_slow_child(peer, child);
   const bool bottleneck = is_bottleneck(*group, id, stream);
@@ -330,6 +394,9 @@ void FlowControl::tick() {
   }
   std::erase_if(links_, [&](const auto& link) {
     return streams_.empty() || !table_.neighbors.contains(link.first);
+  });
+  std::erase_if(crowded_, [&](PeerRef child) {
+    return streams_.empty() || core_.pastry.backlog(child) < crowded_backlog(core_.config);
   });
   review_at_ = streams_.empty() ? never : now + review_interval();
 }
@@ -354,6 +421,7 @@ std::vector<SlowConsumer> FlowControl::slow_consumers(const Id& id) const {
 }
 
 void FlowControl::collect_peers(std::vector<PeerRef>& in_use) const {
+  in_use.insert(in_use.end(), crowded_.begin(), crowded_.end());
   for (const auto& [peer, link] : links_) in_use.push_back(peer);
   for (const auto& [id, stream] : streams_) {
     for (const auto& [peer, child] : stream.children) in_use.push_back(peer);

@@ -8,6 +8,10 @@
 // the same links cannot deadlock, and a consumer's overshoot is one window at any depth. Marks are
 // cumulative and are repeated, so a lost message or a changed edge needs no resynchronisation.
 //
+// Groups also share links. On a link that other groups crowd, a group gets its first mark early,
+// and a forwarder sends its window upwards without being asked. A root admits only small publishes
+// while such a link is full.
+//
 // A waiting node answers the repeats, which tells its parent that the delay lies further down. A
 // child that neither answers nor drains its link at the minimum rate is lagging: nobody waits for
 // it, and it loses what its link cannot hold. If most children are slow together, they are waited
@@ -16,8 +20,10 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
+#include "overlay/scribe/flow/credit_window.hpp"
 #include "overlay/scribe/state/group_table.hpp"
 #include "overlay/wire/batch.hpp"
 
@@ -35,7 +41,9 @@ class FlowControl {
 
   // --- At the root ---
 
-  bool has_credit(const Id& id) const;
+  bool has_credit(const Group& group, const wire::Publish& publish);
+  // The longest round trip to a child.
+  Duration distance_of(const Group& group) const;
   std::size_t in_flight(const Id& id) const;
   // Called after the message has been sent to the children.
   void charge(Group& group, const wire::Multicast& message);
@@ -44,6 +52,8 @@ class FlowControl {
 
   // Sends a best-effort multicast, unless the child is not waited for and its link is congested.
   void forward(const Group& group, PeerRef child, const wire::Multicast& message);
+  // Called after a multicast of any mode has been sent to the child.
+  void watch_link(const Group& group, const Id& id, PeerRef child);
   // Whether credit currently protects this child from being overrun.
   bool is_paced(const Id& id, PeerRef child) const;
   bool is_dropping(const Id& id, PeerRef child) const;
@@ -93,9 +103,10 @@ class FlowControl {
     MonoTime answered_at{};
     // At the root:
     std::size_t in_flight = 0;
-    std::size_t window = 0;
+    CreditWindow window;
     std::uint64_t returned_bytes = 0;
-    Duration round_trip = Duration::max();  // the shortest that a mark has taken
+    Duration distance{};
+    bool ordered = false;
   };
 
   // Shared by all groups, because their messages queue behind each other on the link.
@@ -104,11 +115,12 @@ class FlowControl {
     std::uint64_t bytes_sent = 0;
   };
 
-  Stream& activate(const Id& id);
+  Stream& activate(const Group& group, const Id& id);
+  bool waits_for_link(const Group& group, const wire::Publish& publish) const;
+  void offer_window(const Group& group, const Id& id, const Stream& stream);
   void add_mark(const Group& group, const Id& id, Stream& stream, Mark mark);
   void release(const Group& group, const Id& id, Stream& stream);
   void return_marks(const Id& id, Stream& stream, std::size_t count);
-  void resize_window(Stream& stream, const Mark& returned) const;
   std::size_t window_limit(const Stream& stream) const;
   bool is_congested(PeerRef child, bool paced) const;
   MonoTime progress_of(PeerRef child);
@@ -126,6 +138,7 @@ class FlowControl {
   GroupTable& table_;
   std::map<Id, Stream> streams_;
   std::map<PeerRef, LinkProgress> links_;
+  std::set<PeerRef> crowded_;  // children on whose links several groups have queued much
   std::uint64_t last_mark_ = 0;
   MonoTime review_at_ = never;
 };

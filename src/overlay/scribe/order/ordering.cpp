@@ -25,6 +25,16 @@ constexpr Duration batch_pace = std::chrono::milliseconds(20);
 constexpr int remind_share = 2;
 constexpr unsigned reminders_max = 5;
 
+// How long a transfer from the parent may pause in slow start or for a retransmission. Asking again
+// sooner would have everything that is in flight sent twice.
+Duration transfer_delay(const Environment& core, const Group& group) {
+  return group.parent() ? 4 * core.pastry.link_status(group.parent()).round_trip : Duration::zero();
+}
+
+Duration ask_again_after(const Environment& core, const Group& group) {
+  return core.config.heartbeat_interval / ask_again_share + transfer_delay(core, group);
+}
+
 // Nothing if nobody asks who has it.
 const wire::Multicast* tracked(const OrderItem& item) noexcept {
   const auto* multicast = std::get_if<wire::Multicast>(&item);
@@ -89,7 +99,8 @@ PeerRef Ordering::upstream(const Group& group, const Id& id) const {
 }
 
 Duration Ordering::patience(const Group& group) const {
-  return group.root_role() ? core_.config.root_refill_timeout : core_.config.refill_timeout;
+  return group.root_role() ? core_.config.root_refill_timeout
+                           : core_.config.refill_timeout + transfer_delay(core_, group);
 }
 
 // --- Joining ---
@@ -116,9 +127,9 @@ void Ordering::attached(Group& group, const Id& id, const wire::Position& positi
     // The parent knows from the JOIN what is missing, and sends it unasked.
     order.stream.new_source(position);
     order.ask_at = order.give_up_at = never;
-    watch_hole(order, patience(group));
+    watch_hole(group);
     if (order.ask_at != never) {
-      order.ask_at = core_.now() + core_.config.heartbeat_interval / ask_again_share;
+      order.ask_at = core_.now() + ask_again_after(core_, group);
     }
   } else {
     order.stream.start(position);
@@ -285,6 +296,7 @@ void Ordering::forward(Group& group, const OrderItem& item, PeerRef except) {
     core_.counters.multicasts_sent += batch ? batch->count : 1;
     table_.neighbors.sent_to(child.peer, core_.now());
     table_.send_in_order(group, child.peer, to_message(item));
+    if (batch) flow_.watch_link(group, batch->group, child.peer);
   }
   if (group.children.empty()) return;
   order.sent_at = core_.now();
@@ -309,7 +321,7 @@ bool Ordering::relay(Group& group, const OrderItem& item) {
     give(owed, lost ? wire::LostUpTo{lost->group, position, owed.congestion} : item);
     ++core_.counters.refills_sent;
     owed.cursor = position;
-    order.fetch_at = core_.now() + core_.config.heartbeat_interval / ask_again_share;
+    order.fetch_at = core_.now() + ask_again_after(core_, group);
     order.fetch_give_up_at = core_.now() + patience(group);
     wanted = true;
   }
@@ -336,7 +348,8 @@ void Ordering::on_latest(PeerRef from, const wire::LatestPosition& latest) {
 // --- What this node misses ---
 
 // Keeps the hole's deadlines: a new one's, and later ones while it gets smaller.
-void Ordering::watch_hole(GroupOrder& order, Duration patience) {
+void Ordering::watch_hole(Group& group) {
+  GroupOrder& order = *group.order;
   const auto hole = order.stream.hole();
   const MonoTime now = core_.now();
   const Duration heartbeat = core_.config.heartbeat_interval;
@@ -344,12 +357,13 @@ void Ordering::watch_hole(GroupOrder& order, Duration patience) {
     order.ask_at = order.give_up_at = never;
   } else if (order.ask_at == never || hole->after >= order.hole.before) {
     order.ask_at = now + heartbeat / ask_delay_share;
-    order.give_up_at = now + patience;
+    order.give_up_at = now + patience(group);
     order.hole = *hole;
   } else if (hole->after > order.hole.after) {
     order.hole.after = hole->after;
-    order.ask_at = std::max(order.ask_at, now + heartbeat / ask_delay_share);
-    order.give_up_at = now + patience;
+    order.ask_at =
+        std::max(order.ask_at, now + heartbeat / ask_delay_share + transfer_delay(core_, group));
+    order.give_up_at = now + patience(group);
   }
 }
 
@@ -359,7 +373,7 @@ void Ordering::close_hole(Group& group, const Id& id) {
   if (!hole) return;
   const MonoTime now = core_.now();
   const PeerRef above = upstream(group, id);
-  const MonoTime again = now + core_.config.heartbeat_interval / ask_again_share;
+  const MonoTime again = now + ask_again_after(core_, group);
   if (above && now < order.give_up_at) {
     ++core_.counters.refills_requested;
     core_.send(above, wire::RefillRequest{id, hole->after, hole->before});
@@ -392,6 +406,8 @@ void Ordering::on_refill_request(PeerRef from, const wire::RefillRequest& reques
   heard_of(*group, request.group, request.after);
   if (request.before && request.before <= request.after) return;
   GroupOrder& order = *group->order;
+  if (order.refills.is_on_link(from, request.after, core_.pastry.link_status(from).bytes_sent))
+    return;
   wire::Position cursor = request.after;
   const wire::Position base = order.stream.history().base();
   if (!child && cursor < base) {
@@ -457,6 +473,9 @@ bool Ordering::send_batch(GroupOrder& order, Refill& owed) {
     ++core_.counters.refills_sent;
     table_.neighbors.sent_to(owed.peer, core_.now());
     core_.send(owed.peer, to_message(*next, history.age_of(owed.cursor, core_.now())));
+    const std::uint64_t sent = core_.pastry.link_status(owed.peer).bytes_sent;
+    order.refills.note_sent({owed.peer, owed.cursor, sent,
+                             sent + core_.pastry.group_backlog(owed.peer, group_of(*next))});
   }
   return false;
 }
@@ -472,7 +491,7 @@ void Ordering::fetch(Group& group, const Id& id) {
   const MonoTime now = core_.now();
   if (order.fetch_at != never && order.fetch_at > now) return;
   const PeerRef above = upstream(group, id);
-  const MonoTime again = now + core_.config.heartbeat_interval / ask_again_share;
+  const MonoTime again = now + ask_again_after(core_, group);
   if (order.fetch_at == never || (!above && !group.serves_as_root())) {
     order.fetch_give_up_at = now + patience(group);
   }
@@ -518,7 +537,7 @@ void Ordering::remind(Group& group, const Id& id) {
 
 void Ordering::review(Group& group, const Id& id) {
   GroupOrder& order = *group.order;
-  watch_hole(order, patience(group));
+  watch_hole(group);
   if (!order.refills.empty() && order.refill_at == never) refill(group, id);
   if (order.expire_at == never && !order.stream.history().empty()) {
     order.expire_at = order.stream.history().oldest() + core_.config.history_age_max;

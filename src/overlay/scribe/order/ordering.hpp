@@ -118,7 +118,7 @@ class Ordering {
   void place(const Id& id, const wire::Publish& publish, const wire::Position& position);
 
   void review(Group& group, const Id& id);
-  void watch_hole(GroupOrder& order, Duration patience);
+  void watch_hole(Group& group);
   void close_hole(Group& group, const Id& id);
   void refill(Group& group, const Id& id);
   void give(const Refill& owed, const OrderItem& item);

@@ -1,6 +1,8 @@
 #include "overlay/scribe/plan/plan_shape.hpp"
 
 #include <algorithm>
+#include <set>
+#include <utility>
 
 namespace canopy::scribe {
 namespace {
@@ -89,6 +91,40 @@ std::map<PeerRef, wire::Peers> PlanShape::update(const Node& root, const std::ve
   trees_.clear();
   for (ShapeZone& zone : zones) trees_.emplace(zone.name, std::move(zone.trees));
   return sources;
+}
+
+void relieve_relays(std::map<PeerRef, wire::Peers>& sources,
+                    const std::vector<PlanShape::Node>& nodes, const std::string* root_zone) {
+  wire::Peers spare;
+  for (const PlanShape::Node& node : nodes) {
+    if (node.relays) spare.push_back(node.peer);
+  }
+  if (spare.empty()) return;
+  const std::size_t stripes = sources.begin()->second.size();
+  const std::size_t share =
+      std::max(stripes, (stripes * (nodes.size() - 1) + spare.size() - 1) / spare.size());
+  std::map<PeerRef, std::size_t> edges;
+  for (const auto& [peer, own] : sources) {
+    for (const PeerRef source : own) ++edges[source];
+  }
+  std::erase_if(spare, [&](PeerRef relay) { return edges[relay] >= share; });
+  for (std::size_t stripe = 0; stripe < stripes; ++stripe) {
+    std::set<PeerRef> inner;
+    for (const auto& [peer, own] : sources) inner.insert(own[stripe]);
+    for (const PlanShape::Node& node : nodes) {
+      PeerRef& source = sources.at(node.peer)[stripe];
+      if (edges[source] <= share || inner.contains(node.peer) ||
+          (root_zone && node.zone != *root_zone))
+        continue;
+      const auto relay =
+          std::ranges::find_if(spare, [&](PeerRef other) { return other != node.peer; });
+      if (relay == spare.end()) continue;
+      --edges[std::exchange(source, *relay)];
+      inner.insert(source);
+      if (++edges[source] == share) spare.erase(relay);
+      if (root_zone) break;
+    }
+  }
 }
 
 }  // namespace canopy::scribe

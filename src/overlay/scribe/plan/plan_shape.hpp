@@ -32,4 +32,10 @@ class PlanShape {
   std::map<std::string, StripeParents> trees_;  // by zone
 };
 
+// A zone with few relays may have to send more than its hosts can. This moves leaves from relays
+// that send more than their share to those, in any zone, that send less. With `root_zone`, only one
+// leaf of that zone moves for each stripe, so a stripe still enters each zone at most once.
+void relieve_relays(std::map<PeerRef, wire::Peers>& sources,
+                    const std::vector<PlanShape::Node>& nodes, const std::string* root_zone);
+
 }  // namespace canopy::scribe

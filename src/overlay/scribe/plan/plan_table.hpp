@@ -55,12 +55,17 @@ struct PlanStream {
     PeerRef peer;
     std::uint64_t from = 0;  // its first wanted chunk, which also gives the stripe
     bool served = false;     // the plan has confirmed its request
+    bool unasked = false;    // it is served, and its first request is still to come
+    // The chunk that it has asked for again, and LinkProgress::committed at that time.
+    std::uint64_t missed = 0;
+    std::uint64_t missed_before = 0;
   };
   wire::PlanPlace place;  // version 0 if this node has none
   std::uint32_t newest_version = 0;
   std::vector<Supply> supplies;  // by stripe
   std::vector<Sink> sinks;
   std::uint64_t highest = 0;  // the highest chunk number that is known to exist
+  Duration distance{};        // the longest round trip to a source or to the Scribe parent
   std::uint64_t root_floor = 0;
   MonoTime chunk_at{};  // when the latest one arrived
 

@@ -4,6 +4,7 @@
 
 #include "base/boot_mark.hpp"
 #include "base/rare.hpp"
+#include "overlay/scribe/plan/sites.hpp"
 
 namespace canopy::scribe {
 namespace {
@@ -95,12 +96,16 @@ void Planner::start(const Group& group, const wire::Publish& publish) {
   PlanStream* stream = table_.add(publish.group, id, config.plan_stripes);
   if (!stream) return;
   stream->own = true;
-  Plan& plan = plans_
-                   .emplace(publish.group,
-                            Plan{id, Chunker(id, config.plan_stripes),
-                                 Roster(core_.self, config.plan_stripes, config.plan_peers_max),
-                                 access_mark_of(group), now, now + table_.times.survey})
-                   .first->second;
+  const Duration distance = flow_.distance_of(group);
+  Plan& plan =
+      plans_
+          .emplace(publish.group,
+                   Plan{id, Chunker(id, config.plan_stripes),
+                        Roster(core_.self, config.plan_stripes, config.plan_peers_max),
+                        access_mark_of(group), now, now + table_.times.survey + 3 * distance})
+          .first->second;
+  plan.roster.locate(site_mark(core_.self, core_.pastry.neighborhood_set(), groups_.peers()),
+                     distance);
   plan.roster.count_published(publish.origin, 1);
   announce(plan, *stream);
   plan.unanswered = stream->invited;
@@ -156,7 +161,7 @@ void Planner::send_chunks(const Group& group, wire::Multicast& message, PeerRef 
 // Returns whether the plan goes on.
 bool Planner::review(const Id& id, Plan& plan, PlanStream& stream) {
   const MonoTime now = core_.now();
-  const MonoTime busy_at = std::max(load_of(id).busy_at(), plan.began);
+  const MonoTime busy_at = plan.surveying ? now : std::max(load_of(id).busy_at(), plan.began);
   if (now >= busy_at + table_.times.quiet && flow_.in_flight(id) == 0) return false;
   if (now >= plan.announce_at) announce(plan, stream);
   if (now < plan.update_at) return true;

@@ -36,6 +36,7 @@ void Relaying::take_place(PlanStream& stream, const wire::PlanPlace& place) {
   std::erase_if(stream.sinks, [&](const PlanStream::Sink& sink) {
     return sink.served && !is_sink(stream, sink.peer, stream.stripe_of(sink.from));
   });
+  if (former.empty() && place.version == 1) serve_unasked(stream);
   for (PlanStream::Sink& sink : stream.sinks) {
     if (sink.served || !is_sink(stream, sink.peer, stream.stripe_of(sink.from))) continue;
     sink.served = true;
@@ -49,6 +50,40 @@ void Relaying::take_place(PlanStream& stream, const wire::PlanPlace& place) {
       ask(stream, stripe);
     }
   }
+}
+
+// In a stream's first plan, all peers start at the same chunk. That saves waiting for the requests
+// of distant sinks.
+void Relaying::serve_unasked(PlanStream& stream) {
+  for (const PeerRef peer : stream.place.sinks) {
+    if (core_.pastry.link_status(peer).round_trip < wire::distant_round_trip ||
+        std::ranges::count(stream.sinks, peer, &PlanStream::Sink::peer) != 0)
+      continue;
+    for (std::uint64_t first = stream.place.from; first < stream.place.from + stream.stripes();
+         ++first) {
+      if (is_sink(stream, peer, stream.stripe_of(first)))
+        stream.sinks.push_back({.peer = peer, .from = first, .unasked = true});
+    }
+  }
+}
+
+// Whether a chunk that the sink asks for again is not merely on its way. Sending the stripe a
+// second time would only slow a link that is already late.
+bool Relaying::has_lost(const PlanStream& stream, PlanStream::Sink& sink) const {
+  if (std::exchange(sink.unasked, false) ||
+      core_.pastry.group_backlog(sink.peer, stream.group) != 0)
+    return false;
+  if (core_.pastry.link_status(sink.peer).round_trip < wire::distant_round_trip) return true;
+  if (!stream.chunks.find(sink.from)) return false;
+  const wire::LinkProgress link = core_.pastry.link_progress(sink.peer);
+  if (std::exchange(sink.missed, sink.from) != sink.from) {
+    sink.missed_before = link.committed;
+    return false;
+  }
+  const bool reconnected = link.committed < sink.missed_before;
+  if (link.delivered < sink.missed_before && !reconnected) return false;
+  sink.missed = 0;
+  return true;
 }
 
 void Relaying::ask(PlanStream& stream, std::uint32_t stripe) {
@@ -78,8 +113,7 @@ void Relaying::on_request(PlanStream& stream, PeerRef from, std::uint64_t first)
   if (!sink->served) return;
   if (was_served && first < sent_from) {
     send_stored(stream, *sink, sent_from);
-  } else if (!was_served || core_.pastry.group_backlog(from, stream.group) == 0) {
-    // Behind a backlog, the chunks that the sink misses have probably not left yet.
+  } else if (!was_served || has_lost(stream, *sink)) {
     send_stored(stream, *sink);
   }
   if (!stream.own) ask_for_earlier(stream, stripe);
@@ -96,7 +130,9 @@ void Relaying::send_stored(const PlanStream& stream, const PlanStream::Sink& sin
 
 // Credit keeps the backlog far below this limit, unless nobody waits for the sink any more.
 void Relaying::send(PeerRef to, const wire::Chunk& chunk) {
-  if (core_.pastry.backlog(to) > core_.config.window_budget) return;
+  if (core_.pastry.backlog(to) >
+      2 * std::max(core_.config.window_budget, core_.config.lagging_backlog_max))
+    return;
   ++core_.counters.chunks_sent;
   core_.counters.chunk_bytes_sent += chunk.body.size();
   core_.send(to, chunk);
@@ -139,6 +175,10 @@ bool Relaying::on_chunk(PlanStream& stream, PeerRef from, const wire::Chunk& chu
 wire::Peers Relaying::review(PlanStream& stream) {
   wire::Peers failed;
   const MonoTime now = core_.now();
+  stream.distance =
+      stream.announcer ? core_.pastry.link_status(stream.announcer).round_trip : Duration::zero();
+  for (const PeerRef source : stream.place.sources)
+    stream.distance = std::max(stream.distance, core_.pastry.link_status(source).round_trip);
   for (std::uint32_t stripe = 0; !stream.own && stripe < stream.stripes(); ++stripe) {
     PlanStream::Supply& supply = stream.supplies[stripe];
     const std::uint64_t wanted = first_wanted(stream, stripe);
@@ -149,7 +189,7 @@ wire::Peers Relaying::review(PlanStream& stream) {
       continue;
     }
     if (stream.place.version == 0 ||
-        now < std::max(supply.since, supply.asked_at) + table_.times.patience)
+        now < std::max(supply.since, supply.asked_at) + table_.times.patience + 2 * stream.distance)
       continue;
     const PeerRef source = stream.place.sources[stripe];
     if (supply.probing && core_.pastry.suspected(source) && !core_.pastry.link_is_alive(source))
@@ -173,11 +213,13 @@ void Relaying::measure_uplink() {
   std::map<PeerRef, LinkSample> samples;
   std::uint64_t bytes = 0;
   std::size_t backlogged = 0;
+  Duration distance{};
   for (const auto& [id, group] : table_.plans) {
     for (const PlanStream& stream : group.streams) {
       for (const PeerRef sink : stream.place.sinks) {
         const auto [sample, added] = samples.try_emplace(sink);
         if (!added) continue;
+        distance = std::max(distance, core_.pastry.link_status(sink).round_trip);
         sample->second = {core_.pastry.link_progress(sink).delivered,
                           core_.pastry.backlog(sink) != 0};
         const auto before = samples_.find(sink);
@@ -189,7 +231,9 @@ void Relaying::measure_uplink() {
     }
   }
   const MonoTime now = core_.now();
-  table_.uplink.sample(bytes, now - sampled_at_, 2 * backlogged > samples.size(), now);
+  // After a retransmission, TCP acknowledges the data of two round trips at once.
+  if (now - sampled_at_ < 4 * distance) return;
+  table_.uplink.sample(bytes, now - sampled_at_, 2 * backlogged > samples.size(), now, distance);
   samples_ = std::move(samples);
   sampled_at_ = now;
 }

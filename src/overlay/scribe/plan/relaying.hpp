@@ -35,6 +35,8 @@ class Relaying {
     bool backlogged = false;
   };
 
+  void serve_unasked(PlanStream& stream);
+  bool has_lost(const PlanStream& stream, PlanStream::Sink& sink) const;
   void ask(PlanStream& stream, std::uint32_t stripe);
   void ask_for_earlier(PlanStream& stream, std::uint32_t stripe);
   void send_stored(const PlanStream& stream, const PlanStream::Sink& sink,

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "overlay/scribe/plan/sites.hpp"
+#include "overlay/wire/env.hpp"
+
 namespace canopy::scribe {
 namespace {
 
@@ -32,11 +35,17 @@ void Roster::take(const wire::PlanEntry& entry, MonoTime now, MonoTime probation
   const auto [found, added] = members_.try_emplace(entry.peer);
   Member& member = found->second;
   changed_ |= added;
+  if (added) member.site = entry.site;
   member.willing = entry.relays;
   member.uplink = {entry.uplink, entry.saturated};
   member.heard_at = now;
-  member.resend |=
-      entry.version != member.place.version && now >= member.placed_at + place_travel_time;
+  member.resend |= entry.version != member.place.version &&
+                   now >= member.placed_at + place_travel_time + 2 * distance_;
+}
+
+void Roster::locate(std::uint64_t site, Duration distance) noexcept {
+  own_.site = site;
+  distance_ = distance;
 }
 
 void Roster::expire(MonoTime heard_before) {
@@ -80,17 +89,40 @@ void Roster::update_relays(const Uplink& uplink, MonoTime now) {
   }
 }
 
+// Replaces the zones with measured sites, unless the operator has named several.
+bool Roster::infer_zones(const PeerTable& peers, std::vector<PlanShape::Node>& nodes) const {
+  std::vector<SiteReport> reports;
+  for (const PlanShape::Node& node : nodes) {
+    if (node.zone != nodes.front().zone) return false;
+    const Member& member = node.peer == root_ ? own_ : members_.at(node.peer);
+    reports.push_back({peers[node.peer].id.high64(), member.site});
+  }
+  const std::vector<std::uint64_t> sites = find_sites(reports);
+  for (std::size_t i = 0; i < nodes.size(); ++i) nodes[i].zone = std::to_string(sites[i]);
+  return true;
+}
+
 void Roster::reshape(const PeerTable& peers, std::uint64_t next) {
   std::vector<PlanShape::Node> nodes;
   for (const auto& [peer, member] : members_)
     nodes.push_back({peer, peers[peer].zone, member.relays});
+  nodes.push_back({root_, peers[root_].zone});
+  const bool distant = distance_ >= wire::distant_round_trip;
+  const bool inferred = distant && infer_zones(peers, nodes);
   PlanShape::Busy busy_zones;
-  for (const auto& [peer, share] : shares_) busy_zones[peers[peer].zone] += share;
+  if (inferred) {
+    for (const PlanShape::Node& node : nodes) busy_zones[node.zone] += share_of(node.peer);
+  } else {
+    for (const auto& [peer, share] : shares_) busy_zones[peers[peer].zone] += share;
+  }
+  const PlanShape::Node root = std::move(nodes.back());
+  nodes.pop_back();
+  auto shape = shape_.update(root, nodes, busy_zones, stripes_);
+  if (distant) relieve_relays(shape, nodes, inferred ? nullptr : &root.zone);
 
   std::map<PeerRef, wire::PlanPlace> places;
   places[root_].sources.assign(stripes_, root_);
-  for (const auto& [peer, sources] :
-       shape_.update({root_, peers[root_].zone}, nodes, busy_zones, stripes_)) {
+  for (const auto& [peer, sources] : shape) {
     places[peer].sources = sources;
     for (std::uint32_t stripe = 0; stripe < stripes_; ++stripe)
       add_sink(places[sources[stripe]], peer, stripe);

@@ -21,6 +21,8 @@ class Roster {
 
   // A peer that is reported as gone or suspect does not relay before `probation_end`.
   void take(const wire::PlanEntry& entry, MonoTime now, MonoTime probation_end);
+  // The root's own site mark, and the longest round trip to its children.
+  void locate(std::uint64_t site, Duration distance) noexcept;
   void expire(MonoTime heard_before);
   void count_published(PeerRef publisher, std::size_t bytes);
   // Replaces the publishers' shares with those of the bytes counted since the last call.
@@ -41,12 +43,14 @@ class Roster {
     bool excluded = false;  // it was unwilling or on probation at the last update
     bool resend = false;
     Uplink uplink;
+    std::uint64_t site = 0;
     MonoTime heard_at{};
     MonoTime placed_at{};
   };
 
   double share_of(PeerRef peer) const;
   void update_relays(const Uplink& uplink, MonoTime now);
+  bool infer_zones(const PeerTable& peers, std::vector<PlanShape::Node>& nodes) const;
   void reshape(const PeerTable& peers, std::uint64_t next);
 
   PeerRef root_;
@@ -58,6 +62,7 @@ class Roster {
   std::map<PeerRef, std::size_t> published_;
   std::map<PeerRef, double> shares_;
   PlanShape shape_;
+  Duration distance_{};
   std::uint32_t version_ = 0;
   bool changed_ = false;
 };

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "overlay/scribe/plan/sites.hpp"
+
 namespace canopy::scribe {
 namespace {
 
@@ -94,7 +96,8 @@ void Signalling::report_self(PlanStream& stream) {
                   .invited = stream.invited,
                   .relays = core_.config.relay != RelayPolicy::receive_only && !core_.departing,
                   .uplink = stream.reported.rate,
-                  .saturated = stream.reported.saturated});
+                  .saturated = stream.reported.saturated,
+                  .site = site_mark(core_.self, core_.pastry.neighborhood_set(), groups_.peers())});
 }
 
 void Signalling::report(PlanStream& stream, const wire::PlanEntry& entry) {

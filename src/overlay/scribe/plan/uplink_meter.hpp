@@ -20,7 +20,9 @@ struct Uplink {
 class UplinkMeter {
  public:
   // The node has delivered `bytes` in `span`. `backlogged` says that most links had data waiting.
-  void sample(std::uint64_t bytes, Duration span, bool backlogged, MonoTime now) noexcept {
+  // That says nothing during slow start, which takes several of their round trips (`distance`).
+  void sample(std::uint64_t bytes, Duration span, bool backlogged, MonoTime now,
+              Duration distance = {}) noexcept {
     if (bytes == 0 || span <= Duration::zero()) return;
     // Peaks age only while the node sends, so a relay that was found slow and relieved stays so.
     sending_ += span;
@@ -30,7 +32,7 @@ class UplinkMeter {
     }
     peak_ = std::max(peak_, bytes * 1'000'000 / static_cast<std::uint64_t>(span.count()));
     backlogged_for_ = backlogged ? backlogged_for_ + span : Duration::zero();
-    if (backlogged_for_ >= saturation_time) {
+    if (backlogged_for_ >= saturation_time + 10 * distance) {
       limit_ = peak();
       saturated_until_ = now + saturation_memory;
     }

@@ -69,7 +69,7 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
 
 // A root that hands over has told its successor where its messages end, and sends no more.
 bool Dissemination::can_admit(const Group& group, const wire::Publish& publish) const {
-  return group.standing() == Standing::root && flow_.has_credit(publish.group) &&
+  return group.standing() == Standing::root && flow_.has_credit(group, publish) &&
          (publish.ack != wire::AckMode::members || tracking_.has_room_for(publish.body)) &&
          host_is_ready(publish) && table_.plans->admits(group, publish);
 }

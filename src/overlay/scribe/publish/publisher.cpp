@@ -14,7 +14,8 @@ namespace canopy::scribe {
 namespace {
 
 constexpr int poll_share = 2;  // of the time that a request has
-// Unacknowledged publishes of one group. Both are well below what a root remembers of a publisher.
+// Unacknowledged publishes of one group. Even three times as many, which a distant root gets, are
+// fewer than a root remembers of a publisher.
 constexpr std::size_t batches_in_flight_max = 256;
 constexpr std::size_t routed_in_flight_max = 32;
 // With this many publishes pending, a group routes only one message. The rest follow as a batch.
@@ -285,7 +286,9 @@ std::size_t Publisher::batch_window(const Id& group) {
   if (is_local_root(group)) return core_.access.limits_rates() ? 0 : usual;
   const CachedRoot* cached = roots_known_.use(group);
   if (!cached) return 0;
-  const Duration round_trip = core_.pastry.round_trip(cached->root).value_or(Duration::zero());
+  const Duration round_trip =
+      std::max(core_.pastry.round_trip(cached->root).value_or(Duration::zero()),
+               core_.pastry.link_status(cached->root).round_trip);
   const std::size_t distant = static_cast<std::size_t>(round_trip.count()) * bytes_per_microsecond;
   return std::min<std::size_t>(cached->window, std::max(usual, distant));
 }
@@ -299,7 +302,11 @@ bool Publisher::has_room(const Id& group, Lane& lane, std::size_t window) {
   // A line paces its publishes itself.
   if (lane.batches_in_flight == 0 || lines_.any(group) || !core_.config.uses_windows) return true;
   if (lane.bytes_in_flight >= (window != 0 ? window : core_.config.window_min)) return false;
-  if (lane.batches_in_flight >= batches_in_flight_max) return false;
+  if (lane.bytes_in_flight * lanes_.size() >= core_.config.window_budget / 2 &&
+      bytes_in_flight_ >= core_.config.window_budget / 4)
+    return false;
+  const bool distant = window > core_.config.window_usual;
+  if (lane.batches_in_flight >= (distant ? 3 : 1) * batches_in_flight_max) return false;
   if (is_local_root(group)) return true;
   const CachedRoot* cached = roots_known_.use(group);
   if (!cached)
@@ -348,6 +355,7 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
   note_transmission(lane, publish);
   publish.in_window = true;
   lane.bytes_in_flight += credit_cost(message);
+  bytes_in_flight_ += credit_cost(message);
   ++lane.batches_in_flight;
 
   const bool in_line = lines_.any(message.group);
@@ -369,6 +377,7 @@ void Publisher::leave_window(PendingPublish& pending) {
   if (!std::exchange(pending.in_window, false)) return;
   Lane& lane = lanes_.at(group);
   lane.bytes_in_flight -= credit_cost(pending.message);
+  bytes_in_flight_ -= credit_cost(pending.message);
   --lane.batches_in_flight;
 }
 

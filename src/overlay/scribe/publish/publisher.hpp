@@ -133,6 +133,7 @@ class Publisher {
   std::vector<Id> lanes_to_review_;
   Fifo<Id> lanes_without_room_;  // in the table of pending publishes
   std::size_t queued_bytes_ = 0;
+  std::size_t bytes_in_flight_ = 0;  // of all lanes
   MonoTime expire_at_ = never;
   bool asks_host_ = true;
   PublishTable pending_;  // sent

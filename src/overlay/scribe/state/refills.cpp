@@ -17,6 +17,19 @@ void Refills::add(PeerRef peer, const wire::Position& after, const wire::Positio
 
 void Refills::remove(PeerRef peer) {
   std::erase_if(refills_, [peer](const Refill& refill) { return refill.peer == peer; });
+  std::erase_if(on_links_, [peer](const RefillOnLink& sent) { return sent.peer == peer; });
+}
+
+void Refills::note_sent(const RefillOnLink& sent) {
+  std::erase_if(on_links_, [&](const RefillOnLink& known) { return known.peer == sent.peer; });
+  if (sent.begin < sent.end) on_links_.push_back(sent);
+}
+
+bool Refills::is_on_link(PeerRef peer, const wire::Position& after,
+                         std::uint64_t bytes_sent) const {
+  const auto sent = std::ranges::find(on_links_, peer, &RefillOnLink::peer);
+  return sent != on_links_.end() && after < sent->last && sent->begin <= bytes_sent &&
+         bytes_sent < sent->end;
 }
 
 bool Refills::catching_up(PeerRef peer) const noexcept {
@@ -35,6 +48,7 @@ std::optional<wire::Position> Refills::uncovered(const wire::Position& base) con
 
 void Refills::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const Refill& refill : refills_) in_use.push_back(refill.peer);
+  for (const RefillOnLink& sent : on_links_) in_use.push_back(sent.peer);
 }
 
 }  // namespace canopy::scribe

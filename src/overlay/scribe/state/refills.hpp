@@ -30,6 +30,14 @@ struct Refill {
   }
 };
 
+// The part of a link, in terms of wire::LinkStatus::bytes_sent, that carries the latest refill.
+struct RefillOnLink {
+  PeerRef peer;
+  wire::Position last;
+  std::uint64_t begin = 0;
+  std::uint64_t end = 0;
+};
+
 class Refills {
  public:
   using List = std::vector<Refill>;
@@ -39,6 +47,10 @@ class Refills {
            bool congestion = false);
   void remove(PeerRef peer);
   bool catching_up(PeerRef peer) const noexcept;
+
+  void note_sent(const RefillOnLink& sent);
+  // Whether what follows `after` has been sent to the peer, and still waits for its link.
+  bool is_on_link(PeerRef peer, const wire::Position& after, std::uint64_t bytes_sent) const;
 
   bool empty() const noexcept { return refills_.empty(); }
   List& all() noexcept { return refills_; }
@@ -51,6 +63,7 @@ class Refills {
 
  private:
   List refills_;
+  std::vector<RefillOnLink> on_links_;  // at most one for each peer
 };
 
 }  // namespace canopy::scribe
