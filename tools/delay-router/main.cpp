@@ -36,7 +36,7 @@ constexpr std::size_t packets_max = 1U << 20;
 constexpr std::size_t ip_header_bytes = 20;
 constexpr int reads_per_turn = 64;
 constexpr nanoseconds queue_time = 50ms;
-constexpr nanoseconds wait_min = 50us;  // lets several packets share a wake-up
+constexpr nanoseconds wait_min = 150us;  // lets several packets share a wake-up
 constexpr nanoseconds wait_max = 100ms;
 
 int open_device(const std::string& name) {

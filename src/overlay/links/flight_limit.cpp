@@ -12,6 +12,7 @@ constexpr std::size_t flight_bytes_min = std::size_t{16} << 10;
 constexpr std::size_t lossy_flight_bytes_min = std::size_t{5} << 10;
 constexpr std::size_t flight_bytes_max = std::size_t{384} << 10;
 constexpr Duration queue_time_max = std::chrono::milliseconds(15);
+constexpr Duration routed_round_trip = std::chrono::microseconds(750);  // beyond one switch
 // The limit keeps this much time's worth at the connection's own rate. A longer round trip may
 // come from a queue on the way back, which sending less would not shorten.
 constexpr Duration flight_time_min = std::chrono::milliseconds(25);
@@ -65,7 +66,9 @@ bool FlightLimit::update(const Sample& sample, MonoTime now) noexcept {
   shortest_ = std::min(shortest_, round_trip);
   base_ = std::min(base_, round_trip);
   if (distant) return bytes_ != before;
-  const bool queued = round_trip > base_ + base_ / 2 + queue_time_max;
+  // Yielding to a short queue that other connections keep would starve this one.
+  const bool competes = sample.beside_distant || sample.path >= routed_round_trip;
+  const bool queued = round_trip > base_ + base_ / 2 + (competes ? long_queue_min : queue_time_max);
   // A node's other links can cause a short queue even with the smallest limits.
   if (round_trip < base_ + own_queue_max || bytes_ > flight_bytes_min || bytes_ == 0 || overflowing)
     at_minimum_since_ = now;

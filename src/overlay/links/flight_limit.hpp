@@ -28,7 +28,8 @@ class FlightLimit {
     // Totals since the connection began.
     std::uint64_t written = 0;
     std::uint32_t retransmissions = 0;
-    Duration path{};  // the round trip without queues
+    Duration path{};              // the round trip without queues
+    bool beside_distant = false;  // the node also uses distant paths
   };
 
   // 0 for no limit.

@@ -1,7 +1,6 @@
 #include "overlay/links/link.hpp"
 
 #include <algorithm>
-#include <cstdlib>  //KNOB
 #include <utility>
 
 #include <fmt/format.h>
@@ -178,34 +177,44 @@ void Link::apply_budget() {
 void Link::follow_path(MonoTime now) {
   const int descriptor = socket().native_handle();
   const PathState path = path_state(descriptor).value_or(PathState{});
-  const auto kind_of_path = [this] {
-    return std::pair(length_.is_detour(), round_trip() >= wire::distant_round_trip);
-  };
-  const auto before = kind_of_path();
-  length_.update({path.round_trip, path.shortest_round_trip, bytes_written(), path.retransmissions},
+  const bool backlogged = unsent_bytes(descriptor) != 0 || write_blocked_since() != never;
+  const bool beside_distant = host_ && host_->has_distant_traffic();
+  length_.update({path.round_trip, path.shortest_round_trip, bytes_written(), path.retransmissions,
+                  backlogged},
                  now);
-  if (kind_of_path() != before) choose_congestion_control();
+  if (congestion_.update({path.round_trip, round_trip(), length_.is_detour(), backlogged,
+                          path.slow_start, path.retransmissions, beside_distant},
+                         now))
+    apply_congestion_control();
   if (flight_.update({path.round_trip, undelivered_bytes(descriptor), bytes_written(),
-                      path.retransmissions, round_trip()},
+                      path.retransmissions, round_trip(), beside_distant},
                      now)) {
     set_undelivered_limit(descriptor, flight_.bytes());
     apply_budget();
   }
 }
 
-// BBR keeps its rate on a long path that loses packets, but cannot be told of a detour. An
-// algorithm that takes over from a fresh BBR begins with slow start. Linux lets every process use
-// Reno.
-void Link::choose_congestion_control() {
+// If the kernel refuses an algorithm, the connection keeps the one before.
+void Link::apply_congestion_control() {
+  using Algorithm = CongestionChoice::Algorithm;
   const int descriptor = socket().native_handle();
   if (system_algorithm_.empty()) system_algorithm_ = congestion_control(descriptor);
-  if (length_.is_detour()) {
-    fmt::print(stderr, "DETOUR {} {}\n", remote_.host, round_trip().count());  // KNOB
-    for (const char* name : {"reno", "bbr", "reno", "cubic"})
-      set_congestion_control(descriptor, name);
-  } else if (round_trip() < wire::distant_round_trip ||
-             !set_congestion_control(descriptor, "bbr")) {
-    set_congestion_control(descriptor, system_algorithm_);
+  switch (congestion_.algorithm()) {
+    case Algorithm::system: set_congestion_control(descriptor, system_algorithm_); break;
+    case Algorithm::system_but_bbr:
+      if (system_algorithm_ != "bbr" || !set_congestion_control(descriptor, "cubic"))
+        set_congestion_control(descriptor, system_algorithm_);
+      break;
+    case Algorithm::cubic:
+      if (!set_congestion_control(descriptor, "cubic"))
+        set_congestion_control(descriptor, system_algorithm_);
+      break;
+    case Algorithm::bbr: set_congestion_control(descriptor, "bbr"); break;
+    case Algorithm::restarted_cubic:
+      // Starting BBR clears the slow start threshold. Linux lets every process use Reno.
+      for (const char* name : {"reno", "bbr", "reno", "cubic"})
+        set_congestion_control(descriptor, name);
+      break;
   }
 }
 

@@ -24,6 +24,7 @@
 
 #include "base/peer.hpp"
 #include "base/time.hpp"
+#include "overlay/links/congestion_choice.hpp"
 #include "overlay/links/flight_limit.hpp"
 #include "overlay/links/fragments.hpp"
 #include "overlay/links/frame_stream.hpp"
@@ -58,6 +59,10 @@ class LinkHost {
 
   // A link that was not leaving has ended, or ends: nothing more can be sent.
   virtual void link_lost(Link& link, const StreamEnd& end) = 0;
+
+  // Whether a distant link has been used lately. Its packets may share queues with every other
+  // link.
+  virtual bool has_distant_traffic() const { return false; }
 
   // Closed; the last call of all.
   virtual void link_gone(Link& link) = 0;
@@ -138,7 +143,7 @@ class Link final : public FrameStream {
   void on_fragment(const wire::Frame& frame);
   void apply_budget();
   void follow_path(MonoTime now);
-  void choose_congestion_control();
+  void apply_congestion_control();
   void send_own(wire::EncodedFrame frame);
   void begin_leaving();
   void limit_time(Duration time_max);
@@ -156,6 +161,7 @@ class Link final : public FrameStream {
   SendBudget budget_{leaves_machine_};
   FlightLimit flight_;
   PathLength length_;
+  CongestionChoice congestion_;
   std::string system_algorithm_;  // of congestion control; empty until another was asked for
   std::uint64_t written_when_checked_ = 0;  // by socket_is_full()
   std::size_t unsent_when_checked_ = 0;

@@ -146,7 +146,13 @@ void Links::link_gather(Link& link, WriteBatch& batch) {
   if (large.bytes_left() != 0) batch.add(large.next(link.budget()));
   link.use.bytes_sent += batch.bytes();
   if (!batch.empty()) link.use.last_used = mono_now();
+  if (!batch.empty() && link.round_trip() >= wire::distant_round_trip)
+    distant_used_at_ = link.use.last_used;
   if (shutting_down_ && has_room()) link.leave();
+}
+
+bool Links::has_distant_traffic() const {
+  return mono_now() < distant_used_at_ + options_.idle_time_max;
 }
 
 void Links::gather_message(Link& link, const wire::Message& message, WriteBatch& batch) {

@@ -104,6 +104,7 @@ class Links final : private LinkHost {
   void link_gather(Link& link, WriteBatch& batch) override;
   void link_lost(Link& link, const StreamEnd& end) override;
   void link_gone(Link& link) override;
+  bool has_distant_traffic() const override;
 
   // Dialling (links_dial.cpp)
   void dial_if_due(PeerEntry& entry);
@@ -181,6 +182,7 @@ class Links final : private LinkHost {
   std::map<std::string, std::size_t> handshakes_by_host_;  // accepted ones
   boost::asio::steady_timer sweep_timer_;
   bool sweep_armed_ = false;
+  MonoTime distant_used_at_ = MonoTime::min();
   LogLimit log_;
   bool shutting_down_ = false;
   boost::asio::steady_timer shutdown_timer_;

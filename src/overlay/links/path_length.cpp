@@ -36,6 +36,7 @@ void PathLength::update(const Sample& sample, MonoTime now) noexcept {
   }
   if (++steady_samples_ < steady_samples_min || now < steady_since_ + steady_time) return;
   const bool slowed =
+      sample.backlogged && steady_.backlogged &&
       2 * rate_over(sample.written - steady_.written, now - steady_since_) < best_rate_;
   if (sample.round_trip > 2 * round_trip() + (slowed ? slowed_detour_margin : detour_margin))
     detour_ = sample.round_trip;

@@ -20,6 +20,7 @@ class PathLength {
     // Totals since the connection began.
     std::uint64_t written = 0;
     std::uint32_t retransmissions = 0;
+    bool backlogged = false;  // data waits in the socket
   };
 
   Duration round_trip() const noexcept { return is_detour() ? detour_ : shortest_; }

@@ -78,10 +78,13 @@ std::optional<PathState> path_state(int socket) {
   std::memcpy(&info, bytes.data(), sizeof info);
   std::memcpy(&shortest, bytes.data() + min_rtt_offset, sizeof shortest);
   const bool unread = queue_length(socket, SIOCINQ) != 0;
-  return PathState{std::chrono::microseconds(info.tcpi_rtt), info.tcpi_total_retrans,
-                   milliseconds(unread ? 0 : info.tcpi_last_data_recv),
-                   milliseconds(info.tcpi_last_ack_recv),
-                   std::chrono::microseconds(std::min(shortest, info.tcpi_rtt))};
+  return PathState{
+      std::chrono::microseconds(info.tcpi_rtt),
+      info.tcpi_total_retrans,
+      milliseconds(unread ? 0 : info.tcpi_last_data_recv),
+      milliseconds(info.tcpi_last_ack_recv),
+      std::chrono::microseconds(std::min(shortest, info.tcpi_rtt)),
+      info.tcpi_snd_cwnd < info.tcpi_snd_ssthresh && info.tcpi_ca_state == TCP_CA_Open};
 }
 
 }  // namespace canopy::net

@@ -30,6 +30,7 @@ struct PathState {
   Duration data_silence{};  // since data last arrived; zero while data waits to be read
   Duration acknowledgement_silence{};
   Duration shortest_round_trip{};
+  bool slow_start = false;
 };
 std::optional<PathState> path_state(int socket);
 

@@ -50,6 +50,16 @@ TEST_F(LanesTest, GroupsShareABacklogByBytes) {
   EXPECT_EQ(outbox.lane_bytes(Id::hash_of("large")), 0U);
 }
 
+TEST_F(LanesTest, ACreditRequestLeavesInTheTurnOfTheMessageBeforeIt) {
+  push("a", 1, 40'000);
+  outbox.push(wire::CreditRequest{Id::hash_of("a"), 1});
+  push("a", 2, 40'000);
+  push("b", 3, 40'000);
+  EXPECT_EQ(number_of(outbox.pop()), 1U);
+  EXPECT_TRUE(std::holds_alternative<wire::CreditRequest>(*outbox.pop()));
+  EXPECT_EQ(drain(), (std::vector<std::uint64_t>{3, 2}));
+}
+
 TEST_F(LanesTest, OnlySmallMessagesOfOtherGroupsPassALargeOne) {
   push("busy", 1, 10);
   push("large", 2, 5000);
@@ -124,7 +134,8 @@ class FlightLimitTest : public ::testing::Test {
   std::size_t after(Duration span, Duration round_trip, std::size_t in_flight = 200'000) {
     for (const MonoTime end = now + span; now < end; now += 1ms) {
       if (limit.is_due(now))
-        limit.update({round_trip, in_flight, written, losing ? ++retransmissions : retransmissions},
+        limit.update({round_trip, in_flight, written, losing ? ++retransmissions : retransmissions,
+                      path, beside_distant},
                      now);
       written += bytes_per_ms;
     }
@@ -136,6 +147,8 @@ class FlightLimitTest : public ::testing::Test {
   std::uint64_t bytes_per_ms = 0;
   std::uint32_t retransmissions = 0;
   bool losing = false;
+  Duration path{};
+  bool beside_distant = false;
   MonoTime now{1h};
 };
 
@@ -166,6 +179,21 @@ TEST_F(FlightLimitTest, ShrinksFurtherOnlyForLossesInALongQueue) {
   EXPECT_LT(limit.write_bytes_max(), limit.bytes());
   losing = false;
   EXPECT_EQ(after(1s, 2ms), 0U);
+}
+
+TEST_F(FlightLimitTest, ADistantPathIsLimitedOnlyInAVeryLongQueueAndKeepsThreeRoundTrips) {
+  path = 30ms;
+  EXPECT_EQ(after(3s, 30ms, 100), 0U);
+  bytes_per_ms = 500;
+  EXPECT_EQ(after(3s, 130ms), 0U);
+  EXPECT_NEAR(static_cast<double>(after(10s, 600ms)), 500 * (3 * 30 + 25), 1000);
+  EXPECT_EQ(after(1s, 40ms), 0U);
+}
+
+TEST_F(FlightLimitTest, ANearPathDoesNotYieldToTheQueueOfDistantOnes) {
+  beside_distant = true;
+  after(1s, 1ms);
+  EXPECT_EQ(after(600ms, 50ms), 0U);
 }
 
 TEST_F(FlightLimitTest, ToleratesJitterOnALongPathAndOtherTrafficsQueue) {

@@ -165,6 +165,8 @@ def start_daemons(run: Deployment, hosts: Sequence[int]) -> None:
         flags = [] if host == hosts[0] else ["--join", endpoint(hosts[0])]
         if zone := zone_name(run.row, host):
             flags += ["--zone", zone]
+        if run.row.far_member:
+            flags += ["--limit-clients", str(run.row.groups + 2 * CREATIONS_AT_ONCE)]
         if run.system == "libnats":
             flags += ["--nats", f"127.0.0.1:{NATS_PORT}", "--nats-allow-anonymous"]
         if host in run.row.gateway_hosts():

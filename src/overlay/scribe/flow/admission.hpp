@@ -7,6 +7,7 @@
 #include <list>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "overlay/scribe/common/config.hpp"
@@ -31,8 +32,12 @@ class Admission {
   // The unacknowledged bytes that each publisher may have, so that all of them fit.
   std::uint32_t publisher_window() const noexcept;
 
-  // Returns false if there is no room. A retry of a held publish is not held twice.
+  // Returns false if there is no room, or if it would overtake a publish for which there was none.
+  // A retry of a held publish is not held twice.
   bool hold(const wire::Publish& publish, MonoTime now);
+
+  // Whether the publish, or the one before it, has been refused. It must then pass through hold().
+  bool follows_refusal(const wire::Publish& publish) const;
 
   // The publish whose turn it is. The group must hold one.
   const wire::Publish& peek(const Id& group) const;
@@ -67,12 +72,15 @@ class Admission {
     std::list<Id>::iterator place;  // in waiting_
   };
 
+  bool would_overtake(const wire::Publish& publish) const;
   const Source* find(const Id& group, PeerRef publisher) const;
   wire::Publish take(const Id& group, PeerRef publisher, MonoTime now);
 
   const Config& config_;
   std::map<Id, Turns> groups_;
   std::list<Id> waiting_;
+  std::set<wire::MessageId> refused_;  // and not yet sent again
+  MonoTime refused_at_{};
   std::size_t sources_ = 0;
   std::size_t bytes_ = 0;
 };

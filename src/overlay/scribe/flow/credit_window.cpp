@@ -1,23 +1,19 @@
 #include "overlay/scribe/flow/credit_window.hpp"
 
 #include <algorithm>
-#include <cstdlib>  //KNOB
 
 #include "overlay/wire/env.hpp"
 
 namespace canopy::scribe {
-inline long knob(const char* n, long d) {
-  const char* v = getenv(n);
-  return v ? atol(v) : d;
-}  // KNOB
 namespace {
 
 // A slow group keeps only this much time's worth in flight, so that it moves in small steps.
-const Duration window_time = std::chrono::milliseconds(knob("WT", 250));
-const Duration distant_window_time = std::chrono::milliseconds(knob("DT", 500));
-constexpr Duration distant_window_time_max = std::chrono::seconds(4);
-const long round_trips_per_window = knob("RW", 8);
-const std::size_t first_bytes_per_microsecond = knob("FB", 50);  // of the round trip
+constexpr Duration window_time = std::chrono::milliseconds(250);
+// Between machines, one connection must be able to pause without stopping the others.
+constexpr Duration remote_window_time = std::chrono::milliseconds(800);
+constexpr Duration remote_window_time_max = std::chrono::seconds(4);
+constexpr int round_trips_per_window = 8;
+constexpr std::size_t first_bytes_per_microsecond = 50;  // of the round trip
 // Before its children have answered, a root assumes the largest window of releases before 0.3.0.
 constexpr std::size_t first_window_max = std::size_t{8} << 20;
 
@@ -37,12 +33,14 @@ void CreditWindow::update(const Config& config, const Sample& sample, Duration d
     return sample.delivered * static_cast<std::uint64_t>(time.count()) /
            static_cast<std::uint64_t>(elapsed.count());
   };
-  std::size_t wanted =
-      std::max({config.window_min, std::min(delivered_in(window_time), config.window_usual),
-                delivered_in(2 * shortest_)});
+  std::size_t wanted = std::max(
+      {config.window_min,
+       std::min(delivered_in(distance == Duration::zero() ? window_time : remote_window_time),
+                config.window_usual),
+       delivered_in(2 * shortest_)});
   if (distance >= wire::distant_round_trip) {
     const Duration horizon =
-        std::min(distant_window_time + round_trips_per_window * distance, distant_window_time_max);
+        std::min(remote_window_time + round_trips_per_window * distance, remote_window_time_max);
     // The first marks understate the rate, and a sudden cut would leave the links idle.
     const std::size_t cut = elapsed > horizon ? std::min(bytes_, sample.returned / 2) : 0;
     wanted = std::max({wanted, delivered_in(horizon), bytes_ - cut});

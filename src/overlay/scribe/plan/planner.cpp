@@ -21,6 +21,25 @@ std::size_t chunk_bytes_for(const Config& config, std::uint64_t stream_rate, std
   return std::clamp(std::max<std::size_t>(stream_rate / 250, for_uplink), smallest, 8 * smallest);
 }
 
+// With twelve stripes, each relay of a small site serves whole stripes, so a stripe takes one hop
+// in each site. A long link then carries many small flows, and a pause of one costs little.
+constexpr std::uint32_t site_stripes = 12;
+
+// Whether some children are distant, and much farther than others or in another zone.
+bool spans_sites(const Environment& core, const Group& group) {
+  const PeerTable& peers = core.env.peers();
+  Duration nearest = Duration::max();
+  Duration farthest{};
+  bool foreign = false;
+  for (const Child& child : group.children) {
+    const Duration round_trip = core.pastry.link_status(child.peer).round_trip;
+    nearest = std::min(nearest, round_trip);
+    farthest = std::max(farthest, round_trip);
+    foreign |= peers[child.peer].zone != peers[core.self].zone;
+  }
+  return farthest >= wire::distant_round_trip && (foreign || farthest > 4 * nearest);
+}
+
 std::uint64_t access_mark_of(const Group& group) { return mark_of(group.list()) + group.life(); }
 
 }  // namespace
@@ -93,17 +112,17 @@ void Planner::start(const Group& group, const wire::Publish& publish) {
   if (core_.departing || (barred != not_before_.end() && now < barred->second)) return;
   const PeerDescriptor& self = groups_.peers()[core_.self];
   const std::uint64_t id = mix64(boot_mark(self.id, self.incarnation) + ++streams_started_) | 1;
-  PlanStream* stream = table_.add(publish.group, id, config.plan_stripes);
+  const Duration distance = flow_.distance_of(group);
+  const std::uint32_t stripes = spans_sites(core_, group) ? site_stripes : config.plan_stripes;
+  PlanStream* stream = table_.add(publish.group, id, stripes);
   if (!stream) return;
   stream->own = true;
-  const Duration distance = flow_.distance_of(group);
-  Plan& plan =
-      plans_
-          .emplace(publish.group,
-                   Plan{id, Chunker(id, config.plan_stripes),
-                        Roster(core_.self, config.plan_stripes, config.plan_peers_max),
-                        access_mark_of(group), now, now + table_.times.survey + 3 * distance})
-          .first->second;
+  Plan& plan = plans_
+                   .emplace(publish.group, Plan{id, Chunker(id, stripes),
+                                                Roster(core_.self, stripes, config.plan_peers_max),
+                                                access_mark_of(group), now,
+                                                now + table_.times.survey + 3 * distance})
+                   .first->second;
   plan.roster.locate(site_mark(core_.self, core_.pastry.neighborhood_set(), groups_.peers()),
                      distance);
   plan.roster.count_published(publish.origin, 1);
@@ -151,8 +170,9 @@ void Planner::send_chunks(const Group& group, wire::Multicast& message, PeerRef 
   // parent are waited for by nobody.
   stream.chunks.keep_newest(2 * (flow_.in_flight(message.group) + group.unmarked_bytes) +
                             2 * config.window_min);
-  const std::size_t chunk_bytes =
-      chunk_bytes_for(config, load->second.rate(), table_.uplink.estimate(core_.now()).rate);
+  const std::size_t chunk_bytes = chunk_bytes_for(
+      config, load->second.rate(),
+      table_.uplink.estimate(core_.now()).rate * config.plan_stripes / stream.stripes());
   std::vector<wire::Chunk> chunks = plan->chunker.cut(message, chunk_bytes);
   chunks.front().floor = stream.chunks.floor();
   for (const wire::Chunk& chunk : chunks) relaying_.on_chunk(stream, core_.self, chunk);

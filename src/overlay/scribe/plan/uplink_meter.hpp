@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/time.hpp"
+#include "overlay/wire/env.hpp"
 
 namespace canopy::scribe {
 
@@ -30,7 +31,11 @@ class UplinkMeter {
       earlier_peak_ = std::exchange(peak_, 0);
       sending_ = {};
     }
-    peak_ = std::max(peak_, bytes * 1'000'000 / static_cast<std::uint64_t>(span.count()));
+    // A distant path may acknowledge much at once, also just after it has become shorter.
+    distance_ = std::max(distance, distance_ - distance_ / 4);
+    const std::uint64_t rate = bytes * 1'000'000 / static_cast<std::uint64_t>(span.count());
+    const std::uint64_t before = std::exchange(latest_, rate);
+    peak_ = std::max(peak_, distance_ >= wire::distant_round_trip ? std::min(rate, before) : rate);
     backlogged_for_ = backlogged ? backlogged_for_ + span : Duration::zero();
     if (backlogged_for_ >= saturation_time + 10 * distance) {
       limit_ = peak();
@@ -54,6 +59,8 @@ class UplinkMeter {
   std::uint64_t peak_ = 0;
   std::uint64_t earlier_peak_ = 0;
   std::uint64_t limit_ = 0;
+  std::uint64_t latest_ = 0;
+  Duration distance_{};
   Duration sending_{};
   Duration backlogged_for_{};
   MonoTime saturated_until_ = MonoTime::min();

@@ -22,6 +22,7 @@ namespace {
 
 constexpr std::size_t groups_admitted_without_pause = 32;
 constexpr Duration admission_pause_per_group = std::chrono::microseconds(2);
+constexpr Duration fruitless_admission_pause_max = std::chrono::milliseconds(20);
 
 bool is_known(const Group& group, const wire::Publish& publish) {
   return group.order ? group.order->has(publish) : group.has_seen(publish.id);
@@ -59,7 +60,8 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
   if (!may_publish(publish, way)) return;
   const bool tracked = publish.ack == wire::AckMode::members;
   const bool is_retry = tracked ? tracking_.is_own(publish.id) : is_known(*group, publish);
-  if (is_retry || (!admission_.holds(publish.group) && can_admit(*group, publish))) {
+  if (is_retry || (!admission_.holds(publish.group) && !admission_.follows_refusal(publish) &&
+                   can_admit(*group, publish))) {
     serve_allowed(publish, way);
   } else {
     if (group->standing() == Standing::handing_over) roots_.send_state_ahead(publish.group);
@@ -119,6 +121,8 @@ bool Dissemination::admit() {
       any = true;
     }
   }
+  if (!any && admit_from_ > core_.now())
+    admit_from_ += std::min(16 * (admit_from_ - core_.now()), fruitless_admission_pause_max);
   return any;
 }
 

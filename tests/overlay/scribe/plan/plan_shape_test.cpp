@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.hpp"
+#include "overlay/scribe/plan/sites.hpp"
 #include "support/seeds.hpp"
 
 namespace canopy::scribe {
@@ -66,6 +67,35 @@ TEST(PlanShape, TheOthersShareTheLoadOfPeersThatDoNotRelay) {
   EXPECT_EQ(edges[nodes[3].peer] + edges[nodes[8].peer], 0U);
   EXPECT_EQ(edges[shape_root.peer], 4U);
   for (const auto& [sender, count] : edges) EXPECT_LE(count, 5U);
+}
+
+TEST(PlanShape, RelievingRelaysKeepsTreesAndEntersNamedZonesOnce) {
+  Random random(1);
+  for (int round = 0; round < 300; ++round) {
+    ShapeNodes nodes = relaying_nodes(2 + random.below(30), 1 + random.below(5));
+    for (PlanShape::Node& node : nodes) node.relays = random.below(4) != 0;
+    const bool named = round % 2 == 0;
+    const Sources before = PlanShape().update(shape_root, nodes, {}, 12);
+    Sources after = before;
+    relieve_relays(after, nodes, named ? &shape_root.zone : nullptr);
+    ASSERT_LE(longest_path(after), nodes.size());
+    const auto busiest = [](const Sources& sources) {
+      std::size_t most = 0;
+      for (const auto& [sender, edges] : edges_by_sender(sources)) most = std::max(most, edges);
+      return most;
+    };
+    ASSERT_LE(busiest(after), busiest(before));
+    for (const PlanShape::Node& node : nodes) {
+      ASSERT_TRUE(node.relays || !edges_by_sender(after).contains(node.peer));
+      ASSERT_TRUE(!named || node.zone == shape_root.zone ||
+                  after[node.peer] == before.at(node.peer));
+    }
+  }
+}
+
+TEST(PlanShape, SitesFollowChainsOfMarksAndPeersOutsideThePlan) {
+  EXPECT_EQ(find_sites({{30, 20}, {20, 10}, {10, 0}, {40, 5}, {50, 5}, {60, 60}, {70, 0}}),
+            (std::vector<std::uint64_t>{10, 10, 10, 5, 5, 0, 0}));
 }
 
 TEST(PlanShape, WithoutRelaysTheRootServesEveryone) {

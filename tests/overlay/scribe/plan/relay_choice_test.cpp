@@ -56,6 +56,14 @@ TEST(UplinkMeter, OnlyALastingBacklogMakesThePeakALimit) {
   EXPECT_FALSE(meter.estimate(now + 5min).saturated);
 }
 
+TEST(UplinkMeter, IgnoresSlowStartAndBurstsOfAcknowledgementsOnADistantPath) {
+  UplinkMeter meter;
+  const MonoTime now{1h};
+  for (const std::uint64_t bytes : {100, 400, 400}) meter.sample(bytes, 400ms, true, now, 100ms);
+  meter.sample(2000, 400ms, false, now, 100ms);
+  EXPECT_EQ(meter.estimate(now), (Uplink{1000, false}));
+}
+
 class GroupLoadTest : public ::testing::Test {
  protected:
   // Returns whether the group is busy after two seconds at this rate.
