@@ -8,7 +8,6 @@
 namespace canopy::pattern {
 namespace {
 
-constexpr std::size_t lane_window_bytes = std::size_t{1} << 20;
 constexpr int ticks_per_heartbeat = 4;
 // How long a peer may leave a lane unanswered; longer while anything else arrives from it.
 constexpr unsigned silent_ticks_max = 3 * ticks_per_heartbeat;
@@ -110,7 +109,7 @@ bool Dispatcher::assign(Parcel& parcel, Queue& queue, const Filters& members) {
     if (lane.down || lane.gone) continue;
     if (key == 0) {
       const bool has_room =
-          lane.parcels.size() < lane.room && lane.bytes < lane_window_bytes && !lane.suspected;
+          lane.parcels.size() < lane.room && lane.bytes < window_of(lane) && !lane.suspected;
       score = has_room ? (member.near ? near : far) : full;
       if (lane.lagging) score = lagging;
     }
@@ -144,6 +143,10 @@ void Dispatcher::add(Lane& lane, Parcel parcel) {
   schedule(lane);
 }
 
+std::size_t Dispatcher::window_of(const Lane& lane) const {
+  return sent_bytes_ < host_.config.window_budget ? lane.window.size() : lane_bytes_min;
+}
+
 void Dispatcher::schedule(Lane& lane) {
   if (!std::exchange(lane.due, true)) due_.push_back(&lane);
 }
@@ -157,6 +160,8 @@ void Dispatcher::finish(const Parcel& parcel, errc error) {
 void Dispatcher::take_back(Lane& lane) {
   std::deque<Parcel> parcels = std::exchange(lane.parcels, {});
   lane.attempt = ++last_attempt_;
+  lane.window.reset();
+  sent_bytes_ -= lane.sent_bytes;
   lane.oldest = lane.sent = lane.bytes = lane.sent_bytes = 0;
   reassigned_ += parcels.size();
   std::deque<Parcel> unkeyed;
@@ -206,7 +211,7 @@ void Dispatcher::send(Lane& lane) {
   lane.due = false;
   lane.idle_ticks = 0;
   const std::size_t end = std::min(lane.parcels.size(), lane.room);
-  while (lane.sent < end && lane.sent_bytes < lane_window_bytes) {
+  while (lane.sent < end && lane.sent_bytes < window_of(lane)) {
     wire::BatchWriter writer;
     for (std::size_t index = lane.sent; index < end; ++index) {
       const Parcel& parcel = lane.parcels[index];
@@ -215,10 +220,12 @@ void Dispatcher::send(Lane& lane) {
       entry.number = parcel.job->items[parcel.item].sequence;
       entry.append_to(writer);
       lane.sent_bytes += entry.size();
+      sent_bytes_ += entry.size();
     }
     wire::Batch batch = writer.finish();
     send_(lane.peer, frame_of(lane, batch.count), std::move(batch.body));
     lane.sent += batch.count;
+    lane.parcels[lane.sent - 1].mark = {host_.now(), lane.sent_bytes};
   }
 }
 
@@ -231,14 +238,20 @@ void Dispatcher::on_receipt(PeerRef from, const interest::Receipt& receipt) {
   if (is_current ? receipt.next() < lane.oldest || receipt.next() > lane.oldest + lane.sent
                  : lane.sent != 0)
     return;
+  const std::size_t sent_before = lane.sent_bytes;
+  TransferWindow::Mark mark;
   for (; is_current && lane.oldest < receipt.next();
        ++lane.oldest, --lane.sent, lane.parcels.pop_front()) {
     const Parcel& parcel = lane.parcels.front();
     lane.bytes -= parcel.entry().size();
     lane.sent_bytes -= parcel.entry().size();
     if (!parcel.job->tallies.empty()) parcel.job->tallies[parcel.item].direct.insert(from);
+    mark = parcel.mark;
     finish(parcel, {});
   }
+  const std::size_t confirmed = sent_before - lane.sent_bytes;
+  sent_bytes_ -= confirmed;
+  if (confirmed != 0 && !receipt.refused()) lane.window.acknowledged(mark, confirmed, host_.now());
   lane.silent_ticks = 0;
   lane.suspected = lane.down = false;
   lane.room = receipt.room();
@@ -303,6 +316,7 @@ void Dispatcher::shut_down() {
   for (const auto& [name, queue] : queues_)
     for (const Parcel& parcel : queue.waiting) finish(parcel, errc::shutting_down);
   lanes_.clear();
+  sent_bytes_ = 0;
   queues_.clear();
   due_.clear();
 }

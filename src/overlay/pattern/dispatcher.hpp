@@ -8,6 +8,7 @@
 
 #include <deque>
 
+#include "base/transfer_window.hpp"
 #include "overlay/pattern/host.hpp"
 #include "overlay/pattern/job.hpp"
 #include "overlay/pattern/table.hpp"
@@ -42,11 +43,15 @@ class Dispatcher {
   std::uint64_t reassigned() const noexcept { return reassigned_; }
 
  private:
+  static constexpr std::size_t lane_bytes_min = std::size_t{1} << 20;
+  static constexpr std::size_t lane_bytes_max = std::size_t{16} << 20;
+
   struct Parcel {
     Job* job = nullptr;
     std::uint32_t item = 0;
     bool in_doubt = false;  // it was sent to a peer that has stopped answering
     wire::AccessRef access;
+    TransferWindow::Mark mark = {};  // of the batch that it ends
 
     const wire::NamedEntry& entry() const { return job->items[item].entry; }
   };
@@ -67,6 +72,7 @@ class Dispatcher {
     std::size_t sent = 0;
     std::size_t bytes = 0;
     std::size_t sent_bytes = 0;
+    TransferWindow window{lane_bytes_min, lane_bytes_max};
     std::size_t room = wire::batch_count_max;
     unsigned silent_ticks = 0;
     unsigned idle_ticks = 0;
@@ -86,6 +92,7 @@ class Dispatcher {
   bool assign(Parcel& parcel, Queue& queue, const Filters& members);
   bool assign_again(Parcel& parcel, const std::string& name, Queue& queue);
   void add(Lane& lane, Parcel parcel);
+  std::size_t window_of(const Lane& lane) const;
   void schedule(Lane& lane);
   void finish(const Parcel& parcel, errc error);
   void take_back(Lane& lane);
@@ -103,6 +110,7 @@ class Dispatcher {
   std::map<std::string, Queue, std::less<>> queues_;
   std::map<std::uint64_t, std::uint64_t> origins_;
   std::vector<Lane*> due_;
+  std::size_t sent_bytes_ = 0;  // of all lanes
   bool room_changed_ = false;
   std::uint64_t last_attempt_ = 0;
   std::uint64_t reassigned_ = 0;
