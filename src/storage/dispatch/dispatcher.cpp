@@ -123,7 +123,7 @@ void Dispatcher::answered(CallId id, Outcome outcome) {
 }
 
 void Dispatcher::retry(Attempt attempt, queue::Error error) {
-  if (attempt.request->basis) return attempt.reply(std::move(error));
+  if (attempt.request->basis || attempt.request->in_order) return attempt.reply(std::move(error));
   const MonoTime now = loop_.now();
   attempt.retry_until = std::min(attempt.retry_until, now + owner_wait_max);
   if (now >= attempt.retry_until) {

@@ -1,6 +1,7 @@
 #include "storage/dispatch/migrator.hpp"
 
 #include "io/log.hpp"
+#include "storage/dispatch/copy_stream.hpp"
 
 namespace canopy::routing {
 
@@ -83,19 +84,31 @@ void Migrator::copy_and_commit(Move& move, const Progress& progress) {
   const std::uint64_t messages =
       op::result<std::uint64_t>(at_source(op::BeginCopy{move.session})).value();
   perform(move.target.partition, move.name, op::BeginArrival{move.session, move.source});
-  for (std::uint64_t copied = 0;;) {
-    const Outcome step = at_source(op::ReadCopy{move.session});
-    const op::Copy copy = op::result<op::Copy>(step).value();
-    perform(move.target.partition, relay(move.name, op::Copy{}, step));
-    copied += copy.messages;
+  std::uint64_t copied = 0;
+  const auto count = [&](std::uint64_t more) {
+    copied += more;
     progress(copied, std::max(copied, messages));
+  };
+  const auto apply = [&](const Outcome& step) {
+    op::Copy copy = op::result<op::Copy>(step).value();
+    perform(move.target.partition, relay(move.name, op::Copy{}, step));
+    count(copy.messages);
+    return copy;
+  };
+  while (true) {
+    const op::Copy copy = apply(at_source(op::ReadCopy{move.session}));
     if (copy.handover) {
       move.target.generation = copy.handover->generation;
       break;
     }
-    if (copy.caught_up && move.frozen == never) {
+    if (move.frozen != never) continue;
+    if (copy.caught_up) {
       move.frozen = loop_.now();
       at_source(op::Freeze{move.session});
+    } else {
+      CopyStream stream(loop_, dispatcher_,
+                        {move.name, move.source, move.target.partition, move.session}, count);
+      for (const Outcome& step : stream.run()) apply(step);
     }
   }
   at_source(op::Commit{move.session, move.target});

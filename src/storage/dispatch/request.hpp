@@ -34,6 +34,7 @@ struct Request {
   // If set, the request rests on what the database had at this time. A partition that was opened
   // later refuses it, because a failover may have lost that. Nobody repeats it but its author.
   std::optional<MonoTime> basis = {};
+  bool in_order = false;  // the dispatcher does not retry it, because later calls would overtake it
 };
 using RequestPtr = std::shared_ptr<const Request>;
 

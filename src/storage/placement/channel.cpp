@@ -13,7 +13,9 @@ constexpr Duration heartbeat_interval = std::chrono::milliseconds(400);
 constexpr Duration silence_max = std::chrono::seconds(2);
 constexpr Duration echo_age_max = std::chrono::seconds(5);
 constexpr Duration forget_after = std::chrono::minutes(1);
-constexpr std::size_t frame_data_max = std::size_t{512} << 10;
+// Only whole frames end a silence, and TCP needs many round trips for its first large one.
+constexpr std::size_t frame_data_max = std::size_t{64} << 10;
+constexpr std::size_t flush_from_bytes = std::size_t{256} << 10;
 constexpr std::size_t batch_bytes_max = std::size_t{96} << 20;
 constexpr std::uint8_t first_frame = 1;
 constexpr std::uint8_t last_frame = 2;
@@ -61,7 +63,7 @@ void Channel::post(GatewayId to, std::string_view message, MonoTime now) {
   const auto found = remotes_.find(to);
   if (found == remotes_.end()) return;
   found->second.outgoing.text(message);
-  if (found->second.outgoing.size() >= frame_data_max / 2) send_batch(to, found->second, now);
+  if (found->second.outgoing.size() >= flush_from_bytes) send_batch(to, found->second, now);
 }
 
 void Channel::flush(MonoTime now) {

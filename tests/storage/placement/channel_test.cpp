@@ -45,6 +45,16 @@ TEST_F(ChannelTest, ReachabilityEndsWithSilence) {
   EXPECT_FALSE(a.is_reachable(2, now + 2s));
 }
 
+TEST_F(ChannelTest, ALargeMessageThatArrivesSlowlyIsNoSilence) {
+  send(std::string(600'000, 'x'));
+  for (; !to_b.empty(); to_b.pop_front()) {
+    now += static_cast<int>(to_b.front().size()) * 5us;
+    EXPECT_TRUE(b.is_reachable(1, now));
+    b.receive(to_b.front(), now);
+  }
+  EXPECT_EQ(delivered.size(), 1U);
+}
+
 TEST_F(ChannelTest, IgnoresAGatewayThatItDoesNotWatch) {
   unsigned replies = 0;
   Channel stranger{3, "secret", [&](const auto&, const auto&) { ++replies; }, {}};
