@@ -128,7 +128,7 @@ void Messaging::anycast(const GroupName& group, wire::Batch batch, std::uint32_t
       name, std::move(batch.body), finish,
       {bounded(options.members_time),
        wait_for_member ? scribe::Patience::until_deadline : scribe::Patience::none,
-       token_key(options.token), batch.count});
+       token_key(options.token), batch.count, options.chain});
   node_.after_input();
 }
 

@@ -91,6 +91,9 @@ struct AnycastTerms {
   TokenKey key = nullptr;  // where the group's access list asks for one
   // Messages in the body (overlay/wire/batch.hpp). A batch may complete in several parts.
   std::uint32_t count = 1;
+  // If not 0, it names a sender that keeps a window of messages in flight. Their time starts again
+  // when members take earlier ones, which is reported by an outcome with a count of 0.
+  std::uint64_t stream = 0;
 };
 
 struct AnycastOutcome {

@@ -1,6 +1,7 @@
 #include "overlay/scribe/request/anycast_line.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "overlay/scribe/request/anycast_search.hpp"
@@ -14,13 +15,15 @@ constexpr int retry_pause_max = 8;     // retry intervals
 constexpr int first_look_share = 512;  // of a retry interval
 constexpr int longest_look_share = 8;  // likewise
 constexpr int order_wait_share = 16;   // likewise
+constexpr int renewal_share = 16;      // likewise
 constexpr std::uint32_t sharers_max = 64;
 constexpr std::uint32_t young_searches_max = 256;
 constexpr Duration scan_interval_min = 1ms;
 
 // A round holds the line up, so rounds are far apart compared with the duration of a search.
 Duration round_interval(Duration search_time) {
-  return std::clamp<Duration>(32 * search_time, 20ms, 2s);
+  const Duration longest = std::clamp<Duration>(16 * search_time, 2s, 10s);
+  return std::clamp<Duration>(32 * search_time, 20ms, longest);
 }
 
 std::uint64_t microseconds_of(Duration time) {
@@ -79,6 +82,24 @@ void AnycastLine::put_back(Run run) {
   queued_ += run.count;
   const std::uint64_t first = run.first;
   queue_.emplace_hint(queue_.end(), first, std::move(run));
+}
+
+// A stream's window suits the rate at which members took its messages. If they slow down, the
+// messages at its end must not expire while they wait for their turn.
+void AnycastLine::renew_streams() {
+  const MonoTime now = core_.now();
+  if (now < renew_from_) return;
+  renew_from_ = now + core_.config.request_retry_interval / renewal_share;
+  std::set<std::uint64_t> told;
+  const auto renew = [&](Run& run) {
+    if (!run.caller || run.caller->stream == 0) return;
+    run.deadline = now + run.caller->within;
+    if (told.insert(run.caller->stream).second)
+      core_.upcalls.call([caller = run.caller] { caller->done({{}, {}, {}, 0, 0}); });
+  };
+  for (auto& [first, run] : queue_) renew(run);
+  for (auto& [first, search] : searches_) renew(search.run);
+  for (auto& [first, flight] : flights_) renew(flight.run);
 }
 
 AnycastLine::Run AnycastLine::take_front(std::uint32_t count_max) {
@@ -362,7 +383,8 @@ void AnycastLine::offer(Member& member, Run run, std::uint32_t backlog_max) {
   flight.first_serial = serial_ + 1;
   flight.late_at = core_.now() + order_wait();
   wake(flight.late_at);
-  flight.pause = core_.config.request_retry_interval;
+  const Duration retry = core_.config.request_retry_interval;
+  flight.pause = std::clamp(4 * search_time_, retry, 2 * retry);
   send(flights_.emplace_hint(flights_.end(), first, std::move(flight))->second);
 }
 
@@ -410,7 +432,11 @@ void AnycastLine::on(PeerRef from, const wire::AnycastReceipt& receipt) {
   // The member may yet take from a later copy what it has refused of this one.
   const bool all_taken = receipt.taken >= flight.run.count;
   if (!all_taken && receipt.serial != flight.serial) return;
-  members_.answered(members_[flight.member], receipt, flight.series, flight.processed_before);
+  Member& member = members_[flight.member];
+  member.answered_serial = std::max(member.answered_serial, receipt.serial);
+  member.answered_at = core_.now();
+  if (receipt.taken != 0 && flight.run.caller && flight.run.caller->stream != 0) renew_streams();
+  members_.answered(member, receipt, flight.series, flight.processed_before);
   if (receipt.refusal == Refusal::waits) starved_until_ = std::max(starved_until_, core_.now());
   Run run = end_flight(found);
   if (all_taken) {
@@ -494,11 +520,19 @@ void AnycastLine::tick() {
   dispatch();
 }
 
+// While receipts for earlier offers keep arriving, this one is still queued behind them.
+void AnycastLine::postpone_if_queued(Flight& flight) {
+  const Member& member = members_[flight.member];
+  if (flight.serial <= member.answered_serial) return;
+  flight.due = std::max(flight.due, member.answered_at + core_.config.request_retry_interval);
+}
+
 void AnycastLine::tick_flights(MonoTime now) {
   wire::Peers silent;
   for (auto next = flights_.begin(); next != flights_.end();) {
     const auto entry = next++;
     Flight& flight = entry->second;
+    if (now >= flight.due) postpone_if_queued(flight);
     if (now >= flight.late_at) {
       flight.late_at = never;
       members_[flight.member].late = true;

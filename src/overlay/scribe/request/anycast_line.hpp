@@ -36,6 +36,8 @@ class AnycastLine {
   struct Caller {
     std::uint64_t first = 0;  // the sequence of its first message
     AnycastCompletion done;
+    std::uint64_t stream = 0;  // see AnycastTerms
+    Duration within{};
   };
 
   // Consecutive messages of one caller.
@@ -125,6 +127,7 @@ class AnycastLine {
   bool searches_each(MonoTime now) const;
   Run take_front(std::uint32_t count_max);
   void put_back(Run run);
+  void renew_streams();
   void finish(const Run& run, boost::system::error_code error, PeerRef member);
 
   void begin_search(MonoTime now);
@@ -140,6 +143,7 @@ class AnycastLine {
   void suspect(PeerRef peer);
 
   void tick_searches(MonoTime now);
+  void postpone_if_queued(Flight& flight);
   void tick_flights(MonoTime now);
   errc timeout_of(const Run& run) const;
   Duration order_wait() const;
@@ -174,6 +178,7 @@ class AnycastLine {
   MonoTime starved_until_ = MonoTime::min();     // messages from before have found no room
   MonoTime fresh_until_;                         // then the next round begins
   MonoTime older_peer_until_ = MonoTime::min();  // a search was taken without an invitation
+  MonoTime renew_from_ = MonoTime::min();
   MonoTime added_at_{};
   MonoTime due_ = never;
 };

@@ -11,30 +11,36 @@ namespace canopy::scribe {
 namespace {
 
 constexpr std::size_t idle_lines_max = 4096;
+constexpr std::size_t streamed_anycasts_max = 65'536;
 
 }  // namespace
 
 // --- Starting ---
 
-errc Anycasts::refusal(const wire::GroupName& name, const Buffer& body) const {
+std::size_t Anycasts::room(bool streamed) const {
+  if (streamed) return streamed_anycasts_max - (state_ ? state_->streamed : 0);
+  const std::size_t limit = std::max<std::size_t>(core_.config.pending_publishes_max, 1);
+  return limit - std::min(limit, state_ ? state_->messages : 0);
+}
+
+errc Anycasts::refusal(const wire::GroupName& name, const Buffer& body, bool streamed) const {
   if (core_.departing) return errc::shutting_down;
   if (!core_.pastry.active()) return errc::not_active;
   if (!valid_name(name)) return errc::bad_name;
   if (body.size() > core_.config.body_max) return errc::too_large;
   // One message always fits, however large.
-  const bool full = state_ && state_->messages != 0 &&
-                    (state_->messages >= core_.config.pending_publishes_max ||
-                     state_->bytes + body.size() > core_.config.pending_bytes_max);
+  const bool full =
+      state_ && state_->messages + state_->streamed != 0 &&
+      (room(streamed) == 0 || state_->bytes + body.size() > core_.config.pending_bytes_max);
   return full ? errc::queue_full : errc{};
 }
 
 wire::MessageId Anycasts::start(const wire::GroupName& name, Buffer body, const AnycastTerms& terms,
                                 AnycastCompletion done) {
-  const errc error = refusal(name, body);
-  const std::size_t room = std::max<std::size_t>(core_.config.pending_publishes_max, 1) -
-                           (state_ ? state_->messages : 0);
+  const errc error = refusal(name, body, terms.stream != 0);
+  const std::size_t free = room(terms.stream != 0);
   const auto count =
-      error != errc{} ? 0 : static_cast<std::uint32_t>(std::min<std::size_t>(terms.count, room));
+      error != errc{} ? 0 : static_cast<std::uint32_t>(std::min<std::size_t>(terms.count, free));
   if (count < terms.count) {
     const AnycastOutcome refused{
         error != errc{} ? error : errc::queue_full, {}, {}, count, terms.count - count};
@@ -50,7 +56,8 @@ wire::MessageId Anycasts::start(const wire::GroupName& name, Buffer body, const 
       terms.within == Duration::zero() ? core_.config.request_timeout : terms.within;
   add({group, false, terms.patience, core_.access.prove(group, wire::Right::publish, terms.key)},
       {id.sequence, count, std::move(body), 0, now, now + within,
-       std::make_shared<AnycastLine::Caller>(AnycastLine::Caller{id.sequence, std::move(done)})});
+       std::make_shared<AnycastLine::Caller>(
+           AnycastLine::Caller{id.sequence, std::move(done), terms.stream, within})});
   return id;
 }
 
@@ -78,7 +85,7 @@ void Anycasts::add(AnycastLine::Terms terms, Run run) {
   state.lines_made = std::max(state.lines_made, number);
   if (terms.wants_reply) state.line_of.insert_or_assign(state.line_of.end(), run.first, number);
   run.charged = run.body.size();
-  state.messages += run.count;
+  (run.caller->stream != 0 ? state.streamed : state.messages) += run.count;
   state.bytes += run.charged;
   AnycastLine::Host& host = *this;
   state.lines.try_emplace(number, core_, table_, host, number, std::move(terms))
@@ -123,7 +130,7 @@ void Anycasts::finish(const Run& run, boost::system::error_code error, PeerRef m
 }
 
 void Anycasts::release(const Run& run) {
-  state_->messages -= run.count;
+  (run.caller->stream != 0 ? state_->streamed : state_->messages) -= run.count;
   state_->bytes -= run.charged;
   state_->line_of.erase(run.first);
 }

@@ -38,7 +38,7 @@ class Anycasts final : AnycastLine::Host {
     AnycastCompletion done;
   };
   // What forbids to send this now; errc{} if nothing does.
-  errc refusal(const wire::GroupName& name, const Buffer& body) const;
+  errc refusal(const wire::GroupName& name, const Buffer& body, bool streamed = false) const;
   void begin(Request request);
   // Nobody is told any more how it ends.
   void forget(std::uint64_t sequence);
@@ -63,7 +63,8 @@ class Anycasts final : AnycastLine::Host {
     // By sequence, for requests and for messages that have been searched for.
     std::map<std::uint64_t, std::uint64_t> line_of;
     std::uint64_t lines_made = 0;
-    std::size_t messages = 0;
+    std::size_t messages = 0;  // outside streams
+    std::size_t streamed = 0;
     std::size_t bytes = 0;
     DeadlineSet<std::uint64_t> timers;
   };
@@ -77,6 +78,8 @@ class Anycasts final : AnycastLine::Host {
 
   static Key key_of(const AnycastLine::Terms& terms);
   void add(AnycastLine::Terms terms, Run run);
+  // For how many more messages. Streams have a limit of their own.
+  std::size_t room(bool streamed) const;
   void release(const Run& run);
   AnycastLine* find(std::uint64_t number);
   void close_if_spent(std::uint64_t number);

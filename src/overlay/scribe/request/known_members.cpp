@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::size_t known_members_max = 256;  // beyond those with offers in flight
 constexpr std::uint64_t rounds_remembered = 3;
-constexpr std::uint32_t member_window_max = 4096;
+constexpr std::uint32_t member_window_max = 16'384;
 
 bool is_unused(const KnownMembers::Member& member) {
   return member.in_flight == 0 && !member.called;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/peer.hpp"
+#include "base/time.hpp"
 #include "overlay/wire/anycast_messages.hpp"
 
 namespace canopy::scribe {
@@ -44,6 +45,8 @@ class KnownMembers {
     std::uint32_t window = anycast_backlog_from;  // the backlog that its speed justifies
     std::uint32_t allowed = 0;  // a larger one, because a search found nobody with much less
     std::optional<std::uint32_t> processed = {};
+    std::uint64_t answered_serial = 0;  // the latest offer that has a receipt
+    MonoTime answered_at = MonoTime::min();
     std::uint64_t series = 0;
     std::uint64_t found_in = 0;  // rounds; 0: never
     std::uint64_t turn_in = 0;

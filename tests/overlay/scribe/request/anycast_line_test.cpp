@@ -38,7 +38,8 @@ class AnycastLineTest : public testing::Test {
       for (std::uint32_t i = 0; i < outcome.count; ++i)
         EXPECT_TRUE(outcomes.emplace(first + outcome.offset + i, outcome).second);
     };
-    net[from].scribe().anycast(prices, writer.finish().body, done, {60s, patience, nullptr, count});
+    net[from].scribe().anycast(prices, writer.finish().body, done,
+                               {60s, patience, nullptr, count, stream});
   }
 
   wire::MessageId ask(PeerRef from) {
@@ -99,6 +100,7 @@ class AnycastLineTest : public testing::Test {
   const Id group = group_id(prices, 160);
   std::vector<PeerRef> refs;
   std::size_t sent = 0;
+  std::uint64_t stream = 0;
   std::map<std::size_t, AnycastOutcome> outcomes;
 };
 
@@ -171,6 +173,47 @@ TEST_F(AnycastLineTest, TheLineIsBounded) {
   ASSERT_EQ(outcomes.size(), 10U);
   EXPECT_EQ(outcomes.begin()->first, 20U);
   EXPECT_EQ(outcomes.begin()->second.error, errc::queue_full);
+}
+
+TEST_F(AnycastLineTest, StreamsHaveABoundOfTheirOwn) {
+  build(8, 0);
+  stream = 1;
+  for (int i = 0; i < 65; ++i) send(refs[5], 1024, Patience::until_deadline);
+  stream = 0;
+  send(refs[5], 1, Patience::until_deadline);
+  net.run_for(1s);
+  ASSERT_EQ(outcomes.size(), 1024U);
+  EXPECT_EQ(outcomes.at(65'536).error, errc::queue_full);
+}
+
+TEST_F(AnycastLineTest, StreamsExpireOnlyWhenNothingIsTaken) {
+  build(8, 1);
+  Box& member = net[refs[0]];
+  member.reads = false;
+  member.capacity = 1;
+  for (stream = 1; stream <= 2; ++stream) send(refs[5], 4, Patience::until_deadline);
+  while (member.capacity < 6) {
+    net.run_for(40s);
+    ++member.capacity;
+    member.scribe().resume_anycasts(group);
+  }
+  ASSERT_TRUE(all_end(61s));
+  EXPECT_EQ(taken_by(refs[0]), (std::vector<std::size_t>{0, 1, 2, 3, 4, 5}));
+  EXPECT_EQ(outcomes.at(7).error, errc::no_member);
+}
+
+TEST_F(AnycastLineTest, OffersThatQueueOnASlowLinkAreNotRepeated) {
+  build(8, 1);
+  int offers = 0;
+  net.lag = [&](PeerRef, PeerRef, const wire::Message& message) {
+    const auto* offer = std::get_if<wire::AnycastOffer>(&message);
+    if (offer == nullptr) return Duration::zero();
+    EXPECT_FALSE(offer->repeated);
+    return Duration(++offers * 300ms);
+  };
+  for (int i = 0; i < 10; ++i) send(refs[5], 100);
+  expect_each_taken_once();
+  EXPECT_GE(offers, 10);
 }
 
 // Pastry sends a routed message another way if a hop's acknowledgement is late.
