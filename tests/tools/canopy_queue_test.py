@@ -193,6 +193,16 @@ class QueueTest(DaemonCase):
         got = self.queue("receive", name, "--max", "5000", "--delete").splitlines()
         self.assertEqual(sorted(got), lines)
 
+    def test_receive_takes_exactly_its_number_from_a_backlog(self):
+        # Through --server, the longer visibility timeout lets the command receive ahead.
+        for visibility in ("0", "600"):
+            name = self.created(visibility, "--attribute", f"VisibilityTimeout={visibility}")
+            self.queue("send", name, "-", "--lines", data=b"".join(b"%d\n" % n for n in range(500)))
+            lines = self.queue("receive", name, "--max", "333", "--delete").splitlines()
+            self.assertEqual((len(lines), len(set(lines))), (333, 333))
+            (entry,) = self.ask("ls", name)["queues"]
+            self.assertEqual((entry["available"], entry["in_flight"]), (167, 0))
+
     def test_a_line_arrives_while_the_next_is_waited_for(self):
         name = self.created()
         sender = self.begun("send", name, "--lines", stdin=subprocess.PIPE)

@@ -1,31 +1,63 @@
 // backup: copies a snapshot of the daemon's data directory over the control socket.
 #include <csignal>
 #include <cstdlib>
+#include <deque>
 
 #include <boost/asio/signal_set.hpp>
 
+#include "base/transfer_window.hpp"
 #include "base/user_file.hpp"
 #include "canopy/backup_writer.hpp"
 #include "canopy/commands.hpp"
 #include "canopy/output.hpp"
 #include "clients/control/backup_files.hpp"
 #include "common/progress_bar.hpp"
+#include "io/clock.hpp"
 
 namespace canopy::tools {
 namespace {
 
-control::AnswerEnvelope next_backup_chunk(Context& context, bool start, const bool& interrupted) {
-  control::Backup request;
-  request.set_start(start);
-  std::optional<control::AnswerEnvelope> chunk;
-  context.client.start(control::request(&control::Request::mutable_backup, request),
-                       [&chunk](const control::AnswerEnvelope& answer, bool) { chunk = answer; });
-  if (!context.client.run([&] { return chunk || interrupted; }, context.deadline()))
-    throw Failure("timed out: try a longer --timeout", static_cast<unsigned>(errc::timed_out));
-  if (interrupted) throw Failure("interrupted");
-  throw_if_failure(*chunk);
-  return *std::move(chunk);
-}
+// Requested and not yet written. A chunk has up to 1 MiB of one file.
+constexpr std::size_t backup_chunks_min = 4;
+constexpr std::size_t backup_chunks_max = 32;
+
+// Requests chunks ahead. The daemon serves them in order, and refuses those beyond the last.
+class BackupChunks {
+ public:
+  explicit BackupChunks(Context& context) : context_(context) { request(true); }
+
+  control::AnswerEnvelope next(const bool& interrupted) {
+    while (requested_.size() < window_.size()) request(false);
+    const std::shared_ptr<Chunk> chunk = requested_.front();
+    requested_.pop_front();
+    if (!context_.client.run([&] { return chunk->answer || interrupted; }, context_.deadline()))
+      throw Failure("timed out: try a longer --timeout", static_cast<unsigned>(errc::timed_out));
+    if (interrupted) throw Failure("interrupted");
+    throw_if_failure(chunk->answer.value());
+    window_.acknowledged(chunk->mark, 1, net::mono_now());
+    return std::move(chunk->answer).value();
+  }
+
+ private:
+  struct Chunk {
+    TransferWindow::Mark mark;
+    std::optional<control::AnswerEnvelope> answer;
+  };
+
+  void request(bool start) {
+    control::Backup backup;
+    backup.set_start(start);
+    const auto chunk = requested_.emplace_back(std::make_shared<Chunk>());
+    chunk->mark = {net::mono_now(), requested_.size()};
+    context_.client.start(
+        control::request(&control::Request::mutable_backup, backup),
+        [chunk](const control::AnswerEnvelope& answer, bool) { chunk->answer = answer; });
+  }
+
+  Context& context_;
+  TransferWindow window_{backup_chunks_min, backup_chunks_max};
+  std::deque<std::shared_ptr<Chunk>> requested_;
+};
 
 struct BackupSize {
   std::size_t files = 0;
@@ -45,8 +77,9 @@ BackupSize copy_backup(Context& context, const std::string& directory) {
   progress.show("taking a checkpoint", 0);
   std::uint64_t bytes = 0;
   std::string omission;
+  BackupChunks chunks(context);
   for (bool last = false; !last;) {
-    const auto answer = next_backup_chunk(context, writer.file_count() == 0, interrupted);
+    const auto answer = chunks.next(interrupted);
     const control::BackupChunk& chunk = answer.header.backup_chunk();
     writer.append(chunk.path(), answer.body.view());
     if (chunk.path() == node::omission_file) omission += answer.body.view();

@@ -104,6 +104,14 @@ std::optional<Failure> Client::connect() {
     hangup_reason_ = reason;
   };
   channel_->start(std::move(handlers));
+  // Sending this along with the command's first request saves version() a round trip.
+  if (address_.server) {
+    start(control::request(&control::Request::mutable_version),
+          [this](const control::AnswerEnvelope& answer, bool) {
+            if (const auto* version = control::get_if<control::Version>(answer))
+              version_ = *version;
+          });
+  }
   return std::nullopt;
 }
 

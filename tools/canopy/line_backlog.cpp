@@ -15,16 +15,13 @@ wire::Batch lines_of(const wire::Batch& batch, std::uint64_t offset, std::uint32
 void LineBacklog::sent(std::uint64_t first, const wire::Batch& batch) {
   in_flight_[first] = {batch, LineSet(line_range(first, batch.count))};
   lines_ += batch.count;
-  bytes_ += batch.body.size();
 }
 
 void LineBacklog::settle(std::uint64_t first, std::uint32_t count) {
   const auto found = std::prev(in_flight_.upper_bound(first));
   lines_ -= count;
   found->second.unanswered -= line_range(first, count);
-  if (!found->second.unanswered.empty()) return;
-  bytes_ -= found->second.batch.body.size();
-  in_flight_.erase(found);
+  if (found->second.unanswered.empty()) in_flight_.erase(found);
 }
 
 void LineBacklog::retry(std::uint64_t first, std::uint32_t count) {

@@ -26,7 +26,6 @@ class LineBacklog {
   bool has_waiting() const noexcept { return !waiting_.empty(); }
   std::size_t batches_in_flight() const noexcept { return in_flight_.size(); }
   std::size_t lines_in_flight() const noexcept { return lines_; }
-  std::size_t bytes_in_flight() const noexcept { return bytes_; }
 
  private:
   struct InFlight {
@@ -37,7 +36,6 @@ class LineBacklog {
   std::map<std::uint64_t, InFlight> in_flight_;
   std::map<std::uint64_t, wire::Batch> waiting_;
   std::size_t lines_ = 0;
-  std::size_t bytes_ = 0;
 };
 
 }  // namespace canopy::tools

@@ -19,7 +19,9 @@
 #include "canopy/line_tally.hpp"
 #include "canopy/output.hpp"
 #include "canopy/publish_report.hpp"
+#include "canopy/request_window.hpp"
 #include "common/progress_bar.hpp"
+#include "io/clock.hpp"
 #include "overlay/durable/calls.hpp"
 
 namespace canopy::tools {
@@ -32,12 +34,15 @@ namespace {
 constexpr std::size_t payload_bytes_max =
     wire::default_max_frame - wire::max_content_header_bytes - wire::max_short_header;
 
-// Unanswered requests, and the bytes and lines in them. The window of lines starts small, so that
+// Unanswered requests, and the lines in them. The window of lines starts small, so that
 // little has been read when the first line is refused.
-constexpr std::size_t requests_max = 48;
-constexpr std::size_t request_bytes_max = std::size_t{4} << 20;
+constexpr std::size_t requests_min = 48;
+constexpr std::size_t requests_max = 768;
 constexpr std::size_t window_min = 32;
+constexpr std::size_t window_growth = 32;  // for each line that is acknowledged in a batch
 constexpr std::size_t window_max = requests_max * wire::batch_count_max;
+constexpr std::size_t to_one_lines_max = 16'384;
+constexpr auto near_answer_time = 2ms;
 
 // Before lines that were too much for the root are sent again. The daemon has waited
 // for it in vain, and will do so again.
@@ -62,6 +67,7 @@ class Publishing {
         report_(command, group_, context.json),
         limit_(context.payload_limit()),
         batches_(can_batch()),
+        streams_(can_stream()),
         pause_(context.client.io()) {
     if (!command.id.empty()) context.client.require_log_labels("--id", context.deadline());
     limit_.read_max = payload_bytes_max;  // the daemon refuses a line in its place among the others
@@ -90,6 +96,12 @@ class Publishing {
     return command_.to_one ? version.anycast_batches() : version.batches();
   }
 
+  // Daemons up to ae117b8c count the time of each line from its sending.
+  bool can_stream() const {
+    return command_.to_one && command_.lines &&
+           context_.client.version(context_.deadline()).anycast_streams();
+  }
+
   void publish_all() {
     if (command_.lines) {
       publish_lines();
@@ -115,6 +127,9 @@ class Publishing {
 
   void resume() {
     batches_ = can_batch();
+    streams_ = can_stream();
+    requests_.clear();
+    to_one_lines_.reset();
     const LineSet& unconfirmed = tally_.lose_answers();
     const bool has_ids = context_.client.version(context_.deadline()).log_labels();
     if (!has_ids || !in_durable_group_) warn_of_duplicates(unconfirmed);
@@ -157,9 +172,18 @@ class Publishing {
 
   // Waiting lines go first, so the open batch does not count against them.
   bool window_open(std::size_t unsent = 0) const {
-    return !holding() && backlog_.batches_in_flight() < requests_max &&
-           backlog_.bytes_in_flight() < request_bytes_max &&
-           backlog_.lines_in_flight() + unsent < window_;
+    return !holding() && requests_.has_room() && fits_a_member() &&
+           backlog_.lines_in_flight() + unsent < std::min(window_, widest_window());
+  }
+
+  // Without --wait, a line fails if its member is full. The whole window can arrive at once after a
+  // lost packet, so it must fit the queue of `canopy join`.
+  bool fits_a_member() const {
+    constexpr std::size_t burst_bytes_max = std::size_t{3} << 20;
+    constexpr std::size_t queued_line_overhead = 320;
+    return !command_.to_one || command_.wait ||
+           requests_.bytes_in_flight() + queued_line_overhead * backlog_.lines_in_flight() <
+               burst_bytes_max;
   }
 
   bool has_room() const { return !backlog_.has_waiting() && window_open(open_.count()); }
@@ -212,10 +236,15 @@ class Publishing {
   void send(std::uint64_t number, const wire::Batch& batch) {
     tally_.sent(number, batch.count);
     backlog_.sent(number, batch);
-    context_.client.start(request(number, batch), [this, number, count = batch.count](
-                                                      const control::AnswerEnvelope& answer, bool) {
-      answered(number, count, answer);
-    });
+    const TransferWindow::Mark mark{net::mono_now(), backlog_.lines_in_flight()};
+    const RequestWindow::Ticket ticket = requests_.sent(batch.body.size(), mark.sent);
+    context_.client.start(request(number, batch),
+                          [this, number, count = batch.count, mark, ticket](
+                              const control::AnswerEnvelope& answer, bool more) {
+                            if (!more) requests_.answered(ticket, net::mono_now());
+                            if (!more && streams_) adapt_to_one_window(mark, count);
+                            answered(number, count, answer);
+                          });
   }
 
   void answered(std::uint64_t number, std::uint32_t count, const control::AnswerEnvelope& answer) {
@@ -228,6 +257,7 @@ class Publishing {
     }
     ++answers_;
     if (part) {
+      metered_ |= count > 1 && part->count() == 1;
       number += part->offset();
       count = part->count();
     }
@@ -259,7 +289,7 @@ class Publishing {
       case errc::queue_full:
         if (now >= progress_until_) return false;
         if (!retry_delay_) window_ = std::max<std::size_t>(1, std::min(window_, window_min) / 2);
-        throttled_ = true;
+        throttled_ = metered_ = true;
         break;
       case errc::no_such_group:
       case errc::no_member:  // the subscribers may still be reconnecting
@@ -289,11 +319,14 @@ class Publishing {
     if (lines_ && has_room()) lines_->resume();
   }
 
-  // The daemon's line of anycasts is shared, and the time of a line that waits runs from its
-  // sending.
-  std::size_t widest_window() const {
-    if (!command_.to_one) return window_max;
-    return command_.wait ? window_min : wire::batch_count_max;
+  std::size_t widest_window() const { return command_.to_one ? to_one_lines_.size() : window_max; }
+
+  // Lines that wait for a member hold up the daemon's other anycasts to the group, so their window
+  // grows only where distance requires it.
+  void adapt_to_one_window(const TransferWindow::Mark& mark, std::uint32_t count) {
+    const MonoTime now = net::mono_now();
+    if (now - mark.sent < near_answer_time) return to_one_lines_.reset();
+    to_one_lines_.acknowledged(mark, count, now);
   }
 
   void done_with(std::uint64_t number, std::uint32_t count) {
@@ -301,7 +334,9 @@ class Publishing {
     subscribers_due_.reset();
     progress_until_ = context_.deadline();
     // A root that takes whole batches has no rate limit to probe for.
-    if (count > 1) window_ = std::min(window_ + count, widest_window());
+    if (count > 1) window_ = std::min(window_ + window_growth * count, window_max);
+    // Large lines always travel singly.
+    if (batches_ && !metered_ && 2 * backlog_.lines_in_flight() >= window_) ++window_;
     if (tally_.published() % window_ == 0 && window_ < window_min) ++window_;
     show_progress();
   }
@@ -365,7 +400,7 @@ class Publishing {
     publish.set_wait_for_member(command_.wait);
     if (command_.ack == wire::AckMode::members || command_.to_one)
       publish.set_members_time_ms(control::to_ms(daemons_time()));
-    if (command_.lines && !command_.to_one) publish.set_chain(chain_);
+    if (command_.lines && (!command_.to_one || streams_)) publish.set_chain(chain_);
     publish.set_key(command_.key);
     if (!command_.to_one) publish.set_id(id_);
     if (command_.lines) publish.set_first_number(number);
@@ -412,6 +447,8 @@ class Publishing {
   std::optional<Failure> outage_;   // nothing is sent until the daemon is back
   std::optional<Failure> failure_;  // the first of the daemon's
   bool batches_ = false;            // the daemon accepts them
+  bool streams_ = false;  // lines for one member do not expire while earlier ones are taken
+  bool metered_ = false;  // the root seems to have a rate limit
   bool stored_any_ = false;
   bool in_durable_group_ = false;  // whose subscribers get a line once, however often it is sent
   wire::BatchWriter open_;
@@ -422,6 +459,9 @@ class Publishing {
   bool throttled_ = false;               // waiting lines are sent singly
   Client::Deadline subscribers_due_;     // until then, lines that find no subscriber are retried
   std::uint64_t chain_ = 1;              // of lines
+  RequestWindow requests_{requests_min, requests_max};
+  TransferWindow to_one_lines_{command_.wait ? window_min : wire::batch_count_max,
+                               to_one_lines_max};
   std::size_t window_ = window_min;
   Client::Deadline progress_until_;  // else it gives up
 };

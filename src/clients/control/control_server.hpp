@@ -33,6 +33,9 @@ struct ControlLimits {
   std::size_t clients_max = 64;
   std::size_t requests_max = 64;   // under way per client, joined groups not counted
   std::size_t joins_max = 16'384;  // per client
+  // Requests that send or delete messages have short answers, and these limits instead.
+  std::size_t writes_max = 1024;
+  std::size_t write_bytes_max = std::size_t{32} << 20;
   // Between the tree and a client that does not read: per joined group, of all its
   // groups together, and in the socket's queue.
   std::size_t subscription_messages_max = 16'384;

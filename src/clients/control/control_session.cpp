@@ -62,6 +62,7 @@ control::Version version_answer(const clients::Hub& hub) {
   version.set_pid(static_cast<std::uint32_t>(::getpid()));
   version.set_batches(true);
   version.set_anycast_batches(true);
+  version.set_anycast_streams(true);
   version.set_log_labels(true);
   version.set_payload_bytes_max(static_cast<std::uint32_t>(hub.payload_bytes_max));
   return version;
@@ -178,7 +179,7 @@ void ControlSession::on_frame(const wire::Frame& frame) {
     refusal.set_not_started(true);
     send(id, std::move(refusal));
   } else {
-    session_.client().is_local ? dispatch(id, *decoded) : authorize(id, *decoded);
+    session_.client().is_local ? execute(id, *decoded) : authorize(id, *decoded);
     if (sends && operations_.contains(id)) operations_.at(id).sends = true;
   }
   update_reading();
@@ -193,12 +194,24 @@ void ControlSession::authorize(RequestId id, const control::RequestEnvelope& req
   } catch (const clients::InvalidRequest& refusal) {
     return send(id, refusal_of(refusal.result()));
   }
-  if (!demand) return dispatch(id, request);
+  if (!demand) return execute(id, request);
   check_access_list(host_->hub, session_.client(), *demand,
                     bound(id, [id, request](ControlSession& self, error_code error) {
                       self.end(id);
-                      error ? self.fail(id, error) : self.dispatch(id, request);
+                      error ? self.fail(id, error) : self.execute(id, request);
                     }));
+}
+
+void ControlSession::execute(RequestId id, const control::RequestEnvelope& request) {
+  dispatch(id, request);
+  const auto found = operations_.find(id);
+  const bool sends = sends_messages(request.header);
+  const bool deletes = request.header.queue_call().action().starts_with("DeleteMessage");
+  if (found == operations_.end() || !(sends || deletes)) return;
+  found->second.sends = sends;
+  found->second.write_bytes = request.body.size();
+  ++writes_;
+  write_bytes_ += request.body.size();
 }
 
 void ControlSession::dispatch(RequestId id, const control::RequestEnvelope& request) {
@@ -386,6 +399,15 @@ void ControlSession::on_cancel(RequestId id) {
 
 // --- Bookkeeping ---
 
+void ControlSession::end(RequestId id) {
+  const auto operation = operations_.extract(id);
+  if (!operation) return;
+  if (const auto bytes = operation.mapped().write_bytes) {
+    --writes_;
+    write_bytes_ -= *bytes;
+  }
+}
+
 void ControlSession::fail(RequestId id, const error_code& error) {
   send(id, request_failure(error, host_->hub));
 }
@@ -415,8 +437,10 @@ void ControlSession::send_json(RequestId id, unsigned status, std::string_view j
 
 void ControlSession::update_reading() {
   if (!open_) return;
+  const ControlLimits& limits = host_->limits;
   channel_->set_reading(!outbox_.holds_answers() &&
-                        operations_.size() < host_->limits.requests_max);
+                        operations_.size() - writes_ < limits.requests_max &&
+                        writes_ < limits.writes_max && write_bytes_ < limits.write_bytes_max);
 }
 
 }  // namespace canopy::node

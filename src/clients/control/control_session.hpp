@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -50,8 +51,9 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   struct Operation {
     std::shared_ptr<Signal> cancel = std::make_shared<Signal>();
     clients::Queues::CallId queue_call = 0;
-    bool sends = false;            // see is_sending()
-    std::uint32_t unanswered = 0;  // messages of a PublishBatch
+    bool sends = false;                      // see is_sending()
+    std::uint32_t unanswered = 0;            // messages of a PublishBatch
+    std::optional<std::size_t> write_bytes;  // set if ControlLimits::writes_max applies
   };
   using RequestId = std::uint64_t;
 
@@ -61,6 +63,8 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
 
   // Dispatches a remote client's request if it has the rights.
   void authorize(RequestId id, const control::RequestEnvelope& request);
+  // Dispatches a request, and notes what its operation holds.
+  void execute(RequestId id, const control::RequestEnvelope& request);
   // Calls the handler of the request's verb.
   void dispatch(RequestId id, const control::RequestEnvelope& request);
   // In typed_requests.cpp. Returns false for any other request.
@@ -110,7 +114,7 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
         }));
   }
 
-  void end(RequestId id) { operations_.erase(id); }
+  void end(RequestId id);
 
   void send(RequestId id, control::AnswerEnvelope answer, bool more = false);
   template <class T>
@@ -127,6 +131,8 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   std::uint64_t number_;
   std::function<void(std::string_view)> ended_;
   std::map<RequestId, Operation> operations_;
+  std::size_t writes_ = 0;  // among the operations
+  std::size_t write_bytes_ = 0;
   ControlOutbox outbox_;
   clients::Session session_;
   ControlSubscriptions subscriptions_;

@@ -336,6 +336,25 @@ TEST_F(ControlServerTest, requests_beyond_the_limit_wait_in_the_socket) {
   EXPECT_EQ(server->counters().requests, count);
 }
 
+TEST_F(ControlServerTest, unacknowledged_messages_have_a_limit_of_their_own) {
+  ControlLimits limits;
+  limits.requests_max = 4;
+  limits.writes_max = 20;
+  serve(limits);
+  auto client = connect();
+  auto request = control::group_request(&control::Request::mutable_anycast, {"jobs", ""}, "",
+                                        *wire::encode_content({}, "job"));
+  request.header.mutable_anycast()->set_wait_for_member(true);
+  request.header.mutable_anycast()->set_within_ms(600'000);
+  for (std::uint64_t id = 1; id <= 30; ++id) client->send(id, request);
+  run_until([&] { return server->counters().requests >= limits.writes_max; });
+  auto worker = connect();
+  EXPECT_EQ(server->counters().requests, limits.writes_max);
+  worker->send(1, control::group_request(&control::Request::mutable_join, {"jobs", ""}));
+  run_until([&] { return client->answers.size() == 30; });
+  EXPECT_TRUE(client->find<control::Taken>(30));
+}
+
 TEST_F(ControlServerTest, groups_beyond_the_limit_are_refused) {
   ControlLimits limits;
   limits.joins_max = 1;

@@ -9,6 +9,7 @@
 
 #include "canopy/output.hpp"
 #include "canopy/queues/queue_commands.hpp"
+#include "canopy/queues/receive_stream.hpp"
 
 namespace canopy::tools {
 
@@ -20,6 +21,8 @@ namespace {
 // Of one request, by AWS's rules.
 constexpr std::uint64_t batch_max = 10;
 constexpr std::chrono::seconds wait_max{20};
+
+constexpr std::chrono::milliseconds distant_from{10};
 
 json::array messages_of(const json::object& answer) {
   const json::value* messages = answer.if_contains("Messages");
@@ -95,14 +98,17 @@ class Receiving {
     if (command_.wait_seconds != 0) queues_.context().client.version(queues_.context().deadline());
     while (received_ < command_.messages_max) {
       Reconnector& reconnector = queues_.context().reconnector;
+      const auto asked = steady_clock::now();
       const json::array messages =
           reconnector.retry(DaemonService::queues, [this] { return receive(next_wait()); });
+      quickest_ = std::min(quickest_, steady_clock::now() - asked);
       for (const json::value& message : messages)
         printer_.print(message.as_object(), !command_.remove);
       if (command_.remove && !messages.empty())
         reconnector.retry(DaemonService::queues, [&] { remove(messages); });
       received_ += messages.size();
       if (messages.empty() && steady_clock::now() >= until_) break;
+      if (messages.size() == batch_max && should_stream()) stream();
     }
     return tell_if_none(queues_, received_);
   }
@@ -114,35 +120,62 @@ class Receiving {
     return std::clamp(left, std::chrono::seconds(0), wait_max);
   }
 
-  json::array receive(std::chrono::seconds wait) {
+  // Messages that are received ahead stay hidden if the command ends early, so a queue that answers
+  // quickly is read one call at a time.
+  bool should_stream() {
+    const bool is_distant = queues_.context().client.address().server || quickest_ >= distant_from;
+    if (!is_distant || command_.messages_max - received_ <= 2 * batch_max ||
+        name_of(queues_.queue()).ends_with(".fifo"))
+      return false;
+    if (!visibility_)
+      visibility_ = queues_.context().reconnector.retry(DaemonService::queues,
+                                                        [this] { return visibility(); });
+    return *visibility_ >= ReceiveStream::visibility_min;
+  }
+
+  std::chrono::seconds visibility() {
+    if (command_.visibility_seconds) return std::chrono::seconds(*command_.visibility_seconds);
+    json::object parameters = queues_.parameters();
+    parameters["AttributeNames"].emplace_array().emplace_back("VisibilityTimeout");
+    const QueueReply reply = queues_.ask("GetQueueAttributes", json::serialize(parameters));
+    if (reply.failure) return {};
+    return std::chrono::seconds(
+        std::stoll(text_of(reply.object().at("Attributes").as_object(), "VisibilityTimeout")));
+  }
+
+  void stream() {
+    ReceiveStream(queues_, receive_parameters({}), command_.remove,
+                  [this](const json::object& message) {
+                    printer_.print(message, !command_.remove);
+                    ++received_;
+                  })
+        .run(command_.messages_max - received_);
+  }
+
+  json::object receive_parameters(std::chrono::seconds wait) const {
     json::object parameters = queues_.parameters();
     parameters["MaxNumberOfMessages"] = std::min(command_.messages_max - received_, batch_max);
     parameters["WaitTimeSeconds"] = wait.count();
     if (command_.visibility_seconds) parameters["VisibilityTimeout"] = *command_.visibility_seconds;
     parameters["AttributeNames"] = json::array{"All"};
     parameters["MessageAttributeNames"] = json::array{"All"};
-    return messages_of(queues_.ask("ReceiveMessage", parameters, wait));
+    return parameters;
+  }
+
+  json::array receive(std::chrono::seconds wait) {
+    return messages_of(queues_.ask("ReceiveMessage", receive_parameters(wait), wait));
   }
 
   void remove(const json::array& messages) {
-    json::array entries;
-    for (const json::value& message : messages) {
-      json::object entry;
-      entry["Id"] = std::to_string(entries.size());
-      entry["ReceiptHandle"] = text_of(message.as_object(), "ReceiptHandle");
-      entries.push_back(std::move(entry));
-    }
-    json::object parameters = queues_.parameters();
-    parameters["Entries"] = std::move(entries);
-    const json::object answer = queues_.ask("DeleteMessageBatch", parameters);
-    if (const auto failure = failure_in_batch(queues_, answer))
-      throw Failure(fmt::format("printed, but not deleted: {}", failure->what()), *failure);
+    require_deleted(queues_, queues_.ask("DeleteMessageBatch", deletion_of(queues_, messages)));
   }
 
   QueueClient& queues_;
   const QueueReceive& command_;
   const steady_clock::time_point until_;
   std::uint64_t received_ = 0;
+  steady_clock::duration quickest_ = steady_clock::duration::max();  // of the receives
+  std::optional<std::chrono::seconds> visibility_;
   MessagePrinter printer_;
 };
 

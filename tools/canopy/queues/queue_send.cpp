@@ -13,6 +13,8 @@
 #include "canopy/line_tally.hpp"
 #include "canopy/output.hpp"
 #include "canopy/queues/queue_commands.hpp"
+#include "canopy/request_window.hpp"
+#include "io/clock.hpp"
 
 namespace canopy::tools {
 
@@ -25,7 +27,8 @@ constexpr std::size_t batch_entries_max = 10;
 constexpr std::size_t batch_bytes_max = std::size_t{1} << 20;
 
 // Batches under way, so that lines do not wait for each other's answers.
-constexpr std::size_t batches_max = 16;
+constexpr std::size_t batches_min = 16;
+constexpr std::size_t batches_max = 1024;
 
 // What a queue may be told to take at most; it says itself if it takes less.
 constexpr std::size_t body_bytes_max = control::queue_call_bytes_max;
@@ -112,7 +115,9 @@ class SendingLines {
         limit_(body_limit(queues)),
         members_(common_members(command)),
         attribute_bytes_(attribute_bytes(command)),
-        window_(name_of(command.queue).ends_with(".fifo") ? 1 : batches_max) {}
+        window_(name_of(command.queue).ends_with(".fifo")
+                    ? RequestWindow(1, 1)
+                    : RequestWindow(batches_min, batches_max)) {}
 
   int run() {
     try {
@@ -147,7 +152,7 @@ class SendingLines {
   }
 
   void resume() {
-    under_way_ = 0;
+    window_.clear();
     answers_lost_ = unconfirmed_;
     warn_of_duplicates(answers_lost_);
     for (const auto& [first, batch] : batches_) start(first);
@@ -193,7 +198,7 @@ class SendingLines {
     });
   }
 
-  bool has_room() const { return !failure_ && !outage_ && under_way_ < window_; }
+  bool has_room() const { return !failure_ && !outage_ && window_.has_room(); }
 
   void end() {
     ended_ = true;
@@ -212,15 +217,17 @@ class SendingLines {
 
   void start(std::uint64_t first) {
     const Batch& batch = batches_.at(first);
-    ++under_way_;
+    const RequestWindow::Ticket ticket = window_.sent(batch.request.size(), net::mono_now());
     queues_.start("SendMessageBatch", batch.request,
-                  [this, first](const QueueReply& reply) { answered(first, reply); });
+                  [this, first, ticket](const QueueReply& reply) {
+                    window_.answered(ticket, net::mono_now());
+                    answered(first, reply);
+                  });
     unsent_ -= batch.lines;
     unconfirmed_ += batch.lines;
   }
 
   void answered(std::uint64_t first, const QueueReply& reply) {
-    --under_way_;
     ++answers_;
     const bool outage = reply.failure && is_outage(*reply.failure);
     // After a server error or a shutdown the batch may have been stored all the same.
@@ -267,13 +274,13 @@ class SendingLines {
   // for ever.
   void wait() {
     const auto over = [this] {
-      return under_way_ == 0 && (failure_ || outage_ || (ended_ && entries_.empty()));
+      return window_.in_flight() == 0 && (failure_ || outage_ || (ended_ && entries_.empty()));
     };
     while (!over()) {
       const std::uint64_t before = answers_;
-      const bool waiting = under_way_ > 0;
+      const bool waiting = window_.in_flight() > 0;
       const auto progress = [&] {
-        return over() || answers_ != before || waiting != (under_way_ > 0);
+        return over() || answers_ != before || waiting != (window_.in_flight() > 0);
       };
       const Client::Deadline deadline = waiting ? queues_.context().deadline() : Client::Deadline();
       if (!queues_.context().client.run(progress, deadline)) throw Failure("timed out");
@@ -317,12 +324,11 @@ class SendingLines {
   const InputLimit limit_;
   const json::object members_;
   const std::size_t attribute_bytes_;
-  const std::size_t window_;
+  RequestWindow window_;
   LineReader* lines_ = nullptr;
   bool ended_ = false;  // of the input
   json::array entries_;
   std::size_t entry_bytes_ = 0;
-  std::size_t under_way_ = 0;
   std::uint64_t answers_ = 0;
   std::uint64_t lines_read_ = 0;
   std::uint64_t empty_ = 0;
