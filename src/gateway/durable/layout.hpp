@@ -29,6 +29,9 @@ inline std::string key_number(std::uint64_t number) {
 
 inline std::string consumer_key(const std::string& name) { return 'c' + name; }
 inline std::string chunk_key(std::uint64_t last) { return 'm' + key_number(last); }
+inline std::uint64_t last_of(const std::string& key_of_chunk) {
+  return wire::load_big_endian<std::uint64_t>(key_of_chunk.data() + 1);
+}
 inline std::string receipt_table(std::uint32_t table) { return 'r' + std::to_string(table); }
 
 inline std::string receipt_key(std::uint32_t table, const durable::Chunk& chunk) {

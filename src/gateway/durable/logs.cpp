@@ -37,8 +37,7 @@ void Logs::call(const queue::ExtensionCall& request, const OnOutcome& done) {
     const auto answer = [self = shared_from_this(), name = request.queue, now = partition_.now(),
                          call, done](queue::Outcome&& outcome) {
       if (!outcome) return done(outcome.error());
-      durable::Answer found =
-          answer_read(call, std::move(std::get<queue::Records>(*outcome).records));
+      durable::Answer found = answer_read(call, std::move(std::get<queue::Records>(*outcome)));
       found.set_time(now);
       self->add_times(name, std::make_shared<ChunkTimes>(std::move(found), call.time()), done);
     };

@@ -11,11 +11,15 @@ queue::ReadRecords records_to_read(const durable::Call& call) {
   queue::ReadRecords read = call.kind() == durable::Call::SEEK
                                 ? read_table(extent_key(call.time(), 0), 2)
                                 : read_table(chunk_key(call.position()), page_chunks_max);
+  if (call.end() != 0) read.end = chunk_key(call.end());
+  if (call.page_bytes() != 0)
+    read.bytes_max = std::min<std::size_t>(call.page_bytes(), answer_bytes_max);
   read.keys.emplace_back(head_key);
   return read;
 }
 
-durable::Answer answer_read(const durable::Call& call, std::vector<queue::Record> records) {
+durable::Answer answer_read(const durable::Call& call, queue::Records found) {
+  std::vector<queue::Record>& records = found.records;
   durable::Answer answer;
   if (records.empty() || records.front().key != head_key ||
       !durable::parse(records.front().value, *answer.mutable_head()) ||
@@ -23,16 +27,21 @@ durable::Answer answer_read(const durable::Call& call, std::vector<queue::Record
     return durable::failure(errc::no_such_group);
   if (call.kind() == durable::Call::SEEK) {
     durable::Extent extent;
-    const bool found = records.size() > 1 && durable::parse(records[1].value, extent);
-    answer.set_position(found ? extent.first() : answer.head().last() + 1);
+    const bool any = records.size() > 1 && durable::parse(records[1].value, extent);
+    answer.set_position(any ? extent.first() : answer.head().last() + 1);
     return answer;
   }
   std::size_t bytes = 0;
   for (std::size_t i = 1; i < records.size(); ++i) {
     bytes += records[i].value.size();
-    if (i > 1 && bytes > answer_bytes_max) break;
+    if (i > 1 && bytes > answer_bytes_max) {
+      found.next = records[i].key;
+      break;
+    }
     answer.add_chunks(std::move(records[i].value));
   }
+  answer.set_windows(true);
+  if (!found.next.empty()) answer.set_rest(last_of(found.next));
   return answer;
 }
 

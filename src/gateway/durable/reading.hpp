@@ -6,6 +6,6 @@
 namespace canopy::journal {
 
 queue::ReadRecords records_to_read(const durable::Call& call);
-durable::Answer answer_read(const durable::Call& call, std::vector<queue::Record> records);
+durable::Answer answer_read(const durable::Call& call, queue::Records found);
 
 }  // namespace canopy::journal

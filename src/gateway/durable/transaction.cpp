@@ -29,15 +29,17 @@ const durable::Receipt* find_receipt(const durable::Receipt& latest, std::uint64
 
 // An append that does not overlap shows that the publisher has finished with all earlier ones.
 void add_receipt(durable::Receipt& latest, std::uint64_t sequence, std::uint64_t position,
-                 bool overlaps) {
+                 const Call& call) {
   auto& earlier = *latest.mutable_earlier();
-  if (overlaps) {
+  if (call.after() != 0) {
     durable::Receipt& previous = *earlier.Add();
     previous.set_sequence(latest.sequence());
     previous.set_position(latest.position());
     previous.mutable_repeats()->Swap(latest.mutable_repeats());
-    if (std::cmp_greater_equal(earlier.size(), durable::appends_in_flight_max))
-      earlier.erase(earlier.begin());
+    const auto kept = static_cast<int>(
+        std::clamp<std::size_t>(call.unanswered(), durable::appends_in_flight_max - 1,
+                                durable::appends_remembered_max - 1));
+    if (earlier.size() > kept) earlier.DeleteSubrange(0, earlier.size() - kept);
   } else {
     earlier.Clear();
   }
@@ -185,6 +187,7 @@ Answer Transaction::apply(Call call) {
   Answer answer;
   if (const errc error = execute(call, answer); error != errc{}) return durable::failure(error);
   if (call.kind() != Call::CREATE && !answer.has_head()) *answer.mutable_head() = head_;
+  answer.set_windows(call.kind() == Call::APPEND || call.kind() == Call::OPEN);
   return answer;
 }
 
@@ -258,7 +261,7 @@ errc Transaction::append(Call& call, Answer& answer) {
   expire_receipts();
   begin_epoch();
   answer.set_position(head_.last() + 1);
-  add_receipt(receipt, first.sequence(), answer.position(), call.after() != 0);
+  add_receipt(receipt, first.sequence(), answer.position(), call);
   const std::string key = receipt_key(head_.receipt_table(), first);
   add_new_messages(call, answer);
   *receipt.mutable_repeats() = answer.repeats();

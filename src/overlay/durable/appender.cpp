@@ -14,10 +14,8 @@ constexpr std::size_t append_bytes_max = std::size_t{1} << 20;  // unless it has
 constexpr std::size_t append_chunks_max = 1024;
 // Less than this waits for the append in flight, and then shares a commit with later publishes.
 constexpr std::size_t overlap_bytes_min = std::size_t{256} << 10;
-// Half of what a link buffers.
-constexpr std::size_t overlapped_bytes_max = std::size_t{4} << 20;
-// On a slower path, appends would time out while they queue behind each other.
-constexpr Duration quick_answer_max = std::chrono::milliseconds(400);
+// From this round trip on, it waits for at most a quarter of one.
+constexpr Duration distant_round_trip = std::chrono::milliseconds(8);
 constexpr Duration lane_idle_max = std::chrono::minutes(1);
 }  // namespace
 
@@ -25,35 +23,57 @@ void Appender::append(const wire::Publish& publish, wire::LogLabels labels,
                       scribe::Events::Stored done) {
   Lane& lane = lanes_[publish.group];
   lane.used = caller_.now();
+  lane.has_ids |= !labels.ids.empty() && labels.first_number == 0;
   lane.waiting.push_back({publish, std::move(labels), std::move(done)});
   lane.waiting_bytes += lane.waiting.back().bytes();
-  const bool may_send = lane.appends.empty() || lane.waiting_bytes >= overlap_bytes_min;
-  if (may_send && !std::exchange(lane.send_due, true))
-    caller_.after({}, [this, group = publish.group] {
-      const auto found = lanes_.find(group);
-      if (found == lanes_.end()) return;
-      found->second.send_due = false;
-      send(group, found->second);
-    });
+  if (!lane.send_due && (lane.appends.empty() || may_overlap(publish.group, lane)))
+    send_after({}, publish.group, lane);
   expire_later();
 }
 
+void Appender::send_after(Duration delay, const Id& group, Lane& lane) {
+  const auto scheduled = delay == Duration::zero() ? &Lane::send_due : &Lane::pause_runs;
+  if (std::exchange(lane.*scheduled, true)) return;
+  caller_.after(delay, [this, group, scheduled] {
+    const auto found = lanes_.find(group);
+    if (found == lanes_.end()) return;
+    found->second.*scheduled = false;
+    send(group, found->second);
+  });
+}
+
 void Appender::send(const Id& group, Lane& lane) {
-  for (std::size_t i = 0; i < lane.window; ++i) {
-    const Append* previous = i == 0 ? nullptr : &lane.appends[i - 1];
-    if (previous != nullptr &&
-        (previous->state == Append::State::failed || overlapped_bytes_ >= overlapped_bytes_max))
+  std::size_t in_flight = 0;
+  for (std::size_t i = 0; i < lane.appends_max && in_flight < lane.window.bytes(); ++i) {
+    if (i != 0 && (lane.appends[i - 1].state == Append::State::failed ||
+                   !caller_.budget().has_room_for(append_bytes(lane))))
       return;
     if (i == lane.appends.size()) {
-      if (lane.waiting.empty()) return;
-      if (previous != nullptr &&
-          (lane.waiting_bytes < overlap_bytes_min ||
-           lane.waiting.front().credentials() != previous->publishes.front().credentials()))
-        return;
+      if (lane.waiting.empty() || (i != 0 && !may_overlap(group, lane))) return;
       lane.appends.push_back(take_waiting(lane));
     }
-    if (lane.appends[i].state == Append::State::unsent) transmit(group, lane.appends[i], previous);
+    if (lane.appends[i].state == Append::State::unsent) transmit(group, lane, i);
+    if (i != 0) in_flight += lane.appends[i].bytes;
   }
+}
+
+// Whether what waits may follow the appends in flight now. Sets a timer if it may do so later.
+bool Appender::may_overlap(const Id& group, Lane& lane) {
+  if (lane.waiting.front().credentials() != lane.appends.back().publishes.front().credentials())
+    return false;
+  if (lane.waiting_bytes >= std::min(overlap_bytes_min, append_bytes(lane))) return true;
+  if (lane.pause_runs) return false;
+  const Duration round_trip = caller_.round_trip(group);
+  if (round_trip < distant_round_trip) return false;
+  const Duration pause = lane.sent_at + round_trip / 4 - caller_.now();
+  if (pause > Duration::zero()) send_after(pause, group, lane);
+  return pause <= Duration::zero();
+}
+
+// If few appends may be in flight, they have to be larger to fill the window.
+std::size_t Appender::append_bytes(const Lane& lane) {
+  const std::size_t factor = lane.appends_max < appends_remembered_max ? 2 : 1;
+  return std::min(factor * lane.window.call_bytes(), append_bytes_max);
 }
 
 Appender::Append Appender::take_waiting(Lane& lane) {
@@ -64,34 +84,37 @@ Appender::Append Appender::take_waiting(Lane& lane) {
     lane.waiting.pop_front();
   } while (!lane.waiting.empty() &&
            lane.waiting.front().credentials() == append.publishes.front().credentials() &&
-           append.bytes + lane.waiting.front().bytes() <= append_bytes_max &&
+           append.bytes + lane.waiting.front().bytes() <= append_bytes(lane) &&
            append.publishes.size() < append_chunks_max);
   lane.waiting_bytes -= append.bytes;
   return append;
 }
 
-void Appender::transmit(const Id& group, Append& append, const Append* previous) {
+void Appender::transmit(const Id& group, Lane& lane, std::size_t index) {
+  Append& append = lane.appends[index];
   const wire::Publish& first = append.publishes.front().publish;
   Call call = make_call(Call::APPEND, first.name, first.proof);
   for (const Waiting& one : append.publishes)
     *call.add_chunks() = to_chunk(one.publish, one.labels);
   append.state = Append::State::sent;
   append.attempt = ++attempts_;
-  const bool overlapped = previous != nullptr;
-  const std::size_t counted_bytes = overlapped ? append.bytes : 0;
-  overlapped_bytes_ += counted_bytes;
-  OnAnswer done = [this, group, attempt = append.attempt, overlapped, counted_bytes,
-                   started = caller_.now()](Answer&& answer) {
-    overlapped_bytes_ -= counted_bytes;
-    answered(group, attempt, overlapped, caller_.now() - started, answer);
+  lane.sent_at = caller_.now();
+  append.start = lane.window.start(lane.sent_at);
+  const bool overlapped = index != 0;
+  if (overlapped) caller_.budget().take(append.bytes);
+  OnAnswer done = [this, group, attempt = append.attempt, overlapped,
+                   bytes = append.bytes](Answer&& answer) {
+    if (overlapped) caller_.budget().give_back(bytes);
+    answered(group, attempt, overlapped, answer);
   };
   if (!overlapped) return caller_.call(std::move(call), std::move(done));
   append.overlapped = true;
-  call.set_after(wire::first_id(previous->publishes.front().publish).sequence);
+  call.set_after(wire::first_id(lane.appends[index - 1].publishes.front().publish).sequence);
+  call.set_unanswered(static_cast<std::uint32_t>(index));
   caller_.call_once(std::move(call), std::move(done));
 }
 
-void Appender::answered(const Id& group, std::uint64_t attempt, bool overlapped, Duration took,
+void Appender::answered(const Id& group, std::uint64_t attempt, bool overlapped,
                         const Answer& answer) {
   const auto found = lanes_.find(group);
   if (found == lanes_.end()) return;
@@ -99,8 +122,12 @@ void Appender::answered(const Id& group, std::uint64_t attempt, bool overlapped,
   const auto append = std::ranges::find(lane.appends, attempt, &Append::attempt);
   if (append == lane.appends.end()) return;
   const errc error = error_of(answer);
-  const bool grows = error == errc{} && took <= quick_answer_max;
-  lane.window = grows ? std::min(lane.window + 1, appends_in_flight_max) : 1;
+  lane.appends_max = 1;
+  if (error == errc{}) {
+    lane.appends_max =
+        answer.windows() && !lane.has_ids ? appends_remembered_max : appends_in_flight_max;
+    lane.window.completed(append->start, append->bytes, caller_.round_trip(group), caller_.now());
+  }
   if (error != errc{} && !overlapped) return fail(group, lane, error_code_of(answer));
   append->state = error == errc{} ? Append::State::stored : Append::State::failed;
   if (error == errc{}) note_positions(*append, answer);
@@ -159,6 +186,9 @@ void Appender::fail(const Id& group, Lane& lane, boost::system::error_code error
   // The log cannot have stored a later append without the oldest one.
   if (error == errc::no_storage && lane.appends.front().overlapped)
     error = explained(errc::timed_out, error_cause(error));
+  // A gateway of 8ee1399 or ae117b8c that has taken the log over may have dropped its receipt.
+  if (error == errc::conflict && lane.appends.size() > appends_in_flight_max)
+    error = errc::timed_out;
   const auto credentials = lane.appends.front().publishes.front().credentials();
   std::vector<Waiting> failed;
   for (Append& append : std::exchange(lane.appends, {}))

@@ -1,7 +1,7 @@
 // Appends this node's publishes to their logs, in order. Scribe bounds what waits here.
 //
-// An append carries everything that was waiting. Normally one per group is in flight, but a fast
-// publisher overlaps several so that the disk does not idle. Each of those names its predecessor,
+// An append carries what was waiting. A fast or distant publisher overlaps several, up to its
+// TransferWindow, so that neither the disk nor the link idles. Each of those names its predecessor,
 // and the log refuses it out of turn. Only the oldest append is retried; if an overlapped one
 // fails, it is sent again once it is the oldest, and so are all behind it (go-back-N).
 #pragma once
@@ -10,6 +10,7 @@
 #include <map>
 
 #include "overlay/durable/log_caller.hpp"
+#include "overlay/durable/transfer_window.hpp"
 #include "overlay/scribe/common/events.hpp"
 
 namespace canopy::durable {
@@ -46,21 +47,28 @@ class Appender {
     std::uint64_t attempt = 0;                 // answers to earlier ones are ignored
     bool overlapped = false;                   // in any attempt, which may therefore have stored it
     std::vector<scribe::StoredRun> runs = {};  // of all publishes; none spans two
+    TransferWindow::Start start = {};
   };
   struct Lane {
     std::deque<Append> appends;
     std::deque<Waiting> waiting;
     std::size_t waiting_bytes = 0;
-    std::size_t window = 1;  // of appends; it grows only while answers are quick
+    TransferWindow window{std::size_t{4} << 20};
+    std::size_t appends_max = 1;  // in flight; more only after a success
+    bool has_ids = false;         // of single messages, which can make the log's receipts large
     bool send_due = false;
+    bool pause_runs = false;
+    MonoTime sent_at;
     MonoTime used;
   };
 
   void send(const Id& group, Lane& lane);
+  void send_after(Duration delay, const Id& group, Lane& lane);
+  bool may_overlap(const Id& group, Lane& lane);
+  static std::size_t append_bytes(const Lane& lane);
   static Append take_waiting(Lane& lane);
-  void transmit(const Id& group, Append& append, const Append* previous);
-  void answered(const Id& group, std::uint64_t attempt, bool overlapped, Duration took,
-                const Answer& answer);
+  void transmit(const Id& group, Lane& lane, std::size_t index);
+  void answered(const Id& group, std::uint64_t attempt, bool overlapped, const Answer& answer);
   static void note_positions(Append& append, const Answer& answer);
   void finish_stored(const Id& group, Lane& lane);
   void fail(const Id& group, Lane& lane, boost::system::error_code error);
@@ -69,7 +77,6 @@ class Appender {
   LogCaller& caller_;
   std::map<Id, Lane> lanes_;
   std::uint64_t attempts_ = 0;
-  std::size_t overlapped_bytes_ = 0;  // in flight, of all groups
   bool expiring_ = false;
 };
 

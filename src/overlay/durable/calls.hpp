@@ -28,6 +28,8 @@ wire::MessageId first_id(const Chunk& chunk);
 
 // A log remembers this many appends of each publisher, in order to recognise retries.
 constexpr std::size_t appends_in_flight_max = 8;
+// On request it remembers up to this many, unless its gateway is of 8ee1399 or ae117b8c.
+constexpr std::size_t appends_remembered_max = 32;
 
 // A log's epochs derive from the time (see epochs.hpp). Those of ordered groups are larger.
 constexpr std::uint64_t epoch_min = std::uint64_t{1} << 30;

@@ -62,6 +62,16 @@ void Client::call_once(Call call, OnAnswer done) {
   transport_.call(home->second, std::move(call), attempt_timeout, std::move(done));
 }
 
+PeerRef Client::gateway_of(const Id& group) const {
+  const auto home = homes_.find(group);
+  return home == homes_.end() ? PeerRef{} : host_.env.peers().intern(home->second);
+}
+
+Duration Client::round_trip(const Id& group) {
+  const PeerRef gateway = gateway_of(group);
+  return gateway ? host_.env.link_status(gateway).round_trip : Duration::zero();
+}
+
 void Client::commit(const Call& request, OnAnswer done) {
   call(request, [this, request, done = std::move(done)](Answer&& refusal) {
     if (error_of(refusal) != errc::bad_position) return done(std::move(refusal));

@@ -18,8 +18,13 @@ class Client final : public LogCaller {
 
   void call(Call call, OnAnswer done) override;
   void call_once(Call call, OnAnswer done) override;
+  Duration round_trip(const Id& group) override;
+  Quota& budget() override { return budget_; }
   MonoTime now() const override { return host_.env.now(); }
   void after(Duration delay, Host::Task task) override { host_.after(delay, std::move(task)); }
+
+  // The gateway that is known to serve the log, if any.
+  PeerRef gateway_of(const Id& group) const;
 
   // Makes a COMMIT or FORGET call. A gateway of an earlier version accepts only the log's original
   // epoch.
@@ -73,6 +78,7 @@ class Client final : public LogCaller {
   Host& host_;
   Transport& transport_;
   Finder finder_;
+  Quota budget_{SIZE_MAX, host_.scribe.config().window_budget};
   std::map<Id, PeerDescriptor> homes_;
   std::set<Id> gateways_used_;  // the peers that `homes_` may name
 };

@@ -28,6 +28,12 @@ void Definitions::refresh(const Id& group, Known known) {
   if (entry.this_fetch.empty()) fetch(group);
 }
 
+void Definitions::await(const Id& group, Known known) {
+  std::vector<Known>& waiting = entries_[group].this_fetch;
+  if (waiting.empty()) return refresh(group, std::move(known));
+  waiting.push_back(std::move(known));
+}
+
 void Definitions::fetch(const Id& group) {
   Entry& entry = entries_.at(group);
   entry.this_fetch.swap(entry.next_fetch);

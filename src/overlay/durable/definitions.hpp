@@ -30,6 +30,8 @@ class Definitions {
   const wire::GroupState* recent(const Id& group);
   // Completes with a definition that was fetched after this call.
   void refresh(const Id& group, Known known);
+  // The same, but a fetch that is under way will do. Its callers complete in their order.
+  void await(const Id& group, Known known);
 
  private:
   struct Entry {

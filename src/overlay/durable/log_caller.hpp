@@ -1,6 +1,8 @@
-// What the appender needs to reach a log. No completion or task runs within the call.
+// What a transfer needs to reach a log. No completion or task runs within the call.
 #pragma once
 
+#include "base/id.hpp"
+#include "base/quota.hpp"
 #include "base/time.hpp"
 #include "overlay/wire/durable_messages.hpp"
 
@@ -15,6 +17,11 @@ class LogCaller {
   // Makes one attempt, at the gateway that is known to serve the log. After any error, the call may
   // or may not have had an effect.
   virtual void call_once(Call call, OnAnswer done) = 0;
+
+  // Of the link to the log's gateway; zero if that is unknown or this node.
+  virtual Duration round_trip(const Id& group) = 0;
+  // Shared by the windows of all transfers. One call of each transfer needs no room in it.
+  virtual Quota& budget() = 0;
 
   virtual MonoTime now() const = 0;
   virtual void after(Duration delay, std::function<void()> task) = 0;

@@ -24,13 +24,19 @@ void ReadProgress::on_multicast(const StreamPosition& last, bool used) {
 void ReadProgress::tick() {
   if (std::exchange(heard_, false)) return;
   live_ = false;
-  poll();
+  check_due_ = true;
+}
+
+std::uint64_t ReadProgress::last_wanted() const {
+  if (!live_ && !stalled_) return head_.last();
+  return std::min(std::max(dropped_, dropped_earlier_), head_.last());
 }
 
 bool ReadProgress::begin_fetch() {
-  const std::uint64_t stored = live_ || stalled_ ? 0 : head_.last();
-  if (!std::exchange(poll_, false) && next_ > std::max({dropped_, dropped_earlier_, stored}))
-    return false;
+  const bool needed =
+      std::exchange(poll_, false) || next_ <= std::max({dropped_, dropped_earlier_, last_wanted()});
+  if (!std::exchange(check_due_, false) && !needed) return false;
+  checking_ = !needed && next_ > head_.last();
   dropped_earlier_ = std::max(dropped_earlier_, std::exchange(dropped_, 0));
   length_at_fetch_ = known_length();
   return true;
@@ -46,6 +52,7 @@ std::uint64_t ReadProgress::on_fetched(const Head& head, bool has_messages) {
   const std::uint64_t lost = went_back ? known_length() - kept : 0;
   head_ = head;
   if (went_back || head.last() >= known_.sequence) known_ = position_in(head, head.last());
+  live_ |= checking_ && dropped_ == 0;
   if (went_back) {
     next_ = std::min(next_, kept + 1);
     live_ = false;

@@ -26,8 +26,13 @@ class ReadProgress {
   // Asks for one fetch, whatever the multicasts show.
   void poll() { poll_ = true; }
 
+  // The last position that is known to be in the log and is not expected as a multicast.
+  std::uint64_t last_wanted() const;
   // Returns true if the owner must now fetch from next().
   bool begin_fetch();
+  // Whether that fetch only checks an idle log, and should be small. If a stream has just begun,
+  // its multicasts get until the next tick. Otherwise every subscriber would fetch it as well.
+  bool is_checking() const { return checking_; }
   // Takes the head of a fetch's answer, and returns how many known messages the log has lost. If
   // there are any, next() is within the surviving history, and the answer's messages do not apply.
   std::uint64_t on_fetched(const Head& head, bool has_messages);
@@ -45,6 +50,8 @@ class ReadProgress {
   bool heard_ = false;                 // a multicast has been used since the last tick
   bool stalled_ = false;               // the last fetch brought nothing although the log is ahead
   bool poll_ = false;
+  bool check_due_ = false;
+  bool checking_ = false;
 };
 
 }  // namespace canopy::durable

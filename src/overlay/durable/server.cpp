@@ -97,6 +97,17 @@ void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done
   const bool frequent = kind == Call::APPEND || kind == Call::READ || kind == Call::COMMIT;
   const wire::GroupState* cached = frequent ? definitions_.recent(group) : nullptr;
   if (cached && is_allowed(*request, *cached)) return execute(*request, *cached);
+  if (cached || kind != Call::APPEND || request->call.after() == 0) return check_afresh(request);
+  // If this append waited for a further fetch, later ones would find the cache and overtake it.
+  definitions_.await(group, [this, request](errc error, const wire::GroupState& state) {
+    if (error != errc{} || !is_allowed(*request, state)) return check_afresh(request);
+    execute(*request, state);
+  });
+}
+
+void Server::check_afresh(const std::shared_ptr<Request>& request) {
+  const Id group = group_of(request->call);
+  const Call::Kind kind = request->call.kind();
   definitions_.refresh(group, [this, request, kind](errc error, const wire::GroupState& state) {
     if (error != errc{} || kind == Call::PROBE) return request->done(failure(error));
     if (!is_allowed(*request, state)) return request->done(failure(errc::denied));

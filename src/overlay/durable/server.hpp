@@ -32,6 +32,7 @@ class Server {
   void join();
   void store(const Id& group, const Call& call, const OnAnswer& done);
   void create(const std::shared_ptr<Request>& request);
+  void check_afresh(const std::shared_ptr<Request>& request);
   bool is_allowed(const Request& request, const wire::GroupState& state);
   void execute(Request& request, const wire::GroupState& state);
   void maintain_next();

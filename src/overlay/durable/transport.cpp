@@ -2,29 +2,39 @@
 
 #include <utility>
 
+#include "overlay/durable/calls.hpp"
+
 namespace canopy::durable {
 
 namespace {
 constexpr Duration transfer_time_max = std::chrono::seconds(30);
 constexpr Duration transfer_extension = std::chrono::seconds(1);
 constexpr Duration transfer_pause_max = std::chrono::milliseconds(300);
+constexpr int round_trips_allowed = 4;
+
+// A transfer has its own lane on the link, so that its window delays neither other calls nor the
+// group's multicasts.
+Id link_lane_of(const Call& call) {
+  return call.kind() == Call::APPEND || call.kind() == Call::READ ? Id{} - group_of(call) : Id{};
+}
 }  // namespace
 
 void Transport::call(const PeerDescriptor& to, Call call, Duration timeout, OnAnswer done) {
+  const Id lane = link_lane_of(call);
   Frame frame;
   frame.set_id(++last_id_);
   *frame.mutable_call() = std::move(call);
   pending_[last_id_] = {to, host_.env.now(), host_.env.now() + timeout, std::move(done)};
-  send(to, std::move(frame));
+  send(to, lane, std::move(frame));
   watch_deadlines();
 }
 
-void Transport::send(const PeerDescriptor& to, Frame&& frame) {
+void Transport::send(const PeerDescriptor& to, const Id& lane, Frame&& frame) {
   if (to.id == host_.env.peers().id(host_.self)) {
     host_.after({},
                 [this, to, frame = std::move(frame)]() mutable { handle(to, std::move(frame)); });
   } else if (!host_.is_stopping()) {
-    host_.env.send(host_.env.peers().intern(to), wire::GatewayData{to_buffer(frame), true});
+    host_.env.send(host_.env.peers().intern(to), wire::GatewayData{to_buffer(frame), true, lane});
   }
 }
 
@@ -36,11 +46,12 @@ void Transport::receive(PeerRef from, const Buffer& bytes) {
 void Transport::handle(const PeerDescriptor& from, Frame&& frame) {
   const std::uint64_t id = frame.id();
   if (frame.has_call()) {
-    return serve_(from, std::move(*frame.mutable_call()), [this, from, id](Answer&& answer) {
+    const Id lane = link_lane_of(frame.call());
+    return serve_(from, std::move(*frame.mutable_call()), [this, from, id, lane](Answer&& answer) {
       Frame reply;
       reply.set_id(id);
       *reply.mutable_answer() = std::move(answer);
-      send(from, std::move(reply));
+      send(from, lane, std::move(reply));
     });
   }
   const auto found = pending_.find(id);
@@ -51,6 +62,13 @@ void Transport::handle(const PeerDescriptor& from, Frame&& frame) {
 void Transport::give_up(const PeerDescriptor& gateway) {
   for (auto& [id, pending] : pending_)
     pending.given_up |= is_same_process(pending.gateway, gateway);
+}
+
+// The round trip is looked up late, because the call itself may have opened the link.
+bool Transport::is_due(const Pending& pending, MonoTime now) const {
+  if (now < pending.deadline) return false;
+  const PeerRef peer = host_.env.peers().intern(pending.gateway);
+  return now >= pending.deadline + round_trips_allowed * host_.env.link_status(peer).round_trip;
 }
 
 // A large call or answer may need more than its timeout on the link. A retry would queue behind it.
@@ -71,7 +89,7 @@ void Transport::watch_deadlines() {
     const MonoTime now = host_.is_stopping() ? never : host_.env.now();
     std::vector<std::uint64_t> overdue;
     for (auto& [id, pending] : pending_) {
-      if (pending.deadline > now && !pending.given_up) continue;
+      if (!pending.given_up && !is_due(pending, now)) continue;
       if (!pending.given_up && is_transferring(pending)) {
         pending.deadline = now + transfer_extension;
       } else {

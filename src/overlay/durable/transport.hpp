@@ -19,7 +19,7 @@ class Transport {
   Transport(Host& host, Serve serve) : host_(host), serve_(std::move(serve)) {}
 
   // Completes once, never within the call, and with errc::timed_out if no answer comes. The timeout
-  // is extended while a slow link to the gateway is moving data.
+  // grows by four round trips, and is extended while a slow link to the gateway is moving data.
   void call(const PeerDescriptor& to, Call call, Duration timeout, OnAnswer done);
   void receive(PeerRef from, const Buffer& bytes);
   // Lets the calls to this process time out within 100 ms.
@@ -35,8 +35,9 @@ class Transport {
     bool given_up = false;
   };
 
-  void send(const PeerDescriptor& to, Frame&& frame);
+  void send(const PeerDescriptor& to, const Id& lane, Frame&& frame);
   void handle(const PeerDescriptor& from, Frame&& frame);
+  bool is_due(const Pending& pending, MonoTime now) const;
   bool is_transferring(Pending& pending);
   void watch_deadlines();
 

@@ -57,6 +57,7 @@ struct Routed {
 struct GatewayData {
   Buffer body = {};
   bool durable = false;  // the body is a Frame of durable.proto, to or from any peer
+  Id key = {};           // its lane on the link; not transmitted
 };
 
 // Between peers with feature::interest_table.

@@ -6,6 +6,7 @@
 #include "io/clock.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/client.hpp"
+#include "overlay/durable/read_ahead.hpp"
 #include "overlay/durable/read_progress.hpp"
 #include "overlay/node/convert/access_text.hpp"
 #include "overlay/node/convert/values.hpp"
@@ -14,6 +15,10 @@
 #include "overlay/wire/named_batch.hpp"
 
 namespace canopy::node {
+
+namespace {
+constexpr std::uint32_t idle_check_bytes = 16U << 10;
+}  // namespace
 
 bool LogReader::is_needed(durable::Client& client, const Id& group, const JoinOptions& options) {
   const scribe::Scribe& scribe = client.host().scribe;
@@ -100,6 +105,11 @@ void LogReader::on_opened(const durable::Answer& answer) {
   const auto after = std::exchange(options_.resume_after, std::nullopt);
   const std::uint64_t next = after ? resume(answer, *after) : answer.position();
   progress_ = std::make_unique<durable::ReadProgress>(head, next);
+  ahead_ = std::make_shared<durable::ReadAhead>(
+      client_, durable::make_call(durable::Call::READ, name_, proof_), [weak = weak_from_this()] {
+        if (const auto self = weak.lock()) self->on_drained();
+      });
+  ahead_->resume(answer);
   subscription_->set_has_subjects(answer.has_subjects());
   if (options_.until_end) end_ = head.last();
   if (multicast_while_opening_) progress_->poll();
@@ -148,16 +158,25 @@ void LogReader::on_multicast(const wire::Multicast& multicast, Message run) {
 bool LogReader::at_end() const { return end_ && progress_->next() > *end_; }
 
 void LogReader::read() {
+  while (progress_ && !reading_ && page_.empty() && !at_end()) {
+    const auto page = ahead_->take(progress_->next());
+    if (!page) break;
+    if (!add_page(*page)) return fail(errc::protocol);
+    while (!page_.empty() && deliver(page_.front())) page_.pop_front();
+  }
   if (at_end()) {
     const StreamPosition last = durable::position_in(progress_->head(), progress_->next() - 1);
     if (subscription_->detach({}, last)) ended_();
     return;
   }
-  if (!progress_ || reading_ || !page_.empty() || !progress_->begin_fetch()) return;
+  if (!progress_ || reading_ || !page_.empty()) return;
+  const std::uint64_t last = std::min(progress_->last_wanted(), end_.value_or(UINT64_MAX));
+  if (ahead_->fetch(progress_->next(), last, last_time_) || !progress_->begin_fetch()) return;
   reading_ = true;
   durable::Call call = durable::make_call(durable::Call::READ, name_, proof_);
   call.set_position(progress_->next());
   call.set_time(last_time_);
+  if (progress_->is_checking()) call.set_page_bytes(idle_check_bytes);
   ask(std::move(call), &LogReader::on_page);
 }
 
@@ -166,7 +185,9 @@ void LogReader::on_page(const durable::Answer& answer) {
   const durable::Head& head = answer.head();
   if (head.life() != progress_->head().life())
     return fail(explained(errc::no_such_group, ErrorCause::deleted));
+  ahead_->resume(answer);
   if (const std::uint64_t lost = progress_->on_fetched(head, !answer.chunks().empty())) {
+    ahead_->clear();
     marked_last_ = 0;
     if (end_) end_ = head.last();
     subscription_->push(Lost{lost, true, LossCause::restored},
@@ -181,10 +202,14 @@ void LogReader::on_page(const durable::Answer& answer) {
     progress_->advance_to(expired + 1);
     if (at_end()) return read();
   }
-  std::uint64_t end = progress_->next();
-  for (const std::string& bytes : answer.chunks())
-    if (!add_chunk(bytes, end)) return fail(errc::protocol);
+  if (!add_page(answer)) return fail(errc::protocol);
   on_drained();
+}
+
+bool LogReader::add_page(const durable::Answer& answer) {
+  std::uint64_t end = progress_->next();
+  return std::ranges::all_of(answer.chunks(),
+                             [&](const std::string& bytes) { return add_chunk(bytes, end); });
 }
 
 bool LogReader::skips(std::string_view name) const {
@@ -290,6 +315,7 @@ void LogReader::tick() {
     subscription_->skip_to(durable::position_in(progress_->head(), progress_->next() - 1));
   }
   progress_->tick();
+  ahead_->tick();
   read();
   tick_later();
 }

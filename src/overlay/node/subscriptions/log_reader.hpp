@@ -1,8 +1,9 @@
 // Feeds one subscription of a durable group with consecutive positions.
 //
 // A multicast is used only if it is the next message and the queue has room. Everything else is
-// read from the log, one page at a time, so a slow subscriber costs no memory and never delays
-// publishers. durable::ReadProgress decides when to read. On the overlay's thread.
+// read from the log, so a slow subscriber costs little memory and never delays publishers.
+// durable::ReadProgress decides when to read, and durable::ReadAhead keeps pages in flight. On the
+// overlay's thread.
 #pragma once
 
 #include <deque>
@@ -15,6 +16,7 @@ class Answer;
 class Call;
 class Chunk;
 class Client;
+class ReadAhead;
 class ReadProgress;
 }  // namespace canopy::durable
 
@@ -54,6 +56,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   std::uint64_t resume(const durable::Answer& answer, const StreamPosition& after);
   void read();
   void on_page(const durable::Answer& answer);
+  bool add_page(const durable::Answer& answer);
   bool add_chunk(const std::string& bytes, std::uint64_t& end);
   void add_named(Message first, const durable::Chunk& chunk);
   bool skips(std::string_view name) const;
@@ -72,6 +75,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   const std::function<void()> ended_;
   std::shared_ptr<Operation<Subscription>> join_;
   std::unique_ptr<durable::ReadProgress> progress_;  // null until the log is open
+  std::shared_ptr<durable::ReadAhead> ahead_;        // likewise
   std::uint64_t marked_last_ = 0;                    // the position that JoinOptions::last asks for
   std::optional<std::uint64_t> end_;                 // with JoinOptions::until_end
   std::deque<Run> page_;

@@ -1,0 +1,71 @@
+// Fetches a known part of a log for one reader, with a window of pages in flight.
+//
+// Each call asks for the chunks that end within a range of positions, so no chunk is sent twice and
+// the gateway keeps no state. Ranges are sized by the recent messages. If one turns out to exceed
+// a page, its rest is asked for first. Nothing is retried: after any irregularity the reader makes
+// an ordinary read, which handles failover, restores and retention.
+//
+// Owned by a shared_ptr. No I/O.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "overlay/durable/log_caller.hpp"
+#include "overlay/durable/transfer_window.hpp"
+
+namespace canopy::durable {
+
+class ReadAhead : public std::enable_shared_from_this<ReadAhead> {
+ public:
+  // `read` is a READ call without a position. `on_answer` is called when take() may have news.
+  ReadAhead(LogCaller& caller, Call read, std::function<void()> on_answer);
+  ~ReadAhead() { clear(); }
+  ReadAhead(const ReadAhead&) = delete;
+  ReadAhead& operator=(const ReadAhead&) = delete;
+
+  // Takes note of a successful OPEN or ordinary READ. Nothing is fetched before the first one,
+  // after an irregularity, or from a gateway of 8ee1399 or ae117b8c.
+  void resume(const Answer& answer);
+  // Fetches from `next` towards `last`, which the log must have. `time` is Call::time. Returns
+  // whether the page at `next` is here or under way.
+  bool fetch(std::uint64_t next, std::uint64_t last, std::uint64_t time);
+  // The page at `next`, if it has arrived. It may be empty.
+  std::optional<Answer> take(std::uint64_t next);
+  void clear();
+  // Call it once a second. A reader that has stopped returns its share of the budget.
+  void tick();
+
+ private:
+  struct Range {
+    std::uint64_t end = 0;
+    std::uint64_t call = 0;
+    std::size_t bytes = 0;  // an estimate until the page has arrived
+    TransferWindow::Start start = {};
+    std::optional<Answer> page = {};
+  };
+  using Ranges = std::map<std::uint64_t, Range>;  // by first position
+
+  std::size_t page_bytes() const;
+  Ranges::iterator request(std::uint64_t first, std::uint64_t end_max);
+  void answered(std::uint64_t first, std::uint64_t call, Answer&& answer);
+  bool is_usable(const Range& range, std::uint64_t next) const;
+  void skip_to(std::uint64_t next);
+  void erase(Ranges::iterator range);
+
+  LogCaller& caller_;
+  Call read_;
+  const Id group_;
+  const std::function<void()> on_answer_;
+  Head head_;  // pages must be of its history
+  bool enabled_ = false;
+  Ranges ranges_;
+  std::uint64_t from_ = 0;  // the chunks that end before this position have been taken
+  TransferWindow window_{TransferWindow::bytes_min};
+  double recent_bytes_ = 0;
+  double recent_messages_ = 0;
+  std::uint64_t calls_ = 0;
+  int stopped_ticks_ = 0;
+};
+
+}  // namespace canopy::durable
