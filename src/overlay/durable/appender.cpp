@@ -16,6 +16,11 @@ constexpr std::size_t append_chunks_max = 1024;
 constexpr std::size_t overlap_bytes_min = std::size_t{256} << 10;
 // From this round trip on, it waits for at most a quarter of one.
 constexpr Duration distant_round_trip = std::chrono::milliseconds(8);
+// A lane that sends this much within the period asks the gateway to keep its messages for the
+// multicast. For a quieter one, the further hop would cost more time than the second copy.
+constexpr std::size_t busy_bytes_min = std::size_t{16} << 10;
+constexpr Duration busy_period = std::chrono::milliseconds(250);
+constexpr Duration busy_memory = std::chrono::seconds(2);
 constexpr Duration lane_idle_max = std::chrono::minutes(1);
 }  // namespace
 
@@ -90,6 +95,16 @@ Appender::Append Appender::take_waiting(Lane& lane) {
   return append;
 }
 
+bool Appender::is_busy(Lane& lane, std::size_t bytes_sent) {
+  if (lane.sent_at >= lane.counted_from + busy_period) {
+    lane.counted_from = lane.sent_at;
+    lane.counted_bytes = 0;
+  }
+  lane.counted_bytes += bytes_sent;
+  if (lane.counted_bytes >= busy_bytes_min) lane.busy_until = lane.sent_at + busy_memory;
+  return lane.sent_at < lane.busy_until;
+}
+
 void Appender::transmit(const Id& group, Lane& lane, std::size_t index) {
   Append& append = lane.appends[index];
   const wire::Publish& first = append.publishes.front().publish;
@@ -100,6 +115,7 @@ void Appender::transmit(const Id& group, Lane& lane, std::size_t index) {
   append.attempt = ++attempts_;
   lane.sent_at = caller_.now();
   append.start = lane.window.start(lane.sent_at);
+  if (is_busy(lane, append.bytes)) call.set_keep(caller_.keep_for(group));
   const bool overlapped = index != 0;
   if (overlapped) caller_.budget().take(append.bytes);
   OnAnswer done = [this, group, attempt = append.attempt, overlapped,
@@ -152,7 +168,7 @@ void Appender::note_positions(Append& append, const Answer& answer) {
                                            : std::exchange(next_position, next_position + count);
       const std::uint64_t epoch = position_in(answer.head(), first).epoch;
       while (repeated && position_in(answer.head(), first + count - 1).epoch != epoch) count /= 2;
-      append.runs.push_back({count, {epoch, first + count - 1}, repeated});
+      append.runs.push_back({count, {epoch, first + count - 1}, repeated, answer.holder()});
       index += count;
     }
   }

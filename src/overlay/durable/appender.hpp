@@ -59,6 +59,9 @@ class Appender {
     bool send_due = false;
     bool pause_runs = false;
     MonoTime sent_at;
+    MonoTime counted_from;
+    std::size_t counted_bytes = 0;
+    MonoTime busy_until;
     MonoTime used;
   };
 
@@ -66,6 +69,7 @@ class Appender {
   void send_after(Duration delay, const Id& group, Lane& lane);
   bool may_overlap(const Id& group, Lane& lane);
   static std::size_t append_bytes(const Lane& lane);
+  static bool is_busy(Lane& lane, std::size_t bytes_sent);
   static Append take_waiting(Lane& lane);
   void transmit(const Id& group, Lane& lane, std::size_t index);
   void answered(const Id& group, std::uint64_t attempt, bool overlapped, const Answer& answer);

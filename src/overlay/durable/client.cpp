@@ -72,6 +72,11 @@ Duration Client::round_trip(const Id& group) {
   return gateway ? host_.env.link_status(gateway).round_trip : Duration::zero();
 }
 
+Call::Keep Client::keep_for(const Id& group) {
+  const auto place = host_.scribe.view(group);
+  return place && place->root ? Call::IF_IN_TREE : Call::YES;
+}
+
 void Client::commit(const Call& request, OnAnswer done) {
   call(request, [this, request, done = std::move(done)](Answer&& refusal) {
     if (error_of(refusal) != errc::bad_position) return done(std::move(refusal));

@@ -19,6 +19,7 @@ class Client final : public LogCaller {
   void call(Call call, OnAnswer done) override;
   void call_once(Call call, OnAnswer done) override;
   Duration round_trip(const Id& group) override;
+  Call::Keep keep_for(const Id& group) override;
   Quota& budget() override { return budget_; }
   MonoTime now() const override { return host_.env.now(); }
   void after(Duration delay, Host::Task task) override { host_.after(delay, std::move(task)); }

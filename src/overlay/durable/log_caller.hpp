@@ -20,6 +20,8 @@ class LogCaller {
 
   // Of the link to the log's gateway; zero if that is unknown or this node.
   virtual Duration round_trip(const Id& group) = 0;
+  // What a busy publisher asks of the gateway.
+  virtual Call::Keep keep_for(const Id& /*group*/) { return Call::YES; }
   // Shared by the windows of all transfers. One call of each transfer needs no room in it.
   virtual Quota& budget() = 0;
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/boot_mark.hpp"
 #include "base/text.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/wire/state_codec.hpp"
@@ -149,6 +150,7 @@ bool Server::is_allowed(const Request& request, const wire::GroupState& state) {
 
 void Server::execute(Request& request, const wire::GroupState& state) {
   request.call.set_life(state.life);
+  if (should_keep(request, state.group)) return append_and_keep(request, state.group);
   if (state.subjects.empty() ||
       (request.call.kind() != Call::DESCRIBE && request.call.kind() != Call::OPEN))
     return store(state.group, request.call, request.done);
@@ -157,6 +159,38 @@ void Server::execute(Request& request, const wire::GroupState& state) {
           if (answer.error() == 0) parse(subjects.view(), *answer.mutable_subjects());
           done(std::move(answer));
         });
+}
+
+// Within one machine, a second copy from the publisher costs no more than one from here.
+bool Server::should_keep(const Request& request, const Id& group) const {
+  const Call& call = request.call;
+  if (call.kind() != Call::APPEND || call.keep() == Call::NO) return false;
+  const PeerRef publisher = host_.env.peers().intern(request.from);
+  const bool remote =
+      host_.scribe.config().relay == RelayPolicy::always || host_.env.link_status(publisher).remote;
+  const auto is_own = [&](const Chunk& chunk) {
+    return first_id(chunk).publisher == request.from.id;
+  };
+  return remote && publisher != host_.self && std::ranges::all_of(call.chunks(), is_own) &&
+         (call.keep() == Call::YES || host_.scribe.view(group));
+}
+
+// Repeated messages are not multicast, so nothing would release them.
+void Server::append_and_keep(Request& request, const Id& group) {
+  const auto call = std::make_shared<const Call>(std::move(request.call));
+  store(group, *call, [this, group, call, done = request.done](Answer&& answer) {
+    const auto keep = [&](const Chunk& chunk) {
+      wire::MessageId last = first_id(chunk);
+      last.sequence += chunk.count() - 1;
+      return host_.scribe.keep_body(group, last, Buffer::copy_of(chunk.batch()), chunk.count());
+    };
+    if (answer.error() == 0 && answer.repeats().empty() && !host_.is_stopping() &&
+        std::ranges::all_of(call->chunks(), keep)) {
+      const PeerDescriptor& self = host_.env.peers()[host_.self];
+      answer.set_holder(boot_mark(self.id, self.incarnation));
+    }
+    done(std::move(answer));
+  });
 }
 
 void Server::maintain(const Id& group) {

@@ -35,6 +35,8 @@ class Server {
   void check_afresh(const std::shared_ptr<Request>& request);
   bool is_allowed(const Request& request, const wire::GroupState& state);
   void execute(Request& request, const wire::GroupState& state);
+  bool should_keep(const Request& request, const Id& group) const;
+  void append_and_keep(Request& request, const Id& group);
   void maintain_next();
 
   Host& host_;

@@ -322,6 +322,8 @@ void Overlay::lost(const Id& group, std::uint64_t count, LossCause cause) {
   interest_.on_lost(group, cause);
 }
 
+PeerRef Overlay::log_gateway(const Id& group) { return durable_->client.gateway_of(group); }
+
 bool Overlay::stores(const Id& group) { return durable_->appender.knows(group); }
 
 bool Overlay::store(const wire::Publish& publish, wire::LogLabels&& labels, const Stored& done) {

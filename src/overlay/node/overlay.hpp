@@ -157,6 +157,7 @@ class Overlay final : private wire::Env,
   void interest_data(PeerRef from, const wire::InterestData& data) override {
     interest_.on_data(from, data);
   }
+  PeerRef log_gateway(const Id& group) override;
   bool stores(const Id& group) override;
   bool store(const wire::Publish& publish, wire::LogLabels&& labels, const Stored& done) override;
   void child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) override;

@@ -334,6 +334,14 @@ void Scribe::resume_publishing(const Id& group) {
   parts_->core.wake_at(parts_->core.now());
 }
 
+bool Scribe::keep_body(const Id& group, const wire::MessageId& last, Buffer body,
+                       std::uint32_t count) {
+  KeptBodies& kept = parts_->table.kept;
+  if (!kept.keep(group, last, {std::move(body), count}, parts_->core.now())) return false;
+  parts_->core.wake_at(kept.next_deadline());
+  return true;
+}
+
 wire::MessageId Scribe::anycast(const wire::GroupName& name, Buffer body, AnycastCompletion done,
                                 const AnycastTerms& terms) {
   const wire::MessageId id = parts_->anycasts.start(name, std::move(body), terms, std::move(done));
@@ -464,6 +472,11 @@ std::size_t Scribe::groups_left_behind() const {
 // --- Input from the host ---
 
 void Scribe::receive(PeerRef from, wire::Message message) {
+  // Without its body, a multicast is lost like any other, and subscribers read it from the log.
+  auto* multicast = std::get_if<wire::Multicast>(&message);
+  if (multicast && multicast->omitted != 0 &&
+      (multicast->omitted > multicast->sequence || !parts_->table.kept.restore(*multicast)))
+    return;
   if (!parts_->plans.receive(from, message)) parts_->handle(from, message);
   flush();
 }
@@ -480,6 +493,7 @@ void Scribe::tick() {
   parts.tree.tick();
   parts.counts.tick();
   parts.last.tick();
+  parts.table.kept.tick(parts.core.now());
   parts.roots.tick();
   parts.ordering.tick();
   parts.tracking.tick();
@@ -523,6 +537,7 @@ void Scribe::tick() {
                                parts.collapse.next_deadline(),
                                parts.counts.next_deadline(),
                                parts.last.next_deadline(),
+                               parts.table.kept.next_deadline(),
                                parts.departure_deadline}));
 }
 
@@ -865,6 +880,8 @@ void Scribe::Parts::on(PeerRef from, wire::Publish& message) {
   message.reply_within_ms = core.left_of(message.reply_within_ms);
   if (!dissemination.acceptable(message.body)) {
     ++core.counters.limits_met;
+  } else if (message.omitted != 0) {
+    if (!outlived(message, 0)) dissemination.pass_to_root(from, std::move(message));
   } else if (!outlived(message, 0)) {
     dissemination.on_direct_publish(from, message);
   }

@@ -75,6 +75,8 @@ class Scribe final : public pastry::Application {
   void break_chain(std::uint64_t chain);
   // Events::ready_to_publish would now agree.
   void resume_publishing(const Id& group);
+  // Makes this node the holder of a stored batch (state/kept_bodies.hpp), if it has room.
+  bool keep_body(const Id& group, const wire::MessageId& last, Buffer body, std::uint32_t count);
   // The first message's id; zero if it cannot be sent, which `done` is told.
   wire::MessageId anycast(const wire::GroupName& name, Buffer body, AnycastCompletion done,
                           const AnycastTerms& terms = {});

@@ -415,6 +415,8 @@ FIELDS_OF(Publish) {
   SCALARS(waits_for_credit, within_ms);
   OPTIONAL(proof);
   SCALARS(reply_within_ms, in_filters);
+  SCALARS(holder, omitted);
+  OPTIONAL(root);
   OPTIONAL(stored);
   codec.frame_body(value.body);
 }
@@ -444,6 +446,7 @@ FIELDS_OF(Multicast) {
   SCALAR_AS(reply_within_ms, asking.within_ms);
   OPTIONAL(stored);
   OPTIONAL(chunks);
+  SCALARS(omitted);
   if (codec.is_in_part()) return;  // the head of a Chunk has no body
   codec.expect_batch(value.count, std::min(value.id.sequence, value.sequence));
   codec.frame_body(value.body);

@@ -53,8 +53,8 @@ void walk(Cursor& cursor, T& value) {
 template <class Cursor, Is<Publish> T>
 void walk(Cursor& cursor, T& value) {
   auto& [group, name, id, origin, ack, after, body, within_ms, proof, reply_within_ms, count,
-         waits_for_credit, stored, in_filters] = value;
-  cursor.require(!proof && stored == Position{});
+         waits_for_credit, stored, in_filters, holder, omitted, root] = value;
+  cursor.require(!proof && stored == Position{} && holder == 0 && omitted == 0 && !root);
   cursor.part(3, name);
   cursor.part(4, id);
   cursor.peer(5, origin);
@@ -73,9 +73,9 @@ void walk(Cursor& cursor, T& value) {
 template <class Cursor, Is<Multicast> T>
 void walk(Cursor& cursor, T& value) {
   auto& [group, id, epoch, sequence, stripe, key, body, tracking, reign, asking, count,
-         after_congestion, stored, chunks, in_filters] = value;
+         after_congestion, stored, chunks, in_filters, omitted] = value;
   cursor.require(key.empty() && tracking.round == Position{} && !asking.asker &&
-                 stored == Position{} && !chunks);
+                 stored == Position{} && !chunks && omitted == 0);
   cursor.part(3, id);
   cursor.number(4, epoch);
   cursor.number(5, sequence);

@@ -177,6 +177,9 @@ struct Publish {
   bool waits_for_credit = false;  // the publisher understands PublishHeld
   Position stored = {};           // in a durable group's log
   bool in_filters = false;        // pattern subscribers get it from their filters' trees
+  std::uint64_t holder = 0;       // boot_mark() of a gateway that has kept the body
+  std::uint32_t omitted = 0;      // only to the holder: replaces `count` and `body`
+  PeerRef root = {};              // with `omitted`: where the holder sends it
 };
 
 // How an anycast is shared among equally near members
@@ -381,7 +384,8 @@ struct Multicast {
   bool after_congestion = false;  // a congested link dropped the messages just before these
   Position stored = {};           // in a durable group's log
   ChunkRange chunks = {};
-  bool in_filters = false;  // as in Publish
+  bool in_filters = false;    // as in Publish
+  std::uint32_t omitted = 0;  // as in Publish
 };
 
 enum class TrackState : std::uint8_t {

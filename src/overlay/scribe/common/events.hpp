@@ -39,7 +39,8 @@ struct AnycastRoom {
 struct StoredRun {
   std::uint32_t count = 0;
   wire::Position last = {};
-  bool repeated = false;  // the log had their publish ids, and these are the earlier positions
+  bool repeated = false;     // the log had their publish ids, and these are the earlier positions
+  std::uint64_t holder = 0;  // as in wire::Publish
 };
 
 class Events {
@@ -72,6 +73,8 @@ class Events {
                      const Stored& /*done*/) {
     return false;
   }
+  // The gateway through which store() reaches the log, if it is known. Must not call Scribe.
+  virtual PeerRef log_gateway(const Id& /*group*/) { return {}; }
 
   // A child started or stopped lagging. These three must not call Scribe.
   virtual void child_lagging(const wire::GroupName& /*group*/, PeerRef /*child*/,

@@ -50,7 +50,7 @@ bool consistent(const wire::Routed& message, const PeerTable& peers, unsigned id
     return names(change->name, change->group, id_bits);
   }
   if (const auto* publish = std::get_if<wire::Publish>(message.body.get())) {
-    return fit_to_pass(*publish, peers, body_max);
+    return publish->omitted == 0 && fit_to_pass(*publish, peers, body_max);
   }
   if (const auto* anycast = std::get_if<wire::Anycast>(message.body.get())) {
     return fit_to_pass(*anycast, peers, body_max);

@@ -78,6 +78,7 @@ wire::Publish Admission::take(const Id& group, PeerRef publisher, MonoTime now) 
   Source& source = turns.sources.at(publisher);
   Held held = std::move(source.held.extract(source.held.begin()).mapped());
   wire::Publish& publish = held.publish;
+  if (now - held.since > KeptBodies::wait_max) publish.holder = 0;
   publish.reply_within_ms = left_after(publish.reply_within_ms, now - held.since);
   if (publish.within_ms != 0) {
     publish.within_ms =

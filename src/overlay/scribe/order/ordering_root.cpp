@@ -140,7 +140,7 @@ void Ordering::place(const Id& id, const wire::Publish& publish, const wire::Pos
   message.asking = asking_of(publish);
   if (publish.ack == wire::AckMode::members)
     message.tracking.within_ms = time_below(core_.config, publish.within_ms);
-  table_.plans->send_chunks(*group, message, publish.origin);
+  table_.plans->send_chunks(*group, message, publish);
   std::vector<OrderStream::Step> steps;
   offer_own(stream, message, core_.now(), steps);
   // The old root may have given it a place as well, which counts before this one.

@@ -27,13 +27,20 @@ std::vector<wire::Chunk> Chunker::cut(wire::Multicast& message, std::size_t chun
   const std::size_t count = count_for(size, chunk_bytes);
   message.chunks = {stream_, next_, static_cast<std::uint32_t>(count)};
   for (std::size_t& load : loads_) load -= load / load_memory;
+  std::vector<wire::Chunk> chunks = chunks_of(message);
+  for (const wire::Chunk& chunk : chunks) loads_[next_++ % loads_.size()] += chunk.body.size();
+  return chunks;
+}
+
+std::vector<wire::Chunk> chunks_of(const wire::Multicast& message) {
+  const std::size_t size = message.body.size();
+  const auto [stream, first, count] = message.chunks;
   std::vector<wire::Chunk> chunks;
   chunks.reserve(count);
   for (std::size_t i = 0; i < count; ++i) {
     const std::size_t begin = size * i / count;
     const std::size_t length = size * (i + 1) / count - begin;
-    loads_[next_ % loads_.size()] += length;
-    chunks.push_back({message.group, stream_, next_++, message.body.slice(begin, length)});
+    chunks.push_back({message.group, stream, first + i, message.body.slice(begin, length)});
   }
   auto head = std::make_shared<wire::Multicast>(message);
   head->body = {};

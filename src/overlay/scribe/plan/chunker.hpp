@@ -9,6 +9,9 @@
 
 namespace canopy::scribe {
 
+// The chunks that message.chunks names.
+std::vector<wire::Chunk> chunks_of(const wire::Multicast& message);
+
 class Chunker {
  public:
   Chunker(std::uint64_t stream, std::uint32_t stripes) : stream_(stream), loads_(stripes) {}

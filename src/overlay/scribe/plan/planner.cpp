@@ -126,6 +126,7 @@ void Planner::start(const Group& group, const wire::Publish& publish) {
   plan.roster.locate(site_mark(core_.self, core_.pastry.neighborhood_set(), groups_.peers()),
                      distance);
   plan.roster.count_published(publish.origin, 1);
+  plan.roster.count_held(publish.holder, 1);
   announce(plan, *stream);
   plan.unanswered = stream->invited;
   table_.wake_at(plan.update_at);
@@ -157,7 +158,8 @@ void Planner::on_entry(const PlanStream& stream, const wire::PlanEntry& entry) {
   table_.wake_at(plan.update_at);
 }
 
-void Planner::send_chunks(const Group& group, wire::Multicast& message, PeerRef publisher) {
+void Planner::send_chunks(const Group& group, wire::Multicast& message,
+                          const wire::Publish& publish) {
   const Config& config = core_.config;
   const auto load = loads_.find(message.group);
   if (load == loads_.end()) return;
@@ -165,7 +167,8 @@ void Planner::send_chunks(const Group& group, wire::Multicast& message, PeerRef 
   Plan* plan = current_plan(message.group);
   if (!plan || plan->surveying) return;
   PlanStream& stream = *table_.find(message.group, plan->stream);
-  plan->roster.count_published(publisher, message.body.size());
+  plan->roster.count_published(publish.origin, message.body.size());
+  plan->roster.count_held(publish.holder, message.body.size());
   // Peers that have not returned credit may need a window, and those that have just lost their
   // parent are waited for by nobody.
   stream.chunks.keep_newest(2 * (flow_.in_flight(message.group) + group.unmarked_bytes) +
@@ -175,7 +178,15 @@ void Planner::send_chunks(const Group& group, wire::Multicast& message, PeerRef 
       table_.uplink.estimate(core_.now()).rate * config.plan_stripes / stream.stripes());
   std::vector<wire::Chunk> chunks = plan->chunker.cut(message, chunk_bytes);
   chunks.front().floor = stream.chunks.floor();
-  for (const wire::Chunk& chunk : chunks) relaying_.on_chunk(stream, core_.self, chunk);
+  PeerRef holder = plan->roster.holder();
+  if (holder && !is_holder(groups_.peers()[holder], publish.holder)) holder = {};
+  if (holder) {
+    wire::Chunk header = chunks.front();
+    header.head = std::make_shared<const wire::Multicast>(without_body(message));
+    header.body = {};
+    core_.send(holder, std::move(header));
+  }
+  for (const wire::Chunk& chunk : chunks) relaying_.on_chunk(stream, core_.self, chunk, holder);
 }
 
 // Returns whether the plan goes on.

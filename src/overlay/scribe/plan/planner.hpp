@@ -24,7 +24,7 @@ class Planner {
 
   // As in PlanHooks.
   bool admits(const Group& group, const wire::Publish& publish);
-  void send_chunks(const Group& group, wire::Multicast& message, PeerRef publisher);
+  void send_chunks(const Group& group, wire::Multicast& message, const wire::Publish& publish);
 
   void on_entry(const PlanStream& stream, const wire::PlanEntry& entry);
   // The stream of the group's plan, or 0.

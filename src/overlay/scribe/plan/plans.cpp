@@ -67,6 +67,15 @@ void Plans::on_chunk(PeerRef from, const wire::Chunk& chunk) {
   GroupPlans* plans = table_.find(chunk.group);
   PlanStream* stream = plans ? plans->find(chunk.stream) : nullptr;
   if (!stream || stream->own || chunk.body.size() > core_.config.body_max) return;
+  if (chunk.head && chunk.head->omitted != 0) {
+    // If the body is not here, the chunks are missed and asked for like any others.
+    wire::Multicast message = *chunk.head;
+    if (message.chunks.count == 0 || !groups_.kept.restore(message)) return;
+    std::vector<wire::Chunk> parts = chunks_of(message);
+    parts.front().floor = chunk.floor;
+    for (const wire::Chunk& part : parts) on_chunk(from, part);
+    return;
+  }
   merging_.count_intake(chunk.body.size());
   if (relaying_.on_chunk(*stream, from, chunk)) merging_.advance(*plans);
 }

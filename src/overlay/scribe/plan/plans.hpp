@@ -16,8 +16,9 @@ class Plans final : public PlanHooks {
   bool admits(const Group& group, const wire::Publish& publish) override {
     return planner_.admits(group, publish);
   }
-  void send_chunks(const Group& group, wire::Multicast& message, PeerRef publisher) override {
-    planner_.send_chunks(group, message, publisher);
+  void send_chunks(const Group& group, wire::Multicast& message,
+                   const wire::Publish& publish) override {
+    planner_.send_chunks(group, message, publish);
   }
   bool carries(PeerRef child, const wire::Multicast& message) override {
     return feeds_.carries(child, message);

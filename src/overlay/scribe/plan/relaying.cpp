@@ -114,15 +114,16 @@ void Relaying::on_request(PlanStream& stream, PeerRef from, std::uint64_t first)
   if (was_served && first < sent_from) {
     send_stored(stream, *sink, sent_from);
   } else if (!was_served || has_lost(stream, *sink)) {
-    send_stored(stream, *sink);
+    send_stored(stream, *sink, UINT64_MAX, was_served);
   }
   if (!stream.own) ask_for_earlier(stream, stripe);
 }
 
 void Relaying::send_stored(const PlanStream& stream, const PlanStream::Sink& sink,
-                           std::uint64_t end) {
+                           std::uint64_t end, bool again) {
   const ChunkStore::Chunks& all = stream.chunks.all();
   for (auto at = all.lower_bound(sink.from); at != all.end() && at->first < end; ++at) {
+    if (at->second.holder == sink.peer && !again) continue;
     if (stream.stripe_of(at->first) == stream.stripe_of(sink.from))
       send(sink.peer, at->second.chunk);
   }
@@ -150,10 +151,11 @@ void Relaying::make_room(PlanStream& stream) const {
   }
 }
 
-bool Relaying::on_chunk(PlanStream& stream, PeerRef from, const wire::Chunk& chunk) {
+bool Relaying::on_chunk(PlanStream& stream, PeerRef from, const wire::Chunk& chunk,
+                        PeerRef holder) {
   const MonoTime now = core_.now();
   const std::uint32_t stripe = stream.stripe_of(chunk.number);
-  if (!stream.chunks.add(chunk, now)) {
+  if (!stream.chunks.add(chunk, now, holder)) {
     ++core_.counters.chunks_duplicate;
     return false;
   }
@@ -163,6 +165,7 @@ bool Relaying::on_chunk(PlanStream& stream, PeerRef from, const wire::Chunk& chu
   if (stream.place.version != 0 && stream.place.sources[stripe] == from)
     stream.supplies[stripe].fetching = false;
   for (const PlanStream::Sink& sink : stream.sinks) {
+    if (sink.peer == holder) continue;
     if (sink.served && sink.from <= chunk.number && stream.stripe_of(sink.from) == stripe)
       send(sink.peer, chunk);
   }

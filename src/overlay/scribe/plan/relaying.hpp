@@ -17,8 +17,8 @@ class Relaying {
   Relaying(Environment& core, PlanTable& table) : core_(core), table_(table) {}
 
   void take_place(PlanStream& stream, const wire::PlanPlace& place);
-  // Stores and forwards the chunk. Returns whether it is new.
-  bool on_chunk(PlanStream& stream, PeerRef from, const wire::Chunk& chunk);
+  // Stores and forwards the chunk, except to its `holder`. Returns whether it is new.
+  bool on_chunk(PlanStream& stream, PeerRef from, const wire::Chunk& chunk, PeerRef holder = {});
   void on_request(PlanStream& stream, PeerRef from, std::uint64_t first);
 
   // Asks again for missing chunks. Returns the sources that seem to have failed.
@@ -40,7 +40,7 @@ class Relaying {
   void ask(PlanStream& stream, std::uint32_t stripe);
   void ask_for_earlier(PlanStream& stream, std::uint32_t stripe);
   void send_stored(const PlanStream& stream, const PlanStream::Sink& sink,
-                   std::uint64_t end = UINT64_MAX);
+                   std::uint64_t end = UINT64_MAX, bool again = false);
   void send(PeerRef to, const wire::Chunk& chunk);
   void make_room(PlanStream& stream) const;
 

@@ -3,11 +3,13 @@
 #include <algorithm>
 
 #include "overlay/scribe/plan/sites.hpp"
+#include "overlay/scribe/state/kept_bodies.hpp"
 #include "overlay/wire/env.hpp"
 
 namespace canopy::scribe {
 namespace {
 
+constexpr std::size_t holder_lead_max = std::size_t{1} << 20;
 constexpr std::size_t counted_publishers_max = 64;
 // With more sinks per relay than the Scribe tree has children, that tree is better than a plan.
 constexpr std::size_t peers_per_relay_max = 64;
@@ -59,6 +61,30 @@ void Roster::count_published(PeerRef publisher, std::size_t bytes) {
     published_[publisher] += bytes;
 }
 
+// A majority vote (Boyer and Moore), with a bounded lead so that it follows changes.
+void Roster::count_held(std::uint64_t holder, std::size_t bytes) {
+  if (holder == leading_holder_) {
+    holder_lead_ = std::min(holder_lead_ + bytes, holder_lead_max);
+  } else if (bytes < holder_lead_) {
+    holder_lead_ -= bytes;
+  } else {
+    leading_holder_ = holder;
+    holder_lead_ = holder == 0 ? 0 : holder_lead_max;
+  }
+}
+
+void Roster::update_holder(const PeerTable& peers) {
+  const auto found = std::ranges::find_if(members_, [&](const auto& member) {
+    return is_holder(peers[member.first], leading_holder_);
+  });
+  const PeerRef holder = found == members_.end() ? PeerRef{} : found->first;
+  const bool starts =
+      holder && found->second.willing && !probation_.contains(holder) && share_of(root_) > 0.5;
+  changed_ |= holder != holder_ || starts != starts_at_holder_;
+  holder_ = holder;
+  starts_at_holder_ = starts;
+}
+
 void Roster::update_shares() {
   std::size_t total = 0;
   for (const auto& [peer, bytes] : published_) total += bytes;
@@ -77,7 +103,7 @@ void Roster::update_relays(const Uplink& uplink, MonoTime now) {
   std::erase_if(probation_, [now](const auto& entry) { return entry.second <= now; });
   std::vector<RelayCandidate> candidates;
   for (auto& [peer, member] : members_) {
-    const bool excluded = !member.willing || probation_.contains(peer);
+    const bool excluded = !member.willing || probation_.contains(peer) || peer == holder_;
     const bool returns = std::exchange(member.excluded, excluded) && !excluded;
     candidates.push_back({!excluded, member.uplink, share_of(peer), member.relays || returns});
   }
@@ -115,10 +141,13 @@ void Roster::reshape(const PeerTable& peers, std::uint64_t next) {
   } else {
     for (const auto& [peer, share] : shares_) busy_zones[peers[peer].zone] += share;
   }
-  const PlanShape::Node root = std::move(nodes.back());
-  nodes.pop_back();
+  const PlanShape::Node root =
+      *std::ranges::find(nodes, starts_at_holder_ ? holder_ : root_, &PlanShape::Node::peer);
+  std::erase_if(nodes,
+                [this](const auto& node) { return node.peer == root_ || node.peer == holder_; });
   auto shape = shape_.update(root, nodes, busy_zones, stripes_);
   if (distant) relieve_relays(shape, nodes, inferred ? nullptr : &root.zone);
+  if (holder_) shape[holder_].assign(stripes_, root_);
 
   std::map<PeerRef, wire::PlanPlace> places;
   places[root_].sources.assign(stripes_, root_);
@@ -143,6 +172,7 @@ void Roster::reshape(const PeerTable& peers, std::uint64_t next) {
 std::optional<std::vector<wire::PlanPlace>> Roster::update(const PeerTable& peers,
                                                            const Uplink& uplink, std::uint64_t next,
                                                            MonoTime now) {
+  update_holder(peers);
   update_relays(uplink, now);
   const auto relays = static_cast<std::size_t>(
       std::ranges::count_if(members_, [](const auto& member) { return member.second.relays; }));

@@ -25,6 +25,12 @@ class Roster {
   void locate(std::uint64_t site, Duration distance) noexcept;
   void expire(MonoTime heard_before);
   void count_published(PeerRef publisher, std::size_t bytes);
+  // `holder` is as in wire::Publish.
+  void count_held(std::uint64_t holder, std::size_t bytes);
+  // The member that has the bodies of most of the stream, if any. The root is its only source. It
+  // does not relay, because it sends the stream to the root. But if the root publishes the stream,
+  // the root's uplink is the busy one, and the stripes start at the holder.
+  PeerRef holder() const { return contains(holder_) ? holder_ : PeerRef{}; }
   // Replaces the publishers' shares with those of the bytes counted since the last call.
   void update_shares();
 
@@ -49,6 +55,7 @@ class Roster {
   };
 
   double share_of(PeerRef peer) const;
+  void update_holder(const PeerTable& peers);
   void update_relays(const Uplink& uplink, MonoTime now);
   bool infer_zones(const PeerTable& peers, std::vector<PlanShape::Node>& nodes) const;
   void reshape(const PeerTable& peers, std::uint64_t next);
@@ -61,6 +68,10 @@ class Roster {
   std::map<PeerRef, MonoTime> probation_;
   std::map<PeerRef, std::size_t> published_;
   std::map<PeerRef, double> shares_;
+  std::uint64_t leading_holder_ = 0;
+  std::size_t holder_lead_ = 0;  // in bytes, over all others together
+  PeerRef holder_;
+  bool starts_at_holder_ = false;
   PlanShape shape_;
   Duration distance_{};
   std::uint32_t version_ = 0;

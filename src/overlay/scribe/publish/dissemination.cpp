@@ -235,9 +235,9 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
       message.tracking = {time_below(core_.config, publish.within_ms),
                           Tracking::next_round(*group)};
     }
-    table_.plans->send_chunks(*group, message, publish.origin);
+    table_.plans->send_chunks(*group, message, publish);
     if (tracked) tracking_.begin(*group, message, {}, true, group->member);
-    spread(message, *group, {}, fresh);
+    spread(message, *group, {}, fresh, fresh ? publish.holder : 0);
     flow_.charge(*group, message);
   }
   acknowledge(publish, {}, way);
@@ -327,6 +327,24 @@ void Dissemination::on_direct_publish(PeerRef from, const wire::Publish& publish
   }
 }
 
+// --- At a durable group's gateway ---
+
+void Dissemination::pass_to_root(PeerRef from, wire::Publish publish) {
+  const PeerRef root = std::exchange(publish.root, {});
+  if (!root || from != publish.origin || publish.id.publisher != table_.peers().id(from)) {
+    ++core_.counters.malformed;
+    return;
+  }
+  if (core_.departing || !table_.kept.restore(publish))
+    return answer(from, {publish.id, static_cast<std::uint16_t>(errc::no_storage)});
+  if (!table_.find(publish.group)) {  // the multicast will not come here
+    table_.kept.release(publish.group, publish.id);
+    publish.holder = 0;
+  }
+  if (root == core_.self) return on_direct_publish(from, publish);
+  core_.send(root, std::move(publish));
+}
+
 // --- At tree nodes ---
 
 void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
@@ -375,15 +393,23 @@ void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
 }
 
 // A later round goes the same way; who was a member then has had the message.
-void Dissemination::spread(const wire::Multicast& message, Group& group, PeerRef except,
-                           bool fresh) {
-  if (message.stored) group.durable = true;
+void Dissemination::spread(const wire::Multicast& message, Group& group, PeerRef except, bool fresh,
+                           std::uint64_t holder) {
+  if (message.stored) {
+    group.durable = true;
+    table_.kept.release(message.group, message.id);
+  }
   for (const Child& child : group.children) {
     if (child.peer == except || !group.may_get(child)) continue;
     if (table_.plan_carries(child.peer, message)) continue;
     core_.counters.multicasts_sent += message.count;
     table_.neighbors.sent_to(child.peer, core_.now());
-    flow_.forward(group, child.peer, message);
+    if (is_holder(table_.peers()[child.peer], holder) &&
+        !flow_.is_lagging(message.group, child.peer)) {
+      flow_.forward(group, child.peer, without_body(message));
+    } else {
+      flow_.forward(group, child.peer, message);
+    }
   }
   if (fresh) table_.passed(message);
   if (fresh ? group.member : message.tracking.within_ms != 0 && group.new_to_member(message.id)) {

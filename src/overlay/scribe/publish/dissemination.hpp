@@ -45,6 +45,10 @@ class Dissemination {
   // This process was stopped, so another root may have served the waiting publishes.
   void stalled() { admission_.clear(); }
 
+  // --- At a durable group's gateway ---
+  // Completes a publish whose body this node has kept, or tells its publisher to send the body.
+  void pass_to_root(PeerRef from, wire::Publish publish);
+
   // --- At tree nodes ---
   // `from` is empty for a multicast that a relay plan has delivered.
   void on_multicast(PeerRef from, const wire::Multicast& message);
@@ -70,7 +74,8 @@ class Dissemination {
 
   void acknowledge(const wire::Publish& publish, boost::system::error_code error, Way way,
                    const wire::Position& position = {}, Duration retry_after = Duration::zero());
-  void spread(const wire::Multicast& message, Group& group, PeerRef except, bool fresh);
+  void spread(const wire::Multicast& message, Group& group, PeerRef except, bool fresh,
+              std::uint64_t holder = 0);
   std::size_t window_of(const Group& group) const;
 
   Environment& core_;

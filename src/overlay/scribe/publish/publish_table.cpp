@@ -85,7 +85,7 @@ std::vector<std::uint64_t> PublishTable::all() const {
 std::vector<std::uint64_t> PublishTable::sent_to(PeerRef peer) const {
   std::vector<std::uint64_t> sequences;
   for (const auto& [sequence, entry] : pending_) {
-    if (entry.publish->sent_to == peer) sequences.push_back(sequence);
+    if (entry.publish->sent_to == peer || entry.publish->via == peer) sequences.push_back(sequence);
   }
   std::ranges::sort(sequences);
   return sequences;
@@ -94,6 +94,7 @@ std::vector<std::uint64_t> PublishTable::sent_to(PeerRef peer) const {
 void PublishTable::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const auto& [sequence, entry] : pending_) {
     if (entry.publish->sent_to) in_use.push_back(entry.publish->sent_to);
+    if (entry.publish->via) in_use.push_back(entry.publish->via);
   }
 }
 

@@ -48,6 +48,8 @@ struct PendingPublish {
   std::function<void()> on_wait = nullptr;
   wire::LabelsRef labels = nullptr;  // of the batch that was submitted
   bool duplicate = false;
+  MonoTime stored_at{};
+  PeerRef via = {};  // the holder through which it is on its way to `sent_to`
 };
 
 class PublishTable {
@@ -74,7 +76,7 @@ class PublishTable {
   // Those to the group that wait for it and were published after this.
   std::vector<std::uint64_t> after(const Id& group, std::uint64_t sequence) const;
   std::vector<std::uint64_t> all() const;
-  // Those that were sent to this peer directly.
+  // Those that were sent to this peer directly, or through it.
   std::vector<std::uint64_t> sent_to(PeerRef peer) const;
   void collect_peers(std::vector<PeerRef>& in_use) const;
 

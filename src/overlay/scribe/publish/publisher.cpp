@@ -23,6 +23,8 @@ constexpr std::size_t routed_bursts_below = 512;
 // After this many retries, time on the link counts towards the timeout, or a root that never
 // answers would be waited for as long as retries keep the link busy.
 constexpr std::uint32_t patient_retries_max = 3;
+// The link from a holder to the root cannot be watched from here, so a retry waits longer.
+constexpr int retry_intervals_with_holder = 3;
 constexpr std::size_t unconfirmed_bytes_max = std::size_t{128} << 10;
 // A distant root gets a window that sustains this rate (1 Gbit/s).
 constexpr std::size_t bytes_per_microsecond = 125;
@@ -57,6 +59,10 @@ void put_in_doubt(PendingPublish& publish) {
     if (!outcome.error && !outcome.persisted) outcome.error = errc::shutting_down;
     done(outcome);
   };
+}
+
+Duration retry_interval(const Config& config, const PendingPublish& publish) {
+  return config.request_retry_interval * (publish.via ? retry_intervals_with_holder : 1);
 }
 
 wire::PublishAck failure_ack(errc error) { return {{}, static_cast<std::uint16_t>(error)}; }
@@ -162,6 +168,8 @@ void Publisher::stored(PendingPublish& publish, boost::system::error_code error,
                        const StoredRun& run) {
   if (!error) {
     publish.message.stored = run.last;
+    publish.message.holder = run.holder;
+    publish.stored_at = core_.now();
     publish.chain = 0;  // it can no longer fail
   }
   if (run.repeated) {
@@ -200,6 +208,29 @@ void Publisher::store_all(const Id& group) {
   });
 }
 
+// The gateway through which the publish can go to the root; empty if it has to carry its body.
+PeerRef Publisher::holder_of(const PendingPublish& publish) {
+  const wire::Publish& message = publish.message;
+  if (message.holder == 0 || is_local_root(message.group) || lines_.any(message.group)) return {};
+  const CachedRoot* cached = roots_known_.use(message.group);
+  if (!cached || core_.pastry.suspected(cached->root)) return {};
+  const PeerRef gateway = core_.events.log_gateway(message.group);
+  return gateway && is_holder(table_.peers()[gateway], message.holder) ? gateway : PeerRef{};
+}
+
+void Publisher::send_through(PeerRef holder, const wire::Publish& publish, PeerRef root) {
+  wire::Publish header = without_body(publish);
+  header.root = root;
+  core_.send(holder, std::move(header));
+}
+
+// The holder may be at fault, so the publishes that are queued do not rely on it either.
+void Publisher::bypass_holder(PendingPublish& pending) {
+  pending.message.holder = 0;
+  if (!std::exchange(pending.via, {})) return;
+  for (PendingPublish& queued : lanes_.at(pending.message.group).queued) queued.message.holder = 0;
+}
+
 // --- The queue and the window ---
 
 void Publisher::send_queued() {
@@ -229,6 +260,8 @@ void Publisher::send_queued(const Id& group) {
   while (!lane.queued.empty()) {
     PendingPublish& next = lane.queued.front();
     restart_timeout(next, lane.progress_at);
+    if (next.message.holder != 0 && core_.now() - next.stored_at > KeptBodies::wait_max)
+      next.message.holder = 0;
     const std::size_t window = batch_window(group);
     const bool expired = core_.is_due(next.deadline);
     if (expired && next.message.ack != wire::AckMode::none) {
@@ -286,9 +319,10 @@ std::size_t Publisher::batch_window(const Id& group) {
   if (is_local_root(group)) return core_.access.limits_rates() ? 0 : usual;
   const CachedRoot* cached = roots_known_.use(group);
   if (!cached) return 0;
-  const Duration round_trip =
-      std::max(core_.pastry.round_trip(cached->root).value_or(Duration::zero()),
-               core_.pastry.link_status(cached->root).round_trip);
+  Duration round_trip = std::max(core_.pastry.round_trip(cached->root).value_or(Duration::zero()),
+                                 core_.pastry.link_status(cached->root).round_trip);
+  if (const PeerRef gateway = core_.events.log_gateway(group))  // it may be on the way
+    round_trip = std::max(round_trip, core_.pastry.link_status(gateway).round_trip);
   const std::size_t distant = static_cast<std::size_t>(round_trip.count()) * bytes_per_microsecond;
   return std::min<std::size_t>(cached->window, std::max(usual, distant));
 }
@@ -313,6 +347,10 @@ bool Publisher::has_room(const Id& group, Lane& lane, std::size_t window) {
     return lane.batches_in_flight < routed_in_flight_max && pending_.size() < routed_bursts_below;
   // A direct publish and a routed one could overtake each other.
   const PendingPublish* previous = pending_.find(pending_.last_before(group, next.id.sequence));
+  // So could one that goes through a holder and one that does not.
+  if (previous && previous->message.stored && next.stored &&
+      previous->via != holder_of(lane.queued.front()))
+    return false;
   return !previous || previous->routed == core_.pastry.suspected(cached->root);
 }
 
@@ -336,13 +374,14 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
   const MonoTime now = core_.now();
   CachedRoot* cached = roots_known_.use(message.group);
   const PeerRef root = cached ? cached->root : PeerRef{};
+  const PeerRef via = publish.via = holder_of(publish);
   message.after = pending_.last_before(message.group, sequence);
   if (is_request(publish)) message.reply_within_ms = scribe::time_left(publish.replies_until, now);
   if (message.ack == wire::AckMode::members) message.within_ms = time_left(publish);
   if (message.ack == wire::AckMode::none) {
     tell(publish, {.root = root});
     publish.on_wait = nullptr;
-    if (!needs_ack(message, cached)) {
+    if (!via && !needs_ack(message, cached)) {
       if (cached) cached->unconfirmed += credit_cost(message);
       return send(message, root);
     }
@@ -360,11 +399,14 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
 
   const bool in_line = lines_.any(message.group);
   if (in_line) publish.sent_to = {};  // or the root's failure would send it out of turn
-  const MonoTime look_at = in_line ? publish.line_until : now + core_.config.request_retry_interval;
+  const MonoTime look_at =
+      in_line ? publish.line_until : now + retry_interval(core_.config, publish);
   const wire::Publish copy = message;  // the ack may come within send()
   pending_.add(sequence, std::move(publish), core_.start_timer(look_at));
   if (in_line) {
     lines_.add(copy.group, sequence);
+  } else if (via) {
+    send_through(via, copy, root);
   } else {
     send(copy, root);
   }
@@ -422,6 +464,7 @@ void Publisher::on_held(const wire::PublishHeld& held) {
 }
 
 PeerRef Publisher::first_hop(const PendingPublish& pending) const {
+  if (pending.via) return pending.via;
   return pending.sent_to ? pending.sent_to : core_.pastry.next_hop(pending.message.group);
 }
 
@@ -452,7 +495,7 @@ bool Publisher::postpone_retry(PendingPublish& pending) {
     lane.progress_at = core_.now();
     lane.progress_from = std::min(lane.progress_from, sequence);
   }
-  const MonoTime retry_at = lane.progress_at + core_.config.request_retry_interval;
+  const MonoTime retry_at = lane.progress_at + retry_interval(core_.config, pending);
   if (sequence < lane.progress_from || core_.now() >= retry_at) return false;
   restart_timeout(pending, lane.progress_at);
   if (is_over(pending, sequence)) return false;
@@ -496,6 +539,7 @@ void Publisher::send_again(std::uint64_t sequence) {
   PendingPublish* pending = pending_.find(sequence);
   if (!pending) return;
   ++core_.counters.publish_retries;
+  bypass_holder(*pending);
   const bool turn = lines_.waits(pending->message.group, sequence);
   pending->routed = !turn;
   ++pending->retries;
@@ -595,9 +639,16 @@ void Publisher::take_answer(const wire::PublishAck& ack) {
   if (!pending) return;
   if (ack.error == static_cast<std::uint16_t>(errc::unsupported)) {
     const Id group = pending->message.group;
+    if (ack.root && ack.root != core_.self)
+      roots_known_.set(group, ack.root, core_.now(), ack.ordered, ack.window);
     if (is_storable(*pending)) store_all(group);
     return;
   }
+  if (ack.error == static_cast<std::uint16_t>(errc::no_storage)) {  // the holder lacks the body
+    if (pending->via) send_again(ack.id.sequence);
+    return;
+  }
+  pending->via = {};
   if (ack.root && ack.error == 0 && ack.root != core_.self) {
     roots_known_.set(pending->message.group, ack.root, core_.now(), ack.ordered, ack.window);
   }

@@ -15,6 +15,9 @@
 // group keep the publisher's order. Messages over a root's rate limit wait in PublishLines. If one
 // of those times out, the ones behind it fail with it.
 //
+// A publish to a durable group is stored first. If the gateway has kept its body, the first
+// transmission goes through that gateway, without the body (state/kept_bodies.hpp).
+//
 // A part of a Scribe node. Not thread-safe.
 #pragma once
 
@@ -103,6 +106,9 @@ class Publisher {
   void store(PendingPublish publish);
   void stored(PendingPublish& publish, boost::system::error_code error, const StoredRun& run);
   void store_all(const Id& group);
+  PeerRef holder_of(const PendingPublish& publish);
+  void send_through(PeerRef holder, const wire::Publish& publish, PeerRef root);
+  void bypass_holder(PendingPublish& pending);
 
   bool is_local_root(const Id& group) const;
   bool needs_ack(const wire::Publish& message, const CachedRoot* cached) const;

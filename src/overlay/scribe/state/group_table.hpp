@@ -8,6 +8,7 @@
 #include "overlay/scribe/common/environment.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/state/group.hpp"
+#include "overlay/scribe/state/kept_bodies.hpp"
 #include "overlay/scribe/state/last_store.hpp"
 #include "overlay/scribe/state/neighbors.hpp"
 #include "overlay/scribe/state/plan_hooks.hpp"
@@ -20,6 +21,7 @@ class GroupTable {
       : order_room{HistoryRoom(env.config.history_node_bytes_max),
                    Quota(env.config.held_items_max, env.config.held_items_bytes_max)},
         neighbors(env.config),
+        kept(env.config.window_budget),
         env_(env) {}
 
   OrderStream::Room order_room;
@@ -27,6 +29,7 @@ class GroupTable {
   std::size_t internal_groups = 0;  // among them
   Neighbors neighbors;
   LastStore last;
+  KeptBodies kept;
   PlanHooks* plans = nullptr;
   bool overload_stays = false;  // this node has tried to get rid of children, in vain
   // Groups in which this node has got a child, a parent or a role, or lost it,

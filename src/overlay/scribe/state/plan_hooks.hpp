@@ -13,7 +13,8 @@ class PlanHooks {
   // Starts a plan if the publish makes the group busy. False while a plan is being prepared.
   virtual bool admits(const Group& group, const wire::Publish& publish) = 0;
   // If the group has a plan, sends the message through it and sets Multicast::chunks.
-  virtual void send_chunks(const Group& group, wire::Multicast& message, PeerRef publisher) = 0;
+  virtual void send_chunks(const Group& group, wire::Multicast& message,
+                           const wire::Publish& publish) = 0;
 
   // --- At every tree node ---
   // Whether the child gets the message through a plan, so that its parent must not send it.
