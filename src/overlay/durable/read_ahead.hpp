@@ -33,7 +33,7 @@ class ReadAhead : public std::enable_shared_from_this<ReadAhead> {
   // The page at `next`, if it has arrived. It may be empty.
   std::optional<Answer> take(std::uint64_t next);
   void clear();
-  // Call it once a second. A reader that has stopped returns its share of the budget.
+  // Call it once a second. A reader that has stopped drops its pages if the budget is used up.
   void tick();
 
  private:

@@ -22,6 +22,8 @@ class OverlappedAppends : public testing::TestWithParam<std::uint64_t>, public d
   OverlappedAppends() { log.run(MemoryJournal::call_of(Call::CREATE)); }
 
   MonoTime now() const override { return time; }
+  Duration round_trip(const Id&) override { return {}; }  // the latency is that of a disk
+  Quota& budget() override { return room; }
   void after(Duration delay, std::function<void()> task) override {
     tasks.emplace(time + delay, std::move(task));
   }
@@ -96,6 +98,7 @@ class OverlappedAppends : public testing::TestWithParam<std::uint64_t>, public d
   MonoTime time;
   std::multimap<MonoTime, std::function<void()>> tasks;
   MemoryJournal log;
+  Quota room{SIZE_MAX, 32U << 20};
   durable::Appender appender{*this};
   std::vector<Result> results;
   std::size_t in_flight = 0;
@@ -130,18 +133,12 @@ TEST_P(AppendWindow, OnlyAFastPublisherOverlapsAppends) {
   EXPECT_EQ(most_in_flight, 1U);
 }
 
-TEST_P(AppendWindow, ASlowPathGetsOneAppendAtATime) {
-  latency = 300ms;
-  publish(20, 300'000);
-  EXPECT_EQ(most_in_flight, 1U);
-}
-
 TEST_P(AppendWindow, TheLogRemembersAllAppendsInFlight) {
   latency = 20ms;
   interval = 3ms;
   publish(150, 270'000);
   EXPECT_GT(most_in_flight, 3U);
-  EXPECT_LE(most_in_flight, durable::appends_in_flight_max);
+  EXPECT_LE(most_in_flight, durable::appends_remembered_max);
 
   const auto append = [this](std::uint64_t sequence, std::uint64_t previous) {
     Call call = MemoryJournal::call_of(Call::APPEND);

@@ -33,7 +33,7 @@ TEST_P(TransactionTest, RetriesAndRetentionLeaveConsecutivePositions) {
 
     const durable::Head head = run(call_of(Call::DESCRIBE)).head();
     const Answer page =
-        answer_read(call_of(Call::READ), read(records_to_read(call_of(Call::READ))));
+        answer_read(call_of(Call::READ), {read(records_to_read(call_of(Call::READ))), {}});
     std::uint64_t position = head.first();
     std::uint64_t bytes = 0;
     for (const std::string& stored : page.chunks()) {

@@ -57,7 +57,7 @@ class TrimmingTest : public testing::TestWithParam<std::uint64_t>, protected Mem
   Answer read_page(std::uint64_t position) const {
     Call call = call_of(Call::READ);
     call.set_position(position);
-    return answer_read(call, read(records_to_read(call)));
+    return answer_read(call, {read(records_to_read(call)), {}});
   }
 
   Answer with_times(Answer page, std::uint64_t hint) {

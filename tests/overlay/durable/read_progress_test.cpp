@@ -64,6 +64,18 @@ TEST_F(ReadProgressTest, AMulticastThatCameTooEarlyIsFetchedAlthoughLaterOnesAre
   EXPECT_TRUE(progress.begin_fetch());
 }
 
+TEST_F(ReadProgressTest, AStreamThatAnIdleCheckFindsIsLeftToTheMulticastsForOneTick) {
+  progress.tick();
+  ASSERT_TRUE(progress.begin_fetch());
+  EXPECT_TRUE(progress.is_checking());
+  fetched(10, 1000);
+  EXPECT_FALSE(progress.begin_fetch());
+  progress.tick();
+  EXPECT_EQ(progress.last_wanted(), 1000U);
+  ASSERT_TRUE(progress.begin_fetch());
+  EXPECT_FALSE(progress.is_checking());
+}
+
 TEST_F(ReadProgressTest, AMulticastOfAnUnknownEpochIsNotUsed) {
   const StreamPosition foreign{position_in(progress.head(), 1).epoch + 1, 1};
   EXPECT_FALSE(progress.continues(foreign));

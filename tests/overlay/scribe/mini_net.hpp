@@ -58,6 +58,13 @@ class Box final : public wire::Env, public Events {
   bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
     return !upper || upper->ready_to_publish(group, name);
   }
+  bool stores(const Id& group) override { return log && log->stores(group); }
+  bool store(const wire::Publish& publish, wire::LogLabels&& labels, const Stored& done) override {
+    return log && log->store(publish, std::move(labels), done);
+  }
+  PeerRef log_gateway(const Id& group) override {
+    return log ? log->log_gateway(group) : PeerRef{};
+  }
   void interest_data(PeerRef from, const wire::InterestData& data) override {
     if (upper) upper->interest_data(from, data);
   }
@@ -79,6 +86,7 @@ class Box final : public wire::Env, public Events {
   MiniNet& net;
   const PeerRef ref;
   UpperLayer* upper = nullptr;  // if set, it gets the multicasts, losses and detachments
+  Events* log = nullptr;        // if set, it stores publishes to durable groups
   bool alive = true;
   bool hung = false;
   bool willing = true;                  // to take anycasts
