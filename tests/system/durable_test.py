@@ -50,6 +50,22 @@ class Embedded(Peers, RingCase):
         publish(store, lines)
         self.assertTrue(stalled.communicate(timeout=DEADLINE_S)[0].split() == lines)
 
+    def test_a_stream_that_the_gateway_passes_on_reaches_members_and_patterns(self):
+        relay = ("--relay", "always")
+        store = self.peer("store", *relay, gateway=True, data=True)
+        others = [self.peer(name, *relay) for name in ("a", "b", "c")]
+        store.cli("create", "g", "--mode", "durable")
+        followers = [Follower(self, peer, f"member-{index}", "g")
+                     for index, peer in enumerate([store, *others])]
+        # It cannot read from the log, so it shows that the multicasts are complete.
+        followers.append(Follower(self, store, "pattern", "--pattern", "*"))
+        lines = numbers(1, 900, 1000)
+        for index, peer in enumerate(others):
+            publish(peer, lines[300 * index:300 * (index + 1)], "--require", 4)
+        for follower in followers:
+            self.wait(lambda: lines[-1] in follower.payloads())
+            self.assertTrue(follower.payloads() == lines)
+
     def test_a_consumer_continues_through_any_peer(self):
         store, plain = self.pair()
         publish(plain, numbers(1, 500), "--ack", "none")

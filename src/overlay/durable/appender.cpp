@@ -5,6 +5,7 @@
 #include "base/error_cause.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/epochs.hpp"
+#include "overlay/wire/env.hpp"
 #include "overlay/wire/split.hpp"
 
 namespace canopy::durable {
@@ -13,9 +14,8 @@ namespace {
 constexpr std::size_t append_bytes_max = std::size_t{1} << 20;  // unless it has one message
 constexpr std::size_t append_chunks_max = 1024;
 // Less than this waits for the append in flight, and then shares a commit with later publishes.
+// With a distant gateway, it waits for at most a quarter of a round trip.
 constexpr std::size_t overlap_bytes_min = std::size_t{256} << 10;
-// From this round trip on, it waits for at most a quarter of one.
-constexpr Duration distant_round_trip = std::chrono::milliseconds(8);
 // A lane that sends this much within the period asks the gateway to keep its messages for the
 // multicast. For a quieter one, the further hop would cost more time than the second copy.
 constexpr std::size_t busy_bytes_min = std::size_t{16} << 10;
@@ -69,7 +69,7 @@ bool Appender::may_overlap(const Id& group, Lane& lane) {
   if (lane.waiting_bytes >= std::min(overlap_bytes_min, append_bytes(lane))) return true;
   if (lane.pause_runs) return false;
   const Duration round_trip = caller_.round_trip(group);
-  if (round_trip < distant_round_trip) return false;
+  if (round_trip < wire::distant_round_trip) return false;
   const Duration pause = lane.sent_at + round_trip / 4 - caller_.now();
   if (pause > Duration::zero()) send_after(pause, group, lane);
   return pause <= Duration::zero();

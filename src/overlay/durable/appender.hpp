@@ -1,7 +1,7 @@
 // Appends this node's publishes to their logs, in order. Scribe bounds what waits here.
 //
 // An append carries what was waiting. A fast or distant publisher overlaps several, up to its
-// TransferWindow, so that neither the disk nor the link idles. Each of those names its predecessor,
+// LogWindow, so that neither the disk nor the link idles. Each of those names its predecessor,
 // and the log refuses it out of turn. Only the oldest append is retried; if an overlapped one
 // fails, it is sent again once it is the oldest, and so are all behind it (go-back-N).
 #pragma once
@@ -10,7 +10,7 @@
 #include <map>
 
 #include "overlay/durable/log_caller.hpp"
-#include "overlay/durable/transfer_window.hpp"
+#include "overlay/durable/log_window.hpp"
 #include "overlay/scribe/common/events.hpp"
 
 namespace canopy::durable {
@@ -47,13 +47,13 @@ class Appender {
     std::uint64_t attempt = 0;                 // answers to earlier ones are ignored
     bool overlapped = false;                   // in any attempt, which may therefore have stored it
     std::vector<scribe::StoredRun> runs = {};  // of all publishes; none spans two
-    TransferWindow::Start start = {};
+    LogWindow::Start start = {};
   };
   struct Lane {
     std::deque<Append> appends;
     std::deque<Waiting> waiting;
     std::size_t waiting_bytes = 0;
-    TransferWindow window{std::size_t{4} << 20};
+    LogWindow window{std::size_t{4} << 20};
     std::size_t appends_max = 1;  // in flight; more only after a success
     bool has_ids = false;         // of single messages, which can make the log's receipts large
     bool send_due = false;

@@ -138,11 +138,10 @@ void ReadAhead::clear() {
 void ReadAhead::tick() {
   if (ranges_.empty() || !ranges_.begin()->second.page) return;
   stopped_ticks_ = std::min(stopped_ticks_ + 1, stopped_ticks_max);
-  if (stopped_ticks_ < stopped_ticks_max ||
-      caller_.budget().has_room_for(TransferWindow::bytes_min))
+  if (stopped_ticks_ < stopped_ticks_max || caller_.budget().has_room_for(LogWindow::bytes_min))
     return;
   clear();
-  window_ = TransferWindow(TransferWindow::bytes_min);
+  window_ = LogWindow(LogWindow::bytes_min);
   enabled_ = false;
 }
 

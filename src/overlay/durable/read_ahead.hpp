@@ -12,7 +12,7 @@
 #include <optional>
 
 #include "overlay/durable/log_caller.hpp"
-#include "overlay/durable/transfer_window.hpp"
+#include "overlay/durable/log_window.hpp"
 
 namespace canopy::durable {
 
@@ -41,7 +41,7 @@ class ReadAhead : public std::enable_shared_from_this<ReadAhead> {
     std::uint64_t end = 0;
     std::uint64_t call = 0;
     std::size_t bytes = 0;  // an estimate until the page has arrived
-    TransferWindow::Start start = {};
+    LogWindow::Start start = {};
     std::optional<Answer> page = {};
   };
   using Ranges = std::map<std::uint64_t, Range>;  // by first position
@@ -61,7 +61,7 @@ class ReadAhead : public std::enable_shared_from_this<ReadAhead> {
   bool enabled_ = false;
   Ranges ranges_;
   std::uint64_t from_ = 0;  // the chunks that end before this position have been taken
-  TransferWindow window_{TransferWindow::bytes_min};
+  LogWindow window_{LogWindow::bytes_min};
   double recent_bytes_ = 0;
   double recent_messages_ = 0;
   std::uint64_t calls_ = 0;

@@ -12,7 +12,7 @@
 
 namespace canopy::durable {
 
-class TransferWindow {
+class LogWindow {
  public:
   static constexpr std::size_t bytes_min = std::size_t{1} << 20;
 
@@ -23,7 +23,7 @@ class TransferWindow {
   };
 
   // The window is at most `nearby_bytes_max`, plus one round trip of data at 2 Gbit/s.
-  explicit TransferWindow(std::size_t nearby_bytes_max) : nearby_bytes_max_(nearby_bytes_max) {}
+  explicit LogWindow(std::size_t nearby_bytes_max) : nearby_bytes_max_(nearby_bytes_max) {}
 
   std::size_t bytes() const { return bytes_; }
   // The size for one call. Nothing of a call can be used before all of it has arrived.
