@@ -156,8 +156,8 @@ TEST_F(DistantLog, EachChunkIsReadOnceWhileTheSizeOfMessagesChanges) {
   open();
   const Duration idle = replay();
   EXPECT_EQ(next, published + 1);
-  EXPECT_LT(busy, 3700ms);  // 22.8 MB take 3.65 s
-  EXPECT_LT(idle.count(), busy.count() / 3);
+  EXPECT_LT(busy, 3700ms);               // 22.8 MB take 3.65 s
+  EXPECT_LT(idle / (2 * delay), 6 * 3);  // three round trips to adapt to each size
 }
 
 TEST_F(DistantLog, TransfersGoOnWithOneCallWhileTheBudgetIsUsedUp) {

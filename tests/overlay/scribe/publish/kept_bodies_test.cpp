@@ -33,7 +33,9 @@ class HolderTest : public testing::Test, public Events {
         sent[from] += carrier->body.size();
         received[to] += carrier->body.size();
       };
-      count(std::get_if<wire::Publish>(&message));
+      const auto* publish = std::get_if<wire::Publish>(&message);
+      if (publish && from == publisher) second_copies += publish->body.size();
+      count(publish);
       count(std::get_if<wire::Multicast>(&message));
       count(std::get_if<wire::Chunk>(&message));
       return false;
@@ -83,8 +85,9 @@ class HolderTest : public testing::Test, public Events {
     net.run_for(500ms);
     sent.clear();
     received.clear();
-    bytes = 0;
+    bytes = second_copies = 0;
     stream(ack);
+    EXPECT_EQ(second_copies, 0U);
     expect_everything();
   }
 
@@ -109,6 +112,7 @@ class HolderTest : public testing::Test, public Events {
   std::uint64_t position = 0;
   std::uint32_t published = 0;
   std::size_t bytes = 0;
+  std::size_t second_copies = 0;  // bytes in the publisher's publishes
   std::map<PeerRef, std::size_t> sent, received;
   PublishOutcome last;
 };
@@ -127,7 +131,6 @@ TEST_F(HolderTest, TheSameHoldsWithoutAPlanAndWithoutAcknowledgements) {
   start(RelayPolicy::automatic);
   measure(wire::AckMode::none);
   EXPECT_EQ(net.sent("Chunk"), 0U);
-  EXPECT_EQ(sent[publisher], 0U);
   EXPECT_EQ(received[gateway], 0U);
 }
 
