@@ -3,8 +3,8 @@
 import json
 import re
 
-from compat_support import (FIRST_RELEASE, GATEWAY, field_types, flags_in, run, start_peer,
-                            temporary_ring)
+from compat_support import (FIRST_RELEASE, GATEWAY, THIRD_RELEASE, field_types, flags_in,
+                            is_at_least, run, start_peer, temporary_ring)
 from databases import Databases
 
 # Run in this order against one daemon, each with its exit status.
@@ -31,6 +31,12 @@ LATER_COMMANDS = {
     "storage unpin 111122223333": 0, "queue migrate q --to big": 0, "queue where q": 0,
     "storage rm big": 1, "storage drain big": 0, "storage rebuild": 0, "queue purge q": 0,
     "queue rm q": 0,
+}
+THIRD_RELEASE_COMMANDS = {
+    "create s --mode durable --subjects s.>": 0, "publish s.eu text --id 1": 0,
+    "publish s.eu again --id 1": 0, "join s --from earliest --filter s.eu --until-end": 0,
+    "create s --mode durable --max-age 1d": 0, "retention s --max-age 2d": 0, "history s": 0,
+    "groups --all": 0, "peers": 0, "purge s": 0, "purge g": 1, "call members s": 0,
 }
 
 
@@ -65,6 +71,9 @@ def list_json_fields(programs, release):
     if release == FIRST_RELEASE:
         with temporary_ring() as ring:
             return fields_of(start_peer(ring, programs, "a", GATEWAY), COMMANDS)
+    commands = COMMANDS | LATER_COMMANDS
+    if is_at_least(release, THIRD_RELEASE):
+        commands |= THIRD_RELEASE_COMMANDS
     with Databases() as databases, temporary_ring() as ring:
         client = start_peer(ring, programs, "a", GATEWAY, databases.prefix)
-        return fields_of(client, COMMANDS | LATER_COMMANDS, folder=ring.folder, **databases.URLS)
+        return fields_of(client, commands, folder=ring.folder, **databases.URLS)

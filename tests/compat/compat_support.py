@@ -11,11 +11,17 @@ from harness.paths import BIN, SOURCE, temporary_folder
 
 # The first release has no topics, durable groups, patterns, PostgreSQL storage or HTTP API.
 FIRST_RELEASE = "93d299f"
-RELEASES = (FIRST_RELEASE, "8ee1399")
+SECOND_RELEASE = "8ee1399"
+THIRD_RELEASE = "ae117b8c"
+RELEASES = (FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE)
 FIXTURES = SOURCE / "tests/data/compat"
 CURRENT = BIN
 GATEWAY = ["--gateway", "127.0.0.1:0", "--allow-anonymous"]
 TIMEOUT_S = 120
+
+
+def is_at_least(release, oldest):
+    return RELEASES.index(release) >= RELEASES.index(oldest)
 
 
 def run(*command, stdin="", status=0):

@@ -12,7 +12,8 @@ from pathlib import Path
 
 import stored_contents as contents
 from command_line import list_flags, list_json_fields
-from compat_support import FIRST_RELEASE, FIXTURES, RELEASES, run, temporary_ring
+from compat_support import (FIRST_RELEASE, FIXTURES, RELEASES, THIRD_RELEASE, is_at_least, run,
+                            temporary_ring)
 from databases import Databases
 from http_interface import describe_http
 from stored_state import PEER, STORES, StoredData, read_state, token_file
@@ -38,6 +39,9 @@ def fill(data, client, phase):
         contents.fill_topics(data.ring, client, phase)
         contents.fill_durable_groups(client, phase)
         contents.fill_shards(client, phase)
+    if is_at_least(data.release, THIRD_RELEASE):
+        contents.fill_subjects(data.ring, client, phase)
+        contents.fill_message_groups(client, phase)
     return handles
 
 
@@ -102,7 +106,7 @@ def main():
     save(folder / "flags.json", flags)
     save(folder / "json-fields.json", list_json_fields(programs, release))
     if release != FIRST_RELEASE:
-        save(folder / "http.json", describe_http(programs))
+        save(folder / "http.json", describe_http(programs, release))
 
 
 if __name__ == "__main__":

@@ -7,7 +7,8 @@ import socket
 import urllib.parse
 from contextlib import closing
 
-from compat_support import GATEWAY, TIMEOUT_S, field_types, run, start_peer, temporary_ring
+from compat_support import (GATEWAY, THIRD_RELEASE, TIMEOUT_S, field_types, is_at_least, run,
+                            start_peer, temporary_ring)
 from databases import Databases
 
 HTTP = ["--http", "127.0.0.1:0", "--http-allow-anonymous"]
@@ -39,6 +40,20 @@ REQUESTS = {
     "POST /v1/gateway/SNS.GetTopicStats": TOPIC,
     "GET /v1/storage": None, "GET /v1/placement?queue=q": None,
     "POST /v1/storage/weight": {"pool": "default", "weight": 2},
+}
+THIRD_RELEASE_REQUESTS = {
+    "POST /v1/groups/s/create?mode=durable&subjects=s.*&publish=anyone": "",
+    "POST /v1/groups/s.eu/messages?id=1&key=k": "text", "POST /v1/groups/s.eu/messages?id=1": "",
+    "POST /v1/groups/s/add-bridge?queue=q&filter=s.eu": "",
+    "POST /v1/groups/s/remove-bridge?queue=q&filter=s.eu": "", "GET /v1/bridges": None,
+    "POST /v1/groups/s/set-retention?max_age=2d": "", "POST /v1/groups/s/purge?before=2": "",
+    "POST /v1/groups/g/purge": "", "GET /v1/groups/s/access": None,
+    "POST /v1/groups/o/create?manage=anyone": "", "POST /v1/groups/o/set-access?join=anyone": "",
+    "POST /v1/groups/o/delete": "", "GET /v1/groups/g/members": None,
+    "GET /v1/groups?all=true&prefix=s": None, "GET /v1/peers": None, "GET /v1/rates": None,
+    "GET /v1/clients": None, "GET /v1/health": None, "GET /v1/doctor": None,
+    "POST /v1/forget-peer?name=missing": "",
+    "POST /v1/groups/d/commit?consumer=measured&position={epoch}-1": "",
 }
 STREAMS = ["d/events?from=earliest&consumer=e", "g/events?last=true&flow=wait&name=n",
            "g/events?presence=true"]
@@ -96,8 +111,10 @@ def describe_response(connection):
     with closing(connection), connection.getresponse() as response:
         content_type = response.headers.get_content_type()
         text = response.read()
-        return {"status": response.status, "type": content_type,
-                "fields": field_types(json.loads(text)) if "json" in content_type else {}}
+        value = json.loads(text) if "json" in content_type else {}
+        if "findings" in value:
+            del value["findings"][1:]  # their number depends on the machine
+        return {"status": response.status, "type": content_type, "fields": field_types(value)}
 
 
 def describe_websocket(listener):
@@ -136,7 +153,8 @@ def certify(programs, folder, name):
             "--tls-certificate", folder / f"{name}.pem", "--tls-key", folder / f"{name}.key"]
 
 
-def describe_http(programs):
+def describe_http(programs, release):
+    requests = REQUESTS | (THIRD_RELEASE_REQUESTS if is_at_least(release, THIRD_RELEASE) else {})
     with Databases() as databases, temporary_ring() as ring:
         authority = ring.folder / "ca"
         run(programs / "canopy", "ca", "init", authority)
@@ -155,7 +173,7 @@ def describe_http(programs):
         routes = {}
         with closing(listener.send("GET /v1/groups/g/events?anycast=true")) as subscriber:
             with subscriber.getresponse():
-                for request, body in REQUESTS.items():
+                for request, body in requests.items():
                     epoch = client.json("history", "d")["epoch"] if "{epoch}" in request else None
                     routes[request] = describe_response(
                         listener.send(request.format(epoch=epoch), body))

@@ -10,7 +10,7 @@ class HttpInterfaceTest(unittest.TestCase):
     maxDiff = None
 
     def test_everything_released_is_still_served(self):
-        current = describe_http(CURRENT)
+        current = describe_http(CURRENT, RELEASES[-1])
         for release in RELEASES[1:]:
             with self.subTest(release):
                 self.assertEqual(differences(load_fixture(release, "http.json"), current), [])

@@ -7,7 +7,7 @@ import sys
 import unittest
 from contextlib import contextmanager
 
-from compat_support import CURRENT, GATEWAY, RELEASES, TIMEOUT_S, Client, start_peer, temporary_ring
+from compat_support import CURRENT, GATEWAY, TIMEOUT_S, Client, start_peer, temporary_ring
 from released_build import given_programs, released_programs
 
 SKIPPED = 77
@@ -35,9 +35,8 @@ def main():
 
 
 class MixedCase:
-    """Mix it into a TestCase. `clients` has each peer, and "old-cli" on the daemon "new-2"."""
+    """Mix it into a TestCase with a `release`. `clients` has each peer, and "old-cli" on new-2."""
 
-    release = RELEASES[-1]
     names = ("old-1", "new-1", "old-2", "new-2")
     numbers = itertools.count()
 

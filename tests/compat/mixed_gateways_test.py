@@ -2,7 +2,8 @@
 
 import unittest
 
-from compat_support import CURRENT, GATEWAY, RELEASES, TIMEOUT_S, start_peer, temporary_ring
+from compat_support import (CURRENT, GATEWAY, SECOND_RELEASE, THIRD_RELEASE, TIMEOUT_S, start_peer,
+                            temporary_ring)
 from databases import Databases
 from mixed_case import main, programs_or_skip
 from stored_state import receive_all, wait_for_message
@@ -10,10 +11,10 @@ from stored_state import receive_all, wait_for_message
 NO_SUCH_BRIDGE = 22
 
 
-class MixedGatewaysTest(unittest.TestCase):
+class GatewayCases:
     @classmethod
     def setUpClass(cls):
-        cls.released = programs_or_skip(RELEASES[-1])
+        cls.released = programs_or_skip(cls.release)
 
     def setUp(self):
         self.databases = self.enterContext(Databases())
@@ -32,6 +33,10 @@ class MixedGatewaysTest(unittest.TestCase):
                                   for row in report["partitions"] if ":" not in row["pool"])
 
         self.ring.wait_for(owns_all, TIMEOUT_S, f"{owner} to own all partitions")
+
+    def wait_for_format(self, client):
+        self.ring.wait_for(lambda: client.json("storage", "ls")["format"] == self.format, TIMEOUT_S,
+                           "the gateways to agree on the oldest format")
 
     def use_everything(self, client):
         client.sqs("CreateQueue", QueueName="jobs.fifo",
@@ -61,8 +66,7 @@ class MixedGatewaysTest(unittest.TestCase):
         forwarder = self.start(forwarding, "forwarder", "--storage-forward-only")
         self.wait_for_owner(forwarder, "owner")
         current = owner if owning == CURRENT else forwarder
-        self.ring.wait_for(lambda: current.json("storage", "ls")["format"] == 1, TIMEOUT_S,
-                           "the gateways to agree on the oldest format")
+        self.wait_for_format(current)
         self.use_everything(forwarder)
 
         # The queue moves to the other version's embedded store and back, with a message in flight.
@@ -87,8 +91,7 @@ class MixedGatewaysTest(unittest.TestCase):
         owner = self.start(CURRENT, "owner")
         released = self.start(self.released, "released", "--storage-forward-only")
         self.wait_for_owner(released, "owner")
-        self.ring.wait_for(lambda: owner.json("storage", "ls")["format"] == 1, TIMEOUT_S,
-                           "the gateways to agree on the oldest format")
+        self.wait_for_format(owner)
         owner.run("queue", "create", "feed")
         owner.run("create", "ledger", "--mode", "durable")
         owner.run("publish", "ledger", "before the bridge")
@@ -109,8 +112,7 @@ class MixedGatewaysTest(unittest.TestCase):
         owner = self.start(CURRENT, "owner")
         released = self.start(self.released, "released", "--storage-forward-only")
         self.wait_for_owner(released, "owner")
-        self.ring.wait_for(lambda: owner.json("storage", "ls")["format"] == 1, TIMEOUT_S,
-                           "the gateways to agree on the oldest format")
+        self.wait_for_format(owner)
         url = owner.json("queue", "create", "west", "--region", "eu-west-1")["url"]
         for text in ("deleted", "kept"):
             released.run("queue", "send", url, text)
@@ -135,6 +137,14 @@ class MixedGatewaysTest(unittest.TestCase):
 
     def test_current_owner(self):
         self.check(CURRENT, self.released)
+
+
+class SecondReleaseTest(GatewayCases, unittest.TestCase):
+    release, format = SECOND_RELEASE, 1
+
+
+class ThirdReleaseTest(GatewayCases, unittest.TestCase):
+    release, format = THIRD_RELEASE, 2
 
 
 if __name__ == "__main__":

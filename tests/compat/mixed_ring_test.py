@@ -5,7 +5,7 @@ import subprocess
 import unittest
 from contextlib import ExitStack
 
-from compat_support import CURRENT, FIRST_RELEASE, TIMEOUT_S, Client
+from compat_support import CURRENT, FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, TIMEOUT_S, Client
 from mixed_case import MixedCase, main
 
 MODES = ("best-effort", "ordered")
@@ -14,7 +14,7 @@ ROOTS = ("old-1", "new-1")
 BURST_LINES = {"none": 3000, "root": 3000, "members": 200}
 
 
-class RingCases(MixedCase):
+class WithoutCensusCases:
     def test_the_lists_of_the_cluster_name_the_released_peers_as_missing(self):
         group = self.create_group("old-1", "ordered")
         reason = "no_answer" if self.release == FIRST_RELEASE else "old_version"
@@ -24,6 +24,8 @@ class RingCases(MixedCase):
                              (False, {"old-1": reason, "old-2": reason}))
         self.assertIn((group, "old-1"), [(row["group"], row["root"]) for row in answer["groups"]])
 
+
+class RingCases(MixedCase):
     def check_bursts(self, root, mode, stack):
         group = self.create_group(root, mode)
         members = {name: stack.enter_context(self.member(name, "join", group))
@@ -105,7 +107,7 @@ class RingCases(MixedCase):
         self.assertEqual(message["MessageAttributes"]["source"]["StringValue"], "old")
 
 
-class FirstReleaseTest(RingCases, unittest.TestCase):
+class FirstReleaseTest(RingCases, WithoutCensusCases, unittest.TestCase):
     release = FIRST_RELEASE
 
     def test_pattern_on_an_old_daemon_is_an_error(self):
@@ -116,9 +118,7 @@ class FirstReleaseTest(RingCases, unittest.TestCase):
         self.assertIn("does not support patterns", result.stderr)
 
 
-class SecondReleaseTest(RingCases, unittest.TestCase):
-    release = "8ee1399"
-
+class PatternAndDurableCases(RingCases):
     def test_patterns_match_at_old_subscribers(self):
         for publisher, name in itertools.product(("old-1", "new-1"), ("old-2", "old-cli")):
             space = f"space-{next(self.numbers)}"
@@ -168,6 +168,19 @@ class SecondReleaseTest(RingCases, unittest.TestCase):
             with self.subTest(root=root, store=store), ExitStack() as stack:
                 self.check_durable_group(self.create_group(root, "durable", store), stack)
 
+    def test_old_cli_uses_the_topics_of_a_new_daemon(self):
+        client = self.clients["old-cli"]
+        group = self.create_group("old-1", "ordered")
+        client.run("topic", "create", "news")
+        client.run("topic", "subscribe", "news", "canopy", group, "--raw")
+        with self.member("old-2", "join", group) as lines:
+            client.run("topic", "publish", "news", "text")
+            self.assertEqual(lines(1), ["text"])
+
+
+class SecondReleaseTest(PatternAndDurableCases, WithoutCensusCases, unittest.TestCase):
+    release = SECOND_RELEASE
+
     def test_old_peers_read_a_purged_log_and_an_old_gateway_refuses_to_purge(self):
         new, old = self.clients["new-2"], self.clients["old-2"]
         group = self.create_group("old-1", "durable", "new-2")
@@ -202,14 +215,32 @@ class SecondReleaseTest(RingCases, unittest.TestCase):
                 self.assertEqual(receipt.get("position"), None if root == "old-1" else 1)
                 self.assertEqual(lines(1), ["after"])
 
-    def test_old_cli_uses_the_topics_of_a_new_daemon(self):
-        client = self.clients["old-cli"]
-        group = self.create_group("old-1", "ordered")
-        client.run("topic", "create", "news")
-        client.run("topic", "subscribe", "news", "canopy", group, "--raw")
-        with self.member("old-2", "join", group) as lines:
-            client.run("topic", "publish", "news", "text")
-            self.assertEqual(lines(1), ["text"])
+
+class ThirdReleaseTest(PatternAndDurableCases, unittest.TestCase):
+    release = THIRD_RELEASE
+
+    def test_the_lists_of_the_cluster_are_complete(self):
+        for client in self.clients.values():
+            self.assertTrue(client.json("call", "peers")["complete"])
+            self.assertTrue(client.json("call", "groups", "--set=all=true")["complete"])
+
+    def test_subjects_are_stored_once_for_each_publish_id(self):
+        for store in ("old-2", "new-2"):
+            log = f"log-{next(self.numbers)}"
+            self.clients[store].run("create", log, "--mode", "durable", "--subjects", f"{log}.>")
+            for position, name in enumerate(self.clients, 1):
+                for client in (self.clients[name], *self.clients.values()):
+                    receipt = client.json("publish", f"{log}.eu", name, "--id", name)
+                    self.assertEqual(receipt["position"], position)
+
+    def test_queue_members_of_both_releases_get_every_burst(self):
+        sent = [f"{number:05} {'x' * 1000}" for number in range(3000)]
+        for publisher, name in itertools.product(("old-1", "new-1"), ("old-2", "new-2")):
+            group = f"jobs-{next(self.numbers)}"
+            with (self.subTest(publisher=publisher, member=name),
+                  self.member(name, "join", group, "--queue-group", "q") as lines):
+                self.clients[publisher].run("publish", group, "--lines", stdin="\n".join(sent))
+                self.assert_same_lines(lines(len(sent)), sent, name)
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ import random
 import unittest
 from contextlib import ExitStack
 
+from compat_support import SECOND_RELEASE, THIRD_RELEASE
 from mixed_case import MixedCase, main
 
 STREAM_BYTES = 32 << 20
@@ -21,7 +22,7 @@ def stream_lines():
     return lines
 
 
-class MixedStreamTest(MixedCase, unittest.TestCase):
+class StreamCases(MixedCase):
     # Enough current peers to share the sending among themselves, beside released ones.
     names = ("old-1", "new-1", "old-2", "new-2", "old-3", "new-3", "new-4", "new-5")
 
@@ -42,6 +43,14 @@ class MixedStreamTest(MixedCase, unittest.TestCase):
             with self.subTest(mode=mode, root=root, publisher=publisher), ExitStack() as stack:
                 self.check_stream(self.create_group(root, mode), mode, publisher, sent, stack)
         self.assertTrue(self.ring.is_complete())
+
+
+class SecondReleaseTest(StreamCases, unittest.TestCase):
+    release = SECOND_RELEASE
+
+
+class ThirdReleaseTest(StreamCases, unittest.TestCase):
+    release = THIRD_RELEASE
 
 
 if __name__ == "__main__":

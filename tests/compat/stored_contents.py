@@ -6,8 +6,9 @@ Most functions run twice: in the phase "flushed", which ends with a clean shutdo
 
 import json
 
+from compat_support import TIMEOUT_S
 from databases import Databases
-from stored_state import TOPICS, token_file, wait_for_message
+from stored_state import MESSAGE_GROUPS, TOPICS, token_file, wait_for_message
 
 ATTRIBUTES = {"text": {"DataType": "String", "StringValue": "Grüße <&>"},
               "number": {"DataType": "Number", "StringValue": "12.5"},
@@ -19,6 +20,13 @@ def create_groups(client):
     client.run("create", "audit", "--mode", "ordered", "--allow-publish", "peer:auditor")
     client.run("create", "retired")
     client.run("delete", "retired")
+
+
+def add_bridge(ring, client, group, *arguments):
+    """A bridge that existed before a restart may not have joined its group again yet."""
+    client.run("bridge", "add", group, *arguments)
+    ring.wait_for(lambda: all(row["joined"] for row in client.json("bridge", "list")["bridges"]
+                              if row["group"] == group), TIMEOUT_S, f"the bridge from {group}")
 
 
 def send_and_receive(client, queue, body, visibility=43200):
@@ -59,7 +67,7 @@ def fill_queues(ring, client, phase):
     client.run("queue", "send", "orders.fifo", "-", "--lines", "--group", "customer",
                stdin=f"{phase} 1\n{phase} 2\n")
 
-    client.run("bridge", "add", "prices", "feed")
+    add_bridge(ring, client, "prices", "feed")
     client.run("publish", "prices", phase, "--header", "source=test")
     wait_for_message(ring, client, "feed", phase)
     return {queue: handle, held: in_flight["ReceiptHandle"]}
@@ -98,7 +106,7 @@ def fill_topics(ring, client, phase):
     client.run("topic", "subscribe", "relayed", "sqs", "relayed", "--raw")
     client.run("topic", "subscribe", "waiting", "sqs", "late", "--raw")
     client.run("create", "alerts", "--mode", "ordered")
-    client.run("bridge", "add", "alerts", "topic:relayed")
+    add_bridge(ring, client, "alerts", "topic:relayed")
     client.run("publish", "alerts", phase)
     wait_for_message(ring, client, "relayed", phase)
 
@@ -138,6 +146,30 @@ def fill_shards(client, phase):
     for number in range(4):
         client.sqs("SendMessage", "sharded", MessageBody=f"{phase} {number}")
         client.sqs("SendMessage", "sharded.fifo", MessageBody=phase, MessageGroupId=f"g{number}")
+
+
+def fill_subjects(ring, client, phase):
+    """Each phase adds an epoch. The first message is purged, which leaves its publish id."""
+    client.run("create", "sales", "--mode", "durable", "--subjects", "sales.>")
+    client.run("queue", "create", "sales-eu")
+    client.run("bridge", "add", "sales", "sales-eu", "--filter", "sales.eu")
+    for region in ("us", "eu"):
+        client.run("publish", f"sales.{region}", f"{region} {phase}", "--id", f"{region}-{phase}")
+    client.run("publish", "sales", "--lines", "--id", phase, stdin=f"{phase} 1\n{phase} 2\n")
+    wait_for_message(ring, client, "sales-eu", phase)
+    client.run("purge", "sales", "--before", "2")
+    client.run("retention", "sales", "--max-age", "40d" if phase == "flushed" else "50d")
+
+
+def fill_message_groups(client, phase):
+    client.sqs("CreateQueue", QueueName="customers")
+    client.sqs("CreateQueue", QueueName="customers.fifo",
+               Attributes={"FifoQueue": "true", "ContentBasedDeduplication": "true"})
+    for queue in ("customers", "customers.fifo"):
+        for first in range(0, len(MESSAGE_GROUPS), 10):
+            client.sqs("SendMessageBatch", queue, Entries=[
+                {"Id": group, "MessageGroupId": group, "MessageBody": f"{group} {phase}"}
+                for group in MESSAGE_GROUPS[first:first + 10]])
 
 
 def attach_pools(client):

@@ -4,9 +4,10 @@ import datetime
 import json
 import unittest
 
-from compat_support import CURRENT, FIRST_RELEASE, TIMEOUT_S, differences, run
-from stored_state import (PEER, STORES, TOPICS, StoredData, read_state, receive_all, token_file,
-                          wait_for_message)
+from compat_support import (CURRENT, FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, TIMEOUT_S,
+                            differences, run)
+from stored_state import (MESSAGE_GROUPS, PEER, STORES, TOPICS, StoredData, read_state,
+                          receive_all, token_file, wait_for_message)
 
 
 class ContentsTest(unittest.TestCase):
@@ -135,16 +136,54 @@ class TopicAndDurableCases(QueueCases):
         self.assertEqual(self.bodies("sharded.fifo"), 4 * ["flushed", "logged", "new"])
 
 
+class SubjectAndEpochCases(TopicAndDurableCases):
+    def test_subjects_publish_ids_and_filtered_bridges_continue(self):
+        self.wait_for_bridges()
+        for position, publish_id in ((1, "us-flushed"), (6, "eu-logged")):
+            receipt = self.client.json("publish", "sales.eu", "again", "--id", publish_id)
+            self.assertEqual((receipt["position"], receipt["duplicate"]), (position, True))
+        for phase in ("flushed", "logged"):
+            self.client.run("publish", "sales", "--lines", "--id", phase,
+                            stdin=f"{phase} 1\n{phase} 2\n")
+        for position, region in ((9, "us"), (10, "eu")):
+            receipt = self.client.json("publish", f"sales.{region}", f"{region} upgraded")
+            self.assertEqual(receipt["position"], position)
+        self.assertEqual(self.bodies("sales-eu", "eu upgraded"),
+                         ["eu flushed", "eu logged", "eu upgraded"])
+
+    def test_positions_of_each_epoch_can_be_committed(self):
+        stored = self.data.load("stored-state.json")["durable_groups"][0]["messages"]
+        self.assertEqual(len({message["epoch"] for message in stored}), 2)
+        for message, following in zip(stored, stored[1:]):
+            self.client.run("call", "commit", "ledger", "--set=consumer=reader",
+                            f"--set=position={message['epoch']}-{message['position']}")
+            self.assertEqual(self.client.run("join", "ledger", "--consumer", "reader", "--count",
+                                             "1", "--fail-on-loss"), following["payload"] + "\n")
+
+    def test_hundreds_of_message_groups_keep_their_messages(self):
+        sent = [f"{group} {phase}" for group in MESSAGE_GROUPS for phase in ("flushed", "logged")]
+        for queue in ("customers", "customers.fifo"):
+            self.assertEqual(self.bodies(queue), sent, queue)
+
+
 class FirstDirectoryTest(QueueCases, unittest.TestCase):
     release, store = FIRST_RELEASE, "embedded"
 
 
 class SecondDirectoryTest(TopicAndDurableCases, unittest.TestCase):
-    release, store = "8ee1399", "embedded"
+    release, store = SECOND_RELEASE, "embedded"
 
 
 class SecondDatabaseTest(TopicAndDurableCases, unittest.TestCase):
-    release, store = "8ee1399", "postgres"
+    release, store = SECOND_RELEASE, "postgres"
+
+
+class ThirdDirectoryTest(SubjectAndEpochCases, unittest.TestCase):
+    release, store = THIRD_RELEASE, "embedded"
+
+
+class ThirdDatabaseTest(SubjectAndEpochCases, unittest.TestCase):
+    release, store = THIRD_RELEASE, "postgres"
 
 
 if __name__ == "__main__":

@@ -4,14 +4,15 @@ import json
 import tarfile
 from contextlib import ExitStack, contextmanager
 
-from compat_support import (FIRST_RELEASE, FIXTURES, GATEWAY, TIMEOUT_S, load_fixture, start_peer,
-                            temporary_ring)
+from compat_support import (FIRST_RELEASE, FIXTURES, GATEWAY, RELEASES, THIRD_RELEASE, TIMEOUT_S,
+                            is_at_least, load_fixture, start_peer, temporary_ring)
 from databases import Databases
 
 # "postgres" is a data directory with storage.json, and a dump of each of two pools.
-STORES = {FIRST_RELEASE: ["embedded"], "8ee1399": ["embedded", "postgres"]}
+STORES = {FIRST_RELEASE: ["embedded"], **dict.fromkeys(RELEASES[1:], ["embedded", "postgres"])}
 PEER = "released"
 TOPICS = "arn:aws:sns:us-east-1:000000000000"
+MESSAGE_GROUPS = [f"c{number:03}" for number in range(300)]
 
 
 class StoredData:
@@ -70,8 +71,11 @@ def receive_all(client, queue):
     while batch := client.sqs("ReceiveMessage", queue, MaxNumberOfMessages=10,
                               AttributeNames=["All"],
                               MessageAttributeNames=["All"]).get("Messages"):
+        deleted = client.sqs("DeleteMessageBatch", queue, Entries=[
+            {"Id": str(index), "ReceiptHandle": message.pop("ReceiptHandle")}
+            for index, message in enumerate(batch)])
+        assert len(deleted["Successful"]) == len(batch), deleted
         for message in batch:
-            client.sqs("DeleteMessage", queue, ReceiptHandle=message.pop("ReceiptHandle"))
             del message["Attributes"]["ApproximateFirstReceiveTimestamp"]
         messages += batch
     # The sort is stable, so each message group keeps its order.
@@ -92,7 +96,7 @@ def read_topics(client):
 def read_durable_group(client, group):
     history = client.json("history", group)
     events = client.run("--json", "join", group, "--from", "earliest",
-                        "--count", str(history["last"]))
+                        "--count", str(history["last"] - history["first"] + 1))
     return {"definition": client.json("access", group), "history": history,
             "messages": [event for event in map(json.loads, events.splitlines())
                          if event["event"] == "message"]}
@@ -118,11 +122,13 @@ def read_state(data, client):
         "groups": [client.json("access", group) for group in ("prices", "audit")],
         "deleted_group": client.json("access", "retired", status=1)["error"]["code"],
         **bridges,
-        # The queue "late" gets a message at start-up, with a new id each time.
+        # The queue "late" gets a message at start-up, with a new id each time. The many messages
+        # of "customers*" have their own test.
         "queues": [{"name": name,
                     **client.sqs("GetQueueAttributes", name, AttributeNames=["All"]),
                     **client.sqs("ListQueueTags", name),
-                    "messages": receive_all(client, name)} for name in names if name != "late"],
+                    "messages": [] if name.startswith("customers") else receive_all(client, name)}
+                   for name in names if name != "late"],
     }
     if data.release != FIRST_RELEASE:
         state["topics"] = read_topics(client)
@@ -131,6 +137,8 @@ def read_state(data, client):
         state["deleted_durable_groups"] = [
             client.json("history", f"closed-{phase}", status=1)["error"]["code"]
             for phase in ("flushed", "logged")]
+    if is_at_least(data.release, THIRD_RELEASE):
+        state["durable_groups"].append(read_durable_group(client, "sales"))
     if data.databases:
         state["placement"] = read_placement(client, names)
     return state
