@@ -107,7 +107,9 @@ void declare_place(OptionTable& table, DaemonSettings& settings) {
       .check(check_directory)
       .flag_only();
   table.add("json", settings.json, "with --check-store: print one JSON object").flag_only();
-  table.add("profile", settings.profile, "network type, which selects the default timeouts")
+  table
+      .add("profile", settings.profile,
+           "lan: timeouts follow the measured round trips; wan: long, fixed timeouts")
       .choice("lan", Profile::lan)
       .choice("wan", Profile::wan);
   table.profiles("profile");
@@ -182,7 +184,7 @@ void declare_tuning(OptionTable& table, DaemonSettings& settings) {
       .in_profile("wan", wan_pastry.lease);
   table
       .add("pastry.probe-timeout", pastry.probe_timeout,
-           "how long to wait for the reply to a probe")
+           "how long to wait for the reply to a probe; distant peers get longer")
       .range(10ms, 1h)
       .in_profile("wan", wan_pastry.probe_timeout);
   table
@@ -231,7 +233,7 @@ void declare_tuning(OptionTable& table, DaemonSettings& settings) {
       .in_profile("wan", wan_scribe.child_expiry);
   table
       .add("scribe.request-timeout", scribe.request_timeout,
-           "timeout of a create, publish or anycast")
+           "timeout of a create, publish or anycast; longer in a ring with distant peers")
       .range(10ms, 1h)
       .in_profile("wan", wan_scribe.request_timeout);
   table

@@ -7,6 +7,7 @@
 
 #include "base/assert.hpp"
 #include "io/clock.hpp"
+#include "overlay/links/link_rules.hpp"
 #include "overlay/links/tcp_state.hpp"
 
 namespace canopy::net {
@@ -89,6 +90,10 @@ void Link::abandon() {
   host_ = nullptr;
   timer_.reset();
   close();
+}
+
+Duration Link::socket_round_trip() {
+  return path_state(socket().native_handle()).value_or(PathState{}).round_trip;
 }
 
 void Link::ask_alive() { send_own(wire::make_frame(wire::frame_kind::link_ping, 0)); }
@@ -268,7 +273,7 @@ void Link::send_own(wire::EncodedFrame frame) {
 
 void Link::begin_leaving() {
   state_ = State::leaving;
-  limit_time(options_.drain_time_max);
+  limit_time(exchange_time(options_.drain_time_max, socket_round_trip()));
   resume_reading();
   finish_writing();
 }
@@ -284,14 +289,14 @@ void Link::limit_time(Duration time_max) {
 
 // A check in both directions includes a second dial and handshake.
 void Link::limit_handshake_time(wire::Check check) {
-  const Duration time = options_.handshake_time_max;
+  const Duration time = exchange_time(options_.handshake_time_max, socket_round_trip());
   limit_time(check == wire::Check::both_ways ? 2 * time + options_.dial.time_max : time);
 }
 
 void Link::out_of_time() {
   if (state_ == State::leaving) return finish();
-  const auto time_ms =
-      std::chrono::duration_cast<std::chrono::milliseconds>(options_.handshake_time_max).count();
+  const auto time_ms = exchange_time(options_.handshake_time_max, socket_round_trip()) /
+                       std::chrono::milliseconds(1);
   fail({StreamEnd::Kind::silent, fmt::format("no handshake within {} ms", time_ms)});
 }
 

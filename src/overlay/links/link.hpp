@@ -105,6 +105,8 @@ class Link final : public FrameStream {
   // Ends at once, without a word to the host.
   void abandon();
 
+  // As TCP has measured it, from the first packet on. Costs system calls.
+  Duration socket_round_trip();
   // Asks whether the process at the other end still answers.
   void ask_alive();
 

@@ -1,5 +1,8 @@
 #include "overlay/links/link_rules.hpp"
 
+#include <algorithm>
+#include <chrono>
+
 namespace canopy::net {
 
 Verdict judge(const Id& self, const LinkFacts& old_link, Duration old_age,
@@ -17,6 +20,14 @@ Verdict judge(const Id& self, const LinkFacts& old_link, Duration old_age,
   if (old_age >= overlap_max) return Verdict::replace;
   const bool new_survives = new_link.dialled == own_dial_survives(self, now.id);
   return new_survives ? Verdict::replace : Verdict::keep;
+}
+
+// A handshake with TLS takes two round trips, and a lost packet three more. The other side can
+// inflate the round trip, so it counts only up to a limit.
+Duration exchange_time(Duration least, Duration round_trip) {
+  using namespace std::chrono_literals;
+  constexpr Duration covered = 100ms;
+  return least + 5 * (std::clamp<Duration>(round_trip, covered, 2s) - covered);
 }
 
 }  // namespace canopy::net

@@ -33,4 +33,7 @@ Verdict judge(const Id& self, const LinkFacts& old_link, Duration old_age,
 // Of links that cross, the one that the smaller id dialled survives.
 inline bool own_dial_survives(const Id& self, const Id& peer) { return self < peer; }
 
+// The time limit for a handshake, a ping or a goodbye on a path with this round trip.
+Duration exchange_time(Duration least, Duration round_trip);
+
 }  // namespace canopy::net

@@ -371,6 +371,8 @@ std::size_t Links::queued_bytes(PeerRef peer, const Id& lane) {
 
 wire::LinkStatus Links::status(PeerRef peer) {
   const PeerEntry* entry = book_.find(peer);
+  if (entry && !entry->link && entry->greeting)
+    return {.round_trip = entry->greeting->socket_round_trip()};
   if (!entry || !entry->link) return {};
   const LinkUse& use = entry->link->use;
   return {use.supports(wire::feature::flow_control), use.bytes_sent,

@@ -145,8 +145,9 @@ void Links::settle(Link& link, const wire::Hello& hello, PeerRef peer, PeerEntry
   const Link& old_link = *rival.link;
   const LinkFacts before{&peers_[old_link.use.peer], old_link.side() == Link::Side::dialled};
   const LinkFacts now{&hello.peer, link.side() == Link::Side::dialled};
-  const Verdict verdict = judge(self_.peer.id, before, mono_now() - old_link.use.established_at,
-                                now, options_.handshake_time_max * 2);
+  const Verdict verdict =
+      judge(self_.peer.id, before, mono_now() - old_link.use.established_at, now,
+            exchange_time(options_.handshake_time_max, link.socket_round_trip()) * 2);
   switch (verdict) {
     case Verdict::replace_dead: return take(link, hello, peer);
     case Verdict::replace:
@@ -265,9 +266,10 @@ void Links::drop(Link& link) {
 void Links::challenge(PeerEntry& entry, Link& link, const wire::Hello& hello, PeerRef peer) {
   if (entry.challenge)
     return refuse(link, {RejectCode::busy, "another process is connecting with the same name"});
+  const Duration time =
+      exchange_time(options_.alive_check_time_max, entry.link->socket_round_trip());
   entry.challenge = std::make_shared<Challenge>(
-      Challenge{links_.at(link.number()), hello, peer,
-                boost::asio::steady_timer(io_, options_.alive_check_time_max)});
+      Challenge{links_.at(link.number()), hello, peer, boost::asio::steady_timer(io_, time)});
   link.use.challenged = &entry;
   const std::weak_ptr<Challenge> current = entry.challenge;
   entry.challenge->deadline.async_wait(guarded([this, &entry, current](error_code error) {

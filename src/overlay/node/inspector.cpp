@@ -16,7 +16,7 @@ Inspector::Inspector(const OperationContext& node, const Memberships& membership
 void Inspector::ring(std::shared_ptr<Operation<Ring>> done) {
   if (node_.refuse(done, nullptr)) return;
   node_.peer.pastry().walk_ring(
-      limits_.walk_time_max,
+      limits_.walk_time_max + node_.peer.pastry().round_trips().for_operation(),
       [this, done = std::move(done)](const boost::system::result<wire::Peers>& peers) {
         if (!peers) return done->fail(peers.error());
         Ring ring;
@@ -32,7 +32,7 @@ void Inspector::ring(std::shared_ptr<Operation<Ring>> done) {
 void Inspector::route(const Key& key, std::shared_ptr<Operation<Route>> done) {
   if (node_.refuse(done, nullptr)) return;
   node_.peer.pastry().trace(
-      to_id(key), limits_.trace_time_max,
+      to_id(key), limits_.trace_time_max + node_.peer.pastry().round_trips().for_operation(),
       [this, key, done = std::move(done)](const boost::system::result<wire::Peers>& hops) {
         if (!hops) return done->fail(hops.error());
         done->complete({}, Route{key, node_.infos(*hops)});
@@ -50,7 +50,8 @@ void Inspector::tree(const GroupName& group, const std::string& secret,
                                          limits_.walk_peers_max, done);
   tree_walks_.push_back(walk);
   node_.peer.pastry().trace(
-      scribe::group_id(name, Id::bits), limits_.trace_time_max,
+      scribe::group_id(name, Id::bits),
+      limits_.trace_time_max + node_.peer.pastry().round_trips().for_operation(),
       [this, walk, done](const boost::system::result<wire::Peers>& hops) {
         if (!hops) return done->fail(hops.error());
         walk->start(hops->empty() ? node_.peer.pastry().self() : hops->back());

@@ -4,6 +4,7 @@ namespace canopy::pastry {
 
 Config Config::wan() {
   Config config;
+  config.round_trip_max = 0s;
   config.heartbeat_interval = 17s;
   config.lease = 23s;
   config.probe_timeout = 1s;

@@ -21,6 +21,9 @@ struct Config {
   // not acknowledged, so a quiet network stays quiet (worked examples).
   bool maintenance = true;
 
+  // Timeouts of Pastry and Scribe grow with round trips up to this (round_trips.hpp). 0: never.
+  Duration round_trip_max = 2s;
+
   Duration heartbeat_interval = 1s;  // T_ls, to a neighbour; the answer is a lease
   Duration lease = 2s;  // granted; longer than T_ls and an answer that has to be asked for again
   Duration probe_timeout = 500ms;  // T_o

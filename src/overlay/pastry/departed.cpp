@@ -4,7 +4,7 @@
 
 namespace canopy::pastry {
 
-void Departed::add(PeerRef peer, bool said_goodbye, MonoTime now) {
+void Departed::add(PeerRef peer, bool said_goodbye, MonoTime now, Duration longer) {
   if (size_max_ == 0) return;
   const auto known = std::ranges::find(peers_, peer, &Entry::peer);
   if (known != peers_.end()) {
@@ -16,7 +16,7 @@ void Departed::add(PeerRef peer, bool said_goodbye, MonoTime now) {
     const bool keep_first = size_max_ > 1 && peers_.front().peer == picked_;
     peers_.erase(peers_.begin() + (keep_first ? 1 : 0));
   }
-  peers_.push_back({peer, said_goodbye, now});
+  peers_.push_back({peer, said_goodbye, now, longer});
 }
 
 void Departed::remove(PeerRef peer) {

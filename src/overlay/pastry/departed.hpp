@@ -25,8 +25,8 @@ class Departed {
   Departed(std::size_t size_max, Duration quarantine, Duration memory)
       : size_max_(size_max), quarantine_(quarantine), memory_(memory) {}
 
-  // Who is in already stays as long as from the first time.
-  void add(PeerRef peer, bool said_goodbye, MonoTime now);
+  // Who is in already stays as long as from the first time. `longer` extends the quarantine.
+  void add(PeerRef peer, bool said_goodbye, MonoTime now, Duration longer = {});
   // The peer is alive.
   void remove(PeerRef peer);
   // A process has been met: if an earlier one of that peer has fallen silent, it takes that
@@ -56,12 +56,13 @@ class Departed {
     PeerRef peer;
     bool said_goodbye;
     MonoTime since;
+    Duration longer{};
     bool met = false;      // alive, but not heard from
     PeerRef vouched_by{};  // only compared
   };
 
   bool in_quarantine(const Entry& entry, MonoTime now) const noexcept {
-    return !entry.met && now < entry.since + quarantine_;
+    return !entry.met && now < entry.since + quarantine_ + entry.longer;
   }
 
   std::size_t size_max_;

@@ -187,7 +187,8 @@ void Forwarder::send_hop(PeerRef to, PeerRef from, wire::Routed message) {
 void Forwarder::send_again(HopAcks::Pending pending) {
   // As long as nobody knows better, the silent peer may answer yet: what becomes of
   // it is up to the probes, and that takes its time.
-  if (state_.now() - pending.begun >= state_.config.hop_patience) {
+  if (state_.now() - pending.begun >=
+      state_.config.hop_patience + state_.round_trips.for_operation()) {
     rare<"routing: a hop is given up">();
     ++state_.counters.undelivered_drops;
     return;

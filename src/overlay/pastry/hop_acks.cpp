@@ -27,13 +27,13 @@ void back_off_burst(std::map<std::uint32_t, HopAcks::Pending>& waiting, const Co
 
 Duration HopAcks::timeout(PeerRef to, unsigned tries) const {
   const Config& config = state_.config;
+  const Duration longer = state_.round_trips.for_answer(to);
+  const Duration ceiling = config.hop_ack_timeout_max + longer;
   // An overloaded hop may send no acknowledgements at all.
-  if (tries > 1 && pending_.size() >= hop_burst_min) return burst_timeout(config);
-  const Duration first =
-      state_.proximity.tight_timeout(to, config.hop_ack_timeout_min, config.hop_ack_timeout_max);
+  if (tries > 1 && pending_.size() >= hop_burst_min) return burst_timeout(config) + longer;
+  const Duration first = state_.proximity.tight_timeout(to, config.hop_ack_timeout_min, ceiling);
   const unsigned doublings = std::min(tries - 1, 8U);
-  return std::min(first * (1 << doublings), config.hop_ack_timeout_max) *
-         (1 + state_.health.strain(state_.now()));
+  return std::min(first * (1 << doublings), ceiling) * (1 + state_.health.strain(state_.now()));
 }
 
 // Copies of a large message would queue behind it, and be passed on by the next hop as well.
@@ -45,7 +45,8 @@ bool HopAcks::keep_waiting(Pending& overdue) {
   if (link.delivered == link.committed ||
       std::exchange(overdue.bytes_delivered, link.delivered) == link.delivered)
     return false;
-  overdue.deadline = state_.now() + state_.config.hop_ack_timeout_max;
+  overdue.deadline =
+      state_.now() + state_.config.hop_ack_timeout_max + state_.round_trips.for_answer(overdue.to);
   overdue.tries = std::max<std::uint8_t>(overdue.tries, 2);  // its receipt measures no round trip
   keep(std::move(overdue));
   return true;

@@ -108,7 +108,8 @@ void RingWalk::ask_next() {
     if (std::find(silent_.begin(), silent_.end(), at->peer) != silent_.end()) continue;
     asked_ = at->peer;
     nonce_ = state_.next_nonce();
-    deadline_ = state_.now() + state_.config.probe_timeout;
+    // There is only one try, and it may have to connect first.
+    deadline_ = state_.answer_due(asked_) + state_.round_trips.for_answer(asked_);
     state_.send(asked_, wire::StateRequest{.nonce = nonce_});
     return;
   }

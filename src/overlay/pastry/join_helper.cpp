@@ -12,7 +12,8 @@ JoinHelper::Verdict JoinHelper::request(PeerRef joiner, const wire::Routed& mess
   const Id& id = state_.id(joiner);
   if (!current_ || state_.id(current_) == id) {
     current_ = joiner;
-    deadline_ = state_.now() + state_.config.join_help_timeout;
+    deadline_ =
+        state_.now() + state_.config.join_help_timeout + state_.round_trips.for_operation(joiner);
     return Verdict::help;
   }
   const auto same = std::find_if(waiting_.begin(), waiting_.end(), [&](const Waiting& waiting) {

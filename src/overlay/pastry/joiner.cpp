@@ -16,6 +16,7 @@ constexpr unsigned request_sends_max = 3;  // before the first hop is given up
 constexpr unsigned requests_max = 4;       // JOINs before another contact is tried
 constexpr unsigned deferrals_max = 8;      // likewise
 constexpr unsigned doublings_max = 3;
+constexpr std::size_t overdue_asks_max = 8;
 constexpr std::size_t contacts_max = 64;
 constexpr std::size_t probes_at_once_max = 32;
 constexpr std::uint8_t deepest_row = 0xff;  // the receiver answers with its deepest
@@ -81,7 +82,7 @@ void Joiner::ask() {
   ++tries_;
   ask_nonce_ = state_.next_nonce();
   asked_at_ = state_.now();
-  deadline_ = asked_at_ + state_.config.hop_ack_timeout_max;
+  deadline_ = asked_at_ + state_.config.hop_ack_timeout_max + state_.round_trips.for_answer(near_);
   wire::StateRequest request{.nonce = ask_nonce_};
   if (stage_ == Stage::rows) {
     request.part = wire::StatePart::row;
@@ -93,6 +94,8 @@ void Joiner::ask() {
 }
 
 bool Joiner::on_state_reply(PeerRef from, const wire::StateReply& reply) {
+  const auto late = std::ranges::find(overdue_asks_, reply.nonce, &OpenProbe::nonce);
+  if (late != overdue_asks_.end()) state_.round_trips.note(state_.now() - late->sent);
   if (step_ != Step::asking || reply.nonce != ask_nonce_ || from != near_) return false;
   contacts_failed_ = 0;
   note(near_, state_.now() - asked_at_);
@@ -112,6 +115,7 @@ bool Joiner::on_state_reply(PeerRef from, const wire::StateReply& reply) {
 }
 
 void Joiner::note(PeerRef peer, Duration round_trip) {
+  state_.round_trips.note(round_trip);
   const std::uint32_t distance = distance_of(round_trip);
   const auto at = std::find_if(measured_.begin(), measured_.end(),
                                [peer](const Measured& m) { return m.peer == peer; });
@@ -217,9 +221,10 @@ void Joiner::send_request() {
     const Duration overdue = near_distance_us_ == unknown_distance
                                  ? config.hop_ack_timeout_max
                                  : Duration(near_distance_us_) * 3;
-    deadline_ =
-        state_.now() +
-        std::clamp(overdue, config.hop_ack_timeout_min, config.hop_ack_timeout_max) * tries_;
+    deadline_ = state_.now() +
+                std::clamp(overdue, config.hop_ack_timeout_min,
+                           config.hop_ack_timeout_max + state_.round_trips.for_answer(near_)) *
+                    tries_;
   } else {
     deadline_ = state_.now() + config.join_retry_interval;
   }
@@ -232,6 +237,7 @@ bool Joiner::on_hop_ack(PeerRef from, std::uint32_t hop_id) {
   const auto doublings = static_cast<unsigned>(request_nonces_.size() - 1);
   deadline_ = state_.now() + state_.env.random().jittered(
                                  state_.config.join_retry_interval * (1 << doublings), 0.25);
+  deadline_ += 2 * state_.round_trips.for_answer();  // the route, and the helper's new connection
   return true;
 }
 
@@ -307,6 +313,8 @@ void Joiner::tick() {
       }
       break;
     case Step::asking:
+      if (overdue_asks_.size() == overdue_asks_max) overdue_asks_.erase(overdue_asks_.begin());
+      overdue_asks_.push_back({{}, ask_nonce_, asked_at_});
       if (tries_ < ask_tries_max) {
         ask();
       } else {

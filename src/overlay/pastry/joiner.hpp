@@ -115,6 +115,7 @@ class Joiner {
   std::uint32_t near_distance_us_ = unknown_distance;
   std::uint32_t ask_nonce_ = 0;
   MonoTime asked_at_;
+  std::vector<OpenProbe> overdue_asks_;  // a late answer still tells the round trip
   std::vector<OpenProbe> probes_;
   std::vector<Measured> measured_;
 

@@ -8,6 +8,8 @@ namespace canopy::pastry {
 namespace {
 
 constexpr int return_timeouts = 4;  // after which silent leaves are not waited for any more
+constexpr int renewals_per_lease_max = 8;
+constexpr std::size_t open_heartbeats_max = 16;
 
 }  // namespace
 
@@ -63,7 +65,7 @@ bool Leases::neighbor_since(PeerRef peer, MonoTime then) {
 
 void Leases::renew(Neighbor& neighbor, MonoTime since, Duration lease) {
   renewed_ |= !valid(neighbor);
-  neighbor.number = 0;
+  neighbor.waiting_since = never;
   if (since < neighbor.since) return;
   neighbor.since = since;
   neighbor.until = since + std::min(lease, state_.config.lease);
@@ -90,12 +92,24 @@ void Leases::told_leaves(PeerRef peer, std::uint32_t nonce) {
   renewed_ |= unheard_.empty();
 }
 
+void Leases::on_echo(Neighbor& neighbor, const wire::Heartbeat& heartbeat) {
+  const auto question = std::ranges::find(neighbor.open, heartbeat.echo, &Question::number);
+  if (question == neighbor.open.end()) return;
+  const Duration took = std::min(state_.now() - question->sent, state_.config.round_trip_max);
+  renew(neighbor, question->sent, std::chrono::milliseconds(heartbeat.lease_ms));
+  neighbor.open.erase(neighbor.open.begin(), question + 1);
+  // One late echo, as from a peer that was paused, must not lengthen any timeout.
+  const Duration sample = std::min(std::exchange(neighbor.echo_time, took), took);
+  if (sample == 0s || state_.relays.came_by_relay(neighbor.peer)) return;
+  if (state_.round_trips.is_jump(neighbor.peer, sample))
+    state_.proximity.restart_average(neighbor.peer, sample);
+  state_.measured(neighbor.peer, sample);
+}
+
 // Whoever is not in the leaf set is granted nothing.
 void Leases::on_heartbeat(PeerRef from, const wire::Heartbeat& heartbeat) {
   Neighbor* neighbor = find(from);
-  if (neighbor != nullptr && heartbeat.echo != 0 && heartbeat.echo == neighbor->number) {
-    renew(*neighbor, neighbor->sent, std::chrono::milliseconds(heartbeat.lease_ms));
-  }
+  if (neighbor != nullptr) on_echo(*neighbor, heartbeat);
   if (heartbeat.number != 0 && state_.leaves.contains(from)) {
     answer(from, neighbor, heartbeat.number);
   }
@@ -127,7 +141,8 @@ void Leases::answer(PeerRef peer, Neighbor* asked, std::uint32_t number) {
   const auto lease = std::chrono::duration_cast<std::chrono::milliseconds>(state_.config.lease);
   const std::uint32_t mark = state_.active ? state_.ring_mark(peer) : 0;
   wire::Heartbeat heartbeat{0, number, static_cast<std::uint32_t>(lease.count()), mark};
-  if (state_.active && asked != nullptr && asked->number == 0 && !fresh(*asked)) {
+  if (state_.active && asked != nullptr && asked->waiting_since == never && !fresh(*asked) &&
+      !distant_renewal(*asked)) {
     heartbeat.number = begin(*asked);
   }
   ++state_.counters.heartbeats_sent;
@@ -141,7 +156,10 @@ bool Leases::take_renewed() {
 
 bool Leases::start_over() {
   look_at_neighbors();
-  for (Neighbor* neighbor : {&left_, &right_}) neighbor->number = 0;
+  for (Neighbor* neighbor : {&left_, &right_}) {
+    neighbor->open.clear();
+    neighbor->waiting_since = never;
+  }
   if (unheard_.empty() && valid(left_) && valid(right_)) return false;
   woke_at_ = state_.now();
   nonce_awake_ = state_.next_nonce();
@@ -151,7 +169,8 @@ bool Leases::start_over() {
 }
 
 MonoTime Leases::returned_by() const {
-  return woke_at_ + return_timeouts * state_.config.probe_timeout;
+  return woke_at_ +
+         return_timeouts * (state_.config.probe_timeout + state_.round_trips.for_answer());
 }
 
 void Leases::check_return() {
@@ -164,9 +183,11 @@ void Leases::check_return() {
 // --- Asking ---
 
 std::uint32_t Leases::begin(Neighbor& neighbor) {
-  neighbor.number = state_.next_nonce();
-  neighbor.sent = state_.now();
-  return neighbor.number;
+  neighbor.asked = state_.now();
+  neighbor.waiting_since = std::min(neighbor.waiting_since, neighbor.asked);
+  if (neighbor.open.size() == open_heartbeats_max) neighbor.open.erase(neighbor.open.begin());
+  neighbor.open.push_back({state_.next_nonce(), neighbor.asked});
+  return neighbor.open.back().number;
 }
 
 // The right neighbour asks by itself, and is asked in turn then.
@@ -175,34 +196,49 @@ Duration Leases::age_allowed(const Neighbor& neighbor) const {
   return &neighbor == &left_ ? span : span + std::min(state_.config.probe_timeout, span / 4);
 }
 
-MonoTime Leases::due(const Neighbor& neighbor) const {
+// The interval between heartbeats, if the usual one leaves less than two round trips of the lease.
+std::optional<Duration> Leases::distant_renewal(const Neighbor& neighbor) const {
+  const Duration lease = neighbor.until - neighbor.since;
+  const Duration spare = lease - 2 * neighbor.echo_time;
+  if (neighbor.echo_time <= RoundTrips::covered || spare >= renewal(neighbor)) return std::nullopt;
+  return std::max(spare, std::min(state_.config.lease / renewals_per_lease_max,
+                                  state_.config.heartbeat_interval));
+}
+
+bool Leases::is_probed(const Neighbor& neighbor) const {
+  return prober_.pending(neighbor.peer, goal::life | goal::leaves);
+}
+
+MonoTime Leases::ask_at(const Neighbor& neighbor) const {
   if (!neighbor.peer) return never;
-  if (prober_.pending(neighbor.peer, goal::life | goal::leaves)) return never;
-  if (neighbor.number != 0) {
-    const Duration timeout = state_.config.probe_timeout;
-    return neighbor.sent + state_.proximity.timeout(neighbor.peer, timeout, 4 * timeout);
-  }
+  if (const auto interval = distant_renewal(neighbor)) return neighbor.asked + *interval;
+  if (neighbor.waiting_since != never || is_probed(neighbor)) return never;
   return neighbor.since == MonoTime::min() ? state_.now() : neighbor.since + age_allowed(neighbor);
+}
+
+MonoTime Leases::probe_at(const Neighbor& neighbor) const {
+  if (neighbor.waiting_since == never || is_probed(neighbor)) return never;
+  return neighbor.waiting_since + state_.round_trips.probe_timeout(neighbor.peer);
 }
 
 void Leases::tick() {
   look_at_neighbors();
   for (Neighbor* neighbor : {&left_, &right_}) {
-    if (due(*neighbor) > state_.now()) continue;
-    if (neighbor->number == 0) {
+    if (probe_at(*neighbor) <= state_.now()) {
+      neighbor->waiting_since = never;  // asks again if the answer brings no lease
+      prober_.probe(neighbor->peer, goal::life | goal::leaves);
+    } else if (ask_at(*neighbor) <= state_.now()) {
       ++state_.counters.heartbeats_sent;
       state_.send(neighbor->peer,
                   wire::Heartbeat{begin(*neighbor), 0, 0, state_.ring_mark(neighbor->peer)});
-    } else {
-      neighbor->number = 0;  // asks again if the answer brings no lease
-      prober_.probe(neighbor->peer, goal::life | goal::leaves);
     }
   }
 }
 
 MonoTime Leases::deadline() {
   look_at_neighbors();
-  return std::min({due(left_), due(right_), unheard_.empty() ? never : returned_by()});
+  return std::min({ask_at(left_), ask_at(right_), probe_at(left_), probe_at(right_),
+                   unheard_.empty() ? never : returned_by()});
 }
 
 }  // namespace canopy::pastry

@@ -17,11 +17,15 @@
 // asks by itself. Whoever does not answer is probed: so both neighbours of a dead
 // node find out. Probes of leaf sets that are answered renew leases, too.
 //
-// They carry a mark of the leaves that both should have, too. Neighbours that
+// A lease does not grow with the round trip, because peers that have not granted it must also know
+// when it ends. A distant neighbour is asked more often instead, with several heartbeats in flight.
+//
+// Heartbeats carry a mark of the leaves that both should have, too. Neighbours that
 // disagree for half an interval compare their leaf sets.
 // A part of a node.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "overlay/pastry/node_state.hpp"
@@ -58,11 +62,18 @@ class Leases {
   MonoTime deadline();
 
  private:
+  struct Question {
+    std::uint32_t number = 0;
+    MonoTime sent{};
+  };
+
   struct Neighbor {
     PeerRef peer;
-    MonoTime met{};            // when it became one
-    std::uint32_t number = 0;  // of the heartbeat that awaits its echo, or 0
-    MonoTime sent{};           // when that one was
+    MonoTime met{};                  // when it became one
+    std::vector<Question> open{};    // heartbeats that await their echo, oldest first
+    MonoTime asked{};                // most recently
+    MonoTime waiting_since = never;  // for any echo; the neighbour is probed if that takes too long
+    Duration echo_time{};            // of the latest one; zero if unknown
     // The lease; none yet.
     MonoTime since = MonoTime::min();
     MonoTime until = MonoTime::min();
@@ -77,7 +88,11 @@ class Leases {
   Duration renewal(const Neighbor& neighbor) const;
   bool fresh(const Neighbor& neighbor) const;
   Duration age_allowed(const Neighbor& neighbor) const;
-  MonoTime due(const Neighbor& neighbor) const;
+  std::optional<Duration> distant_renewal(const Neighbor& neighbor) const;
+  bool is_probed(const Neighbor& neighbor) const;
+  MonoTime ask_at(const Neighbor& neighbor) const;
+  MonoTime probe_at(const Neighbor& neighbor) const;
+  void on_echo(Neighbor& neighbor, const wire::Heartbeat& heartbeat);
   std::uint32_t begin(Neighbor& neighbor);
   void answer(PeerRef peer, Neighbor* asked, std::uint32_t number);
   void renew(Neighbor& neighbor, MonoTime since, Duration lease);

@@ -36,7 +36,7 @@ void Meeting::ask() {
   ++asked_;
   ++tries_;
   nonce_ = state_.next_nonce();
-  deadline_ = state_.now() + state_.config.probe_timeout;
+  deadline_ = state_.answer_due(near_);
   wire::StateRequest request{.nonce = nonce_};
   if (by_rows_) {
     request.part = wire::StatePart::row;

@@ -146,7 +146,8 @@ void Membership::drop(PeerRef peer, Loss loss) {
   state_.proximity.remove(peer);
   prober_.cancel(peer);
   state_.relays.remove(peer);
-  state_.departed.add(peer, loss != Loss::failed && loss != Loss::forgotten, state_.now());
+  state_.departed.add(peer, loss != Loss::failed && loss != Loss::forgotten, state_.now(),
+                      state_.round_trips.for_operation());
   if (was_leaf) state_.leaf_set_changed = true;
   if (loss == Loss::failed && (was_leaf || was_entry)) state_.tuning.failed(state_.now());
   ask_vouched_for(peer);

@@ -35,7 +35,7 @@ bool Newcomer::asked(PeerRef peer) const {
 
 void Newcomer::begin_questions() {
   nonce_ = state_.next_nonce();
-  deadline_ = state_.now() + state_.config.probe_timeout;
+  deadline_ = state_.now() + state_.config.probe_timeout + state_.round_trips.for_answer();
 }
 
 void Newcomer::ask(PeerRef peer, wire::StatePart part, unsigned row) {

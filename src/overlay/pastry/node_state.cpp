@@ -122,7 +122,12 @@ wire::Peers NodeState::neighbors_for(PeerRef asker) const {
 }
 
 void NodeState::measured(PeerRef peer, Duration round_trip) {
+  // The first samples include the time to connect, and the average would take long to forget them.
+  const Duration before = proximity.round_trip(peer).value_or(0s);
+  if (std::min(before, config.round_trip_max) > RoundTrips::covered && round_trip < before / 2)
+    proximity.restart_average(peer, round_trip);
   proximity.sample(peer, round_trip, now());
+  round_trips.note(proximity.round_trip(peer).value_or(0s));
   const std::size_t members = leaves.size() + table.size() + neighborhood.size();
   if (proximity.size() > members + spare_records) {
     proximity.trim([&](PeerRef known) { return known == peer || holds(known); });

@@ -13,6 +13,7 @@
 #include "overlay/pastry/local_health.hpp"
 #include "overlay/pastry/proximity.hpp"
 #include "overlay/pastry/relays.hpp"
+#include "overlay/pastry/round_trips.hpp"
 #include "overlay/pastry/self_tuning.hpp"
 #include "overlay/pastry/state/leaf_set.hpp"
 #include "overlay/pastry/state/neighborhood_set.hpp"
@@ -37,6 +38,11 @@ struct NodeState {
   std::uint32_t next_nonce() noexcept;
 
   void send(PeerRef to, wire::Message message) { relays.send(to, std::move(message)); }
+
+  // When the answer to a question that is sent now is overdue.
+  MonoTime answer_due(PeerRef peer) const {
+    return now() + config.probe_timeout + round_trips.for_answer(peer);
+  }
 
   // Whether any of the three sets holds the peer.
   bool holds(PeerRef peer) const;
@@ -73,6 +79,7 @@ struct NodeState {
   RoutingTable table;
   NeighborhoodSet neighborhood;
   Proximity proximity;
+  RoundTrips round_trips{config, proximity, env};
   Departed departed;
   Relays relays;
   SelfTuning tuning;

@@ -241,6 +241,10 @@ void Pastry::tick() {
     waits_ended_ |= parts_.takeovers.expire(state_.now());
     parts_.leases.tick();
     parts_.maintenance.tick();
+    // Heartbeats already measure the two neighbours.
+    const PeerRef far = state_.round_trips.review(state_.leaves);
+    if (far && far != state_.leaves.left() && far != state_.leaves.right())
+      parts_.prober.probe(far, goal::distance);
   }
   parts_.inspections.tick();
 }

@@ -77,6 +77,7 @@ class Pastry {
   bool relayed(PeerRef peer) const { return state_.relays.contains(peer); }
   // Round trip measured or learned; nothing if not known.
   std::optional<Duration> round_trip(PeerRef peer) const;
+  const RoundTrips& round_trips() const noexcept { return state_.round_trips; }
   // Has it measured, in a while: a few are at a time, and what finds no room is
   // forgotten. Application::measured tells when it is known.
   void measure(PeerRef peer);

@@ -120,12 +120,10 @@ void Prober::send(Pending& pending) {
   pending.previous_sent = pending.sent;
   pending.nonce = state_.next_nonce();
   pending.sent = state_.now();
-  // A link slower than the profile expects gets the time that it takes.
-  pending.deadline = pending.sent + state_.proximity.timeout(pending.peer, config.probe_timeout,
-                                                             4 * config.probe_timeout);
-  if (!state_.proximity.round_trip(pending.peer)) {
-    pending.deadline = pending.sent + config.probe_timeout;
-  }
+  if (pending.previous_nonce == 0) pending.first_sent = pending.sent;
+  pending.deadline = state_.proximity.round_trip(pending.peer)
+                         ? pending.sent + state_.round_trips.probe_timeout(pending.peer)
+                         : state_.answer_due(pending.peer);
   ++pending.tries;
   const wire::LinkProgress link = state_.env.link_progress(pending.peer);
   pending.bytes_ahead = link.committed;
@@ -224,7 +222,13 @@ void Prober::heard(PeerRef peer) {
   if (came_round(peer)) {
     if (!pending->relay) pending->relay = state_.relays.handled_relay();
   } else {
+    const Duration waited = pending->nonce == 0 ? 0s : state_.now() - pending->first_sent;
     satisfied(*pending, goal::life | goal::presence);
+    if (!state_.round_trips.is_jump(peer, waited) || find(peer) || state_.relays.contains(peer))
+      return;
+    // The path counts as that long until a new probe shows whether the peer had only paused.
+    state_.proximity.restart_average(peer, waited);
+    add(peer, goal::distance);
   }
 }
 
@@ -296,6 +300,13 @@ unsigned Prober::tries_max(const Pending& pending) const {
 // node cannot tell its own delays from the peer's, so it waits longer before its verdict.
 bool Prober::extend_deadline(Pending& pending) {
   const MonoTime now = state_.now();
+  // A new connection may have shown since that the peer is far away.
+  const MonoTime due =
+      pending.first_sent + pending.tries * state_.round_trips.for_answer(pending.peer);
+  if (due > now) {
+    pending.deadline = due;
+    return true;
+  }
   const wire::LinkProgress link = state_.env.link_progress(pending.peer);
   const bool arriving = link.received_at > now - state_.config.probe_timeout && !pending.heard;
   const bool queued = pending.bytes_delivered < std::min(link.delivered, pending.bytes_ahead) &&

@@ -98,6 +98,7 @@ class Prober {
     bool candidate = false;   // for the leaf set, when it was first asked for
     std::uint32_t nonce = 0;
     std::uint32_t previous_nonce = 0;
+    MonoTime first_sent;
     MonoTime sent;
     MonoTime previous_sent;
     MonoTime deadline;

@@ -83,6 +83,10 @@ void Proximity::sample(PeerRef peer, Duration round_trip, MonoTime now) {
   record.distance_us = std::min(record.distance_us, sampled);
 }
 
+void Proximity::restart_average(PeerRef peer, Duration round_trip) noexcept {
+  if (Record* record = find(peer)) record->smoothed_us = distance_of(round_trip);
+}
+
 std::uint32_t Proximity::distance(PeerRef peer) const noexcept {
   const Record* record = find(peer);
   return record == nullptr ? unknown_distance : record->distance_us;

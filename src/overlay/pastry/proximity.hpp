@@ -34,6 +34,9 @@ class Proximity {
   // A round trip measured here, or by the peer. Begins a record if need be.
   void sample(PeerRef peer, Duration round_trip, MonoTime now);
 
+  // Replaces the smoothed round trip of a known peer, and keeps its variation.
+  void restart_average(PeerRef peer, Duration round_trip) noexcept;
+
   // In microseconds; unknown_distance if never measured.
   std::uint32_t distance(PeerRef peer) const noexcept;
   std::optional<Duration> round_trip(PeerRef peer) const noexcept;

@@ -216,6 +216,8 @@ void Receiver::on(PeerRef from, const wire::ProbeReply& reply) {
   }
   const Prober::Answer answer = parts_.prober.answered(from, reply.nonce, false);
   if (!answer.round_trip) return;
+  if (answer.goals == goal::distance && state_.round_trips.is_jump(from, *answer.round_trip))
+    state_.proximity.restart_average(from, *answer.round_trip);
   parts_.membership.on_measured(from, *answer.round_trip);
   if ((answer.goals & goal::distance) != 0 && state_.holds(from)) {
     state_.send(from, wire::DistanceReport{distance_of(*answer.round_trip)});

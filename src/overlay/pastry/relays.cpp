@@ -103,8 +103,8 @@ void Relays::tick(std::uint32_t nonce) {
   for (Relayed& relayed : relayed_) {
     if (relayed.next_try > env_.now()) continue;
     relayed.next_try = env_.now() + config_.heartbeat_interval;
-    relayed.nonce = nonce;
-    env_.send(relayed.peer, wire::Probe{nonce});
+    if (relayed.nonce == 0) relayed.nonce = nonce;  // an answer may take longer than the interval
+    env_.send(relayed.peer, wire::Probe{relayed.nonce});
   }
 }
 

@@ -68,7 +68,7 @@ class Relays {
     PeerRef peer;
     PeerRef relay;
     MonoTime next_try;
-    std::uint32_t nonce = 0;  // of the last direct try
+    std::uint32_t nonce = 0;  // of the direct tries
   };
 
   const Relayed* find(PeerRef peer) const noexcept;

@@ -42,7 +42,7 @@ bool TableRepair::ask(Hole& hole) {
   if (!peer) return false;
   ++hole.asked;
   hole.nonce = state_.next_nonce();
-  hole.deadline = state_.now() + state_.config.probe_timeout;
+  hole.deadline = state_.answer_due(peer);
   state_.send(peer, wire::StateRequest{hole.nonce, wire::StatePart::entry,
                                        static_cast<std::uint8_t>(hole.slot.row),
                                        static_cast<std::uint8_t>(hole.slot.column)});

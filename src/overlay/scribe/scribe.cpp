@@ -33,10 +33,11 @@ using pastry::ForwardAction;
 
 namespace {
 
-Duration departure_time(const Config& config, std::size_t groups) {
+Duration departure_time(const Environment& core, std::size_t groups) {
+  const Config& config = core.config;
   constexpr Duration per_slice = std::chrono::milliseconds(250);
-  const Duration wanted =
-      config.departure_timeout + per_slice * static_cast<Duration::rep>(groups / slice_items_max);
+  const Duration wanted = core.operation_time(config.departure_timeout) +
+                          per_slice * static_cast<Duration::rep>(groups / slice_items_max);
   return std::max(config.departure_timeout, std::min(wanted, config.departure_time_max));
 }
 
@@ -443,8 +444,7 @@ void Scribe::depart() {
   if (core.departing) return;
   parts_->publisher.stop_waiting_for_host();
   core.departing = true;
-  parts_->departure_deadline =
-      core.now() + departure_time(core.config, parts_->table.groups.size());
+  parts_->departure_deadline = core.now() + departure_time(core, parts_->table.groups.size());
   core.wake_at(parts_->departure_deadline);
   parts_->roots.depart();
   parts_->tree.depart();
@@ -891,7 +891,8 @@ void Scribe::Parts::on(PeerRef from, wire::Multicast& message) {
   message.asking.within_ms = core.left_of(message.asking.within_ms);
   if (from && message.tracking.within_ms != 0) {
     message.tracking.within_ms =
-        time_below(core.config, message.tracking.within_ms, core.round_trip_to(from));
+        time_below(core.config, message.tracking.within_ms, core.round_trip_to(from),
+                   core.pastry.round_trips().for_answer(from));
   }
   if (!dissemination.acceptable(message.body)) {
     ++core.counters.limits_met;

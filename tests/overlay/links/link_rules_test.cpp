@@ -59,5 +59,13 @@ TEST(LinkRules, AnotherAddressMayBeAnotherProcess) {
             Verdict::ask_old);
 }
 
+TEST(LinkRules, ExchangesGetMoreTimeOnLongPathsUpToALimit) {
+  using namespace std::chrono_literals;
+  EXPECT_EQ(exchange_time(3s, 0s), 3s);
+  EXPECT_EQ(exchange_time(3s, 100ms), 3s);
+  EXPECT_EQ(exchange_time(3s, 1100ms), 8s);
+  EXPECT_EQ(exchange_time(3s, 1h), 12500ms);
+}
+
 }  // namespace
 }  // namespace canopy::net

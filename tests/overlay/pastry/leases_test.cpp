@@ -68,6 +68,33 @@ TEST_F(LeasesTest, CountFromTheQuestion) {
   EXPECT_FALSE(leases.held());
 }
 
+TEST_F(LeasesTest, OfADistantNeighbourOverlapAndEachCountsFromItsOwnQuestion) {
+  state.leaves.remove(right);
+  leases.tick();
+  env.time += 1200ms;
+  grant(left);
+  leases.tick();
+  const MonoTime sent = env.time;
+  const std::uint32_t first = asked(left);
+  for (int step = 0; step < 120; ++step) pass(10ms);
+  EXPECT_EQ(heartbeats(), 6U);
+  leases.on_heartbeat(left, {0, first, 2000});
+  env.time = sent + config.lease - 1us;
+  EXPECT_TRUE(leases.held());
+  env.time += 1us;
+  EXPECT_FALSE(leases.held());
+}
+
+TEST_F(LeasesTest, OneLateEchoLengthensNoTimeout) {
+  for (const Duration echo_time : {1ms, 1ms, 1400ms, 1ms}) {
+    pass(config.heartbeat_interval);
+    env.time += echo_time;
+    grant(left);
+  }
+  EXPECT_EQ(state.round_trips.probe_timeout(left), config.probe_timeout);
+  EXPECT_EQ(state.round_trips.for_operation(), 0s);
+}
+
 TEST_F(LeasesTest, LastAsLongAsTheNeighbourGrants) {
   leases.tick();
   grant(left, 500);

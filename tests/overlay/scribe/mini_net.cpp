@@ -28,6 +28,10 @@ void Box::send(PeerRef to, wire::Message message) {
   net.transmit(ref, to, std::move(message));
 }
 
+wire::LinkStatus Box::link_status(PeerRef to) {
+  return {.round_trip = net.link_round_trip ? net.link_round_trip(ref, to) : 0s};
+}
+
 void Box::wake_at(MonoTime deadline) {
   if (deadline >= wake) return;
   wake = std::max(deadline, net.now_);

@@ -51,6 +51,7 @@ class Box final : public wire::Env, public Events {
   PeerTable& peers() override;
   void send(PeerRef to, wire::Message message) override;
   std::size_t backlog(PeerRef to) override { return backlogs.contains(to) ? backlogs.at(to) : 0; }
+  wire::LinkStatus link_status(PeerRef to) override;
   void wake_at(MonoTime deadline) override;
 
   // Events
@@ -140,6 +141,9 @@ class MiniNet {
 
   // How much longer than its link's delay a message takes; later ones of its class wait.
   std::function<Duration(PeerRef from, PeerRef to, const wire::Message&)> lag;
+
+  // What a link reports as its round trip.
+  std::function<Duration(PeerRef from, PeerRef to)> link_round_trip;
 
   // Whether bulk messages wait for the control messages that were sent before them, as on a real
   // link.

@@ -224,7 +224,11 @@ void Arrival::patience_over() {
       std::all_of(contacts_.begin(), contacts_.end(),
                   [&](const Contact& contact) { return host_.smaller_id_than(contact.peer); });
   const bool unheard = contacts_.empty() && seeds_.all_tried();
-  const bool all_wait = !contacts_.empty() && smallest;
+  const bool may_be_joining = std::ranges::any_of(contacts_, [&](const Contact& contact) {
+    const Duration delay = host_.join_delay(contact.peer);
+    return delay > Duration::zero() && net::mono_now() < contact.met + config_.patience + delay;
+  });
+  const bool all_wait = !contacts_.empty() && smallest && !may_be_joining;
   if (step == FoundingStep::resume && (unheard || all_wait)) {
     log::warn("{}: no {} {}: continuing as a single-node ring", name_,
               facts_.has_seeds ? "seed" : "previously known peer",

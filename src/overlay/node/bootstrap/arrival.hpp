@@ -46,6 +46,8 @@ class ArrivalHost {
   virtual void announce(wire::Candidates) {}
   // No waiting will help: the node cannot be part of that cluster.
   virtual void give_up(boost::system::error_code error, const std::string& text) = 0;
+  // How much longer a join through this contact takes because it is far away.
+  virtual Duration join_delay(PeerRef) const { return {}; }
   virtual bool smaller_id_than(PeerRef peer) const = 0;
   virtual bool alone() const = 0;        // no other peer is known to be in the ring
   virtual double ring_size() const = 0;  // about so many peers, this one included
@@ -103,6 +105,7 @@ class Arrival {
   struct Contact {
     std::string seed;  // none: it called by itself
     PeerRef peer;
+    MonoTime met = net::mono_now();
   };
 
   void dial_due();

@@ -66,6 +66,9 @@ class Bootstrap final : private ArrivalHost {
   void give_up(boost::system::error_code error, const std::string& text) override {
     host_.give_up(error, text);
   }
+  Duration join_delay(PeerRef contact) const override {
+    return pastry_.round_trips().for_operation(contact);
+  }
   bool smaller_id_than(PeerRef peer) const override { return self().id < peers_.id(peer); }
   bool alone() const override { return pastry_.leaf_set().empty(); }
   double ring_size() const override;

@@ -208,7 +208,8 @@ void HealthMonitor::check_peer(const ExaminationPtr& run, const PeerFacts& subje
 // In a large ring, a peer can return without becoming a neighbour again.
 void HealthMonitor::look_for(const PeerDescriptor& failed) {
   if (parts_.state != NodeState::active) return;
-  parts_.pastry.trace(failed.id, std::chrono::seconds(3),
+  parts_.pastry.trace(failed.id,
+                      std::chrono::seconds(3) + parts_.pastry.round_trips().for_operation(),
                       [this, failed](const boost::system::result<wire::Peers>& hops) {
                         if (hops && !hops->empty() && parts_.peers.id(hops->back()) == failed.id)
                           parts_.gone.returned(failed);

@@ -53,6 +53,13 @@ struct Environment {
     return known;
   }
 
+  // Configured times, lengthened in a ring with long round trips (pastry/round_trips.hpp).
+  Duration answer_time(Duration least) const { return least + pastry.round_trips().for_answer(); }
+  Duration operation_time(Duration least) const {
+    return least + pastry.round_trips().for_operation();
+  }
+  Duration retry_interval() const { return answer_time(config.request_retry_interval); }
+
   // This process was suspended since it was last active.
   void stalled() {
     clock.record_stall(now());

@@ -23,7 +23,7 @@ class PendingCalls {
 
   // The caller sends the first attempt.
   Call& add(Environment& core, std::uint32_t nonce, Call call) {
-    core.start_timer(timers_, nonce, core.now() + core.config.request_retry_interval);
+    core.start_timer(timers_, nonce, core.now() + core.retry_interval());
     return calls_.emplace(nonce, std::move(call)).first->second;
   }
 
@@ -48,8 +48,7 @@ class PendingCalls {
         expire(nonce);
         continue;
       }
-      timers_.schedule(nonce,
-                       std::min(core.now() + core.config.request_retry_interval, call->deadline));
+      timers_.schedule(nonce, std::min(core.now() + core.retry_interval(), call->deadline));
       repeat(*call);
     }
   }

@@ -83,7 +83,7 @@ void Tracking::begin(Group& group, const wire::Multicast& message, PeerRef asker
   note_lost(begun, group);
   await_children(begun, group, asker);
   if (begun.awaited().empty()) return finish(begun);
-  begun.pause = core_.config.heartbeat_interval / ack_again_share;
+  begun.pause = core_.answer_time(core_.config.heartbeat_interval / ack_again_share);
   look_at(begun, now + begun.pause);
 }
 

@@ -232,8 +232,7 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
     message.asking = asking_of(publish);
     losses_.number(*group, message);
     if (tracked) {
-      message.tracking = {time_below(core_.config, publish.within_ms),
-                          Tracking::next_round(*group)};
+      message.tracking = {time_at_root(core_, publish.within_ms), Tracking::next_round(*group)};
     }
     table_.plans->send_chunks(*group, message, publish);
     if (tracked) tracking_.begin(*group, message, {}, true, group->member);

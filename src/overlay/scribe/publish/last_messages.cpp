@@ -73,8 +73,8 @@ LastMessages::Search& LastMessages::search(const Group& group, const Id& id) {
   Search& search = entry->second;
   if (!fresh) return search;
   const MonoTime now = core_.now();
-  search.deadline = now + core_.config.last_timeout;
-  MonoTime look_at = now + core_.config.request_retry_interval;
+  search.deadline = now + core_.operation_time(core_.config.last_timeout);
+  MonoTime look_at = now + core_.retry_interval();
   if (group.serves_as_root()) {
     const bool later_elsewhere =
         table_.last.newest(id) != wire::Position{} || state_->fetches.contains(id);
@@ -107,8 +107,7 @@ void LastMessages::tick() {
       continue;
     }
     ask_parent(*group, id);
-    state_->timers.schedule(id,
-                            std::min(deadline, core_.now() + core_.config.request_retry_interval));
+    state_->timers.schedule(id, std::min(deadline, core_.now() + core_.retry_interval()));
   }
 }
 
@@ -166,7 +165,7 @@ void LastMessages::ask_children(const Id& id) {
       if (child.acknowledged) core_.send(child.peer, wire::LastRequest{id});
     }
   }
-  state_->fetch_timers.schedule(id, core_.now() + core_.config.request_retry_interval);
+  state_->fetch_timers.schedule(id, core_.now() + core_.retry_interval());
 }
 
 // --- Answering ---

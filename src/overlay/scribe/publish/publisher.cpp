@@ -61,15 +61,17 @@ void put_in_doubt(PendingPublish& publish) {
   };
 }
 
-Duration retry_interval(const Config& config, const PendingPublish& publish) {
-  return config.request_retry_interval * (publish.via ? retry_intervals_with_holder : 1);
+Duration retry_interval(const Environment& core, const PendingPublish& publish) {
+  return core.retry_interval() * (publish.via ? retry_intervals_with_holder : 1);
 }
 
 wire::PublishAck failure_ack(errc error) { return {{}, static_cast<std::uint16_t>(error)}; }
 
 // An old child is forgotten after the expiry period, so that nobody waits longer.
-Duration tracked_time(const Config& config, Duration wished) {
-  const Duration time = wished == Duration::zero() ? config.tracked_timeout : wished;
+Duration tracked_time(const Environment& core, Duration wished) {
+  const Config& config = core.config;
+  const Duration time =
+      wished == Duration::zero() ? core.operation_time(config.tracked_timeout) : wished;
   return std::clamp<Duration>(time, std::chrono::milliseconds(1), config.child_expiry);
 }
 
@@ -117,8 +119,8 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
                      .waits_for_credit = true,
                      .in_filters = terms.in_filters};
   publish.done = std::move(done);
-  publish.time = ack == wire::AckMode::members ? tracked_time(core_.config, terms.within)
-                                               : core_.config.request_timeout;
+  publish.time = ack == wire::AckMode::members ? tracked_time(core_, terms.within)
+                                               : core_.operation_time(core_.config.request_timeout);
   publish.deadline = core_.now() + publish.time;
   publish.replies_until = terms.replies_until;
   publish.chain = terms.chain;
@@ -400,7 +402,7 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
   const bool in_line = lines_.any(message.group);
   if (in_line) publish.sent_to = {};  // or the root's failure would send it out of turn
   const MonoTime look_at =
-      in_line ? publish.line_until : now + retry_interval(core_.config, publish);
+      in_line ? publish.line_until : now + retry_interval(core_, publish);
   const wire::Publish copy = message;  // the ack may come within send()
   pending_.add(sequence, std::move(publish), core_.start_timer(look_at));
   if (in_line) {
@@ -495,7 +497,7 @@ bool Publisher::postpone_retry(PendingPublish& pending) {
     lane.progress_at = core_.now();
     lane.progress_from = std::min(lane.progress_from, sequence);
   }
-  const MonoTime retry_at = lane.progress_at + retry_interval(core_.config, pending);
+  const MonoTime retry_at = lane.progress_at + retry_interval(core_, pending);
   if (sequence < lane.progress_from || core_.now() >= retry_at) return false;
   restart_timeout(pending, lane.progress_at);
   if (is_over(pending, sequence)) return false;
@@ -559,8 +561,7 @@ void Publisher::send_again(std::uint64_t sequence) {
   if (pending->message.reply_within_ms != 0) {
     pending->message.reply_within_ms = scribe::time_left(pending->replies_until, core_.now());
   }
-  const Duration pause =
-      polls ? core_.config.request_timeout / poll_share : core_.config.request_retry_interval;
+  const Duration pause = polls ? core_.config.request_timeout / poll_share : core_.retry_interval();
   const MonoTime next = core_.now() + pause;
   pending_.look_again(sequence, std::min(next, pending->deadline));
   core_.wake_at(pending_.next_deadline());

@@ -83,7 +83,7 @@ void Administration::ask(wire::GroupChange change, const wire::GroupName& name,
   change.group = group_id(name, core_.pastry.config().id_bits);
   change.name = name;
   change.origin = core_.self;
-  const MonoTime deadline = core_.now() + core_.config.change_timeout;
+  const MonoTime deadline = core_.now() + core_.operation_time(core_.config.change_timeout);
   change.within_ms = time_left(deadline, core_.now());
   change.nonce = state_->pending.new_nonce();
   state_->pending.add(core_, change.nonce, {change, std::move(done), deadline});

@@ -9,8 +9,8 @@ namespace canopy::scribe {
 namespace {
 
 // Of the time that a request has: a replica that has died is noticed within it.
-Duration keeping_time(const Config& config, std::uint32_t within_ms) {
-  const Duration most = config.request_timeout;
+Duration keeping_time(const Environment& core, std::uint32_t within_ms) {
+  const Duration most = core.operation_time(core.config.request_timeout);
   const Duration within = within_ms == 0 ? most : std::chrono::milliseconds(within_ms);
   return std::min(within, most) * 4 / 5;
 }
@@ -22,7 +22,7 @@ bool lasts(const wire::GroupState& state) { return state.created || state.delete
 
 void Keeping::when_kept(const Id& id, PeerRef asker, std::uint32_t within_ms, Completion done) {
   if (waits_.size() >= waits_max) return done(errc::unconfirmed);
-  const MonoTime deadline = core_.start_timer(core_.now() + keeping_time(core_.config, within_ms));
+  const MonoTime deadline = core_.start_timer(core_.now() + keeping_time(core_, within_ms));
   if (deadline == never) return done({});
   waits_.push_back({id, asker, std::move(done), deadline});
   look_after_kept();

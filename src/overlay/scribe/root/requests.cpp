@@ -100,7 +100,7 @@ bool Requests::acceptable(errc& error) const {
 void Requests::ask(std::uint32_t nonce, std::variant<Creation, Look> what) {
   const bool creates = std::holds_alternative<Creation>(what);
   const Duration within = creates ? core_.config.change_timeout : core_.config.request_timeout;
-  send(pending_.add(core_, nonce, {std::move(what), core_.now() + within}));
+  send(pending_.add(core_, nonce, {std::move(what), core_.now() + core_.operation_time(within)}));
 }
 
 void Requests::send(Pending& pending) {

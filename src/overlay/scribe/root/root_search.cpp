@@ -25,7 +25,7 @@ bool is_awaited(const wire::RoutedBody& body, Duration held_for) {
 }  // namespace
 
 Duration RootSearch::patience() const {
-  return search_timeouts_max * core_.config.root_search_timeout;
+  return core_.operation_time(search_timeouts_max * core_.config.root_search_timeout);
 }
 
 void RootSearch::arrived() { newcomer_until_ = core_.now() + patience(); }
@@ -69,7 +69,7 @@ bool RootSearch::begin_round(const Id& id, Search& search) {
       search.wide ? core_.pastry.leaf_set().all().size() + 1 : core_.config.root_replicas;
   search.unanswered = core_.pastry.closest(id, count);
   std::erase(search.unanswered, core_.self);
-  search.wait = core_.config.root_search_timeout;
+  search.wait = core_.answer_time(core_.config.root_search_timeout);
   return !search.unanswered.empty() && ask(id, search);
 }
 
@@ -95,7 +95,8 @@ bool RootSearch::go_on(const Id& id, const RootRecord* record) {
   if (!may_have_root || core_.now() >= give_up_at(search)) return false;
   if (!search.unanswered.empty()) {
     // Repeated questions would only add to the backlog of a link that is busy with handovers.
-    const bool busy = core_.now() < handover_at_ + core_.config.root_search_timeout;
+    const bool busy =
+        core_.now() < handover_at_ + core_.answer_time(core_.config.root_search_timeout);
     return busy ? wait_for(id, search, search.wait) : ask(id, search);
   }
   if (std::exchange(search.paused, false)) return begin_round(id, search);

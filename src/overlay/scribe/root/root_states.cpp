@@ -26,7 +26,7 @@ bool RootStates::is_replicated(const Id& id, const RootRecord& record) const {
   });
 }
 
-void RootStates::replicate(const Id& id, RootRecord& record) {
+void RootStates::replicate(const Id& id, RootRecord& record, Occasion occasion) {
   if (!record.own) return;
   const wire::Peers closest = core_.pastry.closest(id, core_.config.root_replicas);
   std::erase_if(record.holders, [&](const RootRecord::Holder& holder) {
@@ -35,6 +35,7 @@ void RootStates::replicate(const Id& id, RootRecord& record) {
   bool added = false;
   for (const PeerRef peer : closest) {
     if (peer == core_.self || is_leaving(peer) || RootRegistry::holds(record, peer)) continue;
+    if (occasion == Occasion::review && transfers_.queued(peer, Purpose::replica, id)) continue;
     transfers_.enqueue(peer, Purpose::replica, id, core_.now());
     added = true;
   }
@@ -59,7 +60,8 @@ void RootStates::spread_deletion(const Id& id, const RootRecord& record) {
 }
 
 void RootStates::send_transfers() {
-  for (const StateTransfers::Batch& batch : transfers_.take_due(core_.now())) send(batch);
+  const Duration longer = core_.pastry.round_trips().for_answer();
+  for (const StateTransfers::Batch& batch : transfers_.take_due(core_.now(), longer)) send(batch);
 }
 
 void RootStates::send_ahead(PeerRef successor, const Id& id) {

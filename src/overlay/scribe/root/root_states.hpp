@@ -28,7 +28,10 @@ class RootStates {
   StateTransfers& transfers() { return transfers_; }
 
   bool is_replicated(const Id& id, const RootRecord& record) const;
-  void replicate(const Id& id, RootRecord& record);
+  // A review sends nothing that is on its way already. Otherwise, with a round trip longer than the
+  // reviews' interval, no confirmation would ever be for the latest copy.
+  enum class Occasion : std::uint8_t { change, review };
+  void replicate(const Id& id, RootRecord& record, Occasion occasion = Occasion::change);
   // Also for a deleted group, which no root serves.
   void send_to_closest(const Id& id);
   // Sends a deletion to the replicas that neither have it nor are about to get it.

@@ -258,11 +258,11 @@ void Roots::review_own(const Id& id, RootRecord& record) {
       transfers_.cancel(record.successor, Purpose::handover, id);
       resume(id, record);
     } else {
-      states_.replicate(id, record);
+      states_.replicate(id, record, RootStates::Occasion::review);
     }
   } else if (states_.is_leaving(closer) ||
              (closer == record.predecessor && core_.now() < record.predecessor_until)) {
-    states_.replicate(id, record);
+    states_.replicate(id, record, RootStates::Occasion::review);
   } else if (!transfers_.queued(closer, Purpose::handover, id)) {
     begin_handover(id, record, closer);
   }

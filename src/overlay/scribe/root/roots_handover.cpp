@@ -86,7 +86,7 @@ void Roots::handed_over_to(PeerRef peer, const Id& id) {
   record.own = record.doubted = false;
   record.successor = {};
   record.given_to = peer;
-  record.given_until = core_.now() + predecessor_grace(core_.config);
+  record.given_until = core_.now() + core_.answer_time(predecessor_grace(core_.config));
   record.touched = core_.now();
   if (auto last = table_.last.find(id)) core_.send(peer, std::move(*last));
   tree_.step_down_below(*group, id, peer);
@@ -202,7 +202,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
     group = table_.find(state.group);
     if (!group) return false;
   }
-  record.predecessor_until = core_.now() + predecessor_grace(core_.config);
+  record.predecessor_until = core_.now() + core_.answer_time(predecessor_grace(core_.config));
   if (record.state.name == state.name) {
     tree_.adopt_old_root(state.group, from);
     losses_.announce_reign(state.group);

@@ -28,7 +28,7 @@ bool StateTransfers::busy(PeerRef peer) const {
   return queues_.contains({peer, Purpose::replica}) || queues_.contains({peer, Purpose::handover});
 }
 
-std::vector<StateTransfers::Batch> StateTransfers::take_due(MonoTime now) {
+std::vector<StateTransfers::Batch> StateTransfers::take_due(MonoTime now, Duration longer_wait) {
   std::vector<Batch> batches;
   for (auto entry = queues_.begin(); entry != queues_.end();) {
     Queue& queue = entry->second;
@@ -49,7 +49,7 @@ std::vector<StateTransfers::Batch> StateTransfers::take_due(MonoTime now) {
       continue;
     }
     ++queue.attempts;
-    queue.due = now + retry_interval_;
+    queue.due = now + retry_interval_ + longer_wait;
     batches.push_back({entry->first.first, entry->first.second, queue.nonce, queue.under_way});
     ++entry;
   }

@@ -43,7 +43,7 @@ class StateTransfers {
   };
   // To send now. A peer that has not confirmed after attempts_max is given up
   // (its failure or the next refresh decides what then).
-  std::vector<Batch> take_due(MonoTime now);
+  std::vector<Batch> take_due(MonoTime now, Duration longer_wait = {});
 
   // A batch of one group that is still waiting, to be sent out of turn. The group leaves the
   // queue when this batch is confirmed, and is otherwise sent again in its turn.

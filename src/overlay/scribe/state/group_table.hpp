@@ -74,7 +74,7 @@ class GroupTable {
 
   // What has changed in a tree is known all the way up after so long: word of it takes
   // a moment for each level, and a lost one is told again after two heartbeats.
-  Duration settling_time() const { return 4 * env_.config.heartbeat_interval; }
+  Duration settling_time() const { return 4 * env_.answer_time(env_.config.heartbeat_interval); }
   // For so long members of the subtree may be counted elsewhere, too, or nowhere.
   void unsettle(Group& group, const Id& id, Duration span) {
     group.unsettled_until = std::max(group.unsettled_until, env_.now() + span);

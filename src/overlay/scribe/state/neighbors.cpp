@@ -211,20 +211,21 @@ MonoTime Neighbors::heartbeat_due(const Neighbor& neighbor) const noexcept {
   return neighbor.told + config_.child_refresh_interval;
 }
 
-MonoTime Neighbors::parent_missed_at(const Neighbor& neighbor, unsigned heartbeats) const noexcept {
+MonoTime Neighbors::parent_missed_at(const Neighbor& neighbor, unsigned heartbeats,
+                                     Duration longer) const noexcept {
   if (neighbor.child_of.empty()) return never;
   // A quarter on top, for a parent whose heartbeats fall into step with others.
   return neighbor.heard_parent + heartbeats * config_.heartbeat_interval +
-         config_.heartbeat_interval / 4;
+         config_.heartbeat_interval / 4 + longer;
 }
 
 MonoTime Neighbors::parent_doubtful_at(const Neighbor& neighbor) const noexcept {
   if (neighbor.doubted || config_.heartbeats_missed < 2) return never;
-  return parent_missed_at(neighbor, config_.heartbeats_missed - 1);
+  return parent_missed_at(neighbor, config_.heartbeats_missed - 1, {});
 }
 
 MonoTime Neighbors::parent_silent_at(const Neighbor& neighbor) const noexcept {
-  return parent_missed_at(neighbor, config_.heartbeats_missed);
+  return parent_missed_at(neighbor, config_.heartbeats_missed, neighbor.longer);
 }
 
 MonoTime Neighbors::parent_quiet_at(const Neighbor& neighbor) const noexcept {

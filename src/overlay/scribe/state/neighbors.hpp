@@ -42,6 +42,11 @@ class Neighbors {
   void sent_to(PeerRef peer, MonoTime now) noexcept;
   void heard_from_parent(PeerRef peer, MonoTime now) noexcept;
 
+  // Gives a distant parent this much more time before it counts as silent.
+  void wait_longer(PeerRef parent, Duration longer) noexcept {
+    if (Neighbor* neighbor = find(parent)) neighbor->longer = longer;
+  }
+
   // The sides on which the sender's view has differed from this node's twice in
   // a row, which is longer than a message under way can explain.
   struct Mismatch {
@@ -93,6 +98,7 @@ class Neighbors {
     MonoTime told{};          // the latest heartbeat to it
     MonoTime heard_parent{};  // from it as a parent
     MonoTime heard_child{};   // from it as a child
+    Duration longer{};        // see wait_longer()
     TrafficWatch traffic;     // from it as a parent
   };
 
@@ -105,7 +111,8 @@ class Neighbors {
   const Neighbor* find(PeerRef peer) const noexcept;
   MonoTime heartbeat_due(const Neighbor& neighbor) const noexcept;
   // When a parent that stays silent has missed that many heartbeats.
-  MonoTime parent_missed_at(const Neighbor& neighbor, unsigned heartbeats) const noexcept;
+  MonoTime parent_missed_at(const Neighbor& neighbor, unsigned heartbeats,
+                            Duration longer) const noexcept;
   MonoTime parent_doubtful_at(const Neighbor& neighbor) const noexcept;
   MonoTime parent_silent_at(const Neighbor& neighbor) const noexcept;
   MonoTime parent_quiet_at(const Neighbor& neighbor) const noexcept;

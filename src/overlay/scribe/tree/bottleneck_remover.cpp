@@ -154,7 +154,7 @@ bool BottleneckRemover::drop_from(const Id& id) {
   if (!child) return false;
   ++core_.counters.children_dropped;
   core_.send(*child, relocation(id, group, *child));
-  dropped_.emplace(Place{id, *child}, core_.now() + relocation_time_max(core_.config));
+  dropped_.emplace(Place{id, *child}, core_.now() + relocation_time_max(core_));
   return true;
 }
 

@@ -15,7 +15,7 @@ constexpr std::size_t candidates_max = 16;  // that are measured and asked, of o
 
 // With time for a farewell and for messages under way, still within what the
 // parent waits.
-Duration moving_time(const Config& config) { return relocation_time_max(config) / 2; }
+Duration moving_time(const Environment& core) { return relocation_time_max(core) / 2; }
 
 }  // namespace
 
@@ -36,7 +36,7 @@ void Relocations::on_relocation(PeerRef from, const wire::Relocation& relocation
     return;
   }
   Move move{from, relocation.entries, candidates_of(relocation, *group), true,
-            core_.now() + moving_time(core_.config)};
+            core_.now() + moving_time(core_)};
   if (!move.candidates.empty()) begin(relocation.group, std::move(move));
 }
 
@@ -63,7 +63,7 @@ void Relocations::begin(const Id& id, Move move) {
                    });
   const Move& begun = moves_.emplace(id, std::move(move)).first->second;
   if (!begun.measuring) return ask_next(id);
-  timers_.schedule(id, core_.now() + core_.config.heartbeat_interval);
+  timers_.schedule(id, core_.now() + core_.answer_time(core_.config.heartbeat_interval));
   core_.wake_at(timers_.next());
   for (const Candidate& candidate : begun.candidates) {
     if (candidate.to_self_us == 0) core_.pastry.measure(candidate.peer);
@@ -100,7 +100,7 @@ void Relocations::ask_next(const Id& id) {
   const auto best = std::ranges::min_element(move.candidates, {}, way);
   const PeerRef candidate = best->peer;
   move.candidates.erase(best);
-  timers_.schedule(id, core_.now() + core_.config.join_retry_interval);
+  timers_.schedule(id, core_.now() + core_.answer_time(core_.config.join_retry_interval));
   core_.wake_at(timers_.next());
   tree_.ask_candidate(id, candidate, move.entries);
 }

@@ -23,8 +23,8 @@ namespace canopy::scribe {
 class Tree;
 
 // A parent may take a child that it has told to go for one that stays.
-constexpr Duration relocation_time_max(const Config& config) {
-  return 8 * config.heartbeat_interval;
+inline Duration relocation_time_max(const Environment& core) {
+  return core.operation_time(8 * core.config.heartbeat_interval);
 }
 
 class Relocations {

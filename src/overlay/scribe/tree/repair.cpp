@@ -79,6 +79,7 @@ std::vector<Id> Repair::groups_below(PeerRef parent) const {
 // start to look into it when a message for it finds no answer, so one is sent
 // ahead of the JOIN that will be needed.
 void Repair::doubt(PeerRef parent) {
+  table_.neighbors.wait_longer(parent, core_.pastry.round_trips().for_answer(parent));
   core_.pastry.suspect(parent);
   for (const auto& [id, group] : table_.groups) {
     if (group.parent() != parent || group.root_path().size() != 1) continue;
@@ -137,7 +138,7 @@ void Repair::settle_as_parent(PeerRef child, const wire::GroupSetPage& page) {
   const PageComparison groups = compare(page, shared_groups(child, Side::parent_of, &page));
   for (const Id& id : groups.only_theirs) core_.send(child, wire::Orphaned{id});
   // A JoinAck may have crossed the page: entries that are this young stay.
-  const Duration guard = 2 * core_.config.heartbeat_interval;
+  const Duration guard = core_.answer_time(2 * core_.config.heartbeat_interval);
   for (const Id& id : groups.only_ours) {
     const Child* entry = table_.find(id)->children.find(child);
     if (ChildrenTable::age(*entry, core_.now()) < guard) continue;

@@ -81,7 +81,8 @@ void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion don
     return complete(id, {});
   }
   if (!user_joins_.contains(id)) {
-    core_.start_timer(user_joins_, id, core_.now() + core_.config.join_timeout);
+    core_.start_timer(user_joins_, id,
+                      core_.now() + core_.operation_time(core_.config.join_timeout));
   }
   if (fresh) look_for_parent(id, Duration::zero());
 }
@@ -301,7 +302,8 @@ void Tree::send_join(const Id& id) {
   const Duration wait =
       std::min(core_.config.join_retry_interval * (1 << doublings), core_.config.join_retry_max);
   const Duration patience = patience_per_join * join_timers_.size();
-  core_.start_timer(join_timers_, id, core_.due_after(wait + patience, retry_jitter));
+  core_.start_timer(join_timers_, id,
+                    core_.due_after(core_.answer_time(wait) + patience, retry_jitter));
   // activated() goes on from here, or the next try: the root before may still act.
   if (!core_.pastry.active() || root) return;
   const bool detour =
@@ -551,9 +553,10 @@ void Tree::send_leave(PeerRef to, const Id& id, std::uint32_t nonce) {
 // knew of this node is still on its way here through the old one. So that keeps
 // its child until both streams are seen to overlap, or the old one's dries up.
 void Tree::plan_farewell(Group& group, const Id& id) {
-  group.welcome_former_until(core_.now() + core_.config.heartbeat_interval);
+  group.welcome_former_until(core_.now() + core_.answer_time(core_.config.heartbeat_interval));
   if (!group.untold_parent()) return;
-  const MonoTime quiet = core_.now() + core_.config.heartbeat_interval / farewell_share;
+  const MonoTime quiet =
+      core_.now() + core_.answer_time(core_.config.heartbeat_interval / farewell_share);
   if (!core_.start_timer(farewells_, id, quiet)) say_farewell(group, id);
 }
 
@@ -563,8 +566,10 @@ void Tree::review_farewell(Group& group, const Id& id) {
   const std::uint64_t number = group.serves_as_root() ? group.last_number : group.attached_number;
   if (!group.losses || group.order || !group.losses->awaits_up_to(number))
     return say_farewell(group, id);
-  group.welcome_former_until(core_.now() + core_.config.heartbeat_interval);
-  core_.start_timer(farewells_, id, core_.now() + core_.config.heartbeat_interval / farewell_share);
+  group.welcome_former_until(core_.now() + core_.answer_time(core_.config.heartbeat_interval));
+  core_.start_timer(
+      farewells_, id,
+      core_.now() + core_.answer_time(core_.config.heartbeat_interval / farewell_share));
 }
 
 void Tree::say_farewell(Group& group, const Id& id) {
@@ -584,7 +589,8 @@ void Tree::on_multicast(const Group& group, const Id& id, PeerRef from, bool fre
     // Links keep order: all that came before it has come, all after it will.
     farewells_.schedule(id, core_.now());
   } else if (from == former) {
-    const MonoTime quiet = core_.now() + core_.config.heartbeat_interval / farewell_share;
+    const MonoTime quiet =
+        core_.now() + core_.answer_time(core_.config.heartbeat_interval / farewell_share);
     farewells_.schedule(id, std::min(quiet, group.former_welcome_until()));
   }
   core_.wake_at(farewells_.next());

@@ -115,8 +115,9 @@ void TreeAccess::doubt_children(Group& group, const Id& id) {
     doubtful |= group.children.contains(peer) && !child.cleared;
   }
   if (!doubtful) return;
-  core_.start_timer(claim_checks_, id,
-                    core_.now() + claim_heartbeats * core_.config.heartbeat_interval);
+  core_.start_timer(
+      claim_checks_, id,
+      core_.now() + core_.operation_time(claim_heartbeats * core_.config.heartbeat_interval));
 }
 
 bool TreeAccess::on_claim(PeerRef from, const wire::AccessClaim& claim) {

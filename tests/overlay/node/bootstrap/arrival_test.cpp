@@ -18,10 +18,11 @@ class FakeHost final : public ArrivalHost {
  public:
   void dial_seed(const std::string& seed) override { dialled.push_back(seed); }
   void found_cluster() override {}
-  void resume_alone() override {}
+  void resume_alone() override { resumed = true; }
   void join_by(PeerRef contact) override { joined_by.push_back(contact); }
   void give_up(boost::system::error_code, const std::string&) override {}
-  bool smaller_id_than(PeerRef) const override { return false; }
+  bool smaller_id_than(PeerRef) const override { return true; }
+  Duration join_delay(PeerRef) const override { return delay; }
   bool alone() const override { return is_alone; }
   double ring_size() const override { return peers; }
 
@@ -29,6 +30,8 @@ class FakeHost final : public ArrivalHost {
   std::vector<PeerRef> joined_by;
   bool is_alone = false;
   double peers = 2;
+  Duration delay{};
+  bool resumed = false;
 };
 
 // A node that has joined its ring through its seed.
@@ -93,6 +96,22 @@ TEST_F(ArrivalTest, DialsASeedThatItHasLostOnceItIsAlone) {
 TEST_F(ArrivalTest, LeavesThatToOthersInALargeRing) {
   host_.peers = 1e15;
   EXPECT_FALSE(dialled_again_within(200ms));
+}
+
+TEST(Arrival, DoesNotResumeAloneWhileItJoinsThroughADistantSeed) {
+  boost::asio::io_context loop;
+  TimerQueue timers(loop);
+  FakeHost host;
+  host.delay = 1h;
+  Arrival arrival({.has_seeds = true, .may_found = false, .is_member = true}, "n", {"a:1"},
+                  {.seeds = {}, .patience = 1ms}, timers, Random(1), host);
+  arrival.start();
+  arrival.seed_answered("a:1", some_peer);
+  for (int turn = 0; turn < 10; ++turn) loop.run_one();
+  EXPECT_FALSE(host.resumed);
+  host.delay = 0s;
+  for (int turn = 0; turn < 10; ++turn) loop.run_one();
+  EXPECT_TRUE(host.resumed);
 }
 
 }  // namespace
