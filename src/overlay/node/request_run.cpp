@@ -20,7 +20,8 @@ RequestRun::RequestRun(const OperationContext& node, Request request, Done done)
       request_(std::move(request)),
       done_(std::move(done)),
       deadline_(net::mono_now() + (request_.terms.within == Duration::zero()
-                                       ? node.scribe().config().reply_timeout
+                                       ? node.scribe().config().reply_timeout +
+                                             node.peer.pastry().round_trips().for_operation()
                                        : request_.terms.within)) {}
 
 void RequestRun::start() {

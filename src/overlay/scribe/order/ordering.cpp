@@ -99,8 +99,9 @@ PeerRef Ordering::upstream(const Group& group, const Id& id) const {
 }
 
 Duration Ordering::patience(const Group& group) const {
-  return group.root_role() ? core_.config.root_refill_timeout
-                           : core_.config.refill_timeout + transfer_delay(core_, group);
+  return group.root_role()
+             ? core_.answer_time(core_.config.root_refill_timeout)
+             : core_.operation_time(core_.config.refill_timeout) + transfer_delay(core_, group);
 }
 
 // --- Joining ---
@@ -565,9 +566,10 @@ void Ordering::look_at(Group& group, const Id& id) {
 
 void Ordering::expire(GroupOrder& order) {
   const MonoTime now = core_.now();
-  order.stream.expire_history(now - core_.config.history_age_max);
+  const Duration age_max = core_.operation_time(core_.config.history_age_max);
+  order.stream.expire_history(now - age_max);
   // What comes again after so long is known by its publisher's latest.
-  if (order.advanced_at + core_.config.history_age_max <= now) order.seen = {};
+  if (order.advanced_at + age_max <= now) order.seen = {};
   // Not a wake-up a message.
   order.expire_at = order.stream.history().empty() ? never : now + core_.config.history_age_max / 4;
 }

@@ -110,7 +110,8 @@ void Ordering::serve(Group& group, const Id& id, const wire::Publish& publish) {
     const MonoTime now = core_.now();
     rare<"ordering: a message overtakes one before it">();
     ++core_.counters.publishes_early;
-    if (!order.waiting.add_early(publish, now, now - core_.config.request_timeout)) {
+    if (!order.waiting.add_early(publish, now,
+                                 now - core_.operation_time(core_.config.request_timeout))) {
       ++core_.counters.publishes_shed;
     }
   } else {
@@ -139,7 +140,7 @@ void Ordering::place(const Id& id, const wire::Publish& publish, const wire::Pos
   message.count = publish.count;
   message.asking = asking_of(publish);
   if (publish.ack == wire::AckMode::members)
-    message.tracking.within_ms = time_below(core_.config, publish.within_ms);
+    message.tracking.within_ms = time_at_root(core_, publish.within_ms);
   table_.plans->send_chunks(*group, message, publish);
   std::vector<OrderStream::Step> steps;
   offer_own(stream, message, core_.now(), steps);

@@ -52,8 +52,9 @@ wire::MessageId Anycasts::start(const wire::GroupName& name, Buffer body, const 
   wire::MessageId id = core_.next_message_id(count);
   id.sequence -= count - 1;
   const MonoTime now = core_.now();
-  const Duration within =
-      terms.within == Duration::zero() ? core_.config.request_timeout : terms.within;
+  const Duration within = terms.within == Duration::zero()
+                              ? core_.operation_time(core_.config.request_timeout)
+                              : terms.within;
   add({group, false, terms.patience, core_.access.prove(group, wire::Right::publish, terms.key)},
       {id.sequence, count, std::move(body), 0, now, now + within,
        std::make_shared<AnycastLine::Caller>(

@@ -43,7 +43,7 @@ Asker::Asked* Asker::find(const wire::MessageId& id) {
 }
 
 Duration Asker::taker_patience() const {
-  return silent_heartbeats_max * core_.config.heartbeat_interval;
+  return core_.answer_time(silent_heartbeats_max * core_.config.heartbeat_interval);
 }
 
 // --- Asking ---
@@ -55,8 +55,9 @@ wire::MessageId Asker::start(const wire::GroupName& name, Buffer body, const Req
   if (error != errc{}) return refuse(error, std::move(done));
   Asked asked;
   asked.terms = terms;
-  const Duration within =
-      terms.within == Duration::zero() ? core_.config.reply_timeout : terms.within;
+  const Duration within = terms.within == Duration::zero()
+                              ? core_.operation_time(core_.config.reply_timeout)
+                              : terms.within;
   asked.since = core_.now();
   asked.deadline = asked.since + within;
   asked.message.body = body;
