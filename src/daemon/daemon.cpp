@@ -63,6 +63,7 @@ std::string describe(Beginning beginning, const DaemonSettings& settings) {
 
 ControlLimits control_limits(const DaemonSettings& settings) {
   ControlLimits limits;
+  limits.clients_max = settings.clients_max;
   limits.flow = settings.overlay.scribe.flow.policy;
   if (!settings.control_group.empty()) limits.group = net::find_user_group(settings.control_group);
   return limits;

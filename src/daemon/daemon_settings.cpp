@@ -264,6 +264,10 @@ void declare_limits(OptionTable& table, DaemonSettings& settings) {
   table.add("limit.mailbox", settings.mailbox_max, "memory for publishes waiting to be sent")
       .bytes()
       .range(std::size_t{1} << 20, std::size_t{1} << 32);
+  table
+      .add("limit.clients", settings.clients_max,
+           "maximum number of canopy commands that are connected at once")
+      .range(1, 10'000);
   auto& scribe = settings.overlay.scribe;
   table
       .add("limit.groups", settings.groups_joined_max,

@@ -477,6 +477,7 @@ void Scribe::receive(PeerRef from, wire::Message message) {
   if (multicast && multicast->omitted != 0 &&
       (multicast->omitted > multicast->sequence || !parts_->table.kept.restore(*multicast)))
     return;
+  if (multicast) parts_->flow.on_data(from, multicast->group, multicast->body.size());
   if (!parts_->plans.receive(from, message)) parts_->handle(from, message);
   flush();
 }

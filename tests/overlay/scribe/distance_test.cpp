@@ -43,7 +43,7 @@ class DistantRing : public ::testing::TestWithParam<Geography> {
     net.link_round_trip = [this](PeerRef from, PeerRef to) {
       const auto dial = dials.find(std::minmax(from, to));
       const bool connected = dial != dials.end() && net.now() >= dial->second + between(from, to);
-      return connected && links_measure ? between(from, to) : 0s;
+      return connected ? std::min(between(from, to), reported_max) : 0s;
     };
   }
 
@@ -108,7 +108,7 @@ class DistantRing : public ::testing::TestWithParam<Geography> {
   MiniNet net{1};
   Duration round_trip = std::chrono::milliseconds(GetParam().round_trip_ms);
   Duration known_to_tcp = 1h;  // limits the round trip that times its retransmissions
-  bool links_measure = true;
+  Duration reported_max = 1h;  // by links
   std::map<std::pair<PeerRef, PeerRef>, MonoTime> dials;
   const Id group = group_id(prices, Id::bits);
   PeerRef root;
@@ -137,7 +137,7 @@ TEST_P(DistantRing, FormsAndServesWithoutEvictions) {
 }
 
 TEST_P(DistantRing, IsJoinedThroughAProxyThatHidesTheRoundTripFromTheLink) {
-  links_measure = false;
+  reported_max = 0s;
   net.lag = [this](PeerRef, PeerRef, const wire::Message&) { return round_trip / 2; };
   net.build(1);
   Box& newcomer = net.begin_add("far");
@@ -202,7 +202,7 @@ TEST_P(DistantRing, TheRootDepartsInMidStream) {
 
 TEST_P(DistantRing, SurvivesAJumpOfTheRoundTripAndIsQuickAgainAfterwards) {
   const Duration far = std::exchange(round_trip, 10ms);
-  links_measure = false;  // a link's minimum lags behind a rise
+  reported_max = 10ms;  // a link's minimum lags behind a rise
   ASSERT_NO_FATAL_FAILURE(form(wire::GroupMode::best_effort));
   stream(2s);
   round_trip = std::min<Duration>(far, 1s);

@@ -10,6 +10,8 @@ namespace {
 constexpr std::size_t marks_max = 4096;  // unreturned, per group; far more than a window holds
 // On a crowded link, a group is busy from this many bytes on.
 constexpr std::size_t quiet_bytes_max = std::size_t{8} << 10;
+// Asks for the smallest window. The next ordinary credit replaces it.
+constexpr std::uint32_t offered_window = 1;
 
 std::size_t crowded_backlog(const Config& config) { return config.window_budget / 32; }
 std::size_t full_backlog(const Config& config) { return config.window_budget / 8; }
@@ -106,14 +108,22 @@ void FlowControl::watch_link(const Group& group, const Id& id, PeerRef child) {
   if (backlog - own < crowded_backlog(config) || !core_.pastry.link_status(child).flow_control)
     return;
   crowded_.insert(child);
-  if (!streams_.contains(id)) offer_window(group, id, activate(group, id));
+  const bool overrun = backlog >= config.window_budget / 2 && own < backlog / 16;
+  if (overrun || !streams_.contains(id)) offer_window(group, id, activate(group, id));
+}
+
+void FlowControl::on_data(PeerRef from, const Id& id, std::size_t bytes) {
+  if (!core_.config.uses_windows || !core_.pastry.link_status(from).remote) return;
+  if (!intake_) intake_ = std::make_unique<IntakeMeter>(core_.config.flow);
+  if (intake_->add(from, id, bytes, core_.now()) && core_.pastry.link_status(from).flow_control)
+    core_.send(from, wire::Credit{id, 0, 0});
 }
 
 // Parents before 0.3.0 ignore a window that they have not asked for.
-void FlowControl::offer_window(const Group& group, const Id& id, const Stream& stream) {
-  const std::size_t window = std::min(window_limit(stream), quiet_bytes_max);
-  if (group.parent())
-    core_.send(group.parent(), wire::Credit{id, 0, static_cast<std::uint32_t>(window)});
+void FlowControl::offer_window(const Group& group, const Id& id, Stream& stream) {
+  if (!group.parent() || core_.now() < stream.offered_at + core_.config.flow.period / 2) return;
+  stream.offered_at = core_.now();
+  core_.send(group.parent(), wire::Credit{id, 0, offered_window});
 }
 
 bool FlowControl::waits_for_link(const Group& group, const wire::Publish& publish) const {
@@ -180,15 +190,17 @@ void FlowControl::on_request(PeerRef from, const wire::CreditRequest& request) {
 
 void FlowControl::on_credit(PeerRef from, const wire::Credit& credit) {
   const Group* group = table_.find(credit.group);
+  if (const auto link = links_.find(from); link != links_.end() && !credit.slow)
+    link->second.at = core_.now();
   if (!group) return;
-  if (!find(credit.group, from)) {
-    if (credit.mark != 0 || credit.window == 0 || !group->children.contains(from)) return;
+  if (credit.window == offered_window && group->children.contains(from)) {
     Stream& stream = activate(*group, credit.group);
     stream.children[from].window = credit.window;
     stream.children[from].waiting_since = core_.now();
     stream.window.restrict_to(window_limit(stream));
     return offer_window(*group, credit.group, stream);
   }
+  if (!find(credit.group, from)) return;
   Stream& stream = streams_.at(credit.group);
   ChildCredit& child = stream.children.at(from);
   const MonoTime now = core_.now();
@@ -421,6 +433,7 @@ std::vector<SlowConsumer> FlowControl::slow_consumers(const Id& id) const {
 }
 
 void FlowControl::collect_peers(std::vector<PeerRef>& in_use) const {
+  if (intake_) intake_->collect_peers(in_use);
   in_use.insert(in_use.end(), crowded_.begin(), crowded_.end());
   for (const auto& [peer, link] : links_) in_use.push_back(peer);
   for (const auto& [id, stream] : streams_) {

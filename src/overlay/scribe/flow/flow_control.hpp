@@ -19,11 +19,13 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <vector>
 
 #include "overlay/scribe/flow/credit_window.hpp"
+#include "overlay/scribe/flow/intake_meter.hpp"
 #include "overlay/scribe/state/group_table.hpp"
 #include "overlay/wire/batch.hpp"
 
@@ -52,13 +54,18 @@ class FlowControl {
 
   // Sends a best-effort multicast, unless the child is not waited for and its link is congested.
   void forward(const Group& group, PeerRef child, const wire::Multicast& message);
-  // Called after a multicast of any mode has been sent to the child.
+  // Called after a multicast of any mode, or a chunk, has been sent to the peer.
   void watch_link(const Group& group, const Id& id, PeerRef child);
   // Whether credit currently protects this child from being overrun.
   bool is_paced(const Id& id, PeerRef child) const;
   bool is_dropping(const Id& id, PeerRef child) const;
   bool is_lagging(const Id& id, PeerRef child) const;
 
+  // Called for each multicast or chunk that arrives.
+  void on_data(PeerRef from, const Id& id, std::size_t bytes);
+  Duration turn_time() const {
+    return intake_ ? intake_->turn_time(core_.now()) : Duration::zero();
+  }
   void on_request(PeerRef from, const wire::CreditRequest& request);
   void on_credit(PeerRef from, const wire::Credit& credit);
   void set_subscribers_full(const Id& id, bool full);
@@ -101,6 +108,7 @@ class FlowControl {
     std::map<PeerRef, ChildCredit> children;
     MonoTime active_at{};
     MonoTime answered_at{};
+    MonoTime offered_at = MonoTime::min();
     // At the root:
     std::size_t in_flight = 0;
     CreditWindow window;
@@ -117,7 +125,7 @@ class FlowControl {
 
   Stream& activate(const Group& group, const Id& id);
   bool waits_for_link(const Group& group, const wire::Publish& publish) const;
-  void offer_window(const Group& group, const Id& id, const Stream& stream);
+  void offer_window(const Group& group, const Id& id, Stream& stream);
   void add_mark(const Group& group, const Id& id, Stream& stream, Mark mark);
   void release(const Group& group, const Id& id, Stream& stream);
   void return_marks(const Id& id, Stream& stream, std::size_t count);
@@ -139,6 +147,7 @@ class FlowControl {
   std::map<Id, Stream> streams_;
   std::map<PeerRef, LinkProgress> links_;
   std::set<PeerRef> crowded_;  // children on whose links several groups have queued much
+  std::unique_ptr<IntakeMeter> intake_;
   std::uint64_t last_mark_ = 0;
   MonoTime review_at_ = never;
 };

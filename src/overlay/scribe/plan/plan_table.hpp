@@ -135,6 +135,7 @@ class PlanTable {
   std::size_t chunk_bytes = 0;
   std::map<Id, GroupPlans> plans;
   UplinkMeter uplink;
+  Duration turn_time{};  // as in IntakeMeter; it lengthens the waits for chunks
   MonoTime wake = never;
 
  private:

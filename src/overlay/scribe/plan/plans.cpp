@@ -12,8 +12,7 @@ bool holds_any_of(const wire::Message& message) {
 
 }  // namespace
 
-Plans::Plans(Environment& core, GroupTable& groups, const FlowControl& flow,
-             Merging::Deliver deliver)
+Plans::Plans(Environment& core, GroupTable& groups, FlowControl& flow, Merging::Deliver deliver)
     : core_(core),
       groups_(groups),
       flow_(flow),
@@ -45,6 +44,7 @@ bool Plans::awaits_chunks(const Id& group) {
 
 bool Plans::receive(PeerRef from, wire::Message& message) {
   if (const auto* chunk = std::get_if<wire::Chunk>(&message)) {
+    flow_.on_data(from, chunk->group, chunk->body.size());
     on_chunk(from, *chunk);
   } else if (const auto* request = std::get_if<wire::ChunkRequest>(&message)) {
     on_request(from, *request);
@@ -77,7 +77,14 @@ void Plans::on_chunk(PeerRef from, const wire::Chunk& chunk) {
     return;
   }
   merging_.count_intake(chunk.body.size());
-  if (relaying_.on_chunk(*stream, from, chunk)) merging_.advance(*plans);
+  if (!relaying_.on_chunk(*stream, from, chunk)) return;
+  if (chunk.head) watch_links(*stream);
+  merging_.advance(*plans);
+}
+
+void Plans::watch_links(const PlanStream& stream) {
+  const Group& group = *groups_.find(stream.group);
+  for (const PeerRef sink : stream.place.sinks) flow_.watch_link(group, stream.group, sink);
 }
 
 void Plans::on_request(PeerRef from, const wire::ChunkRequest& request) {
@@ -185,7 +192,8 @@ bool Plans::review(const Id& id, GroupPlans& plans) {
   }
   merging_.review(plans);
   plans.streams.remove_if([&](PlanStream& stream) {
-    if (now < stream.active_at + table_.times.expiry || Merging::is_awaited(plans, stream))
+    if (now < stream.active_at + table_.times.expiry + table_.turn_time ||
+        Merging::is_awaited(plans, stream))
       return false;
     while (!stream.feeds.empty()) feeds_.end(stream, stream.feeds.begin()->first, false);
     return true;
@@ -199,6 +207,7 @@ void Plans::tick() {
   table_.wake = never;
   if (now >= review_at_) {
     review_at_ = now + table_.times.review;
+    table_.turn_time = flow_.turn_time();
     for (auto plans = table_.plans.begin(); plans != table_.plans.end();)
       plans = review(plans->first, plans->second) ? std::next(plans) : table_.plans.erase(plans);
     relaying_.measure_uplink();

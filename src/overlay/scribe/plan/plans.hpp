@@ -10,7 +10,7 @@ namespace canopy::scribe {
 
 class Plans final : public PlanHooks {
  public:
-  Plans(Environment& core, GroupTable& groups, const FlowControl& flow, Merging::Deliver deliver);
+  Plans(Environment& core, GroupTable& groups, FlowControl& flow, Merging::Deliver deliver);
 
   // PlanHooks
   bool admits(const Group& group, const wire::Publish& publish) override {
@@ -19,6 +19,9 @@ class Plans final : public PlanHooks {
   void send_chunks(const Group& group, wire::Multicast& message,
                    const wire::Publish& publish) override {
     planner_.send_chunks(group, message, publish);
+    if (const PlanStream* stream =
+            message.chunks ? table_.find(message.group, message.chunks.stream) : nullptr)
+      watch_links(*stream);
   }
   bool carries(PeerRef child, const wire::Multicast& message) override {
     return feeds_.carries(child, message);
@@ -48,6 +51,7 @@ class Plans final : public PlanHooks {
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
+  void watch_links(const PlanStream& stream);
   void on_chunk(PeerRef from, const wire::Chunk& chunk);
   void on_request(PeerRef from, const wire::ChunkRequest& request);
   bool on_edge_message(PeerRef from, wire::Message& message);
@@ -55,7 +59,7 @@ class Plans final : public PlanHooks {
 
   Environment& core_;
   GroupTable& groups_;
-  const FlowControl& flow_;
+  FlowControl& flow_;
   PlanTable table_;
   Relaying relaying_;
   Feeds feeds_;

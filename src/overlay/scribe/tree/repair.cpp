@@ -18,6 +18,11 @@ constexpr std::size_t early_edges_max = 64;
 // Round trips that fit the time for an answer.
 constexpr int round_trips_min = 3;
 
+// Such a path loses packets, and TCP then pauses for longer than a busy parent has to answer.
+bool is_beyond_site(const Environment& core, PeerRef parent) {
+  return core.pastry.link_status(parent).round_trip >= wire::distant_round_trip;
+}
+
 }  // namespace
 
 void Repair::tick() {
@@ -49,13 +54,14 @@ void Repair::ask(PeerRef parent) {
   const auto round_trip = core_.pastry.round_trip(parent);
   if (!round_trip || *round_trip * round_trips_min > for_answer) return;
   if (table_.neighbors.edges_from(parent) > early_edges_max) return;
+  if (is_beyond_site(core_, parent)) return;
   if (groups_below(parent).empty()) return;
   ++core_.counters.quiet_parents_asked;
   core_.pastry.suspect(parent);
 }
 
 void Repair::leave_early(PeerRef parent) {
-  if (!core_.pastry.suspected(parent)) return;
+  if (!core_.pastry.suspected(parent) || is_beyond_site(core_, parent)) return;
   // On a full link, the probe or its answer may take longer than this check allows.
   const Duration for_answer = core_.config.heartbeat_interval / TrafficWatch::patience_share;
   if (core_.pastry.link_progress(parent).received_at > core_.now() - for_answer) return;
