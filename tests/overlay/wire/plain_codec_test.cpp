@@ -23,6 +23,8 @@ class PlainCodec : public ::testing::Test {
       auto publish = sampler.sample<Publish>();
       publish.proof = {};
       publish.stored = {};
+      publish.holder = publish.omitted = 0;
+      publish.root = {};
       return publish;
     }
     auto multicast = sampler.sample<Multicast>();
@@ -30,6 +32,7 @@ class PlainCodec : public ::testing::Test {
     multicast.tracking.round = multicast.stored = {};
     multicast.asking.asker = {};
     multicast.chunks = {};
+    multicast.omitted = 0;
     return multicast;
   }
 

@@ -216,6 +216,7 @@ class Sampler {
   void fill(T& to) {
     boost::pfr::for_each_field(to, [this](auto& field) { fill(field); });
     constrain(to);
+    if constexpr (std::is_same_v<T, GatewayData>) to.key = {};  // it is not transmitted
     if constexpr (std::is_same_v<T, TreeReply>)
       to.slow_consumers.resize(to.slow_consumers.size() / 2);
     if constexpr (std::is_same_v<T, Publish> || std::is_same_v<T, Multicast> ||
