@@ -49,7 +49,7 @@ class DistantLinks : public testing::TestWithParam<wire::GroupMode>, public Obse
     const std::size_t total = batches * groups.size();
     std::vector<std::size_t> sent(publishers);
     const std::size_t expected = publishers * batches * batch.count * subscriptions;
-    while (delivered < expected && world->now() < start + 10min && !HasFailure()) {
+    while (delivered < expected && world->now() < start + 6min && !HasFailure()) {
       for (NodeIndex node = 0; node < publishers; ++node) {
         while (sent[node] < total && unacknowledged[node] < 40'000)
           publish(node, groups[sent[node]++ % groups.size()]);

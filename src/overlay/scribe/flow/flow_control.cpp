@@ -263,7 +263,8 @@ void FlowControl::return_marks(const Id& id, Stream& stream, std::size_t count) 
 
 bool FlowControl::is_paced(const Id& id, PeerRef child) const {
   const ChildCredit* credit = find(id, child);
-  return credit && !credit->lagging && !is_congested(child, true);
+  // On a crowded link, a group gets its first mark soon.
+  return (credit ? !credit->lagging : crowded_.contains(child)) && !is_congested(child, true);
 }
 
 bool FlowControl::is_lagging(const Id& id, PeerRef child) const {
