@@ -190,6 +190,8 @@ TEST_P(DistantRing, ANewRootTakesOverInMidStream) {
 }
 
 TEST_P(DistantRing, TheRootDepartsInMidStream) {
+  // Here, two lost packets take longer than the default of --limit-departure, which does not grow.
+  if (round_trip >= 1s && GetParam().loss_per_mille > 0) net.config.scribe.departure_time_max = 20s;
   ASSERT_NO_FATAL_FAILURE(form());
   stream(3s);
   net[root].peer->depart();
