@@ -107,10 +107,10 @@ TEST(Arrival, DoesNotResumeAloneWhileItJoinsThroughADistantSeed) {
                   {.seeds = {}, .patience = 1ms}, timers, Random(1), host);
   arrival.start();
   arrival.seed_answered("a:1", some_peer);
-  for (int turn = 0; turn < 10; ++turn) loop.run_one();
+  for (int turn = 0; turn < 10 && !host.resumed; ++turn) loop.run_one();
   EXPECT_FALSE(host.resumed);
   host.delay = 0s;
-  for (int turn = 0; turn < 10; ++turn) loop.run_one();
+  for (int turn = 0; turn < 10 && !host.resumed; ++turn) loop.run_one();
   EXPECT_TRUE(host.resumed);
 }
 
