@@ -36,6 +36,11 @@ class Pastry {
   // one, beginning where this node's place is in the other.
   void meet(PeerRef peer);
   bool active() const noexcept;
+  // Whether an active peer has answered in the current attempt to join.
+  bool has_found_ring() {
+    const Joiner* joiner = parts_.activation.joiner();
+    return joiner != nullptr && !joiner->measured().empty();
+  }
 
   // --- Routing ---
   void route(const Id& key, wire::RoutedBody body);

@@ -67,6 +67,8 @@ class Bootstrap final : private ArrivalHost {
     host_.give_up(error, text);
   }
   Duration join_delay(PeerRef contact) const override {
+    // A near contact may lead into a ring whose distant peers have not been measured yet.
+    if (pastry_.has_found_ring()) return std::chrono::minutes(1);
     return pastry_.round_trips().for_operation(contact);
   }
   bool smaller_id_than(PeerRef peer) const override { return self().id < peers_.id(peer); }
