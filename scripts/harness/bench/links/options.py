@@ -65,7 +65,7 @@ def add_row_options(parser: argparse.ArgumentParser) -> None:
         ("--groups", int, 1, 2000, "busy groups; host N publishes to group N, and all others join"),
         ("--quiet-rate", float, 0, 50, "messages a second in the quiet group; 0 omits it"),
         ("--zones", int, 1, 8, "zones of consecutive hosts, with a link between each pair"),
-        ("--zone-rate", float, 0.1, 100_000, "Mbit/s of a link between zones, without delay or loss"),
+        ("--zone-rate", float, 0.1, 100_000, "Mbit/s between zones that have no delay or loss"),
         ("--round-trip", float, 0, 2000, "ms between any two hosts, or between any two zones"),
         ("--detour", float, 0, 2000, "the round trip in the middle third of the feeding time"),
         ("--loss", float, 0, 50, "percent of the packets that are lost, in each direction"),

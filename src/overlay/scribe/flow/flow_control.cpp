@@ -115,8 +115,10 @@ void FlowControl::watch_link(const Group& group, const Id& id, PeerRef child) {
 void FlowControl::on_data(PeerRef from, const Id& id, std::size_t bytes) {
   if (!core_.config.uses_windows || !core_.pastry.link_status(from).remote) return;
   if (!intake_) intake_ = std::make_unique<IntakeMeter>(core_.config.flow);
-  if (intake_->add(from, id, bytes, core_.now()) && core_.pastry.link_status(from).flow_control)
-    core_.send(from, wire::Credit{id, 0, 0});
+  for (const PeerRef sender : intake_->add(from, id, bytes, core_.now())) {
+    // This credit is for the link, and names no group.
+    if (core_.pastry.link_status(sender).flow_control) core_.send(sender, wire::Credit{});
+  }
 }
 
 // Parents before 0.3.0 ignore a window that they have not asked for.
@@ -366,7 +368,9 @@ void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, C
     const Duration patience = flow.period + 4 * core_.pastry.link_status(peer).round_trip;
     if (now >= std::max({child.waiting_since, progress_of(peer), child.excused_at}) + patience)
       set_lagging(group, peer, child, true);
-    if (child.sent != 0 && now >= child.asked_at + flow.period / 5) {
+    // On a crowded link, the latest request may not have left yet.
+    if (child.sent != 0 && now >= child.asked_at + flow.period / 5 &&
+        (!crowded_.contains(peer) || core_.pastry.group_backlog(peer, id) == 0)) {
       child.asked_at = now;
       table_.send_in_order(group, peer,
                            wire::CreditRequest{id, child.sent, group.ignore_subscribers});

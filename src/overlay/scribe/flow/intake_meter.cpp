@@ -9,6 +9,7 @@ namespace {
 
 constexpr std::size_t large_message_bytes = std::size_t{4} << 10;
 constexpr std::size_t metered_groups_max = 4096;
+constexpr std::size_t silent_senders_max = 512;
 constexpr std::size_t groups_without_turns = 8;
 constexpr Duration turn_time_max = std::chrono::minutes(2);
 // A sender with less than this part of an equal share has a slow link of its own.
@@ -18,26 +19,32 @@ constexpr std::size_t least_part_of_share = 4;
 
 void IntakeMeter::age(MonoTime now) {
   const auto halvings = std::min<Duration::rep>((now - aged_at_) / (flow_.period / 2), 31);
-  const MonoTime forgotten = now - turn_time(now) - flow_.period;
+  const Duration turn = turn_time(now);
+  const MonoTime forgotten = now - turn - flow_.period;
   boost::unordered::erase_if(groups_, [&](const auto& group) { return group.second < forgotten; });
   aged_at_ = now;
   bytes_ >>= halvings;
-  for (auto& [peer, sender] : senders_) sender.bytes >>= halvings;
-  std::erase_if(senders_, [](const auto& sender) { return sender.second.bytes == 0; });
+  for (auto& [peer, bytes] : senders_) bytes >>= halvings;
+  if (turn != Duration::zero() && senders_.size() < silent_senders_max) return;
+  std::erase_if(senders_, [](const auto& sender) { return sender.second == 0; });
 }
 
-bool IntakeMeter::add(PeerRef sender, const Id& group, std::size_t bytes, MonoTime now) {
+std::vector<PeerRef> IntakeMeter::add(PeerRef sender, const Id& group, std::size_t bytes,
+                                      MonoTime now) {
   if (now >= aged_at_ + flow_.period / 2) age(now);
   if (bytes >= large_message_bytes && groups_.size() < metered_groups_max) groups_[group] = now;
-  Sender& known = senders_[sender];
-  known.bytes += bytes;
+  senders_[sender] += bytes;
   bytes_ += bytes;
-  const bool shared = bytes_ >= flow_.min_bytes && known.bytes < 2 * flow_.min_bytes &&
-                      2 * known.bytes < bytes_ &&
-                      least_part_of_share * known.bytes * senders_.size() >= bytes_;
-  if (!shared || now < known.told_at + flow_.period / 4) return false;
-  known.told_at = now;
-  return true;
+  std::vector<PeerRef> sharing;
+  if (bytes_ < flow_.min_bytes || now < told_at_ + flow_.period / 4) return sharing;
+  told_at_ = now;
+  // On a downlink that many groups crowd, TCP may all but starve a connection for seconds.
+  const std::size_t least =
+      turn_time(now) != Duration::zero() ? 0 : bytes_ / (least_part_of_share * senders_.size());
+  for (const auto& [peer, own] : senders_) {
+    if (own >= least && own < std::min(2 * flow_.min_bytes, bytes_ / 2)) sharing.push_back(peer);
+  }
+  return sharing;
 }
 
 Duration IntakeMeter::turn_time(MonoTime now) const {

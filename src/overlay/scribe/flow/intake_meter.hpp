@@ -17,26 +17,23 @@ class IntakeMeter {
  public:
   explicit IntakeMeter(const FlowOptions& flow) : flow_(flow) {}
 
-  // Returns whether to tell the sender now that its link is slow only because it is shared.
-  bool add(PeerRef sender, const Id& group, std::size_t bytes, MonoTime now);
+  // Returns the senders to tell now that their links are slow only because they are shared.
+  std::vector<PeerRef> add(PeerRef sender, const Id& group, std::size_t bytes, MonoTime now);
   // How long a group may have to wait while the others take their turns.
   Duration turn_time(MonoTime now) const;
 
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
-  struct Sender {
-    std::size_t bytes = 0;  // halved twice per period, which leaves about one period's worth
-    MonoTime told_at = MonoTime::min();
-  };
-
   void age(MonoTime now);
 
   const FlowOptions& flow_;
-  std::map<PeerRef, Sender> senders_;
+  // Bytes are halved twice per period, which leaves about one period's worth.
+  std::map<PeerRef, std::size_t> senders_;
   std::size_t bytes_ = 0;       // of all senders
   IdHashMap<MonoTime> groups_;  // when each last brought a large message
   MonoTime aged_at_{};
+  MonoTime told_at_{};
 };
 
 }  // namespace canopy::scribe

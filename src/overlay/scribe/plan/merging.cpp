@@ -260,7 +260,7 @@ void Merging::count_intake(std::size_t bytes) {
 bool Merging::receives_slowly(const GroupPlans& plans) const {
   const Duration allowance = std::max<Duration>(2 * core_.config.flow.period,
                                                 table_.times.starvation + table_.times.round);
-  return !plans.held.empty() &&
+  return !plans.held.empty() && table_.turn_time == Duration::zero() &&
          core_.now() >= std::max(plans.kept_up_at, intake_fast_at_) + allowance;
 }
 

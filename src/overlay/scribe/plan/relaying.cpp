@@ -191,8 +191,9 @@ wire::Peers Relaying::review(PlanStream& stream) {
       supply.probing = false;
       continue;
     }
-    if (stream.place.version == 0 ||
-        now < std::max(supply.since, supply.asked_at) + table_.times.patience + 2 * stream.distance)
+    if (stream.place.version == 0 || now < std::max(supply.since, supply.asked_at) +
+                                               table_.times.patience + 2 * stream.distance +
+                                               table_.turn_time / 4)
       continue;
     const PeerRef source = stream.place.sources[stripe];
     if (supply.probing && core_.pastry.suspected(source) && !core_.pastry.link_is_alive(source))
