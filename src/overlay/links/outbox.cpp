@@ -11,6 +11,11 @@ namespace {
 // Up to this backlog, all bulk messages leave in the order of their arrival.
 constexpr std::size_t in_order_bytes_max = std::size_t{8} << 10;
 constexpr std::size_t overtaking_depth_max = 64;
+// A round of many busy lanes takes seconds. A few small messages of idle lanes go before it, but
+// together they never fill a write.
+constexpr std::size_t long_round_lanes_min = 8;
+constexpr std::size_t express_bytes_max = std::size_t{1} << 10;
+constexpr std::ptrdiff_t express_messages_max = 4;
 
 }  // namespace
 
@@ -41,18 +46,23 @@ void Outbox::push_bulk(wire::Message&& message, std::size_t bytes) {
   // If a credit request waited for its lane's next turn, hundreds of lanes would get no credit
   // for a whole round.
   const bool follows = std::holds_alternative<wire::CreditRequest>(message);
+  turn_ = std::max<std::uint64_t>(turn_, 1);  // turn 0 is for express messages
+  const bool express = !follows && lane.bytes == 0 && bytes <= express_bytes_max &&
+                       lanes_.size() > long_round_lanes_min &&
+                       bulk_bytes_ > lanes_.size() * in_order_bytes_max &&
+                       std::next(bulk_.begin(), express_messages_max - 1)->first != 0;
   const std::uint64_t next_turn = std::max(turn_, lane.next_turn);
   const std::uint64_t turn = follows ? std::max(turn_, lane.last_turn) : next_turn;
   lane.last_turn = turn;
   bulk_bytes_ += bytes;
   lane.bytes += bytes;
   lane.next_turn = next_turn + (bulk_bytes_ > in_order_bytes_max ? bytes : 0);
-  bulk_.emplace_hint(bulk_.end(), std::piecewise_construct, std::tuple(turn),
+  bulk_.emplace_hint(bulk_.end(), std::piecewise_construct, std::tuple(express ? 0 : turn),
                      std::forward_as_tuple(std::move(message), bytes, id));
 }
 
 std::optional<wire::Message> Outbox::take_bulk(Turns::iterator turn) {
-  turn_ = bulk_.begin()->first;
+  turn_ = std::max(turn_, bulk_.begin()->first);
   Bulk& bulk = turn->second;
   std::optional<wire::Message> message = std::move(bulk.message);
   const auto lane = lanes_.find(bulk.lane);

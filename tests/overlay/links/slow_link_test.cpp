@@ -60,6 +60,13 @@ TEST_F(LanesTest, ACreditRequestLeavesInTheTurnOfTheMessageBeforeIt) {
   EXPECT_EQ(drain(), (std::vector<std::uint64_t>{3, 2}));
 }
 
+TEST_F(LanesTest, AFewQuietGroupsDoNotWaitForARoundOfManyBusyOnes) {
+  for (std::uint64_t i = 1; i <= 8; ++i) push("busy" + std::to_string(i), i, 60'000);
+  for (std::uint64_t i = 11; i <= 15; ++i) push("quiet" + std::to_string(i), i, 100);
+  push("quiet11", 16, 100);
+  EXPECT_EQ(drain(), (std::vector<std::uint64_t>{11, 12, 13, 14, 1, 2, 3, 4, 5, 6, 7, 8, 15, 16}));
+}
+
 TEST_F(LanesTest, OnlySmallMessagesOfOtherGroupsPassALargeOne) {
   push("busy", 1, 10);
   push("large", 2, 5000);

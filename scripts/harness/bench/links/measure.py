@@ -24,6 +24,11 @@ KILL_AT = 0.4  # of the feeding time
 COMMANDS_AT = 0.5
 
 
+def longest(times: list[float | None]) -> float | None:
+    """None stands for never."""
+    return None if None in times else max(each or 0 for each in times)
+
+
 def find_roots(run: Deployment) -> list[int]:
     if run.daemons and not run.row.far_member:
         names = [run.ask(min(run.daemons), "route", "--group", stream.group)["root"]["name"]
@@ -168,18 +173,16 @@ class Measurement:
     def detour_recovery(self) -> Figures:
         times = [recovery_s(each, moment, self.rerouted_at[0])
                  for each in self.traffic.slowest.values() for moment in self.rerouted_at]
-        if not times:
-            return {}
-        return {"detour_recovery_s": None if None in times else max(each or 0 for each in times)}
+        return {"detour_recovery_s": longest(times)} if times else {}
 
     def recovery(self) -> Figures:
         if self.killed_at is None:
             return {}
         figures: Figures = {"killed": self.run.dead, "killed_at_s": self.killed_at}
-        for name, function in (("recovery_s", recovery_s), ("pause_s", longest_pause_s)):
-            times = [function(each, self.killed_at) for each in self.traffic.slowest.values()]
-            figures[name] = None if None in times else max(each or 0 for each in times)
-        return figures
+        groups = self.traffic.slowest.values()
+        return figures | {
+            "recovery_s": longest([recovery_s(each, self.killed_at) for each in groups]),
+            "pause_s": longest([longest_pause_s(each, self.killed_at) for each in groups])}
 
     def failed_processes(self) -> list[str]:
         failures = []
