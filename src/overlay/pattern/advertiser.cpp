@@ -293,7 +293,7 @@ void Advertiser::send_change(const Buffer& body, std::uint64_t version, bool res
     delayed_.emplace_back(host_.wake_after(host_.heartbeat()), version);
   };
   host_.scribe.publish(table_group(), wire::AckMode::members, body, acknowledged,
-                       {.within = host_.heartbeat()});
+                       {.within = host_.heartbeat() + host_.pastry.round_trips().for_answer()});
 }
 
 void Advertiser::confirm(std::uint64_t version) {

@@ -134,7 +134,9 @@ void Peer::last(const wire::GroupName& name,
   request.set_number(++last_call_);
   request.set_creator(name.creator);
   request.set_name(name.name);
-  last_calls_[last_call_] = {host_.wake_after(host_.heartbeat()), std::move(done)};
+  last_calls_[last_call_] = {
+      host_.wake_after(host_.heartbeat() + host_.pastry.round_trips().for_answer()),
+      std::move(done)};
   sender()(oldest->owner, frame, {});
   flush();
 }

@@ -17,7 +17,7 @@ constexpr int older_peer_memory = 10;
 }  // namespace
 
 void Replicator::start() {
-  hold_until_ = host_.wake_after(host_.heartbeat());
+  hold_until_ = host_.wake_after(host_.heartbeat() + 2 * host_.pastry.round_trips().for_answer());
   age_at_ = host_.now() + age_interval * host_.heartbeat();
   join();
   update_state();

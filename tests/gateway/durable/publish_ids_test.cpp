@@ -65,6 +65,9 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
     });
   }
   void call_once(durable::Call request, durable::OnAnswer done) override { call(request, done); }
+  Duration round_trip(const Id&) override { return {}; }
+  Quota& budget() override { return window_room; }
+  Quota window_room{SIZE_MAX, 32U << 20};
   MonoTime now() const override { return {}; }
   void after(Duration delay, std::function<void()> task) override {
     if (delay == Duration::zero()) tasks.push_back(std::move(task));

@@ -144,6 +144,18 @@ TEST_P(DistantRing, IsJoinedThroughAProxyThatHidesTheRoundTripFromTheLink) {
   EXPECT_TRUE(net.run_until([&] { return newcomer.peer->pastry().active(); }, 20 * round_trip));
 }
 
+TEST_P(DistantRing, ASurveyOfThePeersGetsMoreThanItsOneSecond) {
+  ASSERT_NO_FATAL_FAILURE(form(wire::GroupMode::best_effort));
+  net.lag = [this](PeerRef from, PeerRef to, const wire::Message&) {
+    return between(from, to) / 2;
+  };
+  bool complete = false;
+  net[PeerRef(5)].scribe().request(
+      prices, {}, {.to_all = true, .within = 1s, .reachable_only = true},
+      [&](const RequestOutcome& outcome) { complete = outcome.complete; });
+  EXPECT_TRUE(net.run_until([&] { return complete; }, 30s));
+}
+
 TEST_P(DistantRing, RenewsLeasesBeforeTheyExpire) {
   ASSERT_NO_FATAL_FAILURE(form());
   net.lag = [this](PeerRef from, PeerRef to, const wire::Message&) {

@@ -55,6 +55,7 @@ class DistantLinks : public testing::TestWithParam<wire::GroupMode>, public Obse
           publish(node, groups[sent[node]++ % groups.size()]);
       }
       world->run_for(20ms);
+      if (midway && 2 * delivered > expected) std::exchange(midway, nullptr)();
       for (NodeIndex node = 1; node < world->size(); ++node) {
         const auto last = static_cast<NodeIndex>(world->size() - 1);
         backlog_max = std::max(backlog_max, world->links().backlog(node, last));
@@ -63,7 +64,7 @@ class DistantLinks : public testing::TestWithParam<wire::GroupMode>, public Obse
     EXPECT_EQ(delivered, expected);
     EXPECT_EQ(sum_of(&scribe::Counters::children_lagging), 0U);
     for (NodeIndex node = 0; node < world->size(); ++node)
-      EXPECT_EQ(world->peer(node).pastry().counters().evictions, 0U);
+      EXPECT_TRUE(world->stopped(node) || world->peer(node).pastry().counters().evictions == 0);
     return static_cast<double>(publishers * batches * batch.body.size()) /
            std::chrono::duration<double>(world->now() - start).count();
   }
@@ -88,11 +89,12 @@ class DistantLinks : public testing::TestWithParam<wire::GroupMode>, public Obse
   std::uint64_t sum_of(Counter counter) const {
     std::uint64_t sum = 0;
     for (NodeIndex node = 0; node < world->size(); ++node)
-      sum += world->peer(node).scribe().counters().*counter;
+      sum += world->stopped(node) ? 0 : world->peer(node).scribe().counters().*counter;
     return sum;
   }
 
   const wire::Batch batch = numbered_batch(0, 60, 1000);
+  std::function<void()> midway;
   SimulationConfig config;
   Plane plane{500};
   std::vector<wire::GroupName> groups;
@@ -171,8 +173,10 @@ TEST_P(DistantLinks, ARefillCrossesASlowLinkOnce) {
   build({0, 1}, 200, 5 * mbit_per_s);
   add_group(0, {1});
   stream(1);
-  for (int lost = 0; lost < 60; ++lost) publish(0, groups[0]);
-  world->links().clear(0);
+  for (int lost = 0; lost < 60; ++lost) {
+    publish(0, groups[0]);
+    world->links().clear(0);
+  }
   publish(0, groups[0]);
   world->run_for(10s);
   const bool refills = GetParam() == wire::GroupMode::ordered;
@@ -180,6 +184,25 @@ TEST_P(DistantLinks, ARefillCrossesASlowLinkOnce) {
   EXPECT_EQ(sum_of(&scribe::Counters::refills_sent), refills ? 60U : 0U);
 }
 
+class DistantDeparture : public DistantLinks {
+ protected:
+  void expect_no_loss(NodeIndex leaving, std::uint64_t publisher_rate, NodeIndex slow = 0) {
+    build({0, 1, 2, 1, 2, 0}, 80, 10 * mbit_per_s);
+    world->links().set_rates(0, {publisher_rate, publisher_rate, 0});
+    world->links().set_rates(leaving, {10 * mbit_per_s, publisher_rate, 1});
+    if (slow != 0) world->links().set_rates(slow, {5 * mbit_per_s, 6 * mbit_per_s, 1});
+    add_group(leaving, {2, 3, 4, 5});
+    midway = [this, leaving] { world->depart(leaving); };
+    EXPECT_GT(stream(400), (slow != 0 ? 3 : 6) * mbit_per_s);
+  }
+};
+
+TEST_P(DistantDeparture, ARootLeavesInMidStream) { expect_no_loss(1, 10 * mbit_per_s); }
+TEST_P(DistantDeparture, ARootWithAFastPublisherLeaves) { expect_no_loss(1, 1000 * mbit_per_s); }
+TEST_P(DistantDeparture, ARootLeavesBesideASlowRelay) { expect_no_loss(1, 10 * mbit_per_s, 3); }
+
+INSTANTIATE_TEST_SUITE_P(Modes, DistantDeparture,
+                         testing::Values(wire::GroupMode::best_effort, wire::GroupMode::ordered));
 INSTANTIATE_TEST_SUITE_P(Modes, DistantLinks,
                          testing::Values(wire::GroupMode::best_effort, wire::GroupMode::ordered));
 

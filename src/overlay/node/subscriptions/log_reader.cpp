@@ -10,6 +10,7 @@
 #include "overlay/durable/read_progress.hpp"
 #include "overlay/node/convert/access_text.hpp"
 #include "overlay/node/convert/values.hpp"
+#include "overlay/node/subscriptions/early_runs.hpp"
 #include "overlay/node/subscriptions/message_run.hpp"
 #include "overlay/node/subscriptions/replay_gate.hpp"
 #include "overlay/wire/named_batch.hpp"
@@ -18,6 +19,10 @@ namespace canopy::node {
 
 namespace {
 constexpr std::uint32_t idle_check_bytes = 16U << 10;
+// A hole before a multicast of this size is in a busy stream, which probably fills it by itself.
+constexpr std::size_t busy_run_bytes = std::size_t{4} << 10;
+constexpr int patient_ticks_max = 2;
+constexpr std::size_t early_run_overhead = 1024;
 }  // namespace
 
 bool LogReader::is_needed(durable::Client& client, const Id& group, const JoinOptions& options) {
@@ -38,7 +43,9 @@ LogReader::LogReader(durable::Client& client, const wire::GroupName& group, Join
       proof_(client.host().scribe.access_control().prove(group_, wire::Right::join,
                                                          token_key(options_.token))),
       subscription_(std::move(subscription)),
-      ended_(std::move(ended)) {}
+      ended_(std::move(ended)),
+      early_(std::make_unique<EarlyRuns>(client.budget(),
+                                         client.host().scribe.config().window_budget / 4)) {}
 
 LogReader::~LogReader() = default;
 
@@ -149,9 +156,43 @@ void LogReader::on_multicast(const wire::Multicast& multicast, Message run) {
     Run live{std::move(run), multicast.count, skips(name_.name)};
     // The multicast of messages that the log has captured lacks their names.
     const bool used = !multicast.in_filters && progress_->continues(first) && deliver(live);
-    progress_->on_multicast({first.epoch, first.sequence + multicast.count - 1}, used);
+    if (used) patient_ticks_ = 0;
+    if (used || multicast.in_filters || !keep_for_later(live, multicast.body.size()))
+      progress_->on_multicast({first.epoch, first.sequence + multicast.count - 1}, used);
   }
   read();
+}
+
+// A kept multicast is treated as if the network had delayed it. The newest ones are worth most,
+// because they connect to those still to come. A log on this machine is cheap to read.
+bool LogReader::keep_for_later(const Run& run, std::size_t bytes) {
+  const StreamPosition first{run.message.epoch, run.message.position};
+  if (first.sequence <= progress_->next() || end_ || !subscription_->has_room() ||
+      client_.round_trip(group_) == Duration::zero())
+    return false;
+  while (!early_->empty() && !early_->has_room_for(bytes + early_run_overhead)) drop_early_run();
+  const bool was_empty = early_->empty();
+  if (!early_->add({run.message, run.count, bytes + early_run_overhead})) return false;
+  kept_any_ = true;
+  if (first != durable::position_in(progress_->head(), first.sequence)) {
+    progress_->poll();
+  } else if (was_empty && bytes < busy_run_bytes) {
+    progress_->on_multicast({first.epoch, first.sequence - 1}, false);
+  }
+  return true;
+}
+
+void LogReader::drop_early_run() { progress_->on_multicast(early_->pop().last(), false); }
+
+void LogReader::deliver_early_runs() {
+  while (!early_->empty() && early_->front().first().sequence <= progress_->next()) {
+    const EarlyRuns::Run& early = early_->front();
+    Run run{early.message, early.count, skips(name_.name)};
+    const bool usable = progress_->continues(early.first());
+    if (usable && !deliver(run)) return;  // on_drained() tries again
+    patient_ticks_ = 0;
+    progress_->on_multicast(early_->pop().last(), usable);
+  }
 }
 
 // Batches are stored whole, so the end never lies within a run.
@@ -164,19 +205,23 @@ void LogReader::read() {
     if (!add_page(*page)) return fail(errc::protocol);
     while (!page_.empty() && deliver(page_.front())) page_.pop_front();
   }
+  deliver_early_runs();
   if (at_end()) {
     const StreamPosition last = durable::position_in(progress_->head(), progress_->next() - 1);
     if (subscription_->detach({}, last)) ended_();
     return;
   }
   if (!progress_ || reading_ || !page_.empty()) return;
-  const std::uint64_t last = std::min(progress_->last_wanted(), end_.value_or(UINT64_MAX));
+  const std::uint64_t kept_from = early_->empty() ? UINT64_MAX : early_->front().first().sequence;
+  if (kept_from <= progress_->next()) return;
+  const std::uint64_t last =
+      std::min({progress_->last_wanted(), end_.value_or(UINT64_MAX), kept_from - 1});
   if (ahead_->fetch(progress_->next(), last, last_time_) || !progress_->begin_fetch()) return;
   reading_ = true;
   durable::Call call = durable::make_call(durable::Call::READ, name_, proof_);
   call.set_position(progress_->next());
   call.set_time(last_time_);
-  if (progress_->is_checking()) call.set_page_bytes(idle_check_bytes);
+  if (progress_->is_checking() || !early_->empty()) call.set_page_bytes(idle_check_bytes);
   ask(std::move(call), &LogReader::on_page);
 }
 
@@ -188,6 +233,7 @@ void LogReader::on_page(const durable::Answer& answer) {
   ahead_->resume(answer);
   if (const std::uint64_t lost = progress_->on_fetched(head, !answer.chunks().empty())) {
     ahead_->clear();
+    while (!early_->empty()) early_->pop();
     marked_last_ = 0;
     if (end_) end_ = head.last();
     subscription_->push(Lost{lost, true, LossCause::restored},
@@ -314,7 +360,18 @@ void LogReader::tick() {
     skipped_ = false;
     subscription_->skip_to(durable::position_in(progress_->head(), progress_->next() - 1));
   }
-  progress_->tick();
+  if (!subscription_->has_room()) {
+    while (!early_->empty()) drop_early_run();
+  }
+  if (std::exchange(kept_any_, false) && patient_ticks_ < patient_ticks_max) {
+    ++patient_ticks_;
+  } else {
+    progress_->tick();
+    // The hole has not filled by itself.
+    if (!early_->empty() && patient_ticks_ != 0)
+      progress_->on_multicast(
+          durable::position_in(progress_->head(), early_->front().first().sequence - 1), false);
+  }
   ahead_->tick();
   read();
   tick_later();

@@ -1,9 +1,9 @@
 // Feeds one subscription of a durable group with consecutive positions.
 //
-// A multicast is used only if it is the next message and the queue has room. Everything else is
-// read from the log, so a slow subscriber costs little memory and never delays publishers.
-// durable::ReadProgress decides when to read, and durable::ReadAhead keeps pages in flight. On the
-// overlay's thread.
+// A multicast is used only while the queue has room, and waits in EarlyRuns for its turn.
+// Everything else is read from the log, so a slow subscriber costs little memory and never delays
+// publishers. durable::ReadProgress decides when to read, and durable::ReadAhead keeps pages in
+// flight. On the overlay's thread.
 #pragma once
 
 #include <deque>
@@ -21,6 +21,8 @@ class ReadProgress;
 }  // namespace canopy::durable
 
 namespace canopy::node {
+
+class EarlyRuns;
 
 class LogReader : public std::enable_shared_from_this<LogReader> {
  public:
@@ -54,6 +56,9 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   void open();
   void on_opened(const durable::Answer& answer);
   std::uint64_t resume(const durable::Answer& answer, const StreamPosition& after);
+  bool keep_for_later(const Run& run, std::size_t bytes);
+  void deliver_early_runs();
+  void drop_early_run();
   void read();
   void on_page(const durable::Answer& answer);
   bool add_page(const durable::Answer& answer);
@@ -78,6 +83,9 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   std::shared_ptr<durable::ReadAhead> ahead_;        // likewise
   std::uint64_t marked_last_ = 0;                    // the position that JoinOptions::last asks for
   std::optional<std::uint64_t> end_;                 // with JoinOptions::until_end
+  std::unique_ptr<EarlyRuns> early_;
+  bool kept_any_ = false;  // since the last tick
+  int patient_ticks_ = 0;  // that have been skipped since a multicast was last used
   std::deque<Run> page_;
   std::uint64_t last_time_ = 0;  // of the last chunk read; it helps the gateway to find the next
   bool from_future_ = false;

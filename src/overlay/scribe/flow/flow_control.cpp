@@ -51,6 +51,16 @@ bool FlowControl::has_credit(const Group& group, const wire::Publish& publish) {
   const auto found = streams_.find(id);
   const Stream* stream = found == streams_.end() ? nullptr : &found->second;
   if (stream && stream->in_flight >= stream->window.bytes()) return false;
+  // A large window is for data on its way. What waits at the root gains nothing, and would be lost
+  // if the root stopped.
+  if (stream && stream->distance >= wire::distant_round_trip && stream->in_flight != 0) {
+    std::size_t waiting = 0;
+    for (const auto& [peer, child] : stream->children) {
+      const std::size_t own = child.lagging ? 0 : core_.pastry.group_backlog(peer, id);
+      waiting = group.has_plans ? waiting + own : std::max(waiting, own);
+    }
+    if (waiting >= link_queue_max(core_.config, stream->in_flight)) return false;
+  }
   if (!waits_for_link(group, publish)) return true;
   // Only a mark can show that the child has stopped, which ends the wait.
   if (!stream ||

@@ -37,6 +37,11 @@ std::size_t credit_cost(const Batched& batch) noexcept {
   return wire::flow_bytes(batch.body.size(), batch.count) + 384;
 }
 
+// The part of a distant window that may wait in the sender's own queues.
+inline std::size_t link_queue_max(const Config& config, std::size_t in_flight) noexcept {
+  return config.window_min + in_flight / 3;
+}
+
 class FlowControl {
  public:
   FlowControl(Environment& core, GroupTable& table) : core_(core), table_(table) {}

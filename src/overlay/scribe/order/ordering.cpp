@@ -28,7 +28,8 @@ constexpr unsigned reminders_max = 5;
 // How long a transfer from the parent may pause in slow start or for a retransmission. Asking again
 // sooner would have everything that is in flight sent twice.
 Duration transfer_delay(const Environment& core, const Group& group) {
-  return group.parent() ? 4 * core.pastry.link_status(group.parent()).round_trip : Duration::zero();
+  if (!group.parent()) return core.pastry.round_trips().for_answer();
+  return 4 * core.pastry.link_status(group.parent()).round_trip;
 }
 
 Duration ask_again_after(const Environment& core, const Group& group) {
@@ -379,6 +380,9 @@ void Ordering::close_hole(Group& group, const Id& id) {
     ++core_.counters.refills_requested;
     core_.send(above, wire::RefillRequest{id, hole->after, hole->before});
     order.ask_at = std::min(again, order.give_up_at);
+  } else if (group.serves_as_root() && group.has_plans && table_.plans->awaits_chunks(id) &&
+             now < order.give_up_at + core_.config.refill_timeout) {
+    order.ask_at = again;  // the former root has gone, but its relays are still sending
   } else if (!above && !group.serves_as_root()) {
     order.ask_at = again;  // of the next parent
     order.give_up_at = again + patience(group);

@@ -347,6 +347,10 @@ bool Publisher::has_room(const Id& group, Lane& lane, std::size_t window) {
   const CachedRoot* cached = roots_known_.use(group);
   if (!cached)
     return lane.batches_in_flight < routed_in_flight_max && pending_.size() < routed_bursts_below;
+  // If the root changes, everything in flight is sent again.
+  if (distant && core_.pastry.group_backlog(cached->root, group) >=
+                     link_queue_max(core_.config, lane.bytes_in_flight))
+    return false;
   // A direct publish and a routed one could overtake each other.
   const PendingPublish* previous = pending_.find(pending_.last_before(group, next.id.sequence));
   // So could one that goes through a holder and one that does not.
@@ -401,8 +405,7 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
 
   const bool in_line = lines_.any(message.group);
   if (in_line) publish.sent_to = {};  // or the root's failure would send it out of turn
-  const MonoTime look_at =
-      in_line ? publish.line_until : now + retry_interval(core_, publish);
+  const MonoTime look_at = in_line ? publish.line_until : now + retry_interval(core_, publish);
   const wire::Publish copy = message;  // the ack may come within send()
   pending_.add(sequence, std::move(publish), core_.start_timer(look_at));
   if (in_line) {

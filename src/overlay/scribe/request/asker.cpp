@@ -55,9 +55,12 @@ wire::MessageId Asker::start(const wire::GroupName& name, Buffer body, const Req
   if (error != errc{}) return refuse(error, std::move(done));
   Asked asked;
   asked.terms = terms;
+  // The peers' own surveys name the time that they need in a ring without distance.
+  const Duration for_distance =
+      terms.reachable_only ? 2 * core_.pastry.round_trips().for_answer() : Duration::zero();
   const Duration within = terms.within == Duration::zero()
                               ? core_.operation_time(core_.config.reply_timeout)
-                              : terms.within;
+                              : terms.within + for_distance;
   asked.since = core_.now();
   asked.deadline = asked.since + within;
   asked.message.body = body;
