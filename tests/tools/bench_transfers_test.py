@@ -11,16 +11,28 @@ from harness.paths import BIN, SOURCE
 
 
 class TransfersTest(unittest.TestCase):
-    def test_the_data_arrives_with_many_requests_in_flight(self):
-        rows = ["to-one-wait", "forwarded-send", "migrate-here", "server-receive", "server-backup"]
+    def bench(self, rows, flags):
         result = subprocess.run(
             [sys.executable, "-B", SOURCE / "scripts/bench-transfers", "--bin", BIN, "--json",
-             "--rows", ",".join(rows), "--round-trip", "20", "--rate", "200", "--seconds", "0.25",
-             "--message-bytes", "4000"], capture_output=True, text=True)
+             "--rows", ",".join(rows), *flags.split()], capture_output=True, text=True)
         if result.returncode == NOT_ALLOWED:
             self.skipTest(result.stderr)
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
-        self.assertEqual([json.loads(line)["row"] for line in result.stdout.splitlines()], rows)
+        runs = list(map(json.loads, result.stdout.splitlines()))
+        self.assertEqual([run["row"] for run in runs], rows)
+        return runs
+
+    def test_the_data_arrives_with_many_requests_in_flight(self):
+        rows = ["to-one-wait", "forwarded-send", "migrate-here", "server-receive", "server-backup"]
+        self.bench(rows, "--round-trip 20 --rate 200 --seconds 0.25 --message-bytes 4000")
+
+    def test_shared_work_arrives_once_although_each_message_takes_seconds(self):
+        self.bench(["queue-group", "to-one"],
+                   "--members 3 --round-trip 200 --rate 5 --seconds 6 --message-bytes 900000")
+
+    def test_subscribers_do_not_fetch_what_concurrent_publishers_also_multicast(self):
+        (run,) = self.bench(["shared-log"], "--members 4 --rate 10 --seconds 4")
+        self.assertLess(run["near_copies"], 3)  # 5 if each of them fetches everything
 
 
 if __name__ == "__main__":

@@ -316,7 +316,11 @@ class Publishing {
       const auto [number, batch] = backlog_.take_waiting(throttled_ || !batches_);
       send(number, batch);
     }
-    if (lines_ && has_room()) lines_->resume();
+    // The first window grows with its first whole batch, which would never form if each answer
+    // were followed by one more line.
+    const bool gathers = batches_ && !command_.to_one && window_ == window_min &&
+                         backlog_.lines_in_flight() > window_min * 3 / 4;
+    if (lines_ && has_room() && !gathers) lines_->resume();
   }
 
   std::size_t widest_window() const { return command_.to_one ? to_one_lines_.size() : window_max; }

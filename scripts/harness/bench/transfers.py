@@ -99,12 +99,36 @@ class Site:
         return seconds
 
 
-def stream(site: Site, publisher: int | None = NEAR, members: Sequence[int | None] = (FAR,),
-           join: Words = (), publish: Words = ()) -> float:
+def join_all(site: Site, members: Sequence[int | None], flags: Words) -> list[Process]:
     joins = [site.cleanup.enter_context(Process(
-        SCRATCH / f"join-{host}.out", [*site.canopy(host), "join", site.group, *join],
+        SCRATCH / f"join-{host}.out", [*site.canopy(host), "join", site.group, *flags],
         SCRATCH / f"join-{host}.log")) for host in members]
     wait_until(lambda: all("joined" in each.log_tail() for each in joins), "the members to join")
+    return joins
+
+
+def share_log(site: Site) -> float:
+    """The near host has the log. Each of the others publishes a part, and subscribes."""
+    site.run(NEAR, "create", site.group, "--mode", "durable")
+    hosts = range(FAR, len(site.daemons))
+    joins = join_all(site, hosts, ["--count", str(len(site.lines))])
+    start = time.monotonic()
+    for index, host in enumerate(hosts):
+        part = SCRATCH / f"part-{host}"
+        part.write_bytes(b"".join(line + b"\n" for line in site.lines[index::len(hosts)]))
+        site.cleanup.enter_context(Process(
+            SCRATCH / f"publish-{host}.log", [*site.canopy(host), "publish", site.group, "--lines"],
+            stdin=site.cleanup.enter_context(part.open("rb"))))
+    wait_until(lambda: not any(map(Process.is_running, joins)), "the last line", site.timeout_s)
+    seconds = time.monotonic() - start
+    for each in joins:
+        site.check([each.log], ordered=False)
+    return seconds
+
+
+def stream(site: Site, publisher: int | None = NEAR, members: Sequence[int | None] = (FAR,),
+           join: Words = (), publish: Words = ()) -> float:
+    joins = join_all(site, members, join)
     start = time.monotonic()
     site.run(publisher, "publish", site.group, "--lines", *publish)
     wait_until(lambda: sum(each.log.stat().st_size for each in joins) >= site.input.stat().st_size,
@@ -149,6 +173,8 @@ def back_up(site: Site) -> float:
 
 TRANSFERS: dict[str, Callable[[Site], float]] = {
     "publish": stream,
+    "publish-members": partial(stream, publish=["--ack", "members"]),
+    "shared-log": share_log,
     "queue-group": partial(share_work, join=["--queue-group", "workers"]),
     "to-one": partial(share_work, publish=["--to-one"]),
     "to-one-wait": partial(share_work, publish=["--to-one", "--wait"]),

@@ -285,8 +285,14 @@ bool Dispatcher::review(Lane& lane) {
   if (lane.parcels.empty() && is_ready) return ++lane.idle_ticks < idle_ticks_max;
 
   ++lane.silent_ticks;
+  // A peer that is still receiving a large message has nothing to confirm, but answers probes.
+  const wire::LinkProgress link = host_.pastry.link_progress(lane.peer);
+  const bool transferring = link.delivered < link.committed || host_.pastry.backlog(lane.peer) != 0;
+  if (transferring && lane.silent_ticks % ticks_per_heartbeat == 0) host_.pastry.suspect(lane.peer);
+  const Duration silence_max =
+      5 * host_.heartbeat() / 2 + host_.pastry.round_trips().for_answer(lane.peer);
   const unsigned limit =
-      host_.pastry.link_is_alive(lane.peer) ? slow_link_ticks_max : silent_ticks_max;
+      link.received_at > host_.now() - silence_max ? slow_link_ticks_max : silent_ticks_max;
   if (lane.silent_ticks > limit && !std::exchange(lane.down, true)) {
     for (std::size_t index = 0; index < lane.sent; ++index) lane.parcels[index].in_doubt = true;
     take_back(lane);

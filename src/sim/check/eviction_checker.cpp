@@ -16,8 +16,8 @@ EvictionChecker::EvictionChecker(const Simulation& simulation) : simulation_(sim
   // for twice as long as it takes to find out about a failure.
   const Duration probing = config.probe_timeout * (config.probe_retries + 2);
   window_ = 4 * probing + 2 * (config.heartbeat_interval + probing);
-  // Each wait also grows by up to three round trips (pastry/round_trips.hpp).
-  window_ += 3 * config.round_trip_max * (config.probe_retries + 2);
+  // Each wait also grows by up to three round trips, and the naming by 24 (pastry/round_trips.hpp).
+  window_ += config.round_trip_max * (3 * (config.probe_retries + 2) + 24);
 }
 
 void EvictionChecker::sent(NodeIndex from, NodeIndex to, const wire::Message& message) {

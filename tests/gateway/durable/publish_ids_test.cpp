@@ -36,7 +36,7 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
     partition.has_room = partition.epochs_readable = [] { return true; };
     partition.is_full = [] { return false; };
     partition.now = [this] { return stored.now; };
-    partition.id_budget = budget;
+    partition.id_budget = id_budget;
     logs = std::make_shared<Logs>(partition);
   }
 
@@ -123,7 +123,7 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
   double failure_rate = 0;
   std::deque<std::function<void()>> tasks;
   MemoryJournal stored;
-  std::shared_ptr<IdBudget> budget = std::make_shared<IdBudget>();
+  std::shared_ptr<IdBudget> id_budget = std::make_shared<IdBudget>();
   std::shared_ptr<Logs> logs;
   durable::Appender appender{*this};
   std::uint64_t sequence = 0;
@@ -183,21 +183,21 @@ TEST_P(PublishIdsTest, AnIdIsRememberedForOneWindowAndForgottenAfterTwo) {
   call(MemoryJournal::call_of(durable::Call::GET_DEFINITION), [](const durable::Answer&) {});
   settle();
   EXPECT_EQ(id_records(), 0U);
-  EXPECT_EQ(budget->total, 0U);
+  EXPECT_EQ(id_budget->total, 0U);
 }
 
 TEST_P(PublishIdsTest, MemoryAndRecordsStayBoundedAndTheLatestIdsAreKept) {
   const std::size_t limit = 5 + random.below(20);
   if (random.chance(0.5)) {
-    budget->generation_max = limit;
+    id_budget->generation_max = limit;
   } else {
-    budget->total_max = 2 * limit;
+    id_budget->total_max = 2 * limit;
   }
   for (std::size_t number = 1; number <= 200; ++number) {
     ASSERT_EQ(publish(std::to_string(number)).position, number);
     const std::size_t recent = number - random.below(std::min(number, limit));
     ASSERT_TRUE(publish(std::to_string(recent)) == (Placed{recent, true}));
-    ASSERT_LE(budget->total, 3 * limit);
+    ASSERT_LE(id_budget->total, 3 * limit);
     ASSERT_LE(id_records(), 3 * limit);
   }
 }

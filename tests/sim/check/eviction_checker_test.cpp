@@ -47,7 +47,7 @@ TEST_F(EvictionCheckerTest, TheFirstProbesAreNotEnough) {
 
 TEST_F(EvictionCheckerTest, NorAreProbesOfLongAgo) {
   probe(3);
-  simulation_->run_for(std::chrono::minutes(1));
+  simulation_->run_for(std::chrono::minutes(2));
   EXPECT_EQ(give_up().size(), 1U);
 }
 

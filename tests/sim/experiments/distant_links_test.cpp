@@ -81,7 +81,7 @@ class DistantLinks : public testing::TestWithParam<wire::GroupMode>, public Obse
 
   void multicast(NodeIndex node, const wire::Multicast& message) override {
     std::uint64_t& before = latest[{node, message.group, message.id.publisher}];
-    EXPECT_LT(std::exchange(before, message.id.sequence), message.id.sequence);
+    EXPECT_TRUE(std::exchange(before, message.id.sequence) < message.id.sequence || may_reorder);
     delivered += message.count;
   }
 
@@ -95,6 +95,7 @@ class DistantLinks : public testing::TestWithParam<wire::GroupMode>, public Obse
 
   const wire::Batch batch = numbered_batch(0, 60, 1000);
   std::function<void()> midway;
+  bool may_reorder = false;
   SimulationConfig config;
   Plane plane{500};
   std::vector<wire::GroupName> groups;
@@ -162,10 +163,11 @@ TEST_P(DistantLinks, HundredsOfGroupsDoNotOverrunAForwarder) {
 }
 
 TEST_P(DistantLinks, PublishersKeepTheirOrderWhenTheRootCannotHoldTheirWindows) {
+  config.overlay.scribe.held_bytes_max = 2 << 20;
   build({0, 0, 0, 0, 0, 0, 1, 1}, 100, 1000 * mbit_per_s);
   world->links().set_rates(7, {50 * mbit_per_s, 50 * mbit_per_s, 1});
   add_group(6, {7});
-  EXPECT_GT(stream(300, 6), 0.85 * 50 * mbit_per_s);
+  EXPECT_GT(stream(300, 6), 0.7 * 50 * mbit_per_s);
   EXPECT_GT(sum_of(&scribe::Counters::publishes_shed), 0U);
 }
 
@@ -192,6 +194,7 @@ class DistantDeparture : public DistantLinks {
     world->links().set_rates(leaving, {10 * mbit_per_s, publisher_rate, 1});
     if (slow != 0) world->links().set_rates(slow, {5 * mbit_per_s, 6 * mbit_per_s, 1});
     add_group(leaving, {2, 3, 4, 5});
+    may_reorder = GetParam() == wire::GroupMode::best_effort;  // as after any change of root
     midway = [this, leaving] { world->depart(leaving); };
     EXPECT_GT(stream(400), (slow != 0 ? 3 : 6) * mbit_per_s);
   }

@@ -47,6 +47,13 @@ AnycastLine::Run split_front(AnycastLine::Run& run, std::uint32_t count) {
 
 }  // namespace
 
+Duration transfer_time(const Config& config, const Buffer& body) {
+  if (body.size() <= wire::batch_bytes_max) return Duration::zero();
+  const Duration time = config.flow.period * static_cast<Duration::rep>(body.size()) /
+                        static_cast<Duration::rep>(config.flow.min_bytes);
+  return std::min(time, retry_pause_max * config.request_retry_interval);
+}
+
 AnycastLine::AnycastLine(Environment& core, const GroupTable& table, Host& host,
                          std::uint64_t number, Terms terms)
     : core_(core),
@@ -214,7 +221,7 @@ void AnycastLine::begin_search(MonoTime now) {
   Search& search = searches_.emplace(sequence, Search{std::move(run)}).first->second;
   search.lost_one = search.run.in_doubt;
   if (!searches_each(now)) search.callers = members_.take_callers();
-  search.pause = core_.config.request_retry_interval;
+  search.pause = core_.retry_interval();
   if (!terms_.wants_reply && core_.config.balances_anycasts) {
     // Other groups may share the host's counter, which would make a round skip members.
     const std::uint32_t turn = host_.next_turn(terms_.group);
@@ -252,7 +259,7 @@ void AnycastLine::launch(Search& search) {
     message.sender = {number_, terms_.patience != Patience::none, microseconds_of(now - run.since)};
   search.answered = false;
   search.launched = now;
-  search.due = now + search.pause;
+  search.due = now + search.pause + transfer_time(core_.config, run.body);
   search.pause = std::min(2 * search.pause, retry_pause_max * core_.config.request_retry_interval);
   wake(search.due);
   host_.launch(number_, message);
@@ -279,7 +286,7 @@ void AnycastLine::on(const wire::AnycastReply& reply) {
   Search& search = found->second;
   const Duration retry = core_.config.request_retry_interval;
   if (reply.searching) {
-    search.due = core_.now() + retry;
+    search.due = core_.now() + retry + transfer_time(core_.config, search.run.body);
     return wake(search.due);
   }
   const auto error = static_cast<errc>(reply.error);
@@ -513,7 +520,9 @@ void AnycastLine::tick() {
     due = std::min({due, flight.late_at, flight.due, flight.run.deadline});
   for (const auto& [first, search] : searches_) {
     due = std::min({due, search.due, search.run.deadline,
-                    search.young ? search.launched + order_wait() : never});
+                    search.young ? search.launched + order_wait() +
+                                       transfer_time(core_.config, search.run.body)
+                                 : never});
   }
   due_ = never;
   wake(std::max(due, now + scan_interval_min));
@@ -523,6 +532,13 @@ void AnycastLine::tick() {
 // While receipts for earlier offers keep arriving, this one is still queued behind them.
 void AnycastLine::postpone_if_queued(Flight& flight) {
   const Member& member = members_[flight.member];
+  // So is one whose bytes have not left. A probe shows whether the member has stopped reading.
+  if (core_.pastry.group_backlog(flight.member, terms_.group) != 0 &&
+      flight.serial > member.answered_serial) {
+    flight.due = core_.now() + core_.retry_interval();
+    if (core_.now() >= member.answered_at + core_.retry_interval())
+      core_.upcalls.call([&pastry = core_.pastry, peer = flight.member] { pastry.suspect(peer); });
+  }
   if (flight.serial <= member.answered_serial) return;
   flight.due = std::max(flight.due, member.answered_at + core_.config.request_retry_interval);
 }
@@ -551,7 +567,8 @@ void AnycastLine::tick_searches(MonoTime now) {
   for (auto next = searches_.begin(); next != searches_.end();) {
     const auto entry = next++;
     Search& search = entry->second;
-    if (now >= search.launched + order_wait()) stop_waiting_for(search);
+    if (now >= search.launched + order_wait() + transfer_time(core_.config, search.run.body))
+      stop_waiting_for(search);
     if (now >= search.run.deadline) {
       const bool refused = search.last_refusal != errc{} && !search.run.in_doubt;
       const errc error = refused ? search.last_refusal : timeout_of(search.run);

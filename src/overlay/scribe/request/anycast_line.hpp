@@ -23,6 +23,10 @@
 
 namespace canopy::scribe {
 
+// The time that a large message may need on a link with the minimum rate. Sending it again sooner
+// would only delay it further.
+Duration transfer_time(const Config& config, const Buffer& body);
+
 class AnycastLine {
  public:
   struct Terms {

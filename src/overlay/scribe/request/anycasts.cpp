@@ -53,7 +53,8 @@ wire::MessageId Anycasts::start(const wire::GroupName& name, Buffer body, const 
   id.sequence -= count - 1;
   const MonoTime now = core_.now();
   const Duration within = terms.within == Duration::zero()
-                              ? core_.operation_time(core_.config.request_timeout)
+                              ? core_.operation_time(core_.config.request_timeout) +
+                                    3 * transfer_time(core_.config, body)
                               : terms.within;
   add({group, false, terms.patience, core_.access.prove(group, wire::Right::publish, terms.key)},
       {id.sequence, count, std::move(body), 0, now, now + within,
