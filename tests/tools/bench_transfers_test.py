@@ -30,6 +30,10 @@ class TransfersTest(unittest.TestCase):
         self.bench(["queue-group", "to-one"],
                    "--members 3 --round-trip 200 --rate 5 --seconds 6 --message-bytes 900000")
 
+    def test_large_queue_messages_do_not_time_out_behind_each_other(self):
+        self.bench(["forwarded-send"], "--rate 5 --seconds 8 --message-bytes 250000")
+        self.bench(["forwarded-receive"], "--rate 7 --seconds 12 --message-bytes 250000")
+
     def test_subscribers_do_not_fetch_what_concurrent_publishers_also_multicast(self):
         (run,) = self.bench(["shared-log"], "--members 4 --rate 10 --seconds 4")
         self.assertLess(run["near_copies"], 3)  # 5 if each of them fetches everything

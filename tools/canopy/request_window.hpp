@@ -14,8 +14,9 @@ class RequestWindow {
     std::size_t size = 0;
   };
 
-  RequestWindow(std::size_t requests_min, std::size_t requests_max)
-      : requests_(requests_min, requests_max) {}
+  RequestWindow(std::size_t requests_min, std::size_t requests_max,
+                std::size_t bytes_min = std::size_t{4} << 20)
+      : requests_(requests_min, requests_max), bytes_(bytes_min, std::size_t{24} << 20) {}
 
   bool has_room() const {
     return in_flight_ < requests_.size() && bytes_in_flight_ < bytes_.size();
@@ -45,7 +46,7 @@ class RequestWindow {
 
  private:
   TransferWindow requests_;
-  TransferWindow bytes_{std::size_t{4} << 20, std::size_t{24} << 20};
+  TransferWindow bytes_;
   std::size_t in_flight_ = 0;
   std::size_t bytes_in_flight_ = 0;
 };

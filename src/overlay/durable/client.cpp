@@ -1,5 +1,6 @@
 #include "overlay/durable/client.hpp"
 
+#include "base/boot_mark.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/epochs.hpp"
 
@@ -107,7 +108,12 @@ void Client::attempt(const ExchangePtr& exchange) {
 
 void Client::send(const ExchangePtr& exchange, const PeerDescriptor& gateway) {
   const Duration timeout = attempt_timeout * (exchange->timeouts + 1);
-  transport_.call(gateway, exchange->call, timeout, [this, exchange](Answer&& answer) {
+  transport_.call(gateway, exchange->call, timeout, [this, exchange, gateway](Answer&& answer) {
+    // A restarted gateway answers in place of its former process, which holds no bodies.
+    if (answer.holder() != 0 && answer.holder() != boot_mark(gateway.id, gateway.incarnation)) {
+      homes_.erase(group_of(exchange->call));
+      finder_.forget(gateway);
+    }
     exchange->obstacle.Clear();
     exchange->missing_since = never;
     if (cause_of(answer) == ErrorCause::disk_full) {

@@ -204,6 +204,29 @@ TEST_P(DistantDeparture, ARootLeavesInMidStream) { expect_no_loss(1, 10 * mbit_p
 TEST_P(DistantDeparture, ARootWithAFastPublisherLeaves) { expect_no_loss(1, 1000 * mbit_per_s); }
 TEST_P(DistantDeparture, ARootLeavesBesideASlowRelay) { expect_no_loss(1, 10 * mbit_per_s, 3); }
 
+TEST_P(DistantDeparture, ASuccessorWithoutHistoryDoesNotWriteOffWhatARelayStillHas) {
+  build({0, 1, 2, 1, 2, 0}, 80, 10 * mbit_per_s);
+  add_group(1, {});
+  const Id group = scribe::group_id(groups[0], Id::bits);
+  std::vector<NodeIndex> members{2, 3, 4, 5};
+  std::erase(members, world->node_of(world->peer(1).pastry().closest(group, 2)[1]));
+  for (const NodeIndex member : members)
+    world->peer(member).scribe().join(groups[0], [](boost::system::error_code) {});
+  subscriptions = members.size();
+  world->run_for(2s);
+  may_reorder = GetParam() == wire::GroupMode::best_effort;
+  midway = [&] {
+    for (const NodeIndex member : members)
+      world->links().set_rates(member, {mbit_per_s, 10 * mbit_per_s, 1});
+    world->run_for(1s);
+    world->depart(1);
+    world->run_for(8s);
+    for (const NodeIndex member : members)
+      world->links().set_rates(member, {10 * mbit_per_s, 10 * mbit_per_s, 1});
+  };
+  EXPECT_GT(stream(200), mbit_per_s);
+}
+
 INSTANTIATE_TEST_SUITE_P(Modes, DistantDeparture,
                          testing::Values(wire::GroupMode::best_effort, wire::GroupMode::ordered));
 INSTANTIATE_TEST_SUITE_P(Modes, DistantLinks,

@@ -23,6 +23,8 @@ constexpr std::uint64_t batch_max = 10;
 constexpr std::chrono::seconds wait_max{20};
 
 constexpr std::chrono::milliseconds distant_from{10};
+// Answers that take this long fill the link by themselves, and would time out behind each other.
+constexpr std::chrono::milliseconds slow_from{1500};
 
 json::array messages_of(const json::object& answer) {
   const json::value* messages = answer.if_contains("Messages");
@@ -124,7 +126,8 @@ class Receiving {
   // quickly is read one call at a time.
   bool should_stream() {
     const bool is_distant = queues_.context().client.address().server || quickest_ >= distant_from;
-    if (!is_distant || command_.messages_max - received_ <= 2 * batch_max ||
+    if (!is_distant || quickest_ >= slow_from ||
+        command_.messages_max - received_ <= 2 * batch_max ||
         name_of(queues_.queue()).ends_with(".fifo"))
       return false;
     if (!visibility_)

@@ -29,6 +29,8 @@ constexpr std::size_t batch_bytes_max = std::size_t{1} << 20;
 // Batches under way, so that lines do not wait for each other's answers.
 constexpr std::size_t batches_min = 16;
 constexpr std::size_t batches_max = 1024;
+// A call to another gateway fails if it waits five seconds for a slow link.
+constexpr std::size_t unanswered_bytes_min = std::size_t{512} << 10;
 
 // What a queue may be told to take at most; it says itself if it takes less.
 constexpr std::size_t body_bytes_max = control::queue_call_bytes_max;
@@ -117,7 +119,7 @@ class SendingLines {
         attribute_bytes_(attribute_bytes(command)),
         window_(name_of(command.queue).ends_with(".fifo")
                     ? RequestWindow(1, 1)
-                    : RequestWindow(batches_min, batches_max)) {}
+                    : RequestWindow(batches_min, batches_max, unanswered_bytes_min)) {}
 
   int run() {
     try {

@@ -363,7 +363,12 @@ void LogReader::tick() {
   if (!subscription_->has_room()) {
     while (!early_->empty()) drop_early_run();
   }
-  if (std::exchange(kept_any_, false) && patient_ticks_ < patient_ticks_max) {
+  // On busy links, the multicasts may be seconds behind the log.
+  const bool expects_multicasts = progress_->last_wanted() < progress_->next() &&
+                                  progress_->next() <= progress_->head().last() &&
+                                  client_.round_trip(group_) != Duration::zero();
+  if ((std::exchange(kept_any_, false) || expects_multicasts) &&
+      patient_ticks_ < patient_ticks_max) {
     ++patient_ticks_;
   } else {
     progress_->tick();

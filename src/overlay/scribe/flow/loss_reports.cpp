@@ -98,8 +98,9 @@ void LossReports::report(Group& group, const Id& id) {
         [&events = core_.events, id, count, cause] { events.lost(id, count, cause); });
   };
   // A parent's word can overtake the chunks, which are fetched if the plan fails to deliver them.
-  if (group.has_plans && table_.plans->awaits_chunks(id) &&
-      group.losses->awaits(state(group).latest)) {
+  if (group.has_plans &&
+      (table_.plans->is_draining(id) ||
+       (table_.plans->awaits_chunks(id) && group.losses->awaits(state(group).latest)))) {
     core_.start_timer(reports_, id, core_.now() + patience() / 4);
     return;
   }

@@ -171,6 +171,10 @@ void Ordering::on_item(PeerRef from, OrderItem item) {
     tell_highest(*group, id, group->position());
   }
   GroupOrder& order = *group->order;
+  // A new root may lack what the former root's relays are still delivering. If they stop, this
+  // node asks again, and then accepts the answer.
+  const auto* lost = std::get_if<wire::LostUpTo>(&item);
+  if (lost && !lost->congestion && group->has_plans && table_.plans->is_draining(id)) return;
   std::vector<OrderStream::Step> steps;
   const auto verdict = order.stream.offer(item, core_.now(), steps);
   if (from) tree_.on_multicast(*group, id, from, verdict != OrderStream::Verdict::old);
@@ -380,8 +384,7 @@ void Ordering::close_hole(Group& group, const Id& id) {
     ++core_.counters.refills_requested;
     core_.send(above, wire::RefillRequest{id, hole->after, hole->before});
     order.ask_at = std::min(again, order.give_up_at);
-  } else if (group.serves_as_root() && group.has_plans && table_.plans->awaits_chunks(id) &&
-             now < order.give_up_at + core_.config.refill_timeout) {
+  } else if (group.has_plans && table_.plans->is_draining(id)) {
     order.ask_at = again;  // the former root has gone, but its relays are still sending
   } else if (!above && !group.serves_as_root()) {
     order.ask_at = again;  // of the next parent

@@ -210,8 +210,9 @@ void Merging::fetch(GroupPlans& plans, PlanStream& stream) {
        stream.next != 0 && number <= last && request.missing.size() < fetch_chunks_max;
        number = stream.chunks.first_missing(number + 1)) {
     PlanStream::Supply& supply = stream.supplies[stream.stripe_of(number)];
-    supply.fetching |= supply.since != never && now >= supply.since + table_.times.starvation +
-                                                           8 * stream.distance + table_.turn_time;
+    supply.fetching |=
+        supply.since != never &&
+        now >= supply.since + table_.times.starvation + 8 * stream.distance + 4 * table_.turn_time;
     if (!supply.fetching) break;
     request.missing.push_back(number);
   }
@@ -234,7 +235,7 @@ void Merging::review(GroupPlans& plans) {
   for (PlanStream& stream : plans.streams) {
     if (plans.held.empty() || core_.clock.is_stale(now)) stream.chunk_at = now;
     if (now >=
-        stream.chunk_at + table_.times.abandonment + 12 * stream.distance + table_.turn_time) {
+        stream.chunk_at + table_.times.abandonment + 12 * stream.distance + 8 * table_.turn_time) {
       give_up(plans, stream);
     } else if (stream.fetched_last == 0 || now >= std::max(stream.fetched_at, stream.chunk_at) +
                                                       table_.times.round + 2 * stream.distance) {

@@ -40,6 +40,17 @@ bool Plans::awaits_chunks(const Id& group) {
          });
 }
 
+bool Plans::is_draining(const Id& group) {
+  const GroupPlans* plans = table_.find(group);
+  const MonoTime now = core_.now();
+  return plans && std::ranges::any_of(plans->streams, [&](const PlanStream& stream) {
+           const bool ended = &stream != &plans->streams.back() ||
+                              now > stream.announced_at + 3 * table_.times.round / 2;
+           return ended && stream.next != 0 && stream.next <= stream.highest &&
+                  now < stream.active_at + table_.times.starvation + 8 * stream.distance;
+         });
+}
+
 // --- Messages ---
 
 bool Plans::receive(PeerRef from, wire::Message& message) {
@@ -192,7 +203,7 @@ bool Plans::review(const Id& id, GroupPlans& plans) {
   }
   merging_.review(plans);
   plans.streams.remove_if([&](PlanStream& stream) {
-    if (now < stream.active_at + table_.times.expiry + table_.turn_time ||
+    if (now < stream.active_at + table_.times.expiry + 4 * table_.turn_time ||
         Merging::is_awaited(plans, stream))
       return false;
     while (!stream.feeds.empty()) feeds_.end(stream, stream.feeds.begin()->first, false);
