@@ -375,7 +375,8 @@ void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, C
   if (child.returned < child.sent || behind) {
     if (bottleneck && is_moving(child)) child.excused_at = now;
     // TCP needs several round trips to reach any rate.
-    const Duration patience = flow.period + 4 * core_.pastry.link_status(peer).round_trip;
+    const Duration patience =
+        flow.period + 4 * if_distant(core_.pastry.link_status(peer).round_trip);
     if (now >= std::max({child.waiting_since, progress_of(peer), child.excused_at}) + patience)
       set_lagging(group, peer, child, true);
     // On a crowded link, the latest request may not have left yet.

@@ -37,6 +37,11 @@ std::size_t credit_cost(const Batched& batch) noexcept {
   return wire::flow_bytes(batch.body.size(), batch.count) + 384;
 }
 
+// The usual waits already cover a short round trip.
+inline Duration if_distant(Duration round_trip) noexcept {
+  return round_trip < wire::distant_round_trip ? Duration::zero() : round_trip;
+}
+
 // The part of a distant window that may wait in the sender's own queues.
 inline std::size_t link_queue_max(const Config& config, std::size_t in_flight) noexcept {
   return config.window_min + in_flight / 3;

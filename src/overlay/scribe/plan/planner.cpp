@@ -112,7 +112,7 @@ void Planner::start(const Group& group, const wire::Publish& publish) {
   if (core_.departing || (barred != not_before_.end() && now < barred->second)) return;
   const PeerDescriptor& self = groups_.peers()[core_.self];
   const std::uint64_t id = mix64(boot_mark(self.id, self.incarnation) + ++streams_started_) | 1;
-  const Duration distance = flow_.distance_of(group);
+  const Duration distance = if_distant(flow_.distance_of(group));
   const std::uint32_t stripes = spans_sites(core_, group) ? site_stripes : config.plan_stripes;
   PlanStream* stream = table_.add(publish.group, id, stripes);
   if (!stream) return;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "overlay/scribe/flow/flow_control.hpp"
+
 namespace canopy::scribe {
 namespace {
 
@@ -182,6 +184,7 @@ wire::Peers Relaying::review(PlanStream& stream) {
       stream.announcer ? core_.pastry.link_status(stream.announcer).round_trip : Duration::zero();
   for (const PeerRef source : stream.place.sources)
     stream.distance = std::max(stream.distance, core_.pastry.link_status(source).round_trip);
+  stream.distance = if_distant(stream.distance);
   for (std::uint32_t stripe = 0; !stream.own && stripe < stream.stripes(); ++stripe) {
     PlanStream::Supply& supply = stream.supplies[stripe];
     const std::uint64_t wanted = first_wanted(stream, stripe);
@@ -223,7 +226,7 @@ void Relaying::measure_uplink() {
       for (const PeerRef sink : stream.place.sinks) {
         const auto [sample, added] = samples.try_emplace(sink);
         if (!added) continue;
-        distance = std::max(distance, core_.pastry.link_status(sink).round_trip);
+        distance = std::max(distance, if_distant(core_.pastry.link_status(sink).round_trip));
         sample->second = {core_.pastry.link_progress(sink).delivered,
                           core_.pastry.backlog(sink) != 0};
         const auto before = samples_.find(sink);
