@@ -75,8 +75,7 @@ class DistantLinks : public testing::TestWithParam<wire::GroupMode>, public Obse
       EXPECT_FALSE(outcome.error) << outcome.error.message();
       unacknowledged[node] -= outcome.count;
     };
-    world->peer(node).scribe().publish(name, wire::AckMode::root, batch.body, done,
-                                       {.count = batch.count});
+    world->peer(node).scribe().publish(name, ack, batch.body, done, {.count = batch.count});
   }
 
   void multicast(NodeIndex node, const wire::Multicast& message) override {
@@ -95,6 +94,7 @@ class DistantLinks : public testing::TestWithParam<wire::GroupMode>, public Obse
 
   const wire::Batch batch = numbered_batch(0, 60, 1000);
   std::function<void()> midway;
+  wire::AckMode ack = wire::AckMode::root;
   bool may_reorder = false;
   SimulationConfig config;
   Plane plane{500};
@@ -188,6 +188,8 @@ TEST_P(DistantLinks, ARefillCrossesASlowLinkOnce) {
 
 class DistantDeparture : public DistantLinks {
  protected:
+  void leave_with_full_relays();
+
   void expect_no_loss(NodeIndex leaving, std::uint64_t publisher_rate, NodeIndex slow = 0) {
     build({0, 1, 2, 1, 2, 0}, 80, 10 * mbit_per_s);
     world->links().set_rates(0, {publisher_rate, publisher_rate, 0});
@@ -204,7 +206,7 @@ TEST_P(DistantDeparture, ARootLeavesInMidStream) { expect_no_loss(1, 10 * mbit_p
 TEST_P(DistantDeparture, ARootWithAFastPublisherLeaves) { expect_no_loss(1, 1000 * mbit_per_s); }
 TEST_P(DistantDeparture, ARootLeavesBesideASlowRelay) { expect_no_loss(1, 10 * mbit_per_s, 3); }
 
-TEST_P(DistantDeparture, ASuccessorWithoutHistoryDoesNotWriteOffWhatARelayStillHas) {
+void DistantDeparture::leave_with_full_relays() {
   build({0, 1, 2, 1, 2, 0}, 80, 10 * mbit_per_s);
   add_group(1, {});
   const Id group = scribe::group_id(groups[0], Id::bits);
@@ -227,6 +229,18 @@ TEST_P(DistantDeparture, ASuccessorWithoutHistoryDoesNotWriteOffWhatARelayStillH
   EXPECT_GT(stream(200), mbit_per_s);
 }
 
+TEST_P(DistantDeparture, ASuccessorWithoutHistoryDoesNotWriteOffWhatARelayStillHas) {
+  leave_with_full_relays();
+}
+
+using OrderedDeparture = DistantDeparture;
+
+TEST_P(OrderedDeparture, TrackedMessagesOutlastTheParentThatAskedAboutThem) {
+  ack = wire::AckMode::members;
+  leave_with_full_relays();
+}
+
+INSTANTIATE_TEST_SUITE_P(Modes, OrderedDeparture, testing::Values(wire::GroupMode::ordered));
 INSTANTIATE_TEST_SUITE_P(Modes, DistantDeparture,
                          testing::Values(wire::GroupMode::best_effort, wire::GroupMode::ordered));
 INSTANTIATE_TEST_SUITE_P(Modes, DistantLinks,

@@ -185,8 +185,15 @@ void Merging::pass_barrier(GroupPlans& plans, PeerRef from, const wire::ChunkBar
 }
 
 void Merging::deliver(GroupPlans& plans, PeerRef from, wire::Message message) {
-  if (auto* multicast = std::get_if<wire::Multicast>(&message))
+  if (auto* multicast = std::get_if<wire::Multicast>(&message)) {
     multicast->after_congestion |= std::exchange(plans.after_congestion, false);
+    // Its sender was a parent when it arrived, but may have left while it waited for chunks.
+    const Group* group = from ? groups_.find(multicast->group) : nullptr;
+    if (group && group->judge(from, core_.now()) == SenderVerdict::stray) {
+      from = {};
+      if (multicast->epoch == 0) multicast->tracking = {};
+    }
+  }
   deliver_(from, message);
 }
 
