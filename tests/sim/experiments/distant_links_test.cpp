@@ -171,6 +171,21 @@ TEST_P(DistantLinks, PublishersKeepTheirOrderWhenTheRootCannotHoldTheirWindows) 
   EXPECT_GT(sum_of(&scribe::Counters::publishes_shed), 0U);
 }
 
+TEST_P(DistantLinks, APublishThatWaitsForItsLinkTellsItsCaller) {
+  build({0, 1}, 100, 2 * mbit_per_s);
+  for (int group = 0; group < 30; ++group) add_group(1, {1});
+  stream(1);
+  for (std::size_t group = 1; group < groups.size(); ++group) publish(0, groups[group]);
+  int notices = 0;
+  scribe::PublishTerms terms{.count = batch.count};
+  terms.on_wait = [&] { ++notices; };
+  world->peer(0).scribe().publish(
+      groups[0], ack, batch.body,
+      [](const scribe::PublishOutcome& outcome) { EXPECT_FALSE(outcome.error); }, terms);
+  world->run_for(20s);
+  EXPECT_GE(notices, 4);
+}
+
 TEST_P(DistantLinks, ARefillCrossesASlowLinkOnce) {
   build({0, 1}, 200, 5 * mbit_per_s);
   add_group(0, {1});

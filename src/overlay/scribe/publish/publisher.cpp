@@ -446,8 +446,10 @@ void Publisher::expire_queued() {
   for (auto& [group, lane] : lanes_) {
     if (lane.queued.empty()) continue;
     // It waits only for room in the table, whose entries have timeouts of their own.
-    if (lane.batches_in_flight == 0 && !core_.clock.is_stale(core_.now()))
+    if (lane.batches_in_flight == 0 && !core_.clock.is_stale(core_.now())) {
       lane.progress_at = core_.now();
+      if (lane.waits_for_room && lane.queued.front().on_wait) lane.queued.front().on_wait();
+    }
     lanes_to_review_.push_back(group);
   }
 }
@@ -499,6 +501,9 @@ bool Publisher::postpone_retry(PendingPublish& pending) {
   if (pending.retries < patient_retries_max && is_on_working_link(lane, pending)) {
     lane.progress_at = core_.now();
     lane.progress_from = std::min(lane.progress_from, sequence);
+    // Among hundreds of groups, its turn on the link can outlast a command's timeout.
+    if (pending.on_wait && pending_.last_before(pending.message.group, sequence) == 0)
+      pending.on_wait();
   }
   const MonoTime retry_at = lane.progress_at + retry_interval(core_, pending);
   if (sequence < lane.progress_from || core_.now() >= retry_at) return false;
