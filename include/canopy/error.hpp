@@ -57,6 +57,7 @@ enum class ErrorCause {
   gateway_away = 8,        // no_storage: the gateway that stores the group does not answer
   log_missing = 9,         // no_storage: that gateway is running, but has lost the group's messages
   old_gateway = 10,        // version: the group's gateway does not have this operation
+  table_full = 11,         // limit: too many groups or subscriptions; message() names the limit
 };
 
 const boost::system::error_category& error_category() noexcept;

@@ -99,8 +99,8 @@ struct NodeOptions {
   Grant group_creators = {};
 
   // Bounds.
-  std::size_t groups_joined_max = 100'000;        // of this node's subscriptions
-  std::uint32_t child_entries_max = 65'536;       // trees in which one peer is its child; 0: any
+  std::size_t groups_joined_max = 250'000;        // of this node's subscriptions
+  std::uint32_t child_entries_max = 500'000;      // trees in which one peer is its child; 0: any
   std::uint32_t publish_messages_per_second = 0;  // of one publisher, at this root; 0: any
   std::uint64_t publish_bytes_per_second = 0;     // the same
   std::size_t payload_bytes_max = 1U << 20;       // payload and headers of one message

@@ -271,7 +271,7 @@ void declare_limits(OptionTable& table, DaemonSettings& settings) {
   auto& scribe = settings.overlay.scribe;
   table
       .add("limit.groups", settings.groups_joined_max,
-           "maximum number of groups that this peer's clients can join")
+           "maximum number of groups and patterns that this peer's clients can join")
       .range(1, 10'000'000);
   table
       .add("limit.child-entries", scribe.child_entries_max,

@@ -45,7 +45,7 @@ struct DaemonSettings {
   Duration departure_time_max = std::chrono::seconds(5);
   std::vector<std::string> group_creators;   // empty: anyone
   std::vector<std::string> group_operators;  // empty: nobody
-  std::size_t groups_joined_max = 100'000;
+  std::size_t groups_joined_max = NodeOptions().groups_joined_max;
 };
 
 // Declares the daemon's options, except for those of its modules. The settings must outlive the

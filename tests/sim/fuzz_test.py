@@ -52,6 +52,7 @@ class Fuzz(unittest.TestCase):
         for seed in ("125",  # a partition hid the subscribers
                      "1028",  # a root that woke confirmed a join that its stand-in's peers lacked
                      "1435",  # a departing root confirmed what a pattern had not yet joined for
+                     "35371252",  # a change and its reminders waited at a stopped peer
                      "71117"):  # a subscriber that joined during a partition was not told
             result = fuzz("--patterns", "--seeds", seed)
             self.assertEqual(result.returncode, 0, result.stderr)

@@ -244,6 +244,7 @@ bool ClientConnection::subscribe(const Command& command) {
   } else if (subscribers_.contains(command.sid)) {
     acknowledge();
   } else if (subscribers_.size() >= context_.settings.subscriptions_max) {
+    ++context_.counts.subscriptions_refused;
     send_error(too_many_subscriptions);
   } else {
     acknowledge();

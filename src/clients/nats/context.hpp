@@ -23,6 +23,7 @@ struct Counts {
   std::uint64_t no_responders = 0;
   std::uint64_t denied = 0;
   std::uint64_t unauthorized = 0;
+  std::uint64_t subscriptions_refused = 0;
   std::uint64_t slow_clients = 0;
 };
 

@@ -153,6 +153,7 @@ std::vector<Counter> Server::counters() {
   const Counts& counts = context_.counts;
   std::vector<Counter> all{{"nats.connections", context_.clients.size()},
                            {"nats.subscriptions", subscriptions},
+                           {"nats.subscriptions_refused", counts.subscriptions_refused},
                            {"nats.accepted", traffic.accepted},
                            {"nats.connections_refused", traffic.refused},
                            {"nats.malformed", traffic.malformed},

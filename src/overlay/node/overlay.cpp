@@ -37,6 +37,7 @@ Memberships::Limits membership_limits(const NodeOptions& options) {
   Memberships::Limits limits;
   limits.payload_bytes_max = options.payload_bytes_max;
   limits.groups_max = options.groups_joined_max;
+  limits.subscriptions_max = std::max(options.groups_joined_max, NodeOptions().groups_joined_max);
   limits.flow = options.flow;
   return limits;
 }
@@ -231,6 +232,8 @@ std::vector<Counter> Overlay::counters(const net::LinkCounters& links) const {
   const pattern::Peer::Counters table = interest_.counters();
   all.push_back({"pattern.announcements", table.announcements});
   all.push_back({"pattern.announcement_timeouts", table.announcement_timeouts});
+  all.push_back({"pattern.filters_refused", table.refused});
+  all.push_back({"pattern.missed_reports", table.missed});
   all.push_back({"pattern.table_filters", table.filters});
   all.push_back({"pattern.table_names", table.names});
   all.push_back({"pattern.table_bypassed", table.bypassed});

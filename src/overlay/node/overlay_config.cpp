@@ -1,5 +1,7 @@
 #include "overlay/node/overlay_config.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "base/option_value.hpp"
@@ -46,8 +48,10 @@ scribe::OverlayConfig overlay_config(const NodeOptions& options) {
   if (options.group_operators != Grant{.everybody = false})
     config.scribe.operators = std::make_shared<const wire::Grant>(to_wire(options.group_operators));
   config.scribe.keeps_states = !options.data_directory.empty();
-  // The interest table's group must not take the place of one of the user's.
-  ++config.scribe.groups_max;
+  // A pattern takes up to two groups.
+  config.scribe.groups_max = static_cast<std::uint32_t>(
+      2 * std::clamp<std::size_t>(options.groups_joined_max, NodeOptions().groups_joined_max,
+                                  UINT32_MAX / 2));
   config.scribe.child_entries_max = options.child_entries_max;
   config.scribe.publish_messages_max = options.publish_messages_per_second;
   config.scribe.publish_bytes_max = options.publish_bytes_per_second;

@@ -287,6 +287,9 @@ void Advertiser::send_change(const Buffer& body, std::uint64_t version, bool res
     if (outcome.reach.complete) return confirm(version);
     quick_reminders_ = reminders_after_doubt;
     doubted_ = std::max(doubted_, std::pair(version, sent_at));
+    given_up_[version] = std::max(host_.now(), sent_at + age_error_max);
+    while (given_up_.begin()->second < host_.now() - doubt_lifetime * host_.heartbeat())
+      given_up_.erase(given_up_.begin());
     remind();
     if (!restricts) return confirm(version);
     // By then subscribers refuse the messages of a publisher that has not heard of the list.
@@ -294,6 +297,12 @@ void Advertiser::send_change(const Buffer& body, std::uint64_t version, bool res
   };
   host_.scribe.publish(table_group(), wire::AckMode::members, body, acknowledged,
                        {.within = host_.heartbeat() + host_.pastry.round_trips().for_answer()});
+}
+
+bool Advertiser::is_loss(const interest::Doubt& doubt) const {
+  const auto found = given_up_.find(doubt.version());
+  return found != given_up_.end() &&
+         host_.now() - std::chrono::milliseconds(doubt.age_ms()) >= found->second;
 }
 
 void Advertiser::confirm(std::uint64_t version) {

@@ -28,6 +28,7 @@ class Advertiser {
   // the call. Returns its id.
   std::uint64_t add_filter(Filter filter, Done done);
   void remove_filter(std::uint64_t id);
+  std::size_t filters() const noexcept { return filters_.size(); }
 
   // This peer has a subscription to the group. Returns false if publishers do not know that yet;
   // when_confirmed() then tells when they do.
@@ -45,6 +46,8 @@ class Advertiser {
 
   // The groups with these name hashes that this peer is a member of.
   std::vector<Id> groups_named(const std::set<std::uint64_t>& hashes) const;
+  // Whether this peer had stopped waiting for the change when the publisher was still without it.
+  bool is_loss(const interest::Doubt& doubt) const;
   // Announces the groups that these filters match.
   void cover(const std::vector<Filter>& texts);
   void set_sees_older_peer(bool sees);
@@ -120,6 +123,7 @@ class Advertiser {
   MonoTime reminded_at_ = {};
   unsigned quick_reminders_ = 0;
   std::pair<std::uint64_t, MonoTime> doubted_;  // the latest version that not all have confirmed
+  std::map<std::uint64_t, MonoTime> given_up_;  // recent ones, and when the wait for each ended
 };
 
 }  // namespace canopy::pattern

@@ -11,6 +11,13 @@ namespace {
 
 constexpr std::size_t matches_max = 200'000;  // of all patterns together
 constexpr unsigned activation_attempts = 4;   // enough to outlast the failure of a directory's root
+constexpr std::size_t activations_max =
+    512;  // at once; a publisher's and a root's queues take more
+
+std::string literal_prefix(const std::string& pattern) {
+  const std::size_t dot = pattern.rfind('.', pattern.find_first_of("*>"));
+  return dot == std::string::npos ? "" : pattern.substr(0, dot + 1);
+}
 
 }  // namespace
 
@@ -19,11 +26,12 @@ Matcher::Handle Matcher::add(const wire::GroupName& pattern, Subscriber& subscri
   const Id id = scribe::group_id(directory, Id::bits);
   const Handle handle = ++last_handle_;
   patterns_.emplace(handle, Pattern{pattern, &subscriber, id});
-  directories_[id].insert(handle);
+  directories_[id].emplace(literal_prefix(pattern.name), handle);
   scribe_.join(directory, [this, handle](boost::system::error_code error) {
     if (!patterns_.contains(handle)) return;
     if (error) return patterns_.at(handle).subscriber->failed(error);
-    activate(handle, activation_attempts);
+    inactive_.insert(handle);
+    activate_next();
   });
   sweep_at_ = std::min(sweep_at_, env_.now() + timing_.refresh_interval);
   env_.wake_at(sweep_at_);
@@ -35,10 +43,18 @@ void Matcher::invalidate(const wire::GroupName& name, Scope scope, scribe::Publi
                   std::move(done), {.within = timing_.answer_timeout});
 }
 
+void Matcher::activate_next() {
+  while (activations_ < activations_max && !inactive_.empty())
+    activate(inactive_.extract(inactive_.begin()).value(), activation_attempts);
+}
+
 void Matcher::activate(Handle handle, unsigned attempts) {
   const wire::GroupName& name = patterns_.at(handle).name;
+  ++activations_;
   invalidate(name, scope_of(name.name),
              [this, handle, attempts](const scribe::PublishOutcome& outcome) {
+               --activations_;
+               activate_next();
                if (!patterns_.contains(handle)) return;
                Pattern& pattern = patterns_.at(handle);
                const bool no_publishers = outcome.error == errc::no_such_group;
@@ -66,8 +82,9 @@ void Matcher::group_changed(const wire::GroupName& name, std::function<void()> d
 void Matcher::remove(Handle handle) {
   const Pattern& pattern = patterns_.at(handle);
   for (const auto& [group, match] : pattern.matches) drop(pattern, group, match);
-  std::set<Handle>& others = directories_.at(pattern.directory);
-  others.erase(handle);
+  auto& others = directories_.at(pattern.directory);
+  others.erase({literal_prefix(pattern.name.name), handle});
+  inactive_.erase(handle);
   if (others.empty()) {
     directories_.erase(pattern.directory);
     scribe_.leave(pattern.directory);
@@ -88,16 +105,24 @@ bool Matcher::on_multicast(const wire::Multicast& message) {
   if (directory == directories_.end()) return false;
   if (message.asking.asker) scribe_.expect_replies(message, 1);
   const auto answer = std::make_shared<Answer>(Answer{message.id});
-  const std::vector<Announcement> announcements = decode(message.body.view(), env_.now());
-  for (const Handle handle : directory->second) {
-    Pattern& pattern = patterns_.at(handle);
-    bool over_limit = false;
-    for (const Announcement& announcement : announcements) {
-      if (pattern_matches(pattern.name.name, announcement.name))
-        over_limit |= !follow(pattern, announcement, answer);
+  const auto& by_prefix = directory->second;
+  std::set<Handle> over_limit;
+  for (const Announcement& announcement : decode(message.body.view(), env_.now())) {
+    for (std::size_t length = 0; length < announcement.name.size(); ++length) {
+      if (length != 0 && announcement.name[length - 1] != '.') continue;
+      const std::string prefix = announcement.name.substr(0, length);
+      for (auto entry = by_prefix.lower_bound({prefix, 0});
+           entry != by_prefix.end() && entry->first == prefix; ++entry) {
+        Pattern& pattern = patterns_.at(entry->second);
+        if (pattern_matches(pattern.name.name, announcement.name) &&
+            !follow(pattern, announcement, answer))
+          over_limit.insert(entry->second);
+      }
     }
-    if (over_limit) pattern.subscriber->missed(LossCause::not_subscribed);
   }
+  missed_reports_ += over_limit.size();
+  for (const Handle handle : over_limit)
+    patterns_.at(handle).subscriber->missed(LossCause::not_subscribed);
   count_down(*answer);
   return true;
 }
@@ -140,8 +165,9 @@ void Matcher::on_joined(Handle handle, const Id& group, boost::system::error_cod
 }
 
 void Matcher::report_loss(const Pattern& pattern, Match& match) {
-  if (pattern.expects_from != never && !std::exchange(match.loss_reported, true))
-    pattern.subscriber->missed(LossCause::not_subscribed);
+  if (pattern.expects_from == never || std::exchange(match.loss_reported, true)) return;
+  ++missed_reports_;
+  pattern.subscriber->missed(LossCause::not_subscribed);
 }
 
 void Matcher::count_down(Answer& answer) {
@@ -162,17 +188,20 @@ void Matcher::on_left(Handle handle, const Id& group) {
 void Matcher::on_lost(const Id& group, LossCause cause) {
   const auto directory = directories_.find(group);
   if (directory == directories_.end()) return;
-  for (const Handle handle : directory->second) {
-    const Pattern& pattern = patterns_.at(handle);
-    pattern.subscriber->missed(cause);
-    invalidate(pattern.name, scope_of(pattern.name.name), [](const scribe::PublishOutcome&) {});
-  }
+  for (const auto& [prefix, handle] : directory->second)
+    patterns_.at(handle).subscriber->missed(cause);
+  // One wide pattern stands for several, because their messages could overflow the publish queue.
+  wire::GroupName name = patterns_.at(directory->second.begin()->second).name;
+  const Scope scope = scope_of(name.name);
+  if (directory->second.size() > 1)
+    name.name = scope == Scope::all_names ? ">" : name.name.substr(0, name.name.find('.')) + ".>";
+  invalidate(name, scope, [](const scribe::PublishOutcome&) {});
 }
 
 void Matcher::on_detached(const Id& group, boost::system::error_code reason) {
   const auto directory = directories_.find(group);
   if (directory == directories_.end()) return;
-  for (const Handle handle : std::set(directory->second))
+  for (const auto& [prefix, handle] : std::set(directory->second))
     patterns_.at(handle).subscriber->failed(reason);
 }
 

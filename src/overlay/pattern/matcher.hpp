@@ -60,6 +60,8 @@ class Matcher {
 
   // The host calls this in each tick that wire::Env was asked for.
   void tick();
+  // How often a pattern was not in a group that had messages for it.
+  std::uint64_t missed_reports() const noexcept { return missed_reports_; }
 
  private:
   // The answer to an announcement, which is sent when nothing is outstanding.
@@ -87,10 +89,11 @@ class Matcher {
   };
 
   void invalidate(const wire::GroupName& name, Scope scope, scribe::PublishCompletion done);
+  void activate_next();
   void activate(Handle handle, unsigned attempts);
   bool follow(Pattern& pattern, const Announcement& announcement,
               const std::shared_ptr<Answer>& answer);
-  static void report_loss(const Pattern& pattern, Match& match);
+  void report_loss(const Pattern& pattern, Match& match);
   void count_down(Answer& answer);
   void drop(const Pattern& pattern, const Id& group, const Match& match);
 
@@ -98,7 +101,11 @@ class Matcher {
   scribe::Scribe& scribe_;
   wire::Env& env_;
   std::map<Handle, Pattern> patterns_;
-  std::map<Id, std::set<Handle>> directories_;  // by the id of their subscribers' group
+  // By the id of their subscribers' group, and then by the text before the first wildcard.
+  std::map<Id, std::set<std::pair<std::string, Handle>>> directories_;
+  std::set<Handle> inactive_;  // wait for their turn to be activated
+  std::size_t activations_ = 0;
+  std::uint64_t missed_reports_ = 0;
   Handle last_handle_ = 0;
   std::size_t matches_ = 0;
   MonoTime sweep_at_ = never;

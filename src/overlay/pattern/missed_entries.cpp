@@ -7,8 +7,30 @@
 namespace canopy::pattern {
 namespace {
 
-constexpr std::size_t recent_max = 10'000;
+constexpr std::size_t recent_max = table_filters_max;  // a daemon may bring all of them at once
 constexpr int recent_lifetime = 6;  // in heartbeats; it outlasts an owner's quick reminders
+
+// Sends a report in as many frames as it needs.
+class MissedFrames {
+ public:
+  MissedFrames(const Host& host, PeerRef to) : host_(host), to_(to) {}
+
+  // The report to which the caller adds one entry.
+  interest::Missed& next() {
+    constexpr std::size_t entries_max = 1024;
+    if (++entries_ % entries_max == 0) send();
+    return *frame_.mutable_missed();
+  }
+  void send() {
+    if (frame_.has_missed()) host_.send(to_, std::exchange(frame_, {}));
+  }
+
+ private:
+  const Host& host_;
+  const PeerRef to_;
+  interest::Frame frame_;
+  std::size_t entries_ = 0;
+};
 
 }  // namespace
 
@@ -40,7 +62,7 @@ void MissedEntries::remember(const Table::News& news) {
   const MonoTime now = host_.now();
   const MonoTime oldest = now - recent_lifetime * host_.heartbeat();
   const auto add = [&](bool is_filter, std::uint64_t id, std::optional<MonoTime> published) {
-    if (published && *published >= oldest)
+    if (published && *published >= now - doubt_lifetime * host_.heartbeat())
       recent_.push_back({news.owner, news.version, is_filter, id, *published, now});
   };
   for (const Filter& filter : news.new_filters) add(true, filter.id, published_at(filter));
@@ -69,6 +91,22 @@ void MissedEntries::on_table_lost() {
   });
 }
 
+// The owner's ages leave out the time in transit, which hides a loss if its reminders are as late
+// as the change. An age in the other direction errs on the safe side.
+void MissedEntries::ask_owner(PeerRef owner, std::uint64_t version) {
+  MissedFrames frames(host_, owner);
+  for (Recent& entry : recent_) {
+    if (entry.owner != owner || entry.version > version || std::exchange(entry.asked, true))
+      continue;
+    interest::Doubt& doubt = *frames.next().add_doubts();
+    doubt.set_version(entry.version);
+    doubt.set_is_filter(entry.is_filter);
+    doubt.set_id(entry.id);
+    doubt.set_age_ms(age_ms(entry.published_at, host_.now()));
+  }
+  frames.send();
+}
+
 void MissedEntries::on_news(const Table::News& news, bool heard) {
   remember(news);
   if (const auto unconfirmed = news.unconfirmed) {
@@ -76,6 +114,7 @@ void MissedEntries::on_news(const Table::News& news, bool heard) {
       return entry.owner == news.owner && entry.version <= unconfirmed->first &&
              entry.published_at > unconfirmed->second + age_error_max;
     });
+    ask_owner(news.owner, unconfirmed->first);
   }
   for (const Filter& filter : news.late_filters)
     if (published_at(filter) >= filter.since) skipped(filter);
@@ -89,14 +128,13 @@ void MissedEntries::on_news(const Table::News& news, bool heard) {
   if (!heard) return;
   const auto report = reports_.extract(news.owner);
   if (!report) return;
-  interest::Frame frame;
-  interest::Missed& missed = *frame.mutable_missed();
-  for (const std::uint64_t filter : report.mapped().filters) missed.add_filters(filter);
+  MissedFrames frames(host_, news.owner);
+  for (const std::uint64_t filter : report.mapped().filters) frames.next().add_filters(filter);
   for (const auto& [hash, joined_by] : report.mapped().names) {
     if (std::ranges::count(table_.members_of(hash, joined_by), news.owner) != 0)
-      missed.add_names(hash);
+      frames.next().add_names(hash);
   }
-  host_.send(news.owner, frame);
+  frames.send();
 }
 
 void MissedEntries::collect_peers(std::vector<PeerRef>& in_use) const {

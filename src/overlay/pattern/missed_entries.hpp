@@ -45,10 +45,12 @@ class MissedEntries {
     std::uint64_t id = 0;  // of the filter, or the hash of the name
     MonoTime published_at;
     MonoTime arrived_at;
+    bool asked = false;  // the owner has been asked to judge it
   };
 
   std::optional<MonoTime> published_at(const Filter& filter) const;
   void remember(const Table::News& news);
+  void ask_owner(PeerRef owner, std::uint64_t version);
   template <class Predicate>
   void report_recent(const Predicate& was_late);
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/error_cause.hpp"
+
 namespace canopy::pattern {
 
 Peer::Peer(const Host& host, std::shared_ptr<Index> index, OnMissed on_missed)
@@ -51,6 +53,13 @@ void Peer::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode
 }
 
 // --- Subscriptions ---
+
+boost::system::error_code Peer::admit_filter(std::string_view text) {
+  if (has_room_for_filter(index_->filters(), advertiser_.filters(), is_inbox(text))) return {};
+  ++filters_refused_;
+  return explained(errc::limit, ErrorCause::table_full,
+                   "the cluster has 200,000 patterns and queue members: use fewer, wider patterns");
+}
 
 std::uint64_t Peer::add_filter(Filter filter, Inlets::Member* member, Advertiser::Done done) {
   filter.direct = member != nullptr;
@@ -111,6 +120,7 @@ wire::Batch Peer::receive(const wire::Multicast& message, const std::string& cre
     }
   }
   if (whole) return {message.body, message.count};
+  ++missed_reports_;
   wire::BatchWriter allowed;
   for (wire::BatchReader reader(message.body.view(), message.count); !reader.done();) {
     const wire::NamedEntry entry = wire::NamedEntry::parse(reader.next());
@@ -189,12 +199,8 @@ void Peer::on_data(PeerRef from, const wire::InterestData& data) {
 void Peer::handle(PeerRef from, const interest::Frame& frame, const Buffer& body) {
   if (frame.has_delivery()) return inlets_.on_delivery(from, frame.delivery(), body);
   if (frame.has_receipt()) return router_.dispatcher().on_receipt(from, frame.receipt());
-  if (frame.has_missed()) {
-    for (const std::uint64_t filter : frame.missed().filters()) on_missed_.filter(filter);
-    const auto& names = frame.missed().names();
-    for (const Id& group : advertiser_.groups_named({names.begin(), names.end()}))
-      on_missed_.group(group);
-  } else if (frame.has_last_request()) {
+  if (frame.has_missed()) return on_missed(frame.missed());
+  if (frame.has_last_request()) {
     const interest::LastRequest& request = frame.last_request();
     interest::Frame reply;
     reply.set_last_reply(request.number());
@@ -206,6 +212,23 @@ void Peer::handle(PeerRef from, const interest::Frame& frame, const Buffer& body
   } else {
     replicator_.on_frame(from, frame);
   }
+}
+
+void Peer::on_missed(const interest::Missed& missed) {
+  std::set<std::uint64_t> filters(missed.filters().begin(), missed.filters().end());
+  std::set<std::uint64_t> names(missed.names().begin(), missed.names().end());
+  for (const interest::Doubt& doubt : missed.doubts())
+    if (advertiser_.is_loss(doubt)) (doubt.is_filter() ? filters : names).insert(doubt.id());
+  for (const std::uint64_t filter : filters) {
+    if (table_.contains(host_.self(), filter)) ++missed_reports_;
+    on_missed_.filter(filter);
+  }
+  for (const Id& group : advertiser_.groups_named(names)) report_missed(group);
+}
+
+void Peer::report_missed(const Id& group) {
+  ++missed_reports_;
+  on_missed_.group(group);
 }
 
 void Peer::tick() {
@@ -225,6 +248,8 @@ void Peer::tick() {
 Peer::Counters Peer::counters() const {
   return {announcer_.counters().announcements + wide_announcer_.counters().announcements,
           announcer_.counters().timeouts + wide_announcer_.counters().timeouts,
+          filters_refused_,
+          missed_reports_ + matcher_.missed_reports(),
           index_->filters(),
           table_.names(),
           index_->state() == Index::State::current ? 0U : 1U,

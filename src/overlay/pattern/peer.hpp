@@ -38,7 +38,8 @@ class Peer {
   // `done` is called as by Advertiser::add_filter.
   std::uint64_t add_filter(Filter filter, Inlets::Member* member, Advertiser::Done done);
   void remove_filter(std::uint64_t id);
-  bool has_room_for_filter() const noexcept { return index_->filters() < table_filters_max / 2; }
+  // Fails, and counts that, if the table has no room for a filter with this text.
+  boost::system::error_code admit_filter(std::string_view text);
   // False while a peer of the ring is too old to use the table.
   bool is_table_usable() const noexcept { return table_.is_usable(); }
   void set_origin(std::uint64_t member, std::uint64_t origin) {
@@ -77,6 +78,8 @@ class Peer {
   struct Counters {
     std::uint64_t announcements = 0;
     std::uint64_t announcement_timeouts = 0;
+    std::uint64_t refused = 0;
+    std::uint64_t missed = 0;
     std::uint64_t filters = 0;
     std::uint64_t names = 0;
     std::uint64_t bypassed = 0;
@@ -94,12 +97,14 @@ class Peer {
   Dispatcher::Send sender();
   void handle(PeerRef from, const interest::Frame& frame, const Buffer& body);
   void flush();
+  void on_missed(const interest::Missed& missed);
+  void report_missed(const Id& group);
 
   const Host host_;
   const std::shared_ptr<Index> index_;
   const OnMissed on_missed_;
   Table table_{host_.env.peers(), host_.self(), *index_};
-  Advertiser advertiser_{host_, table_, *index_, on_missed_.group};
+  Advertiser advertiser_{host_, table_, *index_, [this](const Id& id) { report_missed(id); }};
   MissedEntries missed_{host_, table_};
   Router router_{host_, table_, *index_, missed_, sender(), [this] { flush(); }};
   Replicator replicator_{
@@ -115,6 +120,8 @@ class Peer {
   std::map<std::uint64_t, LastCall> last_calls_;
   std::uint64_t last_call_ = 0;
   std::size_t held_bytes_ = 0;  // of publishes that wait for the table
+  std::uint64_t filters_refused_ = 0;
+  std::uint64_t missed_reports_ = 0;
   bool flushing_ = false;
   bool flush_again_ = false;
   Matches matches_;

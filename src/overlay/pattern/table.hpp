@@ -10,16 +10,24 @@
 
 namespace canopy::pattern {
 
-// New subscriptions are refused above half of the first. Beyond either, the table is bypassed.
+// Beyond either, the table is bypassed.
 inline constexpr std::size_t table_filters_max = 400'000;
 inline constexpr std::size_t table_names_max = 2'000'000;
 inline constexpr std::size_t update_bytes_max = std::size_t{48} << 10;
+
+// Half of the table is for anybody. Most of the rest is a reserve for inboxes and for peers with
+// few filters, so that some clients cannot lock out all others.
+constexpr bool has_room_for_filter(std::size_t all, std::size_t own, bool inbox) noexcept {
+  constexpr std::size_t own_reserve = 4096;
+  return all < (inbox || own < own_reserve ? table_filters_max / 8 * 7 : table_filters_max / 2);
+}
 
 void write_owner(const PeerDescriptor& peer, interest::Owner& to);
 void write_filter(const Filter& filter, interest::Filter& to);
 
 // An age does not include the time in transit.
 inline constexpr Duration age_error_max = std::chrono::milliseconds(250);
+inline constexpr int doubt_lifetime = 60;  // in heartbeats: how late a change is still judged
 std::uint32_t age_ms(MonoTime since, MonoTime now);
 
 class Table {

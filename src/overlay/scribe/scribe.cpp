@@ -78,7 +78,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
         anycasts(core, table, visits, taker),
         asker(core, anycasts, publisher, replier),
         requests(core, table, roots, changes, keeping, flow),
-        administration(core, table, roots, changes, keeping),
+        administration(core, table, roots, changes, keeping, flow),
         counts(core, table),
         repair(core, table, tree, counts),
         last(core, table),
@@ -86,11 +86,13 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
         collapse(core, table) {}
 
   // --- Tree::Listener ---
-  void membership_begins(Group& group) override {
+  void membership_begins(Group& group, const Id& id) override {
+    roots.note_in_use(id);
     Ordering::begin_membership(group);
     losses.begin_membership(group);
   }
   void child_joins(Group& group, const wire::GroupJoin& join) override {
+    roots.note_in_use(join.group);
     ordering.on_join(group, join.group, join);
   }
   void child_acknowledged(Group& group, const Id& id, PeerRef child) override {
@@ -104,6 +106,11 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   }
   void leaves_parent(const Id& id) override { counts.take_leave(id); }
   void reached_root(const Id& id) override { roots.become_root_of(id); }
+  void root_is_empty(const Id& id, bool left) override { roots.note_empty(id, left); }
+  void table_is_full() override { roots.evict_empty_group(never); }
+  void stream_ends(Group& group, const wire::JoinRefused& end) override {
+    group.order ? ordering.close(group, end) : losses.close(group, end);
+  }
   void has_newer_list(const Group& group, const Id& id) override { states.offer_list(group, id); }
 
   // --- Ordering::Root ---

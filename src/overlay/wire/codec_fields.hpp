@@ -269,7 +269,8 @@ FIELDS_OF(JoinAck) {
 
 FIELDS_OF(JoinRefused) {
   codec.aliased_group(value.group, proto);
-  SCALARS(nonce, reason);
+  SCALARS(nonce, reason, cut_off);
+  OPTIONAL(last);
 }
 
 FIELDS_OF(Leave) {
@@ -383,6 +384,7 @@ FIELDS_OF(RootAddress) {
 FIELDS_OF(RootStates) {
   SCALARS(nonce, handover);
   LIST(states, limit::states);
+  LIST(forgotten, limit::states);
 }
 
 FIELDS_OF(RootStatesAck) { SCALARS(nonce, leaving, differs); }
@@ -467,7 +469,7 @@ FIELDS_OF(AckRequest) {
   OPTIONAL(round);
 }
 
-FIELDS_OF(CreditRequest) { SCALARS(group, mark, ignore_subscribers); }
+FIELDS_OF(CreditRequest) { SCALARS(group, mark, ignore_subscribers, draining); }
 
 FIELDS_OF(Credit) { SCALARS(group, mark, window, slow); }
 

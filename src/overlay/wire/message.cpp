@@ -155,7 +155,9 @@ std::size_t content_size(const AnycastReceipt&) noexcept {
 }
 std::size_t content_size(const AnycastWithdrawal&) noexcept { return id_bytes + number_bytes; }
 std::size_t content_size(const AnycastReply&) noexcept { return message_id_bytes + peer_bytes; }
-std::size_t content_size(const RootStates& m) noexcept { return number_bytes + size_of(m.states); }
+std::size_t content_size(const RootStates& m) noexcept {
+  return number_bytes + size_of(m.states) + m.forgotten.size() * Id::byte_count;
+}
 std::size_t content_size(const RootStatesAck&) noexcept { return number_bytes; }
 std::size_t content_size(const RootStateRequest&) noexcept { return 2 * number_bytes; }
 std::size_t content_size(const RootStateReply& m) noexcept {

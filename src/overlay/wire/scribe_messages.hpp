@@ -303,6 +303,10 @@ struct JoinRefused {
   Id group = {};
   std::uint32_t nonce = 0;
   JoinRefusal reason = JoinRefusal::loop;
+  // Of a deleted group, since 0.3.0: its last position, or with epoch 0 its last loss number.
+  Position last = {};
+  // The sender is outside the tree: it has no room for the group, or cannot tell where it ended.
+  bool cut_off = false;
 };
 
 // A subtree that a node answers for in tracked multicasts up to this round, though
@@ -597,6 +601,7 @@ struct RootStates {
   std::uint32_t nonce = 0;
   bool handover = false;  // the receiver is to be the root from now on
   std::vector<GroupState> states = {};
+  std::vector<Id> forgotten = {};  // empty groups whose replicas can go; since 0.3.0
 };
 struct RootStatesAck {
   std::uint32_t nonce = 0;  // 0: of a ReplicaDigest
@@ -679,6 +684,7 @@ struct CreditRequest {
   Id group = {};
   std::uint64_t mark = 0;
   bool ignore_subscribers = false;  // as in GroupState
+  bool draining = false;  // no more messages follow, so subscribers need no room; since 0.3.0
 };
 
 // The sender's subtree has room for everything up to `mark`. A mark below the requested one means

@@ -78,6 +78,28 @@ TEST_F(LateEntry, IsReportedIfTheSubscriberHadStoppedWaiting) {
   EXPECT_EQ(reader().missed, 1);
 }
 
+TEST_F(LateEntry, IsReportedToEachOfManyIfTheRemindersAreAsLate) {
+  constexpr int filters = 3000;
+  net.lag = [peer = writer().box.ref](PeerRef, PeerRef to, const wire::Message& message) {
+    return to == peer && std::holds_alternative<wire::Multicast>(message) ? 1800ms : 0ms;
+  };
+  net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
+    const auto* data = std::get_if<wire::InterestData>(&message);
+    return data && data->header.size() > update_bytes_max;
+  };
+  int active = 0;
+  for (int n = 0; n < filters; ++n)
+    reader().peer.add_filter({{"_INBOX." + std::to_string(n) + ".>", "ann"}}, nullptr,
+                             [&] { ++active; });
+  net.run_for(1200ms);
+  ASSERT_EQ(active, filters);
+  writer().peer.publish({"_INBOX.0.x", "ann"}, 0, wire::AckMode::root, Buffer::copy_of("x"),
+                        [](const auto&) {}, {});
+  net.run_for(20s);
+  EXPECT_EQ(reader().missed, filters);
+  EXPECT_EQ(reader().peer.counters().missed, std::uint64_t{filters});
+}
+
 TEST_F(LateEntry, IsNoLossIfThePublisherUsedOtherNames) {
   subscribe_during_a_stall(writer(), "orders");
   EXPECT_EQ(reader().missed, 0);
@@ -86,6 +108,14 @@ TEST_F(LateEntry, IsNoLossIfThePublisherUsedOtherNames) {
 TEST_F(LateEntry, IsNoLossIfOnlyAnotherPeerWasLate) {
   subscribe_during_a_stall(bystander(), "_INBOX.a.x");
   EXPECT_EQ(reader().missed, 0);
+}
+
+TEST(RoomForFilters, AFullTableHasAReserveForInboxesAndModestPeers) {
+  EXPECT_TRUE(has_room_for_filter(199'999, 199'999, false));
+  EXPECT_FALSE(has_room_for_filter(200'000, 4096, false));
+  EXPECT_TRUE(has_room_for_filter(200'000, 4095, false));
+  EXPECT_TRUE(has_room_for_filter(349'999, 200'000, true));
+  EXPECT_FALSE(has_room_for_filter(350'000, 0, true));
 }
 
 }  // namespace

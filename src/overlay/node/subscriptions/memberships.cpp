@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/error_cause.hpp"
 #include "base/text.hpp"
 #include "io/log.hpp"
 #include "overlay/durable/client.hpp"
@@ -61,10 +62,7 @@ void Memberships::join(const wire::GroupName& name, const JoinOptions& options,
   const bool replays = ReplayGate::needs_log(options) || ReplayGate::resumes_log(options);
   if (!replays || (groups_.contains(id) && scribe_.is_durable(id)))
     return enter(name, std::move(waiting));
-  if (replay_gate_.size() >= limits_.subscriptions_max) {
-    ++refused_;
-    return waiting.fail(id, errc::limit);
-  }
+  if (const auto error = check_room(replay_gate_.size())) return waiting.fail(id, error);
   replay_gate_.check(name, options, [this, id, name, waiting](boost::system::error_code error) {
     if (error) return waiting.fail(id, error);
     if (!waiting.join->claimed()) enter(name, waiting);
@@ -89,17 +87,24 @@ void Memberships::Waiting::fail(const Id& id, boost::system::error_code error) c
   join->fail(error);
 }
 
+boost::system::error_code Memberships::check_room(std::size_t subscriptions) {
+  return subscriptions < limits_.subscriptions_max ? boost::system::error_code() : refuse();
+}
+
+boost::system::error_code Memberships::refuse() {
+  ++refused_;
+  return explained(errc::limit, ErrorCause::table_full,
+                   "this peer has as many subscriptions as --limit-groups allows");
+}
+
 void Memberships::enter(const wire::GroupName& name, Waiting waiting) {
   const Id id = scribe::group_id(name, Id::bits);
-  // Patterns leave a quarter of the groups to explicit subscriptions.
-  const std::size_t groups_max =
-      limits_.groups_max - (waiting.observer ? limits_.groups_max / 4 : 0);
+  // The groups that patterns match leave a quarter to explicit subscriptions.
+  const bool matched = waiting.observer && !scribe::is_filter_group(name);
+  const std::size_t groups_max = limits_.groups_max - (matched ? limits_.groups_max / 4 : 0);
   const bool full = subscriptions_ + waiting_ >= limits_.subscriptions_max ||
                     (groups_.size() >= groups_max && !groups_.contains(id));
-  if (full) {
-    ++refused_;
-    return waiting.fail(id, errc::limit);
-  }
+  if (full) return waiting.fail(id, refuse());
   auto [position, fresh] = groups_.try_emplace(id);
   Group& group = position->second;
   if (fresh) {

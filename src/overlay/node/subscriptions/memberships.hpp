@@ -59,6 +59,8 @@ class Memberships {
   // Joins on behalf of the observer, which may be told the result within this call.
   void observe(const wire::GroupName& name, const std::string& token, GroupObserver& observer);
   void stop_observing(const Id& group, const GroupObserver& observer);
+  // Fails, and counts that, if the node may not have more subscriptions of one kind.
+  boost::system::error_code check_room(std::size_t subscriptions);
   // A subscription that belongs to no group yet.
   Follower make_follower(const wire::GroupName& name, JoinOptions options);
   // An observer's queue has room again.
@@ -119,6 +121,7 @@ class Memberships {
     std::string token;             // that the join under way shows
   };
 
+  boost::system::error_code refuse();
   void enter(const wire::GroupName& name, Waiting waiting);
   void tell_observers(const Id& id, Group& group, const Message& message, std::uint32_t count);
   void start_join(const Id& id, Group& group);

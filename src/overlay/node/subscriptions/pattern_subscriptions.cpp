@@ -8,12 +8,6 @@
 #include "overlay/node/convert/access_text.hpp"
 
 namespace canopy::node {
-namespace {
-
-constexpr std::size_t distinct_patterns_max = 10'000;
-constexpr std::size_t pattern_subscriptions_max = 100'000;
-
-}  // namespace
 
 class PatternSubscriptions::Entry final : public std::enable_shared_from_this<Entry>,
                                           public GroupObserver,
@@ -184,9 +178,9 @@ void PatternSubscriptions::join(const wire::GroupName& pattern, JoinOptions opti
     return memberships_.join(pattern, options, std::move(join));
 
   const EntryKey key{pattern.name, pattern.creator, options.token, options.token_only};
-  const bool is_full = entries_.size() >= distinct_patterns_max || !interest_.has_room_for_filter();
-  if (size_ >= pattern_subscriptions_max || (is_full && !entries_.contains(key)))
-    return join->fail(errc::limit);
+  boost::system::error_code error = memberships_.check_room(size_);
+  if (!error && !entries_.contains(key)) error = interest_.admit_filter(pattern.name);
+  if (error) return join->fail(error);
   std::shared_ptr<Entry>& entry = entries_[key];
   if (!entry) {
     entry = std::make_shared<Entry>(*this, pattern, options);

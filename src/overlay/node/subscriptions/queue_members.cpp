@@ -11,8 +11,6 @@
 namespace canopy::node {
 namespace {
 
-constexpr std::size_t queue_members_max = 100'000;
-
 bool is_valid_filter(const std::string& name, const JoinOptions& options) {
   if (!options.direct) return options.pattern ? pattern_error(name).empty() : is_valid_name(name);
   if (name.empty() || name.size() > wire::long_name_bytes_max || !is_printable(name)) return false;
@@ -70,8 +68,8 @@ void QueueMembers::join(const wire::GroupName& name, JoinOptions options,
   if (needs_tree || !is_valid_filter(name.name, options) ||
       (!options.queue_group.empty() && !is_valid_name(options.queue_group)))
     return join->fail(errc::bad_name);
-  if (members_.size() >= queue_members_max || !interest_.has_room_for_filter())
-    return join->fail(errc::limit);
+  if (const auto error = memberships_.check_room(members_.size())) return join->fail(error);
+  if (const auto error = interest_.admit_filter(name.name)) return join->fail(error);
 
   pattern::Filter filter{.name = name,
                          .literal = !options.pattern || !looks_like_pattern(name.name),

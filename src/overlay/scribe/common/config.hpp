@@ -47,11 +47,12 @@ struct Config {
   // Whether a node that is no member and has one child leaves the way to it.
   bool path_collapse = true;
 
-  unsigned root_replicas = 5;            // k: peers that hold the root state, root included
-  Duration root_search_timeout = 500ms;  // a new root asks the others what they know
-  Duration empty_group_expiry = 10min;   // of groups that only JOINs had founded
+  unsigned root_replicas = 5;             // k: peers that hold the root state, root included
+  Duration root_search_timeout = 500ms;   // a new root asks the others what they know
+  Duration empty_group_expiry = 10min;    // of groups that only JOINs had founded
+  std::uint32_t empty_groups_max = 4096;  // of those, at one root; beyond it, the oldest go early
 
-  std::uint32_t groups_max = 100'000;   // of which this node may be in the tree
+  std::uint32_t groups_max = 500'000;   // of which this node may be in the tree
   std::uint32_t children_max = 65'536;  // per group
   // Over all groups; a node with more relieves itself of some. 0: it does not.
   std::uint32_t children_entries_max = 64;
@@ -123,10 +124,11 @@ struct Config {
   std::shared_ptr<const wire::Grant> creators = {};
   // Who may manage every group, whatever its list says. Null: nobody.
   std::shared_ptr<const wire::Grant> operators = {};
-  Duration deletion_memory = 7 * 24h;  // so long a deleted group is known to be
-  bool keeps_states = false;           // the host has a disk for them: Events::keep_state
+  Duration deletion_memory = 7 * 24h;     // so long a deleted group is known to be
+  std::uint32_t deletions_max = 100'000;  // beyond it, the oldest are forgotten early
+  bool keeps_states = false;              // the host has a disk for them: Events::keep_state
   // Of one peer. 0: any number.
-  std::uint32_t child_entries_max = 65'536;  // groups in which it may be this node's child
+  std::uint32_t child_entries_max = 500'000;  // groups in which it may be this node's child
   // A second, at this root; and anycasts, requests included, that enter trees here.
   std::uint32_t publish_messages_max = 0;
   std::uint64_t publish_bytes_max = 0;

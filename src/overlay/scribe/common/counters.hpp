@@ -42,6 +42,7 @@ struct Counters {
   std::uint64_t multicasts_sent = 0;          // copies to children
   std::uint64_t multicasts_delivered = 0;     // to the own member
   std::uint64_t multicasts_missed = 0;        // by it, in best-effort groups
+  std::uint64_t losses_unknown = 0;  // times it was told of a possible loss of unknown size
   std::uint64_t duplicates_dropped = 0;
   std::uint64_t strays_dropped = 0;  // multicasts from a peer that is not the parent
   std::uint64_t anycasts_handled = 0;
@@ -116,17 +117,19 @@ struct Counters {
   std::uint64_t takeovers = 0;
   std::uint64_t handovers = 0;  // root states given to a closer peer
   std::uint64_t replica_updates_sent = 0;
-  std::uint64_t replica_mismatches = 0;  // holders that did not keep what they were taken to
-  std::uint64_t roots_merged = 0;        // times another root, of the same group, became this one
-  std::uint64_t root_states_lost = 0;    // times something that one of two roots had is not kept
-  std::uint64_t groups_forgotten = 0;    // empty, and never created by name
-  std::uint64_t groups_deleted = 0;      // that this node was the root of
-  std::uint64_t changes_denied = 0;      // creates, deletes and changes of access lists: no right
-  std::uint64_t access_conflicts = 0;    // lists that were changed apart: the stricter is kept
+  std::uint64_t replica_mismatches = 0;   // holders that did not keep what they were taken to
+  std::uint64_t roots_merged = 0;         // times another root, of the same group, became this one
+  std::uint64_t root_states_lost = 0;     // times something that one of two roots had is not kept
+  std::uint64_t groups_forgotten = 0;     // empty, and never created by name
+  std::uint64_t groups_deleted = 0;       // that this node was the root of
+  std::uint64_t deletions_forgotten = 0;  // early, to make room
+  std::uint64_t changes_denied = 0;       // creates, deletes and changes of access lists: no right
+  std::uint64_t access_conflicts = 0;     // lists that were changed apart: the stricter is kept
 
   // Outside input that made no sense or met a limit
   std::uint64_t malformed = 0;
   std::uint64_t limits_met = 0;
+  std::uint64_t groups_refused = 0;    // of those, at Config::groups_max
   std::uint64_t child_limits_met = 0;  // JOINs of peers that have too many entries here
 };
 

@@ -47,6 +47,7 @@ const FlowControl::ChildCredit* FlowControl::find(const Id& id, PeerRef child) c
 // --- The root's window ---
 
 bool FlowControl::has_credit(const Group& group, const wire::Publish& publish) {
+  if (group.draining) return false;
   const Id& id = publish.group;
   const auto found = streams_.find(id);
   const Stream* stream = found == streams_.end() ? nullptr : &found->second;
@@ -93,6 +94,17 @@ void FlowControl::charge(Group& group, const wire::Multicast& message) {
   if (group.unmarked_bytes < std::min(window, usual) / 2 && !crowded) return;
   add_mark(group, message.group, activate(group, message.group),
            {.bytes = std::exchange(group.unmarked_bytes, 0)});
+}
+
+void FlowControl::drain(Group& group, const Id& id) {
+  group.draining = true;
+  if (group.unmarked_bytes == 0 && !streams_.contains(id)) return;
+  add_mark(group, id, activate(group, id), {.bytes = std::exchange(group.unmarked_bytes, 0)});
+}
+
+bool FlowControl::is_drained(const Id& id) const {
+  const auto stream = streams_.find(id);
+  return stream == streams_.end() || stream->second.marks.empty();
 }
 
 std::size_t FlowControl::window_limit(const Stream& stream) const {
@@ -172,8 +184,9 @@ void FlowControl::add_mark(const Group& group, const Id& id, Stream& stream, Mar
       child.waiting_since = child.asked_at = child.advanced_at = now;
     }
     child.sent = mark.number;
-    table_.send_in_order(group, entry.peer,
-                         wire::CreditRequest{id, mark.number, group.ignore_subscribers});
+    table_.send_in_order(
+        group, entry.peer,
+        wire::CreditRequest{id, mark.number, group.ignore_subscribers, group.draining});
   }
   release(group, id, stream);
 }
@@ -186,6 +199,7 @@ void FlowControl::on_request(PeerRef from, const wire::CreditRequest& request) {
     return core_.send(from, wire::Credit{id, request.mark, 0});
   }
   group->ignore_subscribers = request.ignore_subscribers;
+  group->draining = request.draining;
   Stream& stream = activate(*group, id);
   const bool repeated = std::ranges::any_of(stream.marks, [&](const Mark& mark) {
     return mark.parent == from && mark.parent_number >= request.mark;
@@ -237,7 +251,8 @@ void FlowControl::set_subscribers_full(const Id& id, bool full) {
 }
 
 void FlowControl::release(const Group& group, const Id& id, Stream& stream) {
-  if (group.member && group.subscribers_full && !group.ignore_subscribers) return;
+  if (group.member && group.subscribers_full && !group.ignore_subscribers && !group.draining)
+    return;
   std::uint64_t returned = last_mark_;
   for (const auto& [peer, child] : stream.children) {
     if (child.lagging) continue;
@@ -383,8 +398,9 @@ void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, C
     if (child.sent != 0 && now >= child.asked_at + flow.period / 5 &&
         (!crowded_.contains(peer) || core_.pastry.group_backlog(peer, id) == 0)) {
       child.asked_at = now;
-      table_.send_in_order(group, peer,
-                           wire::CreditRequest{id, child.sent, group.ignore_subscribers});
+      table_.send_in_order(
+          group, peer,
+          wire::CreditRequest{id, child.sent, group.ignore_subscribers, group.draining});
     }
   } else {
     child.waiting_since = now;

@@ -59,6 +59,10 @@ class FlowControl {
   std::size_t in_flight(const Id& id) const;
   // Called after the message has been sent to the children.
   void charge(Group& group, const wire::Multicast& message);
+  // Stops admitting publishes, and sends a last mark. The caller resets Group::draining.
+  void drain(Group& group, const Id& id);
+  // Whether every child that is not lagging has everything that was sent before drain().
+  bool is_drained(const Id& id) const;
 
   // --- At every tree node ---
 

@@ -90,13 +90,31 @@ void LossReports::schedule_report(const Group& group, const Id& id) {
   core_.start_timer(reports_, id, oldest + patience());
 }
 
+void LossReports::tell(const Group& group, const Id& id, std::uint64_t count, LossCause cause) {
+  if (!group.member) return;
+  if (!is_housekeeping(*group.name())) {
+    core_.counters.multicasts_missed += count;
+    if (count == 0) ++core_.counters.losses_unknown;
+  }
+  core_.upcalls.call([&events = core_.events, id, count, cause] { events.lost(id, count, cause); });
+}
+
+void LossReports::report_due(Group& group, const Id& id, MonoTime due) {
+  for (const LossCause cause : {LossCause::peer_failure, LossCause::congestion}) {
+    if (const std::uint64_t count = group.losses->take_lost(due, cause))
+      tell(group, id, count, cause);
+  }
+  if (group.losses->take_root_change(due)) tell(group, id, 0, LossCause::root_change);
+}
+
+void LossReports::close(Group& group, const wire::JoinRefused& end) {
+  LossMeter& meter = meter_of(group);
+  if (end.last.epoch == 0) meter.expect({end.last.sequence}, core_.now(), LossCause::congestion);
+  report_due(group, end.group, core_.now());
+  if (end.cut_off) tell(group, end.group, 0, LossCause::peer_failure);
+}
+
 void LossReports::report(Group& group, const Id& id) {
-  const auto tell = [&](std::uint64_t count, LossCause cause) {
-    if (!group.member) return;
-    if (!is_housekeeping(*group.name())) core_.counters.multicasts_missed += count;
-    core_.upcalls.call(
-        [&events = core_.events, id, count, cause] { events.lost(id, count, cause); });
-  };
   // A parent's word can overtake the chunks, which are fetched if the plan fails to deliver them.
   if (group.has_plans &&
       (table_.plans->is_draining(id) ||
@@ -104,11 +122,7 @@ void LossReports::report(Group& group, const Id& id) {
     core_.start_timer(reports_, id, core_.now() + patience() / 4);
     return;
   }
-  const MonoTime due = core_.now() - patience();
-  for (const LossCause cause : {LossCause::peer_failure, LossCause::congestion}) {
-    if (const std::uint64_t count = group.losses->take_lost(due, cause)) tell(count, cause);
-  }
-  if (group.losses->take_root_change(due)) tell(0, LossCause::root_change);
+  report_due(group, id, core_.now() - patience());
   schedule_report(group, id);
 }
 

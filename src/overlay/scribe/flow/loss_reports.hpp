@@ -31,6 +31,8 @@ class LossReports {
   void received(Group& group, const wire::Multicast& message);
   void expect(Group& group, const Id& id, const wire::StreamState& stream);
   void on_update(PeerRef from, const wire::StreamUpdate& update);
+  // The group was deleted: reports everything that is still missing.
+  void close(Group& group, const wire::JoinRefused& end);
   // Messages to this peer may have been lost with its connection.
   void link_broken(PeerRef peer);
 
@@ -42,6 +44,8 @@ class LossReports {
  private:
   void schedule_report(const Group& group, const Id& id);
   void report(Group& group, const Id& id);
+  void report_due(Group& group, const Id& id, MonoTime due);
+  void tell(const Group& group, const Id& id, std::uint64_t count, LossCause cause);
   void schedule_announcement(const Id& id);
   bool announce(const Id& id);
   // How long a missing message may still arrive through a former parent.

@@ -140,6 +140,20 @@ void Ordering::attached(Group& group, const Id& id, const wire::Position& positi
   review(group, id);
 }
 
+void Ordering::close(Group& group, const wire::JoinRefused& end) {
+  OrderStream& stream = group.order->stream;
+  if (!stream.started()) return;
+  std::vector<OrderStream::Step> steps;
+  while (stream.hole()) stream.give_up(core_.now(), steps);
+  for (const OrderStream::Step& step : steps) deliver(*group.order, end.group, step, true);
+  const auto [epoch, sequence] = stream.position();
+  if (end.cut_off || end.last.epoch > epoch) {
+    miss(end.group, {epoch, sequence + 1, 0}, true);
+  } else if (end.last > stream.position()) {
+    miss(end.group, {epoch, sequence + 1, end.last.sequence, true}, true);
+  }
+}
+
 // --- The stream ---
 
 bool Ordering::acceptable(const Group& group, const Id& id, PeerRef from) const {

@@ -66,6 +66,8 @@ class Ordering {
   void child_removed(Group& group, PeerRef child);
   // A parent has acknowledged this node.
   void attached(Group& group, const Id& id, const wire::Position& position);
+  // The group was deleted: delivers what is held back, and reports the rest as gaps.
+  void close(Group& group, const wire::JoinRefused& end);
 
   // --- Messages ---
   // `from` is empty for a multicast that a relay plan has delivered.

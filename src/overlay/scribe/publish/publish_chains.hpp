@@ -3,30 +3,36 @@
 // Remembers which are broken; of very many, the oldest are forgotten. Not thread-safe.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <vector>
+#include <memory>
+#include <set>
+
+#include "base/fifo.hpp"
 
 namespace canopy::scribe {
 
 class PublishChains {
  public:
-  static constexpr std::size_t broken_max = 1024;
+  static constexpr std::size_t broken_max = 262'144;
 
   // 0 is no chain.
   void break_at(std::uint64_t chain) {
     if (chain == 0 || is_broken(chain)) return;
-    if (broken_.size() == broken_max) broken_.erase(broken_.begin());
-    broken_.push_back(chain);
+    if (!broken_) broken_ = std::make_unique<Broken>();
+    if (broken_->all.size() == broken_max) broken_->all.erase(broken_->by_age.pop());
+    broken_->all.insert(chain);
+    broken_->by_age.push(chain);
   }
 
-  bool is_broken(std::uint64_t chain) const {
-    return std::ranges::find(broken_, chain) != broken_.end();
-  }
+  bool is_broken(std::uint64_t chain) const { return broken_ && broken_->all.contains(chain); }
 
  private:
-  std::vector<std::uint64_t> broken_;  // seldom any
+  struct Broken {
+    std::set<std::uint64_t> all;
+    Fifo<std::uint64_t> by_age;
+  };
+  std::unique_ptr<Broken> broken_;  // seldom any
 };
 
 }  // namespace canopy::scribe

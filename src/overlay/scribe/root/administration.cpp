@@ -1,5 +1,7 @@
 #include "overlay/scribe/root/administration.hpp"
 
+#include <algorithm>
+#include <map>
 #include <utility>
 
 #include <canopy/error.hpp>
@@ -15,6 +17,7 @@ namespace canopy::scribe {
 namespace {
 
 constexpr std::size_t changes_max = 1024;  // under way
+constexpr Duration drain_review_interval = std::chrono::milliseconds(2);
 
 }  // namespace
 
@@ -26,11 +29,25 @@ struct Administration::State {
   };
   PendingCalls<Pending> pending;
   Answers<wire::GroupChangeReply> answers;
+
+  // Deletions that wait for the group's last messages to arrive. Each group has at most one.
+  struct Drain {
+    wire::GroupChange change;
+    MonoTime give_up_at;
+    MonoTime asker_leaves_at;
+  };
+  std::map<Id, Drain> drains;
+  MonoTime review_at = never;
 };
 
-Administration::Administration(Environment& core, const GroupTable& table, Roots& roots,
-                               RootAdministration& changes, Keeping& keeping)
-    : core_(core), table_(table), roots_(roots), changes_(changes), keeping_(keeping) {}
+Administration::Administration(Environment& core, GroupTable& table, Roots& roots,
+                               RootAdministration& changes, Keeping& keeping, FlowControl& flow)
+    : core_(core),
+      table_(table),
+      roots_(roots),
+      changes_(changes),
+      keeping_(keeping),
+      flow_(flow) {}
 Administration::~Administration() = default;
 
 Administration::State& Administration::state() {
@@ -92,6 +109,7 @@ void Administration::ask(wire::GroupChange change, const wire::GroupName& name,
 
 void Administration::tick() {
   if (!state_) return;
+  if (state_->review_at <= core_.now()) review_drains();
   const auto repeat = [this](State::Pending& pending) {
     pending.message.repeated = true;
     pending.message.within_ms = time_left(pending.deadline, core_.now());
@@ -102,7 +120,7 @@ void Administration::tick() {
 }
 
 MonoTime Administration::next_deadline() const {
-  return state_ ? state_->pending.next_deadline() : never;
+  return state_ ? std::min(state_->pending.next_deadline(), state_->review_at) : never;
 }
 
 void Administration::end(std::uint32_t nonce, boost::system::error_code error,
@@ -158,7 +176,48 @@ void Administration::on_change(const wire::GroupChange& change) {
   if (roots_.hold_in_doubt(change.group, change)) return;
   const Group* group = table_.find(change.group);
   if (group && group->standing() == Standing::handing_over) return;  // it asks again
-  carry_out(change);
+  if (!wait_for_drain(change)) carry_out(change);
+}
+
+// A deletion would overtake the acknowledged messages that are still on their way. A further one
+// that comes meanwhile is dropped, and its asker repeats it.
+bool Administration::wait_for_drain(const wire::GroupChange& change) {
+  Group* group = table_.find(change.group);
+  if (change.kind != wire::ChangeKind::remove || !group || group->children.empty() ||
+      !core_.config.maintenance || changes_.refusal(change))
+    return false;
+  if (state_->drains.contains(change.group)) return true;
+  flow_.drain(*group, change.group);
+  if (flow_.is_drained(change.group)) return false;
+  Duration within = core_.operation_time(core_.config.change_timeout);
+  if (change.within_ms != 0)
+    within = std::min<Duration>(within, std::chrono::milliseconds(change.within_ms));
+  const MonoTime now = core_.now();
+  state_->drains[change.group] = {change, now + within * 7 / 10, now + within};
+  state_->review_at = core_.start_timer(std::min(state_->review_at, now + drain_review_interval));
+  return true;
+}
+
+void Administration::review_drains() {
+  const MonoTime now = core_.now();
+  auto& drains = state_->drains;
+  for (auto next = drains.begin(); next != drains.end();) {
+    const Id id = next->first;
+    Group* group = table_.find(id);
+    const bool serves = group && group->standing() == Standing::root && !roots_.record(id)->doubted;
+    if (serves && now < next->second.give_up_at && !flow_.is_drained(id)) {
+      ++next;
+      continue;
+    }
+    State::Drain drain = std::move(next->second);
+    next = drains.erase(next);
+    if (group) group->draining = false;
+    if (!serves || now >= drain.asker_leaves_at) continue;  // the asker repeats it, if it waits
+    drain.change.within_ms = time_left(drain.asker_leaves_at, now);
+    carry_out(drain.change);
+  }
+  const auto slices = static_cast<Duration::rep>(1 + drains.size() / slice_items_max);
+  state_->review_at = drains.empty() ? never : now + slices * drain_review_interval;
 }
 
 void Administration::carry_out(const wire::GroupChange& change) {
@@ -199,7 +258,9 @@ void Administration::answer(const wire::GroupChange& change, boost::system::erro
 }
 
 void Administration::collect_peers(std::vector<PeerRef>& in_use) const {
-  if (state_) state_->answers.collect_peers(in_use);
+  if (!state_) return;
+  state_->answers.collect_peers(in_use);
+  for (const auto& [id, drain] : state_->drains) in_use.push_back(drain.change.origin);
 }
 
 }  // namespace canopy::scribe

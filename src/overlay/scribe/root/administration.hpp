@@ -20,8 +20,8 @@ namespace canopy::scribe {
 
 class Administration {
  public:
-  Administration(Environment& core, const GroupTable& table, Roots& roots,
-                 RootAdministration& changes, Keeping& keeping);
+  Administration(Environment& core, GroupTable& table, Roots& roots, RootAdministration& changes,
+                 Keeping& keeping, FlowControl& flow);
   ~Administration();
 
   void look(const wire::GroupName& name, StateCompletion done);
@@ -47,13 +47,16 @@ class Administration {
   void end(std::uint32_t nonce, boost::system::error_code error,
            const wire::GroupState& state = {});
   void carry_out(const wire::GroupChange& change);
+  bool wait_for_drain(const wire::GroupChange& change);
+  void review_drains();
   void answer(const wire::GroupChange& change, boost::system::error_code error);
 
   Environment& core_;
-  const GroupTable& table_;
+  GroupTable& table_;
   Roots& roots_;
   RootAdministration& changes_;
   Keeping& keeping_;
+  FlowControl& flow_;
   std::unique_ptr<State> state_;
 };
 

@@ -24,6 +24,7 @@ void Keeping::when_kept(const Id& id, PeerRef asker, std::uint32_t within_ms, Co
   if (waits_.size() >= waits_max) return done(errc::unconfirmed);
   const MonoTime deadline = core_.start_timer(core_.now() + keeping_time(core_, within_ms));
   if (deadline == never) return done({});
+  states_.transfers().prefer(id);
   waits_.push_back({id, asker, std::move(done), deadline});
   look_after_kept();
 }

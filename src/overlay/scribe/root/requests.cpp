@@ -12,6 +12,7 @@
 #include "overlay/scribe/flow/loss_reports.hpp"
 #include "overlay/scribe/state/loss_meter.hpp"
 #include "overlay/scribe/state/membership.hpp"
+#include "overlay/scribe/tree/tree.hpp"
 
 namespace canopy::scribe {
 
@@ -235,6 +236,8 @@ void Requests::on_create_reply(const wire::GroupCreateReply& reply) {
     error = explained(errc::mode_conflict, ErrorCause::only_subscribers);
   const auto& creation = std::get<Creation>(found->what);
   const wire::AccessRef& asked = creation.message.state.access;
+  if (error == errc::limit && (!asked || grants_of(*asked) <= wire::grants_max))
+    error = no_room_for_group();
   const bool closed = asked && !(asked->publish.everybody && asked->join.everybody);
   // The root is of a version that knows no lists: the group is open.
   if (!error && reply.mode == 0 && closed) error = errc::version;

@@ -40,8 +40,7 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
       state.epoch = record->state.epoch + 1;
     }
     roots_.found(std::move(state));
-    return {states_.registry().find(id) ? boost::system::error_code{} : errc::limit, false,
-            wished.mode};
+    return {known(id) ? boost::system::error_code{} : errc::limit, false, wished.mode};
   }
   if (record->state.mode != wished.mode) {
     if (const auto error = change_mode(*record, wished.mode)) {
@@ -97,6 +96,12 @@ std::optional<wire::GroupState> RootAdministration::known(const Id& id) const {
 }
 
 boost::system::error_code RootAdministration::may_change(const wire::GroupChange& change) const {
+  const boost::system::error_code error = refusal(change);
+  if (error == errc::denied) ++core_.counters.changes_denied;
+  return error;
+}
+
+boost::system::error_code RootAdministration::refusal(const wire::GroupChange& change) const {
   const RootRecord* record = states_.registry().find(change.group);
   if (!record || record->state.deleted() || !record->state.created) return errc::no_such_group;
   if (record->state.name != change.name) return errc::name_conflict;
@@ -104,7 +109,6 @@ boost::system::error_code RootAdministration::may_change(const wire::GroupChange
                           change.proof)) {
     return {};
   }
-  ++core_.counters.changes_denied;
   return errc::denied;
 }
 

@@ -24,6 +24,8 @@ class RootAdministration {
   boost::system::error_code remove(const wire::GroupChange& change);
   // The group as it is, if it was created or is in use.
   std::optional<wire::GroupState> known(const Id& id) const;
+  // Why the change would fail, if at all.
+  boost::system::error_code refusal(const wire::GroupChange& change) const;
 
  private:
   boost::system::error_code may_change(const wire::GroupChange& change) const;

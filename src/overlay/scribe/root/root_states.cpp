@@ -59,6 +59,14 @@ void RootStates::spread_deletion(const Id& id, const RootRecord& record) {
   }
 }
 
+void RootStates::withdraw_replicas(const RootRecord& record) {
+  const Id& id = record.state.group;
+  transfers_.withdraw(id);
+  for (const RootRecord::Holder& holder : record.holders)
+    transfers_.enqueue(holder.peer, Purpose::replica, id, core_.now());
+  core_.wake_at(transfers_.next_deadline());
+}
+
 void RootStates::send_transfers() {
   const Duration longer = core_.pastry.round_trips().for_answer();
   for (const StateTransfers::Batch& batch : transfers_.take_due(core_.now(), longer)) send(batch);
@@ -79,7 +87,10 @@ void RootStates::send(const StateTransfers::Batch& batch) {
   message.handover = batch.purpose == Purpose::handover;
   for (const Id& id : batch.groups) {
     RootRecord* record = registry_.find(id);
-    if (!record) continue;
+    if (!record) {
+      message.forgotten.push_back(id);
+      continue;
+    }
     message.states.push_back(RootRegistry::told(*record, core_.now()));
     if (!message.handover) continue;
     record->given = reign_end(id);

@@ -36,6 +36,8 @@ class RootStates {
   void send_to_closest(const Id& id);
   // Sends a deletion to the replicas that neither have it nor are about to get it.
   void spread_deletion(const Id& id, const RootRecord& record);
+  // The record is about to be erased. Peers before 0.3.0 keep their replicas until they expire.
+  void withdraw_replicas(const RootRecord& record);
   void send_transfers();
   // Sends a state whose handover still waits in the queue, once.
   void send_ahead(PeerRef successor, const Id& id);

@@ -93,11 +93,12 @@ void Roots::found(wire::GroupState state) {
   if (is_filter_group(state.name)) state.mode = wire::GroupMode::ordered;
   state.epoch = std::max<std::uint64_t>(state.epoch, 1);
   state.version = 1;
-  if (RootRecord* record = registry_.merge(state, core_.now())) {
+  if (!tree_.enter(state.group, state.name)) return;
+  if (RootRecord* record = store(state)) {
     serve(state.group, *record, Start::founding);
     if (Group* group = table_.find(state.group)) expect_strays(*group);
   } else {
-    ++core_.counters.limits_met;
+    tree_.prune(state.group);
   }
 }
 
@@ -134,6 +135,8 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Pos
   }
   tree_.release_parent(*group, id);
   group->become_root();
+  group->draining = false;
+  if (!group->member && group->children.empty()) note_empty(id, false);
   if (start == Start::takeover || record.state.mode == wire::GroupMode::ordered) {
     begin_epoch(id, record, closed);
   } else {
@@ -230,6 +233,7 @@ void Roots::review() {
   for (; next != records.end() && ids.size() < slice_items_max; ++next) ids.push_back(next->first);
   if (next != records.end()) review_from_ = next->first;
   for (const Id& id : ids) {
+    if (!registry_.find(id)) continue;  // it has made room for another
     RootRecord& record = *registry_.find(id);
     if (record.own) {
       review_own(id, record);
@@ -301,8 +305,7 @@ void Roots::finish_search(const Id& id) {
   Group* group = table_.find(id);
   const bool wanted = group && (group->member || !group->children.empty());
   if (!group || !group->serves_as_root()) {
-    RootRecord* record =
-        search.best ? registry_.merge(*search.best, core_.now()) : registry_.find(id);
+    RootRecord* record = search.best ? store(*search.best) : registry_.find(id);
     if (record) {
       record->offered = true;
       keeping_.note_change(id);
@@ -320,8 +323,7 @@ void Roots::finish_search(const Id& id) {
   group = table_.find(id);
   if (group && group->standing() == Standing::searching) {
     rare<"roots: a search ends that nobody wants">();
-    group->step_down();  // nobody wants it any more, or there was no room
-    tree_.prune(id);
+    tree_.fail(id, wire::JoinRefusal::limit);  // nobody wants it any more, or there was no room
   }
   for (const wire::RoutedBody& body : search.held) {
     group = table_.find(id);
@@ -406,11 +408,8 @@ bool Roots::keep(const wire::GroupState& state) {
   const std::uint32_t life_before = before ? before->state.life : 0;
   const bool served = before && before->own;
   const wire::GroupState own = served ? before->state : wire::GroupState{};
-  RootRecord* record = registry_.merge(state, core_.now());
-  if (!record) {
-    ++core_.counters.limits_met;
-    return false;
-  }
+  RootRecord* record = store(state);
+  if (!record) return false;
   keeping_.note_change(state.group);
   if (served) report_lost(own, lost_between(own, state, record->state));
   const std::uint64_t mark = mark_of(record->state.access);
@@ -460,7 +459,8 @@ void Roots::report_other_order(const wire::GroupState& theirs) {
 }
 
 bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {
-  if (!keep(state)) return false;
+  // A group that nobody has created can do without its replica, and must not hold up the others.
+  if (!keep(state)) return !state.created;
   RootRecord& record = *registry_.find(state.group);
   record.root = from;
   record.rootless = false;
@@ -479,6 +479,7 @@ bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {
 void Roots::on_states(PeerRef from, const wire::RootStates& message) {
   if (message.states.size() > states_max) return;
   if (core_.departing) return core_.send(from, wire::RootStatesAck{message.nonce, true});
+  forget_replicas(from, message.forgotten);
   bool all_kept = true;
   for (const wire::GroupState& state : message.states) {
     if (!valid(state)) {
@@ -539,6 +540,7 @@ bool Roots::withdraw_deleted(const Id& id, RootRecord& record) {
 
 void Roots::forget(const Id& id) {
   registry_.erase(id);
+  empty_.cancel(id);
   keeping_.note_change(id);
 }
 
@@ -551,11 +553,8 @@ void Roots::restore(const wire::GroupState& state) {
     if (keep(state)) states_.offer(*in_use);
     return;
   }
-  RootRecord* record = registry_.merge(state, core_.now());
-  if (!record) {
-    ++core_.counters.limits_met;
-    return;
-  }
+  RootRecord* record = store(state);
+  if (!record) return;
   record->offered = false;
   keeping_.on_restored(record->state);
   states_.offer(*record);
@@ -612,10 +611,7 @@ void Roots::refresh_own(const Id& id) {
   RootRecord* record = registry_.find(id);
   if (!record || !record->own || core_.departing) return;
   if (!abandoned(id, *record)) return states_.replicate(id, *record);
-  ++core_.counters.groups_forgotten;
-  forget(id);
-  table_.find(id)->step_down();
-  tree_.prune(id);
+  forget_empty_group(id);
 }
 
 void Roots::refresh() {
@@ -623,6 +619,7 @@ void Roots::refresh() {
   states_.send_digests();
   const MonoTime since = core_.now() - replica_refreshes * core_.config.child_refresh_interval;
   for (const Id& id : registry_.expired(since, core_.now())) forget(id);
+  forget_oldest_deletions(core_.config.deletions_max, SIZE_MAX);
   states_.offer_kept();
 }
 
@@ -643,6 +640,8 @@ void Roots::tick() {
     refresh_at_ = registry_.records().empty() ? never : now + core_.config.child_refresh_interval;
     if (!core_.departing) refresh();
   }
+  for (std::size_t left = slice_items_max; left != 0 && eviction_deadline() <= now; --left)
+    evict_empty_group(now);
   states_.send_transfers();
   keeping_.look_after_kept();
 }
@@ -650,7 +649,7 @@ void Roots::tick() {
 MonoTime Roots::next_deadline() const {
   return std::min({review_from_ ? std::max(core_.now(), review_resumes_at_) : review_at_,
                    refresh_at_, transfers_.next_deadline(), keeping_.next_deadline(),
-                   search_.next_deadline()});
+                   search_.next_deadline(), eviction_deadline()});
 }
 
 }  // namespace canopy::scribe

@@ -64,6 +64,13 @@ class Roots {
   // begins a larger epoch.
   void renew_epoch(const Id& id);
 
+  // --- Empty groups that nobody has created (roots_eviction.cpp) ---
+  // Unless its subscribers have `left`, they are given time to come back.
+  void note_empty(const Id& id, bool left);
+  void note_in_use(const Id& id) { empty_.cancel(id); }
+  // Forgets the first group that may go at that time. Returns false if there is none.
+  bool evict_empty_group(MonoTime time);
+
   // --- For RootAdministration ---
   void found(wire::GroupState state);
   void begin_epoch(const Id& id, RootRecord& record, const wire::Position& closed = {});
@@ -109,6 +116,13 @@ class Roots {
   void expect_strays(Group& group);
   static void learn_from_tree(wire::GroupState& state, const Group& group);
   void forget(const Id& id);
+  void forget_empty_group(const Id& id);
+  void forget_replicas(PeerRef root, const std::vector<Id>& groups);
+  void forget_oldest_deletions(std::size_t kept, std::size_t count_max);
+  void make_room();
+  MonoTime eviction_deadline() const;
+  // Merges the state into the registry, which makes room if it can. Null if it is full.
+  RootRecord* store(const wire::GroupState& state);
 
   void review();
   void review_own(const Id& id, RootRecord& record);
@@ -145,6 +159,8 @@ class Roots {
   std::optional<Id> review_from_;  // where a review that is under way continues
   MonoTime review_resumes_at_{};
   MonoTime refresh_at_ = never;
+  DeadlineSet<Id> empty_;  // by the time from which they may be evicted
+  MonoTime full_until_{};  // the registry had nothing to spare, and is not searched again yet
 };
 
 }  // namespace canopy::scribe

@@ -24,6 +24,20 @@ bool StateTransfers::queued(PeerRef peer, Purpose purpose, const Id& group) cons
           std::ranges::find(found->second.under_way, group) != found->second.under_way.end());
 }
 
+void StateTransfers::prefer(const Id& group) {
+  for (auto& [key, queue] : queues_)
+    if (key.second == Purpose::replica && queue.waiting.contains(group))
+      queue.preferred.push(group);
+}
+
+void StateTransfers::withdraw(const Id& group) {
+  for (auto& [key, queue] : queues_) {
+    if (key.second != Purpose::replica) continue;
+    queue.stop_waiting(group);
+    if (std::ranges::count(queue.under_way, group) != 0) queue.waiting.try_emplace(group);
+  }
+}
+
 bool StateTransfers::busy(PeerRef peer) const {
   return queues_.contains({peer, Purpose::replica}) || queues_.contains({peer, Purpose::handover});
 }
@@ -38,8 +52,10 @@ std::vector<StateTransfers::Batch> StateTransfers::take_due(MonoTime now, Durati
     }
     if (queue.under_way.empty()) {
       while (!queue.waiting.empty() && queue.under_way.size() < batch_max) {
-        queue.under_way.push_back(queue.waiting.begin()->first);
-        queue.stop_waiting(queue.under_way.back());
+        const Id next =
+            queue.preferred.empty() ? queue.waiting.begin()->first : queue.preferred.pop();
+        if (queue.waiting.contains(next)) queue.under_way.push_back(next);
+        queue.stop_waiting(next);
       }
       queue.nonce = ++last_nonce_;
       queue.attempts = 0;

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/fifo.hpp"
 #include "base/id.hpp"
 #include "base/peer.hpp"
 #include "base/time.hpp"
@@ -31,6 +32,11 @@ class StateTransfers {
 
   void enqueue(PeerRef peer, Purpose purpose, const Id& group, MonoTime now);
   bool queued(PeerRef peer, Purpose purpose, const Id& group) const;
+
+  // Somebody waits for the group's queued replicas, so they go in the next batches.
+  void prefer(const Id& group);
+  // The group is gone. Its replicas stay queued only for peers that are being sent one right now.
+  void withdraw(const Id& group);
 
   // Whether anything waits for the peer, or for its confirmation.
   bool busy(PeerRef peer) const;
@@ -63,6 +69,7 @@ class StateTransfers {
   struct Queue {
     std::map<Id, std::uint32_t> waiting;  // with the nonce of its batch out of turn, or 0
     std::vector<Id> under_way;
+    Fifo<Id> preferred;
     std::map<std::uint32_t, Id> ahead;  // unconfirmed batches out of turn, by nonce
     std::uint32_t nonce = 0;
     unsigned attempts = 0;

@@ -60,10 +60,10 @@ void LossMeter::note(std::uint64_t last, MonoTime now, std::uint32_t count, Loss
   reign.highest = std::max(reign.highest, count_of(last));
 }
 
-void LossMeter::expect(const wire::StreamState& stream, MonoTime now) {
+void LossMeter::expect(const wire::StreamState& stream, MonoTime now, LossCause cause) {
   if (stream.latest == 0) return;
   Reign& reign = reign_of(stream.latest, now);
-  extend(reign, count_of(stream.latest), now, LossCause::peer_failure);
+  extend(reign, count_of(stream.latest), now, cause);
   auto& [latest, oldest] = reigns_;
   if (&reign == &oldest) {
     // Either the sender has not heard of the handover yet, or the earlier root is back.

@@ -34,7 +34,8 @@ class LossMeter {
             LossCause cause = LossCause::peer_failure);
 
   // The parent has sent everything up to `stream.latest`.
-  void expect(const wire::StreamState& stream, MonoTime now);
+  void expect(const wire::StreamState& stream, MonoTime now,
+              LossCause cause = LossCause::peer_failure);
   wire::StreamState state() const noexcept;
 
   // All three are false for a number that the meter knows nothing about.

@@ -39,7 +39,7 @@ boost::system::error_code error_of(wire::JoinRefusal reason, const Config& confi
   switch (reason) {
     case wire::JoinRefusal::name_conflict: return errc::name_conflict;
     case wire::JoinRefusal::denied: return errc::denied;
-    case wire::JoinRefusal::limit: return errc::limit;
+    case wire::JoinRefusal::limit: return no_room_for_group();
     case wire::JoinRefusal::no_such_group:
       // Unless creation is restricted, a join creates every group that has not been deleted.
       return explained(errc::no_such_group,
@@ -51,10 +51,16 @@ boost::system::error_code error_of(wire::JoinRefusal reason, const Config& confi
 
 }  // namespace
 
+boost::system::error_code no_room_for_group() {
+  return explained(errc::limit, ErrorCause::table_full,
+                   "a peer of the group's tree is full: raise --limit-groups and "
+                   "--limit-child-entries where `canopy doctor` reports it");
+}
+
 // --- The node's own membership ---
 
 void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion done) {
-  const auto fail_with = [&](errc error) {
+  const auto fail_with = [&](boost::system::error_code error) {
     core_.upcalls.call([done = std::move(done), error] { done(error); });
   };
   if (core_.departing) return fail_with(errc::shutting_down);
@@ -64,13 +70,13 @@ void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion don
   if (group && *group->name() != name) return fail_with(errc::name_conflict);
   const bool fresh = !group;
   if (!group) group = enter(id, name);
-  if (!group) return fail_with(errc::limit);
+  if (!group) return fail_with(no_room_for_group());
   const wire::ProofRef proof =
       key ? core_.access.prove(id, wire::Right::join, key) : group->proof();
   if (group->in_tree() && !access_.may_be_member(*group, id, proof)) return fail_with(errc::denied);
   if (proof || group->access) group->ensure_access().proof = proof;
   if (!group->member) {
-    listener_.membership_begins(*group);
+    listener_.membership_begins(*group, id);
     group->subscribers_full = false;
   }
   group->member = true;
@@ -92,7 +98,7 @@ void Tree::give_up_join(const Id& id) {
   CANOPY_ASSERT(group && group->member);
   group->member = false;
   table_.members_changed(id);
-  complete(id, group->refused_for_want_of_room > 0 ? errc::limit : errc::timed_out);
+  complete(id, group->refused_for_want_of_room > 0 ? no_room_for_group() : errc::timed_out);
   prune(id);
 }
 
@@ -105,7 +111,7 @@ void Tree::leave(const Id& id) {
   table_.members_changed(id);
   complete(id, errc::cancelled);
   access_.send_claim(*group, id);
-  prune(id);
+  prune(id, true);
 }
 
 void Tree::complete(const Id& id, boost::system::error_code error) {
@@ -120,7 +126,9 @@ void Tree::complete(const Id& id, boost::system::error_code error) {
 
 Group* Tree::enter(const Id& id, const wire::GroupName& name) {
   if (Group* known = table_.find(id)) return known;
+  if (table_.groups.size() >= core_.config.groups_max) listener_.table_is_full();
   if (table_.groups.size() >= core_.config.groups_max) {
+    ++core_.counters.groups_refused;
     ++core_.counters.limits_met;
     return nullptr;
   }
@@ -157,7 +165,9 @@ Tree::Outcome Tree::on_join(const wire::GroupJoin& join, bool may_pass_on) {
   }
   if (access_.has_too_many_entries(*group, join.child)) {
     ++core_.counters.child_limits_met;
-    return decline(wire::JoinRefusal::limit);
+    const Outcome outcome = decline(wire::JoinRefusal::limit);
+    if (fresh) prune(join.group);
+    return outcome;
   }
   Child& child = group->children.adopt(join.child, join.nonce, core_.now());
   access_.note_claim(*group, child, join);
@@ -242,7 +252,8 @@ void Tree::lose_child(Group& group, const Id& id, PeerRef peer) {
 
 void Tree::refuse(const wire::GroupJoin& join, wire::JoinRefusal reason) {
   ++core_.counters.joins_refused;
-  core_.send(join.child, wire::JoinRefused{join.group, join.nonce, reason});
+  core_.send(join.child,
+             wire::JoinRefused{join.group, join.nonce, reason, {}, !table_.find(join.group)});
 }
 
 // Below a parent, or as the root. Who has it for a child from before counts it still.
@@ -459,7 +470,8 @@ void Tree::on_join_refused(PeerRef from, const wire::JoinRefused& refusal) {
   if (!group) return;
   const bool final = refusal.reason == wire::JoinRefusal::denied ||
                      refusal.reason == wire::JoinRefusal::no_such_group;
-  if (final && group->parent() == from) {
+  const bool from_parent = group->parent() == from;
+  if (final && from_parent) {
     dropped_by_parent(*group, refusal.group);
     // Its word to the parent may have got lost: the answer to a JOIN is final.
     if (refusal.reason == wire::JoinRefusal::denied && group->member &&
@@ -471,10 +483,17 @@ void Tree::on_join_refused(PeerRef from, const wire::JoinRefused& refusal) {
   }
   switch (refusal.reason) {
     case wire::JoinRefusal::name_conflict:
-    case wire::JoinRefusal::no_such_group: fail(refusal.group, refusal.reason); break;
+    case wire::JoinRefusal::no_such_group:
+      from_parent || refusal.last != wire::Position{} ? dissolve(refusal)
+                                                      : fail(refusal.group, refusal.reason);
+      break;
     case wire::JoinRefusal::denied: on_denied(refusal.group); break;
     case wire::JoinRefusal::loop: look_elsewhere(refusal.group); break;
-    case wire::JoinRefusal::limit: look_for_room(*group, refusal.group); break;
+    case wire::JoinRefusal::limit:
+      // No detour helps if the root has no room for the group itself.
+      if (refusal.cut_off) group->refused_for_want_of_room = room_refusals_max;
+      look_for_room(*group, refusal.group);
+      break;
   }
 }
 
@@ -485,23 +504,45 @@ void Tree::look_for_room(Group& group, const Id& id) {
   if (group.refused_for_want_of_room < room_refusals_max) {
     if (core_.start_timer(join_timers_, id, core_.due_after(detour_delay, 0.5)))
       group.take_detour();
-  } else if (user_joins_.contains(id)) {
-    give_up_join(id);
+    return;
   }
+  for (const PeerRef peer : group.children.peers()) {
+    const Child& child = *group.children.find(peer);
+    if (child.answered_for) continue;
+    core_.send(peer, wire::JoinRefused{id, child.nonce, wire::JoinRefusal::limit});
+    remove_child(group, id, peer);
+  }
+  user_joins_.contains(id) ? give_up_join(id) : prune(id);
 }
 
 void Tree::fail(const Id& id, wire::JoinRefusal reason) {
-  Group* group = table_.find(id);
+  const Group* group = table_.find(id);
   CANOPY_ASSERT(group);
+  wire::JoinRefused refusal{id, 0, reason};
+  if (group->serves_as_root()) {
+    refusal.last = group->order ? group->position() : wire::Position{0, group->last_number};
+  } else {
+    refusal.cut_off = group->been_in_tree() || reason == wire::JoinRefusal::limit;
+  }
+  dissolve(refusal);
+}
+
+void Tree::dissolve(wire::JoinRefused refusal) {
+  const Id id = refusal.group;
+  const wire::JoinRefusal reason = refusal.reason;
+  Group* group = table_.find(id);
   for (const PeerRef peer : group->children.peers()) {
     const Child& child = *group->children.find(peer);
     if (child.acknowledged && reason != wire::JoinRefusal::no_such_group) {
       core_.send(peer, wire::Orphaned{id});
     } else {
-      core_.send(peer, wire::JoinRefused{id, child.nonce, reason});
+      refusal.nonce = child.nonce;
+      core_.send(peer, refusal);
     }
     remove_child(*group, id, peer);
   }
+  if (reason == wire::JoinRefusal::no_such_group && group->member && !waiting_joins_.contains(id))
+    listener_.stream_ends(*group, refusal);
   tell_end(id, error_of(reason, core_.config));
   if (group->root_role()) group->step_down();
   prune(id);
@@ -596,8 +637,10 @@ void Tree::on_multicast(const Group& group, const Id& id, PeerRef from, bool fre
   core_.wake_at(farewells_.next());
 }
 
-void Tree::prune(const Id& id) {
+void Tree::prune(const Id& id, bool after_leave) {
   Group* group = table_.find(id);
+  if (group && group->serves_as_root() && !group->member && group->children.empty())
+    listener_.root_is_empty(id, after_leave);
   if (!group || group->needed()) return;
   stop_joining(id);
   access_.forget(id);
@@ -633,7 +676,8 @@ void Tree::on_leave(PeerRef from, const wire::Leave& leave) {
     table_.unsettle(*group, leave.group);
   }
   if (answered_for) tracking_.child_left(*group, from, leave);
-  if (planted_bug != PlantedBug::leave_not_pruned) prune(leave.group);
+  if (planted_bug != PlantedBug::leave_not_pruned)
+    prune(leave.group, leave.reason == wire::LeaveReason::gone);
 }
 
 void Tree::answer_stray(PeerRef from, const Id& id) {

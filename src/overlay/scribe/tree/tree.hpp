@@ -22,12 +22,15 @@ namespace canopy::scribe {
 
 class Tracking;
 
+// The error of a join or creation that a peer has no room for.
+boost::system::error_code no_room_for_group();
+
 class Tree {
  public:
   // Lets the parts above Tree react to changes. Calls are synchronous and may re-enter Tree.
   struct Listener {
     virtual ~Listener() = default;
-    virtual void membership_begins(Group& group) = 0;
+    virtual void membership_begins(Group& group, const Id& id) = 0;
     virtual void child_joins(Group& group, const wire::GroupJoin& join) = 0;
     virtual void child_acknowledged(Group& group, const Id& id, PeerRef child) = 0;
     virtual void child_removed(Group& group, PeerRef child) = 0;
@@ -35,6 +38,11 @@ class Tree {
     virtual void leaves_parent(const Id& id) = 0;
     // This node looked for a parent, but is itself the closest to the group's id.
     virtual void reached_root(const Id& id) = 0;
+    // This root has neither a member nor a child. Unless they have `left`, they may come back.
+    virtual void root_is_empty(const Id& id, bool left) = 0;
+    virtual void table_is_full() = 0;
+    // The group was deleted. Its member is about to be detached.
+    virtual void stream_ends(Group& group, const wire::JoinRefused& end) = 0;
     // This node was given an older access list than the one it has.
     virtual void has_newer_list(const Group& group, const Id& id) = 0;
   };
@@ -119,7 +127,7 @@ class Tree {
   // The group cannot be: everybody below is told, the membership ends.
   void fail(const Id& id, wire::JoinRefusal reason);
   // Leaves the tree if nothing keeps this node in it.
-  void prune(const Id& id);
+  void prune(const Id& id, bool after_leave = false);
 
   // Sends the JOINs that answers have made room for.
   void send_waiting_joins();
@@ -150,6 +158,7 @@ class Tree {
   void remove_child(Group& group, const Id& id, PeerRef peer);
   void lose_child(Group& group, const Id& id, PeerRef peer);
   void refuse(const wire::GroupJoin& join, wire::JoinRefusal reason);
+  void dissolve(wire::JoinRefused refusal);
 
   // --- Access ---
   void end_membership(const Id& id, errc reason);
