@@ -159,7 +159,7 @@ class Unpacker {
       fields(*this, value);
     } else {
       const ByteReader outer = std::exchange(in, take_struct(in));
-      boost::pfr::for_each_field(value, [this](auto& field) { added(field); });
+      boost::pfr::for_each_field(value, [this](auto& field) { this->added(field); });
       ok_ = ok();
       in = outer;
     }

@@ -53,8 +53,7 @@ Inspector::Limits inspector_limits(const NodeOptions& options) {
 Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire::Hello hello,
                  std::shared_ptr<Mailbox> mailbox, boost::asio::any_io_executor executor,
                  OverlayHooks hooks)
-    : loop_(loop),
-      options_(options),
+    : options_(options),
       config_(overlay_config(options)),
       hooks_(std::move(hooks)),
       mailbox_(std::move(mailbox)),

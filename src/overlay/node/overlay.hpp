@@ -214,7 +214,6 @@ class Overlay final : private wire::Env,
   std::vector<Counter> counters(const net::LinkCounters& links) const;
 
   MonoTime step_time_ = never;  // within at_one_time()
-  boost::asio::io_context& loop_;
   const NodeOptions options_;
   const scribe::OverlayConfig config_;
   const OverlayHooks hooks_;
