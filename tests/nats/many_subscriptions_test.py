@@ -8,7 +8,7 @@ from harness.clients.nats import Message, pub
 from nats_case import ANONYMOUS, NatsCase, until
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
-EMPTY_GROUPS_MAX = 4096
+GROUPS_MAX = 4096 + 1  # the empty ones, and that of the listeners
 AT_A_TIME = 250
 REFUSAL = "-ERR 'maximum subscriptions exceeded'"
 KINDS = ("session.{0}", "user.{0}.>", "job.{0} workers{0}", "tenant{0}.*")
@@ -26,7 +26,7 @@ class Churn(NatsCase):
         self.start_ring(ANONYMOUS, names="ab")
         self.come_and_go(self.client(1), KINDS[:1], 0, 12_000)
         for daemon in self.daemons:
-            until(lambda: daemon.query("status")["groups"] <= EMPTY_GROUPS_MAX, "the eviction")
+            until(lambda: daemon.query("status")["groups"] <= GROUPS_MAX, "the eviction")
 
     @unittest.skipUnless(FULL, "takes minutes")
     def test_a_million_need_no_more_memory_than_a_tenth(self):
@@ -59,7 +59,7 @@ class Limits(NatsCase):
         self.assertIn("--limit-nats-subscriptions", self.canopy(0, "doctor"))
 
     def test_the_error_the_log_and_doctor_name_the_limit(self):
-        self.start_ring(ANONYMOUS, "--limit-groups", "20", names="c")
+        self.start_ring(ANONYMOUS, "--limit-groups", "21", names="c")  # one is for the listener
         subscriptions = [f"SUB {KINDS[n % 2].format(n)} {n}" for n in range(200)]
         client = self.client(0, *subscriptions[:20])
         self.assertNotIn("--limit-groups", self.canopy(0, "doctor"))

@@ -66,6 +66,21 @@ class ConsumerCase(Peers, RingCase):
 
 
 class Stopping(ConsumerCase):
+    def test_a_deletion_reports_what_a_slow_reader_had_not_read(self):
+        join = self.join("--json", "--from", "earliest")
+        self.wait(lambda: unread(join.stdout) > 0)
+        publish(self.store, numbers(1, 300, 100_000))
+        self.store.cli("delete", "g")
+        events = [json.loads(line) for line in join.communicate(timeout=DEADLINE_S)[0].splitlines()]
+        positions = []
+        for event in events:
+            if event["event"] == "gap":
+                positions += range(event["first"], event["last"] + 1)
+            elif "payload" in event:
+                positions.append(int(event["payload"][-3:]))
+        self.assertEqual(positions, list(range(1, 301)))
+        self.assertEqual([event["event"] for event in events[-2:]], ["gap", "detached"])
+
     def test_a_stopped_pipeline_commits_only_what_its_reader_took(self):
         publish(self.store, numbers(1, 1000))
         join = shlex.join(command(self.store, "join", "g", *CONSUMER))

@@ -153,6 +153,7 @@ void LogReader::on_multicast(const wire::Multicast& multicast, Message run) {
     progress_->poll();
   } else {
     const StreamPosition first{run.epoch, run.position};
+    last_heard_ = std::max(last_heard_, first.sequence + multicast.count - 1);
     Run live{std::move(run), multicast.count, skips(name_.name)};
     // The multicast of messages that the log has captured lacks their names.
     const bool used = !multicast.in_filters && progress_->continues(first) && deliver(live);
@@ -234,7 +235,7 @@ void LogReader::on_page(const durable::Answer& answer) {
   if (const std::uint64_t lost = progress_->on_fetched(head, !answer.chunks().empty())) {
     ahead_->clear();
     while (!early_->empty()) early_->pop();
-    marked_last_ = 0;
+    marked_last_ = last_heard_ = 0;
     if (end_) end_ = head.last();
     subscription_->push(Lost{lost, true, LossCause::restored},
                         durable::position_in(head, progress_->next() - 1));
@@ -348,6 +349,7 @@ void LogReader::tick_later() {
 }
 
 void LogReader::tick() {
+  lost_since_tick_ = false;
   // Only the gateway checks this subscription's own token, and it follows a change within 2 s.
   const std::uint64_t version = client_.host().scribe.access_version(group_);
   if (std::exchange(access_version_, version) != version) access_checks_left_ = 4;
@@ -382,8 +384,18 @@ void LogReader::tick() {
   tick_later();
 }
 
+void LogReader::report_unread() {
+  const std::uint64_t next = progress_->next();
+  const std::uint64_t last = end_.value_or(std::max(last_heard_, progress_->head().last()));
+  const bool end_unknown = lost_since_tick_ && !end_;
+  if (next > last && !end_unknown) return;
+  subscription_->push(Gap{durable::position_in(progress_->head(), next).epoch, next,
+                          end_unknown ? 0 : last, LossCause::expired});
+}
+
 void LogReader::stop(boost::system::error_code reason) {
   if (join_) join_->fail(reason);
+  if (progress_ && reason == errc::no_such_group) report_unread();
   subscription_->detach(reason);
 }
 

@@ -40,6 +40,8 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   void start(std::shared_ptr<Operation<Subscription>> join);
   void on_multicast(const wire::Multicast& multicast, Message run);
   void on_drained();
+  // Multicasts were lost. That matters only if the log is deleted before they have been read.
+  void on_lost() noexcept { lost_since_tick_ = true; }
   void stop(boost::system::error_code reason);
 
  private:
@@ -67,6 +69,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   bool skips(std::string_view name) const;
   bool deliver(Run& run);
   bool at_end() const;
+  void report_unread();
   void tick_later();
   void tick();
   void fail(boost::system::error_code error);
@@ -93,6 +96,8 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   std::uint64_t access_version_ = 0;
   int access_checks_left_ = 0;
   bool skipped_ = false;  // the subscriber has not been told of the latest positions
+  bool lost_since_tick_ = false;
+  std::uint64_t last_heard_ = 0;  // the highest position in a multicast
   bool reading_ = false;
 };
 

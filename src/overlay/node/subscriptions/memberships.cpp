@@ -526,8 +526,13 @@ void Memberships::gap(const Id& id, const scribe::Missed& missed) {
 void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;
-  for (const Follower& follower : position->second.subscriptions)
-    if (!follower.reader) follower.subscription().push(Lost{count, true, cause});
+  for (const Follower& follower : position->second.subscriptions) {
+    if (follower.reader) {
+      follower.reader->on_lost();
+    } else {
+      follower.subscription().push(Lost{count, true, cause});
+    }
+  }
   for (GroupObserver* observer : position->second.observers) observer->lost({count, true, cause});
 }
 
