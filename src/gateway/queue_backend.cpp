@@ -48,6 +48,9 @@ void add_totals(QueueService::Counters& sum, const QueueService::Counters& more)
   sum.host.commands += more.host.commands;
   sum.host.refused += more.host.refused;
   sum.host.restarts += more.host.restarts;
+  sum.host.discards += more.host.discards;
+  sum.machine.in_flight_limited += more.machine.in_flight_limited;
+  sum.machine.redeliveries_limited += more.machine.redeliveries_limited;
   sum.machine.retries += more.machine.retries;
   sum.machine.waiters_refused += more.machine.waiters_refused;
   sum.refused += more.refused;

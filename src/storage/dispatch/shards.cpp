@@ -234,9 +234,11 @@ void Shards::sweep(const RequestPtr& request, std::uint64_t next, std::uint64_t 
   auto& wait = std::get<queue::ReceiveMessage>(attempt.action).wait_time_seconds;
   if (left == 0 && wait == 0) return reply(queue::ReceiveMessageResult{});
   if (left == 0) return watch(std::move(attempt), count, reply);
+  const bool may_wait = wait != 0;
   if (!wait || limits_.wait_s().contains(*wait)) wait = 0;
   to_shard(std::move(attempt), next, [=, this](Outcome outcome) {
-    if (!outcome || has_messages(outcome)) return reply(std::move(outcome));
+    const bool waits_for_room = may_wait && failed_with(outcome, queue::ErrorCode::over_limit);
+    if (outcome ? has_messages(outcome) : !waits_for_room) return reply(std::move(outcome));
     sweep(request, (next + 1) % count, left - 1, count, reply);
   });
 }

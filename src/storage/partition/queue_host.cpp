@@ -46,7 +46,7 @@ bool takes_room(const queue::Command& command) {
 }  // namespace
 
 QueueHost::QueueHost(QueueHostOptions options) : options_(std::move(options)) {}
-QueueHost::~QueueHost() = default;
+QueueHost::~QueueHost() { discard_log_.write(now_); }
 
 // --- Start-up ---
 
@@ -314,6 +314,10 @@ void QueueHost::apply_first(std::size_t count) {
     outcomes_.push_back(machine_->apply(std::move(pending.command), pending.index, batch_));
   }
   machine_->finish(batch_);
+  for (const auto& [name, discards] : machine_->take_discards()) {
+    counters_.discards += discards;
+    discard_log_.add(name, discards);
+  }
 }
 
 // With the outcomes of as many commands as the batch has.
@@ -354,6 +358,7 @@ void QueueHost::tidy_disk() {
 // --- Turns ---
 
 void QueueHost::finish_turn() {
+  if (const auto due = discard_log_.due(); due && *due <= now_) discard_log_.write(now_);
   if (!ready()) return;
   for (gateway::Ask& request : std::exchange(again_, {}))
     prepare(request.caller, std::move(request.action), std::move(request.call));
@@ -373,6 +378,7 @@ std::optional<WallTime> QueueHost::next_turn() const {
   if (!again_.empty()) next = now_;
   // Else what is refused would be tried all the time.
   if (next) next = std::max(*next, retry_);
+  if (const auto due = discard_log_.due()) next = std::min(next.value_or(*due), *due);
   if (polls) next = std::min(next.value_or(now_ + retry_pause), now_ + retry_pause);
   return next;
 }
@@ -402,6 +408,16 @@ void QueueHost::set_room_problem(std::string problem) {
 void QueueHost::close() {
   for (auto& [token, call] : std::exchange(waiting_, {})) call->done(unavailable());
   tokens_.clear();
+}
+
+bool QueueHost::save_receives() {
+  close();
+  if (!ready() || (!pending_.empty() && pending_.front().index <= saving_upto_)) return false;
+  bool submitted = true;
+  guarded([&] { submitted = machine_->save_receives(*this); });
+  if (submitted && !pending_.empty()) saving_upto_ = pending_.back().index;
+  settle_refused();
+  return !submitted;
 }
 
 queue::Machine::Statistics QueueHost::statistics() const {

@@ -15,7 +15,7 @@
 //   calls that wait for it are refused after five seconds;
 //   the store has a fatal error: it is reopened and the log is replayed;
 //   the store cannot be read: the machine is made anew from what the store has,
-//   as after a restart, and messages in flight on standard queues are visible
+//   as after a crash, and messages in flight on standard queues are visible
 //   again.
 // One thread.
 #pragma once
@@ -33,6 +33,7 @@
 #include "base/backoff.hpp"
 #include "base/buffer.hpp"
 #include "base/time.hpp"
+#include "storage/partition/discard_log.hpp"
 #include "storage/partition/service.hpp"
 #include "storage/queue/format/format_version.hpp"
 #include "storage/queue/machine.hpp"
@@ -59,6 +60,7 @@ struct QueueCounters {
   std::uint64_t commands = 0;  // in them
   std::uint64_t refused = 0;   // requests, for one of the failures above
   std::uint64_t restarts = 0;  // of the machine
+  queue::Discards discards;
 };
 
 class QueueHost final : public store::LogEvents, private queue::Host {
@@ -110,6 +112,10 @@ class QueueHost final : public store::LogEvents, private queue::Host {
   bool idle() const { return pending_.empty() && !batch_waits_; }
   // Answers everything that waits: nothing will come any more.
   void close();
+  // For an orderly stop: ends the long polls, and logs the receives of standard queues. Call it
+  // after each turn, once no more requests come, until the host is idle. Returns whether all
+  // receives are stored.
+  bool save_receives();
 
   const QueueCounters& counters() const { return counters_; }
   queue::Machine::Statistics statistics() const;
@@ -196,6 +202,8 @@ class QueueHost final : public store::LogEvents, private queue::Host {
   std::string problem_;        // nothing is served because of it
   WallTime retry_;             // not before
   QueueCounters counters_;
+  DiscardLog discard_log_;
+  std::uint64_t saving_upto_ = 0;  // the index of the last command of save_receives()
 };
 
 }  // namespace canopy::node

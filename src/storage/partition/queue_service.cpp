@@ -12,6 +12,7 @@
 #include <canopy/options.hpp>
 
 #include "io/clock.hpp"
+#include "io/log.hpp"
 #include "io/signal_guard.hpp"
 #include "io/thread.hpp"
 #include "storage/queue/api/action_traits.hpp"
@@ -22,7 +23,7 @@ namespace canopy::node {
 
 namespace {
 
-// For the answers to what is in the log at the end.
+// For the answers to what is in the log at the end, and for saving the receives.
 constexpr Duration farewell_max = std::chrono::seconds(3);
 constexpr Duration farewell_pause = std::chrono::milliseconds(10);
 
@@ -196,10 +197,19 @@ void QueueService::run() {
 
 // Once it is to stop: when all that came before is answered, or has taken too long.
 bool QueueService::is_over(MonoTime& deadline) {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (!stopping_) return false;
   if (deadline == never) deadline = net::mono_now() + farewell_max;
-  return (host_.idle() && incoming_.empty()) || net::mono_now() >= deadline;
+  const bool has_requests = !incoming_.requests.empty();
+  const bool has_input = !incoming_.empty();
+  lock.unlock();  // the log may post
+  const bool saved = !has_requests && host_.save_receives();
+  if ((has_input || !host_.idle()) && net::mono_now() < deadline) return false;
+  if (!saved)
+    log::warn(
+        "queues: not all receives could be saved: messages in flight on standard queues may be "
+        "delivered again early");
+  return true;
 }
 
 // Until there is something to do.

@@ -48,8 +48,8 @@ class QueueService final : public gateway::Service {
   // Opens the directory, and applies what the log has beyond the store. Throws
   // StartError, which names the file that is at fault.
   explicit QueueService(const QueueServiceOptions& options);
-  // Lets what is in the log be answered, within a few seconds, refuses the rest,
-  // and leaves the store such that the next start is quick.
+  // Lets what is in the log be answered and saves the receives, within a few seconds, refuses the
+  // rest, and leaves the store such that the next start is quick.
   ~QueueService() override;
   QueueService(const QueueService&) = delete;
   QueueService& operator=(const QueueService&) = delete;

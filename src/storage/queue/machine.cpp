@@ -148,6 +148,21 @@ void Machine::give_back(const QueueName& queue, const std::vector<std::string>& 
   hand_out(host);
 }
 
+bool Machine::save_receives(Host& host) {
+  constexpr std::size_t round_notes_max = 131'072;
+  State& state = parts_->state;
+  std::size_t notes = 0;
+  state.catalogue.for_each_loaded([&](Queue& queue) {
+    if (notes < round_notes_max) notes += state.save_receives(queue, round_notes_max - notes);
+  });
+  hand_out(host);
+  return notes > 0;
+}
+
+std::map<QueueName, Discards> Machine::take_discards() {
+  return std::exchange(parts_->state.discards, {});
+}
+
 // --- Commands. ---
 
 Outcome Machine::apply(Command command, std::uint64_t, store::Batch& batch) {
@@ -177,10 +192,7 @@ Outcome Machine::apply_body(Command& command) {
           return parts_->receiving.apply(command, body);
         } else if constexpr (is_one_of<T, command::Remove, command::SetVisibility>) {
           return parts_->removing.apply(command, body);
-        } else if constexpr (std::is_same_v<T, command::NoteReceives>) {
-          parts_->receiving.apply(body);
-          return Done{};
-        } else if constexpr (std::is_same_v<T, command::PlaceGroup>) {
+        } else if constexpr (is_one_of<T, command::NoteReceives, command::PlaceGroup>) {
           parts_->receiving.apply(command, body);
           return Done{};
         } else if constexpr (std::is_same_v<T, command::MoveOut>) {
@@ -232,7 +244,7 @@ void Machine::abandon(const Command& command) {
           parts_->receiving.abandon(command, body);
         } else if constexpr (is_one_of<T, command::Remove, command::SetVisibility>) {
           parts_->removing.abandon(body);
-        } else if constexpr (std::is_same_v<T, command::PlaceGroup>) {
+        } else if constexpr (is_one_of<T, command::NoteReceives, command::PlaceGroup>) {
           parts_->receiving.abandon(body);
         } else if constexpr (std::is_same_v<T, command::MoveOut>) {
           parts_->moving.abandon(body);
@@ -295,7 +307,9 @@ Machine::Statistics Machine::statistics() const {
           parts_->receiving.waiters_refused(),
           parts_->commands,
           parts_->retries,
-          parts_->state.catalogue.name_changes()};
+          parts_->state.catalogue.name_changes(),
+          parts_->receiving.in_flight_limited(),
+          parts_->receiving.redeliveries_limited()};
 }
 
 }  // namespace canopy::queue

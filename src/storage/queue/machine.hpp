@@ -20,6 +20,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -64,6 +65,13 @@ class Machine {
   void give_back(const QueueName& queue, const std::vector<std::string>& handles, WallTime now,
                  Host& host);
 
+  // Before an orderly stop: submits the receives of standard queues that are only in memory, or a
+  // part of them if there are many. Returns false if there were none.
+  bool save_receives(Host& host);
+
+  // What the commands since the last call have discarded, by queue.
+  std::map<QueueName, Discards> take_discards();
+
   // The time as commands know it, which never goes back: no command is older than
   // this, however the machine's clock was set when they were made.
   WallTime now() const;
@@ -71,10 +79,12 @@ class Machine {
   struct Statistics {
     std::size_t queues_loaded = 0;
     std::size_t waiters = 0;
-    std::uint64_t waiters_refused = 0;  // answered at once, since too many wait
-    std::uint64_t commands = 0;         // applied
-    std::uint64_t retries = 0;          // commands that had been applied before
-    std::uint64_t name_changes = 0;     // queues created and deleted
+    std::uint64_t waiters_refused = 0;       // answered at once, since too many wait
+    std::uint64_t commands = 0;              // applied
+    std::uint64_t retries = 0;               // commands that had been applied before
+    std::uint64_t name_changes = 0;          // queues created and deleted
+    std::uint64_t in_flight_limited = 0;     // receives that found no room
+    std::uint64_t redeliveries_limited = 0;  // see Limits::redeliveries_max
   };
   Statistics statistics() const;
 

@@ -98,6 +98,28 @@ TEST_F(TwoPartitions, MigrationKeepsFlightsDelaysAndHandles) {
   EXPECT_EQ(drain(a), Texts{"delayed"});
 }
 
+TEST_F(TwoPartitions, MigrationKeepsMoreFlightsThanItsLastStepHolds) {
+  Limits limits;
+  limits.handover_flights_max = 30;
+  for (const int count : {29, 31, 300}) {
+    Loop from('a', limits);
+    Loop to('b');
+    from.create(name);
+    Texts handles;
+    for (int i = 0; i < count; ++i) {
+      from.send(name, "m", std::to_string(i % 3));
+      handles.push_back(from.receive(name).at(0).receipt_handle);
+      if (i == 5) from.stop_and_restart();
+    }
+    ASSERT_TRUE(migrate(from, to));
+    EXPECT_TRUE(to.receive(name).empty());
+    to.stop_and_restart();
+    EXPECT_EQ(to.counts(name), (Texts{"0", std::to_string(count), "0"}));
+    for (const std::string& handle : handles) to.remove(name, handle);
+    EXPECT_EQ(to.counts(name), (Texts{"0", "0", "0"}));
+  }
+}
+
 TEST_F(TwoPartitions, TheSourceRedirectsCallsAndCreations) {
   a.create(name);
   ASSERT_TRUE(migrate(a, b));
@@ -208,6 +230,15 @@ TEST_F(TwoPartitions, ADeadLetterWithoutATargetReturns) {
   name = "jobs";
   perform(a, op::result<op::Import>(perform(a, op::ReadExports{})).value());
   for (int i = 0; i < 3; ++i) EXPECT_EQ(a.bodies(name, 1, 0), Texts{"poison"});
+}
+
+TEST_F(TwoPartitions, ADeadLetterWithoutTargetAndSourceIsCounted) {
+  perform(a, op::AcknowledgeExports{{export_dead_letter().messages.at(0).sequence}, true});
+  EXPECT_TRUE(a.machine->take_discards().empty());
+  name = "jobs";
+  const auto window = op::result<op::Import>(perform(a, op::ReadExports{})).value();
+  perform(a, op::AcknowledgeExports{{window.messages.at(0).sequence}, true});
+  EXPECT_EQ(a.machine->take_discards()[named(name)].moves_dropped, 1U);
 }
 
 TEST_F(TwoPartitions, ClientsCannotPerformOperations) {

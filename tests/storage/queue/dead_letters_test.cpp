@@ -35,6 +35,38 @@ class DeadLetters : public testing::TestWithParam<const char*> {
   std::string dead;
 };
 
+TEST_P(DeadLetters, AreCountedIfBothQueuesAreDeletedUnderThem) {
+  loop.send(source, "m", group());
+  kill(loop, source, 1);
+  loop.begin(Loop::receiving(source));
+  for (const std::string& queue : {source, dead}) loop.begin(DeleteQueue{named(queue)});
+  loop.settle();
+  EXPECT_EQ(loop.machine->take_discards()[named(dead)].moves_dropped, 1U);
+}
+
+TEST_P(DeadLetters, ArriveAlthoughEveryReceiveIsFollowedByAStop) {
+  loop.send(source, "m", group());
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_EQ(loop.receive(source, 1, 43'200).size(), i < 2 ? 1U : 0U);
+    loop.stop_and_restart();
+    loop.advance(43'200'000);
+  }
+  EXPECT_EQ(loop.bodies(dead), Texts{"m"});
+}
+
+TEST_P(DeadLetters, AreMovedFromBehindManyExpiredOnes) {
+  loop.ask<Done>(SetQueueAttributes{named(dead), {{"MessageRetentionPeriod", "60"}}});
+  for (int i = 0; i < 1'000; ++i) loop.send(dead, "old", group());
+  loop.advance(30'000);
+  loop.send(dead, "young", group());
+  loop.time += 30'000;
+  loop.ask<StartMessageMoveTaskResult>(
+      StartMessageMoveTask{arn_of(named(dead)), arn_of(named(source)), {}});
+  loop.advance(1'000);
+  EXPECT_EQ(loop.bodies(source), Texts{"young"});
+  EXPECT_EQ(loop.machine->take_discards()[named(dead)].expired, 1'000U);
+}
+
 TEST_P(DeadLetters, MoveAtTheReceiveOverTheLimit) {
   const Sent sent = loop.send(source, "m", group());
   const Millis sent_at = loop.time;

@@ -271,6 +271,81 @@ TEST(FifoQueue, AMessageHasNoDelayOfItsOwnNotEvenNone) {
   EXPECT_EQ(loop.counts("q.fifo"), (Texts{"0", "0", "1"}));
 }
 
+void set_fifo_delay(Loop& loop, const char* seconds) {
+  loop.ask<Done>(SetQueueAttributes{named("q.fifo"), {{"DelaySeconds", seconds}}});
+}
+
+TEST(FifoQueue, ANewDelayAppliesToWaitingMessages) {
+  for (const bool restarts : {false, true}) {
+    Loop loop;
+    loop.create("q.fifo", {{"DelaySeconds", "900"}});
+    loop.send("q.fifo", "first", "g");
+    loop.advance(1'000);
+    set_fifo_delay(loop, "0");
+    loop.send("q.fifo", "second", "g");
+    if (restarts) loop.restart();
+    EXPECT_EQ(loop.counts("q.fifo"), (Texts{"2", "0", "0"}));
+    EXPECT_EQ(loop.bodies("q.fifo", 10, 5), (Texts{"first", "second"}));
+
+    loop.send("q.fifo", "third", "h");
+    set_fifo_delay(loop, "60");
+    if (restarts) loop.restart();
+    EXPECT_EQ(loop.counts("q.fifo"), (Texts{"0", "2", "1"}));
+    loop.advance(5'000);
+    EXPECT_EQ(loop.bodies("q.fifo"), (Texts{"first", "second"}));
+    set_fifo_delay(loop, "10");
+    const Token poll = loop.begin(Loop::receiving("q.fifo", 1, {}, 20));
+    loop.advance(4'999);
+    EXPECT_FALSE(loop.take(poll));
+    loop.advance(1);
+    const auto result = std::get<ReceiveMessageResult>(loop.take(poll).value().value());
+    loop.remove("q.fifo", result.messages.at(0).receipt_handle);
+    EXPECT_EQ(loop.counts("q.fifo"), (Texts{"0", "2", "0"}));
+  }
+}
+
+TEST(FifoQueue, AShorterDelayReachesEveryGroup) {
+  for (const std::size_t groups : {255U, 257U, 2'560U}) {
+    Loop loop;
+    loop.create("q.fifo", {{"DelaySeconds", "900"}});
+    for (std::size_t i = 0; i < groups; ++i)
+      loop.begin(sending("m", std::to_string(i), std::to_string(i)));
+    set_fifo_delay(loop, "0");
+    std::size_t received = 0;
+    while (const std::size_t more = loop.receive("q.fifo").size()) received += more;
+    EXPECT_EQ(received, groups);
+  }
+}
+
+TEST(FifoQueue, ARepeatedAttemptRestartsTheVisibilityTimeout) {
+  Loop loop;
+  loop.create("q.fifo", {{"VisibilityTimeout", "10"}});
+  loop.send("q.fifo", "m", "g");
+  ReceiveMessage action = Loop::receiving("q.fifo");
+  action.attempt_id = "attempt";
+  loop.ask<ReceiveMessageResult>(action);
+  loop.advance(8'000);
+  const Message mine = loop.ask<ReceiveMessageResult>(action).messages.at(0);
+  loop.advance(9'999);
+  loop.restart();
+  EXPECT_TRUE(loop.receive("q.fifo").empty());
+  loop.remove("q.fifo", mine.receipt_handle);
+  EXPECT_EQ(loop.counts("q.fifo"), (Texts{"0", "0", "0"}));
+}
+
+TEST(FifoQueue, AnAttemptIsRepeatedAfterAnExtensionButNotAfterADelete) {
+  Loop loop;
+  loop.create("q.fifo");
+  for (const char* name : {"a", "b", "c"}) loop.send("q.fifo", name, name);
+  ReceiveMessage action = Loop::receiving("q.fifo", 2);
+  action.attempt_id = "attempt";
+  const std::string handle = loop.ask<ReceiveMessageResult>(action).messages.at(0).receipt_handle;
+  loop.ask<Done>(ChangeMessageVisibility{named("q.fifo"), handle, 60});
+  EXPECT_EQ(loop.ask<ReceiveMessageResult>(action).messages.at(0).receipt_handle, handle);
+  loop.remove("q.fifo", handle);
+  EXPECT_EQ(loop.ask<ReceiveMessageResult>(action).messages.at(0).body.view(), "c");
+}
+
 TEST(FifoQueue, ABatchKeepsItsOrder) {
   Loop loop;
   loop.create("q.fifo");

@@ -41,7 +41,9 @@ class Loop final : public Host {
  public:
   explicit Loop(Limits limits = {}) : limits_(limits) { start(); }
   // One partition of a cluster.
-  explicit Loop(char key) : key_(key), clustered_(true) { start(); }
+  explicit Loop(char key, Limits limits = {}) : limits_(limits), key_(key), clustered_(true) {
+    start();
+  }
 
   // --- Asking. ---
 
@@ -205,6 +207,12 @@ class Loop final : public Host {
     if (snapshot != nullptr) *store = *snapshot;
     ++incarnation_;
     start();
+  }
+
+  // The same after an orderly stop.
+  void stop_and_restart(const TestStore* snapshot = nullptr) {
+    while (machine->save_receives(*this)) apply_pending();
+    restart(snapshot);
   }
 
   void start() {

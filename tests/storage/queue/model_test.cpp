@@ -39,6 +39,8 @@ class Schedule {
     Limits limits;
     limits.ready_max = 3;
     limits.lanes_max = 3;
+    limits.lanes_read_ahead_max = 2;
+    limits.redeliveries_max = 8;
     return limits;
   }
 
@@ -112,6 +114,9 @@ class Schedule {
   }
 
   void change() {
+    if (random_.chance(0.2))
+      loop_.begin(SetQueueAttributes{
+          named(name_), {{"DelaySeconds", random_.chance(0.3) && fifo_ ? "900" : "0"}}});
     Known* known = some_received();
     if (known == nullptr) return;
     const auto seconds = static_cast<std::int64_t>(random_.below(3));
@@ -133,6 +138,10 @@ class Schedule {
   void restart() {
     // Of what was on the way the log has a part that nobody was told of.
     const bool applied = random_.chance(0.5);
+    if (random_.chance(0.3)) {  // an orderly stop, whose answers arrive
+      collect();
+      loop_.machine->save_receives(loop_);
+    }
     if (applied) loop_.apply_pending();
     loop_.answers.clear();
     sends_.clear();
@@ -191,6 +200,7 @@ class Schedule {
   }
 
   void finish() {
+    loop_.begin(SetQueueAttributes{named(name_), {{"DelaySeconds", "0"}}});
     loop_.settle();
     collect();
     for (int round = 0; round < 2'000; ++round) {

@@ -229,6 +229,89 @@ TEST(StandardQueue, RefusesMoreInFlightThanItsLimit) {
   EXPECT_EQ(loop.receive("q").size(), 3U);
 }
 
+TEST(StandardQueue, ALongPollWaitsAtTheInFlightLimit) {
+  Limits limits;
+  limits.in_flight_max = 5;
+  Loop loop(limits);
+  loop.create("q");
+  for (int i = 0; i < 8; ++i) loop.send("q", "m");
+  const auto held = loop.receive("q");
+  const auto size_of_answer = [&loop](Token token) {
+    return std::get<ReceiveMessageResult>(loop.take(token).value().value()).messages.size();
+  };
+  const Token first = loop.begin(Loop::receiving("q", 10, {}, 5));
+  const Token second = loop.begin(Loop::receiving("q", 10, {}, 5));
+  loop.advance(4'999);
+  EXPECT_FALSE(loop.take(first));
+  loop.remove("q", held.at(0).receipt_handle);
+  EXPECT_EQ(size_of_answer(first), 1U);
+  loop.advance(1);
+  EXPECT_EQ(size_of_answer(second), 0U);
+  EXPECT_EQ(loop.machine->statistics().in_flight_limited, 2U);
+}
+
+TEST(StandardQueue, AnOrderlyStopKeepsTimeoutsCountsAndHandles) {
+  const TestStore nothing;
+  for (const TestStore* snapshot : {&nothing, static_cast<const TestStore*>(nullptr)}) {
+    for (const auto& group : {std::optional<std::string>(), std::optional<std::string>("g")}) {
+      Loop loop;
+      loop.create("q", {{"VisibilityTimeout", "100"}});
+      for (const char* body : {"deleted", "extended", "kept", "released"})
+        loop.send("q", body, group);
+      const auto stale = loop.receive("q", 10, 0);
+      const auto held = loop.receive("q");
+      loop.ask<Done>(ChangeMessageVisibility{named("q"), held.at(3).receipt_handle, 0});
+      loop.stop_and_restart(snapshot);
+      loop.ask<Done>(ChangeMessageVisibility{named("q"), held[1].receipt_handle, 200});
+      loop.stop_and_restart(snapshot);
+      loop.remove("q", held[0].receipt_handle);
+      loop.remove("q", stale.at(2).receipt_handle);
+      EXPECT_EQ(loop.counts("q"), (Texts{"1", "2", "0"}));
+      for (const char* body : {"released", "kept", "extended"}) {
+        const Message message = loop.receive("q", 1, 1'000).at(0);
+        EXPECT_EQ(message.body.view(), body);
+        EXPECT_EQ(message.attributes.at("ApproximateReceiveCount"), "3");
+        loop.remove("q", message.receipt_handle);
+        loop.advance(99'999);
+        EXPECT_TRUE(loop.receive("q").empty());
+        loop.advance(1);
+      }
+      for (const auto& [key, value] : loop.store->entries) EXPECT_NE(key[0], 'r');
+    }
+  }
+}
+
+TEST(StandardQueue, ACrashDoesNotHideAMessageThatWasReleasedAfterAStop) {
+  Loop loop;
+  loop.create("q");
+  loop.send("q", "m");
+  const std::string handle = loop.receive("q").at(0).receipt_handle;
+  ASSERT_TRUE(loop.machine->save_receives(loop));
+  loop.fail_pending();
+  loop.stop_and_restart();
+  EXPECT_TRUE(loop.receive("q").empty());
+  loop.ask<Done>(ChangeMessageVisibility{named("q"), handle, 0});
+  loop.restart();
+  EXPECT_EQ(loop.bodies("q"), Texts{"m"});
+}
+
+TEST(StandardQueue, QueuesWithMessagesInFlightDoNotKeepIdleOnesLoaded) {
+  Limits limits;
+  limits.queues_loaded_max = 300;
+  for (const int busy : {255, 257}) {
+    Loop loop(limits);
+    for (int i = 0; i < 400; ++i) {
+      const std::string name = std::to_string(i);
+      loop.create(name);
+      if (i >= busy) continue;
+      loop.send(name, "m");
+      loop.receive(name);
+    }
+    loop.settle();
+    EXPECT_EQ(loop.machine->statistics().queues_loaded, 300U);
+  }
+}
+
 TEST(StandardQueue, ANoisyGroupDoesNotStarveAQuietOne) {
   Loop loop;
   loop.create("q");

@@ -277,6 +277,10 @@ constexpr MetricRow metric_rows[] = {
     {"queue.commands_repeated", "Repeated commands that were recognized."},
     {"queue.batches", "Batches of commands applied to the store."},
     {"queue.refused", "Actions refused because the store was busy or unavailable."},
+    {"queue.expired", "Messages discarded at the end of their retention period."},
+    {"queue.moves_dropped", "Moving messages discarded because both queues were deleted."},
+    {"queue.in_flight_limited", "Receives that found a queue at its in-flight limit."},
+    {"queue.redeliveries_limited", "Receives that got only redeliveries because too many wait."},
     {"queue.receives_not_waited", "Long polls answered at once because of the limit."},
     {"queue.recoveries", "Restarts of the store after an error."},
 

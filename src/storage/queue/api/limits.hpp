@@ -72,12 +72,17 @@ struct Limits : QueueLimits {
   std::size_t queues_loaded_max = 16'384;
   std::size_t load_bytes_max = std::size_t{1} << 30;  // read to count a queue's delayed messages
   std::size_t firsts_max = 10'000;         // FIFO groups whose first message is remembered
-  std::size_t lanes_max = 256;             // message groups of a standard queue read at once
+  std::size_t lanes_max = 200'000;         // message groups of a standard queue kept in memory
+  std::size_t lanes_read_ahead_max = 256;  // those whose messages are read ahead
   std::int64_t peek_max = 1'000;           // messages of a look at a queue
   std::size_t peek_bytes_max = 8'388'608;  // it ends with the message that passes this,
   std::size_t peek_steps_max = 50'000;     // or when it has passed so many, hidden ones too
   std::size_t ready_max = 128;             // messages of a queue read ahead
   std::size_t ready_bytes_max = 128 * 1'024;
+  // While this many messages of a standard queue wait for redelivery, it delivers no new ones.
+  std::size_t redeliveries_max = 500'000;
+  // A migration passes this many received messages in its last step, and more through the store.
+  std::size_t handover_flights_max = 150'000;
 
   std::size_t queue_attribute_bytes_max = 4'096;  // of attributes without a limit of their own
   std::size_t arn_bytes_max = 2'048;              // also of a KMS key id

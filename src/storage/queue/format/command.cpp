@@ -1,5 +1,6 @@
 #include "storage/queue/format/command.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/codec/archive.hpp"
@@ -36,7 +37,13 @@ void fields(auto& f, command::Receive& c) {
 }
 void fields(auto& f, command::Remove& c) { f(c.queue, c.head, c.messages); }
 void fields(auto& f, command::SetVisibility& c) { f(c.queue, c.messages); }
-void fields(auto& f, command::NoteReceives& c) { f(c.queue, c.notes); }
+void fields(auto& f, command::NoteReceives& c) {
+  f(c.queue, c.notes);
+  // The holds come last, where releases from 93d299f to ae117b8c ignore them.
+  const bool held =
+      std::ranges::any_of(c.notes, [](const auto& note) { return note.hold.until != 0; });
+  for (command::ReceiveNote& note : c.notes) f.added(note.hold, held);
+}
 void fields(auto& f, command::PlaceGroup& c) { f(c.queue, c.group, c.available); }
 void fields(auto& f, command::MoveOut& c) {
   f(c.queue, c.head, c.task, c.messages);
@@ -74,6 +81,7 @@ void fields(auto& f, command::NewVisibility& m) {
   f(m.group, m.sequence, m.receive, m.visible_at, m.undo);
 }
 void fields(auto& f, command::ReceiveNote& n) { f(n.at, n.count, n.first_received); }
+void fields(auto& f, command::Hold& h) { f(h.until, h.received_at, h.term, h.receive); }
 void fields(auto& f, command::MovedMessage& m) { f(m.from, m.target, m.record); }
 void fields(auto& f, command::Delivery& d) { f(d.sequence, d.message); }
 void fields(auto& f, BridgedGroup& g) { f(g.name, g.creator); }

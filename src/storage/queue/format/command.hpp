@@ -121,6 +121,7 @@ struct Remove {
   QueueNumber queue = 0;
   Position head;  // nothing lies before it
   std::vector<MessagePlace> messages;
+  bool expired = false;  // by retention; not logged
 };
 
 struct NewVisibility {
@@ -137,10 +138,19 @@ struct SetVisibility {
   std::vector<NewVisibility> messages;
 };
 
+// The receive that keeps a message of a standard queue in flight.
+struct Hold {
+  Millis until = 0;  // 0: there is none
+  Millis received_at = 0;
+  std::uint64_t term = 0;  // this and the next are those of its receipt handle
+  std::uint64_t receive = 0;
+};
+
 struct ReceiveNote {
   Position at;
   std::uint32_t count = 0;
   Millis first_received = 0;
+  Hold hold = {};
 };
 
 // Standard queues only: receives are known to the leader alone until then.

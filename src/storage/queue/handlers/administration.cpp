@@ -436,6 +436,7 @@ void Administration::list_as_source(Queue& queue, bool present) {
 void Administration::change(Queue& queue, Attributes attributes, Millis time) {
   list_as_source(queue, false);
   const Millis retention = queue.settings.retention_ms;
+  const Millis delay = queue.settings.delay_ms;
   const Settings changed = settings_of(attributes, queue.fifo(), state_.config.limits);
   if (changed.deduplicate_by_group != queue.settings.deduplicate_by_group) {
     queue.definition.scope_changed = time;
@@ -446,6 +447,12 @@ void Administration::change(Queue& queue, Attributes attributes, Millis time) {
   queue.definition.modified = time;
   state_.catalogue.store(queue);
   list_as_source(queue, true);
+  if (queue.fifo() && changed.delay_ms != delay) {
+    if (changed.delay_ms < delay) queue.fifo_messages->review_delays();
+    queue.counters.delayed_until = std::max(queue.counters.delayed_until, time + changed.delay_ms);
+    state_.catalogue.touch(queue);
+    state_.delay_changed.insert(queue.number());
+  }
   if (queue.settings.retention_ms < retention && queue.counters.messages > 0) {
     state_.schedule(queue, time);
   }

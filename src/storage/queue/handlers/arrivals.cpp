@@ -99,7 +99,7 @@ void Arrivals::activate(QueueNumber number, op::Handover handover, const Command
     renumber(bridge, number);
     bridging_.install(bridge.key, bridge.value);
   }
-  // A replay is followed by a new term, in which nothing is in flight.
+  // A replay is followed by a new term, which knows only the receives that were noted.
   if (!queue.fifo() && command.origin == state_.config.origin)
     queue.standard_messages->restore_flights(handover.flights);
 }

@@ -36,6 +36,15 @@ store::Batch::Write put_at(const store::Cursor& cursor) {
   return {store::Batch::Kind::put, std::string(cursor.key()), std::string(cursor.value())};
 }
 
+// Receives that do not fit into the handover travel with the copied keys. Most are saved when the
+// copy begins, which keeps the freeze short.
+void save_excess_receives(State& state, QueueNumber number) {
+  constexpr std::size_t step_notes_max = 500'000;  // the log must have room for them
+  Queue* queue = state.find(number);
+  if (queue != nullptr && !queue->fifo() && !queue->standard_messages->can_save_flights())
+    state.save_receives(*queue, step_notes_max);
+}
+
 Error task_is_running() {
   return {ErrorCode::unsupported_operation,
           "A message move task is reading from the queue. Wait for it or cancel it."};
@@ -55,6 +64,7 @@ Outcome Departures::begin(const Queue& queue, std::uint64_t session) {
   Session& started = sessions_[session];
   started.queue = queue.number();
   started.expires = state_.now + copy_idle_max;
+  save_excess_receives(state_, queue.number());
   return op::reply(queue.counters.messages);
 }
 
@@ -141,6 +151,7 @@ std::optional<Error> Departures::freeze(std::uint64_t id) {
   Session& session = found->second;
   session.stage = Stage::frozen;
   session.expires = state_.now + freeze_time_max;
+  save_excess_receives(state_, session.queue);
   state_.frozen.insert(session.queue);
   state_.stir(session.queue);
   return std::nullopt;

@@ -71,6 +71,8 @@ void Exports::acknowledge(const QueueName& target, const op::AcknowledgeExports&
     if (!entry) continue;
     state_.tx.erase(key);
     const bool returning = entry->source.name.empty();
+    if (done.undeliverable && returning && state_.term != 0)
+      ++state_.discards[target].moves_dropped;
     if (done.undeliverable && !returning) {
       add(entry->source, {{}, entry->record}, time);
     } else if (Queue* source =

@@ -16,6 +16,7 @@ namespace {
 constexpr std::size_t queues_max = 64;     // of one tick
 constexpr std::size_t messages_max = 512;  // of one sweep
 constexpr std::size_t lanes_max = 1'024;   // likewise
+constexpr std::size_t recount_bytes_max = std::size_t{32} << 20;
 // Between two sweeps of one queue that found all there was.
 constexpr Millis interval_min = second_ms;
 constexpr Millis fifo_interval_max = 3'600 * second_ms;
@@ -23,6 +24,9 @@ constexpr Millis fifo_interval_max = 3'600 * second_ms;
 }  // namespace
 
 void Housekeeping::tick() {
+  for (const QueueNumber number : std::exchange(state_.delay_changed, {}))
+    if (Queue* queue = state_.find(number))
+      queue->count_delayed(state_.reader, state_.now, recount_bytes_max);
   if (state_.now < state_.next_housekeeping) return;
   const std::string first = keys::of(keys::housekeeping);
   const auto cursor = state_.reader.range(first, keys::after(first));
@@ -51,17 +55,13 @@ Housekeeping::Found Housekeeping::look_standard(Queue& queue) const {
   Found found;
   Position from{queue.swept_lane, 0, 0};
   if (from.lane == 0) from = queue.head();
-  queue.swept_lane = 0;
   const std::string end = keys::after(keys::of(keys::message, queue.number()));
-  for (std::size_t lanes = 0; found.expired.size() < messages_max; ++lanes) {
-    if (lanes == lanes_max) {
-      queue.swept_lane = from.lane;
-      found.oldest_kept = 1;  // of the lanes that were not looked at: soon
-      break;
-    }
-    if (!look_lane(queue, from, end, limit, found)) break;
-  }
+  bool more = true;
+  for (std::size_t lanes = 0; more && lanes < lanes_max; ++lanes)
+    more = look_lane(queue, from, end, limit, found);
   found.all = found.expired.size() < messages_max;
+  found.round_ends = found.all && !more;
+  queue.swept_lane = found.round_ends ? 0 : from.lane;
   return found;
 }
 
@@ -75,6 +75,7 @@ bool Housekeeping::look_lane(const Queue& queue, Position& from, const std::stri
     const auto times = times_of(cursor->value());
     if (!times) damaged("message");
     if (times->sent <= limit) {
+      from = at;
       if (!queue.standard_messages->is_removing(at)) found.expired.push_back({at, {}});
       continue;
     }
@@ -101,6 +102,8 @@ Housekeeping::Found Housekeeping::look_fifo(Queue& queue) const {
   }
   const bool last = heads.size() < messages_max;
   queue.swept_upto = last ? std::string() : heads.back().group;
+  found.round_ends = last;
+  if (!found.expired.empty()) found.oldest_kept = limit;
   // What follows an expired head may be expired as well.
   found.all = last && found.expired.empty();
   return found;
@@ -117,8 +120,14 @@ void Housekeeping::sweep(Queue& queue) {
   const auto wake = [&done](Millis at) {
     done.next = done.next == 0 ? at : std::min(done.next, at);
   };
+  // A round through many groups takes several sweeps. Its oldest message decides on the next round.
+  if (queue.swept_oldest != 0 && (found.oldest_kept == 0 || queue.swept_oldest < found.oldest_kept))
+    found.oldest_kept = queue.swept_oldest;
+  queue.swept_oldest = found.round_ends ? 0 : found.oldest_kept;
   if (!found.all) {
     wake(now);
+  } else if (!found.round_ends) {
+    wake(now + interval_min);
   } else if (found.oldest_kept != 0) {
     Millis at = std::max(found.oldest_kept + queue.settings.retention_ms, now + interval_min);
     // Groups are looked at by their heads alone.
@@ -136,7 +145,8 @@ void Housekeeping::sweep(Queue& queue) {
       }
     }
     if (queue.fifo()) reserve_groups(queue, found.expired);
-    state_.emit(command::Remove{queue.number(), state_.safe_head(queue), std::move(found.expired)});
+    state_.emit(
+        command::Remove{queue.number(), state_.safe_head(queue), std::move(found.expired), true});
   }
   state_.emit(done);
 }

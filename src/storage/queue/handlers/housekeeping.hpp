@@ -23,6 +23,7 @@ class Housekeeping {
     std::vector<command::MessagePlace> expired;
     Millis oldest_kept = 0;  // 0: no message was seen that stays
     bool all = true;         // looked at everything
+    bool round_ends = true;  // the next sweep starts with the first group
   };
   void sweep(Queue& queue);
   Found look_standard(Queue& queue) const;

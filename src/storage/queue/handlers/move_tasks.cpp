@@ -331,8 +331,16 @@ void MoveTasks::step(QueueNumber number, Running& running) {
   Pick pick = queue->fifo() ? queue->fifo_messages->pick(state_.reader, rules, unused)
                             : queue->standard_messages->pick(state_.reader, rules, unused);
   std::vector<PickedMessage> messages = std::exchange(pick.given, {});
+  const bool expired = !pick.expired.empty();
   moving_.dispose(*queue, pick);
-  if (messages.empty()) return end(number, running, "COMPLETED", {});
+  if (messages.empty()) {
+    // A pick does a bounded amount of work, and may have ended before it reached a message.
+    const auto next = queue->next_available(state_.now);
+    if (!expired && !queue->being_swept && (!next || *next > state_.now))
+      return end(number, running, "COMPLETED", {});
+    running.next_step = state_.now + 1;
+    return;
+  }
 
   std::vector<QueueName> targets;
   for (const PickedMessage& message : messages) {

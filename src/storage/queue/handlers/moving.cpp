@@ -12,7 +12,6 @@ namespace canopy::queue {
 
 namespace {
 constexpr std::size_t window_max = 256;
-constexpr std::size_t notes_max = 256;
 constexpr QueueNumber no_queue = 0;
 }  // namespace
 
@@ -88,19 +87,17 @@ void Moving::dispose(Queue& queue, Pick& pick) {
       }
       reserve_groups(queue, pick.expired);
     }
-    state_.emit(command::Remove{queue.number(), state_.safe_head(queue), std::move(pick.expired)});
+    state_.emit(
+        command::Remove{queue.number(), state_.safe_head(queue), std::move(pick.expired), true});
   }
-  if (!queue.fifo()) return emit_notes(queue);
+  if (!queue.fifo()) {
+    state_.emit_notes(queue);
+    return;
+  }
   for (auto& [group, due] : queue.fifo_messages->take_early()) {
     queue.fifo_messages->reserve(group);
     state_.emit(command::PlaceGroup{queue.number(), group, due});
   }
-}
-
-void Moving::emit_notes(Queue& queue) {
-  if (!queue.standard_messages->has_notes()) return;
-  state_.emit(
-      command::NoteReceives{queue.number(), queue.standard_messages->take_notes(notes_max)});
 }
 
 std::string Moving::encode(QueueNumber source, const command::MovedMessage& message) {
@@ -258,6 +255,8 @@ void Moving::send_back(const command::Deliver& deliver, Millis time) {
     const Entry entry = decode(delivery.sequence, *bytes);
     if (Queue* source = state_.find(entry.source))
       sending_.put(*source, message_of(entry, *source, time), time);
+    else if (state_.term != 0)  // and not replayed from the log
+      ++state_.discards[entry.target].moves_dropped;
     state_.tx.erase(key);
   }
 }

@@ -54,7 +54,6 @@ class Moving {
   void bury(MessageRecord& record, const Queue& queue, const PickedMessage& message) const;
   void revive(MessageRecord& record);
   void move_dead(Queue& queue, std::vector<PickedMessage> messages);
-  void emit_notes(Queue& queue);
   std::vector<Entry> read_window();
   static command::NewMessage message_of(const Entry& entry, const Queue& target, Millis due);
   void take_in(Queue& queue, const command::Deliver& deliver, Millis time);

@@ -4,9 +4,9 @@
 
 #include <fmt/format.h>
 
-#include "base/codec/bytes.hpp"
 #include "storage/queue/api/shard_name.hpp"
 #include "storage/queue/format/keys.hpp"
+#include "storage/queue/format/receive_note.hpp"
 #include "storage/queue/handlers/answers.hpp"
 #include "storage/queue/handlers/removal.hpp"
 #include "storage/queue/state/name_search.hpp"
@@ -28,6 +28,15 @@ constexpr unsigned receive_bits = 40;
 bool is_repeated(const Queue& queue, const ReceiveMessage& action) {
   return queue.fifo() && action.attempt_id &&
          queue.fifo_messages->is_attempting(*action.attempt_id);
+}
+
+Millis wait_time_of(const Queue& queue, const ReceiveMessage& action) {
+  return action.wait_time_seconds ? *action.wait_time_seconds * second_ms : queue.settings.wait_ms;
+}
+
+Error too_many_in_flight() {
+  return {ErrorCode::over_limit,
+          "Too many messages in flight: delete some before you receive more."};
 }
 
 Error out_of_range(const char* parameter, std::int64_t value, const std::string& reason) {
@@ -70,6 +79,7 @@ PickRules Receiving::rules_of(Queue& queue, const ReceiveMessage& action) {
   rules.messages_max = static_cast<std::size_t>(action.messages_max.value_or(1));
   if (moving_.has_target(queue)) rules.receives_max = queue.settings.redrive->receives_max;
   rules.retention = queue.settings.retention_ms;
+  rules.redeliveries_first = is_hidden(queue.definition.name);
   return rules;
 }
 
@@ -99,10 +109,8 @@ Receiving::Taken Receiving::take_standard(Queue& queue, const ReceiveMessage& ac
   }
   queue.received += pick.given.size();
   moving_.dispose(queue, pick);
-  if (over_limit) {
-    return Error{ErrorCode::over_limit,
-                 "Too many messages in flight: delete some before you receive more."};
-  }
+  if (pick.only_redeliveries) ++redeliveries_limited_;
+  if (over_limit) return too_many_in_flight();
   if (result.messages.empty()) return std::monostate();
   return result;
 }
@@ -110,11 +118,12 @@ Receiving::Taken Receiving::take_standard(Queue& queue, const ReceiveMessage& ac
 Receiving::Taken Receiving::take_fifo(Queue& queue, const ReceiveMessage& action,
                                       const PickRules& rules) {
   if (is_repeated(queue, action)) return std::monostate();
-  if (auto again = repeat(queue, action)) return std::move(*again);
+  if (auto again = repeat(queue, action, rules.visible_at)) return std::move(*again);
   std::uint64_t number = state_.term_of(queue) << receive_bits | state_.receives;
   Pick pick = queue.fifo_messages->pick(state_.reader, rules, number);
   state_.receives = number & ((std::uint64_t{1} << receive_bits) - 1);
   moving_.dispose(queue, pick);
+  if (pick.over_limit) return too_many_in_flight();
   if (pick.given.empty()) return std::monostate();
   Command command = state_.command(command::Receive{queue.number(),
                                                     rules.visible_at,
@@ -132,17 +141,22 @@ Receiving::Taken Receiving::take_fifo(Queue& queue, const ReceiveMessage& action
   return command;
 }
 
-// A retry of a receive whose answer got lost gives the same messages.
-std::optional<ReceiveMessageResult> Receiving::repeat(Queue& queue, const ReceiveMessage& action) {
+// A retry of a receive whose answer got lost gives the same messages, and restarts their timeout.
+std::optional<Command> Receiving::repeat(Queue& queue, const ReceiveMessage& action,
+                                         Millis visible_at) {
   if (!action.attempt_id) return std::nullopt;
   const Millis oldest = state_.now - state_.config.limits.attempt_ms;
   const auto received =
       queue.fifo_messages->attempt(state_.reader, *action.attempt_id, oldest, state_.now);
   if (received.empty()) return std::nullopt;
-  ReceiveMessageResult result;
-  for (const PickedMessage& picked : received)
-    result.messages.push_back(answer(queue, picked, picked.receive >> receive_bits, action));
-  return result;
+  Command command = state_.command(command::SetVisibility{queue.number(), {}});
+  auto& changes = std::get<command::SetVisibility>(command.body).messages;
+  for (const PickedMessage& picked : received) {
+    command.received.push_back(answer(queue, picked, picked.receive >> receive_bits, action));
+    changes.push_back({picked.group, picked.at.sequence, picked.receive, visible_at, false});
+  }
+  reserve_groups(queue, changes);
+  return command;
 }
 
 // --- Requests. ---
@@ -156,14 +170,17 @@ Prepared Receiving::prepare(ReceiveMessage action, const Caller& caller, Token t
   Taken taken = take(**queue, action);
   if (auto* result = std::get_if<ReceiveMessageResult>(&taken)) return Outcome(std::move(*result));
   if (auto* command = std::get_if<Command>(&taken)) return std::move(*command);
-  if (auto* error = std::get_if<Error>(&taken)) return Outcome(std::move(*error));
+  if (auto* error = std::get_if<Error>(&taken)) {
+    ++in_flight_limited_;
+    // AWS reports the limit only to short polls of standard queues.
+    if (!(*queue)->fifo() && wait_time_of(**queue, action) == 0) return Outcome(std::move(*error));
+  }
   return wait(**queue, std::move(action), token);
 }
 
 Prepared Receiving::wait(Queue& queue, ReceiveMessage action, Token token) {
   Waiter waiter{token, queue.number(), state_.now, 0, {}};
-  waiter.ends +=
-      action.wait_time_seconds ? *action.wait_time_seconds * second_ms : queue.settings.wait_ms;
+  waiter.ends += wait_time_of(queue, action);
   if (queue.moving > 0 || state_.term == 0 || is_repeated(queue, action))
     waiter.moves_wait = state_.now + moves_wait_max;
   if (waiter.ends <= state_.now && waiter.moves_wait == 0) return Outcome(ReceiveMessageResult{});
@@ -336,19 +353,26 @@ void Receiving::abandon(const Command&, const command::Receive& receive) {
   state_.stir(receive.queue);
 }
 
-void Receiving::apply(const command::NoteReceives& notes) {
+void Receiving::apply(const Command& command, const command::NoteReceives& notes) {
   Queue* queue = state_.find(notes.queue);
   if (queue == nullptr) return;
   for (const command::ReceiveNote& note : notes.notes) {
     if (note.at.sequence < queue->counters.purged_before) continue;
-    ByteWriter out;
-    out.varint(note.count);
-    out.zigzag(note.first_received);
-    state_.tx.put_unread(keys::of(keys::receive, notes.queue, note.at), out.take());
+    state_.tx.put_unread(keys::of(keys::receive, notes.queue, note.at), encode(note));
     queue->counters.noted = true;
-    queue->standard_messages->noted();
+    if (command.origin == state_.config.origin)
+      queue->standard_messages->noted(note.at);
+    else
+      queue->standard_messages->inherit(note, state_.now);
   }
   state_.catalogue.touch(*queue);
+}
+
+void Receiving::abandon(const command::NoteReceives& notes) {
+  Queue* queue = state_.find(notes.queue);
+  if (queue == nullptr) return;
+  for (const command::ReceiveNote& note : notes.notes)
+    queue->standard_messages->abandon_note(note.at);
 }
 
 void Receiving::apply(const Command& command, const command::PlaceGroup& place) {

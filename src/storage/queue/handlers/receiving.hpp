@@ -20,9 +20,10 @@ class Receiving {
   Outcome peek(const PeekMessage& action, const Caller& caller);
 
   Outcome apply(Command& command, command::Receive& receive);
-  void apply(const command::NoteReceives& notes);
+  void apply(const Command& command, const command::NoteReceives& notes);
   void apply(const Command& command, const command::PlaceGroup& place);
   void abandon(const Command& command, const command::Receive& receive);
+  void abandon(const command::NoteReceives& notes);
   void abandon(const command::PlaceGroup& place);
 
   // Gives waiting requests what has become available, and ends those whose time
@@ -34,6 +35,8 @@ class Receiving {
   void give_back(const QueueName& queue, const std::vector<std::string>& handles);
 
   std::uint64_t waiters_refused() const { return waiters_refused_; }
+  std::uint64_t in_flight_limited() const { return in_flight_limited_; }
+  std::uint64_t redeliveries_limited() const { return redeliveries_limited_; }
 
  private:
   boost::system::result<Queue*, Error> open_for_peek(const PeekMessage& action,
@@ -46,7 +49,7 @@ class Receiving {
   Taken take_standard(Queue& queue, const ReceiveMessage& action, const PickRules& rules);
   Taken take_fifo(Queue& queue, const ReceiveMessage& action, const PickRules& rules);
   PickRules rules_of(Queue& queue, const ReceiveMessage& action);
-  std::optional<ReceiveMessageResult> repeat(Queue& queue, const ReceiveMessage& action);
+  std::optional<Command> repeat(Queue& queue, const ReceiveMessage& action, Millis visible_at);
   // `term`: in which it was received.
   Message answer(const Queue& queue, const PickedMessage& picked, std::uint64_t term,
                  const ReceiveMessage& action);
@@ -57,6 +60,8 @@ class Receiving {
   State& state_;
   Moving& moving_;
   std::uint64_t waiters_refused_ = 0;
+  std::uint64_t in_flight_limited_ = 0;
+  std::uint64_t redeliveries_limited_ = 0;
 };
 
 }  // namespace canopy::queue

@@ -122,13 +122,14 @@ Outcome Removing::apply(Command& command, const command::Remove& remove) {
   Queue* queue = state_.find(remove.queue);
   if (queue == nullptr) return outcome(command);
   if (queue->fifo()) queue->fifo_messages->forget_expired(command.time);
+  std::uint64_t removed = 0;
   for (const command::MessagePlace& place : remove.messages) {
-    if (remove_message(state_, *queue, place, command.time) && state_.term != 0) ++queue->deleted;
+    if (remove_message(state_, *queue, place, command.time) && state_.term != 0) ++removed;
   }
-  if (queue->fifo()) {
-    release_groups(*queue, remove.messages, false);
-    state_.stir(remove.queue);
-  }
+  queue->deleted += removed;
+  if (remove.expired) state_.discards[queue->definition.name].expired += removed;
+  if (queue->fifo()) release_groups(*queue, remove.messages, false);
+  if (queue->fifo() || queue->standard_messages->was_full()) state_.stir(remove.queue);
   state_.raise_head(*queue, remove.head);
   return outcome(command);
 }
@@ -184,6 +185,7 @@ Removing::Change Removing::begin_change(Queue& queue, const std::string& text,
                                   handle->receive, visible_at, false};
   }
   queue.standard_messages->set_visibility(handle->at, visible_at, state_.now);
+  if (queue.standard_messages->has_stored_hold(handle->at)) state_.emit_notes(queue);
   state_.stir(queue.number());
   return nothing;
 }
@@ -243,6 +245,8 @@ Outcome Removing::apply(Command& command, const command::SetVisibility& change) 
   }
   release_groups(*queue, change.messages, false);
   state_.stir(change.queue);
+  // The command of a repeated receive carries its answer.
+  if (!command.received.empty()) return ReceiveMessageResult{std::move(command.received)};
   return outcome(command);
 }
 

@@ -223,6 +223,10 @@ std::uint64_t Sending::put(Queue& queue, const command::NewMessage& message, Mil
   }
   if (queue.fifo()) {
     queue.fifo_messages->add(state_.tx, sequence, message);
+    if (message.due > time + queue.settings.delay_ms) {  // prepared before the delay was shortened
+      queue.fifo_messages->review_delays();
+      state_.delay_changed.insert(queue.number());
+    }
   } else {
     const Position at{message.lane, message.due, sequence};
     state_.tx.put_unread(keys::of(keys::message, queue.number(), at),

@@ -44,8 +44,12 @@ class Catalogue {
                                      loaded_.size() > limits_.queues_loaded_max;) {
       const Queue& queue = *loaded_.at(*number);
       const bool forget = queue.idle() && may_forget(*number);
-      const QueueNumber gone = *number++;
-      if (forget) unload(gone);
+      const auto place = number++;
+      // Queues that must stay go to the end, or they would hide the idle ones behind them.
+      if (forget)
+        unload(*place);
+      else
+        use_.splice(use_.end(), use_, place);
     }
   }
 

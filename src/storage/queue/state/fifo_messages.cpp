@@ -268,7 +268,8 @@ bool FifoMessages::pick_group(const store::Reader& reader, const PickRules& rule
     if (!times) damaged("message");
     const Millis due = times->sent + times->delay;
     const auto flight = flights_.find(sequence);
-    const Millis visible_at = flight == flights_.end() ? due : flight->second.visible_at;
+    const Millis delayed_until = sequence <= known->received_upto ? 0 : delay_end(*times);
+    const Millis visible_at = flight == flights_.end() ? delayed_until : flight->second.visible_at;
     if (visible_at > rules.now) {
       if (!found) early_.emplace_back(name, visible_at);
       found = true;
@@ -306,6 +307,45 @@ bool FifoMessages::pick_group(const store::Reader& reader, const PickRules& rule
   return found;
 }
 
+Millis FifoMessages::delay_end(const MessageTimes& times) const {
+  // Dead letters and moved messages arrive without the queue's delay.
+  return times.sent + (times.delay == 0 && times.sent > modified_ ? 0 : delay_);
+}
+
+void FifoMessages::review_delays() {
+  ++reviews_;
+  review_from_ = Position();
+}
+
+// Walks a part of the index's future. Groups that are due earlier are picked or placed again.
+void FifoMessages::review(const store::Reader& reader, const PickRules& rules,
+                          std::uint64_t& receive, Pick& pick) {
+  constexpr std::size_t reviewed_max = 256;
+  const Position from = std::max(*review_from_, Position{0, rules.now + 1, 0});
+  const auto cursor = reader.range(keys::of(keys::available_group, queue_, from),
+                                   keys::after(keys::of(keys::available_group, queue_)));
+  for (std::size_t reviewed = 0; cursor->valid(); cursor->next()) {
+    const Position at = keys::position_of(cursor->key());
+    review_from_ = at;
+    if (reviewed == reviewed_max) return;
+    const std::string name(cursor->value());
+    if (is_reserved(name) || blocked_until(name, rules.now) > rules.now) continue;
+    ++reviewed;
+    const auto known = decode_group(read(reader, keys::of(keys::group, queue_, name)));
+    if (!known) continue;
+    const auto first = messages_of(reader, name, *known);
+    check(*first);
+    if (!first->valid()) continue;
+    const auto times = times_of(first->value());
+    if (!times) damaged("message");
+    const Millis due = std::max(delay_end(*times), rules.now);
+    if (due < at.time && !pick_group(reader, rules, name, receive, pick))
+      early_.emplace_back(name, due);
+  }
+  check(*cursor);
+  review_from_.reset();
+}
+
 Pick FifoMessages::pick(const store::Reader& reader, const PickRules& rules,
                         std::uint64_t& receive) {
   for (const std::string& name : std::exchange(to_reconsider_, {})) reconsider(reader, name);
@@ -322,6 +362,7 @@ Pick FifoMessages::pick(const store::Reader& reader, const PickRules& rules,
   if (!rules.for_move) {
     allowed.messages_max = std::min(rules.messages_max, limits_.in_flight_fifo_max - in_flight_now);
   }
+  if (review_from_) review(reader, allowed, receive, pick);
   constexpr std::size_t groups_max = 100;
   for (std::size_t groups = 0; groups < groups_max && pick.given.size() < allowed.messages_max;
        ++groups) {
@@ -356,7 +397,7 @@ std::vector<PickedMessage> FifoMessages::peek(const store::Reader& reader, const
     message.at.sequence = sequence;
     message.group = group_in_key(cursor->key());
     message.in_flight = flight != flights_.end() && flight->second.visible_at > now;
-    message.delayed = times->sent + times->delay > now;
+    message.delayed = delay_end(*times) > now && !read(reader, receive_key(sequence));
     // Groups come one after another, each in its order.
     if (message.in_flight) blocked = message.group;
     const bool waits = blocked == message.group;
@@ -372,6 +413,15 @@ std::vector<PickedMessage> FifoMessages::peek(const store::Reader& reader, const
   }
   check(*cursor);
   return seen;
+}
+
+bool FifoMessages::is_attempting(const std::string& id) const {
+  if (attempting_.contains(id)) return true;
+  const auto found = attempts_.find(id);
+  return found != attempts_.end() &&
+         std::ranges::any_of(found->second.sequences, [this](std::uint64_t sequence) {
+           return is_reserved(group_of(sequence));
+         });
 }
 
 std::vector<PickedMessage> FifoMessages::attempt(const store::Reader& reader, const std::string& id,
@@ -436,8 +486,11 @@ void FifoMessages::release(const std::string& group, bool abandoned) {
   const auto found = reserved_.find(group);
   if (found == reserved_.end()) return;
   found->second.reconsider |= abandoned;
+  if (abandoned) found->second.reviews = 0;
   if (--found->second.commands > 0) return;
   if (found->second.reconsider) to_reconsider_.push_back(group);
+  // Its commands may have left the group at the end of an outdated delay.
+  if (found->second.reviews != reviews_) review_from_ = Position();
   reserved_.erase(found);
 }
 
@@ -450,7 +503,7 @@ bool FifoMessages::skip_reserved(const std::string& group) {
 }
 
 std::optional<Millis> FifoMessages::next_available() const {
-  return to_reconsider_.empty() ? ready_.next_due() : std::optional<Millis>(0);
+  return to_reconsider_.empty() && !review_from_ ? ready_.next_due() : std::optional<Millis>(0);
 }
 
 void FifoMessages::reconsider(const store::Reader& reader, const std::string& name) {

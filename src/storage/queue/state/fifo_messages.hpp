@@ -24,6 +24,7 @@
 #include "storage/queue/api/limits.hpp"
 #include "storage/queue/format/command.hpp"
 #include "storage/queue/format/counters.hpp"
+#include "storage/queue/format/message_record.hpp"
 #include "storage/queue/format/transaction.hpp"
 #include "storage/queue/state/ready_list.hpp"
 #include "storage/queue/state/standard_messages.hpp"
@@ -49,6 +50,15 @@ class FifoMessages {
   void purged();
   void forget_expired(Millis time);
 
+  // --- The queue's DelaySeconds, which applies to all messages that were never received. ---
+  void set_delay(Millis delay, Millis modified) {
+    delay_ = delay;
+    modified_ = modified;
+  }
+  Millis delay_end(const MessageTimes& times) const;
+  // Makes the next picks look for groups that the index holds back for a longer delay.
+  void review_delays();
+
   // --- What the leader does. ---
   Pick pick(const store::Reader& reader, const PickRules& rules, std::uint64_t& receive);
   // Groups whose first message is delayed or in flight, found by pick(), with its time.
@@ -60,16 +70,19 @@ class FifoMessages {
                                      Millis oldest, Millis now) const;
 
   // Between the receive with this attempt id and its command's end nobody can tell what it
-  // is given.
+  // is given. The same holds while another command concerns its groups.
   void begin_attempt(const std::string& id) { attempting_.insert(id); }
   void end_attempt(const std::string& id) { attempting_.erase(id); }
-  bool is_attempting(const std::string& id) const { return attempting_.contains(id); }
+  bool is_attempting(const std::string& id) const;
 
   HandleState state_of(const store::Reader& reader, const ReceiptHandle& handle, Millis now) const;
   const std::string& group_of(std::uint64_t sequence) const;
   Millis received_at(std::uint64_t sequence) const;
 
-  void reserve(const std::string& group) { ++reserved_[group].commands; }
+  void reserve(const std::string& group) {
+    Reservation& reservation = reserved_[group];
+    if (reservation.commands++ == 0) reservation.reviews = reviews_;
+  }
   bool is_reserved(const std::string& group) const { return reserved_.contains(group); }
   void begin_removal(std::uint64_t sequence) { removing_.insert(sequence); }
   // A command that reserved this group was applied or abandoned.
@@ -143,9 +156,15 @@ class FifoMessages {
                                              const Group& known);
   bool pick_group(const store::Reader& reader, const PickRules& rules, const std::string& name,
                   std::uint64_t& receive, Pick& pick);
+  void review(const store::Reader& reader, const PickRules& rules, std::uint64_t& receive,
+              Pick& pick);
 
   QueueNumber queue_;
   const Limits& limits_;
+  Millis delay_ = 0;
+  Millis modified_ = 0;                  // when the queue's attributes last changed
+  std::uint32_t reviews_ = 0;            // calls of review_delays()
+  std::optional<Position> review_from_;  // in the index
 
   std::unordered_map<std::uint64_t, Flight> flights_;  // by sequence
   std::set<std::pair<Millis, std::uint64_t>> by_end_;  // of their visibility timeouts
@@ -155,7 +174,8 @@ class FifoMessages {
   ReadyList ready_;  // values are groups
   struct Reservation {
     std::uint32_t commands = 0;
-    bool reconsider = false;  // it left the ready list, or may have
+    bool reconsider = false;    // it left the ready list, or may have
+    std::uint32_t reviews = 0;  // when it was made
   };
   std::unordered_map<std::string, Reservation> reserved_;
   std::vector<std::string> to_reconsider_;

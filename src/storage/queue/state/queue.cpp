@@ -6,12 +6,11 @@
 
 namespace canopy::queue {
 
-namespace {
-
-// Counts the messages that are still delayed when a queue is loaded. The count is only reported,
-// so it may stop short after reading `bytes_max`.
-void count_delayed(DelayCounter& delayed, const store::Reader& reader, keys::Table table,
-                   QueueNumber queue, Millis now, std::size_t bytes_max) {
+void Queue::count_delayed(const store::Reader& reader, Millis now, std::size_t bytes_max) {
+  delayed.clear();
+  if (fifo() && settings.delay_ms == 0) return;
+  const keys::Table table = fifo() ? keys::fifo_message : keys::message;
+  const QueueNumber queue = number();
   constexpr std::size_t steps_per_seek = 16;
   const std::string end = keys::after(keys::of(table, queue));
   auto cursor = reader.range(keys::of(table, queue), end);
@@ -26,34 +25,35 @@ void count_delayed(DelayCounter& delayed, const store::Reader& reader, keys::Tab
         continue;
       }
     } else if (const auto times = times_of(cursor->value())) {
-      delayed.add(times->sent + times->delay, now);
+      const bool in_flight = fifo_messages->received_at(keys::last_number_of(cursor->key())) != 0;
+      if (!in_flight) delayed.add(fifo_messages->delay_end(*times), now);
     }
     cursor->next();
   }
   check(*cursor);
 }
 
-}  // namespace
-
 Queue::Queue(Definition from, const Counters& counted, const Limits& limits,
              const store::Reader& reader, Millis now)
     : definition(std::move(from)), counters(counted) {
-  read_settings(limits);
   if (definition.fifo()) {
     fifo_messages =
         std::make_unique<FifoMessages>(definition.number, limits, reader, counters.head, now);
   } else {
-    standard_messages = std::make_unique<StandardMessages>(definition.number, limits, counters.head,
-                                                           counters.grouped, counters.noted);
+    standard_messages =
+        std::make_unique<StandardMessages>(definition.number, limits, reader, counters, now);
   }
-  if (counters.delayed_until > now) {
-    count_delayed(delayed, reader, fifo() ? keys::fifo_message : keys::message, definition.number,
-                  now, limits.load_bytes_max);
-  }
+  read_settings(limits);
+  if (counters.delayed_until <= now) return;
+  count_delayed(reader, now, limits.load_bytes_max);
+  // The last leader may have stopped before it had applied a shorter delay to all groups.
+  if (fifo() && definition.modified + limits.delay_s().max * second_ms > now)
+    fifo_messages->review_delays();
 }
 
 void Queue::read_settings(const Limits& limits) {
   settings = settings_of(definition.attributes, definition.fifo(), limits);
+  if (fifo_messages) fifo_messages->set_delay(settings.delay_ms, definition.modified);
   if (definition.scope_changed != 0) {
     settings.scope_from = definition.scope_changed + limits.scope_change_ms;
   }

@@ -24,6 +24,9 @@ struct Queue {
 
   // After a change of its attributes.
   void read_settings(const Limits& limits);
+  // Counts the messages that are still delayed. The count is only reported, so it may stop short
+  // after reading `bytes_max`.
+  void count_delayed(const store::Reader& reader, Millis now, std::size_t bytes_max);
 
   QueueNumber number() const { return definition.number; }
   QueueNumber handle_number() const {
@@ -61,6 +64,7 @@ struct Queue {
   bool being_swept = false;  // housekeeping is on the way
   std::string swept_upto;    // message group
   std::uint64_t swept_lane = 0;
+  Millis swept_oldest = 0;                // of the messages that this round of sweeps has kept
   std::list<QueueNumber>::iterator used;  // place in the catalogue's order of use
   // Messages since the queue was loaded, for monitoring.
   std::uint64_t sent = 0;

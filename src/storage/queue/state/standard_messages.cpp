@@ -1,45 +1,49 @@
 #include "storage/queue/state/standard_messages.hpp"
 
 #include <algorithm>
-#include <limits>
 
 #include "base/assert.hpp"
 #include "base/codec/archive.hpp"
-#include "base/codec/bytes.hpp"
 #include "storage/queue/format/keys.hpp"
 #include "storage/queue/format/message_record.hpp"
+#include "storage/queue/format/receive_note.hpp"
 #include "storage/queue/format/transaction.hpp"
+#include "storage/queue/state/group_lanes.hpp"
 
 namespace canopy::queue {
 
-StandardMessages::StandardMessages(QueueNumber queue, const Limits& limits, const Position& head,
-                                   bool grouped, bool noted)
+StandardMessages::StandardMessages(QueueNumber queue, const Limits& limits,
+                                   const store::Reader& reader, const Counters& counters,
+                                   Millis now)
     : queue_(queue),
       limits_(limits),
-      noted_(noted),
-      lanes_missing_(grouped),
-      unread_lane_{1, 0, 0} {
-  lanes_.emplace(0, make_lane(head));
-  turns_.push_back(0);
+      ungrouped_(keys::message, queue, counters.head, limits.ready_max, limits.ready_bytes_max) {
+  if (counters.grouped) groups_ = std::make_unique<GroupLanes>(queue, limits, true);
+  if (!counters.noted) return;
+  const auto cursor = reader.range(keys::of(keys::receive, queue, counters.head),
+                                   keys::after(keys::of(keys::receive, queue)));
+  for (; cursor->valid(); cursor->next())
+    inherit(decode_receive_note(keys::position_of(cursor->key()), cursor->value()), now);
+  check(*cursor);
 }
 
-ReadyList StandardMessages::make_lane(const Position& start) const {
-  return {keys::message, queue_, start, limits_.ready_max, limits_.ready_bytes_max};
+StandardMessages::~StandardMessages() = default;
+
+GroupLanes& StandardMessages::groups() {
+  if (!groups_) groups_ = std::make_unique<GroupLanes>(queue_, limits_, false);
+  return *groups_;
+}
+
+ReadyList* StandardMessages::read_ahead(std::uint64_t lane) {
+  if (lane == 0) return &ungrouped_;
+  return groups_ ? groups_->read_ahead(lane) : nullptr;
 }
 
 // --- What commands did. ---
 
 void StandardMessages::added(const Position& at, const Buffer& record) {
-  const auto found = lanes_.find(at.lane);
-  if (found != lanes_.end()) return found->second.added(at, record);
-  // Every lane that is not known has no other message, unless some are missing.
-  if (lanes_missing_ || lanes_.size() >= limits_.lanes_max) {
-    unread_lane_.lane = lanes_missing_ ? std::min(unread_lane_.lane, at.lane) : at.lane;
-    lanes_missing_ = true;
-    return;
-  }
-  lanes_.emplace(at.lane, make_lane(at));
-  turns_.push_back(at.lane);
+  if (at.lane == 0) return ungrouped_.added(at, record);
+  groups().added(at, record);
 }
 
 void StandardMessages::removed(const Position& at) {
@@ -50,8 +54,7 @@ void StandardMessages::removed(const Position& at) {
     flights_.erase(flight);
     return;
   }
-  const auto found = lanes_.find(at.lane);
-  if (found != lanes_.end()) found->second.removed(at);
+  if (ReadyList* list = read_ahead(at.lane)) list->removed(at);
 }
 
 void StandardMessages::purged() {
@@ -59,8 +62,32 @@ void StandardMessages::purged() {
   in_flight_.clear();
   returned_.clear();
   unnoted_.clear();
-  for (auto& [number, list] : lanes_) list.cleared();
-  lanes_missing_ = false;
+  ungrouped_.cleared();
+  emptied();
+}
+
+void StandardMessages::emptied() { groups_.reset(); }
+
+void StandardMessages::noted(const Position& at) {
+  noted_upto_ = std::max(noted_upto_, at.sequence);
+}
+
+void StandardMessages::inherit(const command::ReceiveNote& note, Millis now) {
+  noted(note.at);
+  const command::Hold& hold = note.hold;
+  const bool hidden = hold.until > now;
+  // The note of a visible message is read when the message has its turn.
+  if (!hidden && !is_taken(note.at)) return;
+  restore(note.at,
+          {hidden ? State::in_flight : State::returned, hidden ? hold.until : now, hold.received_at,
+           note.first_received, hold.receive, note.count, note.count, hold.term, hold.until});
+}
+
+void StandardMessages::restore(const Position& at, const Flight& saved) {
+  removed(at);
+  // A removal that was under way is not part of what was saved.
+  become(flights_.emplace(at, saved).first,
+         saved.state == State::in_flight ? State::in_flight : State::returned, saved.since);
 }
 
 // --- States. ---
@@ -68,19 +95,26 @@ void StandardMessages::purged() {
 void StandardMessages::leave_state(const Flights::value_type& flight) {
   const auto& [at, state] = flight;
   if (state.state == State::in_flight) in_flight_.erase({state.since, at});
-  if (state.state == State::returned) returned_.erase({state.since, at});
+  if (state.state == State::returned) returned_.erase({at.lane, state.since, state.receive, at});
 }
 
 void StandardMessages::become(Flights::iterator flight, State state, Millis since) {
   leave_state(*flight);
-  flight->second.state = state;
-  flight->second.since = since;
-  if (state == State::in_flight) in_flight_.emplace(since, flight->first);
-  if (state == State::removing) unnoted_.erase(flight->first);
-  if (state == State::returned) {
-    returned_.emplace(since, flight->first);
-    if (flight->second.count != flight->second.count_noted) unnoted_.insert(flight->first);
+  auto& [at, known] = *flight;
+  known.state = state;
+  known.since = since;
+  if (state == State::removing) {
+    unnoted_.erase(at);
+    return;
   }
+  if (state == State::in_flight) {
+    in_flight_.emplace(since, at);
+  } else {
+    returned_.emplace(at.lane, since, known.receive, at);
+    if (at.lane != 0) groups().returned(at, since, known.count);
+  }
+  // An outdated hold in the store would hide the message again after a crash.
+  if ((state == State::returned || known.hold_noted != 0) && !known.is_noted()) unnoted_.insert(at);
 }
 
 void StandardMessages::return_expired(Millis now) {
@@ -97,68 +131,37 @@ std::size_t StandardMessages::in_flight(Millis now) {
 
 std::optional<Millis> StandardMessages::next_available(Millis now) {
   return_expired(now);
-  if (!returned_.empty() || lanes_missing_) return 0;
+  if (!returned_.empty()) return 0;
   std::optional<Millis> first;
   const auto consider = [&first](Millis time) { first = std::min(first.value_or(time), time); };
   if (!in_flight_.empty()) consider(in_flight_.begin()->first);
-  for (const auto& [number, list] : lanes_) {
-    if (const auto due = list.next_due()) consider(*due);
-  }
+  if (const auto due = ungrouped_.next_due()) consider(*due);
+  if (const auto due = groups_ ? groups_->next_due() : std::nullopt) consider(*due);
   return first;
 }
 
 Position StandardMessages::head() const {
-  const Position low = lanes_.at(0).low();
+  const Position low = ungrouped_.low();
   const bool taken = !flights_.empty() && flights_.begin()->first.lane == 0;
   return taken ? std::min(low, flights_.begin()->first) : low;
 }
 
 // --- Receiving. ---
 
-// Jumps from lane to lane in the store, as many as may be kept.
-void StandardMessages::find_lanes(const store::Reader& reader) {
-  const std::string end = keys::after(keys::of(keys::message, queue_));
-  while (lanes_missing_ && lanes_.size() < limits_.lanes_max) {
-    const auto cursor = reader.range(keys::of(keys::message, queue_, unread_lane_), end);
-    check(*cursor);
-    if (!cursor->valid()) {
-      lanes_missing_ = false;
-      return;
-    }
-    const Position at = keys::position_of(cursor->key());
-    if (lanes_.try_emplace(at.lane, make_lane({at.lane, 0, 0})).second) turns_.push_back(at.lane);
-    lanes_missing_ = at.lane != std::numeric_limits<std::uint64_t>::max();
-    unread_lane_ = {at.lane + 1, 0, 0};
-  }
+ReadyList::IsTaken StandardMessages::taken_test() const {
+  return [this](const Position& at, std::string_view) { return is_taken(at); };
 }
 
-std::optional<ReadyList::Item> StandardMessages::next_ready(const store::Reader& reader,
-                                                            Millis now) {
-  const auto taken = [this](const Position& at, std::string_view) { return is_taken(at); };
-  bool made_room = true;
-  while (made_room) {
-    if (lanes_missing_) find_lanes(reader);
-    made_room = false;
-    for (std::size_t tried = turns_.size(); tried > 0; --tried) {
-      const std::uint64_t number = turns_.front();
-      turns_.pop_front();
-      ReadyList& list = lanes_.at(number);
-      const bool found = list.front(reader, now, taken) != nullptr;
-      if (!found && number != 0 && list.drained()) {
-        lanes_.erase(number);
-        made_room = lanes_missing_;
-        continue;
-      }
-      turns_.push_back(number);
-      if (found) return list.take();
-    }
-  }
-  return std::nullopt;
+const Position* StandardMessages::first_returned(std::uint64_t lane) const {
+  const auto first = returned_.lower_bound({lane, 0, 0, {}});
+  if (first == returned_.end() || std::get<Position>(*first).lane != lane) return nullptr;
+  return &std::get<Position>(*first);
 }
 
-std::optional<ReadyList::Item> StandardMessages::next_returned(const store::Reader& reader) {
-  while (!returned_.empty()) {
-    const Position at = returned_.begin()->second;
+StandardMessages::Next StandardMessages::next_returned(const store::Reader& reader,
+                                                       std::uint64_t lane) {
+  while (const Position* first = first_returned(lane)) {
+    const Position at = *first;
     const auto record = read(reader, keys::of(keys::message, queue_, at));
     if (record) return ReadyList::Item{at, Buffer::copy_of(*record)};
     removed(at);
@@ -166,16 +169,67 @@ std::optional<ReadyList::Item> StandardMessages::next_returned(const store::Read
   return std::nullopt;
 }
 
+StandardMessages::Next StandardMessages::next_returned_of_any_lane(const store::Reader& reader) {
+  auto next = returned_.lower_bound({redelivered_lane_ + 1, 0, 0, {}});
+  if (next == returned_.end()) next = returned_.begin();
+  redelivered_lane_ = std::get<Position>(*next).lane;
+  return next_returned(reader, redelivered_lane_);
+}
+
+StandardMessages::Next StandardMessages::next_of_lane(const store::Reader& reader,
+                                                      std::uint64_t lane, ReadyList& unread,
+                                                      bool& redelivered, Millis now) {
+  const auto has_new = [&] { return unread.front(reader, now, taken_test()) != nullptr; };
+  if (const Position* first = first_returned(lane)) {
+    // A message whose only receive was undone keeps its place before the new ones.
+    if (!redelivered || flights_.at(*first).count == 0 || !has_new()) {
+      redelivered = true;
+      if (Next item = next_returned(reader, lane)) return item;
+    }
+  }
+  if (!has_new()) return std::nullopt;
+  redelivered = false;
+  return unread.take();
+}
+
+StandardMessages::Next StandardMessages::next_of_groups(const store::Reader& reader, Millis now) {
+  while (true) {
+    while (groups_->awake() > 0) {
+      GroupLanes::Turn turn = groups_->begin_turn();
+      Next item = next_of_lane(reader, turn.lane, turn.unread, turn.redelivered, now);
+      // A redelivery must leave the index now, or it would keep its lane awake.
+      if (item && turn.redelivered) leave_state(*flights_.find(item->at));
+      groups_->end_turn(turn, first_returned(turn.lane) != nullptr, now);
+      if (item) return item;
+    }
+    if (slices_left_ == 0 || !groups_->needs_search(now)) return std::nullopt;
+    --slices_left_;
+    groups_->refresh(reader, now, taken_test(), returned_.size());
+  }
+}
+
+StandardMessages::Next StandardMessages::next_in_turn(const store::Reader& reader, Millis now) {
+  if (groups_ && group_turns_left_ > 0) {
+    --group_turns_left_;
+    if (Next item = next_of_groups(reader, now)) return item;
+  }
+  Next item = next_of_lane(reader, 0, ungrouped_, ungrouped_redelivered_, now);
+  if (!groups_) return item;
+  if (!item) return next_of_groups(reader, now);
+  group_turns_left_ = std::min(groups_->awake(), GroupLanes::short_round_max);
+  return item;
+}
+
 StandardMessages::Flight StandardMessages::known_receives(const store::Reader& reader,
                                                           const Position& at,
                                                           Millis first_received) {
   Flight flight;
   flight.first_received = first_received;
-  if (!noted_) return flight;
-  if (const auto note = read(reader, keys::of(keys::receive, queue_, at))) {
-    ByteReader in(*note);
-    flight.count = flight.count_noted = static_cast<std::uint32_t>(in.varint());
-    flight.first_received = in.zigzag();
+  if (!may_have_note(at)) return flight;
+  if (const auto bytes = read(reader, keys::of(keys::receive, queue_, at))) {
+    const command::ReceiveNote note = decode_receive_note(at, *bytes);
+    flight.count = flight.count_noted = note.count;
+    flight.first_received = note.first_received;
   }
   return flight;
 }
@@ -206,9 +260,9 @@ void StandardMessages::judge(const store::Reader& reader, ReadyList::Item item,
   ++state.count;
   if (state.first_received == 0) state.first_received = rules.now;
   state.received_at = rules.now;
-  state.receive = ++receive;
   become(flight, State::in_flight, rules.visible_at);
-  if (rules.visible_at <= rules.now) become(flight, State::returned, rules.visible_at);
+  state.receive = ++receive;  // only now, because it is part of the key in returned_
+  state.term = 0;
   pick.given.push_back(
       {item.at, {}, std::move(item.value), state.receive, state.count, state.first_received});
 }
@@ -217,8 +271,10 @@ Pick StandardMessages::pick(const store::Reader& reader, const PickRules& rules,
                             std::uint64_t& receive) {
   return_expired(rules.now);
   Pick pick;
-  // With a visibility timeout of nothing messages come back at once, but to the next receive.
-  const std::uint64_t before = receive;
+  constexpr std::size_t slices_max = 32;
+  slices_left_ = slices_max;
+  if (groups_) groups_->refresh(reader, rules.now, taken_test(), returned_.size());
+  pick.only_redeliveries = returned_.size() >= limits_.redeliveries_max;
   constexpr std::size_t refused_max = 100;
   while (pick.given.size() < rules.messages_max &&
          pick.dead.size() + pick.expired.size() < refused_max &&
@@ -227,13 +283,15 @@ Pick StandardMessages::pick(const store::Reader& reader, const PickRules& rules,
       pick.over_limit = true;
       break;
     }
-    const bool again = !rules.for_move && !returned_.empty() &&
-                       flights_.at(returned_.begin()->second).receive > before;
-    auto item = again ? std::nullopt : next_returned(reader);
-    if (!item) item = next_ready(reader, rules.now);
+    Next item = (pick.only_redeliveries || rules.redeliveries_first) && !returned_.empty()
+                    ? next_returned_of_any_lane(reader)
+                    : next_in_turn(reader, rules.now);
     if (!item) break;
     judge(reader, std::move(*item), rules, receive, pick);
   }
+  was_full_ = pick.over_limit;
+  // With a visibility timeout of 0, messages come back at once, but to the next receive.
+  return_expired(rules.now);
   return pick;
 }
 
@@ -278,21 +336,22 @@ HandleState StandardMessages::state_of(const store::Reader& reader, const Receip
   if (flight.state == State::removing) return HandleState::leaving;
   // While nobody holds the message, the handles of all its receives are alike.
   if (flight.state == State::returned) return HandleState::expired;
-  return handle.term == term && flight.receive == handle.receive ? HandleState::current
-                                                                 : HandleState::stale;
+  // A handle can be newer than an inherited hold, which releases up to ae117b8c do not honour.
+  const std::uint64_t held_in = flight.term != 0 ? flight.term : term;
+  const bool current = handle.term == held_in ? handle.receive == flight.receive
+                                              : handle.term > held_in && handle.term <= term;
+  return current ? HandleState::current : HandleState::stale;
 }
 
 void StandardMessages::begin_removal(const Position& at) {
   const auto [flight, added] = flights_.try_emplace(at);
   if (added) flight->second.state = State::removing;
   become(flight, State::removing, 0);
-  const auto found = lanes_.find(at.lane);
-  if (found != lanes_.end()) found->second.removed(at);
+  if (ReadyList* list = read_ahead(at.lane)) list->removed(at);
 }
 
 void StandardMessages::skip_to(const Position& at) {
-  const auto found = lanes_.find(at.lane);
-  if (found != lanes_.end()) found->second.skip_to(at);
+  if (ReadyList* list = read_ahead(at.lane)) list->skip_to(at);
 }
 
 void StandardMessages::abandon_removal(const Position& at, Millis now) {
@@ -321,28 +380,37 @@ void StandardMessages::undo(const Position& at, Millis now) {
 }
 
 std::optional<std::string> StandardMessages::save_flights() const {
-  constexpr std::size_t saved_max = 150'000;
-  if (flights_.size() > saved_max) return std::nullopt;
+  if (!can_save_flights()) return std::nullopt;
   return pack(flights_);
 }
 
 void StandardMessages::restore_flights(const std::string& saved) {
-  flights_ = unpack<Flights>(Buffer::copy_of(saved)).value_or(Flights());
-  for (auto flight = flights_.begin(); flight != flights_.end(); ++flight) {
-    // A removal that was under way is not part of the copy.
-    const bool hidden = flight->second.state == State::in_flight;
-    become(flight, hidden ? State::in_flight : State::returned, flight->second.since);
-  }
+  const Flights flights = unpack<Flights>(Buffer::copy_of(saved)).value_or(Flights());
+  for (const auto& [at, flight] : flights) restore(at, flight);
 }
 
-std::vector<command::ReceiveNote> StandardMessages::take_notes(std::size_t max) {
+void StandardMessages::note_all() {
+  for (const auto& [at, flight] : flights_)
+    if (flight.state != State::removing && !flight.is_noted()) unnoted_.insert(unnoted_.end(), at);
+}
+
+void StandardMessages::abandon_note(const Position& at) {
+  const auto flight = flights_.find(at);
+  if (flight != flights_.end()) flight->second.hold_noted = -1;
+}
+
+std::vector<command::ReceiveNote> StandardMessages::take_notes(std::size_t max, std::uint64_t term,
+                                                               bool with_holds) {
   std::vector<command::ReceiveNote> notes;
   while (!unnoted_.empty() && notes.size() < max) {
     const Position at = *unnoted_.begin();
     unnoted_.erase(unnoted_.begin());
     Flight& flight = flights_.at(at);
     flight.count_noted = flight.count;
-    notes.push_back({at, flight.count, flight.first_received});
+    flight.hold_noted = with_holds ? flight.held_until() : 0;
+    const command::Hold hold{flight.hold_noted, flight.received_at,
+                             flight.term != 0 ? flight.term : term, flight.receive};
+    notes.push_back({at, flight.count, flight.first_received, hold});
   }
   return notes;
 }

@@ -89,6 +89,25 @@ Command State::command(CommandBody body) const {
   return command;
 }
 
+std::size_t State::emit_notes(Queue& queue, bool with_holds) {
+  constexpr std::size_t command_notes_max = 256;
+  if (!queue.standard_messages->has_notes()) return 0;
+  auto notes = queue.standard_messages->take_notes(command_notes_max, term_of(queue), with_holds);
+  const std::size_t count = notes.size();
+  emit(command::NoteReceives{queue.number(), std::move(notes)});
+  return count;
+}
+
+std::size_t State::save_receives(Queue& queue, std::size_t notes_max) {
+  // The receiver of a hidden queue stops with the partition, and must get its messages again.
+  if (queue.fifo() || is_hidden(queue.definition.name)) return 0;
+  queue.standard_messages->note_all();
+  std::size_t count = 0;
+  while (count < notes_max && queue.standard_messages->has_notes())
+    count += emit_notes(queue, true);
+  return count;
+}
+
 void State::schedule(Queue& queue, Millis at) {
   Counters& counters = queue.counters;
   const auto key = [&queue](Millis time) {

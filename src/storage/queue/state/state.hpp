@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string_view>
 #include <variant>
@@ -37,6 +38,18 @@ struct MachineConfig {
 // A request that is answered later, through Host.
 struct Waiting {};
 using Prepared = std::variant<Outcome, Command, Waiting>;
+
+// Acknowledged messages that were discarded although no client asked for it.
+struct Discards {
+  std::uint64_t expired = 0;        // by retention
+  std::uint64_t moves_dropped = 0;  // between two queues that were both deleted
+
+  Discards& operator+=(const Discards& more) {
+    expired += more.expired;
+    moves_dropped += more.moves_dropped;
+    return *this;
+  }
+};
 
 struct State {
   State(MachineConfig with, const store::Reader& from);
@@ -73,6 +86,11 @@ struct State {
   }
   // To be handed out before anything else.
   void emit(CommandBody body) { own.push_back(command(std::move(body))); }
+  // Emits one command with notes of a standard queue, if it has any. Returns their number.
+  std::size_t emit_notes(Queue& queue, bool with_holds = false);
+  // Emits all that the store lacks about a queue's receives, or about `notes_max` notes of it.
+  // Returns their number.
+  std::size_t save_receives(Queue& queue, std::size_t notes_max);
 
   // Something may have become available in this queue.
   void stir(QueueNumber queue) {
@@ -101,6 +119,8 @@ struct State {
   std::uint64_t last_sequence = 0;
   std::vector<Command> own;
   std::set<QueueNumber> stirred;
+  std::set<QueueNumber> delay_changed;     // FIFO queues whose delayed messages need a new count
+  std::map<QueueName, Discards> discards;  // since the host last took them
   Millis next_housekeeping = 0;            // no queue is due before
   RateLimit name_searches{10, second_ms};  // for log hints about missing queues
 };
