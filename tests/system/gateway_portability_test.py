@@ -260,6 +260,11 @@ class NullMembers(TopicCase):
         self.assertEqual(json.loads(shown["FilterPolicy"]), {"b": [None, {"prefix": "p"}]})
         self.invalid("FilterPolicy: exists match pattern must be either true or false.",
                      self.set_subscription, arn, "FilterPolicy", '{"a": [{"exists": null}]}')
+        for entry, reason in (
+                ({"anything-but": {"other": None}}, "Unsupported anything-but pattern: other"),
+                ({"other": None}, "Unrecognized match type other")):
+            self.invalid(f"FilterPolicy: {reason}", self.set_subscription, arn, "FilterPolicy",
+                         json.dumps({"k": [entry]}))
 
 
 if __name__ == "__main__":

@@ -176,8 +176,25 @@ class Topics(TopicCase):
         suffix = " is not supported by Canopy"
         self.invalid("PhoneNumber Reason: SMS" + suffix, self.sns.publish, PhoneNumber="+1555",
                      Message="m")
-        self.invalid("ArchivePolicy" + suffix, self.set_topic, "ArchivePolicy", "{}", FIFO)
-        self.invalid("Attributes Reason: ReplayPolicy" + suffix, self.subscribe, ReplayPolicy="{}")
+        self.invalid("ArchivePolicy" + suffix, self.set_topic, "ArchivePolicy",
+                     '{"MessageRetentionPeriod": 1}', FIFO)
+        self.invalid("Attributes Reason: ReplayPolicy" + suffix, self.subscribe,
+                     ReplayPolicy='{"PointType": "Timestamp"}')
+
+    def test_features_that_canopy_lacks_can_be_turned_off(self):
+        for off in ("{}", "", " { } ", '{"MessageRetentionPeriod": null}'):
+            self.sns.create_topic(Name="off.fifo",
+                                  Attributes={"FifoTopic": "true", "ArchivePolicy": off})
+            self.set_topic("ArchivePolicy", off, FIFO)
+            self.assertNotIn("ArchivePolicy", self.attributes(FIFO))
+            arn = self.subscribe(ReplayPolicy=off)
+            self.set_subscription(arn, "ReplayPolicy", off)
+            self.assertNotIn("ReplayPolicy", self.attributes(arn))
+        for name in ("KmsMasterKeyId", "SQSSuccessFeedbackRoleArn"):
+            self.set_topic(name, "")
+        self.set_topic("TracingConfig", "PassThrough")
+        self.sns.put_data_protection_policy(ResourceArn=TOPIC, DataProtectionPolicy="")
+        self.sns.publish(TopicArn=TOPIC, PhoneNumber="", Message="m")
 
 
 class Subscriptions(TopicCase):

@@ -104,6 +104,19 @@ struct Scene {
   std::vector<Millis> post_times;
 };
 
+TEST(TopicService, WarnsOfFilterKeysThatAreNull) {
+  const auto warning = [](const std::string& policy) {
+    Scene scene("t");
+    scene.ask("Subscribe", {{"Protocol", "sqs"}, {"Endpoint", "q"}},
+              {{"FilterPolicyScope", "MessageBody"}, {"FilterPolicy", policy}});
+    return scene.host.last_warning;
+  };
+  EXPECT_NE(warning(R"({"kind":null})").find("filters nothing: kind."), std::string::npos);
+  EXPECT_NE(warning(R"({"$or":[{"a":{"b":null,"c":[1]}},{"d":[1]}]})").find("nothing: a.b."),
+            std::string::npos);
+  EXPECT_EQ(warning(R"({"kind":[null,{"prefix":"p","suffix":null}]})"), "");
+}
+
 TEST(TopicService, FifoQueuesGetEachMessageOnceAndInOrderDespiteFaults) {
   for (std::uint64_t seed = 0; seed < seeds_or(500); ++seed) {
     Scene scene("t.fifo", seed);

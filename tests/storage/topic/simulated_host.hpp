@@ -12,6 +12,9 @@ namespace canopy::topic {
 
 class SimulatedHost final : public Host {
  public:
+  std::string last_warning;
+  std::map<Count, std::uint64_t> counts;
+
   explicit SimulatedHost(std::uint64_t seed = 1) : random(seed) { crash(); }
 
   // Loses everything that is not stored.
@@ -89,8 +92,8 @@ class SimulatedHost final : public Host {
   std::string storage_problem() override { return {}; }
   std::string full_group_name(const std::string& group) override { return group; }
   std::string base_url() override { return "http://gateway.invalid"; }
-  void warn(const std::string&) override {}
-  void count(Count, std::uint64_t) override {}
+  void warn(const std::string& text) override { last_warning = text; }
+  void count(Count what, std::uint64_t amount) override { counts[what] += amount; }
 
   std::multimap<Millis, Task> tasks_;
   std::map<queue::Token, OnOutcome> waiting_;

@@ -60,4 +60,10 @@ std::string without_null_members(std::string text, KeepsNulls keeps) {
   return json::serialize(document);
 }
 
+bool is_empty_policy(const std::string& text) {
+  boost::system::error_code error;
+  const json::value document = json::parse(without_null_members(text), error);
+  return text.empty() || (document.is_object() && document.get_object().empty());
+}
+
 }  // namespace canopy::queue

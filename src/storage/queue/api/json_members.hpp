@@ -20,4 +20,7 @@ using KeepsNulls = bool (*)(std::string_view path, const boost::json::object& ob
 // such member, repeats a member, or is no JSON object.
 std::string without_null_members(std::string text, KeepsNulls keeps = nullptr);
 
+// Whether a policy asks for nothing: it is empty, or an object without members other than nulls.
+bool is_empty_policy(const std::string& text);
+
 }  // namespace canopy::queue

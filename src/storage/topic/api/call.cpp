@@ -22,7 +22,7 @@ void expand_short_names(Request& request) {
 }
 
 TopicName publish_target(const Parameters& parameters) {
-  if (parameters.find("PhoneNumber")) throw unsupported("PhoneNumber Reason: SMS");
+  if (!parameters.text("PhoneNumber").empty()) throw unsupported("PhoneNumber Reason: SMS");
   if (const auto arn = parameters.find("TopicArn")) return parse_topic_arn(*arn);
   const auto arn = parameters.find("TargetArn");
   if (!arn) throw no_value("TopicArn or TargetArn");

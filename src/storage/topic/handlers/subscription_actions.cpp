@@ -6,6 +6,7 @@
 
 #include "base/crypto.hpp"
 #include "base/uuid.hpp"
+#include "storage/queue/api/json_members.hpp"
 #include "storage/topic/delivery/queue_delivery.hpp"
 #include "storage/topic/handlers/access.hpp"
 #include "storage/topic/handlers/endpoints.hpp"
@@ -31,7 +32,10 @@ void check_dead_letter_queue(const Topic& topic, const Subscription& subscriptio
 
 void change_attributes(const Topic& topic, Subscription& subscription, const TextMap& changes) {
   for (const auto& [name, value] : changes) {
-    if (name == "ReplayPolicy") throw unsupported(name);
+    if (name == "ReplayPolicy") {
+      if (queue::is_empty_policy(value)) continue;
+      throw unsupported(name);
+    }
     if (name != "RawMessageDelivery" && name != "FilterPolicy" && name != "FilterPolicyScope" &&
         name != "RedrivePolicy" && name != "DeliveryPolicy" && name != "SubscriptionRoleArn")
       throw invalid("AttributeName");
@@ -41,6 +45,11 @@ void change_attributes(const Topic& topic, Subscription& subscription, const Tex
   }
   subscription.read_settings();
   check_dead_letter_queue(topic, subscription);
+  if (const auto keys = null_filter_keys(value_or(changes, "FilterPolicy")); !keys.empty())
+    topic.host.warn(
+        fmt::format("in the FilterPolicy of {} on {}, a member that is null filters nothing: {}. "
+                    "Write [null] to match null",
+                    without_password(subscription.endpoint), topic.arn, fmt::join(keys, ", ")));
 }
 
 // `previous` is the subscription's stored version, if any.

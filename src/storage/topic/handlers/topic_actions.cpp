@@ -6,6 +6,7 @@
 
 #include "base/number.hpp"
 #include "storage/queue/api/arn.hpp"
+#include "storage/queue/api/json_members.hpp"
 #include "storage/topic/handlers/access.hpp"
 
 namespace canopy::topic {
@@ -53,7 +54,10 @@ std::string checked_attribute(const std::string& name, const std::string& value,
   };
   if (value.size() > limits.policy_bytes_max)
     throw invalid(fmt::format("{} is longer than {} bytes", name, limits.policy_bytes_max));
-  if (name == "ArchivePolicy") throw unsupported(name);
+  if (name == "ArchivePolicy") {
+    if (queue::is_empty_policy(value)) return {};
+    throw unsupported(name);
+  }
   if (name == "ContentBasedDeduplication") {
     if (fifo) return boolean_attribute(name, value);
     if (boolean_attribute(name, value) == "false") return {};

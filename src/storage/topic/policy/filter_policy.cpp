@@ -48,6 +48,20 @@ void collect_scalars(const json::value& value, std::optional<std::string_view> p
   }
 }
 
+void collect_null_keys(const json::object& object, const std::string& prefix,
+                       std::vector<std::string>& found) {
+  for (const auto& member : object) {
+    const std::string path = prefix + std::string(member.key());
+    const json::value& value = member.value();
+    if (value.is_null()) found.push_back(path);
+    if (value.is_object()) collect_null_keys(value.get_object(), path + '.', found);
+    if (member.key() == "$or" && value.is_array() && lists_alternatives(value.get_array()))
+      for (const json::value& item : value.get_array())
+        collect_null_keys(item.get_object(), prefix, found);
+    if (found.size() >= filter_keys_max) return;
+  }
+}
+
 }  // namespace
 
 void FilterPolicy::Clause::count(std::size_t combinations, std::size_t more_keys) {
@@ -145,10 +159,17 @@ bool FilterPolicy::matches(const Key& key, const json::value& document) const {
 
 std::string normalised_filter(std::string text) {
   if (text.size() > filter_bytes_max) return text;
-  return queue::without_null_members(
-      std::move(text), [](std::string_view path, const json::object& object) {
-        return !path.empty() && object.size() == 1 && is_filter_operator(object.begin()->key());
-      });
+  return queue::without_null_members(std::move(text), [](std::string_view path,
+                                                         const json::object& object) {
+    return !path.empty() &&
+           std::ranges::all_of(object, [](const auto& member) { return member.value().is_null(); });
+  });
+}
+
+std::vector<std::string> null_filter_keys(std::string_view text) {
+  std::vector<std::string> keys;
+  if (const auto document = parse_json_object(text)) collect_null_keys(*document, "", keys);
+  return keys;
 }
 
 std::optional<json::value> parse_filtered_json(std::string_view text) {

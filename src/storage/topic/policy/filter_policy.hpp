@@ -52,9 +52,11 @@ class FilterPolicy {
   bool nested_ = false;
 };
 
-// The policy as it is stored: without members that are null. An operator that stands alone keeps
-// its null, and so gets Amazon's error.
+// The policy as it is stored: without members that are null. An inner object that has no other
+// members keeps them, and so gets Amazon's error for what was written.
 std::string normalised_filter(std::string text);
+// The first few keys that normalised_filter() removes.
+std::vector<std::string> null_filter_keys(std::string_view text);
 
 // A body or an array attribute as filters see it, however deeply it is nested. Returns nothing if
 // the text is not JSON.
