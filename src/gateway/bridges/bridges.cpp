@@ -483,6 +483,9 @@ void Bridges::missed(Bridge& bridge, std::uint64_t count, LossCause cause) {
 void Bridges::lose(Bridge& bridge, std::uint64_t count) {
   bridge.lost += count;
   counted_.lost += count;
+  if (log_.allow())
+    log::warn("the bridge from {} to {} has lost {} messages", bridge.shown_group,
+              bridge.name.queue.name, count);
 }
 
 void Bridges::go_on(const BridgePtr& bridge) {
@@ -529,6 +532,12 @@ void Bridges::sent(const BridgePtr& bridge, const queue::Outcome& outcome) {
   } else {
     const BridgeCounts& counts = std::get<queue::Bridge>(*outcome).counts;
     count(counted_, bridge->counts, counts);
+    if ((counts.refused > bridge->counts.refused || counts.late > bridge->counts.late) &&
+        log_.allow())
+      log::warn(
+          "the bridge from {} to {} has so far skipped {} empty or oversized messages and {} late "
+          "ones",
+          bridge->shown_group, bridge->name.queue.name, counts.refused, counts.late);
     bridge->counts = counts;
     bridge->lost -= bridge->sending_lost;
     if (bridge->joined) bridge->problem.clear();

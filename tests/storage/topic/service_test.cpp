@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "storage/queue/api/arn.hpp"
+#include "storage/topic/message/trail.hpp"
 #include "storage/topic/simulated_host.hpp"
 #include "support/seeds.hpp"
 
@@ -115,6 +116,20 @@ TEST(TopicService, WarnsOfFilterKeysThatAreNull) {
   EXPECT_NE(warning(R"({"$or":[{"a":{"b":null,"c":[1]}},{"d":[1]}]})").find("nothing: a.b."),
             std::string::npos);
   EXPECT_EQ(warning(R"({"kind":[null,{"prefix":"p","suffix":null}]})"), "");
+}
+
+TEST(TopicService, CountsWhatADeletionDiscards) {
+  for (const char* action : {"Unsubscribe", "DeleteTopic"}) {
+    Scene scene("t");
+    const json::object confirmed =
+        scene.ask("ConfirmSubscription", scene.subscribe_endpoint(R"("numRetries":50)"));
+    scene.endpoint_failure_rate = 1;
+    for (const char* text : {"a", "b", "c"}) scene.publish(text);
+    scene.host.run_for(1'000);
+    scene.ask(action, {{"SubscriptionArn", Parameters(confirmed).text("SubscriptionArn")}});
+    EXPECT_EQ(scene.host.counts[Count::discarded], 3U) << action;
+    EXPECT_TRUE(scene.host.last_warning.starts_with("discarded 3 ")) << action;
+  }
 }
 
 TEST(TopicService, FifoQueuesGetEachMessageOnceAndInOrderDespiteFaults) {

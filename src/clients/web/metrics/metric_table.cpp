@@ -301,6 +301,7 @@ constexpr MetricRow metric_rows[] = {
     {"topic.retried", "Deliveries that were retried."},
     {"topic.dead_lettered", "Failed deliveries sent to a dead-letter queue."},
     {"topic.dropped", "Failed deliveries that were discarded."},
+    {"topic.discarded", "Undelivered messages of deleted subscriptions and topics."},
     {"topic.unsupported", "Deliveries skipped for an unsupported protocol."},
     {"topic.suspensions", "Times deliveries to an endpoint were suspended."},
     {"topic.loops", "Messages stopped because they would loop."},

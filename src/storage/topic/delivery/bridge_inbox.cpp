@@ -53,7 +53,7 @@ void BridgeInbox::publish(queue::Message& bridged) {
   Message message;
   if (const auto trail = attributes.extract(std::string(trail_header)))
     message.trail = trail.mapped().value;
-  if (!may_enter(message.trail, topic_.arn)) return topic_.count(Count::loops);
+  if (!may_enter(message.trail, topic_.arn)) return topic_.count_stopped(message.trail, topic_.arn);
   message.trail += trail_mark(topic_.host.full_group_name(attributes["canopy.group"].value));
   if (topic_.fifo) {
     message.content.group_id = attributes["canopy.publisher"].value;

@@ -132,8 +132,18 @@ bool Outboxes::holds_back(const Subscription& subscription) const {
 }
 
 void Outboxes::discard(const Subscription& subscription) {
-  for (const std::uint64_t id : {endpoint_outbox(subscription), dead_letter_outbox(subscription)})
-    if (const auto removed = outboxes_.extract(id)) removed.mapped()->backlog().discard();
+  std::uint64_t waiting = 0;
+  for (const std::uint64_t id : {endpoint_outbox(subscription), dead_letter_outbox(subscription)}) {
+    const auto removed = outboxes_.extract(id);
+    if (removed.empty()) continue;
+    waiting += removed.mapped()->backlog().size();
+    removed.mapped()->backlog().discard();
+  }
+  // Other subscriptions have only requests for confirmation.
+  if (waiting == 0 || subscription.state != Subscription::State::confirmed) return;
+  topic_.count(Count::discarded, waiting);
+  topic_.host.warn(fmt::format("discarded {} undelivered messages, because {} has ended", waiting,
+                               subscription.arn));
 }
 
 std::uint64_t Outboxes::backlog_size() const {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+
 namespace canopy::topic {
 
 namespace {
@@ -68,6 +70,11 @@ void Registry::discard(const TopicName& name, const queue::Error& error) {
 void Registry::remove(ActiveTopic& topic, Task done) {
   entries_.at(topic.arn).ready = false;
   const auto on_deleted = [&topic, done = std::move(done)](queue::Result&) {
+    if (const std::uint64_t waiting = topic.fan_out.jobs() + topic.outboxes.backlog_size()) {
+      topic.count(Count::discarded, waiting);
+      topic.host.warn(fmt::format("discarded {} undelivered messages, because {} was deleted",
+                                  waiting, topic.arn));
+    }
     topic.journal.fail({queue::ErrorCode::queue_does_not_exist, {}});
     done();
   };

@@ -150,7 +150,7 @@ bool Round::accepts(const Subscription& subscription, Notification& notification
     return false;
   }
   if (subscription.is_group() && may_loop(topic_, message.trail, subscription.endpoint)) {
-    topic_.count(Count::loops);
+    topic_.count_stopped(message.trail, topic_.host.full_group_name(subscription.endpoint));
     return false;
   }
   return true;

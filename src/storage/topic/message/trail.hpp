@@ -18,6 +18,10 @@ inline std::string trail_mark(std::string_view place) {
   return to_hex(view_of(sha256(place)).substr(0, 8)) + '.';
 }
 
+inline bool has_passed(std::string_view trail, std::string_view place) {
+  return trail.find(trail_mark(place)) != std::string_view::npos;
+}
+
 inline bool may_enter(std::string_view trail, std::string_view place) {
   constexpr std::size_t places_max = 16;
   const std::string mark = trail_mark(place);

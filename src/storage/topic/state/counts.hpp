@@ -19,11 +19,12 @@ enum class Count : std::uint8_t {
   unsupported,
   suspensions,
   loops,
+  discarded,
 };
 
 // In the order of Count.
 inline constexpr auto count_names = std::to_array<std::string_view>(
     {"published", "duplicates", "throttled", "delivered", "filtered", "retried", "dead_lettered",
-     "dropped", "unsupported", "suspensions", "loops"});
+     "dropped", "unsupported", "suspensions", "loops", "discarded"});
 
 }  // namespace canopy::topic

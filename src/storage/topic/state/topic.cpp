@@ -1,6 +1,7 @@
 #include "storage/topic/state/topic.hpp"
 
 #include "base/number.hpp"
+#include "storage/topic/message/trail.hpp"
 
 namespace canopy::topic {
 
@@ -67,6 +68,14 @@ void Topic::note_failure(const Subscription& subscription, const std::string& re
 void Topic::count(Count what, std::uint64_t amount) {
   counts_.at(static_cast<std::size_t>(what)) += amount;
   host.count(what, amount);
+}
+
+void Topic::count_stopped(std::string_view trail, const std::string& place) {
+  count(Count::loops);
+  if (has_passed(trail, place)) return;
+  count(Count::dropped);
+  host.warn("dropped a message for " + place +
+            ": its chain of topics and groups is too long to rule out a loop");
 }
 
 }  // namespace canopy::topic

@@ -50,6 +50,8 @@ class Topic {
     queue::Millis time = 0;
   };
   void note_failure(const Subscription& subscription, const std::string& reason);
+  // Counts a message that may not enter `place`. It is lost unless it has been there already.
+  void count_stopped(std::string_view trail, const std::string& place);
   const std::optional<Failure>& last_failure() const noexcept { return last_failure_; }
 
   Context& context;
