@@ -31,6 +31,7 @@ void add_queues(Counters& all, const node::QueueService::Counters& queues) {
   all.push_back({"queue.commands", queues.host.commands});
   all.push_back({"queue.commands_repeated", queues.machine.retries});
   all.push_back({"queue.batches", queues.host.batches});
+  all.push_back({"queue.log_ends_discarded", queues.log_ends_discarded});
   all.push_back({"queue.refused", queues.host.refused + queues.refused});
   all.push_back({"queue.expired", queues.host.discards.expired});
   all.push_back({"queue.moves_dropped", queues.host.discards.moves_dropped});

@@ -44,6 +44,7 @@ QueueServiceOptions service_options(const detail::NodeCore& node, const GatewayO
 }
 
 void add_totals(QueueService::Counters& sum, const QueueService::Counters& more) {
+  sum.log_ends_discarded += more.log_ends_discarded;
   sum.host.batches += more.host.batches;
   sum.host.commands += more.host.commands;
   sum.host.refused += more.host.refused;

@@ -42,6 +42,9 @@ std::string to_json(const std::string& directory, const Reports& reports) {
   json::object object{{"directory", directory}, {"well", reports.well()}};
   if (const auto& queues = reports.queues) {
     add(*queues);
+    json::array& warnings = object["warnings"].emplace_array();
+    for (const auto& warning : queues->warnings)
+      warnings.push_back({{"file", warning.file}, {"problem", warning.problem}});
     object["log"] = {
         {"segments", queues->segments}, {"first", queues->first}, {"last", queues->last}};
     object["store"] = {

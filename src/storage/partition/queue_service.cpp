@@ -84,6 +84,10 @@ store::Opened QueueService::open(const QueueServiceOptions& options) {
   store::Options store;
   store.owner = options.owner;
   store.log.begin_thread = [] { net::begin_serving_thread("canopy-log"); };
+  store.log.on_discard = [this](const std::string& text) {
+    ++log_ends_discarded_;
+    log::warn("queues: {}", text);
+  };
   store.store.memory_bytes = options.memory_bytes;
   store.store.on_problem = [this](const std::string& problem) {
     hand_over([&](Incoming& incoming) {
@@ -180,6 +184,7 @@ QueueService::Counters QueueService::counters() const {
   }
   const std::lock_guard lock(mutex_);
   counters.refused = refused_;
+  counters.log_ends_discarded = log_ends_discarded_;
   return counters;
 }
 

@@ -73,6 +73,7 @@ class QueueService final : public gateway::Service {
     QueueCounters host;
     queue::Machine::Statistics machine;
     std::uint64_t refused = 0;  // since the mailbox was full
+    std::uint64_t log_ends_discarded = 0;
   };
   // As of the last turn. Any thread.
   Counters counters() const;
@@ -128,6 +129,7 @@ class QueueService final : public gateway::Service {
   std::string problem_;
   Counters counters_;
   std::atomic<bool> has_room_ = true;
+  std::atomic<std::uint64_t> log_ends_discarded_ = 0;
 
   // Of the loop's thread, once it runs.
   QueueHost host_;

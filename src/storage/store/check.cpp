@@ -31,7 +31,8 @@ constexpr std::uint64_t no_end = std::numeric_limits<std::uint64_t>::max();
 // where the one before has to end.
 class LogCheck {
  public:
-  LogCheck(PosixDisk& disk, Report& report) : disk_(disk), report_(report) {}
+  LogCheck(PosixDisk& disk, std::uint64_t segment_bytes, Report& report)
+      : disk_(disk), segment_bytes_(segment_bytes), report_(report) {}
 
   std::optional<Owner> owner() const { return owner_; }
 
@@ -40,6 +41,11 @@ class LogCheck {
     if (!names) return add(".", "cannot be read: " + names.error().message());
     for (auto name = names->rbegin(); name != names->rend(); ++name)
       if (std::optional<std::uint64_t> number = segment_number(*name)) check_file(*name, *number);
+    try {
+      require_newest_segment(disk_, *names);
+    } catch (const Damage& damage) {
+      report_.findings.push_back({damage.file(), damage.problem()});
+    }
   }
 
  private:
@@ -71,10 +77,17 @@ class LogCheck {
         scan_frames(bytes, header, end.value_or(no_end), [](std::uint64_t, std::string_view) {});
     if (is_last) report_.last = scan.next - 1;
     if (scan.damaged_before || (end && scan.next < *end))
-      add(name, fmt::format("record {}, at byte {}, is damaged or missing", scan.next, scan.end));
+      return add(name,
+                 fmt::format("record {}, at byte {}, is damaged or missing", scan.next, scan.end));
+    if (!is_last) return;
+    const SegmentEnd rest = examine_end(bytes, header, scan, segment_bytes_);
+    if (rest == SegmentEnd::truncated) add(name, describe(rest, scan));
+    if (rest == SegmentEnd::incomplete)
+      report_.warnings.push_back({disk_.path(name), describe(rest, scan)});
   }
 
   PosixDisk& disk_;
+  const std::uint64_t segment_bytes_;
   Report& report_;
   std::optional<Owner> owner_;
   std::optional<std::uint64_t> next_first_;  // of the file after; none: unknown
@@ -145,6 +158,8 @@ class StoreCheck {
 void check_where_they_meet(const std::string& directory, Report& report) {
   if (report.segments == 0 && report.applied > 0)
     report.findings.push_back({log_directory(directory), "has no records, but the store has"});
+  if (report.last == 0 && report.applied == 0 && report.findings.empty())
+    report.warnings.push_back({log_directory(directory), empty_log_warning});
   if (report.segments == 0) return;
   if (report.first > report.applied + 1)
     report.findings.push_back(
@@ -158,7 +173,7 @@ void check_where_they_meet(const std::string& directory, Report& report) {
 
 }  // namespace
 
-Report check(const std::string& directory) {
+Report check(const std::string& directory, std::uint64_t segment_bytes) {
   Report report;
   for (const std::string& part : {log_directory(directory), store_directory(directory)}) {
     std::error_code failed;
@@ -168,7 +183,7 @@ Report check(const std::string& directory) {
   if (!report.findings.empty()) return report;
   try {
     PosixDisk disk(log_directory(directory));
-    LogCheck log(disk, report);
+    LogCheck log(disk, segment_bytes, report);
     log.run();
     StoreCheck(store_directory(directory), report).run(log.owner());
     check_where_they_meet(directory, report);
@@ -182,6 +197,8 @@ std::string to_text(const Report& report) {
   std::string text;
   for (const Finding& finding : report.findings)
     text += fmt::format("{}: {}\n", finding.file, finding.problem);
+  for (const Finding& warning : report.warnings)
+    text += fmt::format("warning: {}: {}\n", warning.file, warning.problem);
   text += fmt::format(
       "{}: log of {} segments with records {} to {}; store of {} files with {} entries, at record "
       "{}\n",

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "storage/store/segments.hpp"
+
 namespace canopy::store {
 
 struct Finding {
@@ -16,6 +18,7 @@ struct Finding {
 
 struct Report {
   std::vector<Finding> findings;  // none: all is well
+  std::vector<Finding> warnings;  // these do not prevent a start
   std::uint64_t segments = 0;
   std::uint64_t first = 0;  // records of the log
   std::uint64_t last = 0;
@@ -24,7 +27,8 @@ struct Report {
   std::uint64_t applied = 0;
 };
 
-Report check(const std::string& directory);
+Report check(const std::string& directory,
+             std::uint64_t segment_bytes = LogOptions().segment_bytes);
 
 // One line a finding, and one that sums up.
 std::string to_text(const Report& report);

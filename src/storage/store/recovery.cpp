@@ -32,8 +32,12 @@ Opened open(const std::string& directory, Options options, LogEvents& events, Po
   if (boost::system::error_code error = files::sync_directory(directory))
     throw Damage(directory, "cannot be synced: " + error.message());
   auto log = std::make_unique<SegmentedLog>(std::move(disk), options.log, events, std::move(post));
+  std::error_code ignored;
+  const bool had_store = std::filesystem::exists(store_directory(directory), ignored);
   auto store = std::make_unique<RocksStore>(store_directory(directory), options.store);
   require_records(log_directory(directory), *store, *log);
+  if (had_store && log->last() == 0)
+    options.log.on_discard(log_directory(directory) + ": " + empty_log_warning);
   return {std::move(store), std::move(log)};
 }
 

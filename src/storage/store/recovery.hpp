@@ -25,6 +25,11 @@ struct Opened {
   std::unique_ptr<Log> log;  // goes first
 };
 
+// Said of a log without records beside a store that has never been flushed.
+inline constexpr const char* empty_log_warning =
+    "has no records, although a store exists. Unless the first start was interrupted, its files "
+    "were removed and all queues are lost";
+
 std::string log_directory(const std::string& directory);
 std::string store_directory(const std::string& directory);
 

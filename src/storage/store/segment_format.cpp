@@ -4,6 +4,7 @@
 #include <array>
 #include <cstring>
 
+#include <fmt/format.h>
 #include <libdeflate.h>
 
 #include "base/assert.hpp"
@@ -54,6 +55,16 @@ bool was_synced(std::string_view segment, std::size_t from, std::uint64_t number
     if (frame && frame->synced >= index) return true;
   }
   return false;
+}
+
+// Tells the remains of the frame for record `next` from the old contents of a recycled file. One
+// field of its header may be damaged, or the header may end in zeros.
+bool begins_frame(std::string_view bytes, std::uint64_t next) {
+  if (bytes.size() < frame_header_size) return false;
+  const auto first = get<std::uint64_t>(bytes, 16);
+  const bool follows = get<std::uint64_t>(bytes, 24) + 1 == next;
+  if (get<std::uint32_t>(bytes, 0) != frame_magic) return first == next && follows;
+  return first == next || first == 0 || follows;
 }
 
 }  // namespace
@@ -119,6 +130,28 @@ Scan scan_frames(std::string_view segment, const SegmentHeader& header, std::uin
     scan.end += frame->size;
   }
   return scan;
+}
+
+SegmentEnd examine_end(std::string_view segment, const SegmentHeader& header, const Scan& scan,
+                       std::uint64_t segment_bytes) {
+  if (segment.find_first_not_of('\0', scan.end) == std::string_view::npos) return SegmentEnd::clean;
+  // A segment is made at its full size, and is only ever shortened to the end of a frame.
+  if (segment.size() < segment_bytes) return SegmentEnd::truncated;
+  const bool may_be_recycled = header.number > 2;
+  const bool is_incomplete = !may_be_recycled ||
+                             begins_frame(segment.substr(scan.end), scan.next) ||
+                             was_synced(segment, scan.end, header.number, 0);  // any later frame
+  return is_incomplete ? SegmentEnd::incomplete : SegmentEnd::clean;
+}
+
+std::string describe(SegmentEnd end, const Scan& scan) {
+  if (end == SegmentEnd::truncated)
+    return fmt::format("ends within record {}, at byte {}: it is truncated", scan.next, scan.end);
+  return fmt::format(
+      "the incomplete record {}, at byte {}, is discarded at start-up with all that follows it. "
+      "That is harmless if a crash interrupted its write, but loses acknowledged changes if the "
+      "file was damaged",
+      scan.next, scan.end);
 }
 
 FrameBuilder::FrameBuilder(std::size_t body_wanted) : body_wanted_(body_wanted) {

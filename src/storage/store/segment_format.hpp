@@ -72,6 +72,18 @@ using UseRecord = std::function<void(std::uint64_t index, std::string_view recor
 Scan scan_frames(std::string_view segment, const SegmentHeader& header, std::uint64_t end,
                  const UseRecord& use);
 
+// What follows the last whole frame of the newest segment.
+enum class SegmentEnd : std::uint8_t {
+  clean,
+  incomplete,  // a write that a crash interrupted, or damage that looks like one
+  truncated,   // the file has been cut off within a frame
+};
+// `segment_bytes` is the size with which segments are made.
+SegmentEnd examine_end(std::string_view segment, const SegmentHeader& header, const Scan& scan,
+                       std::uint64_t segment_bytes);
+// For an end that is not clean.
+std::string describe(SegmentEnd end, const Scan& scan);
+
 // Gathers records to a frame. Small ones are copied together, large ones stay where
 // they are: they must live until the pieces have been used.
 class FrameBuilder {

@@ -18,6 +18,7 @@ using boost::system::result;
 constexpr std::uint64_t open_end = std::numeric_limits<std::uint64_t>::max();
 constexpr int sync_retries_max = 8;
 const std::string spare_name = "spare";
+constexpr std::string_view newest_prefix = ".newest-";
 
 }  // namespace
 
@@ -34,6 +35,19 @@ std::optional<std::uint64_t> segment_number(const std::string& name) {
   return number;
 }
 
+void require_newest_segment(const Disk& disk, const std::vector<std::string>& names) {
+  std::uint64_t newest = 0;
+  for (const std::string& name : names) newest = std::max(newest, segment_number(name).value_or(0));
+  for (const std::string& name : names) {
+    if (!name.starts_with(newest_prefix)) continue;
+    const std::string segment = name.substr(newest_prefix.size()) + ".log";
+    if (segment_number(segment).value_or(0) > newest)
+      throw Damage(disk.path(segment),
+                   "is missing: restore it, or accept the loss of its records by removing " +
+                       disk.path(name));
+  }
+}
+
 Segments::Segments(Disk& disk, const LogOptions& options)
     : disk_(disk), options_(options), frame_(options.frame_bytes) {
   CANOPY_ASSERT(options_.record_bytes_max + 1024 <= options_.segment_bytes);
@@ -44,7 +58,9 @@ Segments::Segments(Disk& disk, const LogOptions& options)
 void Segments::read_directory() {
   result<std::vector<std::string>> names = disk_.list();
   if (!names) throw Damage(disk_.path("."), "cannot be read: " + names.error().message());
+  require_newest_segment(disk_, *names);
   for (const std::string& name : *names) {
+    if (name.starts_with(newest_prefix)) newest_marker_ = name;
     has_spare_ = has_spare_ || name == spare_name;
     std::optional<std::uint64_t> number = segment_number(name);
     if (!number) continue;
@@ -86,17 +102,15 @@ std::string Segments::read_all(std::uint64_t number) {
 void Segments::read_last() {
   const Segment& last = segments_.back();
   std::string bytes = read_all(last.number);
-  Scan scan = scan_frames(bytes, {last.number, last.first, options_.owner}, open_end,
-                          [](std::uint64_t, std::string_view) {});
+  const SegmentHeader header{last.number, last.first, options_.owner};
+  Scan scan = scan_frames(bytes, header, open_end, [](std::uint64_t, std::string_view) {});
   if (scan.damaged_before)
     throw Damage(disk_.path(segment_name(last.number)),
                  fmt::format("record {}, at byte {}, is damaged", scan.next, scan.end));
-  // It was made as long as it may get, and is only ever cut behind a frame.
-  const bool cut_short = bytes.size() < options_.segment_bytes && bytes.size() != scan.end;
-  if (cut_short && bytes.find_first_not_of('\0', scan.end) != std::string::npos)
-    throw Damage(
-        disk_.path(segment_name(last.number)),
-        fmt::format("ends within record {}, at byte {}: it is truncated", scan.next, scan.end));
+  const std::string path = disk_.path(segment_name(last.number));
+  const SegmentEnd end = examine_end(bytes, header, scan, options_.segment_bytes);
+  if (end == SegmentEnd::truncated) throw Damage(path, describe(end, scan));
+  if (end == SegmentEnd::incomplete) options_.on_discard(path + ": " + describe(end, scan));
   last_ = scan.next - 1;
   // A killed process leaves records that are readable but not durable. The store and the next
   // segment's header are about to depend on them.
@@ -156,7 +170,17 @@ error_code Segments::prepare() {
   file_ = std::move(*file);
   synced_end_ = end_ = segment_header_size;
   marked_ = 0;
+  record_newest();
   return {};
+}
+
+// The segment's name is already synced. A marker that lags or is absent only detects less, so
+// errors are ignored.
+void Segments::record_newest() {
+  std::string name = fmt::format("{}{:016x}", newest_prefix, segments_.back().number);
+  const bool recorded = newest_marker_.empty() ? disk_.open(name, true).has_value()
+                                               : !disk_.rename(newest_marker_, name);
+  if (recorded) newest_marker_ = std::move(name);
 }
 
 error_code Segments::name_spare(File& file, const Segment& segment) {

@@ -40,11 +40,18 @@ struct LogOptions {
   std::chrono::microseconds gather_time{1000};
   std::size_t gather_enough = 32;
   std::function<void()> begin_thread;  // the writer's, called on it first
+  // Told at start-up that the end of the log is discarded or absent.
+  std::function<void(const std::string& text)> on_discard = [](const std::string&) {};
 };
 
 // "00000000000003e8.log": segments sort by name. Nothing for another name.
 std::string segment_name(std::uint64_t number);
 std::optional<std::uint64_t> segment_number(const std::string& name);
+
+// The name of an empty file records the number of the newest segment, whose loss nothing else would
+// reveal until the store has been flushed. Releases up to ae117b8c neither write nor update it.
+// Throws Damage if that segment and all later ones are missing from `names`.
+void require_newest_segment(const Disk& disk, const std::vector<std::string>& names);
 
 class Segments {
  public:
@@ -81,6 +88,7 @@ class Segments {
   SegmentHeader read_header(std::uint64_t number);
   std::string read_all(std::uint64_t number);
   boost::system::error_code name_spare(File& file, const Segment& segment);
+  void record_newest();
   void remove_spare();
   void abandon();
   boost::system::error_code write(std::span<const Buffer> records, std::size_t& taken);
@@ -92,6 +100,7 @@ class Segments {
   std::uint64_t last_ = 0;
   std::uint64_t next_number_ = 1;
   bool has_spare_ = false;
+  std::string newest_marker_;  // see require_newest_segment()
 
   std::unique_ptr<File> file_;  // of the last segment
   std::uint64_t synced_end_ = 0;

@@ -27,6 +27,7 @@ class RecoveryTest : public testing::Test {
     options_.log.segment_bytes = 64 << 10;
     options_.log.record_bytes_max = 16 << 10;
     options_.store.memory_bytes = 4 << 20;
+    options_.log.on_discard = [this](const std::string& text) { discarded_ = text; };
   }
 
   // Opens, and applies what the store lacks: a record is a key.
@@ -102,7 +103,7 @@ class RecoveryTest : public testing::Test {
 
   std::string findings() const {
     std::string text;
-    for (const Finding& finding : check(path_).findings)
+    for (const Finding& finding : check(path_, options_.log.segment_bytes).findings)
       text += finding.file + ": " + finding.problem + "\n";
     return text;
   }
@@ -118,6 +119,7 @@ class RecoveryTest : public testing::Test {
   Told told_;
   Opened opened_;
   int replayed_ = 0;
+  std::string discarded_;
 };
 
 TEST_F(RecoveryTest, AppliesWhatTheStoreLacksAfterAKill) {
@@ -169,6 +171,45 @@ TEST_F(RecoveryTest, RefusesALogThatBeginsBehindTheStore) {
   EXPECT_THROW(start(), Damage);
 }
 
+TEST_F(RecoveryTest, TheStartAndTheCheckWarnOfAnIncompleteLastRecord) {
+  start();
+  write(1);
+  write(1);
+  kill();
+  damage(segment(0), 2000);
+  const Report report = check(path_, options_.log.segment_bytes);
+  EXPECT_TRUE(report.findings.empty());
+  start();
+  EXPECT_EQ(replayed_, 1);
+  expect_in(discarded_, segment(0) + ": the incomplete record 2, at byte 1112,");
+  expect_in(to_text(report), "warning: " + discarded_);
+}
+
+TEST_F(RecoveryTest, TheStartAndTheCheckRefuseATruncatedSegment) {
+  start();
+  write(20);
+  kill();
+  fs::resize_file(segment(0), 11'000);
+  expect_in(findings(), "it is truncated");
+  EXPECT_THROW(start(), Damage);
+}
+
+TEST_F(RecoveryTest, TheStartAndTheCheckMissSegmentsBeforeTheFirstFlush) {
+  start();
+  write(100);
+  kill();
+  const std::string newest = segment(1);
+  for (const std::string& file : {newest, segment(0)}) {
+    fs::remove(file);
+    expect_in(findings(), newest + ": is missing");
+    EXPECT_THROW(start(), Damage);
+  }
+  fs::remove(path_ + "/log/.newest-0000000000000002");
+  expect_in(to_text(check(path_)), empty_log_warning);
+  start();
+  expect_in(discarded_, empty_log_warning);
+}
+
 TEST_F(RecoveryTest, ASecondOneIsRefused) {
   start();
   Told told;
@@ -182,7 +223,7 @@ TEST_F(RecoveryTest, CheckFindsNothingWhenAllIsWell) {
   cut();
   write(200);
   kill();
-  Report report = check(path_);
+  Report report = check(path_, options_.log.segment_bytes);
   EXPECT_EQ(findings(), "");
   EXPECT_EQ(report.last, 400u);
   EXPECT_EQ(report.applied, 200u);

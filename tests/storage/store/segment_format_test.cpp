@@ -135,5 +135,34 @@ TEST_F(SegmentFormatTest, SurvivesGarbage) {
   EXPECT_EQ(scan().next, 101u);
 }
 
+TEST(SegmentEnds, ADamagedLastFrameDiffersFromTheOldContentsOfARecycledFile) {
+  const auto frames = [](std::uint64_t number, std::uint64_t first, std::uint64_t count) {
+    std::string bytes = encode(SegmentHeader{number, first, {}});
+    for (std::uint64_t index = first; index < first + count; ++index) {
+      FrameBuilder builder(100);
+      builder.add("twelve bytes");
+      for (const std::string_view piece : builder.finish(number, index, index - 1)) bytes += piece;
+    }
+    return bytes;
+  };
+  const auto end_of = [](const std::string& bytes) {
+    const SegmentHeader header{3, 50, {}};
+    const Scan scan = scan_frames(bytes, header, 1000, [](std::uint64_t, std::string_view) {});
+    return examine_end(bytes, header, scan, bytes.size());
+  };
+  const std::string written = frames(3, 50, 2);
+  const std::string recycled = written + frames(1, 1, 9).substr(written.size());
+  EXPECT_EQ(end_of(recycled), SegmentEnd::clean);
+  const std::size_t last_frame = frames(3, 50, 1).size();
+  for (std::size_t at = last_frame; at < written.size(); ++at) {
+    std::string bytes = recycled;
+    bytes[at] ^= 1;
+    EXPECT_EQ(end_of(bytes), SegmentEnd::incomplete) << at;
+    if (at < last_frame + 4) continue;
+    EXPECT_EQ(end_of(recycled.substr(0, at) + std::string(100, '\0')), SegmentEnd::incomplete)
+        << at;
+  }
+}
+
 }  // namespace
 }  // namespace canopy::store

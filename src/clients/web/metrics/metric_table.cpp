@@ -276,6 +276,7 @@ constexpr MetricRow metric_rows[] = {
     {"queue.commands", "Commands applied to the store."},
     {"queue.commands_repeated", "Repeated commands that were recognized."},
     {"queue.batches", "Batches of commands applied to the store."},
+    {"queue.log_ends_discarded", "Incomplete ends of the embedded log that a start discarded."},
     {"queue.refused", "Actions refused because the store was busy or unavailable."},
     {"queue.expired", "Messages discarded at the end of their retention period."},
     {"queue.moves_dropped", "Moving messages discarded because both queues were deleted."},
