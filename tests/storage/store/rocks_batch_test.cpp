@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
+#include <rocksdb/env.h>
 
 #include "base/random.hpp"
 #include "storage/store/erased_ranges.hpp"
@@ -130,6 +131,47 @@ TEST(RocksBatch, ErasedFamiliesStayErasedThroughCompactions) {
     ASSERT_EQ(stored, model) << round;
   }
   EXPECT_TRUE(db->CompactRange({}, nullptr, nullptr).ok());
+}
+
+// Each write to the key gets a level of its own, and adjacent levels are merged in every order.
+TEST(RocksBatch, AnOverwrittenFirstKeyStaysErasedInAnyOrderOfCompactions) {
+  const std::string key = "m00000001a";
+  for (const std::string_view history : {"pppr", "pdpr", "prpr", "pspr"}) {
+    std::vector<std::size_t> order{1, 2, 3};
+    do {
+      const std::unique_ptr<rocksdb::Env> memory(rocksdb::NewMemEnv(rocksdb::Env::Default()));
+      rocksdb::Options options;
+      options.env = memory.get();
+      options.create_if_missing = options.disable_auto_compactions = true;
+      options.max_file_opening_threads = 1;
+      rocksdb::DB* opened = nullptr;
+      ASSERT_TRUE(rocksdb::DB::Open(options, "/store", &opened).ok());
+      const std::unique_ptr<rocksdb::DB> db(opened);
+      const auto merge = [&](std::size_t from, std::size_t to) {
+        rocksdb::ColumnFamilyMetaData stored;
+        db->GetColumnFamilyMetaData(&stored);
+        for (const auto& file : stored.levels.at(from).files)
+          EXPECT_TRUE(db->CompactFiles({}, {file.name}, static_cast<int>(to)).ok());
+      };
+      std::set<std::size_t> levels;
+      for (const char step : history) {
+        Batch batch;
+        if (step == 'p') batch.put(key, "x");
+        if (step == 'd') batch.erase(key);
+        if (step == 's') batch.erase_put_once(key);
+        if (step == 'r') batch.erase_range("m00000001", "m00000002");
+        RocksBatch translated = translate_batch(batch, *db);
+        ASSERT_TRUE(step != 'r' || translated.writes.HasSingleDelete());
+        ASSERT_TRUE(db->Write({}, &translated.writes).ok() && db->Flush({}).ok());
+        merge(0, *levels.insert(history.size() - levels.size()).first);
+      }
+      for (const std::size_t level : order) {
+        merge(level, *levels.erase(levels.find(level)));
+        std::string value;
+        EXPECT_TRUE(db->Get({}, key, &value).IsNotFound()) << history;
+      }
+    } while (std::next_permutation(order.begin(), order.end()));
+  }
 }
 
 TEST(ErasedRanges, CoverEveryKeyBeyondTheirBound) {
