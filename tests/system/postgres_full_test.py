@@ -80,6 +80,27 @@ class FullDatabase(PostgresCase):
         a.call("DeleteQueue", "doomed")
         self.assert_sends_resume(a, "other")
 
+    def start_on_a_tiny_full_disk(self):
+        """The log holds more than the store has room to flush."""
+        a = self.start("a", "--queue", "q")
+        self.wait(lambda: self.sql("select pg_relation_size('canopy.file_reserve') > 0") == "t")
+        (self.disk / "filler").write_bytes(bytes(shutil.disk_usage(self.disk).free - (15 << 20)))
+        self.wait(lambda: a.error_of("SendMessage", "q", MessageBody=random_body(150_000)))
+        return a
+
+    def test_sends_resume_when_a_backlog_that_cannot_be_flushed_is_purged(self):
+        a = self.start_on_a_tiny_full_disk()
+        a.call("PurgeQueue", "q")
+        self.assert_sends_resume(a, "q")
+        self.assertEqual(a.stop(), 0)
+
+    @unittest.skipUnless(FULL, "waits for the handover to time out")
+    def test_a_gateway_stops_while_its_full_database_hangs(self):
+        a = self.start_on_a_tiny_full_disk()
+        self.cluster.primary.pause()
+        self.addCleanup(self.cluster.primary.resume)
+        self.assertEqual(a.stop(), 0)
+
     def test_a_durable_group_reports_it_and_can_be_purged(self):
         a = self.start("a", "--queue", "q")
         a.cli("create", "g", "--mode", "durable")

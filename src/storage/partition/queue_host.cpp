@@ -387,6 +387,8 @@ std::string QueueHost::problem() const {
   if (!problem_.empty()) return problem_;
   if (log_fault_) return "the log cannot be written: " + log_fault_.message();
   if (!store_problem_.empty()) return store_problem_;
+  if (disk_.store && disk_.store->needs_reopening())
+    return "the store must be reopened after an error";
   return room_problem_;
 }
 

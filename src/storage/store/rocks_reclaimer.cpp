@@ -20,8 +20,12 @@ void add_all_keys(ErasedRanges& ranges) { ranges.add("", "\xff"); }
 
 }  // namespace
 
-RocksReclaimer::RocksReclaimer(rocksdb::DB& db, Stopwatch stopwatch)
-    : db_(db), stopwatch_(std::move(stopwatch)), thread_([this] { run(); }) {}
+RocksReclaimer::RocksReclaimer(rocksdb::DB& db, Stopwatch stopwatch,
+                               std::function<bool()> defers_flush)
+    : db_(db),
+      stopwatch_(std::move(stopwatch)),
+      defers_flush_(std::move(defers_flush)),
+      thread_([this] { run(); }) {}
 
 RocksReclaimer::~RocksReclaimer() {
   {
@@ -87,11 +91,16 @@ void RocksReclaimer::run() {
   }
 }
 
+bool RocksReclaimer::flush() {
+  if (defers_flush_ && defers_flush_()) return false;
+  rocksdb::FlushOptions options;
+  options.allow_write_stall = true;
+  return db_.Flush(options).ok();
+}
+
 RocksReclaimer::PassResult RocksReclaimer::reclaim(const ErasedRanges& erased, bool space_low) {
-  rocksdb::FlushOptions flush;
-  flush.allow_write_stall = true;
   // A flush lets the log be cut, and releases the space reserved for the write buffers.
-  if (space_low && !db_.Flush(flush).ok()) return {.failed = true};
+  if (space_low && !flush()) return {.failed = true};
   bool flushed = space_low;
 
   rocksdb::CompactRangeOptions compact;
@@ -111,7 +120,7 @@ RocksReclaimer::PassResult RocksReclaimer::reclaim(const ErasedRanges& erased, b
       pass.fruitless += stopwatch_() - start;
       continue;
     }
-    if (!std::exchange(flushed, true) && !db_.Flush(flush).ok()) return {.failed = true};
+    if (!std::exchange(flushed, true) && !flush()) return {.failed = true};
     const rocksdb::Slice first(file.smallestkey);
     const rocksdb::Slice last(file.largestkey);
     pass.failed = !db_.CompactRange(compact, &first, &last).ok();

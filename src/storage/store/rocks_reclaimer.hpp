@@ -25,8 +25,9 @@ class RocksReclaimer {
   using Stopwatch = std::function<Clock::time_point()>;
 
   // The database must outlive the reclaimer, whose destructor cancels a running compaction.
-  // `stopwatch` times the searches.
-  explicit RocksReclaimer(rocksdb::DB& db, Stopwatch stopwatch = Clock::now);
+  // `stopwatch` times the searches. For `defers_flush`, see RocksResumer.
+  explicit RocksReclaimer(rocksdb::DB& db, Stopwatch stopwatch = Clock::now,
+                          std::function<bool()> defers_flush = {});
   ~RocksReclaimer();
   RocksReclaimer(const RocksReclaimer&) = delete;
   RocksReclaimer& operator=(const RocksReclaimer&) = delete;
@@ -44,10 +45,12 @@ class RocksReclaimer {
   void run();
   Clock::time_point next_pass() const;
   PassResult reclaim(const ErasedRanges& erased, bool space_low);
+  bool flush();
   bool is_worth_compacting(const rocksdb::SstFileMetaData& file, bool space_low);
 
   rocksdb::DB& db_;
   const Stopwatch stopwatch_;
+  const std::function<bool()> defers_flush_;
   std::mutex mutex_;
   std::condition_variable wake_;
   std::atomic<bool> stopping_ = false;

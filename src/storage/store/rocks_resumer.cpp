@@ -1,8 +1,39 @@
 #include "storage/store/rocks_resumer.hpp"
 
+#include <future>
+#include <optional>
 #include <utility>
 
+#include <rocksdb/convenience.h>
+
 namespace canopy::store {
+
+namespace {
+
+bool has_neglected_flush(rocksdb::DB& db) {
+  using Properties = rocksdb::DB::Properties;
+  const auto any = [&db](const std::string& property) {
+    std::uint64_t count = 0;
+    return db.GetIntProperty(property, &count) && count > 0;
+  };
+  return any(Properties::kNumImmutableMemTable) && !any(Properties::kNumRunningFlushes) &&
+         !any(Properties::kNumRunningCompactions);
+}
+
+// Returns nothing if the retry has stalled. The database then does no more background work.
+std::optional<rocksdb::Status> resume_unless_stalled(rocksdb::DB& db) {
+  constexpr std::chrono::milliseconds look_interval{200};
+  constexpr int idle_looks_max = 10;
+  auto resumed = std::async(std::launch::async, [&db] { return db.Resume(); });
+  for (int idle_looks = 0; idle_looks < idle_looks_max;) {
+    if (resumed.wait_for(look_interval) == std::future_status::ready) return resumed.get();
+    idle_looks = has_neglected_flush(db) ? idle_looks + 1 : 0;
+  }
+  rocksdb::CancelAllBackgroundWork(&db);
+  return std::nullopt;
+}
+
+}  // namespace
 
 RocksResumer::RocksResumer(std::function<void(const std::string&)> on_problem)
     : on_problem_(std::move(on_problem)) {}
@@ -36,6 +67,12 @@ bool RocksResumer::is_failing() const {
   return failing_;
 }
 
+bool RocksResumer::defers_flush() {
+  const Lock lock(mutex_);
+  flush_deferred_ = flush_deferred_ || failing_;
+  return failing_;
+}
+
 void RocksResumer::run(rocksdb::DB& db) {
   Lock lock(mutex_);
   while (!stopping_ && !given_up_) {
@@ -58,13 +95,27 @@ void RocksResumer::run(rocksdb::DB& db) {
 void RocksResumer::resume(rocksdb::DB& db, Lock& lock) {
   if (wake_.wait_for(lock, resume_pause_, [this] { return stopping_; })) return;
   const std::uint64_t errors = errors_;
+  // A retry alone writes only the old buffers, even if the newest one has erased their entries.
+  request_deferred_flush(db, lock);
   lock.unlock();
-  const rocksdb::Status status = db.Resume();
+  const std::optional<rocksdb::Status> status = resume_unless_stalled(db);
   lock.lock();
-  given_up_ = status.severity() >= rocksdb::Status::kFatalError || status.IsBusy();
-  failing_ = !status.ok() || errors != errors_;
+  given_up_ = !status || status->severity() >= rocksdb::Status::kFatalError || status->IsBusy();
+  failing_ = !status || !status->ok() || errors != errors_;
   resume_pause_ = failing_ ? std::min(2 * resume_pause_, resume_pause_max) : resume_pause_min;
-  if (!failing_) on_problem_({});
+  if (failing_) return;
+  on_problem_({});
+  request_deferred_flush(db, lock);
+}
+
+void RocksResumer::request_deferred_flush(rocksdb::DB& db, Lock& lock) {
+  if (!std::exchange(flush_deferred_, false)) return;
+  lock.unlock();
+  rocksdb::FlushOptions options;
+  options.wait = false;
+  options.allow_write_stall = true;
+  db.Flush(options);
+  lock.lock();
 }
 
 void RocksResumer::pause_compactions(rocksdb::DB& db, Lock& lock, bool paused) {

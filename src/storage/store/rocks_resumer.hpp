@@ -2,7 +2,12 @@
 //
 // RocksDB 7.8 can retry by itself, but closing it between two of its retries never returns.
 // Errors that it classifies as fatal cannot be cleared at all; the resumer reports those, so
-// that the owner can reopen the database. Thread-safe.
+// that the owner can reopen the database.
+//
+// If a flush is requested during a retry that then fails, RocksDB 7.8 keeps the request queued but
+// never runs it, and ignores all further ones. The resumer therefore makes such requests itself,
+// between retries. RocksDB also requests flushes, so a retry that stalls counts as fatal.
+// Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -30,10 +35,13 @@ class RocksResumer {
 
   // The database must stay open until stop() has returned.
   void start(rocksdb::DB& db);
+  // A running retry ends early only if the caller has cancelled the background work.
   void stop();
 
   void report_error(const std::string& problem, bool in_compaction);
   bool is_failing() const;
+  // Returns true if the caller must not flush now. The next retry then includes that flush.
+  bool defers_flush();
   bool has_given_up() const { return given_up_; }
 
  private:
@@ -45,12 +53,14 @@ class RocksResumer {
 
   void run(rocksdb::DB& db);
   void resume(rocksdb::DB& db, Lock& lock);
+  void request_deferred_flush(rocksdb::DB& db, Lock& lock);
   void pause_compactions(rocksdb::DB& db, Lock& lock, bool paused);
 
   const std::function<void(const std::string&)> on_problem_;
   mutable std::mutex mutex_;
   std::condition_variable wake_;
   bool failing_ = false;
+  bool flush_deferred_ = false;
   bool stopping_ = false;
   std::atomic<bool> given_up_ = false;
   std::uint64_t errors_ = 0;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <rocksdb/cache.h>
+#include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/filter_policy.h>
@@ -38,6 +39,8 @@ namespace fs = std::filesystem;
 
 // Reads slow down with each range tombstone in the write buffer, until it is flushed.
 constexpr std::size_t buffered_range_tombstones_max = 128;
+// Without the last flush, the next start only replays more of the log.
+constexpr std::chrono::seconds last_flush_time_max{20};
 
 rocksdb::Slice slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 std::string_view view(const rocksdb::Slice& bytes) { return {bytes.data(), bytes.size()}; }
@@ -242,7 +245,8 @@ RocksStore::RocksStore(const std::string& directory, const RocksOptions& wanted)
   rocksdb::Status status = get_index(*db_, {}, applied_);
   if (!status.ok()) throw Damage(directory, status.ToString());
   listener_->reached(applied_);
-  reclaimer_ = std::make_unique<RocksReclaimer>(*db_);
+  reclaimer_ = std::make_unique<RocksReclaimer>(*db_, RocksReclaimer::Clock::now,
+                                                [this] { return resumer_->defers_flush(); });
   resumer_->start(*db_);
 }
 
@@ -253,12 +257,20 @@ void RocksStore::open(const std::string& directory, const rocksdb::Options& opti
   db_.reset(opened);
 }
 
+// RocksDB's own waits for a flush have no deadline, and only the cancellation ends them.
 RocksStore::~RocksStore() {
+  RocksStore::flush();
+  const auto deadline = std::chrono::steady_clock::now() + last_flush_time_max;
+  const auto is_flushing = [this] {
+    std::uint64_t buffers = 0;
+    return db_->GetIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &buffers) &&
+           buffers > 0;
+  };
+  while (!resumer_->is_failing() && is_flushing() && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  rocksdb::CancelAllBackgroundWork(db_.get());
   reclaimer_.reset();
   resumer_->stop();
-  rocksdb::FlushOptions options;
-  options.allow_write_stall = true;  // does not wait for compactions, which may be failing
-  if (!resumer_->is_failing()) db_->Flush(options);
 }
 
 result<std::optional<std::string>> RocksStore::get(std::string_view key) const {
@@ -304,6 +316,7 @@ std::uint64_t RocksStore::persisted() const { return listener_->persisted(); }
 
 void RocksStore::flush() {
   range_tombstones_ = 0;
+  if (resumer_->defers_flush()) return;
   rocksdb::FlushOptions options;
   options.wait = false;
   options.allow_write_stall = true;  // or it would wait
