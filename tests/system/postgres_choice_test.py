@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness.cluster.postgres import ROLE, program, run
 from harness.paths import BIN
 from lib.cluster_case import Gateway, PostgresCase
-from lib.postgres_proxies import pgbouncer, tls_proxy
+from lib.postgres_proxies import pgbouncer, statement_tracker, tls_proxy
 
 WAITING_COMMITS = "select count(*) from pg_stat_activity where wait_event = 'SyncRep'"
 
@@ -296,10 +296,24 @@ class OneServer(ServersCase):
             a = self.start("a", "--queue", "q",
                            arguments=["--storage", self.url_at(port), self.LAX])
             a.send("q", "x")
+            self.assertNotIn("pooler", a.errors())
             a.kill()
         with pgbouncer(self.cluster.primary.port, "transaction") as port:
             self.assertIn("pooler in transaction mode",
                           self.refusal("--storage", self.url_at(port), self.LAX))
+
+    def test_a_transaction_pooler_that_tracks_statements_is_named_and_blocks_nothing(self):
+        with (pgbouncer(self.cluster.primary.port, "transaction") as pooler,
+              statement_tracker(pooler) as port):
+            a = self.start("a", "--queue", "q",
+                           arguments=["--storage", self.url_at(port), self.LAX])
+            self.assertTrue(a.says("pooler in transaction mode"))
+            self.wait(lambda: "pooler in transaction mode" in str(self.storage_findings(a)))
+            a.send("q", "x")
+            self.wait(lambda: self.sql("select pg_relation_size('canopy.file_reserve')") != "0")
+            self.wait(lambda: not self.sql("select pid from pg_locks where locktype = 'advisory'"))
+            self.assertEqual(a.take_all("q"), ["x"])
+            self.assertEqual(a.stop(), 0)
 
     def test_a_role_that_does_not_own_an_older_schema_works_without_the_new_tables(self):
         self.start("a", "--queue", "q").stop()

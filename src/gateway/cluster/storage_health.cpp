@@ -77,7 +77,7 @@ std::vector<node::PoolFacts> StorageHealth::pools() const {
       if (view != nullptr) {
         all.back().problem = view->problem;
         all.back().warning = view->warning;
-        all.back().warning_remedy = postgres::standby_names_remedy;
+        all.back().warning_remedy = view->warning_remedy;
       }
     }
     node::PoolFacts& pool = all.back();

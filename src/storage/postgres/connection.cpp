@@ -9,6 +9,7 @@
 #include <poll.h>
 
 #include "io/clock.hpp"
+#include "io/entropy.hpp"
 #include "io/log.hpp"
 
 namespace canopy::postgres {
@@ -84,7 +85,9 @@ std::uint64_t Rows::number(int row, int column) const {
 }
 
 Connection::Connection(const Settings& settings, const std::atomic<bool>& closed)
-    : closed_(closed), connection_(log_in(settings, closed)) {
+    : closed_(closed),
+      session_(std::to_string(node::system_entropy())),
+      connection_(log_in(settings, closed)) {
   PQsetNoticeReceiver(connection_.get(), note_warning, &cancelled_wait_);
 }
 

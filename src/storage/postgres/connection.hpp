@@ -77,6 +77,10 @@ class Connection {
   // Runs several statements without parameters. Returns the last one's rows, as text.
   Rows run_script(const char* sql);
 
+  // Random. Database stores it in the setting canopy.session, which then has another value only if
+  // the connection does not have a session to itself.
+  const std::string& session() const { return session_; }
+
   void set_time_max(std::chrono::seconds time_max) { time_max_ = time_max; }
   void on_disk_full(OnDiskFull handler) { on_disk_full_ = std::move(handler); }
 
@@ -89,6 +93,7 @@ class Connection {
   void check(int succeeded) const;
 
   const std::atomic<bool>& closed_;
+  const std::string session_;
   std::chrono::seconds time_max_ = statement_time_max;
   std::string cancelled_wait_;
   Handle connection_;

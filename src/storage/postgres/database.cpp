@@ -43,8 +43,9 @@ std::unique_ptr<Connection> Database::open(Settings server) {
   if (closed_) throw NotConnected("the gateway is shutting down");
   server["application_name"] = client_;
   auto connection = std::make_unique<Connection>(server, closed_);
-  if (connection->run_script(session_setup).view(0, 0) == "on") return nullptr;
-  connection->on_disk_full(std::bind_front(retry_with_reserves, std::ref(room_)));
+  const std::string setup = "SET canopy.session = '" + connection->session() + "';" + session_setup;
+  if (connection->run_script(setup.c_str()).view(0, 0) == "on") return nullptr;
+  connection->on_disk_full(std::bind_front(retry_with_reserves, std::ref(*this)));
   return connection;
 }
 

@@ -108,6 +108,7 @@ void Pool::examine(Connection& connection) {
 
 void Pool::connect() {
   connection_ = database_.find_primary(std::bind_front(&Pool::examine, this));
+  database_.servers()->set_shares_sessions(false);
   wait_for_admission();
   if (const std::string why = add_safeguards(*connection_); !why.empty())
     log::warn("pool {}: cannot add the tables that guard against a full disk and lost data: {}",
@@ -158,11 +159,12 @@ std::vector<placement::GatewayAddress> Pool::exchange_presence() {
       ON CONFLICT (id) DO UPDATE SET eligible = excluded.eligible, expires = excluded.expires
       RETURNING *)
     SELECT address, eligible, has_store, (extract(epoch FROM now()) * 1000)::bigint,
-           (extract(epoch FROM expires) * 1000)::bigint
+           (extract(epoch FROM expires) * 1000)::bigint, current_setting('canopy.session', true)
     FROM (TABLE own UNION ALL SELECT * FROM canopy.gateway WHERE id <> $1 AND expires > now()) live
     ORDER BY expires)",
       {options_.self.id, Bytes{address}, !options_.forward_only && !leaving_ && clock_is_right_,
        options_.has_store, options_.lease / milliseconds(1)});
+  if (rows.view(0, 5) != connection_->session()) database_.servers()->set_shares_sessions(true);
   const WallTime server{milliseconds(rows.number(0, 3))};
   clock_is_right_ = server > before - clock_error_max && server < net::wall_now() + clock_error_max;
 
@@ -212,10 +214,21 @@ void Pool::poll() {
   report();
 }
 
+void Pool::update_warning() {
+  std::string warning = writer_.warning();
+  view_.warning_remedy = standby_names_remedy;
+  if (database_.servers()->shares_sessions()) {
+    warning =
+        "the database is behind a connection pooler in transaction mode, so Canopy's session "
+        "settings, such as synchronous_commit, may not apply, and deletes may fail on a full disk";
+    view_.warning_remedy = "Connect directly, or set pool_mode = session and restart the pooler.";
+  }
+  if (std::exchange(view_.warning, warning) != warning && !warning.empty())
+    log::warn("pool {}: {}. {}", options_.name, warning, view_.warning_remedy);
+}
+
 void Pool::report() {
-  if (std::exchange(view_.warning, writer_.warning()) != writer_.warning() &&
-      !view_.warning.empty())
-    log::warn("pool {}: {}. {}", options_.name, view_.warning, standby_names_remedy);
+  update_warning();
   database_.close_spare_connections();
   std::string problem = database_.refusal();
   view_.lacks_connections = !problem.empty();

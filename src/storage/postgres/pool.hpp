@@ -21,6 +21,7 @@ struct PoolView {
   bool lacks_connections = false;  // the problem also stops partitions that are open
   bool has_wrong_clock = false;    // the problem is this gateway's, and other owners work
   std::string warning;             // a risk in the server's settings
+  std::string warning_remedy;
 };
 
 class Pool {
@@ -56,6 +57,7 @@ class Pool {
   std::vector<placement::GatewayAddress> exchange_presence();
   void read_partitions();
   void report();
+  void update_warning();
   void fail(const Error& error);
   void wake();
   void wait_until(MonoTime time);

@@ -15,6 +15,20 @@ std::uint64_t size_of(Connection& connection, Reserve reserve) {
       .number(0, 0);
 }
 
+// Each row takes a page but little WAL. The rows are rolled back, so dumps do not contain them.
+std::string fill_script(Reserve reserve, std::uint64_t bytes) {
+  return fmt::format(R"(
+    SET LOCAL synchronous_commit = off;
+    DO $$ BEGIN
+      LOCK {0} IN SHARE ROW EXCLUSIVE MODE;
+      WHILE pg_relation_size('{0}') < {1} LOOP
+        INSERT INTO {0} SELECT '' FROM generate_series(1, 16);
+      END LOOP;
+      RAISE disk_full;
+    EXCEPTION WHEN disk_full THEN END $$)",
+                     table_of(reserve), bytes);
+}
+
 bool fits(const Connection::Attempt& attempt) {
   try {
     attempt();
@@ -42,20 +56,15 @@ bool has_reserves(Connection& connection) {
   return rows.size() == 2;
 }
 
-// Each row takes a page but little WAL. The rows are rolled back, so dumps do not contain them.
 std::uint64_t fill_reserve(Connection& connection, Reserve reserve, std::uint64_t bytes) {
-  const std::string script = fmt::format(R"(
-    SET LOCAL synchronous_commit = off;
-    DO $$ BEGIN
-      LOCK {0} IN SHARE ROW EXCLUSIVE MODE;
-      WHILE pg_relation_size('{0}') < {1} LOOP
-        INSERT INTO {0} SELECT '' FROM generate_series(1, 16);
-      END LOOP;
-      RAISE disk_full;
-    EXCEPTION WHEN disk_full THEN END $$)",
-                                         table_of(reserve), bytes);
-  connection.run_script(script.c_str());
+  connection.run_script(fill_script(reserve, bytes).c_str());
   return size_of(connection, reserve);
+}
+
+void top_up_log_reserve(Connection& connection, std::uint64_t bytes) {
+  const std::string script = "SELECT pg_advisory_xact_lock(hashtext('canopy reserves'));" +
+                             fill_script(Reserve::log, bytes);
+  connection.run_script(script.c_str());
 }
 
 void release_reserve(Connection& connection, Reserve reserve) {
@@ -70,7 +79,9 @@ void release_reserve(Connection& connection, Reserve reserve) {
 }
 
 // FileTable takes the same lock in shared mode. A discarded connection loses it.
-void with_reserves_locked(Connection& connection, const std::function<void()>& statements) {
+void with_reserves_locked(const Database& database, Connection& connection,
+                          const std::function<void()>& statements) {
+  if (database.servers()->shares_sessions()) return statements();
   constexpr std::string_view unlock = "SELECT pg_advisory_unlock(hashtext('canopy reserves'))";
   connection.run("SELECT pg_advisory_lock(hashtext('canopy reserves'))");
   try {
@@ -82,13 +93,14 @@ void with_reserves_locked(Connection& connection, const std::function<void()>& s
   connection.run(unlock);
 }
 
-void retry_with_reserves(Room& room, Connection& connection, std::size_t bytes,
+void retry_with_reserves(Database& database, Connection& connection, std::size_t bytes,
                          const Connection::Attempt& attempt) {
+  Room& room = database.room();
   if (!has_reserves(connection)) {
     room.note_shortage();
     return attempt();
   }
-  with_reserves_locked(connection, [&] {
+  with_reserves_locked(database, connection, [&] {
     // The space may only have been taken by a gateway that was measuring it.
     if (fits(attempt)) return;
     room.note_shortage();

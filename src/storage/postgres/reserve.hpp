@@ -5,8 +5,7 @@
 // flushes that do not fit. Functions throw Error.
 #pragma once
 
-#include "storage/postgres/connection.hpp"
-#include "storage/postgres/room.hpp"
+#include "storage/postgres/database.hpp"
 
 namespace canopy::postgres {
 
@@ -19,13 +18,18 @@ inline constexpr std::size_t small_statement_bytes = std::size_t{128} << 10;
 bool has_reserves(Connection& connection);
 // Grows the reserve to `bytes`, or as far as the disk allows. Returns its size.
 std::uint64_t fill_reserve(Connection& connection, Reserve reserve, std::uint64_t bytes);
+// Grows the log reserve, but not while it is lent.
+void top_up_log_reserve(Connection& connection, std::uint64_t bytes);
 void release_reserve(Connection& connection, Reserve reserve);
 
-// Runs `statements` while no gateway writes a file or uses a reserve.
-void with_reserves_locked(Connection& connection, const std::function<void()>& statements);
+// Runs `statements` while no gateway writes a file or uses a reserve. The lock spans several
+// transactions, so it is left out behind a pooler that shares sessions, where it would never be
+// released. Other writes may then take the space of a reserve.
+void with_reserves_locked(const Database& database, Connection& connection,
+                          const std::function<void()>& statements);
 
 // A Connection::OnDiskFull.
-void retry_with_reserves(Room& room, Connection& connection, std::size_t bytes,
+void retry_with_reserves(Database& database, Connection& connection, std::size_t bytes,
                          const Connection::Attempt& attempt);
 
 }  // namespace canopy::postgres

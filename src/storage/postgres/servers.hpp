@@ -42,10 +42,15 @@ class Servers {
   // Whether the server is writable and still has that timeline.
   static bool is_back(const Choice& server, const Open& open);
 
+  // Whether a pooler has been seen to share the server's sessions among connections.
+  bool shares_sessions() const { return shares_sessions_; }
+  void set_shares_sessions(bool shares) { shares_sessions_ = shares; }
+
  private:
   bool waits_for_newer(const Settings& server, std::uint64_t timeline);
 
   std::vector<Settings> listed_;
+  std::atomic<bool> shares_sessions_ = false;
   mutable std::mutex mutex_;
   Choice chosen_;
   Choice newest_;

@@ -72,8 +72,7 @@ std::int64_t SpaceKeeper::find_allowance(Connection& connection) {
   }
   const Sizes sizes = read_sizes(connection);
   if (sizes.log_reserve < sizes.log_reserve_wanted)
-    with_reserves_locked(connection,
-                         [&] { fill_reserve(connection, Reserve::log, sizes.log_reserve_wanted); });
+    top_up_log_reserve(connection, sizes.log_reserve_wanted);
   if (!is_short_ && keep_file_reserve(connection, sizes)) return Room::unlimited;
   if (!std::exchange(is_short_, true))
     log::warn("pool {}: the database's disk is almost full", pool_);
@@ -118,7 +117,7 @@ bool SpaceKeeper::keep_file_reserve(Connection& connection, const Sizes& sizes) 
 // PostgreSQL does not tell the free space of its disk, so this measures it by filling the reserve.
 bool SpaceKeeper::regain_file_reserve(Connection& connection) {
   bool regained = false;
-  with_reserves_locked(connection, [&] {
+  with_reserves_locked(database_, connection, [&] {
     const Sizes sizes = read_sizes(connection);
     const std::uint64_t ample = 2 * sizes.file_reserve_wanted + unflushed_bytes_per_partition;
     const std::uint64_t available = fill_reserve(connection, Reserve::files, ample);

@@ -47,11 +47,55 @@ def tls_proxy(folder, port):
         "-nodes", "-subj", "/CN=proxy", "-keyout", pem, "-out", pem)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(pem)
+    yield from serve(relay, context, port)
 
+
+def relay_with_unnamed_statements(client, port):
+    def message(kind, body):
+        return kind + (len(body) + 4).to_bytes(4, "big") + body
+
+    def read_body():
+        return requests.read(max(int.from_bytes(requests.read(4), "big") - 4, 0))
+
+    def copy_responses():
+        with contextlib.suppress(OSError):
+            while data := server.recv(1 << 20):
+                client.sendall(data)
+            client.shutdown(socket.SHUT_RDWR)
+
+    statements = {}
+    with (contextlib.suppress(OSError), client, client.makefile("rb") as requests,
+          socket.create_connection(("127.0.0.1", port)) as server):
+        for end in (client, server):
+            end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        while len(startup := read_body()) == 4:  # a request for encryption
+            client.sendall(b"N")
+        server.sendall(message(b"", startup))
+        threading.Thread(target=copy_responses, daemon=True).start()
+        while kind := requests.read(1):
+            body = read_body()
+            if kind == b"P":
+                name, _, rest = body.partition(b"\0")
+                body = statements[name] = b"\0" + rest
+            elif kind == b"B":
+                _, name, rest = body.split(b"\0", 2)
+                server.sendall(message(b"P", statements[name]))
+                body = b"\0\0" + rest
+            server.sendall(message(kind, body))
+
+
+@contextlib.contextmanager
+def statement_tracker(port):
+    """Prepares each statement again before its use, so that it works on any session of a pooler,
+    as it does with recent versions of PgBouncer. Yields its port."""
+    yield from serve(relay_with_unnamed_statements, port)
+
+
+def serve(handler, *arguments):
     def accept():
         with contextlib.suppress(OSError):
             while True:
-                threading.Thread(target=relay, args=(listener.accept()[0], context, port),
+                threading.Thread(target=handler, args=(listener.accept()[0], *arguments),
                                  daemon=True).start()
 
     with socket.create_server(("127.0.0.1", 0)) as listener:
