@@ -32,6 +32,23 @@ class QueueScope(RingCase):
                 list(threads.map(lambda gateway: gateway.create(name), (a, b)))
                 self.assertEqual(a.where(name)["owner"], b.where(name)["owner"])
 
+    def test_a_list_of_several_pages_has_every_count_in_line(self):
+        names = [f"q{number:04}" for number in range(1001)] + ["the-last-and-longest"]
+        a = self.start("a", *(f"--queue={name}" for name in names[:-1]))
+        b = self.start("b", "--queue", names[-1])
+        for delay in (0, 0, 0, 900, 900, 900):
+            b.send(names[-1], "x", DelaySeconds=delay)
+        b.receive(names[-1], VisibilityTimeout=900)
+        self.wait(lambda: a.error_of("GetQueueUrl", QueueName=names[-1]) is None)
+        calls = a.query("status", "--counters")["counters"]["gateway.calls"]
+        rows = [(name, 0, 0, 0) for name in names[:-1]] + [(names[-1], 2, 1, 3)]
+        self.assertEqual([(one["name"], one["available"], one["in_flight"], one["delayed"])
+                          for one in a.query("queue", "ls")["queues"]], rows)
+        self.assertEqual(a.query("status", "--counters")["counters"]["gateway.calls"], calls + 2)
+        self.assertEqual(a.cli("queue", "ls").splitlines(), [
+            "{:<22}{:<11}{:<11}{}".format(*row)
+            for row in [("NAME", "AVAILABLE", "IN FLIGHT", "DELAYED"), *rows]])
+
     def test_an_absent_home_gives_503_until_it_is_removed(self):
         a, b = self.start("a", data=True), self.start("b")
         b.create("remote")

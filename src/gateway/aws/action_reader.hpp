@@ -151,6 +151,7 @@ class ActionReader {
     action.results_max = results_max(1'000);
     action.next_token = optional_text("NextToken").value_or("");
     action.containing_messages_only = fields_.boolean("ContainingMessagesOnly").value_or(false);
+    action.with_counts = fields_.boolean("WithCounts").value_or(false);
     return action;
   }
 

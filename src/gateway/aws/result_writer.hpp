@@ -30,6 +30,7 @@ class ResultWriter {
     urls.reserve(result.queues.size());
     for (const auto& queue : result.queues) urls.push_back(queue_url(queue, place_));
     writer_.texts(queues_, urls);
+    if (!result.counts.empty()) writer_.text_map({"Counts", "Count"}, result.counts);
     optional("NextToken", result.next_token);
   }
 

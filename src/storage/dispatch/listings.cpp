@@ -27,13 +27,18 @@ Outcome merge_pages(const queue::ListQueues& list, std::uint32_t page_max,
                     std::set<QueueName> names, const std::vector<Outcome>& outcomes) {
   const std::size_t size_max = list.results_max.value_or(page_max);
   bool more = false;
+  queue::Attributes counts;
   for (const Outcome& outcome : outcomes) {
     const auto& page = std::get<queue::ListQueuesResult>(*outcome);
-    names.insert(page.queues.begin(), page.queues.end());
+    counts.insert(page.counts.begin(), page.counts.end());
+    // Of two queues with one name, only the locator knows which one this gateway serves.
+    for (const QueueName& name : page.queues)
+      if (!names.insert(name).second) counts.erase(name.name);
     more |= !page.next_token.empty();
   }
   queue::ListQueuesResult merged{{names.begin(), names.end()}, {}};
   merged.queues.resize(std::min(names.size(), size_max));
+  for (const QueueName& name : merged.queues) merged.counts.insert(counts.extract(name.name));
   if (list.results_max && (more || names.size() > size_max))
     merged.next_token = queue::token_after(merged.queues.back().name);
   return merged;

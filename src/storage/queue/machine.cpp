@@ -94,6 +94,7 @@ Prepared Machine::prepare(Action action, const Caller& caller, WallTime now, Tok
                           Host& host) {
   State& state = parts_->state;
   state.advance(millis(now));
+  const std::size_t loaded_before = state.catalogue.loaded();
   auto prepared = std::visit(
       [&](auto& request) -> Prepared {
         using T = std::decay_t<decltype(request)>;
@@ -135,6 +136,11 @@ Prepared Machine::prepare(Action action, const Caller& caller, WallTime now, Tok
   hand_out(host);
   if (auto* command = std::get_if<Command>(&prepared)) {
     return state.hand_out(std::move(*command));
+  }
+  // No tick follows a read, so reads alone would keep every queue in memory.
+  for (std::size_t loaded = state.catalogue.loaded(); loaded > loaded_before;) {
+    state.catalogue.shrink([&state](QueueNumber number) { return !state.waiters.any(number); });
+    if (std::exchange(loaded, state.catalogue.loaded()) == state.catalogue.loaded()) break;
   }
   return prepared;
 }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <deque>
 #include <iostream>
+#include <sstream>
 
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
@@ -57,15 +58,27 @@ Counts counts_of(const json::object& answer) {
           text_of(attributes, delayed)};
 }
 
+// Prints each page as it arrives.
 class Listing {
  public:
   Listing(QueueClient& queues, const QueueList& list) : queues_(queues), list_(list) {}
 
   int run() {
-    find();
-    count();
-    std::erase_if(found_, [](const Found& one) { return one.gone; });
-    queues_.context().json ? print_as_json() : print_as_table();
+    try {
+      std::string token;
+      do {
+        token = find(token);
+        count();
+        std::erase_if(found_, [](const Found& one) { return one.gone; });
+        queues_.context().json ? print_as_json() : print_as_table(token);
+        has_begun_ = true;
+      } while (!token.empty());
+    } catch (const Failure&) {
+      // The list stays unfinished, and the error gets a line of its own.
+      if (has_begun_ && queues_.context().json) print("\n");
+      throw;
+    }
+    if (queues_.context().json) print_line("]}");
     return 0;
   }
 
@@ -76,30 +89,57 @@ class Listing {
     bool gone = false;
   };
 
-  void find() {
+  json::object page_at(const std::string& token, bool with_counts) {
     json::object parameters;
     parameters["QueueNamePrefix"] = list_.prefix;
     parameters["MaxResults"] = queues_of_page;
-    do {
-      const json::object answer = queues_.ask("ListQueues", parameters);
-      if (const json::value* urls = answer.if_contains("QueueUrls"))
-        for (const json::value& url : urls->as_array())
-          found_.push_back({std::string(url.as_string()), {}});
-      parameters["NextToken"] = text_of(answer, "NextToken");
-    } while (!parameters["NextToken"].as_string().empty());
+    parameters["WithCounts"] = with_counts;
+    if (!token.empty()) parameters["NextToken"] = token;
+    json::object page = queues_.ask("ListQueues", parameters);
+    page.emplace("QueueUrls", json::array());
+    page.emplace("Counts", json::object());
+    return page;
   }
 
+  // Returns the token of the next page.
+  std::string find(const std::string& token) {
+    const json::object page = page_at(token, true);
+    found_.clear();
+    for (const json::value& url : page.at("QueueUrls").as_array()) {
+      Found& one = found_.emplace_back(Found{std::string(url.as_string()), {}});
+      std::istringstream counts(text_of(page.at("Counts").as_object(), name_of(one.url)));
+      counts >> one.counts.available >> one.counts.in_flight >> one.counts.delayed;
+    }
+    return text_of(page, "NextToken");
+  }
+
+  // Reads the names of the later pages ahead, so that the columns of all pages line up.
+  void measure_names(std::string token) {
+    const auto fit = [this](std::string_view url) {
+      name_heading_.resize(std::max(name_heading_.size(), name_of(url).size()), ' ');
+    };
+    for (const Found& one : found_) fit(one.url);
+    while (!token.empty()) {
+      const json::object page = page_at(token, false);
+      for (const json::value& url : page.at("QueueUrls").as_array()) fit(url.as_string());
+      token = text_of(page, "NextToken");
+    }
+  }
+
+  // Asks for the counts that the page lacks. Daemons up to release ae117b8c send none.
   void count() {
     std::size_t next = 0;
     std::size_t under_way = 0;
     const auto ask_more = [&] {
       for (; next < found_.size() && under_way < asked_at_once; ++next) {
+        if (!found_[next].counts.delayed.empty()) continue;
         ++under_way;
         ask_about(found_[next], [&under_way] { --under_way; });
       }
     };
     while (next < found_.size() || under_way > 0) {
       ask_more();
+      if (under_way == 0) break;
       const std::size_t before = under_way;
       if (!queues_.context().client.run([&] { return under_way < before; },
                                         queues_.context().deadline()))
@@ -117,8 +157,8 @@ class Listing {
                 });
   }
 
-  void print_as_json() const {
-    json::array list;
+  void print_as_json() {
+    std::string text = has_begun_ ? "" : R"({"queues":[)";
     for (const Found& one : found_) {
       json::object object;
       object["name"] = name_of(one.url);
@@ -126,24 +166,29 @@ class Listing {
       object["available"] = std::stoull(one.counts.available);
       object["in_flight"] = std::stoull(one.counts.in_flight);
       object["delayed"] = std::stoull(one.counts.delayed);
-      list.push_back(std::move(object));
+      if (std::exchange(has_entries_, true)) text += ',';
+      text += json::serialize(object);
     }
-    json::object object;
-    object["queues"] = std::move(list);
-    print_json(object);
+    print(text);
   }
 
-  void print_as_table() const {
-    std::vector<std::vector<std::string>> rows{{"NAME", "AVAILABLE", "IN FLIGHT", "DELAYED"}};
+  void print_as_table(const std::string& next_token) {
+    if (!has_begun_) measure_names(next_token);
+    std::vector<std::vector<std::string>> rows{
+        {name_heading_, "AVAILABLE", "IN FLIGHT", "DELAYED"}};
     for (const Found& one : found_)
       rows.push_back(
           {name_of(one.url), one.counts.available, one.counts.in_flight, one.counts.delayed});
-    print(table(rows));
+    const std::string text = table(rows);
+    print(std::string_view(text).substr(has_begun_ ? text.find('\n') + 1 : 0));
   }
 
   QueueClient& queues_;
   const QueueList& list_;
-  std::deque<Found> found_;
+  std::deque<Found> found_;  // of the current page
+  std::string name_heading_ = "NAME";
+  bool has_begun_ = false;
+  bool has_entries_ = false;
 };
 
 // Whether the user, if there is one, agrees to what happens to the queue.

@@ -96,10 +96,13 @@ struct ListQueues {
   std::optional<std::uint32_t> results_max;  // 1 to 1,000
   std::string next_token;
   bool containing_messages_only = false;  // an addition of Comcast's CMB
+  bool with_counts = false;               // for local callers; releases up to ae117b8c ignore it
 };
 struct ListQueuesResult {
   std::vector<QueueName> queues;  // by name
   std::string next_token;         // empty: these were all
+  // "VISIBLE IN_FLIGHT DELAYED" by name, for the queues that one partition can count alone.
+  Attributes counts = {};
 };
 
 struct GetQueueAttributes {

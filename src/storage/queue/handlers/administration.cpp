@@ -10,6 +10,7 @@
 #include "storage/queue/api/arn.hpp"
 #include "storage/queue/api/shard_name.hpp"
 #include "storage/queue/format/keys.hpp"
+#include "storage/queue/handlers/listed_counts.hpp"
 #include "storage/queue/state/relocation.hpp"
 #include "storage/queue/validation/message_checks.hpp"
 
@@ -355,6 +356,7 @@ Outcome Administration::answer(const ListQueues& action, const Caller& caller) {
     // Without a limit of the caller's own there is no paging.
     if (action.results_max) result.next_token = token_after(result.queues.back().name);
   }
+  if (action.with_counts && caller.local) add_listed_counts(state_, result);
   return result;
 }
 
