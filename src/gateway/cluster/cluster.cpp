@@ -394,6 +394,7 @@ void Cluster::Assembly::update_status() {
                {"storage.partitions_owned", couriers_.size()},
                {"storage.partitions_unavailable", unavailable},
                {"storage.forwarded", forwarder->forwarded()},
+               {"storage.unanswered", dispatcher->unanswered()},
                {"storage.refused", router->refused()},
                {"storage.unauthenticated",
                 forwarder->channel().rejected() + (group ? group->rejected() : 0)}};

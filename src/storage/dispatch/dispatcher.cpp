@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "io/log.hpp"
+
 namespace canopy::routing {
 
 using namespace std::chrono_literals;
@@ -10,6 +12,9 @@ namespace {
 constexpr Duration answer_time_max = 10s;
 constexpr Duration previous_owner_grace = 500ms;
 constexpr Duration late_answer_wait = 2s;
+// A lost answer may have been too large for the link, so the next receives ask for less.
+constexpr std::uint64_t small_answer_bytes = std::uint64_t{256} << 10;
+constexpr Duration small_answer_time = 1min;
 }  // namespace
 
 Dispatcher::Dispatcher(Loop& loop, LocalPartitions& local, Forwarder& forwarder,
@@ -20,6 +25,7 @@ Dispatcher::Dispatcher(Loop& loop, LocalPartitions& local, Forwarder& forwarder,
       formats_(formats),
       long_poll_max_(long_poll_max) {
   forwarder_.on_answer([this](CallId id, Outcome outcome) { answered(id, std::move(outcome)); });
+  forwarder_.channel().on_loss([this](GatewayId server) { repeat_receives(server); });
   loop_.every(200ms, [this] { expire(); });
 }
 
@@ -94,6 +100,9 @@ void Dispatcher::start(Attempt attempt) {
     if (const std::int64_t waited = (attempt.sent - request.started) / 1s; waited > 0)
       std::get<queue::ReceiveMessage>(resumed.emplace(*receive)).wait_time_seconds =
           receive->wait_time_seconds ? std::max<std::int64_t>(wait - waited, 0) : 0;
+    if (small_answers_until_.contains(attempt.server))
+      std::get<queue::ReceiveMessage>(resumed ? *resumed : resumed.emplace(*receive)).bytes_max =
+          small_answer_bytes;
   }
   for (const queue::Action& facts : request.prelude)
     forwarder_.call(attempt.server, 0, attempt.partition, queue::Caller::local_root({}), facts);
@@ -127,6 +136,7 @@ void Dispatcher::retry(Attempt attempt, queue::Error error) {
   const MonoTime now = loop_.now();
   attempt.retry_until = std::min(attempt.retry_until, now + owner_wait_max);
   if (now >= attempt.retry_until) {
+    for (const auto& [server, id] : attempt.kept) forwarder_.withdraw(server, id);
     error.not_executed = false;
     return attempt.reply(std::move(error));
   }
@@ -140,7 +150,7 @@ void Dispatcher::retry(Attempt attempt, queue::Error error) {
 void Dispatcher::abandon(CallId id, std::string_view reason) {
   const auto found = attempts_.find(id);
   if (found == attempts_.end()) return;
-  const Attempt& attempt = found->second;
+  Attempt& attempt = found->second;
   const auto* receive =
       attempt.reply ? std::get_if<queue::ReceiveMessage>(&attempt.request->action) : nullptr;
   // A repeated FIFO receive gets the same messages, so they must not be given back.
@@ -153,7 +163,12 @@ void Dispatcher::abandon(CallId id, std::string_view reason) {
                attempt.server,
                attempt.sent,
                loop_.now() + late_answer_wait};
-  if (receive != nullptr) forwarder_.cancel(attempt.server, id);
+  if (gives_back) {
+    forwarder_.withdraw(attempt.server, id);
+  } else if (receive != nullptr) {
+    forwarder_.cancel(attempt.server, id);
+    if (attempt.request->has_private_attempt) attempt.kept.emplace_back(attempt.server, id);
+  }
   answered(id, queue::unavailable_because(reason));
   if (gives_back) attempts_.emplace(id, std::move(late));
 }
@@ -174,7 +189,32 @@ void Dispatcher::expire() {
     if (now >= attempt.deadline || (attempt.reply && attempt.server != forwarder_.self() &&
                                     !reachable.contains(attempt.server)))
       overdue.push_back(id);
-  for (const CallId id : overdue) abandon(id, "the queue's storage did not answer in time");
+  for (const CallId id : overdue) give_up_waiting(id, "the queue's storage did not answer in time");
+  std::erase_if(small_answers_until_, [now](const auto& entry) { return entry.second <= now; });
+}
+
+// The lost frames may have held the answer to any of them. Waiting for the deadline would keep its
+// messages hidden.
+void Dispatcher::repeat_receives(GatewayId server) {
+  std::vector<CallId> affected;
+  for (const auto& [client, id] : receives_)
+    if (attempts_.at(id).server == server) affected.push_back(id);
+  std::ranges::sort(affected);
+  for (const CallId id : affected)
+    give_up_waiting(id, "data was dropped on a slow or interrupted link between two gateways");
+}
+
+void Dispatcher::give_up_waiting(CallId id, std::string_view reason) {
+  const auto found = attempts_.find(id);
+  if (found == attempts_.end()) return;
+  if (const Attempt& attempt = found->second;
+      attempt.reply && attempt.server != forwarder_.self()) {
+    ++unanswered_;
+    small_answers_until_[attempt.server] = loop_.now() + small_answer_time;
+    if (log_.allow())
+      log::warn("a forwarded call to {} got no answer: {}", to_string(attempt.partition), reason);
+  }
+  abandon(id, reason);
 }
 
 void Dispatcher::give_back(const PartitionId& partition, const QueueName& queue,

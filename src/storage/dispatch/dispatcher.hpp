@@ -6,6 +6,7 @@
 
 #include <unordered_map>
 
+#include "io/log_limit.hpp"
 #include "storage/dispatch/forwarder.hpp"
 #include "storage/placement/format_agreement.hpp"
 
@@ -36,6 +37,9 @@ class Dispatcher {
   void give_back(const PartitionId& partition, const QueueName& queue,
                  std::vector<std::string> handles);
 
+  // Forwarded calls that were given up or repeated for lack of an answer.
+  std::uint64_t unanswered() const { return unanswered_; }
+
  private:
   using CallId = Forwarder::CallId;
   struct Owner {
@@ -50,6 +54,8 @@ class Dispatcher {
     GatewayId server = 0;
     MonoTime sent = {};
     MonoTime deadline = {};
+    // Unanswered FIFO receives, whose messages stay in flight for the next attempt.
+    std::vector<SentReceipts::Call> kept = {};
   };
 
   GatewayId server_of(const PartitionId& partition) const;
@@ -58,6 +64,8 @@ class Dispatcher {
   void retry(Attempt attempt, queue::Error error);
   void abandon(CallId id, std::string_view reason);
   void expire();
+  void repeat_receives(GatewayId server);
+  void give_up_waiting(CallId id, std::string_view reason);
 
   Loop& loop_;
   LocalPartitions& local_;
@@ -69,6 +77,9 @@ class Dispatcher {
   std::unordered_map<CallId, Attempt> attempts_;
   std::set<std::pair<const gateway::Call*, CallId>> receives_;
   std::vector<Attempt> waiting_;
+  std::map<GatewayId, MonoTime> small_answers_until_;
+  std::uint64_t unanswered_ = 0;
+  net::LogLimit log_;
 };
 
 }  // namespace canopy::routing

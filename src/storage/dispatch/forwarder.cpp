@@ -6,6 +6,19 @@ namespace canopy::routing {
 
 using namespace std::chrono_literals;
 
+namespace {
+
+// Ten messages of the default maximum size.
+constexpr std::uint64_t forwarded_receive_bytes_max = std::uint64_t{10} << 20;
+
+queue::Error too_large_to_forward() {
+  return {
+      ErrorCode::internal_failure,
+      "The request or its answer is too large to pass between gateways. Use the queue's owner."};
+}
+
+}  // namespace
+
 Forwarder::Forwarder(Loop& loop, LocalPartitions& local, GatewayId self, std::string secret,
                      placement::Channel::Send send)
     : loop_(loop),
@@ -13,8 +26,14 @@ Forwarder::Forwarder(Loop& loop, LocalPartitions& local, GatewayId self, std::st
       self_(self),
       channel_(self, std::move(secret), std::move(send),
                std::bind_front(&Forwarder::deliver, this)) {
-  loop_.every(100ms, [this] { channel_.tick(loop_.now()); });
-  loop_.every(1s, [this] { cancel_orphans(); });
+  loop_.every(100ms, [this] {
+    channel_.tick(loop_.now());
+    repeat_withdrawals();
+  });
+  loop_.every(1s, [this] {
+    cancel_orphans();
+    sent_.expire(loop_.now());
+  });
 }
 
 void Forwarder::post(GatewayId to, const std::string& message) {
@@ -31,13 +50,40 @@ void Forwarder::call(GatewayId to, CallId id, const PartitionId& partition,
                      std::optional<MonoTime> basis) {
   if (to == self_) return serve(self_, id, partition, caller, action, basis);
   ++forwarded_;
-  post(to, placement::encode_call(id, partition, caller, action,
-                                  basis ? std::optional(loop_.now() - *basis) : std::nullopt));
+  const std::string message = placement::encode_call(
+      id, partition, caller, action, basis ? std::optional(loop_.now() - *basis) : std::nullopt);
+  if (message.size() > placement::Channel::message_bytes_max)
+    return loop_.defer([this, id] { answer(self_, id, too_large_to_forward()); });
+  repeat_withdrawals();  // before a receive that is tried again
+  post(to, message);
 }
 
 void Forwarder::cancel(GatewayId to, CallId id) {
   if (to == self_) return cancel_receive(self_, id);
   post(to, placement::encode_cancel(id));
+}
+
+void Forwarder::withdraw(GatewayId to, CallId id) {
+  if (to == self_) return cancel_receive(self_, id);
+  post(to, placement::encode_cancel(id, true));
+  if (channel_.is_reachable(to, loop_.now())) return;
+  Withdrawals& waiting = withdrawals_[to];
+  waiting.calls.push_back(id);
+  waiting.expiry = loop_.now() + SentReceipts::lifetime;
+}
+
+void Forwarder::repeat_withdrawals() {
+  std::erase_if(withdrawals_, [this](const auto& entry) {
+    const auto& [to, waiting] = entry;
+    if (!channel_.is_reachable(to, loop_.now())) return loop_.now() > waiting.expiry;
+    for (const CallId id : waiting.calls) post(to, placement::encode_cancel(id, true));
+    return true;
+  });
+}
+
+void Forwarder::take_back(GatewayId from, CallId id) {
+  if (const placement::GiveBack* back = sent_.withdraw({from, id}))
+    local_.give_back(back->partition, back->queue, back->handles);
 }
 
 void Forwarder::give_back(GatewayId to, const PartitionId& partition, const QueueName& queue,
@@ -48,26 +94,39 @@ void Forwarder::give_back(GatewayId to, const PartitionId& partition, const Queu
 
 void Forwarder::answer(GatewayId to, CallId id, Outcome outcome) {
   if (id == 0) return;
-  receives_.erase({to, id});
+  const auto receive = receives_.extract({to, id});
   if (to == self_) return answered_(id, std::move(outcome));
-  post(to, placement::encode_answer(id, outcome));
+  if (!receive.empty())
+    sent_.add({to, id},
+              {std::move(receive.mapped().partition), std::move(receive.mapped().queue),
+               receipt_handles(outcome)},
+              loop_.now());
+  std::string message = placement::encode_answer(id, outcome);
+  if (message.size() > placement::Channel::message_bytes_max) {
+    take_back(to, id);
+    message = placement::encode_answer(id, too_large_to_forward());
+  }
+  post(to, message);
 }
 
 void Forwarder::deliver(GatewayId from, const Buffer& message, MonoTime sent_after) {
   auto [id, content] = placement::decode_forwarded(message);
-  if (auto* call = std::get_if<placement::ForwardedCall>(&content))
+  if (auto* call = std::get_if<placement::ForwardedCall>(&content)) {
     serve(from, id, call->partition, std::move(call->caller), std::move(call->action),
           call->basis_age ? std::optional(sent_after - *call->basis_age) : std::nullopt);
-  else if (auto* outcome = std::get_if<Outcome>(&content))
+  } else if (auto* outcome = std::get_if<Outcome>(&content)) {
     answered_(id, std::move(*outcome));
-  else if (auto* back = std::get_if<placement::GiveBack>(&content))
-    local_.give_back(back->partition, back->queue, std::move(back->handles));
-  else if (std::holds_alternative<placement::Cancel>(content))
+  } else if (auto* back = std::get_if<placement::GiveBack>(&content)) {
+    if (!sent_.was_withdrawn(*back))
+      local_.give_back(back->partition, back->queue, std::move(back->handles));
+  } else if (const auto* cancellation = std::get_if<placement::Cancel>(&content)) {
     cancel_receive(from, id);
-  else if (std::holds_alternative<placement::UnknownCall>(content))
+    if (cancellation->withdraws) take_back(from, id);
+  } else if (std::holds_alternative<placement::UnknownCall>(content)) {
     answer(from, id,
            queue::unavailable_because(
                "the owner runs an older version that does not support the call"));
+  }
 }
 
 void Forwarder::serve(GatewayId from, CallId id, const PartitionId& partition, queue::Caller caller,
@@ -76,13 +135,18 @@ void Forwarder::serve(GatewayId from, CallId id, const PartitionId& partition, q
     return loop_.defer([this, from, id, partition] {
       answer(from, id, queue::not_executed_because(to_string(partition) + " has just been opened"));
     });
-  const auto client = std::holds_alternative<queue::ReceiveMessage>(action)
-                          ? std::make_shared<Cancellation>()
-                          : nullptr;
+  auto* receive = std::get_if<queue::ReceiveMessage>(&action);
+  const auto client = receive != nullptr ? std::make_shared<Cancellation>() : nullptr;
+  QueueName name;
+  if (receive != nullptr && from != self_) {
+    name = receive->queue;
+    receive->bytes_max = receive->bytes_max.value_or(forwarded_receive_bytes_max);
+  }
   auto call =
       local_.submit(partition, std::move(caller), std::move(action), client,
                     [this, from, id](Outcome outcome) { answer(from, id, std::move(outcome)); });
-  if (client) receives_[{from, id}] = {partition, client, std::move(call), loop_.now()};
+  if (client)
+    receives_[{from, id}] = {partition, client, std::move(call), loop_.now(), std::move(name)};
 }
 
 void Forwarder::cancel_receive(GatewayId from, CallId id) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "storage/dispatch/local_partitions.hpp"
+#include "storage/dispatch/sent_receipts.hpp"
 #include "storage/placement/channel.hpp"
 
 namespace canopy::routing {
@@ -24,6 +25,8 @@ class Forwarder {
   void call(GatewayId to, CallId id, const PartitionId& partition, const queue::Caller& caller,
             const queue::Action& action, std::optional<MonoTime> basis = {});
   void cancel(GatewayId to, CallId id);
+  // Cancels a receive, and has the owner give its messages back if it has already answered.
+  void withdraw(GatewayId to, CallId id);
   void give_back(GatewayId to, const PartitionId& partition, const QueueName& queue,
                  std::vector<std::string> handles);
 
@@ -35,6 +38,11 @@ class Forwarder {
     std::shared_ptr<Cancellation> client;
     std::shared_ptr<gateway::Call> call;
     MonoTime started;
+    QueueName queue;  // only if another gateway has asked
+  };
+  struct Withdrawals {
+    std::vector<CallId> calls;  // at most those that were under way
+    MonoTime expiry;
   };
 
   void post(GatewayId to, const std::string& message);
@@ -44,6 +52,8 @@ class Forwarder {
   void answer(GatewayId to, CallId id, Outcome outcome);
   void cancel_receive(GatewayId from, CallId id);
   void cancel_orphans();
+  void take_back(GatewayId from, CallId id);
+  void repeat_withdrawals();
 
   Loop& loop_;
   LocalPartitions& local_;
@@ -51,6 +61,8 @@ class Forwarder {
   placement::Channel channel_;
   Answered answered_;
   std::map<std::pair<GatewayId, CallId>, Receive> receives_;  // being served
+  SentReceipts sent_;
+  std::map<GatewayId, Withdrawals> withdrawals_;  // for gateways that cannot be reached
   bool flush_due_ = false;
   std::uint64_t forwarded_ = 0;
 };

@@ -35,6 +35,7 @@ struct Request {
   // later refuses it, because a failover may have lost that. Nobody repeats it but its author.
   std::optional<MonoTime> basis = {};
   bool in_order = false;  // the dispatcher does not retry it, because later calls would overtake it
+  bool has_private_attempt = false;  // the router made the attempt id, so no client repeats it
 };
 using RequestPtr = std::shared_ptr<const Request>;
 

@@ -141,8 +141,10 @@ void Router::route(const std::shared_ptr<Request>& request, Reply reply) {
   }
   // With an attempt id, a repeated receive gets the messages that the first one took.
   if (auto* receive = std::get_if<queue::ReceiveMessage>(&request->action);
-      receive != nullptr && !receive->attempt_id && name.name.ends_with(".fifo"))
+      receive != nullptr && !receive->attempt_id && name.name.ends_with(".fifo")) {
     receive->attempt_id = fmt::format("{:x}-{:x}", options_.self, ++attempts_);
+    request->has_private_attempt = true;
+  }
   if (holds_any<queue::ListDeadLetterSourceQueues, queue::StartMessageMoveTask>(request->action))
     return add_sources(name, request, reply);
   add_target(name, request, std::move(reply));

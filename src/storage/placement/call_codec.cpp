@@ -23,7 +23,9 @@ std::string encode_answer(std::uint64_t id, const queue::Outcome& outcome) {
                  : queue::pack(Kind::error, id, outcome.error());
 }
 
-std::string encode_cancel(std::uint64_t id) { return queue::pack(Kind::cancel, id); }
+std::string encode_cancel(std::uint64_t id, bool withdraws) {
+  return queue::pack(Kind::cancel, id, withdraws);
+}
 
 std::string encode_give_back(const GiveBack& back) {
   return queue::pack(Kind::give_back, 0U, back);
@@ -58,7 +60,7 @@ Forwarded decode_forwarded(const Buffer& message) {
       decoded.content.emplace<queue::Outcome>(std::move(error));
       break;
     }
-    case Kind::cancel: decoded.content.emplace<Cancel>(); break;
+    case Kind::cancel: read.added(decoded.content.emplace<Cancel>().withdraws); break;
     case Kind::give_back: read(decoded.content.emplace<GiveBack>()); break;
   }
   if (read.ok()) return decoded;

@@ -18,7 +18,10 @@ struct GiveBack {
   queue::QueueName queue;
   std::vector<std::string> handles;
 };
-struct Cancel {};
+struct Cancel {
+  // An answer that was already sent will not be used. Releases up to ae117b8c ignore this.
+  bool withdraws = false;
+};
 struct UnknownCall {};  // of a later version
 
 struct Forwarded {
@@ -31,7 +34,7 @@ std::string encode_call(std::uint64_t id, const queue::PartitionId& partition,
                         const queue::Caller& caller, const queue::Action& action,
                         std::optional<Duration> basis_age = {});
 std::string encode_answer(std::uint64_t id, const queue::Outcome& outcome);
-std::string encode_cancel(std::uint64_t id);
+std::string encode_cancel(std::uint64_t id, bool withdraws = false);
 std::string encode_give_back(const GiveBack& back);
 
 // The content is empty if the message is malformed. An answer that cannot be read becomes an error.

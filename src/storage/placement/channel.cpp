@@ -17,6 +17,11 @@ constexpr Duration forget_after = std::chrono::minutes(1);
 constexpr std::size_t frame_data_max = std::size_t{64} << 10;
 constexpr std::size_t flush_from_bytes = std::size_t{256} << 10;
 constexpr std::size_t batch_bytes_max = std::size_t{96} << 20;
+// Frames that were sent at one instant are acknowledged together, so up to twice the window can be
+// under way. Releases up to ae117b8c acknowledge only with their own data and heartbeats.
+constexpr std::size_t window_bytes = std::size_t{8} << 20;
+constexpr std::size_t echo_from_bytes = std::size_t{1} << 20;
+constexpr std::size_t waiting_bytes_max = std::size_t{512} << 20;
 constexpr std::uint8_t first_frame = 1;
 constexpr std::uint8_t last_frame = 2;
 
@@ -74,29 +79,61 @@ void Channel::flush(MonoTime now) {
 void Channel::tick(MonoTime now) {
   std::erase_if(remotes_,
                 [now](const auto& entry) { return now - entry.second.wanted > forget_after; });
-  for (auto& [id, remote] : remotes_)
-    if (now - remote.sent >= heartbeat_interval) send_batch(id, remote, now);
+  for (auto& [id, remote] : remotes_) {
+    send_waiting(id, remote, now);
+    if (now - remote.sent >= heartbeat_interval) send_heartbeat(id, remote, now);
+  }
 }
 
 void Channel::send_batch(GatewayId id, Remote& remote, MonoTime now) {
-  const std::string batch = std::exchange(remote.outgoing, {}).take();
-  remote.sent = now;
-  std::size_t offset = 0;
-  do {
-    const std::string_view data = std::string_view(batch).substr(offset, frame_data_max);
-    queue::ByteWriter frame;
-    frame.reserve(data.size() + 128);
-    frame.u64(id);
-    frame.u64(self_);
-    frame.u64(++remote.sequence_out);
-    frame.u64(static_cast<std::uint64_t>(now.time_since_epoch().count()));
-    frame.u64(remote.clock);
-    frame.u8((offset == 0 ? first_frame : 0) |
-             (offset + data.size() == batch.size() ? last_frame : 0));
-    frame.raw(data);
-    offset += data.size();
-    send_(remote.peer, queue::buffer_from(with_mac(secret_, frame.take())));
-  } while (offset < batch.size());
+  remote.waiting_bytes += remote.outgoing.size();
+  remote.waiting.push_back({std::exchange(remote.outgoing, {}).take(), now, remote.clock});
+  send_waiting(id, remote, now);
+}
+
+void Channel::send_waiting(GatewayId id, Remote& remote, MonoTime now) {
+  while (!remote.waiting.empty()) {
+    Batch& batch = remote.waiting.front();
+    if (now - batch.closed > echo_age_max || remote.waiting_bytes > waiting_bytes_max) {
+      ++remote.sequence_out;  // the gap tells the receiver of the loss
+    } else {
+      if (remote.unacknowledged_bytes >= window_bytes) return;
+      const auto data = std::string_view(batch.bytes).substr(batch.sent, frame_data_max);
+      const bool is_first = batch.sent == 0;
+      batch.sent += data.size();
+      const bool is_last = batch.sent == batch.bytes.size();
+      remote.unacknowledged.emplace_back(now, data.size());
+      remote.unacknowledged_bytes += data.size();
+      send_frame(id, remote, now, is_last ? batch.echo : remote.clock,
+                 (is_first ? first_frame : 0) | (is_last ? last_frame : 0), data);
+      if (!is_last) continue;
+    }
+    remote.waiting_bytes -= batch.bytes.size();
+    remote.waiting.pop_front();
+  }
+}
+
+// Without flags, it can pass between the frames of a batch.
+void Channel::send_heartbeat(GatewayId id, Remote& remote, MonoTime now) {
+  send_frame(id, remote, now, remote.clock, 0, {});
+}
+
+void Channel::send_frame(GatewayId id, Remote& remote, MonoTime now, std::uint64_t echo,
+                         std::uint8_t flags, std::string_view data) {
+  if (echo == remote.clock) {
+    remote.sent = now;
+    remote.unechoed_bytes = 0;
+  }
+  queue::ByteWriter frame;
+  frame.reserve(data.size() + 128);
+  frame.u64(id);
+  frame.u64(self_);
+  frame.u64(++remote.sequence_out);
+  frame.u64(static_cast<std::uint64_t>(now.time_since_epoch().count()));
+  frame.u64(echo);
+  frame.u8(flags);
+  frame.raw(data);
+  send_(remote.peer, queue::buffer_from(with_mac(secret_, frame.take())));
 }
 
 void Channel::receive(const Buffer& frame, MonoTime now) {
@@ -118,19 +155,30 @@ void Channel::receive(const Buffer& frame, MonoTime now) {
   const bool consecutive = std::exchange(remote.sequence_in, sequence) + 1 == sequence;
   const bool fresh = echo >= now - echo_age_max;
   const bool first_contact = std::exchange(remote.clock, clock) == 0;
-  if (first_contact) send_batch(sender, remote, now);
+  for (auto& sent = remote.unacknowledged; !sent.empty() && sent.front().first <= echo;
+       sent.pop_front())
+    remote.unacknowledged_bytes -= sent.front().second;
+  remote.unechoed_bytes += in.rest().size();
+  send_waiting(sender, remote, now);
+  if (first_contact || remote.unechoed_bytes >= echo_from_bytes)
+    send_heartbeat(sender, remote, now);
+  const bool drops_data = !fresh && !(in.rest().empty() && remote.partial.empty());
+  remote.has_loss |= !first_contact && (!consecutive || drops_data);
   if (!consecutive || !fresh || (flags & first_frame) != 0) remote.partial = std::string();
   if (!fresh) return;
   remote.wanted = now;
   remote.reachable_until = now + silence_max;
+  if (std::exchange(remote.has_loss, false) && on_loss_) on_loss_(sender);
 
   if ((flags & first_frame) == 0 && remote.partial.empty()) return;
   // Copying keeps queued messages from pinning the link's receive buffers.
   remote.partial.append(in.rest());
-  if ((flags & last_frame) != 0)
+  if ((flags & last_frame) != 0) {
     deliver_batch(sender, queue::buffer_from(std::exchange(remote.partial, {})), echo);
-  else if (remote.partial.size() > batch_bytes_max)
+  } else if (remote.partial.size() > batch_bytes_max) {
     remote.partial = std::string();
+    remote.has_loss = true;
+  }
 }
 
 void Channel::deliver_batch(GatewayId from, const Buffer& batch, MonoTime sent_after) {

@@ -58,6 +58,7 @@ constexpr MetricRow metric_rows[] = {
     {"storage.log_bytes", "Bytes of log records committed to PostgreSQL."},
     {"storage.errors", "Failed connections and statements of the log writers."},
     {"storage.forwarded", "Calls forwarded to other gateways."},
+    {"storage.unanswered", "Forwarded calls whose answer was lost or late."},
     {"storage.refused", "Calls refused because too many were under way."},
     {"storage.unauthenticated", "Messages from gateways that have another secret."},
     {"tls.links", "Open encrypted links.", "tls_links"},

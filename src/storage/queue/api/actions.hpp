@@ -196,6 +196,9 @@ struct ReceiveMessage {
   std::optional<std::string> attempt_id;             // ReceiveRequestAttemptId
   std::vector<std::string> system_attribute_names;   // "All" for all
   std::vector<std::string> message_attribute_names;  // "All", ".*", "prefix.*"
+  // Set between gateways: the answer ends with the message that reaches this size. Releases up to
+  // ae117b8c ignore it.
+  std::optional<std::uint64_t> bytes_max = {};
 };
 struct Message {
   std::string message_id;

@@ -77,6 +77,7 @@ PickRules Receiving::rules_of(Queue& queue, const ReceiveMessage& action) {
       state_.now + (action.visibility_timeout ? *action.visibility_timeout * second_ms
                                               : queue.settings.visibility_ms);
   rules.messages_max = static_cast<std::size_t>(action.messages_max.value_or(1));
+  rules.bytes_max = action.bytes_max;
   if (moving_.has_target(queue)) rules.receives_max = queue.settings.redrive->receives_max;
   rules.retention = queue.settings.retention_ms;
   rules.redeliveries_first = is_hidden(queue.definition.name);
@@ -315,6 +316,8 @@ void Receiving::give_back(const QueueName& name, const std::vector<std::string>&
     } else if (queue->standard_messages->state_of(state_.reader, *handle, state_.term_of(*queue),
                                                   state_.now) == HandleState::current) {
       queue->standard_messages->undo(handle->at, state_.now);
+    } else if (handle->term == state_.term_of(*queue)) {
+      queue->standard_messages->undo_expired(handle->at, handle->receive);
     }
   }
   if (!undo.messages.empty()) {

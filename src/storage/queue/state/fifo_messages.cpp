@@ -259,7 +259,7 @@ bool FifoMessages::pick_group(const store::Reader& reader, const PickRules& rule
   const auto cursor = messages_of(reader, name, *known);
   constexpr std::size_t refused_max = 100;
   bool found = false;
-  for (; cursor->valid() && pick.given.size() < rules.messages_max &&
+  for (; cursor->valid() && pick.has_room(rules) &&
          pick.dead.size() + pick.expired.size() < refused_max &&
          pick.moved_bytes < limits_.move_bytes_max;
        cursor->next()) {
@@ -364,8 +364,7 @@ Pick FifoMessages::pick(const store::Reader& reader, const PickRules& rules,
   }
   if (review_from_) review(reader, allowed, receive, pick);
   constexpr std::size_t groups_max = 100;
-  for (std::size_t groups = 0; groups < groups_max && pick.given.size() < allowed.messages_max;
-       ++groups) {
+  for (std::size_t groups = 0; groups < groups_max && pick.has_room(allowed); ++groups) {
     const ReadyList::Item* item = ready_.front(reader, rules.now, taken);
     if (item == nullptr) break;
     const std::string name(item->value.view());

@@ -276,8 +276,7 @@ Pick StandardMessages::pick(const store::Reader& reader, const PickRules& rules,
   if (groups_) groups_->refresh(reader, rules.now, taken_test(), returned_.size());
   pick.only_redeliveries = returned_.size() >= limits_.redeliveries_max;
   constexpr std::size_t refused_max = 100;
-  while (pick.given.size() < rules.messages_max &&
-         pick.dead.size() + pick.expired.size() < refused_max &&
+  while (pick.has_room(rules) && pick.dead.size() + pick.expired.size() < refused_max &&
          pick.moved_bytes < limits_.move_bytes_max) {
     if (!rules.for_move && in_flight_.size() >= limits_.in_flight_max) {
       pick.over_limit = true;
@@ -371,10 +370,20 @@ Millis StandardMessages::received_at(const Position& at) const {
   return flight == flights_.end() ? 0 : flight->second.received_at;
 }
 
+void StandardMessages::undo_expired(const Position& at, std::uint64_t receive) {
+  const auto found = flights_.find(at);
+  if (found == flights_.end()) return;
+  Flight& flight = found->second;
+  if (flight.state != State::returned || flight.receive != receive) return;
+  flight.receive = 0;
+  if (--flight.count == 0) flight.first_received = 0;
+}
+
 void StandardMessages::undo(const Position& at, Millis now) {
   const auto flight = flights_.find(at);
   if (flight == flights_.end() || flight->second.state != State::in_flight) return;
   if (--flight->second.count == 0) flight->second.first_received = 0;
+  flight->second.receive = 0;
   // Before all others that came back.
   become(flight, State::returned, std::min(now, flight->first.time));
 }

@@ -35,6 +35,7 @@ struct PickRules {
   Millis retention = 0;
   bool for_move = false;            // a move task takes them: no receive is counted
   bool redeliveries_first = false;  // keeps a standard queue in order for a single receiver
+  std::optional<std::uint64_t> bytes_max = {};  // see ReceiveMessage
 };
 
 // What a look at the messages shows, without receiving them, and how much work it
@@ -64,6 +65,14 @@ struct PickedMessage {
 };
 
 struct Pick {
+  bool has_room(const PickRules& rules) const {
+    if (given.size() >= rules.messages_max) return false;
+    if (!rules.bytes_max) return true;
+    std::uint64_t bytes = 0;
+    for (const PickedMessage& message : given) bytes += message.record.size();
+    return bytes < *rules.bytes_max;
+  }
+
   std::vector<PickedMessage> given;
   std::vector<PickedMessage> dead;
   std::vector<command::MessagePlace> expired;
@@ -145,6 +154,8 @@ class StandardMessages {
     return flight != flights_.end() && flight->second.state == State::removing;
   }
   bool is_taken(const Position& at) const { return flights_.contains(at); }
+  // Stops counting a receive whose visibility timeout has passed, unless another one followed it.
+  void undo_expired(const Position& at, std::uint64_t receive);
 
  private:
   enum class State : std::uint8_t { in_flight, returned, removing };
