@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """--queue-scope ring: embedded queues that every gateway serves."""
+import os
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -48,6 +49,18 @@ class QueueScope(RingCase):
         self.assertEqual(a.cli("queue", "ls").splitlines(), [
             "{:<22}{:<11}{:<11}{}".format(*row)
             for row in [("NAME", "AVAILABLE", "IN FLIGHT", "DELAYED"), *rows]])
+
+    @unittest.skipUnless(os.environ.get("CANOPY_TEST_FULL") == "1", "moves 200 MiB")
+    def test_large_receives_pass_through_another_gateway(self):
+        a = self.start("a", "--sqs-batch-entries", 100, "--queue", "q")
+        b = self.start("b", "--sqs-batch-entries", 100)
+        for _ in range(100):
+            b.send("q", "x" * (1 << 20))
+        with ThreadPoolExecutor(10) as threads:
+            batches = list(threads.map(lambda _: b.receive(
+                "q", MaxNumberOfMessages=100, VisibilityTimeout=900), range(10)))
+        self.assertTrue(all(batches))
+        self.assertEqual(sum(map(len, batches)) + a.depth("q"), 100)
 
     def test_an_absent_home_gives_503_until_it_is_removed(self):
         a, b = self.start("a", data=True), self.start("b")

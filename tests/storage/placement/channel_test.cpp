@@ -55,6 +55,32 @@ TEST_F(ChannelTest, ALargeMessageThatArrivesSlowlyIsNoSilence) {
   EXPECT_EQ(delivered.size(), 1U);
 }
 
+TEST_F(ChannelTest, MessagesBeyondTheWindowWaitForTheReceiver) {
+  for (const std::size_t mebibytes : {7U, 9U, 80U}) {
+    delivered.clear();
+    for (std::size_t i = 0; i < mebibytes; ++i) send(std::string(1 << 20, 'x'));
+    for (; !to_b.empty(); to_b.pop_front()) {
+      ASSERT_LE(to_b.size(), 2 * 8 * 17U);  // two windows, with 17 frames for each message
+      b.receive(to_b.front(), now += 1ms);
+    }
+    EXPECT_EQ(delivered.size(), mebibytes);
+  }
+}
+
+TEST_F(ChannelTest, AMessageThatHasWaitedTooLongIsReportedAsLost) {
+  int losses = 0;
+  b.on_loss([&losses](GatewayId) { ++losses; });
+  send(std::string(9 << 20, 'x'));
+  send("behind it");
+  now += 6s;
+  carry();
+  b.tick(now += 1s);
+  send("later");
+  carry();
+  EXPECT_TRUE(delivered == Messages{"later"});
+  EXPECT_EQ(losses, 1);
+}
+
 TEST_F(ChannelTest, IgnoresAGatewayThatItDoesNotWatch) {
   unsigned replies = 0;
   Channel stranger{3, "secret", [&](const auto&, const auto&) { ++replies; }, {}};

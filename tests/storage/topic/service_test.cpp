@@ -181,6 +181,26 @@ TEST(TopicService, BridgedMessagesArePublishedOnceAndInOrderDespiteFaults) {
   }
 }
 
+TEST(TopicService, AMessageAtTheEndOfALongChainCountsAsDropped) {
+  const auto local = queue::Caller::local_root(queue::owner.account);
+  const queue::BridgeName bridge{hidden_queue({queue::named("").region, queue::owner.account, "t"}),
+                                 {"g", "c"}};
+  for (const int places : {15, 16, 160}) {
+    Scene scene("t");
+    scene.subscribe_queue("q");
+    scene.ask("OpenBridgeInbox");
+    scene.host.queues.ask<queue::Bridge>(queue::AddBridge{bridge}, local);
+    std::string trail;
+    for (int i = 0; i < places; ++i) trail += trail_mark(std::to_string(i));
+    const queue::Multicast multicast{
+        {Id(), 1, 1}, {{std::string(trail_header), trail}}, queue::text("m")};
+    scene.host.queues.ask<queue::Bridge>(queue::SendMulticasts{bridge, "g", {multicast}}, local);
+    scene.host.run_for(minute);
+    EXPECT_EQ(scene.drain("q").size(), places < 16 ? 1U : 0U);
+    EXPECT_EQ(scene.host.counts[Count::dropped], places < 16 ? 0U : 1U);
+  }
+}
+
 TEST(TopicService, RetriesKeepTheirScheduleAcrossACrash) {
   Scene scene("t");
   scene.ask("ConfirmSubscription",

@@ -327,6 +327,26 @@ TEST(Machine, ForgetsIdleQueuesAndFindsThemAgain) {
   EXPECT_EQ(loop.bodies("q7"), (Texts{"m"}));
 }
 
+TEST(Machine, ReadsAloneDoNotKeepQueuesLoaded) {
+  for (const std::size_t count : {39U, 41U, 400U}) {
+    Limits limits;
+    limits.queues_loaded_max = 40;
+    Loop loop(limits);
+    for (std::size_t i = 0; i < count; ++i) {
+      loop.create(std::to_string(i));
+      loop.send(std::to_string(i), "m");
+    }
+    for (std::size_t i = 0; i < count; ++i)
+      loop.begin(GetQueueAttributes{named(std::to_string(i)), {}});
+    EXPECT_LE(loop.machine->statistics().queues_loaded, 40U);
+    const ListQueues list{named("").region, owner.account, {}, {}, {}, false, true};
+    const Outcome listed = loop.take(loop.begin(list, Caller::local_root(owner.account))).value();
+    EXPECT_LE(loop.machine->statistics().queues_loaded, 40U);
+    EXPECT_EQ(std::get<ListQueuesResult>(*listed).counts.size(), count);
+    EXPECT_TRUE(loop.ask<ListQueuesResult>(list).counts.empty());
+  }
+}
+
 TEST(Machine, TakesACommandOnce) {
   Loop loop;
   loop.create("q");
