@@ -211,15 +211,35 @@ class RocksStore::Listener final : public rocksdb::EventListener {
     options.read_tier = rocksdb::kPersistedTier;
     std::uint64_t index = 0;
     if (get_index(*db, options, index).ok()) reached(index);
+    notify();
   }
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override {
     resumer_.report_error("the store cannot write: " + status->ToString(),
                           reason == rocksdb::BackgroundErrorReason::kCompaction);
+    notify();
+  }
+
+  // Returns when no write buffer waits for its flush, after an error, or after `time_max`.
+  void wait_for_flushes(rocksdb::DB& db, std::chrono::seconds time_max) {
+    std::unique_lock lock(mutex_);
+    changed_.wait_for(lock, time_max, [&] {
+      std::uint64_t buffers = 0;
+      db.GetIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &buffers);
+      return buffers == 0 || resumer_.is_failing();
+    });
   }
 
  private:
+  // RocksDB does not hold its own mutex while it calls a listener.
+  void notify() {
+    const std::lock_guard lock(mutex_);
+    changed_.notify_all();
+  }
+
   RocksResumer& resumer_;
+  std::mutex mutex_;
+  std::condition_variable changed_;
   std::atomic<std::uint64_t> persisted_ = 0;
 };
 
@@ -260,14 +280,7 @@ void RocksStore::open(const std::string& directory, const rocksdb::Options& opti
 // RocksDB's own waits for a flush have no deadline, and only the cancellation ends them.
 RocksStore::~RocksStore() {
   RocksStore::flush();
-  const auto deadline = std::chrono::steady_clock::now() + last_flush_time_max;
-  const auto is_flushing = [this] {
-    std::uint64_t buffers = 0;
-    return db_->GetIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &buffers) &&
-           buffers > 0;
-  };
-  while (!resumer_->is_failing() && is_flushing() && std::chrono::steady_clock::now() < deadline)
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  listener_->wait_for_flushes(*db_, last_flush_time_max);
   rocksdb::CancelAllBackgroundWork(db_.get());
   reclaimer_.reset();
   resumer_->stop();

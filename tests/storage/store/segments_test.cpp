@@ -50,6 +50,12 @@ class SegmentsTest : public testing::Test {
     return records;
   }
 
+  std::vector<std::string> segment_names() {
+    std::vector<std::string> names = *disk_.list();
+    std::erase_if(names, [](const std::string& name) { return !segment_number(name); });
+    return names;
+  }
+
   // What opening, and reading all of it, complains about; empty if it does not.
   std::string complaint() {
     try {
@@ -208,7 +214,7 @@ TEST_F(SegmentsTest, NamesAFileBeforeTheLastThatIsDamagedAnywhere) {
   open();
   append_many(30);
   segments_->close();
-  std::vector<std::string> names = *disk_.list();
+  std::vector<std::string> names = segment_names();
   std::string name = names[names.size() - 2];
   for (std::uint64_t offset : {0, 20, 63, 64, 80, 100, 1000, 3000}) {
     disk_.flip(name, offset);
@@ -222,7 +228,7 @@ TEST_F(SegmentsTest, NamesTheFileBeforeAMissingOne) {
   open();
   append_many(30);
   segments_->close();
-  std::vector<std::string> names = *disk_.list();
+  std::vector<std::string> names = segment_names();
   disk_.remove(names[1]);
   expect_complaint("fault/" + names[0], "missing");
 }
