@@ -82,7 +82,8 @@ class FullDatabase(PostgresCase):
 
     def start_on_a_tiny_full_disk(self):
         """The log holds more than the store has room to flush."""
-        a = self.start("a", "--queue", "q")
+        a = self.start("a", "--queue", "q", "--topic", "t")
+        a.cli("create", "g", "--mode", "durable")
         self.wait(lambda: self.sql("select pg_relation_size('canopy.file_reserve') > 0") == "t")
         (self.disk / "filler").write_bytes(bytes(shutil.disk_usage(self.disk).free - (15 << 20)))
         self.wait(lambda: a.error_of("SendMessage", "q", MessageBody=random_body(150_000)))

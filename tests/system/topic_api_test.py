@@ -182,6 +182,7 @@ class Topics(TopicCase):
                      ReplayPolicy='{"PointType": "Timestamp"}')
 
     def test_features_that_canopy_lacks_can_be_turned_off(self):
+        self.start()
         for off in ("{}", "", " { } ", '{"MessageRetentionPeriod": null}'):
             self.sns.create_topic(Name="off.fifo",
                                   Attributes={"FifoTopic": "true", "ArchivePolicy": off})

@@ -21,12 +21,14 @@ bool has_neglected_flush(rocksdb::DB& db) {
 }
 
 // Returns nothing if the retry has stalled. The database then does no more background work.
-std::optional<rocksdb::Status> resume_unless_stalled(rocksdb::DB& db) {
+std::optional<rocksdb::Status> resume_unless_stalled(rocksdb::DB& db,
+                                                     const std::function<void()>& meanwhile) {
   constexpr std::chrono::milliseconds look_interval{200};
   constexpr int idle_looks_max = 10;
   auto resumed = std::async(std::launch::async, [&db] { return db.Resume(); });
   for (int idle_looks = 0; idle_looks < idle_looks_max;) {
     if (resumed.wait_for(look_interval) == std::future_status::ready) return resumed.get();
+    meanwhile();
     idle_looks = has_neglected_flush(db) ? idle_looks + 1 : 0;
   }
   rocksdb::CancelAllBackgroundWork(&db);
@@ -76,10 +78,8 @@ bool RocksResumer::defers_flush() {
 void RocksResumer::run(rocksdb::DB& db) {
   Lock lock(mutex_);
   while (!stopping_ && !given_up_) {
-    if (std::exchange(compaction_failed_, false)) {
-      // RocksDB would repeat a compaction that does not fit the disk once a second.
-      compaction_retry_ = Clock::now() + compaction_backoff_.after_failure(Clock::now());
-      pause_compactions(db, lock, true);
+    if (compaction_failed_) {
+      back_off_compactions(db, lock);
     } else if (failing_) {
       resume(db, lock);
     } else if (!compactions_paused_) {
@@ -98,7 +98,11 @@ void RocksResumer::resume(rocksdb::DB& db, Lock& lock) {
   // A retry alone writes only the old buffers, even if the newest one has erased their entries.
   request_deferred_flush(db, lock);
   lock.unlock();
-  const std::optional<rocksdb::Status> status = resume_unless_stalled(db);
+  // The retry waits for running compactions, and one that keeps failing never ends by itself.
+  const std::optional<rocksdb::Status> status = resume_unless_stalled(db, [&] {
+    Lock inner(mutex_);
+    if (compaction_failed_) back_off_compactions(db, inner);
+  });
   lock.lock();
   given_up_ = !status || status->severity() >= rocksdb::Status::kFatalError || status->IsBusy();
   failing_ = !status || !status->ok() || errors != errors_;
@@ -116,6 +120,13 @@ void RocksResumer::request_deferred_flush(rocksdb::DB& db, Lock& lock) {
   options.allow_write_stall = true;
   db.Flush(options);
   lock.lock();
+}
+
+// RocksDB would repeat a compaction that does not fit the disk once a second.
+void RocksResumer::back_off_compactions(rocksdb::DB& db, Lock& lock) {
+  compaction_failed_ = false;
+  compaction_retry_ = Clock::now() + compaction_backoff_.after_failure(Clock::now());
+  pause_compactions(db, lock, true);
 }
 
 void RocksResumer::pause_compactions(rocksdb::DB& db, Lock& lock, bool paused) {

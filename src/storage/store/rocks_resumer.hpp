@@ -54,6 +54,7 @@ class RocksResumer {
   void run(rocksdb::DB& db);
   void resume(rocksdb::DB& db, Lock& lock);
   void request_deferred_flush(rocksdb::DB& db, Lock& lock);
+  void back_off_compactions(rocksdb::DB& db, Lock& lock);
   void pause_compactions(rocksdb::DB& db, Lock& lock, bool paused);
 
   const std::function<void(const std::string&)> on_problem_;

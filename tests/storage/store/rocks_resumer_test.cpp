@@ -12,14 +12,17 @@ namespace {
 class StallingDatabase final : public rocksdb::StackableDB {
  public:
   using StackableDB::StackableDB;
+  std::function<void()> on_resume;
+
   rocksdb::Status Resume() override {
+    on_resume();
     PauseBackgroundWork();
     Put({}, "key", "value");
     return Flush({});
   }
 };
 
-TEST(RocksResumer, DefersFlushesAndGivesUpOnARetryThatStalls) {
+TEST(RocksResumer, DefersFlushesPausesCompactionsAndGivesUpOnARetryThatStalls) {
   const ScratchDirectory directory;
   rocksdb::Options options;
   options.create_if_missing = options.avoid_flush_during_shutdown = true;
@@ -27,6 +30,7 @@ TEST(RocksResumer, DefersFlushesAndGivesUpOnARetryThatStalls) {
   ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
   StallingDatabase db(opened);
   RocksResumer resumer([](const std::string&) {});
+  db.on_resume = [&resumer] { resumer.report_error("full", true); };
   resumer.start(db);
   EXPECT_FALSE(resumer.defers_flush());
   resumer.report_error("full", false);
@@ -35,6 +39,7 @@ TEST(RocksResumer, DefersFlushesAndGivesUpOnARetryThatStalls) {
   while (!resumer.has_given_up() && std::chrono::steady_clock::now() < deadline)
     std::this_thread::yield();
   EXPECT_TRUE(resumer.has_given_up());
+  EXPECT_TRUE(db.GetBaseDB()->GetOptions().disable_auto_compactions);
 }
 
 }  // namespace
