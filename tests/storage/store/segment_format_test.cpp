@@ -146,9 +146,9 @@ TEST(SegmentEnds, ADamagedLastFrameDiffersFromTheOldContentsOfARecycledFile) {
     return bytes;
   };
   const auto end_of = [](const std::string& bytes) {
-    const SegmentHeader header{3, 50, {}};
-    const Scan scan = scan_frames(bytes, header, 1000, [](std::uint64_t, std::string_view) {});
-    return examine_end(bytes, header, scan, bytes.size());
+    const SegmentHeader third{3, 50, {}};
+    const Scan scan = scan_frames(bytes, third, 1000, [](std::uint64_t, std::string_view) {});
+    return examine_end(bytes, third, scan, bytes.size());
   };
   const std::string written = frames(3, 50, 2);
   const std::string recycled = written + frames(1, 1, 9).substr(written.size());
