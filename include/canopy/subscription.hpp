@@ -100,6 +100,9 @@ struct JoinOptions {
   // Only for durable groups: the subscription ends after the last message that was stored when it
   // began. Its last event is then Detached without an error.
   bool until_end = false;
+  // For a member of a queue group: it gets the same keys whenever it joins under this identity, on
+  // any node. Members that have one identity at the same time divide its keys.
+  std::string identity = {};
 };
 
 class Subscription {
@@ -127,7 +130,8 @@ class Subscription {
   }
 
   // Ends the membership at once; what is queued is dropped and a receive under
-  // way completes with errc::not_joined. Thread-safe.
+  // way completes with errc::not_joined. Queued anycasts, and a queue member's messages, go to
+  // other members instead, as they do in Node::async_stop. Thread-safe.
   void leave() noexcept;
 
   // Takes no further messages, but keeps those that are queued. They are followed by Detached with

@@ -19,9 +19,11 @@
 
 #include "clients/control/control_path.hpp"
 #include "clients/control/control_server.hpp"
+#include "clients/session/session.hpp"
 #include "daemon/daemon_log.hpp"
 #include "daemon/service_notifier.hpp"
 #include "daemon/startup_code.hpp"
+#include "io/clock.hpp"
 #include "io/file_limit.hpp"
 #include "io/listen_error.hpp"
 #include "io/log.hpp"
@@ -176,8 +178,21 @@ class Daemon {
 
   // The last comes first, because its clients may still use the others.
   void drain_modules(std::size_t count) {
-    if (count == 0) return depart();
+    if (count == 0)
+      return recall_work(net::mono_now() + std::min(settings_.departure_time_max, recall_time_max));
     modules_[count - 1]->drain([this, count] { drain_modules(count - 1); });
+  }
+
+  // Lets workers say how far they have got, so that no job is lost or repeated.
+  void recall_work(MonoTime until) {
+    const bool overdue = net::mono_now() >= until;
+    bool waits = false;
+    for (const auto& [id, session] : *hub_.sessions) waits |= session->recall_work(overdue);
+    if (!waits || overdue) return depart();
+    recall_timer_.expires_after(std::chrono::milliseconds(10));
+    recall_timer_.async_wait([this, until](error_code error) {
+      if (!error) recall_work(until);
+    });
   }
 
   void depart() {
@@ -194,11 +209,13 @@ class Daemon {
     stopping_ = true;
     signals_.cancel();
     announcement_timer_.cancel();
+    recall_timer_.cancel();
     io_.stop();
   }
 
   static constexpr auto announcement_delay_max = std::chrono::seconds(3);
   static constexpr auto farewell_time_max = std::chrono::seconds(3);
+  static constexpr Duration recall_time_max = std::chrono::seconds(3);
   static constexpr Duration control_drain_max = std::chrono::seconds(2);
 
   const DaemonSettings& settings_;
@@ -207,6 +224,7 @@ class Daemon {
   boost::asio::io_context io_{1};
   boost::asio::signal_set signals_{io_, SIGTERM, SIGINT};
   boost::asio::steady_timer announcement_timer_{io_};
+  boost::asio::steady_timer recall_timer_{io_};
   ServiceNotifier notifier_{io_};
   Node node_;
   clients::Hub hub_{node_, options_.cluster, options_.payload_bytes_max};

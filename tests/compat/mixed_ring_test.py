@@ -233,6 +233,18 @@ class ThirdReleaseTest(PatternAndDurableCases, unittest.TestCase):
                     receipt = client.json("publish", f"{log}.eu", name, "--id", name)
                     self.assertEqual(receipt["position"], position)
 
+    def test_old_publishers_agree_on_the_keys_of_named_members(self):
+        join = ("join", f"jobs-{next(self.numbers)}", "--queue-group", "q", "--name")
+        shares = []
+        for publisher, homes in (("new-1", "12"), ("old-1", "12"), ("old-1", "21")):
+            with (self.member(f"new-{homes[0]}", *join, "x") as x,
+                  self.member(f"new-{homes[1]}", *join, "y") as y):
+                for key in map(str, range(12)):
+                    self.clients[publisher].run("publish", join[1], key, "--key", key)
+                self.ring.wait_for(lambda: len(x(0) + y(0)) >= 12, TIMEOUT_S, "every key")
+                shares.append((x(0), y(0)))
+        self.assertEqual(shares, 3 * shares[:1])
+
     def test_queue_members_of_both_releases_get_every_burst(self):
         sent = [f"{number:05} {'x' * 1000}" for number in range(3000)]
         for publisher, name in itertools.product(("old-1", "new-1"), ("old-2", "new-2")):

@@ -53,6 +53,20 @@ class Namespace(NatsCase):
         self.assertCountEqual([*map(int, join.output().split()), *taken], range(200))
         self.assertTrue(0 < len(taken) < 200)
 
+    def test_the_backlog_of_a_queue_member_goes_to_another(self):
+        # More than the sockets hold, so that the rest waits in the daemon.
+        jobs = [(b"%d" % number).ljust(100_000) for number in range(200)]
+        for subject in "unsubscribing", "hanging-up":
+            leaver = self.client(1, f"SUB {subject} q 1")
+            self.client(0, *(pub(subject, job) for job in jobs))
+            other = self.client(2, f"SUB {subject} q 1")
+            leaver.send("UNSUB 1") if subject == "unsubscribing" else leaver.close()
+            first = int(other.next().payload)
+            rest = range(first + 1, len(jobs))
+            self.assertEqual([int(other.next().payload) for _ in rest], list(rest))
+            if subject == "unsubscribing":
+                self.assertEqual([int(each.payload) for each in leaver.flush()], list(range(first)))
+
     def test_a_request_reaches_one_native_responder(self):
         runs = self.folder / "runs"
         for number in (1, 2):

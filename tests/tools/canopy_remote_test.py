@@ -22,7 +22,7 @@ QUICK = ["canopy_test", "canopy_queue_test"]
 LONG = ["canopy_bridge_test", "canopy_request_test",
         "canopy_backup_test", "canopy_members_test", "canopy_pattern_test",
         "canopy_queue_group_test", "canopy_reconnect_test", "canopy_restart_test",
-        "canopy_scripting_test", "canopy_flow_test", "canopy_rate_test",
+        "canopy_scripting_test", "canopy_flow_test", "canopy_rate_test", "canopy_worker_stop_test",
         "../system/consumer_test", "../system/durable_admin_test"]
 TOKEN = "remote-0123456789abcdef"
 

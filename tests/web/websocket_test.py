@@ -183,6 +183,34 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
             self.assertEqual(got, [(got[0][0], str(number)) for number in range(key, 600, 40)])
         self.assertEqual({got[0][0] for got in by_key.values()}, set("abc"))
 
+    async def test_unconfirmed_work_goes_to_another_member(self):
+        leaver, other = await self.connect(self.b), await self.connect(self.a)
+        await leaver.ok("subscribe", group="tasks", queue_group="q", confirm=True)
+        await other.ok("publish", group="tasks", messages=[{"payload": str(n)} for n in range(50)])
+        await other.ok("subscribe", group="tasks", queue_group="q")
+        for _ in range(50):
+            await leaver.next()
+        self.assertEqual((await leaver.call("confirm", subscription="tasks"))["event"], "error")
+        await leaver.ok("confirm", subscription="tasks", count=20)
+        await leaver.socket.close()
+        self.assertEqual([int((await other.next())["payload"]) for _ in range(30)],
+                         list(range(20, 50)))
+
+    async def test_named_members_keep_their_keys_on_another_daemon(self):
+        writer, owners = await self.connect(self.a), []
+        for peer in self.a, self.b:
+            reader = await self.connect(peer)
+            for name in "xyz":
+                await reader.ok("subscribe", group="keyed", queue_group="q", subscription=name,
+                                name=name)
+            for key in map(str, range(40)):
+                await writer.send("publish", group="keyed", key=key, payload=key)
+            events = [await reader.next() for _ in range(40)]
+            owners.append({event["payload"]: event["subscription"] for event in events})
+            for name in "xyz":
+                await reader.ok("unsubscribe", subscription=name)
+        self.assertEqual(*owners)
+
     async def test_binary_payloads_in_fragments(self):
         client = await self.connect(self.a)
         await client.ok("subscribe", group="b", binary=True)

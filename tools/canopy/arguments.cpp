@@ -385,7 +385,9 @@ class Parser {
         .value_name("auto|wait|drop");
     command.flag("--fail-on-loss", join_.fail_on_loss,
                  "Exit with status 1 if a message may have been lost");
-    command.option("--name", join_.name, "Name in the daemon's log and in `canopy tree`")
+    command
+        .option("--name", join_.name,
+                "Name in logs and `canopy tree`; in a queue group, it keeps the worker's keys")
         .check(subscriber_name)
         .value_name("TEXT");
     command.footer(

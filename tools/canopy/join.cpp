@@ -2,6 +2,7 @@
 
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include <canopy/pattern.hpp>
@@ -16,6 +17,7 @@
 #include "canopy/subscriber/loss_text.hpp"
 #include "canopy/subscriber/message_command.hpp"
 #include "canopy/subscriber/subscriber_output.hpp"
+#include "canopy/subscriber/work_ledger.hpp"
 #include "canopy/values.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/wire/named_batch.hpp"
@@ -29,6 +31,14 @@ namespace {
 
 // How long a consumer that is exiting waits for a reader that takes nothing.
 constexpr std::chrono::seconds reader_patience{30};
+// How long a worker that is stopped waits to see whether the signal has ended its reader too.
+constexpr std::chrono::milliseconds reader_exit_time{250};
+// Bytes of unconfirmed work for each group. A remote daemon needs more to fill a long link.
+constexpr std::uint32_t local_work_window = 2U << 20;
+constexpr std::uint32_t remote_work_window = 4U << 20;
+// Of deferred answers other than work, which the window limits.
+constexpr std::size_t deferred_bytes_max = std::size_t{256} << 10;
+constexpr std::size_t settling_bytes_max = std::size_t{32} << 20;  // while a hand-back is awaited
 
 class Joining {
  public:
@@ -64,10 +74,15 @@ class Joining {
       output_closed_ = true;
     } catch (const Failure&) {
       lines_.drain();
+      leave_work();
       throw;
     }
     // A reader that has gone away by itself may have failed, so nothing more is committed.
-    if (output_closed_ && !stop_requested() && !enough() && !all_complete()) throw OutputClosed();
+    if (output_closed_ && !stop_requested() && !enough() && !all_complete()) {
+      leave_work();
+      if (failed_on_loss_) return 1;
+      throw OutputClosed();
+    }
     close();
     if (failed_on_loss_) return 1;
     // The end of the connection leaves the groups.
@@ -103,21 +118,78 @@ class Joining {
     bool complete = false;                 // it has passed that
     bool retrying = false;                 // it subscribes again when retry_timer_ expires
     std::string retry_reason;              // as last reported
+    WorkLedger::Account* work = nullptr;
+  };
+
+  // An answer that was read ahead, and waits for the command or the output.
+  struct Deferred {
+    Membership* member;
+    control::AnswerEnvelope answer;
+    std::size_t bytes;  // 0 for work
   };
 
   // Writes the rest of the output, and commits what the reader takes.
   void close() {
     closing_ = true;
     if (command_.consumer.empty() || exec_) {
-      if (!output_closed_ && !lines_.drain())
-        complain("warning: the output is full, so the last messages were not written");
+      try {
+        if (!output_closed_ && !lines_.drain() && !shares())
+          complain("warning: the output is full, so the last messages were not written");
+      } catch (const OutputClosed&) {
+        output_closed_ = true;
+        leave_work();
+        if (failed_on_loss_) return;
+        throw;
+      }
     } else {
-      for (const auto& member : memberships_) context_.client.cancel(member->request);
+      for (const auto& member : memberships_)
+        if (member->work->received == 0) context_.client.cancel(member->request);
       context_.client.set_reading(true);
       await_reader();
     }
+    leave_work();
     for (const auto& member : memberships_)
       if (member->consumer && !member->ended) member->consumer->finish();
+  }
+
+  void leave_work() {
+    closing_ = true;
+    // A pipe whose reader has gone reports an error at once.
+    pollfd output{STDOUT_FILENO, 0, 0};
+    while (!output_closed_ && work_.has_unread_lines()) {
+      const bool waits = stop_requested() && !stop_overdue(reader_exit_time);
+      output_closed_ = ::poll(&output, 1, waits ? 10 : 0) > 0;
+      if (!waits) break;
+    }
+    const bool may_print = !output_closed_ && lines_.written() == lines_.appended();
+    work_.close(output_closed_);
+    for (const auto& member : memberships_) report_work(*member, may_print);
+    // The grace of a stop may be over, so one attempt has to do.
+    if (may_print) lines_.write_once();
+  }
+
+  void report_work(Membership& member, bool may_print) {
+    if (const std::uint64_t count = std::exchange(member.work->passed_on, 0); count != 0)
+      complain(fmt::format("{}: handed {} {} back to the other workers", member.label, count,
+                           count == 1 ? "message" : "messages"));
+    const std::uint64_t count = std::exchange(member.work->discarded, 0);
+    if (count == 0) return;
+    complain(fmt::format("{}: {} {} lost, because no other worker could take over", member.label,
+                         count, count == 1 ? "message" : "messages"));
+    failed_on_loss_ = command_.fail_on_loss;
+    if (!context_.json || !may_print) return;
+    control::Lost lost;
+    lost.set_count(count);
+    lost.set_cause(static_cast<std::uint32_t>(LossCause::not_subscribed));
+    on(member, lost);
+  }
+
+  void settle_recall() {
+    if (!work_.is_recalled()) return;
+    settling_ = true;
+    work_.settle();
+    settling_ = false;
+    for (const auto& member : memberships_) report_work(*member, true);
   }
 
   void await_reader() {
@@ -155,13 +227,14 @@ class Joining {
       for (const auto& member : memberships_)
         if (!member->ended && !member->complete) subscribe(*member);
       try {
-        const bool in_time = context_.client.run([this] { return over(); }, deadline);
+        const bool in_time = serve(deadline);
         if (finished() || !in_time || !outage_) return in_time;
       } catch (const Failure& failure) {
         if (!is_outage(failure)) throw;
         outage_ = failure;
       }
       for (const auto& member : memberships_) member->retrying = false;
+      work_.disconnected();
       if (!context_.reconnector.reconnect(
               *outage_, DaemonService::groups, [this] { return finished(); }, deadline))
         break;
@@ -174,6 +247,59 @@ class Joining {
       if (member->suspended) end(*member, *member->suspended);
     if (active_ != 0 && !output_closed_) throw Failure(*outage_);
     return true;
+  }
+
+  // Handles the answers of one connection. Returns false if the deadline comes first.
+  bool serve(Client::Deadline deadline) {
+    Client& client = context_.client;
+    const auto has_task = [&] {
+      return over() || work_.is_recalled() ||
+             (!deferred_.empty() && (can_proceed() || client.hung_up()));
+    };
+    while (client.run(has_task, deadline)) {
+      if (over()) return true;
+      if (work_.is_recalled()) {
+        settle_recall();
+      } else if (can_proceed()) {
+        receive_deferred();
+      } else if (deadline && Clock::now() >= *deadline) {
+        break;
+      } else {  // the daemon has gone, but its last answers still wait for the output
+        client.io().restart();
+        client.io().run_one_for(std::chrono::milliseconds(50));
+      }
+    }
+    return false;
+  }
+
+  void arrive(Membership& member, const control::AnswerEnvelope& answer) {
+    const bool is_work = work_.note(*member.work, answer.header) != 0;
+    if (over() || member.complete) return;
+    if (!work_.is_active() || !(exec_ || settling_ || lines_.full() || !deferred_.empty()))
+      return receive(member, answer);
+    deferred_.push_back({&member, answer, is_work ? 0 : sizeof(Deferred) + answer.body.size()});
+    deferred_bytes_ += deferred_.back().bytes;
+    if (deferred_bytes_ > (settling_ ? settling_bytes_max : deferred_bytes_max))
+      context_.client.set_reading(false);
+  }
+
+  static bool has_returned_work(const Membership& member) {
+    return member.work->state == WorkLedger::Account::State::returned;
+  }
+
+  bool can_proceed() const {
+    const Deferred& next = deferred_.front();
+    return !lines_.full() || (next.bytes == 0 && has_returned_work(*next.member));
+  }
+
+  void receive_deferred() {
+    const Deferred next = std::move(deferred_.front());
+    deferred_.pop_front();
+    if (std::exchange(deferred_bytes_, deferred_bytes_ - next.bytes) > deferred_bytes_max &&
+        deferred_bytes_ <= deferred_bytes_max)
+      context_.client.set_reading(true);
+    if (next.member->complete || (next.bytes == 0 && has_returned_work(*next.member))) return;
+    receive(*next.member, next.answer);
   }
 
   bool enough() const { return command_.count > 0 && received_ >= command_.count; }
@@ -203,6 +329,7 @@ class Joining {
   void add(const wire::GroupName& group) {
     auto& membership = memberships_.emplace_back(std::make_unique<Membership>());
     membership->group = group;
+    membership->work = &work_.add_account(shares());
     membership->given_creator = group.creator;
     membership->label = display_name(group, "");
     if (command_.consumer.empty()) return;
@@ -255,13 +382,14 @@ class Joining {
     }
     join.set_subscriber(command_.name.empty() ? fmt::format("canopy join, pid {}", ::getpid())
                                               : command_.name);
+    join.set_identity(command_.name);
+    join.set_work_window(context_.client.address().server ? remote_work_window : local_work_window);
     join.set_messages_max(command_.count == 0 ? 0 : command_.count - received_);
     join.set_prefetch(
         static_cast<std::uint32_t>(std::min<std::uint64_t>(command_.prefetch, UINT32_MAX)));
     member.request = context_.client.start(
-        std::move(request), [this, &member](const control::AnswerEnvelope& answer, bool) {
-          if (!over() && !member.complete) receive(member, answer);
-        });
+        std::move(request),
+        [this, &member](const control::AnswerEnvelope& answer, bool) { arrive(member, answer); });
   }
 
   void receive(Membership& member, const control::AnswerEnvelope& answer) {
@@ -410,10 +538,13 @@ class Joining {
       reach_end(member);
       return false;
     }
-    if (!exec_)
+    if (!exec_) {
+      const std::uint64_t begin = lines_.appended();
       append(member, message, headers, payload);
-    else if (!execute(member, message, headers, payload))
+      if (shares() || message.anycast()) work_.printed(*member.work, begin);
+    } else if (!execute(member, message, headers, payload)) {
       return false;
+    }
     ++received_;
     if (message.epoch() != 0) pass(member, message.epoch(), message.position());
     return true;
@@ -421,11 +552,17 @@ class Joining {
 
   bool execute(const Membership& member, const control::Message& message,
                const wire::Headers& headers, std::string_view payload) {
+    const bool is_work = shares() || message.anycast();
+    work_.poll();
+    if (!finished()) settle_recall();
     lines_.drain();  // events keep their place before the command's output
     out_of_time_ = deadline_ && Clock::now() >= *deadline_;
-    if (finished()) return false;
+    if (finished() || (is_work && has_returned_work(member))) return false;
+    if (is_work) ++member.work->started;
     const std::string& group = member.named ? matched_label_ : member.label;
-    const int status = exec_->run(group, message, headers, payload);
+    const int status = exec_->run(group, message, headers, payload, [this] { work_.poll(); });
+    // A message that makes its command fail would end one worker after another.
+    if (is_work && (status == 0 || !stop_requested())) work_.command_ended(*member.work);
     if (status == 0 || stop_requested()) return status == 0;
     const bool stored = message.epoch() != 0;
     throw Failure(fmt::format(
@@ -556,6 +693,9 @@ class Joining {
   DescriptorWatch output_;
   PayloadFormat format_;
   SubscriberOutput lines_;
+  WorkLedger work_{context_.client, lines_, !command_.consumer.empty()};
+  std::deque<Deferred> deferred_;
+  std::size_t deferred_bytes_ = 0;
   asio::steady_timer retry_timer_{context_.client.io()};
   std::optional<MessageCommand> exec_;
   // With --exec, commits have their own connection. On the other, their answers would wait behind
@@ -573,6 +713,7 @@ class Joining {
   bool retry_timer_set_ = false;
   bool out_of_time_ = false;  // --timeout has expired between two commands
   bool closing_ = false;
+  bool settling_ = false;
   bool failed_on_loss_ = false;
   bool output_closed_ = false;
 };

@@ -60,16 +60,37 @@ class Replying {
     auto request = control::group_request(&control::Request::mutable_join, group_, command_.token);
     request.header.mutable_join()->set_no_anycast(true);
     request.header.mutable_join()->set_requests(static_cast<std::uint32_t>(command_.parallel));
+    // With a window, a daemon that stops waits for the replies. Requests do not count towards it.
+    request.header.mutable_join()->set_work_window(1);
     join_ = context_.client.start(std::move(request), [this](const control::AnswerEnvelope& answer,
                                                              bool) { dispatch(answer); });
     try {
-      return context_.client.run([this] { return stop_requested() || enough(); }, deadline);
+      const bool in_time =
+          context_.client.run([this] { return stop_requested() || enough(); }, deadline);
+      if (stop_requested() && takes_requests_) finish_requests();
+      return in_time;
     } catch (const Failure&) {
       // Requests end with the subscription that they came by.
       running_.clear();
       ended_.clear();
       unacknowledged_ = 0;
       throw;
+    }
+  }
+
+  // Takes no more requests, and gives the running commands their grace. The end of the connection
+  // passes the rest on to other responders.
+  void finish_requests() {
+    control::Progress progress;
+    control::WorkDone& work = *progress.add_work();
+    work.set_join(join_);
+    work.set_hand_back(true);
+    Client& client = context_.client;
+    if (!client.notify(control::request(&control::Request::mutable_progress, progress))) return;
+    while ((takes_requests_ || !running_.empty() || unacknowledged_ != 0) && !client.hung_up() &&
+           !stop_overdue()) {
+      client.io().restart();
+      client.io().run_one_for(std::chrono::milliseconds(50));
     }
   }
 
@@ -99,6 +120,8 @@ class Replying {
   }
 
   void dispatch(const control::AnswerEnvelope& answer) {
+    if (answer.header.has_handed_back() || answer.header.has_failure()) takes_requests_ = false;
+    if (answer.header.has_failure() && joined_ && stop_requested()) return running_.clear();
     about(command_.group, [&] { throw_if_failure(answer); });
     if (answer.header.has_joined()) on(answer.header.joined());
     if (answer.header.has_message()) on(answer.header.message(), answer.content());
@@ -107,6 +130,7 @@ class Replying {
 
   void on(const control::Joined& joined) {
     joined_ = true;
+    takes_requests_ = joined.takes_work_back();
     if (!context_.json) return complain(fmt::format("joined {}, replies", command_.group));
     json::object object = event("joined");
     object["group_id"] = to_hex(joined.group_id());
@@ -151,6 +175,9 @@ class Replying {
   }
 
   void finish(const control::MessageId& id, const ShellCommand::Result& result) {
+    // A service manager signals the commands too. Another responder can do better.
+    if (stop_requested() && (result.status == 128 + SIGTERM || result.status == 128 + SIGINT))
+      return decline(id);
     if (result.cut) {
       complain(fmt::format("{}: the command wrote more than {} bytes, and was killed",
                            command_.group, reply_bytes_max_));
@@ -224,6 +251,7 @@ class Replying {
   std::uint64_t unacknowledged_ = 0;  // replies
   std::size_t reply_bytes_max_ = 0;
   bool joined_ = false;
+  bool takes_requests_ = false;  // and the daemon can be asked to send no more
 };
 
 }  // namespace

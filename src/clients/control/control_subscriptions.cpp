@@ -17,6 +17,8 @@ namespace canopy::node {
 
 namespace {
 
+constexpr std::size_t work_window_max = std::size_t{4} << 20;
+
 class ControlSink final : public clients::Sink {
  public:
   ControlSink(ControlOutbox& outbox, std::uint64_t id, const control::Join& request)
@@ -25,7 +27,8 @@ class ControlSink final : public clients::Sink {
         batches_(request.batches()),
         named_batches_(request.named_batches()),
         pattern_(request.pattern()),
-        queue_group_(!request.queue_group().empty()) {}
+        queue_group_(!request.queue_group().empty()),
+        work_window_(std::min<std::size_t>(request.work_window(), work_window_max)) {}
 
  private:
   bool congested() const override { return !outbox_.empty(); }
@@ -44,6 +47,7 @@ class ControlSink final : public clients::Sink {
     // The messages of a log with subjects have their own names, like those of a pattern.
     answer.set_pattern(pattern_ || detail::SubscriptionState::of(subscription).has_subjects());
     answer.set_queue_group(queue_group_);
+    answer.set_takes_work_back(work_window_ != 0);
     answer.set_mode(static_cast<std::uint32_t>(subscription.mode()));
     send(control::make_answer(std::move(answer)), subscription.position());
   }
@@ -88,6 +92,23 @@ class ControlSink final : public clients::Sink {
     send(std::move(answer), position);
   }
 
+  std::size_t work_window() const override { return work_window_; }
+
+  void on_recall() override {
+    control::AnswerEnvelope event;
+    event.header.set_recall(true);
+    outbox_.send_event(id_, std::move(event));
+  }
+
+  void on_handed_back(std::uint64_t passed_on, std::uint64_t discarded, bool kept) override {
+    control::AnswerEnvelope event;
+    control::HandedBack& outcome = *event.header.mutable_handed_back();
+    outcome.set_passed_on(passed_on);
+    outcome.set_discarded(discarded);
+    outcome.set_kept(kept);
+    outbox_.send_event(id_, std::move(event));
+  }
+
   void send(control::AnswerEnvelope event, const StreamPosition& position,
             const Message* source = nullptr) {
     if (!pattern_) {
@@ -105,6 +126,7 @@ class ControlSink final : public clients::Sink {
   const bool named_batches_;
   const bool pattern_;
   const bool queue_group_;
+  const std::size_t work_window_;
   std::string name_;  // of the group
 };
 
@@ -151,6 +173,7 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
       request.subscriber().empty() ? fmt::format("client {}", client_) : request.subscriber();
   options.consumer = request.consumer();
   options.filter = request.filter();
+  options.identity = request.identity();
   options.until_end = request.until_end();
   if (request.from_kind() != 0)
     options.from =
@@ -162,6 +185,11 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
 }
 
 void ControlSubscriptions::on_progress(const control::Progress& report) {
+  for (const control::WorkDone& work : report.work()) {
+    const std::string id = std::to_string(work.join());
+    session_.confirm(id, work.count());
+    if (work.hand_back()) session_.hand_back(id, work.may_keep());
+  }
   if (!progress_) return;
   progress_->consumed += report.bytes();
   progress_->processed_anycasts(report.anycasts());

@@ -46,12 +46,14 @@ class SubscriberSet::Subscriber final : public Sink {
   std::uint64_t messages = 0;
   std::uint64_t messages_max = 0;
   std::size_t echoes = 0;  // the client's own messages that are on their way to it
+  std::uint32_t refused = 0;
   bool joining = true;
   bool may_get_echo = false;  // a queue member that the client has published to
 
  private:
   bool is_open() const override { return set_.connection_.is_open(); }
   bool congested() const override { return set_.connection_.congested(); }
+  std::uint32_t take_refused() override { return std::exchange(refused, 0); }
   void when_writable(std::function<void()> resume) override {
     set_.connection_.when_writable(std::move(resume));
   }
@@ -195,7 +197,8 @@ bool SubscriberSet::answer(std::string_view subject, const Envelope& envelope) {
 
 void SubscriberSet::deliver(Subscriber& subscriber, const Message& run, std::uint32_t count) {
   // A pattern can match the name of a group that has spaces in it.
-  if (!is_argument(run.group.name)) return lose(subscriber, count, LossCause::unknown);
+  if (!is_argument(run.group.name) && !subscriber.is_exhausted())
+    return lose(subscriber, count, LossCause::unknown);
   std::string& address = context_.address;
   address.assign(run.group.name).append(1, ' ').append(subscriber.sid).push_back(' ');
   std::string& out = context_.output;
@@ -207,9 +210,9 @@ void SubscriberSet::deliver(Subscriber& subscriber, const Message& run, std::uin
                           count == 1 ? run.payload.view() : reader.next_payload(context_.headers)};
     const Headers& headers = count == 1 ? run.headers : context_.headers;
     if (subscriber.is_exhausted()) {
-      if (subscriber.queue.empty()) break;
-      give_back(subscriber, run, headers, envelope.payload);
-      continue;
+      // A queue member can have taken more than its maximum, which the node does not know.
+      subscriber.refused += count - i;
+      break;
     }
     if (!headers.empty()) {
       envelope = unpack(headers, envelope.payload, context_.header_block);
@@ -235,17 +238,6 @@ void SubscriberSet::deliver(Subscriber& subscriber, const Message& run, std::uin
   delivered_ += subscriber.messages - before;
   context_.counts.delivered += subscriber.messages - before;
   if (subscriber.is_exhausted()) drain(subscriber);
-}
-
-// A queue member can have taken more than its maximum, which the node does not know.
-void SubscriberSet::give_back(const Subscriber& subscriber, const Message& run,
-                              const Headers& headers, std::string_view payload) {
-  context_.hub.node.async_publish(
-      run.group, Payload(run.payload.owner(), payload),
-      {.headers = headers, .long_name = true, .only_queue_group = subscriber.queue},
-      [&counts = context_.counts](error_code error, const PublishResult& /*result*/) {
-        if (error && error != errc::no_such_group) ++counts.lost;
-      });
 }
 
 // The protocol cannot report a loss. A client that caused it learns of it by being disconnected.

@@ -66,8 +66,6 @@ class SubscriberSet {
   void drain(Subscriber& subscriber);
   void forget(Subscriber& subscriber);
   void deliver(Subscriber& subscriber, const Message& run, std::uint32_t count);
-  void give_back(const Subscriber& subscriber, const Message& run, const Headers& headers,
-                 std::string_view payload);
   void lose(const Subscriber& subscriber, std::uint64_t count, LossCause cause);
 
   Context& context_;

@@ -46,13 +46,15 @@ void Feed::joined(error_code error, Subscription subscription) {
   position_ = subscription_.position();
   if (!std::exchange(started_, true)) sink_->on_started({}, subscription_);
   if (resumes_pattern_) sink_->on_notice(Lost{0, true, LossCause::not_subscribed}, position_);
-  if (draining_) subscription_.drain();
+  if (draining_) drain();
   pump();
 }
 
 void Feed::drain() {
   draining_ = true;
-  subscription_.drain();
+  if (!subscription_ || options_.queue_group.empty()) return subscription_.drain();
+  const auto state = State::of(subscription_).shared_from_this();
+  state->offer_work([state] { state->drain(); });
 }
 
 void Feed::review_rights() {
@@ -75,6 +77,8 @@ void Feed::pump() {
   for (int turn = 0; subscription_ && sink_->is_open(); ++turn) {
     if (turn == 2) return pump_poster()();
     if (sink_->congested()) return sink_->when_writable(while_open([this] { pump(); }));
+    awaits_confirmation_ = unconfirmed_.bytes() > sink_->work_window();
+    if (awaits_confirmation_) return;
     State& state = State::of(subscription_);
     if (taken_.empty()) taken_ = state.take_runs(session_.limits_.turn_bytes, pump_poster());
     if (taken_.empty()) return;
@@ -82,8 +86,70 @@ void Feed::pump() {
     if (version != checked_version_ && !session_.client().is_local &&
         !std::holds_alternative<Detached>(taken_.front().event))
       return check_again(version);
-    for (const State::Delivery& delivery : std::exchange(taken_, {})) deliver(delivery);
+    const auto alive = state.shared_from_this();  // a delivery may end the subscription
+    for (State::Delivery& delivery : std::exchange(taken_, {})) {
+      const bool is_work = state.is_work(delivery.event);
+      if (is_work && (closed_ || !sink_->is_open())) {
+        state.hand_back({{std::move(delivery)}});
+        continue;
+      }
+      deliver(delivery);
+      if (is_work) track_work(state, std::move(delivery));
+    }
   }
+}
+
+void Feed::track_work(State& state, State::Delivery&& run) {
+  if (sink_->work_window() != 0) return unconfirmed_.add(std::move(run));
+  if (const std::uint32_t refused = sink_->take_refused(); refused != 0) {
+    UnconfirmedWork::drop_front(run, run.count - refused);
+    state.hand_back({{std::move(run)}});
+  }
+}
+
+void Feed::confirm(std::uint64_t count) {
+  unconfirmed_.confirm(count);
+  if (std::exchange(awaits_confirmation_, false)) pump_poster()();
+}
+
+void Feed::withdraw_work() {
+  State& state = State::of(subscription_);
+  for (State::Delivery& delivery : std::exchange(taken_, {}))
+    (state.is_work(delivery.event) ? withdrawn_ : taken_).push_back(std::move(delivery));
+  std::ranges::move(state.withdraw_work(), std::back_inserter(withdrawn_));
+}
+
+std::vector<Feed::State::Delivery> Feed::take_work() {
+  withdraw_work();
+  std::vector<State::Delivery> all = unconfirmed_.take();
+  std::ranges::move(std::exchange(withdrawn_, {}), std::back_inserter(all));
+  return all;
+}
+
+void Feed::hand_back(bool may_keep) {
+  if (!subscription_ || std::exchange(handing_back_, true)) return;
+  const std::uint64_t keepable = may_keep ? unconfirmed_.messages() : 0;
+  const auto tell = while_open([this](const State::HandedBack& outcome) {
+    handing_back_ = false;
+    sink_->on_handed_back(outcome.passed_on, outcome.discarded, outcome.kept);
+    if (awaits_confirmation_) pump();
+  });
+  const auto done = [executor = session_.hub().node.get_executor(),
+                     tell](const State::HandedBack& outcome) {
+    boost::asio::post(executor, [tell, outcome] { tell(outcome); });
+  };
+  State::of(subscription_).hand_back({take_work(), keepable, done});
+}
+
+// For a client that confirms nothing, the node hands back what is queued when it stops.
+bool Feed::recall_work(bool overdue) {
+  if (!subscription_ || sink_->work_window() == 0) return false;
+  const bool is_first = !std::exchange(recalled_, true);
+  if (is_first) withdraw_work();
+  if (unconfirmed_.messages() == 0 && withdrawn_.empty()) return handing_back_ || !requests.empty();
+  if (is_first) sink_->on_recall();
+  if (overdue) hand_back(false);
+  return true;
 }
 
 void Feed::check_again(std::uint64_t version) {
@@ -125,6 +191,7 @@ void Feed::deliver(const State::Delivery& delivery) {
 }
 
 void Feed::end(error_code reason) {
+  unconfirmed_.take();  // the client goes on with what it has been sent
   close();
   if (started_)
     sink_->on_notice(Detached{reason}, position_);
@@ -139,6 +206,7 @@ bool Feed::cancel() {
 
 void Feed::close() {
   closed_ = true;
+  if (subscription_) State::of(subscription_).hand_back({take_work()});
   subscription_ = {};
   cancel_->emit(boost::asio::cancellation_type::terminal);
   session_.feeds_.erase(id_);

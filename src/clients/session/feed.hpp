@@ -3,6 +3,7 @@
 #pragma once
 
 #include "clients/session/session.hpp"
+#include "clients/session/unconfirmed_work.hpp"
 #include "overlay/node/subscriptions/subscription_state.hpp"
 
 namespace canopy::clients {
@@ -19,6 +20,10 @@ class Feed : public std::enable_shared_from_this<Feed> {
   // Repeats an access check that failed because the group's root was unavailable.
   void retry();
   void drain();
+  // See the functions of Session.
+  void confirm(std::uint64_t count);
+  void hand_back(bool may_keep);
+  bool recall_work(bool overdue);
   // Ends the feed if the client has lost the right to it.
   void review_rights();
   // Both remove the feed from its session. See Session::unsubscribe().
@@ -38,6 +43,9 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void check_again(std::uint64_t version);
   void deliver(const State::Delivery& delivery);
   void end(error_code reason);
+  void track_work(State& state, State::Delivery&& run);
+  void withdraw_work();
+  std::vector<State::Delivery> take_work();
 
   // Wraps a callback so that it is skipped once this feed or its connection has ended.
   template <class Function>
@@ -58,6 +66,11 @@ class Feed : public std::enable_shared_from_this<Feed> {
       std::make_shared<boost::asio::cancellation_signal>();
   Subscription subscription_;
   std::vector<State::Delivery> taken_;
+  UnconfirmedWork unconfirmed_;
+  std::vector<State::Delivery> withdrawn_;  // work that the client will not get
+  bool awaits_confirmation_ = false;        // before it sends more
+  bool recalled_ = false;
+  bool handing_back_ = false;
   StreamPosition position_;  // after the last event that the sink has
   std::uint64_t checked_version_ = 0;
   bool resumes_pattern_ = false;

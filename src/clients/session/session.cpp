@@ -178,6 +178,20 @@ void Session::drain(const std::string& id) {
   if (const auto feed = feeds_.find(id); feed != feeds_.end()) feed->second->drain();
 }
 
+void Session::confirm(const std::string& id, std::uint64_t count) {
+  if (const auto feed = feeds_.find(id); feed != feeds_.end()) feed->second->confirm(count);
+}
+
+void Session::hand_back(const std::string& id, bool may_keep) {
+  if (const auto feed = feeds_.find(id); feed != feeds_.end()) feed->second->hand_back(may_keep);
+}
+
+bool Session::recall_work(bool overdue) const {
+  bool waits = false;
+  for (const auto& [id, feed] : feeds_) waits |= feed->recall_work(overdue);
+  return waits;
+}
+
 void Session::set_client(const Client& client) {
   client_ = client;
   for (auto next = feeds_.begin(); next != feeds_.end();)

@@ -59,6 +59,16 @@ class Sink {
   }
   // Any other event. Detached is the last.
   virtual void on_notice(const Event& event, const StreamPosition& position) = 0;
+
+  // --- Work, as subscription_state.hpp defines it ---
+  // If not 0, the client confirms its work, and is sent about this many bytes ahead.
+  virtual std::size_t work_window() const { return 0; }
+  // The daemon is stopping. No more work follows, and the client should hand back what it has.
+  virtual void on_recall() {}
+  virtual void on_handed_back(std::uint64_t /*passed_on*/, std::uint64_t /*discarded*/,
+                              bool /*kept*/) {}
+  // How many messages at the end of the last run of work did not go to the client.
+  virtual std::uint32_t take_refused() { return 0; }
 };
 
 struct SessionLimits {
@@ -120,8 +130,17 @@ class Session {
   bool has_subscription(const std::string& id) const { return feeds_.contains(id); }
   // Returns false if it had not started. The sink then gets errc::cancelled.
   bool unsubscribe(const std::string& id);
-  // As Subscription::drain(). One that is still starting does that first.
+  // As Subscription::drain(), but queued work goes to other members if there are any. One that is
+  // still starting does that first.
   void drain(const std::string& id);
+  // The client has processed `count` messages of work since the subscription began.
+  void confirm(const std::string& id, std::uint64_t count);
+  // The subscription takes no more work, and the rest goes to other members. If none takes any and
+  // `may_keep` is set, the client keeps what it was sent. Sink::on_handed_back() follows.
+  void hand_back(const std::string& id, bool may_keep);
+  // The daemon is stopping. Returns true while it should wait for this client's work. With
+  // `overdue`, all unconfirmed work is handed back without the client.
+  bool recall_work(bool overdue) const;
   // Later subscriptions are judged by the client's reports, instead of by their queues.
   void track_progress(std::shared_ptr<detail::ClientProgress> progress);
 

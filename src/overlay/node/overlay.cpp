@@ -85,6 +85,7 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
 Overlay::~Overlay() { end_subscriptions(); }
 
 void Overlay::end_subscriptions() {
+  memberships_.work().close();
   queue_members_.end(errc::shutting_down);
   patterns_.end(errc::shutting_down);
   memberships_.end(errc::shutting_down);
@@ -174,9 +175,12 @@ void Overlay::stop(std::shared_ptr<Operation<>> done) {
   stop_timer_ =
       timers_.after(options_.departure_time_max, [this] { departure_over(errc::timed_out); });
   if (member) {
-    interest_.depart();
-    peer_.depart();
-    after_input();
+    // The rest of the time is for handing over the groups.
+    memberships_.work().depart(options_.departure_time_max * 3 / 5, [this] {
+      interest_.depart();
+      peer_.depart();
+      after_input();
+    });
   } else {
     flushing_ = true;
     links_.shutdown([this] { departure_over({}); });
@@ -237,6 +241,9 @@ std::vector<Counter> Overlay::counters(const net::LinkCounters& links) const {
   all.push_back({"pattern.table_names", table.names});
   all.push_back({"pattern.table_bypassed", table.bypassed});
   all.push_back({"pattern.messages_reassigned", table.reassigned});
+  all.push_back({"work.handed_back", table.handed_back});
+  all.push_back({"work.discarded", table.discarded});
+  all.push_back({"work.unassigned", table.unassigned});
   all.push_back({"node.namesakes_dropped", name_guard_.joins_dropped()});
   all.push_back({"node.peers_known", peers_.size()});
   return all;

@@ -43,12 +43,24 @@ bool RequestRun::may_continue() const {
 void RequestRun::after_responders(const scribe::RequestOutcome& outcome) {
   if (request_.terms.to_all || !found_nobody(outcome) || !may_continue()) return finish(outcome);
   first_ = outcome;
+  after_repeating(outcome);
+}
+
+// A request passes over the whole peer of a responder that declines it. If that responder has only
+// stopped, a new request can reach the peer's other responders.
+void RequestRun::after_repeating(const scribe::RequestOutcome& outcome) {
+  if (!found_nobody(outcome) || !may_continue()) return finish(outcome);
+  if (!outcome.responder_left) return ask_nats();
+  send(request_.group, request_.body, request_.terms, &RequestRun::after_repeating);
+}
+
+void RequestRun::ask_nats() {
   const std::size_t payload_max = node_.options.payload_bytes_max;
   wire::Content content = wire::decode_content(request_.body, payload_max).value();
   const auto is_reply_subject = [](const auto& header) {
     return header.first == nats_reply_header;
   };
-  if (std::ranges::any_of(content.headers, is_reply_subject)) return finish(outcome);
+  if (std::ranges::any_of(content.headers, is_reply_subject)) return finish(first_);
   content.headers.emplace_back(nats_subject_header, request_.group.name);
   auto addressed = wire::encode_content(content.headers, content.payload.view(), payload_max);
   if (!addressed || request_.group.creator != node_.options.cluster)

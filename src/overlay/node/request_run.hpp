@@ -33,6 +33,8 @@ class RequestRun : public std::enable_shared_from_this<RequestRun> {
 
   void send(const wire::GroupName& group, Buffer body, scribe::RequestTerms terms, Step next);
   void after_responders(const scribe::RequestOutcome& outcome);
+  void after_repeating(const scribe::RequestOutcome& outcome);
+  void ask_nats();
   void after_nats(const scribe::RequestOutcome& outcome);
   void after_waiting(const scribe::RequestOutcome& outcome);
   void wait_if_group_has_members();

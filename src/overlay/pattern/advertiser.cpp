@@ -22,15 +22,31 @@ constexpr int definition_lifetime = 30;
 
 // --- Filters ---
 
-std::uint64_t Advertiser::add_filter(Filter filter, Done done) {
-  const std::uint64_t id = filter.id = ++last_filter_;
+std::uint64_t Advertiser::add_filter(Filter filter, Done done, MonoTime not_before) {
+  if (filter.id == 0) filter.id = ++last_filter_;
+  const std::uint64_t id = filter.id;
+  filters_.emplace(id, std::pair(std::move(filter), std::move(done)));
+  if (not_before <= host_.now()) {
+    announce(id);
+  } else {
+    postponed_.emplace(not_before, id);
+    host_.env.wake_at(not_before);
+  }
+  return id;
+}
+
+void Advertiser::announce(std::uint64_t id) {
+  const auto found = filters_.find(id);
+  if (found == filters_.end()) return;
+  const Filter& filter = found->second.first;
+  // An update applies its removals last, so an id that returns needs another update.
+  if (filter.identity != 0 && !unsent_.empty() &&
+      std::ranges::count(unsent_.back().update.removed(), id) != 0)
+    unsent_.back().bytes = update_bytes_max;
   const Targets* same = index_.find(filter);
   const bool is_covered = is_inbox(filter.name.name) || (same && same->active());
-  if (!is_covered)
-    write_filter(filter, *open_update(true, filter.name.name.size() + 512).add_filters());
-  filters_.emplace(id, std::pair(std::move(filter), std::move(done)));
-  if (is_covered) activate(id);
-  return id;
+  if (is_covered) return activate(id);
+  write_filter(filter, *open_update(true, filter.name.name.size() + 512).add_filters());
 }
 
 void Advertiser::activate(std::uint64_t id) {
@@ -351,6 +367,9 @@ void Advertiser::depart() {
 
 void Advertiser::tick() {
   const MonoTime now = host_.now();
+  while (!postponed_.empty() && postponed_.begin()->first <= now)
+    announce(postponed_.extract(postponed_.begin()).mapped());
+  if (!postponed_.empty()) host_.env.wake_at(postponed_.begin()->first);
   for (const Id& id : std::exchange(changed_states_, {})) {
     review(id);
     review_log(id);

@@ -25,8 +25,8 @@ class Advertiser {
       : host_(host), table_(table), index_(index), on_missed_(std::move(on_missed)) {}
 
   // `done` is called once publishers use the filter, unless it is removed first, and never within
-  // the call. Returns its id.
-  std::uint64_t add_filter(Filter filter, Done done);
+  // the call. Returns its id, which is a new one unless the filter has one.
+  std::uint64_t add_filter(Filter filter, Done done, MonoTime not_before = {});
   void remove_filter(std::uint64_t id);
   std::size_t filters() const noexcept { return filters_.size(); }
 
@@ -87,6 +87,7 @@ class Advertiser {
   bool review(const Id& id);
   void find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found);
   interest::Update& open_update(bool is_request, std::size_t bytes);
+  void announce(std::uint64_t id);
   void activate(std::uint64_t id);
   void flush();
   interest::Update heading() const;
@@ -103,6 +104,7 @@ class Advertiser {
 
   std::map<std::uint64_t, std::pair<Filter, Done>> filters_;
   std::uint64_t last_filter_ = 0;
+  std::multimap<MonoTime, std::uint64_t> postponed_;  // filters, by when they are announced
   std::map<Id, Group> groups_;
   // The groups without an entry, by creator and name, and some that are gone. It is built for a new
   // pattern, and dropped when it has doubled.

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/mix.hpp"
+#include "overlay/pattern/member_rank.hpp"
 #include "overlay/scribe/common/access.hpp"
 
 namespace canopy::pattern {
@@ -72,9 +72,10 @@ void Dispatcher::dispatch(Job& job, std::uint32_t item, const Matches& matches,
           if (!admits(job, access, *member)) continue;
           Lane& lane = lane_of(*member);
           lane.missed |= lane.down;
+          if (lane.down) job.mark_unassigned(item);
           if (lane.down || lane.gone) continue;
           ++job.items[item].copies;
-          add(lane, {&job, item, false, access});
+          add(lane, {&job, item, false, false, access});
         }
         continue;
       }
@@ -84,7 +85,7 @@ void Dispatcher::dispatch(Job& job, std::uint32_t item, const Matches& matches,
       };
       if (std::any_of(matches.begin(), targets, has_queue)) continue;
       ++job.items[item].copies;
-      Parcel parcel{&job, item, false, access};
+      Parcel parcel{&job, item, false, false, access};
       Queue& queue = queues_[name];
       const bool is_behind = !queue.waiting.empty() && parcel.entry().number == 0;
       if (is_behind || !assign(parcel, queue, members_of(matches, name)))
@@ -103,8 +104,10 @@ bool Dispatcher::assign(Parcel& parcel, Queue& queue, const Filters& members) {
   for (std::size_t turn = queue.turn; turn < queue.turn + members.size(); ++turn) {
     const Filter& member = *members[turn % members.size()];
     if (!admits(*parcel.job, parcel.access, member)) continue;
-    std::uint64_t score = key != 0 ? mix64(key ^ member.rank) : 0;
-    if (key != 0 && best && score <= best_score) continue;
+    std::uint64_t score = key != 0 ? key_score(member, key) : 0;
+    if (key != 0 && best && score <= best_score &&
+        (score < best_score || !wins_tie(member, best->member, key)))
+      continue;
     Lane& lane = lane_of(member);
     if (lane.down || lane.gone) continue;
     if (key == 0) {
@@ -112,8 +115,8 @@ bool Dispatcher::assign(Parcel& parcel, Queue& queue, const Filters& members) {
           lane.parcels.size() < lane.room && lane.bytes < window_of(lane) && !lane.suspected;
       score = has_room ? (member.near ? near : far) : full;
       if (lane.lagging) score = lagging;
+      if (best && score <= best_score) continue;
     }
-    if (best && score <= best_score) continue;
     best = &lane;
     best_score = score;
     best_turn = turn;
@@ -121,8 +124,13 @@ bool Dispatcher::assign(Parcel& parcel, Queue& queue, const Filters& members) {
   }
 
   if (!best) {
-    for (const Filter* member : members)
-      if (admits(*parcel.job, parcel.access, *member)) lane_of(*member).missed = true;
+    for (const Filter* member : members) {
+      if (!admits(*parcel.job, parcel.access, *member)) continue;
+      Lane& lane = lane_of(*member);
+      lane.missed |= lane.down;
+      parcel.owed |= lane.down;
+    }
+    if (parcel.owed) parcel.job->mark_unassigned(parcel.item);
     finish(parcel, parcel.in_doubt ? errc::timed_out : errc::no_such_group);
     return true;
   }
@@ -133,6 +141,7 @@ bool Dispatcher::assign(Parcel& parcel, Queue& queue, const Filters& members) {
 }
 
 bool Dispatcher::assign_again(Parcel& parcel, const std::string& name, Queue& queue) {
+  parcel.owed = true;
   index_.match(parcel.job->creator, parcel.entry().name, matches_);
   return assign(parcel, queue, members_of(matches_, name));
 }
@@ -174,6 +183,7 @@ void Dispatcher::take_back(Lane& lane) {
       assign_again(parcel, lane.queue, queues_[lane.queue]);
     } else {
       lane.missed = true;
+      if (lane.down) parcel.job->mark_unassigned(parcel.item);
       finish(parcel, errc::no_such_group);
     }
   }
@@ -213,17 +223,25 @@ void Dispatcher::send(Lane& lane) {
   const std::size_t end = std::min(lane.parcels.size(), lane.room);
   while (lane.sent < end && lane.sent_bytes < window_of(lane)) {
     wire::BatchWriter writer;
+    const bool handed_back = lane.parcels[lane.sent].job->terms.handed_back;
+    std::uint64_t any_key = 0;
     for (std::size_t index = lane.sent; index < end; ++index) {
       const Parcel& parcel = lane.parcels[index];
       wire::NamedEntry entry = parcel.entry();
-      if (!writer.has_room_for(entry.size())) break;
+      if (!writer.has_room_for(entry.size()) || parcel.job->terms.handed_back != handed_back) break;
+      any_key |= entry.number;
       entry.number = parcel.job->items[parcel.item].sequence;
       entry.append_to(writer);
       lane.sent_bytes += entry.size();
       sent_bytes_ += entry.size();
     }
     wire::Batch batch = writer.finish();
-    send_(lane.peer, frame_of(lane, batch.count), std::move(batch.body));
+    interest::Frame frame = frame_of(lane, batch.count);
+    interest::Delivery& delivery = *frame.mutable_delivery();
+    delivery.set_handed_back(handed_back);
+    for (std::size_t index = 0; any_key != 0 && index < batch.count; ++index)
+      delivery.add_keys(lane.parcels[lane.sent + index].entry().number);
+    send_(lane.peer, frame, std::move(batch.body));
     lane.sent += batch.count;
     lane.parcels[lane.sent - 1].mark = {host_.now(), lane.sent_bytes};
   }
@@ -256,7 +274,7 @@ void Dispatcher::on_receipt(PeerRef from, const interest::Receipt& receipt) {
   lane.suspected = lane.down = false;
   lane.room = receipt.room();
   lane.lagging = receipt.lagging();
-  lane.gone |= receipt.gone();
+  lane.gone = receipt.gone();
   if (std::exchange(lane.missed, false) && !lane.gone) {
     interest::Frame frame;
     frame.mutable_missed()->add_filters(lane.member);
@@ -281,7 +299,11 @@ bool Dispatcher::review(Lane& lane) {
   const bool listed = table_.contains(lane.peer, lane.member);
   const bool is_ready = lane.room != 0 && !lane.lagging && !lane.suspected && !lane.down;
   if (lane.parcels.empty() && !listed) return false;
-  if (lane.gone && lane.parcels.empty()) return true;
+  // A member with an identity may have returned under its id.
+  if (lane.gone && lane.parcels.empty()) {
+    if (++lane.idle_ticks % ticks_per_heartbeat == 0) send_(lane.peer, frame_of(lane, 0), {});
+    return true;
+  }
   if (lane.parcels.empty() && is_ready) return ++lane.idle_ticks < idle_ticks_max;
 
   ++lane.silent_ticks;

@@ -50,6 +50,7 @@ class Dispatcher {
     Job* job = nullptr;
     std::uint32_t item = 0;
     bool in_doubt = false;  // it was sent to a peer that has stopped answering
+    bool owed = false;      // the queue group had a member for it
     wire::AccessRef access;
     TransferWindow::Mark mark = {};  // of the batch that it ends
 

@@ -46,7 +46,8 @@ struct Filter {
   std::uint64_t rank = 0;  // a hash of owner and id
   bool near = true;        // the owner is in this peer's zone
   MonoTime since = {};
-  std::string log = {};  // the durable group that has this filter among its subjects
+  std::string log = {};        // the durable group that has this filter among its subjects
+  std::uint64_t identity = 0;  // of a queue member that has one (member_rank.hpp)
 };
 
 using Filters = std::vector<const Filter*>;

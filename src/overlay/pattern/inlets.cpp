@@ -15,6 +15,16 @@ void Inlets::remove(std::uint64_t id) {
   room_changed(id);
 }
 
+MonoTime Inlets::reusable_at(std::uint64_t id) const {
+  MonoTime time = {};
+  for (auto stream = streams_.lower_bound({id, PeerRef(0)});
+       stream != streams_.end() && stream->first.first == id; ++stream) {
+    if (const auto gone_at = stream->second.gone_at)
+      time = std::max(time, *gone_at + host_.heartbeat());
+  }
+  return time;
+}
+
 void Inlets::remove_all() {
   while (!members_.empty()) remove(members_.begin()->first);
 }
@@ -29,6 +39,7 @@ void Inlets::room_changed(std::uint64_t id) {
   if (!room.gone && room.messages == 0) return;
   for (auto stream = streams_.lower_bound({id, PeerRef(0)});
        stream != streams_.end() && stream->first.first == id; ++stream) {
+    if (room.gone && stream->second.gone_at) stream->second.gone_at = host_.now();
     if (stream->second.waits) answer(stream->first, stream->second, room);
   }
 }
@@ -50,7 +61,8 @@ void Inlets::on_delivery(PeerRef from, const interest::Delivery& delivery, const
     if (taken != 0) {
       const PeerDescriptor& publisher = host_.env.peers()[from];
       const wire::Batch part{wire::slice_batch(body, count, 0, taken), taken};
-      if (!members_.at(delivery.member())->take({publisher.id, publisher.incarnation, 0}, part))
+      if (!members_.at(delivery.member())
+               ->take({publisher.id, publisher.incarnation, 0}, part, delivery))
         taken = 0;
       room = room_of(delivery.member());
     }
@@ -62,6 +74,7 @@ void Inlets::on_delivery(PeerRef from, const interest::Delivery& delivery, const
 
 void Inlets::answer(const StreamKey& key, Stream& stream, const Room& room) {
   stream.waits = room.messages == 0 && !room.gone;
+  stream.gone_at = room.gone ? std::optional(host_.now()) : std::nullopt;
   interest::Frame frame;
   interest::Receipt& receipt = *frame.mutable_receipt();
   receipt.set_member(key.first);

@@ -23,8 +23,10 @@ class Inlets {
   class Member {
    public:
     virtual Room room() = 0;
-    // Takes a named batch whole. Returns false if the member has just left.
-    virtual bool take(const wire::MessageId& publisher, const wire::Batch& batch) = 0;
+    // Takes a named batch whole, which is the start of the delivery. Returns false if the member
+    // has just left.
+    virtual bool take(const wire::MessageId& publisher, const wire::Batch& batch,
+                      const interest::Delivery& delivery) = 0;
 
    protected:
     ~Member() = default;
@@ -36,6 +38,10 @@ class Inlets {
   void add(std::uint64_t id, Member& member) { members_[id] = &member; }
   void remove(std::uint64_t id);
   void remove_all();
+  bool contains(std::uint64_t id) const { return members_.contains(id); }
+  // When the id of a former member may be announced again. A publisher of ae117b8c that was told of
+  // its end passes it over until one of its ticks has found the id missing from the table.
+  MonoTime reusable_at(std::uint64_t id) const;
   // Tells the publishers that are waiting for this member.
   void room_changed(std::uint64_t id);
 
@@ -48,8 +54,9 @@ class Inlets {
     std::uint64_t attempt = 0;
     std::uint64_t next = 0;
     bool refused = false;
-    bool waits = false;  // the last receipt offered no room
-    bool used = false;   // since the last sweep
+    bool waits = false;                    // the last receipt offered no room
+    bool used = false;                     // since the last sweep
+    std::optional<MonoTime> gone_at = {};  // set if the last receipt said that the member is gone
   };
   using StreamKey = std::pair<std::uint64_t, PeerRef>;  // member and publisher
 

@@ -40,6 +40,12 @@ bool Job::has_failed() const noexcept {
       items, [this](const Item& item) { return item.copies == 0 && error_of(item) != errc{}; });
 }
 
+std::uint64_t Job::unreported_misses() const noexcept {
+  if (!has_unassigned) return 0;
+  return static_cast<std::uint64_t>(std::ranges::count_if(
+      items, [this](const Item& item) { return item.unassigned && error_of(item) == errc{}; }));
+}
+
 // A lower bound, also if the table lists peers that have gone.
 std::uint64_t Job::members_reached(std::uint32_t index) const {
   const Tally& tally = tallies[index];

@@ -30,7 +30,8 @@ struct Job {
     bool wanted = false;    // by a subscriber
     bool in_group = false;  // a copy goes to the group of its name
     bool reported = false;
-    bool duplicate = false;  // its durable group had it already
+    bool duplicate = false;   // its durable group had it already
+    bool unassigned = false;  // a queue group or direct subscription has missed it
     Verdict verdict = Verdict::allowed;
     // The outcome that gives its root and position, and its place among that outcome's messages.
     std::uint32_t outcome = no_outcome;
@@ -63,12 +64,16 @@ struct Job {
   wire::Reach missed;                              // the subtrees that did not confirm
   std::size_t incomplete = 0;                      // items
   bool has_direct_copies = false;
+  bool has_unassigned = false;
   bool touched = false;  // an item has completed since the Router last looked
   bool partial = false;  // the Router will report the complete items soon
 
   // A copy has arrived or failed.
   void finish(std::uint32_t index, errc error, bool wanted);
   bool has_failed() const noexcept;
+  void mark_unassigned(std::uint32_t index) { has_unassigned = items[index].unassigned = true; }
+  // The unassigned items of a complete job whose publisher gets no error for them.
+  std::uint64_t unreported_misses() const noexcept;
   bool is_persisted(const Item& item) const noexcept {
     return item.outcome != no_outcome && outcomes[item.outcome].persisted;
   }

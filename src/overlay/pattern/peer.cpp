@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/error_cause.hpp"
+#include "overlay/pattern/member_rank.hpp"
 
 namespace canopy::pattern {
 
@@ -22,6 +23,17 @@ Dispatcher::Send Peer::sender() {
     if (to != host_.self()) return host_.send(to, frame, std::move(body));
     to_self_.emplace_back(frame, std::move(body));
   };
+}
+
+Handbacks::Hooks Peer::handback_hooks() {
+  return {[this](const std::string& creator, Buffer body, scribe::PublishCompletion done,
+                 const scribe::PublishTerms& terms) {
+            publish({"", creator}, 0, wire::AckMode::root, std::move(body), std::move(done), terms);
+          },
+          [this] {
+            router_.dispatcher().shut_down();
+            flush();
+          }};
 }
 
 void Peer::flush() {
@@ -63,7 +75,14 @@ boost::system::error_code Peer::admit_filter(std::string_view text) {
 
 std::uint64_t Peer::add_filter(Filter filter, Inlets::Member* member, Advertiser::Done done) {
   filter.direct = member != nullptr;
-  const std::uint64_t id = advertiser_.add_filter(std::move(filter), std::move(done));
+  filter.id = 0;
+  if (filter.identity != 0) {
+    filter.id = id_with_rank(host_.env.peers()[host_.self()], filter.identity);
+    // Another member of this peer may have the same identity.
+    if (inlets_.contains(filter.id)) filter.id += ++namesakes_;
+  }
+  const MonoTime not_before = inlets_.reusable_at(filter.id);
+  const std::uint64_t id = advertiser_.add_filter(std::move(filter), std::move(done), not_before);
   if (member) inlets_.add(id, *member);
   return id;
 }
@@ -200,6 +219,8 @@ void Peer::handle(PeerRef from, const interest::Frame& frame, const Buffer& body
   if (frame.has_delivery()) return inlets_.on_delivery(from, frame.delivery(), body);
   if (frame.has_receipt()) return router_.dispatcher().on_receipt(from, frame.receipt());
   if (frame.has_missed()) return on_missed(frame.missed());
+  if (frame.has_transfer()) return handbacks_.on_transfer(from, frame.transfer(), body);
+  if (frame.has_transfer_answer()) return handbacks_.on_answer(from, frame.transfer_answer());
   if (frame.has_last_request()) {
     const interest::LastRequest& request = frame.last_request();
     interest::Frame reply;
@@ -243,6 +264,7 @@ void Peer::tick() {
     last_calls_.extract(last_calls_.begin()).mapped().done(std::nullopt);
   if (!last_calls_.empty()) host_.env.wake_at(last_calls_.begin()->second.deadline);
   flush();
+  handbacks_.tick();
 }
 
 Peer::Counters Peer::counters() const {
@@ -253,7 +275,10 @@ Peer::Counters Peer::counters() const {
           index_->filters(),
           table_.names(),
           index_->state() == Index::State::current ? 0U : 1U,
-          router_.dispatcher().reassigned()};
+          router_.dispatcher().reassigned(),
+          handbacks_.handed_back(),
+          handbacks_.discarded(),
+          router_.unassigned()};
 }
 
 void Peer::collect_peers(std::vector<PeerRef>& in_use) const {
@@ -262,6 +287,7 @@ void Peer::collect_peers(std::vector<PeerRef>& in_use) const {
   replicator_.collect_peers(in_use);
   router_.dispatcher().collect_peers(in_use);
   inlets_.collect_peers(in_use);
+  handbacks_.collect_peers(in_use);
 }
 
 }  // namespace canopy::pattern

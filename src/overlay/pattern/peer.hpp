@@ -3,6 +3,7 @@
 #pragma once
 
 #include "overlay/pattern/announcer.hpp"
+#include "overlay/pattern/handbacks.hpp"
 #include "overlay/pattern/inlets.hpp"
 #include "overlay/pattern/last_names.hpp"
 #include "overlay/pattern/matcher.hpp"
@@ -61,6 +62,7 @@ class Peer {
   void last(const wire::GroupName& name,
             std::function<void(const std::optional<wire::Multicast>&)> done);
   Matcher& matcher() noexcept { return matcher_; }
+  Handbacks& handbacks() noexcept { return handbacks_; }
 
   // --- scribe::Events, and the transport ---
 
@@ -84,6 +86,9 @@ class Peer {
     std::uint64_t names = 0;
     std::uint64_t bypassed = 0;
     std::uint64_t reassigned = 0;
+    std::uint64_t handed_back = 0;
+    std::uint64_t discarded = 0;
+    std::uint64_t unassigned = 0;
   };
   Counters counters() const;
   void collect_peers(std::vector<PeerRef>& in_use) const;
@@ -95,6 +100,7 @@ class Peer {
   };
 
   Dispatcher::Send sender();
+  Handbacks::Hooks handback_hooks();
   void handle(PeerRef from, const interest::Frame& frame, const Buffer& body);
   void flush();
   void on_missed(const interest::Missed& missed);
@@ -111,6 +117,7 @@ class Peer {
       host_, table_, *index_, advertiser_,
       [this](const Table::News& news, bool heard) { missed_.on_news(news, heard); }};
   Inlets inlets_{host_, sender()};
+  Handbacks handbacks_{host_, handback_hooks()};
   LastNames last_names_{host_.config.last_bytes_max / 2};
   Announcer announcer_{host_.config, host_.scribe, host_.env, Scope::first_segment};
   Announcer wide_announcer_{host_.config, host_.scribe, host_.env, Scope::all_names};
@@ -119,6 +126,7 @@ class Peer {
   std::deque<std::pair<interest::Frame, Buffer>> to_self_;
   std::map<std::uint64_t, LastCall> last_calls_;
   std::uint64_t last_call_ = 0;
+  std::uint64_t namesakes_ = 0;
   std::size_t held_bytes_ = 0;  // of publishes that wait for the table
   std::uint64_t filters_refused_ = 0;
   std::uint64_t missed_reports_ = 0;

@@ -165,7 +165,10 @@ void Router::route_to_one_queue(Job& job) {
     Job::Item& item = job.items[index];
     item.sequence = ++sequence;
     const wire::GroupName name{std::string(item.entry.name), job.creator};
-    if (name.name.size() > max_name_size) {
+    const NameCounts* counts = index_.find_name(hash_name(name.creator, name.name));
+    const bool is_open =
+        index_.state() == Index::State::current && (!counts || counts->restricted == 0);
+    if (name.name.size() > max_name_size || (job.terms.handed_back && is_open)) {
       index_.match(job.creator, name.name, matches_);
       dispatcher_.dispatch(job, index, matches_, nullptr);
       continue;
@@ -346,8 +349,8 @@ void Router::open_gate(const wire::GroupName& name) {
     index_.match(name.creator, name.name, matches_);
     for (std::size_t left = count; left > 0; --left, gate.waiting.pop_front()) {
       const auto& [job, items] = gate.waiting.front();
-      const bool denied =
-          !job->terms.only_queue.empty() && state.access && !state.access->publish.everybody;
+      const bool denied = !job->terms.only_queue.empty() && !job->terms.handed_back &&
+                          state.access && !state.access->publish.everybody;
       for (const std::uint32_t item : items) {
         if (denied) {
           job->finish(item, errc::denied, false);
@@ -387,6 +390,7 @@ void Router::flush() {
 
 void Router::retire(Job& job) {
   bytes_ -= memory_of(job);
+  unassigned_ += job.unreported_misses();
   const auto owned = jobs_.extract(job.number);
   job.report(host_.self(), host_.scribe.reserve_ids(0));
 }

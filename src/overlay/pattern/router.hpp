@@ -30,6 +30,8 @@ class Router {
   Dispatcher& dispatcher() noexcept { return dispatcher_; }
   const Dispatcher& dispatcher() const noexcept { return dispatcher_; }
   void tick();
+  // Messages that succeeded for their publisher, although a queue group has missed them.
+  std::uint64_t unassigned() const noexcept { return unassigned_; }
 
  private:
   using Indices = std::vector<std::uint32_t>;
@@ -76,6 +78,7 @@ class Router {
 
   std::map<std::uint64_t, Job> jobs_;
   std::uint64_t last_job_ = 0;
+  std::uint64_t unassigned_ = 0;
   std::size_t bytes_ = 0;
   std::deque<std::pair<MonoTime, std::uint64_t>> partial_;
   std::map<std::pair<std::string, std::string>, Gate> gates_;

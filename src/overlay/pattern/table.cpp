@@ -4,8 +4,8 @@
 
 #include <boost/unordered/unordered_flat_set.hpp>
 
-#include "base/mix.hpp"
 #include "base/text.hpp"
+#include "overlay/pattern/member_rank.hpp"
 #include "overlay/wire/named_batch.hpp"
 
 namespace canopy::pattern {
@@ -51,6 +51,7 @@ void write_filter(const Filter& filter, interest::Filter& to) {
   to.set_token_key(filter.token_key);
   to.set_token_only(filter.token_only);
   to.set_log(filter.log);
+  to.set_identity(filter.identity);
 }
 
 Table::~Table() {
@@ -156,24 +157,29 @@ void Table::set_filter(Owner& owner, const interest::Filter& entry, MonoTime now
   if (entry.text().empty() || entry.text().size() > wire::long_name_bytes_max) return;
   const auto known = owner.filters.find(entry.id());
   const bool is_new = known == owner.filters.end();
-  if (!is_new && (known->second.active || !entry.active())) return;
+  // A member with an identity returns under the same id, possibly with another token.
+  if (!is_new && (known->second.active || !entry.active()) &&
+      known->second.token_key == entry.token_key() &&
+      known->second.token_only == entry.token_only())
+    return;
   if (is_new && index_.filters() >= table_filters_max) return mark(owner.truncated, true);
   remove_filter(owner, entry.id());
   const PeerDescriptor& peer = peers_[news.owner];
-  const Filter& filter = owner.filters[entry.id()] = {
-      {entry.text(), entry.creator()},
-      entry.literal(),
-      entry.direct(),
-      entry.queue(),
-      entry.token_key(),
-      entry.token_only(),
-      entry.active(),
-      news.owner,
-      entry.id(),
-      mix64(peer.id.high64() ^ mix64(peer.incarnation ^ mix64(entry.id()))),
-      peer.zone == peers_[self_].zone,
-      now - std::chrono::milliseconds(entry.age_ms()),
-      entry.log()};
+  const Filter& filter =
+      owner.filters[entry.id()] = {{entry.text(), entry.creator()},
+                                   entry.literal(),
+                                   entry.direct(),
+                                   entry.queue(),
+                                   entry.token_key(),
+                                   entry.token_only(),
+                                   entry.active(),
+                                   news.owner,
+                                   entry.id(),
+                                   rank_of(peer, entry.id()),
+                                   peer.zone == peers_[self_].zone,
+                                   now - std::chrono::milliseconds(entry.age_ms()),
+                                   entry.log(),
+                                   entry.identity()};
   if (index_.add(filter) && is_new) news.texts.push_back(filter);
   if (filter.active) (entry.age_ms() == 0 ? news.new_filters : news.late_filters).push_back(filter);
 }

@@ -357,6 +357,12 @@ wire::MessageId Scribe::anycast(const wire::GroupName& name, Buffer body, Anycas
   return id;
 }
 
+void Scribe::abandon_anycasts() {
+  parts_->asker.shut_down();
+  parts_->anycasts.shut_down();
+  parts_->tell_later();
+}
+
 void Scribe::resume_anycasts(const Id& group) {
   parts_->taker.resume(group);
   parts_->tell_later();
@@ -387,8 +393,8 @@ bool Scribe::reply(const wire::MessageId& request, std::uint32_t status, Buffer 
   return sent;
 }
 
-void Scribe::decline(const wire::MessageId& request) {
-  parts_->replier.decline(request);
+void Scribe::decline(const wire::MessageId& request, bool leaving) {
+  parts_->replier.decline(request, leaving);
   parts_->tell_later();
 }
 

@@ -82,6 +82,8 @@ class Scribe final : public pastry::Application {
                           const AnycastTerms& terms = {});
   // Events::anycast_room may now report more room.
   void resume_anycasts(const Id& group);
+  // Ahead of a departure: fails the anycasts and requests that are under way with shutting_down.
+  void abandon_anycasts();
   // Asks members for replies. The request's id; zero if it cannot be sent, which
   // `done` is told.
   wire::MessageId request(const wire::GroupName& name, Buffer body, const RequestTerms& terms,
@@ -126,7 +128,8 @@ class Scribe final : public pastry::Application {
   // One of them; or that there will be one less. See replier.hpp for errors.
   // Returns whether the reply was sent.
   bool reply(const wire::MessageId& request, std::uint32_t status, Buffer body, Completion done);
-  void decline(const wire::MessageId& request);
+  // `leaving`: the subscriber has stopped, so another one of this node might still reply.
+  void decline(const wire::MessageId& request, bool leaving = false);
 
   // One node's place in the tree: of the root (peer empty) or of this peer. `key` as for
   // members().

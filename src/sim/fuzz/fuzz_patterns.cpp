@@ -98,7 +98,8 @@ class PatternRun final : public Observer {
     void unfollow(const Id& group) override { groups.erase(group); }
     void missed(LossCause) override { told = true; }
     pattern::Inlets::Room room() override { return {free}; }
-    bool take(const wire::MessageId&, const wire::Batch& batch) override {
+    bool take(const wire::MessageId&, const wire::Batch& batch,
+              const interest::Delivery&) override {
       free -= batch.count;
       run.receive(*this, batch);
       return true;

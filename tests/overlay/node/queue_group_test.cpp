@@ -1,6 +1,7 @@
 // Queue groups, direct subscriptions and patterns between nodes in one process.
 #include <algorithm>
 #include <future>
+#include <map>
 #include <thread>
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -83,6 +84,58 @@ TEST_F(QueueGroups, MemberThatDrainsUnderLoadLosesNothing) {
     ASSERT_EQ(taken[number].id, ids[number]);
     ASSERT_EQ(taken[number].group.name, "jobs." + std::to_string(number));
     ASSERT_EQ(taken[number].payload.view(), std::to_string(number));
+  }
+}
+
+TEST_F(QueueGroups, NodeThatStopsHandsBackMoreThanTheOtherQueueHolds) {
+  Node& publisher = start("a");
+  Node& stopping = start("b");
+  Subscription leaving = join(stopping, {.queue_group = "q"});
+  for (auto& result : publish(publisher, 500)) result.get();
+  const std::size_t received = leaving.async_receive(3, later).get().size();
+  Subscription staying = join(publisher, {.queue_messages_max = 100, .queue_group = "q"});
+  stopping.async_stop(later).get();
+  for (std::size_t number = received; number < 500; ++number) {
+    const auto message = std::get<Message>(staying.async_receive(1, later).get().at(0));
+    ASSERT_EQ(message.group.name, "jobs." + std::to_string(number));
+    ASSERT_EQ(message.payload.view(), std::to_string(number));
+  }
+  EXPECT_TRUE(drain(leaving).empty());
+}
+
+TEST_F(QueueGroups, LastMemberKeepsItsQueueWhenItsNodeStops) {
+  Node& node = start("a");
+  Subscription member = join(node, {.queue_group = "q"});
+  for (auto& result : publish(node, 100)) result.get();
+  node.async_stop(later).get();
+  EXPECT_EQ(drain(member).size(), 100U);
+}
+
+TEST_F(QueueGroups, MessagesOfAMemberThatLeavesFollowTheirKeys) {
+  Node& node = start("a");
+  const auto publish_keys = [&] {
+    std::vector<std::future<PublishResult>> results(60);
+    for (std::size_t number = 0; number < results.size(); ++number) {
+      const std::string key = std::to_string(number);
+      results[number] = node.async_publish({"jobs.x", ""}, Payload(key),
+                                           {.headers = {{"key", key}}, .key = key}, later);
+    }
+    for (auto& result : results) result.get();
+  };
+  Node& other = start("b");
+  Subscription leaving = join(other, {.queue_group = "q"});
+  publish_keys();
+  leaving.async_receive(1, later).get();  // the key "0"
+  Subscription staying[] = {join(node, {.queue_group = "q", .identity = "x"}),
+                            join(node, {.queue_group = "q", .identity = "y"})};
+  leaving.leave();
+  other.async_stop(later).get();  // which waits for the hand-back
+  publish_keys();
+  for (Subscription& member : staying) {
+    std::map<std::string, int> counts;
+    for (const Message& message : drain(member)) ++counts[message.headers.at(0).second];
+    EXPECT_GT(counts.size(), 10U);
+    for (const auto& [key, count] : counts) EXPECT_EQ(count, key == "0" ? 1 : 2) << key;
   }
 }
 

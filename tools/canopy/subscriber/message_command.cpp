@@ -56,7 +56,8 @@ void MessageCommand::watch_children() {
 }
 
 int MessageCommand::run(const std::string& group, const control::Message& message,
-                        const wire::Headers& headers, std::string_view payload) {
+                        const wire::Headers& headers, std::string_view payload,
+                        const std::function<void()>& meanwhile) {
   // Other subscribers may be running a command for the same message, so its id cannot be the mark.
   const std::string mark = fmt::format("CANOPY_RUN={}-{}", ::getpid(),
                                        std::chrono::steady_clock::now().time_since_epoch().count());
@@ -67,6 +68,7 @@ int MessageCommand::run(const std::string& group, const control::Message& messag
       message_variables(group, message, headers));
   while (!child.reap()) {
     if (stop_overdue()) child.kill();
+    meanwhile();
     io_.run_one_for(std::chrono::milliseconds(50));
   }
   return status;

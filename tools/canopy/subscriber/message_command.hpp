@@ -1,9 +1,10 @@
 // The command of `canopy join --exec`, which runs once for each message.
 //
-// It has an event loop of its own. While it runs, nothing is read from the daemon, so later
-// messages wait there.
+// It has an event loop of its own. While it runs, nothing is read from the daemon, unless the
+// caller does so.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -20,9 +21,10 @@ class MessageCommand {
   explicit MessageCommand(std::string command);
 
   // Blocks, and returns the exit status. A command that is still running when a stop is overdue
-  // (stop_signals.hpp) is killed. Throws Failure if it cannot be started.
+  // (stop_signals.hpp) is killed. Throws Failure if it cannot be started. `meanwhile` is
+  // called after the start, and then every 50 ms.
   int run(const std::string& group, const control::Message& message, const wire::Headers& headers,
-          std::string_view payload);
+          std::string_view payload, const std::function<void()>& meanwhile);
 
  private:
   void watch_children();

@@ -43,7 +43,12 @@ void SubscriberOutput::reconnected() {
   // The new daemon has not counted these anycasts.
   for (Stretch& stretch : unread_) stretch.progress.anycasts = 0;
   anycasts_unread_ = unreported_.anycasts = 0;
-  client_.set_reading(!paused_);
+  if (!delegate_) client_.set_reading(!paused_);
+}
+
+void SubscriberOutput::delegate(std::function<bool(control::Progress)> send) {
+  delegate_ = std::move(send);
+  if (paused_) client_.set_reading(true);
 }
 
 void SubscriberOutput::commit(const Progress& progress) {
@@ -53,22 +58,29 @@ void SubscriberOutput::commit(const Progress& progress) {
   unread_.back().progress.bytes += progress.bytes;
   unread_.back().progress.anycasts += progress.anycasts;
   anycasts_unread_ += progress.anycasts;
-  if (buffer_.size() >= output_buffer_max && !std::exchange(paused_, true))
+  if (buffer_.size() >= output_buffer_max && !std::exchange(paused_, true) && !delegate_)
     client_.set_reading(false);
   if (!std::exchange(writing_, true)) boost::asio::post(client_.io(), [this] { write(); });
 }
 
 void SubscriberOutput::truncate(std::uint64_t end) {
   if (end < appended()) buffer_.resize(end - written_);
+  for (auto last = unread_.rbegin(); last != unread_.rend() && last->end > end; ++last)
+    last->end = end;
+}
+
+void SubscriberOutput::write_once() {
+  const std::size_t size = buffer_.empty() ? 0 : write_piece(buffer_);
+  buffer_.erase(0, size);
+  written_ += size;
 }
 
 bool SubscriberOutput::drain() {
   while (!buffer_.empty() && !stop_overdue()) {
-    const std::size_t size = write_piece(buffer_);
-    buffer_.erase(0, size);
-    written_ += size;
+    const std::uint64_t before = written_;
+    write_once();
     pollfd output{STDOUT_FILENO, POLLOUT, 0};
-    if (size == 0) ::poll(&output, 1, -1);  // an overdue stop interrupts it
+    if (written_ == before) ::poll(&output, 1, -1);  // an overdue stop interrupts it
   }
   return buffer_.empty();
 }
@@ -79,7 +91,7 @@ void SubscriberOutput::write() {
   std::string_view rest = buffer_;
   std::size_t size = 0;
   do {
-    size = write_piece(rest);
+    size = rest.empty() ? 0 : write_piece(rest);
     rest.remove_prefix(size);
     written_ += size;
   } while (size != 0 && !rest.empty() && Clock::now() < yield_at);
@@ -87,7 +99,7 @@ void SubscriberOutput::write() {
 
   if (buffer_.empty()) {
     writing_ = false;
-    if (std::exchange(paused_, false)) client_.set_reading(true);
+    if (std::exchange(paused_, false) && !delegate_) client_.set_reading(true);
   } else if (size == 0 && socket_) {
     socket_->wait([this] { write(); });
   } else if (size == 0) {
@@ -162,7 +174,9 @@ void SubscriberOutput::report() {
   control::Progress progress;
   progress.set_bytes(unreported_.bytes);
   progress.set_anycasts(unreported_.anycasts);
-  if (progressed && client_.notify(control::request(&control::Request::mutable_progress, progress)))
+  if (progressed &&
+      (delegate_ ? delegate_(progress)
+                 : client_.notify(control::request(&control::Request::mutable_progress, progress))))
     unreported_ = {};
   timer_set_ = progressed || !unread_.empty();
   if (!timer_set_) return;

@@ -31,6 +31,10 @@ class SubscriberOutput {
   // Call when the client has a new connection.
   void reconnected();
 
+  // From now on the caller decides when to read from the daemon, and `send` sends the reports.
+  void delegate(std::function<bool(control::Progress)> send);
+  bool full() const noexcept { return paused_; }
+
   // Append whole lines to text(), then commit them with the progress that they stand for.
   std::string& text() noexcept { return buffer_; }
   void commit(const Progress& progress);
@@ -47,6 +51,8 @@ class SubscriberOutput {
   // Writes the rest, blocking, until a stop is overdue. Returns false if some is left. Throws like
   // print(), as the event loop may.
   bool drain();
+  // Writes as much as the output takes at once.
+  void write_once();
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -63,6 +69,7 @@ class SubscriberOutput {
 
   Client& client_;
   std::string delimiter_;
+  std::function<bool(control::Progress)> delegate_;
   boost::asio::posix::stream_descriptor pipe_;  // non-blocking; closed unless the output is a pipe
   std::optional<DescriptorWatch> socket_;       // set if the output is a socket
   boost::asio::steady_timer timer_;

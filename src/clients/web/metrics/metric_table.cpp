@@ -235,6 +235,9 @@ constexpr MetricRow metric_rows[] = {
     {"pattern.table_bypassed", "1 while patterns need a group for each name.",
      "pattern_table_bypassed"},
     {"pattern.messages_reassigned", "Messages that a queue member did not take at first."},
+    {"work.handed_back", "Messages that a worker left undone, and another member took."},
+    {"work.discarded", "Messages that a worker left undone, and no other member could take."},
+    {"work.unassigned", "Published messages that a queue group missed because its members failed."},
 
     {"node.peers_known", "Peers in this daemon's address table.", "node_peers_known"},
     {"node.calls_refused", "Operations refused because the mailbox was full."},

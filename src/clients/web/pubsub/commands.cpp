@@ -156,6 +156,7 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
   if (options.accept_anycast) client.require(Rights::publish, group);
   options.queue_bytes_max = SessionLimits().queue_bytes_max;
   options.name = fields.text("name").value_or("");
+  options.identity = options.name;
   if (options.name.empty()) options.name = "HTTP client " + format_endpoint(address);
   if (!is_valid_name(options.name))
     fields.refuse("name", "must be at most 255 bytes of printable text");

@@ -96,13 +96,15 @@ class SocketSession final : public net::Protocol,
     if (op == "publish") return on_publish(command);
     if (op == "subscribe") return on_subscribe(command);
     if (op == "unsubscribe") return on_unsubscribe(command);
+    if (op == "confirm") return on_confirm(command);
     if (op == "request") return on_request(command);
     if (op == "reply") return on_reply(command);
     if (op == "decline") return on_decline(command);
     if (const Verb* verb = find_verb(op)) return on_verb(*verb, command);
     command.fields.refuse(
-        "op", "must be one of: subscribe, unsubscribe, publish, request, reply, decline, " +
-                  verb_names());
+        "op",
+        "must be one of: subscribe, unsubscribe, publish, request, reply, decline, confirm, " +
+            verb_names());
   }
 
   void on_subscribe(Command& command) {
@@ -110,6 +112,7 @@ class SocketSession final : public net::Protocol,
     const std::string name = fields.required_text("group");
     const GroupName group = read_group_name(name);
     const std::string id = fields.text("subscription").value_or(name);
+    const bool confirms = fields.flag("confirm");
     const bool binary = fields.flag("binary");
     JoinOptions options = read_join_options(group, fields, client_, connection_->client());
     options.requests = fields.number("requests", 0, socket_requests_max).value_or(0);
@@ -124,6 +127,7 @@ class SocketSession final : public net::Protocol,
     const auto sink = std::make_shared<SocketSink>(
         context_, connection_, id, binary,
         [this, ref = command.ref](Result result) { answer(ref, std::move(result)); });
+    if (confirms) sink->expect_confirmations();
     if (!session_.subscribe(id, group, std::move(options), sink))
       throw InvalidRequest("the limit is 1024 subscriptions per connection", 429, "limit");
   }
@@ -132,6 +136,15 @@ class SocketSession final : public net::Protocol,
     const std::string id = read_subscription(command.fields);
     command.fields.refuse_unknown();
     session_.unsubscribe(id);
+    answer(command.ref, {});
+  }
+
+  void on_confirm(Command& command) {
+    const std::string id = read_subscription(command.fields);
+    const auto count = command.fields.number("count", 0, INT64_MAX);
+    if (!count) command.fields.refuse("count", "is required");
+    command.fields.refuse_unknown();
+    session_.confirm(id, *count);
     answer(command.ref, {});
   }
 

@@ -74,4 +74,8 @@ void SocketSink::on_notice(const Event& event, const StreamPosition& position) {
   write_json_frame(*connection_, notice);
 }
 
+void SocketSink::on_recall() {
+  write_json_frame(*connection_, {{"event", "recall"}, {"subscription", id_}});
+}
+
 }  // namespace canopy::clients::web

@@ -14,11 +14,16 @@ class SocketSink final : public ConnectionSink {
   SocketSink(WebContext& context, std::shared_ptr<Connection> connection, std::string id,
              bool binary, ResultHandler started);
 
+  // The client will confirm its work. Call it before subscribing.
+  void expect_confirmations() noexcept { work_window_ = std::size_t{2} << 20; }
+
  private:
   void on_started(error_code error, const Subscription& subscription) override;
   void on_messages(const Message& run, std::uint32_t count,
                    const StreamPosition& position) override;
   void on_notice(const Event& event, const StreamPosition& position) override;
+  std::size_t work_window() const override { return work_window_; }
+  void on_recall() override;
 
   Opcode opcode() const noexcept { return binary_ ? Opcode::binary : Opcode::text; }
   Payload frames_of(const EncodedRun& run) const;
@@ -26,6 +31,7 @@ class SocketSink final : public ConnectionSink {
   const std::string id_;
   const bool binary_;
   const ResultHandler started_;
+  std::size_t work_window_ = 0;
   std::string opening_;  // the start of each message's JSON
 };
 

@@ -48,9 +48,9 @@ Memberships::Memberships(scribe::Scribe& scribe, pattern::Peer& interest, durabl
       executor_(std::move(executor)),
       limits_(limits),
       requests_(mailbox_,
-                [this](const wire::MessageId& id) {
+                [this](const wire::MessageId& id, bool leaving) {
                   requests_.settled(id);
-                  scribe_.decline(id);
+                  scribe_.decline(id, leaving);
                 }),
       replay_gate_(logs.host()) {}
 
@@ -183,6 +183,7 @@ Follower Memberships::make_follower(const wire::GroupName& name, JoinOptions opt
   if (!options.queue_group.empty() && state->has_prefetch() && policy == FlowPolicy::automatic)
     policy = FlowPolicy::wait;
   state->allow_overshoot(limits_.flow.budget_bytes);
+  work_.watch(state);
   Follower follower(state, policy);
   follower.subscription().set_paced(follower.lag.paced());
   return follower;
@@ -542,7 +543,9 @@ scribe::AnycastRoom Memberships::anycast_room(const Id& id, bool wants_reply, bo
   if (position == groups_.end()) return all;
   for (const Follower& follower : position->second.subscriptions) {
     const State::Room room = follower.subscription().anycast_room(wants_reply, notify);
-    all.has_responders = all.has_responders || follower.subscription().replies();
+    all.has_responders =
+        all.has_responders || (wants_reply ? follower.subscription().replies()
+                                           : follower.subscription().accepts_anycast());
     all.unprocessed += room.unprocessed;
     if (room.messages == 0) continue;
     all.backlog = all.messages == 0 ? room.unprocessed : std::min(all.backlog, room.unprocessed);
@@ -559,7 +562,10 @@ std::optional<std::uint32_t> Memberships::anycast_batch(const wire::AnycastOffer
   if (position == groups_.end()) return 0;
   const Group& group = position->second;
   const auto accepts = [](const Follower& one) { return one.subscription().accepts_anycast(); };
-  if (std::ranges::count_if(group.subscriptions, accepts) != 1 ||
+  // Another thread may seal the subscription at any time, so it is looked up only once.
+  const auto taker = std::ranges::find_if(group.subscriptions, accepts);
+  if (taker == group.subscriptions.end() ||
+      std::any_of(std::next(taker), group.subscriptions.end(), accepts) ||
       !wire::has_valid_contents(batch.body.view(), batch.count, limits_.payload_bytes_max))
     return std::nullopt;
   Message run;
@@ -569,9 +575,7 @@ std::optional<std::uint32_t> Memberships::anycast_batch(const wire::AnycastOffer
   run.anycast = true;
   run.payload = to_payload(batch.body);
   update_access_version(batch.group, group);
-  return std::ranges::find_if(group.subscriptions, accepts)
-      ->subscription()
-      .take(std::move(run), batch.count, count);
+  return taker->subscription().take(std::move(run), batch.count, count);
 }
 
 bool Memberships::anycast(const wire::Anycast& anycast) {

@@ -30,6 +30,7 @@
 #include "overlay/node/subscriptions/message_run.hpp"
 #include "overlay/node/subscriptions/replay_gate.hpp"
 #include "overlay/node/subscriptions/request_book.hpp"
+#include "overlay/node/subscriptions/work_returns.hpp"
 #include "overlay/pattern/peer.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/scribe.hpp"
@@ -87,6 +88,7 @@ class Memberships {
   void request_settled(const wire::MessageId& id) { requests_.settled(id); }
   void detached(const Id& group, boost::system::error_code reason);
 
+  WorkReturns& work() noexcept { return work_; }
   // The node stops: every subscription and every join under way ends.
   void end(boost::system::error_code reason);
 
@@ -161,6 +163,7 @@ class Memberships {
   Limits limits_;
   RequestBook requests_;
   ReplayGate replay_gate_;
+  WorkReturns work_{interest_.handbacks(), mailbox_};
   scribe::IdMap<Group> groups_;
   std::set<Id> under_pressure_;  // groups to review when the timer fires
   net::LogLimit lag_log_;

@@ -17,7 +17,10 @@ OpenRequest::OpenRequest(const wire::MessageId& id,
 void OpenRequest::decline() noexcept {
   if (!claim()) return;
   settle();
-  if (!over_) mailbox_->post_always([decline = decline_, id = id_] { decline(id); });
+  if (over_) return;
+  const auto subscription = subscription_.lock();
+  const bool leaving = !subscription || subscription->is_sealed();
+  mailbox_->post_always([decline = decline_, id = id_, leaving] { decline(id, leaving); });
 }
 
 void OpenRequest::revoke() noexcept {

@@ -18,7 +18,7 @@ namespace canopy::detail {
 class OpenRequest {
  public:
   // Called through the mailbox.
-  using Decline = std::function<void(const wire::MessageId& id)>;
+  using Decline = std::function<void(const wire::MessageId& id, bool leaving)>;
 
   OpenRequest(const wire::MessageId& id, const std::shared_ptr<SubscriptionState>& subscription,
               std::shared_ptr<node::Mailbox> mailbox, Decline decline);

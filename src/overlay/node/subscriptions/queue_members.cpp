@@ -7,6 +7,7 @@
 #include "base/text.hpp"
 #include "io/clock.hpp"
 #include "overlay/node/convert/access_text.hpp"
+#include "overlay/pattern/member_rank.hpp"
 
 namespace canopy::node {
 namespace {
@@ -42,10 +43,16 @@ class QueueMembers::Member final : public pattern::Inlets::Member {
     return {static_cast<std::uint32_t>(std::min<std::uint64_t>(messages, UINT32_MAX)), drops};
   }
 
-  bool take(const wire::MessageId& publisher, const wire::Batch& batch) override {
+  bool take(const wire::MessageId& publisher, const wire::Batch& batch,
+            const interest::Delivery& delivery) override {
     Follower::State& state = follower.subscription();
     auto [run, count] = memberships_.to_run(state.group().creator, publisher, batch);
-    return count == 0 || state.take_share(std::move(run), count);
+    Follower::State::Keys keys;
+    if (const auto& all = delivery.keys();
+        count == batch.count && std::cmp_less_equal(count, all.size()))
+      keys = std::make_shared<std::vector<std::uint64_t>>(all.begin(), all.begin() + count);
+    return count == 0 ||
+           state.take_share(std::move(run), count, std::move(keys), delivery.handed_back());
   }
 
   Follower follower;
@@ -77,6 +84,8 @@ void QueueMembers::join(const wire::GroupName& name, JoinOptions options,
                          .token_only = options.token_only};
   if (const scribe::TokenKey key = token_key(options.token))
     filter.token_key.assign(key->public_key().begin(), key->public_key().end());
+  if (!options.queue_group.empty() && !options.identity.empty())
+    filter.identity = pattern::hash_identity(filter, options.identity);
   options.accept_anycast = true;  // its room is measured as for anycasts
   auto member = std::make_unique<Member>(memberships_, memberships_.make_follower(name, options),
                                          std::move(join));

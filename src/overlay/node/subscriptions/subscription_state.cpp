@@ -22,6 +22,8 @@ constexpr std::size_t small_payload = 1024;
 // How far a paced queue may exceed its bounds: a window in flight, and a replayed history.
 constexpr std::size_t overshoot_bytes_max = std::size_t{32} << 20;
 
+constexpr std::size_t extra_bytes_max = std::size_t{64} << 20;
+
 std::size_t bytes_of(const Message& message) {
   std::size_t bytes = sizeof(Message) + message.group.name.size() + message.group.creator.size() +
                       message.payload.size();
@@ -79,6 +81,7 @@ void SubscriptionState::receive(std::size_t max_events, std::shared_ptr<Receive>
 }
 
 void SubscriptionState::leave() {
+  std::vector<Delivery> work = withdraw_work();
   std::function<void()> ended;
   Fifo<Queued> dropped;
   Fifo<Queued> dropped_too;
@@ -98,6 +101,62 @@ void SubscriptionState::leave() {
     waiting_.reset();
   }
   if (ended) ended();
+  hand_back({std::move(work)});
+}
+
+std::vector<SubscriptionState::Delivery> SubscriptionState::withdraw_work() {
+  const std::lock_guard lock(mutex_);
+  // A direct subscription shares nothing, but its room is measured in the same way.
+  if (options_.direct && options_.queue_group.empty()) return {};
+  sealed_ = true;
+  std::vector<Delivery> work;
+  Fifo<Queued> rest;
+  Fifo<Queued> kept_rest;
+  while (!empty()) {
+    Fifo<Queued>& queue = next_queue();
+    if (is_work(queue.front().event)) {
+      Queued run = dequeue(queue);
+      work.push_back({std::move(run.event), run.count, {}, std::move(run.keys)});
+    } else {
+      (&queue == &kept_ ? kept_rest : rest).push(queue.pop());
+    }
+  }
+  queue_ = std::move(rest);
+  kept_ = std::move(kept_rest);
+  if (room_signal_) room_signal_->raise();
+  if (!work.empty()) notify_if_drained();
+  return work;
+}
+
+void SubscriptionState::hand_back(Handback work) {
+  if (!work.runs.empty() && hand_back_) return hand_back_(shared_from_this(), std::move(work));
+  if (work.done) work.done({});
+}
+
+void SubscriptionState::offer_work(const std::function<void()>& then) {
+  std::unique_lock lock(mutex_);
+  const bool draining = over_;
+  lock.unlock();
+  if (draining) return then();
+  Handback work{withdraw_work()};
+  for (const Delivery& run : work.runs) work.keepable += run.count;
+  work.done = [self = shared_from_this(), runs = work.runs, then](const HandedBack& outcome) {
+    if (outcome.kept) self->restore(runs);
+    if (outcome.discarded != 0)
+      self->push(Lost{outcome.discarded, true, LossCause::not_subscribed});
+    then();
+  };
+  hand_back(std::move(work));
+}
+
+void SubscriptionState::restore(std::vector<Delivery> runs) {
+  std::unique_lock lock(mutex_);
+  if (over_) {
+    lock.unlock();
+    return hand_back({std::move(runs)});
+  }
+  for (Delivery& run : runs) enqueue_extra(std::move(run));
+  hand_over(lock);
 }
 
 void SubscriptionState::drain() {
@@ -155,7 +214,7 @@ void SubscriptionState::on_room(std::function<void()> notify) {
 
 SubscriptionState::Room SubscriptionState::anycast_room(bool wants_reply, bool notify) {
   const std::lock_guard lock(mutex_);
-  if (over_ || !(wants_reply ? replies() : accepts_anycast())) return {};
+  if (over_ || sealed_ || !(wants_reply ? replies() : accepts_anycast())) return {};
   if (notify) room_signal_->arm();
   if (notify && client_ && !wants_reply) client_->watch(room_signal_);
   std::uint64_t wanted = UINT64_MAX;
@@ -177,7 +236,7 @@ std::pair<std::uint64_t, std::size_t> SubscriptionState::member_room() {
   std::size_t fitting = anycast_room(false, false).messages;
   if (fitting == 0) fitting = anycast_room(false, true).messages;
   const std::lock_guard lock(mutex_);
-  if (over_) return {};
+  if (over_ || sealed_) return {};
   if (!client_ || client_->messages_max == 0) return {UINT64_MAX, fitting};
   return {client_->messages_max - std::min(client_->messages_max, client_->messages.load()),
           fitting};
@@ -215,7 +274,7 @@ bool SubscriptionState::offer(Message message, std::uint32_t count) {
 bool SubscriptionState::take(Message& message) {
   std::unique_lock lock(mutex_);
   const std::size_t bytes = bytes_of(message);
-  if (over_ || (!empty() && !fits(bytes))) return false;
+  if (over_ || sealed_ || (!empty() && !fits(bytes))) return false;
   copy_if_it_waits(message);
   if (client_ && !message.request) ++client_->anycasts;
   enqueue(kept_, std::move(message), bytes);
@@ -225,7 +284,7 @@ bool SubscriptionState::take(Message& message) {
 
 std::uint32_t SubscriptionState::take(Message run, std::uint32_t count, std::uint32_t wanted) {
   std::unique_lock lock(mutex_);
-  if (over_) return 0;
+  if (over_ || sealed_) return 0;
   copy_if_it_waits(run);
   const Payload batch = std::exchange(run.payload, {});
   wire::BatchReader reader(batch.view(), count);
@@ -243,14 +302,19 @@ std::uint32_t SubscriptionState::take(Message run, std::uint32_t count, std::uin
   return taken;
 }
 
-bool SubscriptionState::take_share(Message run, std::uint32_t count) {
+bool SubscriptionState::take_share(Message run, std::uint32_t count, Keys keys, bool handed_back) {
   std::unique_lock lock(mutex_);
-  if (over_) return false;
+  if (over_ || sealed_) return false;
   if (give_at_once(lock, run, count, 0)) return true;
   copy_if_it_waits(run);
   const std::size_t bytes = bytes_of(run);
   if (has_prefetch()) client_->anycasts += count;
-  enqueue(queue_, std::move(run), bytes, count);
+  if (handed_back && extra_bytes_ < extra_bytes_max) {
+    enqueue_extra({std::move(run), count, {}, std::move(keys)});
+    hand_over(lock);
+    return true;
+  }
+  enqueue(queue_, std::move(run), bytes, count, {}, std::move(keys));
   const std::uint64_t lost_before = lost_here_;
   shed();
   if (has_prefetch()) client_->anycasts -= static_cast<std::uint32_t>(lost_here_ - lost_before);
@@ -355,34 +419,49 @@ void SubscriptionState::push(const RequestEnded& ended) {
 }
 
 void SubscriptionState::enqueue(Fifo<Queued>& queue, Event event, std::size_t bytes,
-                                std::uint32_t count, const StreamPosition& position) {
+                                std::uint32_t count, const StreamPosition& position, Keys keys) {
   occupy(bytes);
   events_ += count;
   if (client_ && std::holds_alternative<Message>(event)) client_->messages += count;
-  queue.push({std::move(event), bytes, ++arrivals_, count, position});
+  queue.push({std::move(event), bytes, ++arrivals_, count, position, std::move(keys)});
+}
+
+void SubscriptionState::enqueue_extra(Delivery run) {
+  const std::size_t bytes = bytes_of(std::get<Message>(run.event));
+  extra_bytes_ += bytes;
+  if (client_) client_->messages += run.count;
+  kept_.push({std::move(run.event), bytes, ++arrivals_, run.count, {}, std::move(run.keys), true});
+}
+
+void SubscriptionState::vacate(const Queued& queued, std::size_t bytes, std::uint32_t count) {
+  if (queued.extra) {
+    extra_bytes_ -= bytes;
+  } else {
+    release(bytes);
+    events_ -= count;
+  }
 }
 
 SubscriptionState::Queued SubscriptionState::dequeue(Fifo<Queued>& queue) {
   Queued oldest = queue.pop();
-  release(oldest.bytes);
-  events_ -= oldest.count;
+  vacate(oldest, oldest.bytes, oldest.count);
   return oldest;
 }
 
 // Takes `count` messages from the run at the front, or drops them if `events` is null.
-void SubscriptionState::take_part(std::uint32_t count, std::vector<Event>* events) {
-  Queued& run = queue_.front();
+void SubscriptionState::take_part(Fifo<Queued>& queue, std::uint32_t count,
+                                  std::vector<Event>* events) {
+  Queued& run = queue.front();
   const std::size_t bytes = run.bytes * count / run.count;
   if (events) {
     advance_position(run, count);
     consumed_ += wire::flow_bytes(bytes, count);
   }
   node::take_from_run(std::get<Message>(run.event), run.count, count, events);
-  release(bytes);
+  vacate(run, bytes, count);
   run.bytes -= bytes;
   run.count -= count;
-  events_ -= count;
-  if (run.count == 0) queue_.pop();
+  if (run.count == 0) queue.pop();
 }
 
 void SubscriptionState::advance_position(const Queued& queued, std::uint32_t count) noexcept {
@@ -485,7 +564,7 @@ void SubscriptionState::shed() {
       const std::size_t by_bytes =
           (bytes_ - std::min(bytes_, options_.queue_bytes_max)) * oldest.count / oldest.bytes;
       lost = std::clamp<std::size_t>(std::max(by_count, by_bytes), 1, oldest.count);
-      take_part(static_cast<std::uint32_t>(lost), nullptr);
+      take_part(queue_, static_cast<std::uint32_t>(lost), nullptr);
     } else {
       dequeue(queue_);
     }
@@ -511,7 +590,7 @@ std::optional<SubscriptionState::Delivery> SubscriptionState::take_next(bool fir
   consumed_ += wire::flow_bytes(
       message ? oldest.bytes - std::min(oldest.bytes, sizeof(Message)) : 0, oldest.count);
   hand_out(oldest.event);
-  return Delivery{std::move(oldest.event), oldest.count};
+  return Delivery{std::move(oldest.event), oldest.count, {}, std::move(oldest.keys)};
 }
 
 std::vector<Event> SubscriptionState::take(std::size_t max_events) {
@@ -521,7 +600,8 @@ std::vector<Event> SubscriptionState::take(std::size_t max_events) {
   while (events.size() < max_events && (lost_here_ != 0 || presence_ || !empty())) {
     const std::size_t run = lost_here_ != 0 || presence_ ? 1 : next_queue().front().count;
     if (run > 1) {
-      take_part(static_cast<std::uint32_t>(std::min(run, max_events - events.size())), &events);
+      take_part(next_queue(), static_cast<std::uint32_t>(std::min(run, max_events - events.size())),
+                &events);
     } else if (auto next = take_next(events.empty())) {
       if (!is_skip(next->event)) events.push_back(std::move(next->event));
     }

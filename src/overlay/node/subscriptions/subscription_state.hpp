@@ -7,7 +7,10 @@
 // dropped, as nobody else has them: they are not taken if there is no room.
 // While publishers wait for the subscriber (set_paced), the queue also takes what was in flight
 // when it filled up. Batches stay whole in it (message_run.hpp).
-// Thread-safe.
+//
+// "Work" means the messages that no other subscriber has: those of a queue member, and anycasts
+// that want no reply. It goes back to the other members when the subscription ends
+// (work_returns.hpp). Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -31,19 +34,36 @@
 
 namespace canopy::detail {
 
-class SubscriptionState {
+class SubscriptionState : public std::enable_shared_from_this<SubscriptionState> {
  public:
   using Receive = node::Operation<std::vector<Event>>;
 
   SubscriptionState(boost::asio::any_io_executor executor, GroupName group, JoinOptions options);
   ~SubscriptionState();
 
+  // The key hashes of a run, or null. The last one belongs to its last message.
+  using Keys = std::shared_ptr<const std::vector<std::uint64_t>>;
+
   // An event, or a run of `count` messages.
   struct Delivery {
     Event event;
     std::uint32_t count = 1;
     StreamPosition position = {};  // after it; set by take_runs()
+    Keys keys = {};
   };
+
+  struct HandedBack {
+    std::uint64_t passed_on = 0;  // other members have them, or will when they have room
+    std::uint64_t discarded = 0;
+    bool kept = false;  // see Handback::keepable
+  };
+  struct Handback {
+    std::vector<Delivery> runs;
+    // How many of the messages the caller keeps if no member takes any.
+    std::uint64_t keepable = 0;
+    std::function<void(const HandedBack&)> done = {};  // on any thread
+  };
+  using HandBack = std::function<void(std::shared_ptr<SubscriptionState>, Handback)>;
 
   static SubscriptionState& of(const Subscription& subscription) { return *subscription.state_; }
   // Subscriptions made with this room from now on are judged by the client's reports.
@@ -53,11 +73,12 @@ class SubscriptionState {
 
   const std::string& name() const noexcept { return options_.name; }
   const GroupName& group() const noexcept { return group_; }
-  bool accepts_anycast() const noexcept { return options_.accept_anycast; }
+  bool accepts_anycast() const noexcept { return options_.accept_anycast && !sealed_; }
+  const JoinOptions& options() const noexcept { return options_; }
   bool wants_presence() const noexcept { return options_.presence; }
   bool replies() const noexcept { return options_.requests != 0; }
   // Whether it may have another request to one member.
-  bool takes_request() const noexcept { return requests_ < options_.requests; }
+  bool takes_request() const noexcept { return !sealed_ && requests_ < options_.requests; }
   std::uint64_t lost() const noexcept { return lost_.load(std::memory_order_relaxed); }
   const boost::asio::any_io_executor& executor() const noexcept { return executor_; }
 
@@ -87,6 +108,21 @@ class SubscriptionState {
   // Takes whole runs, about `bytes_max` of them. If there are none, `ready` is called once there
   // are, on any thread. It must not block or call back.
   std::vector<Delivery> take_runs(std::size_t bytes_max, std::function<void()> ready);
+
+  // --- Work ---
+  bool is_work(const Event& event) const noexcept {
+    const auto* message = std::get_if<Message>(&event);
+    return message && (message->anycast ? !message->request : !options_.queue_group.empty());
+  }
+  // Takes no more work or requests to one member, and removes the work that is queued.
+  std::vector<Delivery> withdraw_work();
+  bool is_sealed() const noexcept { return sealed_; }
+  void hand_back(Handback work);
+  // Withdraws the work and hands it back, unless the subscription is draining. If no member takes
+  // any, it returns to the queue. `then` is called afterwards, on any thread or within the call.
+  void offer_work(const std::function<void()>& then);
+  // Set once, before the subscriber has it.
+  void on_hand_back(HandBack hook) { hand_back_ = std::move(hook); }
 
   // --- The overlay ---
   // Called once, from any thread, when the subscriber ends it.
@@ -131,7 +167,8 @@ class SubscriptionState {
   // Takes up to `wanted` anycasts from the front of a run of `count`, and returns how many.
   std::uint32_t take(Message run, std::uint32_t count, std::uint32_t wanted);
   // Takes a queue member's run, and makes room for it. Returns false if the subscription is over.
-  bool take_share(Message run, std::uint32_t count);
+  // What another member has handed back is kept beside the queue's bounds, up to 64 MiB.
+  bool take_share(Message run, std::uint32_t count, Keys keys, bool handed_back);
   bool has_room();
   // What it was too slow for.
   void miss(const Gap& gap);
@@ -160,6 +197,8 @@ class SubscriptionState {
     std::uint32_t count = 1;
     // The loss number of a best-effort run's last message, or where a Lost event rewinds to.
     StreamPosition position = {};
+    Keys keys = {};
+    bool extra = false;  // it counts in extra_bytes_, and not towards the bounds
   };
   static bool is_idle(const Event& event);
   std::size_t size() const noexcept { return events_; }
@@ -175,9 +214,12 @@ class SubscriptionState {
   void copy_if_it_waits(Message& message) const;
   bool deliverable();
   void enqueue(Fifo<Queued>& queue, Event event, std::size_t bytes, std::uint32_t count = 1,
-               const StreamPosition& position = {});
+               const StreamPosition& position = {}, Keys keys = {});
+  void enqueue_extra(Delivery run);
+  void restore(std::vector<Delivery> runs);
+  void vacate(const Queued& queued, std::size_t bytes, std::uint32_t count);
   Queued dequeue(Fifo<Queued>& queue);
-  void take_part(std::uint32_t count, std::vector<Event>* events);
+  void take_part(Fifo<Queued>& queue, std::uint32_t count, std::vector<Event>* events);
   void advance_position(const Queued& queued, std::uint32_t count) noexcept;
   std::optional<Delivery> take_next(bool first);
   void notify_if_drained();
@@ -201,6 +243,8 @@ class SubscriptionState {
   std::shared_ptr<std::atomic<std::uint64_t>> lost_total_;
   std::atomic<std::size_t> requests_ = 0;
   std::atomic<std::uint64_t> access_version_ = 0;
+  std::atomic<bool> sealed_ = false;  // by withdraw_work()
+  HandBack hand_back_;
 
   std::mutex mutex_;
   std::function<void()> ended_;
@@ -219,6 +263,7 @@ class SubscriptionState {
   Fifo<Queued> kept_;  // what is never dropped
   std::uint64_t arrivals_ = 0;
   std::size_t bytes_ = 0;
+  std::size_t extra_bytes_ = 0;
   std::size_t shared_bytes_ = 0;  // those of them that count in the shared room
   std::uint64_t lost_here_ = 0;   // dropped in front of what is queued
   std::unique_ptr<Presence> presence_;

@@ -32,7 +32,7 @@ struct AnycastRoom {
   std::uint32_t messages = UINT32_MAX;  // an upper bound: Events::anycast may still refuse
   std::uint32_t backlog = 0;            // unprocessed anycasts of the least loaded one with room
   std::uint32_t unprocessed = 0;        // of all together
-  bool has_responders = true;           // with or without room
+  bool has_responders = true;           // or takers of anycasts; with or without room
 };
 
 // Consecutive messages of a batch that have consecutive positions in a log.

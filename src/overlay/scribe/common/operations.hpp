@@ -56,6 +56,8 @@ struct PublishTerms {
   std::string only_queue = {};
   // For a durable group. With names, the batch is stored without asking the root for the mode.
   wire::LabelsRef labels = nullptr;
+  // With `only_queue`: a member has left these messages behind, so they were admitted before.
+  bool handed_back = false;
 };
 
 // What the definition of a durable group has beside its mode. See wire::GroupState.
@@ -132,6 +134,7 @@ struct RequestOutcome {
   bool complete = false;                 // no further reply would have come
   std::uint64_t declined = 0;            // by subscribers
   std::uint64_t dropped = 0;             // replies, for want of room
+  bool responder_left = false;           // one has declined only because it stopped
 };
 
 using Completion = std::function<void(boost::system::error_code)>;

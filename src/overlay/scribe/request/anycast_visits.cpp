@@ -48,9 +48,8 @@ void AnycastVisits::visit(wire::Anycast message) {
       balancer().declined(message);
     }
     taker_.note_waiting(message);
-    // A member without a responder is not worth waiting for.
-    if (!message.wants_reply ||
-        core_.events.anycast_room(message.group, true, false).has_responders)
+    // A member without a worker or responder is not worth waiting for.
+    if (core_.events.anycast_room(message.group, message.wants_reply, false).has_responders)
       message.met_busy = true;
   }
   // The message was steered here, but this node has left the tree: the search starts again.

@@ -198,6 +198,7 @@ bool Asker::take(Asked& asked, PeerRef from, const wire::Reply& reply) {
   if (progress.finished() && !finished_before) ++asked.finished;
   if (reply.kind == wire::ReplyKind::declined) {
     ++asked.outcome.declined;
+    asked.outcome.responder_left |= reply.status != 0;
     wire::Peers& passed_over = asked.message.passed_over;
     if (!asked.terms.to_all && passed_over.size() < takers_max) add_peer(passed_over, from);
     return true;

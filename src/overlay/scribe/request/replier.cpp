@@ -103,12 +103,13 @@ bool Replier::reply(const wire::MessageId& id, std::uint32_t status, Buffer body
   return true;
 }
 
-void Replier::decline(const wire::MessageId& id) {
+void Replier::decline(const wire::MessageId& id, bool leaving) {
   Open* open = find(id);
   if (!open || open->outstanding == 0) return;
   wire::Reply reply;
   reply.id = id;
   reply.kind = wire::ReplyKind::declined;
+  reply.status = leaving ? 1 : 0;  // releases up to ae117b8c ignore it
   send(*open, std::move(reply), {});
 }
 

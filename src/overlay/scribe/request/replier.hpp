@@ -43,7 +43,7 @@ class Replier {
   // whether it was sent.
   bool reply(const wire::MessageId& id, std::uint32_t status, Buffer body, Completion done);
   // In place of one.
-  void decline(const wire::MessageId& id);
+  void decline(const wire::MessageId& id, bool leaving = false);
 
   void on(PeerRef from, const wire::ReplyAck& ack);
   void on(PeerRef from, const wire::RequestCancel& cancel);

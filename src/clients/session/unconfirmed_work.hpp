@@ -1,0 +1,71 @@
+// The work that a subscription has sent to its client, and that the client has not yet confirmed.
+// The client counts the messages of work in the order in which it gets them. Not thread-safe.
+#pragma once
+
+#include "base/fifo.hpp"
+#include "overlay/node/subscriptions/message_run.hpp"
+#include "overlay/node/subscriptions/subscription_state.hpp"
+
+namespace canopy::clients {
+
+class UnconfirmedWork {
+ public:
+  using Delivery = detail::SubscriptionState::Delivery;
+
+  std::uint64_t messages() const noexcept { return sent_ - confirmed_; }
+  // About as many as the client needs to hold them.
+  std::size_t bytes() const noexcept { return bytes_; }
+
+  void add(Delivery&& run) {
+    sent_ += run.count;
+    bytes_ += size_of(run);
+    runs_.push(std::move(run));
+  }
+
+  // The client has processed `count` messages in all.
+  void confirm(std::uint64_t count) {
+    while (confirmed_ < std::min(count, sent_)) {
+      Delivery& run = runs_.front();
+      const auto part =
+          static_cast<std::uint32_t>(std::min<std::uint64_t>(run.count, count - confirmed_));
+      confirmed_ += part;
+      bytes_ -= size_of(run);
+      if (part == run.count) {
+        runs_.pop();
+      } else {
+        drop_front(run, part);
+        bytes_ += size_of(run);
+      }
+    }
+  }
+
+  std::vector<Delivery> take() {
+    std::vector<Delivery> all;
+    while (!runs_.empty()) all.push_back(runs_.pop());
+    confirmed_ = sent_;
+    bytes_ = 0;
+    return all;
+  }
+
+  // The run must have more than `count` messages.
+  static void drop_front(Delivery& run, std::uint32_t count) {
+    if (count != 0) node::take_from_run(std::get<Message>(run.event), run.count, count, nullptr);
+    run.count -= count;
+  }
+
+ private:
+  static std::size_t size_of(const Delivery& run) {
+    constexpr std::size_t overhead = 64;
+    const auto& message = std::get<Message>(run.event);
+    std::size_t size = overhead + message.payload.size();
+    for (const auto& [key, value] : message.headers) size += key.size() + value.size();
+    return size;
+  }
+
+  Fifo<Delivery> runs_;
+  std::uint64_t sent_ = 0;
+  std::uint64_t confirmed_ = 0;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace canopy::clients

@@ -1,0 +1,204 @@
+#include "canopy/subscriber/work_ledger.hpp"
+
+#include <algorithm>
+
+#include "canopy/output.hpp"
+#include "canopy/stop_signals.hpp"
+
+namespace canopy::tools {
+namespace {
+
+// The daemon waits 3 s. A stop that came with the recall has ended the running command by now.
+constexpr auto recall_patience = stop_grace + std::chrono::milliseconds(300);
+constexpr std::chrono::seconds outcome_wait_max{4};
+constexpr auto outcome_stop_limit = stop_time_max - std::chrono::milliseconds(500);
+
+}  // namespace
+
+std::uint32_t WorkLedger::note(Account& account, const control::Answer& answer) {
+  std::uint32_t count = 0;
+  if (answer.has_message_batch()) {
+    count = account.shares ? answer.message_batch().count() : 0;
+  } else if (answer.has_message()) {
+    count = account.shares || answer.message().anycast() ? 1 : 0;
+  } else if (answer.has_joined()) {
+    account.state = answer.joined().takes_work_back() ? State::open : State::own;
+    account.join = answer.id();
+    account.earlier = account.received;
+  } else if (answer.recall() && account.state == State::open) {
+    account.state = State::recalled;
+    recalled_at_ = recalled_at_.value_or(Clock::now());
+  } else if (answer.has_handed_back() && account.state != State::own) {
+    // The daemon has not waited for this command.
+    if (account.state != State::asked) account.claimed = account.started;
+    account.passed_on += answer.handed_back().passed_on();
+    account.discarded += answer.handed_back().discarded();
+    if (answer.handed_back().kept()) {
+      keep(account);
+    } else {
+      account.state = State::returned;
+      account.received = account.claimed;
+      account.set_aside.clear();
+    }
+  } else if (answer.has_failure() || answer.has_done()) {
+    keep(account);
+  }
+  account.received += count;
+  if ((count != 0 || answer.recall()) && account.state != State::own &&
+      !std::exchange(active_, true))
+    output_.delegate([this](control::Progress progress) { return send(std::move(progress)); });
+  if (count != 0 && !active_) pass_lines(output_.consumed());
+  return count;
+}
+
+void WorkLedger::disconnected() {
+  for (Account& account : accounts_) keep(account);
+  recalled_at_.reset();
+}
+
+void WorkLedger::keep(Account& account) {
+  if (account.state == State::returned) return;
+  account.state = State::own;
+  for (const std::string& line : std::exchange(account.set_aside, {})) {
+    const std::uint64_t begin = output_.appended();
+    output_.text() += line;
+    printed(account, begin);
+    output_.commit({});
+  }
+}
+
+// --- Confirming ---
+
+void WorkLedger::mark_done(Account& account) {
+  ++account.done;
+  if (!std::exchange(account.changed, true)) changed_.push_back(&account);
+}
+
+void WorkLedger::pass_lines(std::uint64_t offset) {
+  for (; !lines_.empty() && lines_.front().end <= offset; lines_.pop_front())
+    mark_done(*lines_.front().account);
+}
+
+bool WorkLedger::has_unread_lines() {
+  output_.count_read();
+  pass_lines(output_.consumed());
+  return !lines_.empty();
+}
+
+void WorkLedger::command_ended(Account& account) {
+  mark_done(account);
+  if (active_) send({});
+}
+
+bool WorkLedger::send(control::Progress progress) {
+  pass_lines(output_.consumed());
+  for (const Account* account : changed_) {
+    if (account->state != State::open || account->done <= account->earlier) continue;
+    control::WorkDone& work = *progress.add_work();
+    work.set_join(account->join);
+    work.set_count(account->done - account->earlier);
+  }
+  if (!client_.notify(control::request(&control::Request::mutable_progress, std::move(progress))))
+    return false;
+  for (Account* account : changed_) account->changed = false;
+  changed_.clear();
+  return true;
+}
+
+// --- Handing back ---
+
+void WorkLedger::poll() {
+  if (!active_) return;
+  client_.io().restart();
+  client_.io().poll();
+  if (recalled_at_ && Clock::now() >= *recalled_at_ + recall_patience) answer_recall();
+}
+
+void WorkLedger::settle() {
+  while (recalled_at_) {
+    answer_recall();
+    recalled_at_.reset();
+    await_outcomes();
+  }
+}
+
+void WorkLedger::answer_recall() {
+  if (!fixed_output_) set_lines_aside();
+  for (Account& account : accounts_) {
+    // A stop is about to kill the running command.
+    const bool aborts = stop_requested() && lines_.empty();
+    if (account.state == State::recalled)
+      ask(account, aborts ? account.done : account.started, !stop_requested());
+  }
+}
+
+// Takes the recalled lines of which nothing has been written out of the output.
+void WorkLedger::set_lines_aside() {
+  const std::uint64_t written = output_.written();
+  const std::string text = output_.text();
+  std::string rest;
+  std::size_t copied = 0;
+  for (const Line& line : std::exchange(lines_, {})) {
+    Account& account = *line.account;
+    if (account.state != State::recalled || line.begin < written || line.number < account.earlier) {
+      const std::size_t removed = copied - rest.size();
+      lines_.push_back({&account, line.number, line.begin - removed, line.end - removed});
+      continue;
+    }
+    rest.append(text, copied, line.begin - written - copied);
+    copied = line.end - written;
+    account.set_aside.push_back(text.substr(line.begin - written, line.end - line.begin));
+    --account.started;
+  }
+  rest.append(text, copied);
+  output_.truncate(written + rest.size());
+  output_.text() = std::move(rest);
+}
+
+void WorkLedger::ask(Account& account, std::uint64_t claimed, bool may_keep) {
+  account.state = State::asked;
+  account.claimed = std::max(claimed, account.earlier);
+  control::Progress progress;
+  control::WorkDone& work = *progress.add_work();
+  work.set_join(account.join);
+  work.set_count(account.claimed - account.earlier);
+  work.set_hand_back(true);
+  work.set_may_keep(may_keep);
+  if (!send(std::move(progress))) keep(account);
+}
+
+// Without an outcome the work stays here, because doing it twice is better than losing it.
+void WorkLedger::await_outcomes() {
+  const Clock::time_point until = Clock::now() + outcome_wait_max;
+  for (Account& account : accounts_) {
+    if (account.state == State::asked) client_.set_reading(true);
+    while (account.state == State::asked && !client_.hung_up() && Clock::now() < until &&
+           !stop_overdue(outcome_stop_limit)) {
+      client_.io().restart();
+      client_.io().run_one_for(std::chrono::milliseconds(50));
+    }
+    if (account.state == State::asked) keep(account);
+  }
+}
+
+void WorkLedger::close(bool reader_gone) {
+  output_.count_read();
+  pass_lines(reader_gone ? output_.consumed() : output_.written());
+  lines_.clear();
+  output_.truncate(output_.written());
+  for (Account& account : accounts_) {
+    account.set_aside.clear();
+    // Work that reaches any other membership now is handed back when the connection closes.
+    const bool has_had_work = account.received != account.earlier;
+    if (account.state == State::recalled ||
+        (account.state == State::open && (account.shares || has_had_work)))
+      ask(account, account.done, false);
+  }
+  await_outcomes();
+  for (Account& account : accounts_) {
+    const std::uint64_t held = account.state == State::open ? account.earlier : account.received;
+    account.discarded += held - std::min(held, account.done);
+  }
+}
+
+}  // namespace canopy::tools
