@@ -12,18 +12,16 @@ from lib.daemon_case import DEADLINE_S, eventually
 from lib.flow_case import FULL, FlowCase
 
 QUEUE = ("--queue-group", "w")
-# The options of `join` and `publish` for each way of sharing work.
-WAYS = {"queue": (QUEUE, ()), "to-one": ((), ("--to-one", "--wait", "--timeout", "60"))}
 SLOW = ("--exec", 'read job; sleep 0.05; echo "$job"')
 HUNG = ("--exec", "echo running >&2; sleep 600")
 
 
 class WorkerCase(FlowCase):
     def ways(self):
-        name = self.group
-        for way, options in WAYS.items():
-            self.group = f"{name}-{way}"
-            yield options
+        """Yields the options of `join` and `publish` for each way of sharing work."""
+        yield ("--queue-group", self.group), ()
+        self.group += "-to-one"
+        yield (), ("--to-one", "--wait", "--timeout", "60")
 
     def send(self, count, *options, width=8, daemon=None):
         path = self.lines(count, width)
@@ -96,7 +94,7 @@ class WorkerStopTest(WorkerCase):
             self.assertEqual(json.loads(event)["count"], lost)
             self.assertIn(f"{lost} messages lost", worker.err.read_text())
             self.assertEqual(self.counter(self.last, "work.discarded") - before, lost)
-            eventually(lambda: re.search(f"{self.group}.*discarded {lost} ", self.last.output()),
+            eventually(lambda: re.search(f"{self.group}'.*discarded {lost} ", self.last.output()),
                        "the log line")
 
     def responder(self, *options):
@@ -131,7 +129,7 @@ class WorkerStopTest(WorkerCase):
             for join, publish in self.ways():
                 leaver = self.subscribe(self.last, *join, *options, pipe=kind == "pipe")
                 jobs = self.send(600, *publish, width=999, daemon=publisher)
-                other = self.subscribe(self.first, *join, "--prefetch", 50)
+                other = self.subscribe(self.first, *join, *["--prefetch", 50] * (kind == "busy"))
                 if kind == "busy":
                     other.send_signal(signal.SIGSTOP)
                 cases.append((kind, leaver, other, jobs))

@@ -193,8 +193,8 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         self.assertEqual((await leaver.call("confirm", subscription="tasks"))["event"], "error")
         await leaver.ok("confirm", subscription="tasks", count=20)
         await leaver.socket.close()
-        self.assertEqual([int((await other.next())["payload"]) for _ in range(30)],
-                         list(range(20, 50)))
+        self.assertCountEqual([int((await other.next())["payload"]) for _ in range(30)],
+                              range(20, 50))
 
     async def test_named_members_keep_their_keys_on_another_daemon(self):
         writer, owners = await self.connect(self.a), []

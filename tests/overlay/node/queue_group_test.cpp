@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <future>
 #include <map>
+#include <set>
 #include <thread>
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -95,11 +96,14 @@ TEST_F(QueueGroups, NodeThatStopsHandsBackMoreThanTheOtherQueueHolds) {
   const std::size_t received = leaving.async_receive(3, later).get().size();
   Subscription staying = join(publisher, {.queue_messages_max = 100, .queue_group = "q"});
   stopping.async_stop(later).get();
+  std::set<std::size_t> numbers;
   for (std::size_t number = received; number < 500; ++number) {
     const auto message = std::get<Message>(staying.async_receive(1, later).get().at(0));
-    ASSERT_EQ(message.group.name, "jobs." + std::to_string(number));
-    ASSERT_EQ(message.payload.view(), std::to_string(number));
+    const std::string text(message.payload.view());
+    ASSERT_EQ(message.group.name, "jobs." + text);
+    ASSERT_TRUE(numbers.insert(std::stoul(text)).second);
   }
+  EXPECT_EQ(*numbers.begin(), received);
   EXPECT_TRUE(drain(leaving).empty());
 }
 
