@@ -375,8 +375,10 @@ void StandardMessages::undo_expired(const Position& at, std::uint64_t receive) {
   if (found == flights_.end()) return;
   Flight& flight = found->second;
   if (flight.state != State::returned || flight.receive != receive) return;
+  leave_state(*found);  // the receive is part of its key
   flight.receive = 0;
   if (--flight.count == 0) flight.first_received = 0;
+  become(found, State::returned, flight.since);
 }
 
 void StandardMessages::undo(const Position& at, Millis now) {
