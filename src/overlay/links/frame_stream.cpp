@@ -139,8 +139,10 @@ void FrameStream::read_turn() {
   if (!deliver_parsed()) return;
   const std::span<char> room = parser_.prepare();
   error_code error;
+  const std::uint64_t tls_reads = tls_ ? tls_->reads() : 0;
   const std::size_t size = tls_ ? tls_->read_some(room, error)
                                 : socket_.read_some(asio::buffer(room.data(), room.size()), error);
+  if (size != 0 || (tls_ && tls_->reads() != tls_reads)) read_at_ = mono_now();
   if (error == asio::error::would_block || error == asio::error::interrupted)
     return wait_readable();
   if (error == asio::error::eof) return end_of_input();

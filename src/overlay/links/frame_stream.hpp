@@ -116,6 +116,9 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // Since when the socket takes no more; `never` if it does.
   MonoTime write_blocked_since() const noexcept { return write_blocked_since_; }
 
+  // When bytes were last read from the socket.
+  MonoTime read_at() const noexcept { return read_at_; }
+
   std::uint64_t bytes_written() const noexcept { return bytes_written_; }
   // Gathered, but not yet accepted by the socket.
   std::size_t bytes_unwritten() const noexcept { return batch_ ? batch_->unwritten() : 0; }
@@ -165,6 +168,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   bool read_pending_ = false;  // a wait or a posted turn is under way
   bool finishing_ = false;
   MonoTime write_blocked_since_ = never;
+  MonoTime read_at_{};
   std::uint64_t bytes_written_ = 0;
   std::string write_error_;  // what broke the direction outwards
 };

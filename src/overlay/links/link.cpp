@@ -19,8 +19,8 @@ constexpr Duration congested_silence_max = std::chrono::seconds(20);
 // A queue that overflows drops packets, and the peer's TCP then waits ever longer before it sends
 // its data again. Acknowledgements have no such backoff, so on a congested path they count too. A
 // stopped process still acknowledges, which is why that ends after a while.
-MonoTime last_sign_of_life(int descriptor, const FlightLimit& flight) {
-  const auto path = path_state(descriptor);
+MonoTime last_sign_of_life(int descriptor, const FlightLimit& flight, MonoTime read_at) {
+  const auto path = path_state(descriptor, mono_now() - read_at);
   if (!path) return MonoTime::min();
   if (!flight.is_congested(path->round_trip) || path->data_silence >= congested_silence_max)
     return mono_now() - path->data_silence;
@@ -245,7 +245,8 @@ wire::LinkProgress Link::progress() {
   const std::uint64_t held =
       std::min<std::uint64_t>(undelivered_bytes(descriptor), bytes_written());
   delivered_ = std::max(delivered_, bytes_written() - held);
-  return {bytes_written() + bytes_unwritten(), delivered_, last_sign_of_life(descriptor, flight_)};
+  return {bytes_written() + bytes_unwritten(), delivered_,
+          last_sign_of_life(descriptor, flight_, read_at())};
 }
 
 void Link::on_flushed() {

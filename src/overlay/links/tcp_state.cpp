@@ -68,7 +68,7 @@ bool set_congestion_control(int socket, const std::string& name) {
                     static_cast<socklen_t>(name.size())) == 0;
 }
 
-std::optional<PathState> path_state(int socket) {
+std::optional<PathState> path_state(int socket, Duration since_read) {
   using std::chrono::milliseconds;
   tcp_info info{};
   std::uint32_t shortest = 0;
@@ -81,7 +81,8 @@ std::optional<PathState> path_state(int socket) {
   return PathState{
       std::chrono::microseconds(info.tcpi_rtt),
       info.tcpi_total_retrans,
-      milliseconds(unread ? 0 : info.tcpi_last_data_recv),
+      unread ? Duration::zero()
+             : std::max<Duration>(milliseconds(info.tcpi_last_data_recv), since_read),
       milliseconds(info.tcpi_last_ack_recv),
       std::chrono::microseconds(std::min(shortest, info.tcpi_rtt)),
       info.tcpi_snd_cwnd < info.tcpi_snd_ssthresh && info.tcpi_ca_state == TCP_CA_Open};

@@ -32,6 +32,8 @@ struct PathState {
   Duration shortest_round_trip{};
   bool slow_start = false;
 };
-std::optional<PathState> path_state(int socket);
+// gVisor always reports that data has just arrived. Unless data waits to be read, `data_silence` is
+// therefore at least `since_read`, the time since the caller last read any.
+std::optional<PathState> path_state(int socket, Duration since_read = {});
 
 }  // namespace canopy::net

@@ -89,7 +89,7 @@ int TlsSession::receive(char* data, int size) {
   const ssize_t count = ::recv(socket_, data, size, 0);
   reads_left_ = count == size ? reads_left_ - 1 : 0;
   if (count > 0) {
-    received_ = true;
+    ++reads_;
     return static_cast<int>(count);
   }
   const Error error = count == 0 ? Error(boost::asio::error::eof) : last_socket_error();

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <span>
@@ -45,7 +46,9 @@ class TlsSession {
 
   const std::optional<TlsProblem>& problem() const noexcept { return problem_; }
   // The other side closed the connection without sending a byte, as a peer without TLS does.
-  bool unanswered() const noexcept { return input_ended() && !received_; }
+  bool unanswered() const noexcept { return input_ended() && reads_ == 0; }
+  // Reads of the socket that returned bytes, even if these did not complete a record.
+  std::uint64_t reads() const noexcept { return reads_; }
 
   const TlsCredentials& credentials() const noexcept { return *credentials_; }
   // The verified chain, starting with the peer's certificate. Empty until the handshake is done.
@@ -68,7 +71,7 @@ class TlsSession {
   std::optional<TlsProblem> problem_;
 
   Error input_error_;
-  bool received_ = false;
+  std::uint64_t reads_ = 0;
   int reads_left_ = 0;  // system calls in this turn
 
   std::string output_;  // encrypted records
