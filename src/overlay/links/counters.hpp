@@ -45,6 +45,8 @@ struct LinkCounters {
   std::uint64_t accepted = 0;         // connections
   std::uint64_t accepts_refused = 0;  // closed at once: too many handshakes under way
   std::uint64_t accept_errors = 0;
+  std::uint64_t links_over_limit = 0;  // refused at links_max
+  std::uint64_t peers_over_limit = 0;  // messages dropped at peers_max
 
   std::uint64_t established = 0;        // handshakes that succeeded
   std::uint64_t handshakes_failed = 0;  // accepted ones that said nothing, or nonsense

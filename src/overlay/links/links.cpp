@@ -114,6 +114,7 @@ void Links::send(PeerRef to, wire::Message message) {
     const bool stale = other && other->incarnation > peer.incarnation;
     const bool full = !entry && book_.size() >= options_.peers_max;
     if (shutting_down_ || stale || full || peer.id == self_.peer.id) {
+      if (full && !shutting_down_) ++counters_.peers_over_limit;
       ++counters_.dropped_unreachable.of(traffic);
       const char* why = stale ? "the peer has restarted" : "too many peers at once";
       if (stale || full)

@@ -212,7 +212,7 @@ void Links::accepted(Tcp::socket socket) {
   if (shutting_down_ || counters_.handshakes >= options_.handshakes_max ||
       (from_there != handshakes_by_host_.end() &&
        from_there->second >= options_.handshakes_per_address_max)) {
-    ++counters_.accepts_refused;
+    if (!shutting_down_) ++counters_.accepts_refused;
     return;
   }
   ++handshakes_by_host_[host];

@@ -54,12 +54,12 @@ void Links::link_hello(Link& link, wire::Hello hello) {
   if (hello.peer.id == self_.peer.id) return refuse_namesake(link, hello.peer);
   const PeerRef peer = peers_.intern(hello.peer);
   PeerEntry* rival = book_.linked(hello.peer.id);
-  if (rival)
-    settle(link, hello, peer, *rival);
-  else if (link.side() == Link::Side::accepted && !make_room_for_link())
-    refuse(link, {RejectCode::busy, "this peer has reached its connection limit"});
-  else
-    take(link, hello, peer);
+  if (rival) return settle(link, hello, peer, *rival);
+  if (link.side() == Link::Side::accepted && !make_room_for_link()) {
+    ++counters_.links_over_limit;
+    return refuse(link, {RejectCode::busy, "this peer has reached its connection limit"});
+  }
+  take(link, hello, peer);
 }
 
 std::optional<HelloReject> Links::refusal_of(const Link& link, const wire::Hello& hello) const {

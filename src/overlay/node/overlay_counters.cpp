@@ -23,7 +23,8 @@ void add_links(Names& names, const net::LinkCounters& links) {
                handshakes_failed, handshakes, foreign_clusters, rejects_sent, rejects_received);
   ADD_COUNTERS("link.", links.stream, malformed, truncated);
   names.push_back({"link.unknown_messages", links.unknown});
-  ADD_COUNTERS("link.", links, not_encodable, queued_messages, queued_bytes);
+  ADD_COUNTERS("link.", links, not_encodable, links_over_limit, peers_over_limit, queued_messages,
+               queued_bytes);
   names.push_back({"link.dropped_full.control", links.dropped_full.control});
   names.push_back({"link.dropped_full.bulk", links.dropped_full.bulk});
   names.push_back({"link.dropped_unreachable.control", links.dropped_unreachable.control});

@@ -4,7 +4,8 @@ namespace canopy::pastry {
 
 namespace {
 
-constexpr std::size_t waiting_max = 64;
+// The largest leaf set can fail at once, and so can the peers that would replace it.
+constexpr std::size_t waiting_max = 256;
 
 }  // namespace
 

@@ -432,6 +432,7 @@ TEST(Links, TheNumberOfLinksIsBounded) {
   d.links->dial_seed(a.endpoint, [](auto, PeerRef, std::string_view) {});
   ASSERT_TRUE(run_until(io, [&] { return !d.rejections.empty(); }));
   EXPECT_EQ(d.rejections[0].code, wire::RejectCode::busy);
+  EXPECT_EQ(a.links->counters().links_over_limit, 1u);
   // An unwanted one makes room, after a second.
   a.want_all = false;
   ASSERT_TRUE(run_until(io, [&] {
@@ -440,6 +441,19 @@ TEST(Links, TheNumberOfLinksIsBounded) {
     return d.connections.size() == 1;
   }));
   EXPECT_EQ(a.links->counters().links, 2u);
+}
+
+TEST(Links, MessagesBeyondTheLimitOfPeersAreCounted) {
+  asio::io_context io;
+  LinkOptions options;
+  options.peers_max = 4;
+  TestPeer a(io, {.name = "a", .options = options});
+  const Endpoint closed = closed_port(io);
+  for (std::size_t count = 1; count <= 10 * options.peers_max; ++count) {
+    const std::string name = std::to_string(count);
+    a.links->send(a.ref_of(PeerDescriptor{Id::hash_of(name), 1, name, {closed}}), probe(1));
+    EXPECT_EQ(a.links->counters().peers_over_limit, count - std::min(count, options.peers_max));
+  }
 }
 
 TEST(Links, ShutdownWritesTheControlMessagesThatWaitAndCloses) {

@@ -389,12 +389,12 @@ TEST(Takeovers, EndWhenTheOwnerIsBack) {
   EXPECT_TRUE(takeovers.wait_for(id("61"), id("80"), id("90"), MonoTime{1s}));
 }
 
-TEST(Takeovers, AreBounded) {
+TEST(Takeovers, AreBoundedAtTwiceTheLargestLeafSet) {
   Takeovers takeovers;
-  for (int i = 0; i < 1000; ++i) {
+  for (int i = 0; i < 2560; ++i) {
     takeovers.add(Id::hash_of(std::to_string(i)), MonoTime{std::chrono::seconds(i)});
+    ASSERT_EQ(takeovers.deadline(), MonoTime{std::chrono::seconds(std::max(i - 255, 0))});
   }
-  EXPECT_GT(takeovers.deadline(), MonoTime{900s});
 }
 
 }  // namespace
