@@ -61,7 +61,7 @@ struct NodeStatus {
 struct Finding {
   enum class Severity : std::uint8_t { ok, warning, error };
 
-  std::string check;  // ring, outbound, inbound, version, clock, certificate or disk
+  std::string check;  // such as ring, outbound, certificate, settings, loss or limit
   Severity severity = Severity::ok;
   std::string message;
   std::string remedy = {};  // empty if the severity is ok

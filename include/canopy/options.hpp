@@ -126,6 +126,10 @@ struct NodeOptions {
   // Who may manage every group, besides those on its access list. A group's root and its gateway
   // apply their own setting, so give all nodes the same.
   Grant group_operators = {.everybody = false};
+
+  // Whether this node is meant to come and go. If it fails, other peers report no split, and forget
+  // it after five minutes. By default, a node without a data directory is transient.
+  std::optional<bool> transient = {};
 };
 
 // A node or its gateway cannot start: what() says what is wrong and what to do.

@@ -31,6 +31,7 @@ struct Endpoint {
 namespace role {
 inline constexpr std::uint8_t storage = 1;
 inline constexpr std::uint8_t gateway = 2;
+inline constexpr std::uint8_t transient = 4;  // see NodeOptions::transient
 }  // namespace role
 
 struct PeerDescriptor {

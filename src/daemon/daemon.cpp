@@ -19,6 +19,7 @@
 
 #include "clients/control/control_path.hpp"
 #include "clients/control/control_server.hpp"
+#include "clients/session/health.hpp"
 #include "clients/session/session.hpp"
 #include "daemon/daemon_log.hpp"
 #include "daemon/service_notifier.hpp"
@@ -27,6 +28,7 @@
 #include "io/file_limit.hpp"
 #include "io/listen_error.hpp"
 #include "io/log.hpp"
+#include "overlay/node/diagnostics/counter_watch.hpp"
 
 namespace canopy::node {
 namespace {
@@ -99,6 +101,7 @@ class Daemon {
     if (node_.beginning() == Beginning::joins) announce();
     announcement_timer_.expires_after(announcement_delay_max);
     announcement_timer_.async_wait([this](error_code) { announce(); });
+    watch_counters();
     wait_for_signal();
     node_.async_wait([this](error_code error) { ended(error); });
     notifier_.joining();
@@ -129,6 +132,15 @@ class Daemon {
                 fmt::format("bound to {}, advertised as {}\n", node_.listen_address(),
                             fmt::join(self.addresses, ", ")));
     write_out(STDOUT_FILENO, listeners_);
+  }
+
+  void watch_counters() {
+    counter_timer_.expires_after(CounterWatch::interval);
+    counter_timer_.async_wait([this](error_code error) {
+      if (error || stopping_) return;
+      HealthQueries::observe(node_, clients::listener_counters(hub_));
+      watch_counters();
+    });
   }
 
   void wait_for_signal() {
@@ -210,6 +222,7 @@ class Daemon {
     signals_.cancel();
     announcement_timer_.cancel();
     recall_timer_.cancel();
+    counter_timer_.cancel();
     io_.stop();
   }
 
@@ -225,6 +238,7 @@ class Daemon {
   boost::asio::signal_set signals_{io_, SIGTERM, SIGINT};
   boost::asio::steady_timer announcement_timer_{io_};
   boost::asio::steady_timer recall_timer_{io_};
+  boost::asio::steady_timer counter_timer_{io_};
   ServiceNotifier notifier_{io_};
   Node node_;
   clients::Hub hub_{node_, options_.cluster, options_.payload_bytes_max};

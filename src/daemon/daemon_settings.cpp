@@ -115,6 +115,8 @@ void declare_place(OptionTable& table, DaemonSettings& settings) {
   table.profiles("profile");
   table.add("zone", settings.zone,
             "site label; routing prefers peers in the same zone, then those with lower latency");
+  table.add("transient", settings.transient,
+            "this peer is meant to come and go; if it fails, others report no split and forget it");
   table.add("log-level", settings.log_level, "minimum level of log messages on standard error")
       .choice("trace", LogLevel::trace)
       .choice("debug", LogLevel::debug)
@@ -421,6 +423,7 @@ NodeOptions to_node_options(const DaemonSettings& settings) {
   options.data_directory = settings.data;
   options.profile = settings.profile;
   options.zone = settings.zone;
+  options.transient = settings.transient;
   options.digit_bits = settings.digit_bits;
   options.leaf_set_size = settings.leaf_set_size;
   const scribe::OverlayConfig& overlay = settings.overlay;

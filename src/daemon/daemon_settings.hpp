@@ -35,6 +35,7 @@ struct DaemonSettings {
   bool json = false;
   Profile profile = Profile::lan;
   std::string zone;
+  bool transient = false;
   LogLevel log_level = LogLevel::info;
   unsigned digit_bits = 4;
   unsigned leaf_set_size = 16;

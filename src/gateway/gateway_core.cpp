@@ -116,9 +116,12 @@ node::Extensions GatewayCore::make_extensions(gateway::Service& local,
 void GatewayCore::start_health() {
   health_ = std::make_shared<node::GatewayHealth>(
       NodeRef(node_, executor_),
-      node::GatewayHealth::Sources{*queues_, [this] { return bridges(); }, node_->self().name,
-                                   options_.default_account, queues_->secret(),
-                                   options_.storage.scope == QueueScope::local});
+      node::GatewayHealth::Sources{
+          *queues_, [this] { return bridges(); }, node_->self().name, options_.default_account,
+          queues_->secret(), options_.storage.scope == QueueScope::local,
+          node::shared_settings(options_), std::bind_front(&GatewayCore::counters, this),
+          std::bind_front(&GatewayCore::measure_logs, this),
+          std::bind_front(&GatewayCore::measure_topics, this)});
   node_->mailbox().post_always(
       [core = node_.get(), health = health_] { core->overlay().set_gateway_probe(health); });
 }

@@ -37,6 +37,7 @@ void add_queues(Counters& all, const node::QueueService::Counters& queues) {
   all.push_back({"queue.moves_dropped", queues.host.discards.moves_dropped});
   all.push_back({"queue.in_flight_limited", queues.machine.in_flight_limited});
   all.push_back({"queue.redeliveries_limited", queues.machine.redeliveries_limited});
+  all.push_back({"queue.overloaded", queues.refused});
   all.push_back({"queue.receives_not_waited", queues.machine.waiters_refused});
   all.push_back({"queue.recoveries", queues.host.restarts});
 }

@@ -7,8 +7,10 @@
 #include <mutex>
 
 #include "gateway/bridges/bridge_set.hpp"
+#include "gateway/consumer_check.hpp"
 #include "gateway/queue_backend.hpp"
 #include "gateway/storage_agreement.hpp"
+#include "storage/topic/state/traffic.hpp"
 
 namespace canopy::node {
 
@@ -22,6 +24,10 @@ class GatewayHealth final : public GatewayProbe {
     std::string account;
     std::string secret;  // of gateways that share queues without a database
     bool is_separate;    // its queues are local on purpose
+    SharedSettings settings;
+    std::function<std::vector<Counter>()> counters;
+    std::function<void(std::function<void(LogUsage)>)> measure_logs;
+    std::function<void(std::function<void(topic::TrafficReport)>)> measure_topics;
   };
 
   GatewayHealth(detail::NodeRef node, Sources sources)
@@ -31,6 +37,7 @@ class GatewayHealth final : public GatewayProbe {
   void close();
 
   GatewayFacts facts() override;
+  std::vector<Counter> counters() override;
   void examine(std::function<void()> done) override;
   void tick() override;
 
@@ -40,6 +47,8 @@ class GatewayHealth final : public GatewayProbe {
     std::atomic<bool> running = false;
     std::mutex mutex;
     GatewayFacts facts;
+    ConsumerCheck consumers;
+    std::atomic<MonoTime> logs_due = MonoTime::min();
   };
 
   StoragePlace place() const;
@@ -49,6 +58,7 @@ class GatewayHealth final : public GatewayProbe {
   std::mutex mutex_;  // held while the sources are used
   const Sources sources_;
   bool closed_ = false;
+  std::vector<Counter> final_counters_;  // once closed
 };
 
 }  // namespace canopy::node

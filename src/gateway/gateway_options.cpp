@@ -68,6 +68,29 @@ std::string problem_with(const GatewayOptions& options) {
   return fmt::format("{}", fmt::join(table.problems(), "; "));
 }
 
+SharedSettings shared_settings(const GatewayOptions& options) {
+  GatewaySettings settings;
+  OptionTable table("canopyd");
+  declare_gateway(table, settings);
+  table.heading("limit", "Limits");
+  declare_queue_limits(table, settings);
+  settings.values = options;
+  SharedSettings shared;
+  for (const auto& option : table.options()) {
+    const std::string flag = option->flag();
+    const bool is_shared = flag == "account" || flag == "region" || flag == "create-on-first-use" ||
+                           flag.starts_with("sqs-") || flag.starts_with("sns-");
+    const bool depends_on_host = option->is_path() || flag == "sns-http-requests";
+    const std::vector<std::string> values = option->current();
+    if (!is_shared || depends_on_host || values.empty()) continue;
+    if (option->repeatable())
+      shared[flag] = list_digest(values);
+    else if (values.front() != option->default_text())
+      shared[flag] = values.front();
+  }
+  return shared;
+}
+
 std::string problem_with_files(const GatewayOptions& options, const std::string& cluster) {
   try {
     read_credentials(options);

@@ -9,6 +9,7 @@
 #include "gateway/aws/credentials.hpp"
 #include "gateway/aws/front.hpp"
 #include "gateway/aws/http_server.hpp"
+#include "overlay/node/diagnostics/shared_settings.hpp"
 #include "storage/queue/api/limits.hpp"
 
 namespace canopy::node {
@@ -19,6 +20,9 @@ std::string problem_with(const GatewayOptions& options);
 // Likewise: what is wrong with the files that they name, which it reads. `cluster`: the
 // node's.
 std::string problem_with_files(const GatewayOptions& options, const std::string& cluster);
+
+// The options that gateways with shared queues must agree on, where they are not the default.
+SharedSettings shared_settings(const GatewayOptions& options);
 
 // Of options that have no problem.
 queue::Limits to_limits(const GatewayOptions& options);

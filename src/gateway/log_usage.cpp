@@ -41,7 +41,7 @@ struct LogMeasurement : std::enable_shared_from_this<LogMeasurement> {
         usage.other_logs);
     for (const durable::Consumer& consumer : stored.consumers) {
       const ConsumerLag lag = consumer_lag(consumer.position(), head.first(), head.last());
-      put(LogUsage::Consumer{group, pool, consumer.name(), lag.behind, lag.expired},
+      put(LogUsage::Consumer{group, pool, consumer.name(), lag.behind, lag.expired, head.last()},
           usage.consumers, usage.other_consumers);
     }
     trim(LogUsage::named_max);

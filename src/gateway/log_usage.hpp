@@ -30,6 +30,7 @@ struct LogUsage {
     std::string name;
     std::uint64_t behind = 0;
     std::uint64_t expired = 0;
+    std::uint64_t last = 0;  // the position of the log's latest message
   };
 
   std::vector<Log> logs;            // the largest

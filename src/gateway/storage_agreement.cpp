@@ -87,7 +87,7 @@ void StorageAgreement::receive() {
 }
 
 void StorageAgreement::hear(std::string_view announcement) {
-  constexpr std::size_t announcement_bytes_max = 1'024;
+  constexpr std::size_t announcement_bytes_max = 4'096;
   if (announcement.size() > announcement_bytes_max) return;
   auto place = queue::unpack<StoragePlace>(Buffer::copy_of(announcement));
   if (!place || place->gateway == own_.gateway) return;
@@ -95,7 +95,7 @@ void StorageAgreement::hear(std::string_view announcement) {
   const bool is_new = !heard_.contains(place->gateway);
   if (is_new && heard_.size() == gateways_max) return;
   heard_[place->gateway] = {*place, net::mono_now() + memory};
-  if (is_new && place->identity != own_.identity) announce();
+  if (is_new && (place->identity != own_.identity || place->settings != own_.settings)) announce();
 }
 
 void StorageAgreement::stop() {
@@ -107,6 +107,15 @@ void StorageAgreement::stop() {
 std::vector<StoragePlace> StorageAgreement::others(MonoTime now) const {
   const std::lock_guard lock(mutex_);
   return disagreeing(now);
+}
+
+std::map<std::string, SharedSettings> StorageAgreement::partners() const {
+  const std::lock_guard lock(mutex_);
+  std::map<std::string, SharedSettings> all;
+  for (const auto& [name, heard] : heard_)
+    if (heard.place.identity == own_.identity && heard.place.settings)
+      all["gateway '" + name + "'"] = *heard.place.settings;
+  return all;
 }
 
 std::vector<StoragePlace> StorageAgreement::disagreeing(MonoTime now) const {

@@ -26,6 +26,8 @@ class StorageAgreement : public std::enable_shared_from_this<StorageAgreement> {
 
   // The gateways that were heard in the last 10 s and keep their queues elsewhere.
   std::vector<StoragePlace> others(MonoTime now) const;
+  // The settings of those that share this gateway's queues, by their labels.
+  std::map<std::string, SharedSettings> partners() const;
 
  private:
   static constexpr std::size_t gateways_max = 1'024;

@@ -19,10 +19,12 @@ class WholeCluster(BrowserCase):
         epoch = receipt["results"][0]["epoch"]
         b.ok(group_path(MARKUP, f"commit?consumer=slow&position={epoch}-1"), "")
 
+        a.ok("/v1/doctor")
         self.visit(a, "groups")
         self.see(f"{MARKUP}lagging1,0001,001", "#groups")
         self.press("Overview")
-        self.see(f"slow of {MARKUP} is 1,000 behind", "#attention")
+        self.see(f"'slow' of '{MARKUP}' is 1000 messages behind", "#attention")
+        self.see_figures({"Groups to look at": "1"})
         self.press("Ring")
         version = a.ok("/v1/status")["version"]
         self.see(f"{MARKUP}healthy{version}", "#ring")

@@ -2,12 +2,14 @@
 """Faults of peers, deliveries and embedded stores, as doctor, alerts and console report them."""
 
 import json
+import os
 import signal
 import socket
 import subprocess
 import unittest
 
-from diagnosis_case import DiagnosisCase, kinds, scrape, slow
+from diagnosis_case import DiagnosisCase, kinds, problems, scrape, slow
+from harness.paths import SOURCE
 from harness.process import free_port
 from web_case import GATEWAY, until
 
@@ -79,6 +81,55 @@ class Peers(DiagnosisCase):
             counters = peer.counters()
             self.assertEqual((counters["tree.multicasts_missed"], counters["tree.order_gaps"]),
                              (0, 0))
+
+    def test_several_crashes_are_no_split_and_transient_peers_need_no_forgetting(self):
+        a = self.daemon("k1")
+        others = [self.daemon(name, "--join", a.address, *options)
+                  for name, *options in (["k2"], ["k3"], ["k4", "--transient"])]
+        self.wait_for_ring(a, *others)
+        for peer in others:
+            self.kill(peer)
+        until(lambda: a.output().count("declared dead") == 3, a.log_tail)
+        self.assertEqual(kinds(a.query("status")["findings"]), {"outbound warning"})
+        self.assert_diagnosis(a, ["outbound warning"], "(?s)'k2'.*'k3'")
+        self.assert_alerts([scrape([a])], [WARNING])
+        for name in ("k2", "k3"):
+            a.canopy("ring", "--forget", name)
+        self.assert_diagnosis(a, [])
+
+    def test_a_hung_peer_is_evicted_although_the_kernel_reports_no_silence(self):
+        library = self.folder / "timeless_tcp.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library,
+                        SOURCE / "tests/system/lib/timeless_tcp.c"], check=True)
+        sandbox = ["env", f"LD_PRELOAD={library}",
+                   f"ASAN_OPTIONS={os.environ.get('ASAN_OPTIONS', '')}:verify_asan_link_order=0"]
+        a = self.daemon("sandboxed", before=sandbox)
+        b = self.daemon("hung", "--join", a.address)
+        self.wait_for_ring(a, b)
+        b.process.send_signal(signal.SIGSTOP)
+        self.wait_for_ring(a)
+        a.canopy("create", "g")
+
+    def test_settings_that_must_be_equal(self):
+        secret, entry = self.group_token("operator")
+        common = (*SHARED, "--group-operators", entry, "--sqs-tags", "7")
+        a = self.daemon("s1", "--group-operators", "peer:s1", *common)
+        odd = {"--pastry-lease": "3s", "--limit-payload": "64KiB", "--region": "eu-west-1",
+               "--scribe-root-replicas": "3", "--sqs-deduplication": "1min",
+               "--sns-http-deny": "10.0.0.0/8"}
+        b = self.daemon("s2", "--join", a.address, *common, *map("=".join, odd.items()))
+        for peer in (a, b):
+            self.assert_diagnosis(peer, ["settings warning"], "--region differs.*eu-west-1")
+            findings = problems(self.doctor(peer)[1])
+            self.assertCountEqual([one["message"].split()[0] for one in findings],
+                                  [*odd, "--group-operators"])
+            self.assertNotIn(secret, str(findings))
+        self.assert_alerts([scrape([a, b])], [WARNING])
+        self.leave(b)
+        b.log.unlink()
+        b = self.daemon("s2", "--join", a.address, *common, "--group-operators", "peer:s1",
+                        "--zone", "other", "--limit-clients", "9", "--sns-http-requests", "9")
+        self.assert_healthy(a, b)
 
     def test_a_wrong_advertised_address(self):
         closed = self.enterContext(socket.socket())
@@ -166,12 +217,14 @@ class Gateways(DiagnosisCase):
         before = scrape([a])
         a.canopy("topic", "publish", "orders", "x")
         until(lambda: a.metrics()["canopy_topic_dropped_total"] == 1)
-        self.assert_diagnosis(a, ["subscription warning"], "orders to .*billing has failed")
-        self.assert_alerts([before, scrape([a])], [WARNING, "CanopyTopicDropping"], ever=True)
+        self.assert_diagnosis(a, ["subscription warning", "loss warning"],
+                              "orders to .*billing has failed")
+        self.assert_alerts([before, scrape([a])],
+                           [WARNING, "CanopyTopicDropping", "CanopyMessagesLost"], ever=True)
         (listed,) = a.ok("/v1/gateway/SNS.ListSubscriptionsByTopic",
                          {"TopicArn": "arn:aws:sns:us-east-1:000000000000:orders"})["Subscriptions"]
         a.canopy("topic", "unsubscribe", listed["SubscriptionArn"])
-        self.assert_healthy(a)
+        self.assert_diagnosis(a, ["loss warning"], "topic.dropped rose by 1.*:orders")
 
     def test_a_queue_whose_policy_refuses_the_topic(self):
         keys = self.folder / "keys"

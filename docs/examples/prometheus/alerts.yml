@@ -59,12 +59,16 @@ groups:
         annotations: {summary: "`canopy doctor` fails {{ $labels.check }} at {{ $labels.instance }}."}
       - alert: CanopyDoctorWarning
         expr: >-
-          canopy_findings{severity="warning"} > 0
+          canopy_findings{severity="warning", check!~"loss|limit"} > 0
           unless (canopy_findings{check="certificate"}
             unless on (job, instance) canopy_tls_certificate_expiry_timestamp_seconds)
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "`canopy doctor` warns of {{ $labels.check }} at {{ $labels.instance }}."}
+      - alert: CanopyLimitReached
+        expr: canopy_findings{check="limit"} > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has reached a limit. Its log names it."}
 
   - name: canopy-groups
     rules:
@@ -74,8 +78,17 @@ groups:
           or increase(canopy_tree_order_gaps_total[5m]) > 0
           or increase(canopy_node_messages_lost_total[5m]) > 0
           or increase(canopy_bridge_lost_total[5m]) > 0
+          or increase(canopy_bridge_refused_total[5m]) > 0
+          or ignoring (check, severity) canopy_findings{check="loss"} > 0
         labels: {severity: warning}
-        annotations: {summary: "Subscribers or bridges at {{ $labels.instance }} lost messages."}
+        annotations: {summary: "Messages were lost at {{ $labels.instance }}. See `canopy doctor`."}
+      - alert: CanopyConsumerMissedMessages
+        expr: max by (group, consumer) (canopy_consumer_expired_messages) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $value }} messages of the durable group {{ $labels.group }} expired before the
+            consumer {{ $labels.consumer }} read them.
       - alert: CanopyConsumerLagging
         expr: >-
           increase(canopy_flow_subscribers_lagging_total[5m]) > 0

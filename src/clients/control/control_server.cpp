@@ -57,8 +57,7 @@ net::LocalListenerOptions ControlServer::listener_options() {
 
 ControlServer::ControlServer(boost::asio::io_context& io, clients::Hub& hub, std::string path,
                              std::function<void()> shutdown, ControlLimits limits)
-    : host_(std::make_shared<ControlHost>(
-          ControlHost{hub, io, std::move(shutdown), limits, [this] { return counters(); }})),
+    : host_(std::make_shared<ControlHost>(ControlHost{hub, io, std::move(shutdown), limits})),
       backups_(std::make_unique<ControlBackups>(io)),
       drain_timer_(io),
       listener_(
@@ -67,10 +66,20 @@ ControlServer::ControlServer(boost::asio::io_context& io, clients::Hub& hub, std
           listener_options()) {
   host_->backups = backups_.get();
   hub.control = this;
+  hub.counters["--control"] = [this] {
+    const ControlCounters all = counters();
+    return std::vector<Counter>{{"control.clients", all.clients},
+                                {"control.refused", all.refused},
+                                {"control.clients_over_limit", all.clients_over_limit},
+                                {"control.accept_errors", all.accept_errors},
+                                {"control.requests", all.requests},
+                                {"control.malformed", all.malformed}};
+  };
 }
 
 ControlServer::~ControlServer() {
   host_->hub.control = nullptr;
+  host_->hub.counters.erase("--control");
   for (const auto& weak : sessions_)
     if (const auto session = weak.lock()) session->finish();
 }
@@ -111,6 +120,7 @@ std::size_t ControlServer::clients() const noexcept {
 
 void ControlServer::accept(std::shared_ptr<net::FrameChannel> channel) {
   if (clients() >= host_->limits.clients_max) {
+    ++host_->counters.clients_over_limit;
     return turn_away(
         *channel, errc::limit,
         fmt::format(

@@ -49,6 +49,7 @@ struct ControlLimits {
 struct ControlCounters {
   std::uint64_t clients = 0;  // accepted
   std::uint64_t refused = 0;  // told to come back, beyond clients_max, or another user's
+  std::uint64_t clients_over_limit = 0;
   std::uint64_t requests = 0;
   std::uint64_t accept_errors = 0;
   std::uint64_t malformed = 0;  // connections closed for bytes that made no sense
@@ -63,9 +64,8 @@ struct ControlHost {
   boost::asio::io_context& io;
   std::function<void()> shutdown;
   ControlLimits limits;
-  std::function<ControlCounters()> all_counters;  // the server's
-  ControlCounters counters = {};                  // what sessions count
-  ControlBackups* backups = nullptr;              // the server's
+  ControlCounters counters = {};      // what sessions count
+  ControlBackups* backups = nullptr;  // the server's
 };
 
 class ControlServer {

@@ -179,12 +179,8 @@ void ControlSession::on_status(RequestId id) {
         if (host->hub.stopping && status.state == NodeState::active)
           status.state = NodeState::departing;
         if (!may_read) return control::make_answer(reduced_status(to_answer(status)));
-        const ControlCounters counters = host->all_counters();
-        status.counters.push_back({"control.clients", counters.clients});
-        status.counters.push_back({"control.refused", counters.refused});
-        status.counters.push_back({"control.accept_errors", counters.accept_errors});
-        status.counters.push_back({"control.requests", counters.requests});
-        status.counters.push_back({"control.malformed", counters.malformed});
+        for (const Counter& counter : clients::listener_counters(host->hub))
+          status.counters.push_back(counter);
         if (host->hub.queues)
           for (const Counter& counter : host->hub.queues->counters())
             status.counters.push_back(counter);

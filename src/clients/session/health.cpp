@@ -16,10 +16,19 @@ VerbAction assessing(node::Effort effort) {
 
 }  // namespace
 
+std::vector<Counter> listener_counters(const Hub& hub) {
+  std::vector<Counter> all;
+  if (hub.nats) all = hub.nats->counters();
+  for (const auto& [option, read] : hub.counters)
+    for (Counter& counter : read()) all.push_back(std::move(counter));
+  return all;
+}
+
 void assess(const Hub& hub, node::Effort effort, detail::Completion<node::Health> done) {
   node::DaemonFacts daemon{.stopping = hub.stopping, .reload_problems = hub.reload_problems};
   for (const auto& [option, expiry] : hub.certificates)
     daemon.certificates.push_back({option, WallTime(std::chrono::seconds(expiry()))});
+  daemon.counters = listener_counters(hub);
   node::HealthQueries::assess(hub.node, effort, std::move(daemon), std::move(done));
 }
 

@@ -8,6 +8,9 @@
 
 namespace canopy::clients {
 
+// The counters of the control socket, --http and --nats.
+std::vector<Counter> listener_counters(const Hub& hub);
+
 // Adds what the hub knows to the facts of the node and its gateway.
 void assess(const Hub& hub, node::Effort effort, detail::Completion<node::Health> done);
 

@@ -39,6 +39,8 @@ struct Hub {
   node::ControlServer* control = nullptr;  // null once it closes
   // When the listeners' certificates expire, in seconds since 1970, by the name of their option.
   std::map<std::string, std::function<std::uint64_t()>> certificates = {};
+  // The counters of the control socket and of --http, by the name of their option.
+  std::map<std::string, std::function<std::vector<Counter>()>> counters = {};
   std::vector<std::string> reload_problems = {};  // of the last SIGHUP
   bool stopping = false;
   GroupAccess access{node};

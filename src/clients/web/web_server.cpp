@@ -50,10 +50,19 @@ struct Server::Parts {
                  {std::bind_front(&Parts::serve, this), std::bind_front(&Parts::refused, this),
                   std::bind_front(&Parts::tick, this)}) {
     backend.listener = &listener;
+    hub.counters["--http"] = [this] {
+      const net::Traffic& traffic = listener.traffic();
+      return std::vector<Counter>{
+          {"http.connections_refused", traffic.refused + backend.counts.refused},
+          {"http.stalled", traffic.stalled}};
+    };
     if (listener.tls())
       hub.certificates["--http-certificate"] = [this] { return listener.tls()->expiry(); };
   }
-  ~Parts() { backend.hub.certificates.erase("--http-certificate"); }
+  ~Parts() {
+    backend.hub.certificates.erase("--http-certificate");
+    backend.hub.counters.erase("--http");
+  }
 
   std::shared_ptr<HttpSession> serve(std::size_t /*loop*/,
                                      const std::shared_ptr<Connection>& connection) {

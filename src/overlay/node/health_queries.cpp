@@ -15,6 +15,15 @@ void HealthQueries::assess(Node& node, Effort effort, DaemonFacts daemon,
                    });
 }
 
+void HealthQueries::observe(Node& node, std::vector<Counter> counters) {
+  // If the mailbox is full, the next call reports the same rises.
+  (void)node.core_->mailbox().post(
+      [core = node.core_.get(), counters = std::move(counters)] {
+        core->overlay().observe(counters);
+      },
+      0);
+}
+
 void HealthQueries::forget(Node& node, std::string name, detail::Completion<bool> done) {
   detail::start_on(node.core_, node.executor_, std::move(done), 0,
                    [name = std::move(name)](Overlay& overlay, const auto& operation) {

@@ -25,6 +25,8 @@ wire::Hello hello_of(const node::Identity& identity, const NodeOptions& options)
   hello.peer.incarnation = identity.incarnation;
   hello.peer.name = identity.name;
   hello.peer.zone = options.zone;
+  if (options.transient.value_or(options.data_directory.empty()))
+    hello.peer.roles = role::transient;
   hello.digit_bits = static_cast<std::uint8_t>(identity.digit_bits);
   hello.leaf_set_size = static_cast<std::uint16_t>(identity.leaf_set_size);
   return hello;

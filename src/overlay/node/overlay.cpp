@@ -73,8 +73,11 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
       name_guard_(peer_, peers_, links_, *this),
       neighbors_(peer_.pastry(), peers_, links_, timers_,
                  [this](PeerRef found) { peer_.pastry().meet(found); }),
+      doctor_(options_, shared_settings(options_), links_, neighbors_.gone(),
+              [this] { monitor_.suspect(); }),
       monitor_({options_, state_, peers_, peer_.pastry(), durable_->client, neighbors_.gone(),
-                doctor_, timers_, mailbox_, [this] { after_input(); }}),
+                doctor_, timers_, mailbox_, [this] { after_input(); },
+                [this] { return counters(links_.counters()); }}),
       groups_kept_(options.name, timers_, hooks_.keep_groups,
                    [this](const wire::GroupState& state) {
                      peer_.scribe().written(state.group, state.epoch, state.version);
@@ -252,6 +255,7 @@ std::vector<Counter> Overlay::counters(const net::LinkCounters& links) const {
 void Overlay::assess(Effort effort, const NodeFacts& facts, const Assessed& done) {
   if (effort == Effort::fresh && state_ != NodeState::joining && state_ != NodeState::active)
     return done(context_.is_stopping() ? errc::shutting_down : errc::not_active, {});
+  monitor_.observe(facts.daemon.counters);
   if (!monitor_.prepare(effort, [this, facts, done] { done({}, current_health(facts)); }))
     done(errc::busy, {});
 }
@@ -261,8 +265,10 @@ Health Overlay::current_health(NodeFacts facts) {
   facts.software = CANOPY_VERSION;
   facts.now = net::wall_now();
   facts.tls = tls_facts(options_, links_);
+  NodeStatus status = current_status();
+  monitor_.observe(status.counters);
   monitor_.add_facts(facts);
-  Health health{current_status(), node::assess(facts), {}};
+  Health health{std::move(status), node::assess(facts), {}};
   const MonoTime at = net::mono_now();
   for (const GonePeer& gone : neighbors_.gone().list(at))
     if (gone.reason != GonePeer::Reason::forgotten)

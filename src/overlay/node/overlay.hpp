@@ -124,6 +124,7 @@ class Overlay final : private wire::Env,
   // `facts` has what only the caller knows: those of the files and of the daemon.
   using Assessed = std::function<void(boost::system::error_code, Health)>;
   void assess(Effort effort, const NodeFacts& facts, const Assessed& done);
+  void observe(const std::vector<Counter>& counters) { monitor_.observe(counters); }
   bool forget_peer(const std::string& name);
   const OperationContext& context() const noexcept { return context_; }
   GroupAdmin& admin() noexcept { return admin_; }
@@ -244,7 +245,7 @@ class Overlay final : private wire::Env,
   NameGuard name_guard_;
   NeighborWatch neighbors_;
   CensusTaker census_{context_, *durable_, neighbors_.gone()};
-  Doctor doctor_{options_, links_, neighbors_.gone(), [this] { monitor_.suspect(); }};
+  Doctor doctor_;
   HealthMonitor monitor_;
   GroupRecord groups_kept_;
 

@@ -17,6 +17,15 @@ void set(Target& target, const std::optional<Value>& value) {
   if (value) target = *value;
 }
 
+std::string grant_setting(const Grant& grant) {
+  if (grant.everybody) return "anyone";
+  std::vector<std::string> entries;
+  entries.reserve(grant.peers.size() + grant.tokens.size());
+  for (const Key& peer : grant.peers) entries.push_back(peer.to_hex());
+  for (const TokenId& token : grant.tokens) entries.emplace_back(token.begin(), token.end());
+  return entries.empty() ? "nobody" : list_digest(std::move(entries));
+}
+
 }  // namespace
 
 scribe::OverlayConfig overlay_config(const NodeOptions& options) {
@@ -64,6 +73,21 @@ scribe::OverlayConfig overlay_config(const NodeOptions& options) {
   config.scribe.set_budget(options.flow.budget_bytes);
   config.scribe.relay = options.relay;
   return config;
+}
+
+SharedSettings shared_settings(const NodeOptions& options) {
+  const scribe::OverlayConfig config = overlay_config(options);
+  return {{"group-operators", grant_setting(options.group_operators)},
+          {"group-creators", grant_setting(options.group_creators)},
+          {"limit-payload", format_byte_size(options.payload_bytes_max)},
+          {"flow-budget", format_byte_size(options.flow.budget_bytes)},
+          {"profile", options.profile == Profile::wan ? "wan" : "lan"},
+          {"pastry-heartbeat", format_duration(config.pastry.heartbeat_interval)},
+          {"pastry-lease", format_duration(config.pastry.lease)},
+          {"scribe-heartbeat", format_duration(config.scribe.heartbeat_interval)},
+          {"scribe-child-refresh", format_duration(config.scribe.child_refresh_interval)},
+          {"scribe-child-expiry", format_duration(config.scribe.child_expiry)},
+          {"scribe-root-replicas", std::to_string(config.scribe.root_replicas)}};
 }
 
 std::optional<std::string> lease_problem(const pastry::Config& ring, const LeaseNames& names) {

@@ -7,11 +7,15 @@
 
 #include <canopy/options.hpp>
 
+#include "overlay/node/diagnostics/shared_settings.hpp"
 #include "overlay/scribe/overlay_peer.hpp"
 
 namespace canopy::node {
 
 scribe::OverlayConfig overlay_config(const NodeOptions& options);
+
+// The settings that must be equal on all peers, except those that the handshake enforces.
+SharedSettings shared_settings(const NodeOptions& options);
 
 // What the user calls the times that leases depend on.
 struct LeaseNames {

@@ -164,6 +164,11 @@ EncodedFrame encode(const HelloReject& reject) {
   to.set_software(reject.software);
   to.set_time_ms(reject.time.time_since_epoch().count());
   to.set_certificate_expiry_ms(reject.certificate_expiry.time_since_epoch().count());
+  for (const auto& [name, value] : reject.settings) {
+    overlay::Setting& setting = *to.add_settings();
+    setting.set_name(name);
+    setting.set_value(value);
+  }
   return frame_of(frame_kind::hello_reject, to);
 }
 
@@ -215,6 +220,8 @@ Decoded<HelloReject> decode_hello_reject(const Frame& frame) {
   to.software = reader.text(from.software(), "software");
   to.time = read_wall_time(from.time_ms());
   to.certificate_expiry = read_wall_time(from.certificate_expiry_ms());
+  for (const overlay::Setting& setting : from.settings())
+    to.settings[reader.text(setting.name(), "setting")] = reader.text(setting.value(), "setting");
   if (!reader.problem().empty()) return malformed("HelloReject", reader.problem());
   return to;
 }

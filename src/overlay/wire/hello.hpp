@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -91,6 +92,8 @@ struct HelloReject {
   std::string software = {};
   WallTime time = {};
   WallTime certificate_expiry = {};
+  // With checked: the settings that must be equal on all peers. Empty up to release ae117b8c.
+  std::map<std::string, std::string> settings = {};
 
   friend bool operator==(const HelloReject&, const HelloReject&) = default;
 };

@@ -148,7 +148,7 @@ bool QueueService::fits(Incoming& incoming, const gateway::Ask& ask) {
                     incoming.request_bytes + bytes <= request_bytes_max_;
   if (room)
     incoming.request_bytes += bytes;
-  else
+  else if (!stopping_)
     ++refused_;
   return room;
 }

@@ -16,6 +16,9 @@ function trouble({ local, expired, behind, problem }) {
   return expired ? 2 : Number(behind >= LAG_NOTABLE);
 }
 
+export const needsAttention = ({ problem, consumers = {} }) => (
+  [{ problem }, ...Object.values(consumers)].some(trouble));
+
 function roleOf({ local }) {
   if (!local) return '';
   return [local.root && 'root', local.member && 'member'].filter(Boolean).join(', ') || 'forwarder';

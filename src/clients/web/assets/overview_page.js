@@ -2,16 +2,14 @@
 import { call } from './api.js';
 import { chartCard } from './chart.js';
 import { div, html, update } from './dom.js';
-import { LAG_NOTABLE } from './durable_cards.js';
-import { clock, count, parseArn, plural, rate, sum } from './format.js';
+import { clock, count, rate, sum } from './format.js';
 import { button } from './forms.js';
+import { needsAttention } from './groups_page.js';
 import { findingView, problemsOf, readHealth } from './health.js';
 import { DEPTHS } from './queue_page.js';
-import { withDeadLetters } from './queues_page.js';
 import { QUEUE_RATES, TOPIC_RATES, rateReader } from './rates.js';
-import { card, heading, link, loading, muted, notice, poll, stats } from './widgets.js';
+import { card, heading, loading, muted, notice, poll, stats } from './widgets.js';
 
-const FINDINGS_PER_KIND_MAX = 5;
 const GROUP_PAGES_MAX = 20;
 
 // A page of many sources shows what it can get.
@@ -30,39 +28,6 @@ async function readAllGroups() {
     if (!after) break;
   }
   return { groups, complete: whole && !after };
-}
-
-// `describe` returns [severity, message], or false for a row that is well.
-function findings(check, rows, describe) {
-  const found = (rows ?? []).map(describe).filter(Boolean)
-    .map(([severity, message]) => ({ check, severity, message }));
-  const others = found.splice(FINDINGS_PER_KIND_MAX);
-  const more = { check, severity: 'warning', message: `${count(others.length)} more` };
-  return others.length ? [...found, more] : found;
-}
-
-// Trouble with single objects, which the daemon's assessment leaves out.
-function objectFindings({ queues, topics, groups, bridges, cut }) {
-  const consumers = groups?.flatMap(({ group, consumers: lags = {} }) => (
-    Object.entries(lags).map(([name, lag]) => ({ group, name, ...lag }))));
-  return [
-    ...findings('topic', topics, ({ arn, dropped }) => dropped > 0 && ['warning',
-      [link('topics', arn, parseArn(arn).name),
-        ` has dropped ${plural(dropped, 'message')} since this daemon started`]]),
-    ...findings('bridge', bridges, ({ group, queue, lost, refused }) => lost + refused > 0 && [
-      'warning', [html('a', { href: '#/bridges' }, `${group} to ${queue}`),
-        ` has lost or refused ${plural(lost + refused, 'message')}`]]),
-    ...findings('group', groups, ({ group, problem }) => problem && ['error',
-      [link('groups', group), `: ${problem.replace('_', ' ')}`]]),
-    ...findings('consumer', consumers, ({ group, name, behind, expired }) => (
-      expired > 0 || behind >= LAG_NOTABLE) && ['warning', [`${name} of `, link('groups', group),
-      expired ? ` has missed ${plural(expired, 'message')}` : ` is ${count(behind)} behind`]]),
-    ...findings('queue', queues, ({ arn, name, dead }) => dead > 0 && ['warning',
-      [link('queues', arn, name), ` holds ${plural(dead, 'dead letter')}`]]),
-    ...findings('overview', [['groups', groups], ['queues', queues]], ([kind, rows]) => (
-      rows && cut.has(kind) && ['warning',
-        `only ${count(rows.length)} of the ${kind} could be checked for this page`])),
-  ];
 }
 
 function doctorCard() {
@@ -104,14 +69,17 @@ export function overviewPage({ status, signal }) {
   function draw() {
     const { health, ring, groups, queues, clients } = seen;
     if (!health) return;
-    const problems = problemsOf({ findings: [...health.findings, ...objectFindings(seen)] });
+    const problems = problemsOf(health);
     update(attention, problems.length ? card('Needs attention', problems.map(findingView))
       : notice('No problems found.', 'good'));
     const figure = (page, value) => (
       html('a', { href: `#/${page}` }, value === undefined ? '–' : count(value),
         seen.cut.has(page) && '+'));
+    // The findings about a log are those of its gateway, which may be another daemon.
+    const troubled = groups?.filter(needsAttention).length;
     update(summary, stats(['Peers', figure('ring', ring?.peers.length)],
       ['Created groups', figure('groups', groups?.length)],
+      troubled > 0 && ['Groups to look at', figure('groups', troubled), 'warn'],
       status.gateway && ['Queues', figure('queues', queues?.length)],
       status.gateway && ['Bridges', figure('bridges', seen.bridges?.length)],
       ['Clients of this daemon', figure('clients', clients?.length)]));
@@ -129,13 +97,12 @@ export function overviewPage({ status, signal }) {
     watch(5000, async () => { seen.bridges = (await optional('bridges'))?.bridges; });
     watch(2000, async () => {
       const survey = await readList('queues');
-      seen.queues = survey ? withDeadLetters(survey.queues) : undefined;
+      seen.queues = survey?.queues;
       charts.depth.add(Object.fromEntries(
         Object.keys(DEPTHS).map((key) => [key, seen.queues && sum(seen.queues, key)])));
     });
     watch(2000, async () => {
       const rates = await readRates();
-      seen.topics = rates.topics;
       charts.queues.add(rates.ofQueue());
       charts.topics.add(rates.ofTopic());
     });

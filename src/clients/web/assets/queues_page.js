@@ -11,7 +11,7 @@ import {
 } from './widgets.js';
 
 // Gives each queue `dead`: its number of visible messages if it is a dead-letter queue.
-export function withDeadLetters(queues) {
+function withDeadLetters(queues) {
   const targets = new Set(queues.map((queue) => queue.dead_letter_arn));
   return queues.map((queue) => (
     targets.has(queue.arn) ? { ...queue, dead: queue.visible } : queue));

@@ -137,10 +137,6 @@ void collect_http(Exposition& out, const net::Traffic& traffic, const StreamCoun
   out.gauge("http_connections", "Open connections to --http.", traffic.connections.load());
   out.gauge("http_event_streams", "Open server-sent event streams.", streams.event_streams);
   out.gauge("http_websockets", "Open WebSocket connections.", streams.websockets);
-  out.counter("http_connections_refused_total", "Connections and streams refused at a limit.",
-              traffic.refused + streams.refused);
-  out.counter("http_stalled_total", "Clients disconnected for not reading.",
-              traffic.stalled.load());
   out.counter("http_malformed_total", "Malformed or oversized requests.", traffic.malformed.load());
   out.counter("http_messages_published_total", "Messages from HTTP and WebSocket clients.",
               streams.published);

@@ -33,6 +33,8 @@ constexpr MetricRow metric_rows[] = {
     {"link.accepted", "Connections accepted on the peer port."},
     {"link.accepts_refused", "Connections refused because of too many handshakes."},
     {"link.accept_errors", "Errors while accepting connections."},
+    {"link.links_over_limit", "Links refused because this peer had too many in use."},
+    {"link.peers_over_limit", "Messages dropped because this peer was contacting too many peers."},
     {"link.handshakes_failed", "Incoming handshakes that timed out or were invalid."},
     {"link.rejects_sent", "Handshakes that this peer rejected."},
     {"link.rejects_received", "Handshakes that another peer rejected."},
@@ -247,6 +249,16 @@ constexpr MetricRow metric_rows[] = {
     {"node.messages_lost", "Messages that local subscribers lost by reading too slowly."},
     {"node.namesakes_dropped", "Messages dropped because two peers share a name."},
 
+    {"control.clients", "Connections of the canopy command that were accepted."},
+    {"control.refused", "Commands refused at --limit-clients, or because of their user."},
+    {"control.clients_over_limit", "Commands refused at --limit-clients."},
+    {"control.accept_errors", "Errors while accepting on the control socket."},
+    {"control.requests", "Requests of the canopy command."},
+    {"control.malformed", "Control connections closed because of malformed data."},
+
+    {"http.connections_refused", "Connections and streams refused at a limit."},
+    {"http.stalled", "Clients disconnected for not reading."},
+
     {"nats.connections", "Connected NATS clients.", "nats_connections"},
     {"nats.subscriptions", "Subscriptions of NATS clients.", "nats_subscriptions"},
     {"nats.certificate_expiry", "When --nats-certificate expires.",
@@ -286,6 +298,7 @@ constexpr MetricRow metric_rows[] = {
     {"queue.moves_dropped", "Moving messages discarded because both queues were deleted."},
     {"queue.in_flight_limited", "Receives that found a queue at its in-flight limit."},
     {"queue.redeliveries_limited", "Receives that got only redeliveries because too many wait."},
+    {"queue.overloaded", "Actions refused at --limit-requests-waiting."},
     {"queue.receives_not_waited", "Long polls answered at once because of the limit."},
     {"queue.recoveries", "Restarts of the store after an error."},
 

@@ -78,7 +78,7 @@ void get_metrics(Exchange& exchange) {
            if (!error) collect_findings(out, health.assessment.findings);
            collect_process(out, backend.data_directory);
            collect_http(out, backend.listener->traffic(), backend.counts, backend.requests);
-           if (backend.hub.nats) out.add_all(backend.hub.nats->counters());
+           out.add_all(listener_counters(backend.hub));
            if (const gateway::TlsContext* tls = backend.listener->tls())
              out.gauge("http_certificate_expiry_timestamp_seconds",
                        "When --http-certificate expires.", tls->expiry());

@@ -7,12 +7,14 @@ namespace {
 
 bool has_failed(const GonePeer& gone) { return gone.reason == GonePeer::Reason::failed; }
 
+bool expires(const GonePeer& gone) { return !has_failed(gone) || is_transient(gone.peer); }
+
 }  // namespace
 
 void GonePeers::add(const PeerDescriptor& peer, GonePeer::Reason reason, MonoTime now) {
   std::erase_if(peers_, [&](const GonePeer& gone) { return gone.peer.id == peer.id; });
   if (peers_.size() == size_max) {
-    const auto harmless = std::ranges::find_if_not(peers_, has_failed);
+    const auto harmless = std::ranges::find_if(peers_, expires);
     peers_.erase(harmless == peers_.end() ? peers_.begin() : harmless);
   }
   peers_.push_back({peer, reason, now});
@@ -39,7 +41,8 @@ bool GonePeers::forget(const Id& id, MonoTime declared) {
 std::vector<GonePeer> GonePeers::list(MonoTime now) const {
   std::vector<GonePeer> current = peers_;
   std::erase_if(current, [now](const GonePeer& gone) {
-    return !has_failed(gone) && now > gone.since + memory;
+    return expires(gone) &&
+           now > gone.since + (is_transient(gone.peer) ? transient_memory : memory);
   });
   return current;
 }

@@ -1,7 +1,8 @@
 // The ring neighbours that have left or failed, and have not returned. No I/O.
 //
 // A failed peer may be running on the other side of a split, so it is remembered until it returns
-// or the operator declares it dead. The others are remembered for a day.
+// or the operator declares it dead. The others are remembered for a day, and transient
+// peers only for five minutes.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +12,8 @@
 #include "base/time.hpp"
 
 namespace canopy::node {
+
+inline bool is_transient(const PeerDescriptor& peer) { return (peer.roles & role::transient) != 0; }
 
 struct GonePeer {
   enum class Reason : std::uint8_t { left, failed, forgotten };
@@ -22,9 +25,10 @@ struct GonePeer {
 
 class GonePeers {
  public:
-  // Beyond this, the oldest entry is dropped, preferably one that has not failed.
+  // Beyond this, the oldest entry is dropped, preferably one that would expire anyway.
   static constexpr std::size_t size_max = 64;
   static constexpr Duration memory = std::chrono::hours(24);
+  static constexpr Duration transient_memory = std::chrono::minutes(5);
 
   void add(const PeerDescriptor& peer, GonePeer::Reason reason, MonoTime now);
   // The peer is in the ring. It also replaces a failed peer that had its addresses.

@@ -61,7 +61,12 @@ void NeighborWatch::removed(const PeerDescriptor& peer) {
   } else {
     return log::debug("{}: {} is replaced by a closer peer", self, label);
   }
-  if (absent_.size() == absent_max) absent_.erase(absent_.begin());
+  if (absent_.size() == absent_max) {
+    // Peers that come and go must not displace a daemon that depends on these calls.
+    const auto transient = std::ranges::find_if(absent_, is_transient, &Absent::peer);
+    if (transient == absent_.end() && is_transient(peer)) return;
+    absent_.erase(transient == absent_.end() ? absent_.begin() : transient);
+  }
   absent_.push_back({peer, now, now + pause_min});
 }
 

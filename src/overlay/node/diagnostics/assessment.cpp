@@ -7,6 +7,7 @@
 
 #include "base/option_value.hpp"
 #include "overlay/links/tls/x509.hpp"
+#include "overlay/node/bootstrap/gone_peers.hpp"
 #include "overlay/node/diagnostics/gateway_assessment.hpp"
 
 namespace canopy {
@@ -54,36 +55,48 @@ Finding assess_ring(const NodeFacts& facts) {
           "majority of its seeds."};
 }
 
-// A peer cannot tell a split from the failure of other hosts. It assumes a crash only for a single
-// peer whose host refuses connections, because a firewall can also do that for many.
-bool may_be_split(const NodeFacts& facts) {
-  if (facts.failed.size() > 1) return true;
-  const bool alone = facts.state == NodeState::active && facts.neighbors == 0;
-  return std::ranges::any_of(facts.peers, [alone](const PeerFacts& peer) {
-    if (peer.role == PeerFacts::Role::failed) return peer.outcome != PeerOutcome::closed;
-    return alone && peer.outcome == PeerOutcome::unreachable;
-  });
+std::string absence_remedy(const PeerDescriptor& peer) {
+  if (is_transient(peer))
+    return "If it is still running, repair the network. It is a transient peer, so this warning "
+           "ends by itself.";
+  return fmt::format("Start it again. If it is running, a firewall has split it from the ring. {}",
+                     forget_remedy);
 }
 
+std::string name_and_address(const PeerDescriptor& peer) {
+  return fmt::format("'{}' ({})", peer.name,
+                     peer.addresses.empty() ? "" : format_endpoint(peer.addresses.front()));
+}
+
+// A peer cannot tell a split from the failure of other hosts. A host that refuses connections can
+// be reached, however, so its peer has ended.
 void assess_split(const NodeFacts& facts, Findings& findings) {
   std::string names;
-  for (const PeerDescriptor& peer : facts.failed)
-    names += fmt::format("{}'{}' ({})", names.empty() ? "" : ", ", peer.name,
-                         peer.addresses.empty() ? "" : format_endpoint(peer.addresses.front()));
-  if (may_be_split(facts)) {
-    findings.push_back(
-        {"split", Severity::error,
-         names.empty()
-             ? "the ring may be split: this peer is alone, and cannot reach a seed"
-             : fmt::format("the ring is split, or peers are down: this peer has lost {}", names),
-         fmt::format("Repair the network or start the peers; the ring then merges by itself. {}",
-                     forget_remedy)});
-  } else if (!names.empty() &&
-             std::ranges::count(facts.peers, PeerFacts::Role::failed, &PeerFacts::role) == 0) {
-    findings.push_back({"outbound", Severity::warning,
-                        fmt::format("former neighbour {} has failed", names),
-                        fmt::format("Start it again. {}", forget_remedy)});
+  for (const PeerDescriptor& peer : facts.failed) {
+    if (is_transient(peer)) continue;
+    const auto checked = std::ranges::find_if(facts.peers, [&](const PeerFacts& one) {
+      return one.role == PeerFacts::Role::failed && one.peer.id == peer.id;
+    });
+    if (checked == facts.peers.end())
+      findings.push_back({"outbound", Severity::warning,
+                          fmt::format("former neighbour {} has failed", name_and_address(peer)),
+                          absence_remedy(peer)});
+    else if (checked->outcome != PeerOutcome::closed)
+      names += (names.empty() ? "" : ", ") + name_and_address(peer);
   }
+  const bool is_cut_off =
+      facts.state == NodeState::active && facts.neighbors == 0 &&
+      std::ranges::any_of(facts.peers, [](const PeerFacts& peer) {
+        return peer.role == PeerFacts::Role::seed && peer.outcome == PeerOutcome::unreachable;
+      });
+  if (names.empty() && !is_cut_off) return;
+  findings.push_back(
+      {"split", Severity::error,
+       names.empty()
+           ? "the ring may be split: this peer is alone, and cannot reach a seed"
+           : fmt::format("the ring is split, or peers are down: this peer has lost {}", names),
+       fmt::format("Repair the network or start the peers; the ring then merges by itself. {}",
+                   forget_remedy)});
 }
 
 void assess_answer(const NodeFacts& facts, const PeerFacts& peer, Findings& findings) {
@@ -132,12 +145,10 @@ void assess_peer(const NodeFacts& facts, const PeerFacts& peer, Findings& findin
     case PeerOutcome::answered: return assess_answer(facts, peer, findings);
     case PeerOutcome::closed:
     case PeerOutcome::unreachable:
-      if (peer.role == PeerFacts::Role::failed)
-        return outbound(
-            Severity::warning,
-            fmt::format(
-                "Start it again. If it is running, a firewall has split it from the ring. {}",
-                forget_remedy));
+      if (peer.role == PeerFacts::Role::failed) {
+        if (is_transient(peer.peer) && peer.outcome == PeerOutcome::closed) return;
+        return outbound(Severity::warning, absence_remedy(peer.peer));
+      }
       return outbound(peer.role == PeerFacts::Role::neighbor || facts.state != NodeState::active
                           ? Severity::error
                           : Severity::warning,
@@ -222,6 +233,26 @@ void assess_logs(const NodeFacts& facts, Findings& findings) {
   }
 }
 
+// Another release may report other settings, so only those that both peers know are compared.
+void assess_settings(const NodeFacts& facts, Findings& findings) {
+  std::map<std::string, SharedSettings> others;
+  for (const PeerFacts& peer : facts.peers) {
+    if (peer.settings.empty() || peer.settings == facts.settings) continue;
+    for (const auto& [flag, own] : facts.settings)
+      others[peer.label][flag] = peer.settings.contains(flag) ? peer.settings.at(flag) : own;
+  }
+  for (Finding& finding : compare_settings(facts.settings, others))
+    findings.push_back(std::move(finding));
+}
+
+void note_postponed(const char* check, std::size_t count, const char* subjects,
+                    Findings& findings) {
+  if (count == 0) return;
+  findings.push_back(
+      {check, Severity::ok,
+       fmt::format("{} are checked in turn, and {} were left to later checks", subjects, count)});
+}
+
 std::vector<std::string> one_way_peers(const NodeFacts& facts) {
   std::vector<std::string> names;
   for (const PeerFacts& peer : facts.peers) {
@@ -280,6 +311,10 @@ Assessment assess(const NodeFacts& facts) {
   findings.push_back(assess_disk(facts.files));
   if (facts.gateway)
     for (Finding& finding : assess_gateway(*facts.gateway)) findings.push_back(std::move(finding));
+  assess_settings(facts, findings);
+  findings.insert(findings.end(), facts.counted.begin(), facts.counted.end());
+  note_postponed("outbound", facts.peers_postponed, "peers", findings);
+  note_postponed("durable", facts.logs_postponed, "durable groups", findings);
   assess_logs(facts, findings);
   return {readiness_problem(facts), std::move(findings), one_way_peers(facts)};
 }

@@ -22,7 +22,8 @@ namespace canopy::node {
 // Every value of Finding::check.
 inline constexpr auto check_names = std::to_array<std::string_view>(
     {"ring", "split", "outbound", "inbound", "version", "clock", "certificate", "disk", "durable",
-     "storage", "bridge", "subscription", "dead-letter", "reload"});
+     "storage", "bridge", "subscription", "dead-letter", "reload", "settings", "loss", "limit",
+     "backlog"});
 
 // How recent the facts must be that come from connecting to peers and calling the storage.
 enum class Effort : std::uint8_t {
@@ -69,6 +70,7 @@ struct PeerFacts {
   std::string software = {};
   std::chrono::milliseconds clock_offset = {};  // positive if its clock is ahead
   WallTime certificate_expiry = {};
+  SharedSettings settings = {};  // empty if unknown
 };
 
 // A durable group that no gateway serves.
@@ -87,6 +89,7 @@ struct DaemonFacts {
   bool stopping = false;
   std::vector<ListenerCertificate> certificates = {};
   std::vector<std::string> reload_problems = {};
+  std::vector<Counter> counters = {};  // of its listeners
 };
 
 struct NodeFacts {
@@ -102,6 +105,11 @@ struct NodeFacts {
   std::vector<LogFacts> logs = {};
   std::optional<GatewayFacts> gateway = {};
   DaemonFacts daemon = {};
+  SharedSettings settings = {};
+  std::vector<Finding> counted = {};  // see CounterWatch
+  // How many the last examination has left to later ones.
+  std::size_t peers_postponed = 0;
+  std::size_t logs_postponed = 0;
 };
 
 struct Assessment {

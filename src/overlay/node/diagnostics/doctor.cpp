@@ -37,6 +37,7 @@ PeerFacts facts_of_answer(const wire::HelloReject& answer, const std::string& ex
     return {.outcome = Outcome::closed,
             .error = fmt::format("the address leads to '{}' instead", answer.name)};
   facts.software = answer.software;
+  facts.settings = answer.settings;
   facts.clock_offset = answer.time - net::wall_now();
   facts.certificate_expiry = answer.certificate_expiry;
   return facts;
@@ -69,6 +70,7 @@ void Doctor::check(const PeerDescriptor& peer, wire::Check kind, Checked done) {
     if (error.category() == error_category() && error != errc::timed_out)
       facts.outcome = PeerFacts::Outcome::refused;
     if (error == boost::asio::error::connection_refused) facts.outcome = PeerFacts::Outcome::closed;
+    if (error == errc::limit) facts.outcome = PeerFacts::Outcome::busy;  // too many dials here
     done(std::move(facts), {});
   };
   links_.dial_address(
@@ -90,7 +92,8 @@ wire::HelloReject Doctor::report(std::string error) const {
           .candidates = std::move(forgotten),
           .software = CANOPY_VERSION,
           .time = net::wall_now(),
-          .certificate_expiry = credentials ? credentials->expiry() : WallTime{}};
+          .certificate_expiry = credentials ? credentials->expiry() : WallTime{},
+          .settings = settings_};
 }
 
 void Doctor::answer(const wire::Hello& request, const net::LinkEvents::CheckReply& reply) {

@@ -21,9 +21,15 @@ TlsFacts tls_facts(const NodeOptions& options, const net::Links& links);
 class Doctor {
  public:
   // `suspect` is called if another peer cannot use this node's address.
-  Doctor(const NodeOptions& options, net::Links& links, GonePeers& gone,
+  Doctor(const NodeOptions& options, SharedSettings settings, net::Links& links, GonePeers& gone,
          std::function<void()> suspect)
-      : options_(options), links_(links), gone_(gone), suspect_(std::move(suspect)) {}
+      : options_(options),
+        settings_(std::move(settings)),
+        links_(links),
+        gone_(gone),
+        suspect_(std::move(suspect)) {}
+
+  const SharedSettings& settings() const noexcept { return settings_; }
 
   // Reports the facts and the name of the peer that answered. An unnamed `peer` matches any.
   using Checked = std::function<void(PeerFacts, const std::string& name)>;
@@ -40,6 +46,7 @@ class Doctor {
   wire::HelloReject report(std::string error) const;
 
   const NodeOptions& options_;
+  const SharedSettings settings_;
   net::Links& links_;
   GonePeers& gone_;
   const std::function<void()> suspect_;

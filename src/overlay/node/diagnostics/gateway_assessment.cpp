@@ -84,6 +84,9 @@ std::vector<Finding> assess_gateway(const GatewayFacts& gateway) {
                         const char* suffix, const std::string& remedy) {
     for (std::size_t i = 0; i < std::min(texts.size(), findings_per_check_max); ++i)
       findings.push_back({check, Finding::Severity::warning, texts[i] + suffix, remedy});
+    if (texts.size() > findings_per_check_max)
+      findings.back().message +=
+          fmt::format("; {} more are not listed", texts.size() - findings_per_check_max);
   };
   warn("storage", gateway.twins, " exists both in this gateway's store and elsewhere",
        "Empty this gateway's copy and delete it here. The name then refers to the other one.");
@@ -100,6 +103,23 @@ std::vector<Finding> assess_gateway(const GatewayFacts& gateway) {
        "unsubscribe`.");
   warn("dead-letter", gateway.dead_letter_queues, "",
        "Create or repair the dead-letter queue, or change the RedrivePolicy.");
+  warn("dead-letter", gateway.dead_letters, "",
+       "Find out why they failed, and then redrive or purge them.");
+  warn("loss", gateway.overtaken_consumers, "",
+       "Start the consumer, or remove it with `canopy history GROUP --forget NAME`. Raise the "
+       "group's retention if consumers need more time.");
+  warn(
+      "backlog", gateway.lagging_consumers, "",
+      "Start the consumer or speed it up, or remove it with `canopy history GROUP --forget NAME`.");
+  warn("backlog", gateway.old_messages, "",
+       "Start or add receivers before the queue's retention ends.");
+  if (gateway.place.settings)
+    for (Finding& finding : compare_settings(*gateway.place.settings, gateway.partners))
+      findings.push_back(std::move(finding));
+  if (gateway.too_many_subscriptions)
+    findings.push_back({"subscription", Finding::Severity::ok,
+                        "only 256 subscribed queues of each partition are checked; others are "
+                        "reported once a delivery fails"});
   if (gateway.too_many_queues)
     findings.push_back(
         {"dead-letter", Finding::Severity::ok,

@@ -3,8 +3,12 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
+
+#include "overlay/node/diagnostics/shared_settings.hpp"
 
 namespace canopy::node {
 
@@ -26,7 +30,8 @@ struct StoragePlace {
 
   std::string gateway = {};
   Kind kind = Kind::local;
-  std::string identity = {};  // equal for gateways that share their queues
+  std::string identity = {};                    // equal for gateways that share their queues
+  std::optional<SharedSettings> settings = {};  // unknown up to release ae117b8c
 };
 
 struct GatewayFacts {
@@ -35,12 +40,19 @@ struct GatewayFacts {
   std::vector<PoolFacts> pools = {};
   std::vector<std::string> twins = {};  // queues that exist both in its own store and elsewhere
   StoragePlace place = {};
-  std::vector<StoragePlace> other_places = {};  // of the gateways that disagree with it
+  std::vector<StoragePlace> other_places = {};          // of the gateways that disagree with it
+  std::map<std::string, SharedSettings> partners = {};  // the gateways that share its queues
   // Descriptions of what fails.
   std::vector<std::string> bridges = {};
   std::vector<std::string> subscriptions = {};
   std::vector<std::string> dead_letter_queues = {};
-  bool too_many_queues = false;  // to check their dead-letter queues
+  bool too_many_queues = false;         // to check their dead-letter queues
+  bool too_many_subscriptions = false;  // to check their queues
+  std::vector<std::string> dead_letters = {};
+  std::vector<std::string> old_messages = {};
+  std::vector<std::string> lagging_consumers = {};
+  std::vector<std::string> overtaken_consumers = {};  // whose unread messages are gone
+  std::map<std::string, std::string> affected = {};  // bridges and topics, by the counter of losses
 };
 
 // Called on the overlay's thread. No function blocks.
@@ -49,6 +61,7 @@ class GatewayProbe {
   virtual ~GatewayProbe() = default;
 
   virtual GatewayFacts facts() = 0;
+  virtual std::vector<Counter> counters() = 0;
   // Renews the facts that need calls to the storage. Calls `done` at most once, on any thread.
   virtual void examine(std::function<void()> done) = 0;
   // Called once a second while the node is in the ring.

@@ -1,35 +1,38 @@
 #include "overlay/node/diagnostics/log_check.hpp"
 
+#include <algorithm>
 #include <map>
+#include <set>
 
 #include "overlay/durable/client.hpp"
 
 namespace canopy::node {
 namespace {
 
-constexpr std::size_t checked_logs_max = 64;
-constexpr std::size_t checked_logs_per_store_max = 16;
-
-std::vector<wire::GroupState> sample_durable_groups(const scribe::Scribe& scribe) {
-  std::vector<wire::GroupState> groups;
-  std::map<std::uint64_t, std::size_t> counts;
+std::vector<wire::GroupState> sample_durable_groups(const scribe::Scribe& scribe,
+                                                    Turns<wire::GroupState>& turns,
+                                                    const std::vector<LogFacts>& earlier) {
+  std::set<std::uint64_t> stores;
   scribe.for_each_root_state([&](const wire::GroupState& state) {
     if (state.mode != wire::GroupMode::durable || state.deleted()) return;
-    if (groups.size() < checked_logs_max &&
-        ++counts[state.first_store] <= checked_logs_per_store_max)
-      groups.push_back(state);
+    turns.offer(state.group, state,
+                stores.insert(state.first_store).second ||
+                    std::ranges::count(earlier, state.name.name, &LogFacts::group) != 0);
   });
-  return groups;
+  return turns.take();
 }
 
 }  // namespace
 
-void check_logs(durable::Client& client, const std::function<void(std::vector<LogFacts>)>& done) {
+void check_logs(durable::Client& client, Turns<wire::GroupState>& turns,
+                const std::vector<LogFacts>& earlier,
+                const std::function<void(std::vector<LogFacts>)>& done) {
   struct Survey {
     std::size_t pending = 0;
     std::multimap<std::string, boost::system::error_code> problems;
   };
-  const std::vector<wire::GroupState> groups = sample_durable_groups(client.host().scribe);
+  const std::vector<wire::GroupState> groups =
+      sample_durable_groups(client.host().scribe, turns, earlier);
   if (groups.empty()) return done({});
   const auto survey = std::make_shared<Survey>(Survey{groups.size(), {}});
   for (const wire::GroupState& group : groups) {

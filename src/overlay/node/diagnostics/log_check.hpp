@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "overlay/node/diagnostics/assessment.hpp"
+#include "overlay/node/diagnostics/turns.hpp"
+#include "overlay/wire/message.hpp"
 
 namespace canopy::durable {
 class Client;
@@ -13,7 +15,12 @@ class Client;
 
 namespace canopy::node {
 
-// Reports only problems, within a few seconds. It samples at most 64 groups, and 16 of each store.
-void check_logs(durable::Client& client, const std::function<void(std::vector<LogFacts>)>& done);
+inline constexpr std::size_t checked_logs_max = 64;  // in one turn
+
+// Reports only problems, within a few seconds. The groups take turns, but one group of each store
+// and those with `earlier` problems come first.
+void check_logs(durable::Client& client, Turns<wire::GroupState>& turns,
+                const std::vector<LogFacts>& earlier,
+                const std::function<void(std::vector<LogFacts>)>& done);
 
 }  // namespace canopy::node

@@ -8,7 +8,7 @@
 
 #include "base/option_value.hpp"
 #include "io/clock.hpp"
-#include "overlay/node/diagnostics/log_check.hpp"
+#include "io/log.hpp"
 
 namespace canopy::node {
 namespace {
@@ -23,6 +23,7 @@ bool has_address(const PeerDescriptor& peer, const Endpoint& address) {
 }
 
 bool is_connection_problem(const PeerFacts& peer) {
+  if (peer.role == PeerFacts::Role::failed && is_transient(peer.peer)) return false;
   return peer.outcome != PeerFacts::Outcome::self &&
          peer.outcome != PeerFacts::Outcome::older_version && !peer.error.empty();
 }
@@ -34,21 +35,25 @@ void HealthMonitor::start() {
   examined_ = never;
   if (timer_ == TimerQueue::none) schedule(idle_pause);
   tick();
+  watch();
 }
 
 void HealthMonitor::stop() {
   cancel_timers();
+  observe(parts_.counters());
+  log_rises(net::mono_now() + CounterWatch::log_pause);  // there is no later chance
   if (const ExaminationPtr run = std::exchange(running_, nullptr))
     for (const Task& ready : run->waiting) ready();
   for (const Task& ready : std::exchange(waiting_, {})) ready();
 }
 
 void HealthMonitor::cancel_timers() {
-  for (const TimerQueue::Entry& timer : {timer_, tick_timer_, gateway_timer_})
+  for (const TimerQueue::Entry& timer : {timer_, tick_timer_, watch_timer_, gateway_timer_})
     parts_.timers.cancel(timer);
 }
 
 void HealthMonitor::set_gateway(std::shared_ptr<GatewayProbe> gateway) {
+  if (gateway_) observe(gateway_->counters());
   gateway_ = std::move(gateway);
   tick();
 }
@@ -58,6 +63,35 @@ void HealthMonitor::tick() {
   if (!gateway_ || parts_.state != NodeState::active) return;
   tick_timer_ = parts_.timers.after(std::chrono::seconds(1), [this] { tick(); });
   gateway_->tick();
+}
+
+void HealthMonitor::watch() {
+  parts_.timers.cancel(watch_timer_);
+  watch_timer_ = parts_.timers.after(CounterWatch::interval, [this] {
+    watch();
+    observe(parts_.counters());
+    if (gateway_) observe(gateway_->counters());
+    // Only a check tells a split from a crash, so a new failure does not wait for the next one.
+    const bool has_new_failure =
+        std::ranges::any_of(parts_.gone.list(net::mono_now()), [this](const GonePeer& gone) {
+          return gone.reason == GonePeer::Reason::failed && !is_transient(gone.peer) &&
+                 std::ranges::none_of(subjects_, [&](const PeerFacts& subject) {
+                   return subject.role == PeerFacts::Role::failed &&
+                          subject.peer.id == gone.peer.id;
+                 });
+        });
+    if (has_new_failure && !running_) examine();
+  });
+}
+
+void HealthMonitor::observe(const std::vector<Counter>& counters) {
+  counters_.observe(counters, net::mono_now());
+  log_rises(net::mono_now());
+}
+
+void HealthMonitor::log_rises(MonoTime now) {
+  for (const std::string& line : counters_.take_log_lines(now))
+    log::warn("{}: {}", parts_.options.name, line);
 }
 
 void HealthMonitor::suspect() {
@@ -102,7 +136,7 @@ std::vector<PeerFacts> HealthMonitor::subjects(bool with_seeds) const {
   std::vector<PeerFacts> all;
   std::set<std::string> addresses;
   const auto add = [&](const PeerDescriptor& peer, PeerFacts::Role role, std::string label) {
-    if (all.size() == peers_max || peer.addresses.empty()) return;
+    if (peer.addresses.empty()) return;
     if (addresses.insert(format_endpoint(peer.addresses.front())).second ||
         role != PeerFacts::Role::seed)
       all.push_back({.label = std::move(label), .role = role, .peer = peer});
@@ -150,7 +184,7 @@ bool HealthMonitor::is_current(const PeerFacts& subject) const {
   });
 }
 
-void HealthMonitor::add_facts(NodeFacts& facts) const {
+void HealthMonitor::add_facts(NodeFacts& facts) {
   facts.state = parts_.state;
   facts.neighbors = parts_.pastry.leaf_set().all().size();
   for (const GonePeer& gone : parts_.gone.list(net::mono_now()))
@@ -158,7 +192,15 @@ void HealthMonitor::add_facts(NodeFacts& facts) const {
   for (const PeerFacts& peer : peers_)
     if (is_current(peer)) facts.peers.push_back(peer);
   facts.logs = logs_;
-  if (gateway_) facts.gateway = gateway_->facts();
+  facts.peers_postponed = peer_turns_.postponed();
+  facts.logs_postponed = log_turns_.postponed();
+  facts.settings = parts_.doctor.settings();
+  if (gateway_) {
+    facts.gateway = gateway_->facts();
+    observe(gateway_->counters());
+  }
+  facts.counted = facts.gateway ? counters_.findings(net::mono_now(), facts.gateway->affected)
+                                : counters_.findings(net::mono_now());
 }
 
 void HealthMonitor::examine() {
@@ -168,11 +210,10 @@ void HealthMonitor::examine() {
   // In a large ring, routine checks from every peer would swamp the few seeds.
   const bool with_seeds =
       !run->waiting.empty() || found_problem_ || !parts_.pastry.leaf_set().full();
-  for (const PeerFacts& subject : subjects(with_seeds))
-    if (is_current(subject)) check_peer(run, subject);
+  check_peers(run, with_seeds);
   if (parts_.state == NodeState::active) {
     ++run->pending;
-    check_logs(parts_.logs, [this, run](std::vector<LogFacts> logs) {
+    check_logs(parts_.logs, log_turns_, logs_, [this, run](std::vector<LogFacts> logs) {
       run->logs = std::move(logs);
       step_done(run);
     });
@@ -180,6 +221,24 @@ void HealthMonitor::examine() {
   }
   step_done(run);
   parts_.after_input();
+}
+
+// Peers whose turn has not come keep their earlier results.
+void HealthMonitor::check_peers(const ExaminationPtr& run, bool with_seeds) {
+  std::map<std::string, const PeerFacts*> kept;
+  for (const PeerFacts& subject : subjects(with_seeds)) {
+    if (!is_current(subject)) continue;
+    const auto earlier = std::ranges::find(peers_, subject.label, &PeerFacts::label);
+    const bool is_known = earlier != peers_.end() && is_same_subject(*earlier, subject);
+    if (is_known) kept[subject.label] = &*earlier;
+    peer_turns_.offer(Id::hash_of(subject.label), subject,
+                      !is_known && subject.role == PeerFacts::Role::failed);
+  }
+  for (const PeerFacts& subject : peer_turns_.take()) {
+    kept.erase(subject.label);
+    check_peer(run, subject);
+  }
+  for (const auto& [label, earlier] : kept) run->peers.push_back(*earlier);
 }
 
 void HealthMonitor::check_peer(const ExaminationPtr& run, const PeerFacts& subject) {

@@ -1,6 +1,6 @@
 // Keeps the facts that the assessment needs. Some are read when they are asked for. The others come
 // from examinations, which connect to peers and call the storage: one runs every minute, every 10 s
-// while the last one found a problem, and on demand.
+// while the last one found a problem, and on demand. It also logs the rises of watched counters.
 //
 // Runs on the overlay's thread. What it is given by reference must outlive it.
 #pragma once
@@ -12,7 +12,10 @@
 
 #include "io/mailbox.hpp"
 #include "io/timer_queue.hpp"
+#include "overlay/node/diagnostics/counter_watch.hpp"
 #include "overlay/node/diagnostics/doctor.hpp"
+#include "overlay/node/diagnostics/log_check.hpp"
+#include "overlay/node/diagnostics/turns.hpp"
 #include "overlay/pastry/pastry.hpp"
 
 namespace canopy::durable {
@@ -35,6 +38,7 @@ class HealthMonitor {
     TimerQueue& timers;
     std::shared_ptr<Mailbox> mailbox;
     Task after_input;
+    std::function<std::vector<Counter>()> counters;  // the node's own
   };
 
   explicit HealthMonitor(Parts parts) : parts_(std::move(parts)) {}
@@ -55,11 +59,13 @@ class HealthMonitor {
   // many callers are waiting.
   bool prepare(Effort effort, Task ready);
   // Fills in the ring's, the peers', the durable groups' and the gateway's facts.
-  void add_facts(NodeFacts& facts) const;
+  void add_facts(NodeFacts& facts);
+  // Takes the current values of some counters.
+  void observe(const std::vector<Counter>& counters);
 
  private:
   static constexpr std::size_t waiting_max = 16;
-  static constexpr std::size_t peers_max = 32;
+  static constexpr std::size_t peers_max = 32;  // in one examination
   static constexpr Duration recent = std::chrono::seconds(10);
   static constexpr Duration idle_pause = std::chrono::minutes(1);
   static constexpr Duration gateway_time_max = std::chrono::seconds(4);
@@ -76,18 +82,24 @@ class HealthMonitor {
   bool is_current(const PeerFacts& subject) const;
   bool is_outdated() const;
   void examine();
+  void check_peers(const ExaminationPtr& run, bool with_seeds);
   void check_peer(const ExaminationPtr& run, const PeerFacts& subject);
   void look_for(const PeerDescriptor& failed);
   void check_gateway(const ExaminationPtr& run);
   void step_done(const ExaminationPtr& run);
   void schedule(Duration pause);
   void tick();
+  void watch();
+  void log_rises(MonoTime now);
   void cancel_timers();
 
   const Parts parts_;
   std::shared_ptr<GatewayProbe> gateway_;
   ExaminationPtr running_;
   std::vector<Task> waiting_;  // for an examination that has not begun
+  CounterWatch counters_;
+  Turns<PeerFacts> peer_turns_{peers_max};
+  Turns<wire::GroupState> log_turns_{checked_logs_max};
   // The results of the last examination.
   std::vector<PeerFacts> peers_;
   std::vector<LogFacts> logs_;
@@ -97,6 +109,7 @@ class HealthMonitor {
   std::map<std::string, std::string> seed_names_;  // by address, as they last answered
   TimerQueue::Entry timer_ = TimerQueue::none;
   TimerQueue::Entry tick_timer_ = TimerQueue::none;
+  TimerQueue::Entry watch_timer_ = TimerQueue::none;
   TimerQueue::Entry gateway_timer_ = TimerQueue::none;
 };
 

@@ -119,6 +119,7 @@ void LogReader::on_opened(const durable::Answer& answer) {
   ahead_->resume(answer);
   subscription_->set_has_subjects(answer.has_subjects());
   if (options_.until_end) end_ = head.last();
+  first_at_open_ = head.first();
   if (multicast_while_opening_) progress_->poll();
   if (options_.last && next == head.last()) marked_last_ = next;
   if (options_.last && marked_last_ == 0) subscription_->push(NoLast{});
@@ -246,6 +247,9 @@ void LogReader::on_page(const durable::Answer& answer) {
     const std::uint64_t expired = std::min(head.first() - 1, end_.value_or(UINT64_MAX));
     const StreamPosition last = durable::position_in(head, expired);
     subscription_->push(Gap{last.epoch, progress_->next(), last.sequence, LossCause::expired});
+    // What expired while a consumer was away is a finding of the log's gateway.
+    const std::uint64_t missed_from = std::max(progress_->next(), first_at_open_);
+    if (expired >= missed_from) subscription_->count_expired(expired + 1 - missed_from);
     progress_->advance_to(expired + 1);
     if (at_end()) return read();
   }

@@ -86,6 +86,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   std::shared_ptr<durable::ReadAhead> ahead_;        // likewise
   std::uint64_t marked_last_ = 0;                    // the position that JoinOptions::last asks for
   std::optional<std::uint64_t> end_;                 // with JoinOptions::until_end
+  std::uint64_t first_at_open_ = 0;                  // the log's oldest position at that time
   std::unique_ptr<EarlyRuns> early_;
   bool kept_any_ = false;  // since the last tick
   int patient_ticks_ = 0;  // that have been skipped since a multicast was last used

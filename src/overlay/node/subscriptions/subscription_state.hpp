@@ -90,6 +90,10 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   void count_losses_in(std::shared_ptr<std::atomic<std::uint64_t>> total) noexcept {
     lost_total_ = std::move(total);
   }
+  // Adds messages to that total that a log has discarded before this subscriber could read them.
+  void count_expired(std::uint64_t count) noexcept {
+    if (lost_total_) *lost_total_ += count;
+  }
   GroupMode mode() const noexcept { return mode_; }
 
   // The version of the group's access list when the latest event was queued. A subscriber that

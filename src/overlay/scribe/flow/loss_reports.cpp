@@ -92,7 +92,7 @@ void LossReports::schedule_report(const Group& group, const Id& id) {
 
 void LossReports::tell(const Group& group, const Id& id, std::uint64_t count, LossCause cause) {
   if (!group.member) return;
-  if (!is_housekeeping(*group.name())) {
+  if (!is_housekeeping(*group.name()) && !group.durable) {
     core_.counters.multicasts_missed += count;
     if (count == 0) ++core_.counters.losses_unknown;
   }

@@ -32,8 +32,9 @@ class DeliveryCheck : public std::enable_shared_from_this<DeliveryCheck> {
 
   void finish_if_complete() {
     if (pending_ != 0) return;
-    exchange_->finish(encode_response(
-        {{"Subscriptions", subscriptions_}, {"DeadLetterQueues", dead_letter_queues_}}));
+    exchange_->finish(encode_response({{"Subscriptions", subscriptions_},
+                                       {"DeadLetterQueues", dead_letter_queues_},
+                                       {"Complete", complete_}}));
   }
 
  private:
@@ -50,7 +51,9 @@ class DeliveryCheck : public std::enable_shared_from_this<DeliveryCheck> {
   // The host never answers within the call, so all questions are asked before the first answer.
   void ask(const Topic& topic, const std::optional<queue::QueueName>& target, json::array& problems,
            const char* effect) {
-    if (!target || pending_ == queues_max) return;
+    if (!target) return;
+    complete_ = pending_ < queues_max;
+    if (!complete_) return;
     ++pending_;
     check_queue(topic, *target,
                 [self = shared_from_this(), &problems, effect,
@@ -67,6 +70,7 @@ class DeliveryCheck : public std::enable_shared_from_this<DeliveryCheck> {
   json::array subscriptions_;
   json::array dead_letter_queues_;
   std::size_t pending_ = 0;
+  bool complete_ = true;
 };
 
 }  // namespace

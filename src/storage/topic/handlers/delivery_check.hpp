@@ -12,7 +12,8 @@ namespace canopy::topic {
 inline constexpr std::string_view delivery_check_action = "CheckDeliveries";
 
 // Responds with {"Subscriptions": [TEXT], "DeadLetterQueues": [TEXT]}, which hold up to 16 problems
-// each. It asks up to 256 queues whether they admit their topics. Only the operator may call it.
+// each. It asks up to 256 queues whether they admit their topics; "Complete" is false if there are
+// more. Only the operator may call it.
 void check_deliveries(const Registry& registry, const std::shared_ptr<Exchange>& exchange);
 
 }  // namespace canopy::topic

@@ -57,5 +57,16 @@ TEST_F(GonePeersTest, DeparturesDoNotDisplaceAFailure) {
   EXPECT_EQ(gone_.list(hour(1)).front().peer.name, "failed");
 }
 
+TEST_F(GonePeersTest, FailedTransientPeersExpireAndDisplaceNoOtherFailure) {
+  gone_.add(peer("daemon"), Reason::failed, hour(0));
+  for (std::size_t i = 0; i < 10 * GonePeers::size_max; ++i) {
+    PeerDescriptor program = peer(std::to_string(i));
+    program.roles = role::transient;
+    gone_.add(program, Reason::failed, hour(1));
+  }
+  EXPECT_EQ(gone_.list(hour(1) + std::chrono::minutes(5)).size(), GonePeers::size_max);
+  EXPECT_EQ(names_at(hour(1) + std::chrono::minutes(6)), "daemon");
+}
+
 }  // namespace
 }  // namespace canopy::node

@@ -21,6 +21,13 @@ class AssessmentTest : public ::testing::Test {
     return text;
   }
 
+  void fail_peer(const std::string& name, PeerFacts::Outcome outcome, std::uint8_t roles = 0) {
+    facts_.failed.push_back(
+        {.id = Id::hash_of(name), .name = name, .addresses = {{name, 7400}}, .roles = roles});
+    facts_.peers.push_back(
+        {name, PeerFacts::Role::failed, facts_.failed.back(), outcome, "failed"});
+  }
+
   NodeFacts facts_{
       .state = NodeState::active,
       .name = "a",
@@ -53,21 +60,41 @@ TEST_F(AssessmentTest, GradesFreeSpace) {
   EXPECT_EQ(problems(), "disk error: 200 MiB free in /data");
 }
 
-TEST_F(AssessmentTest, TakesOnlyOneClosedPortForACrash) {
+TEST_F(AssessmentTest, ClosedPortsAreNoSplit) {
   facts_.failed = {{.name = "c", .addresses = {{"10.0.0.3", 7400}}}};
   EXPECT_EQ(problems(), "outbound warning: former neighbour 'c' (10.0.0.3:7400) has failed");
-  facts_.peers.push_back({.label = "c",
-                          .role = PeerFacts::Role::failed,
-                          .outcome = PeerFacts::Outcome::closed,
-                          .error = "refused"});
-  EXPECT_EQ(problems(), "outbound warning: cannot connect to c: refused");
-  facts_.peers.back().outcome = PeerFacts::Outcome::unreachable;
-  EXPECT_TRUE(problems().starts_with("split error: "));
-  facts_.peers.pop_back();
-  facts_.failed.push_back({.name = "d", .addresses = {{"10.0.0.4", 7400}}});
+  for (int i = 0; i < 40; ++i) fail_peer(std::to_string(i), PeerFacts::Outcome::closed);
+  EXPECT_EQ(problems().find("error"), std::string::npos);
+  fail_peer("d", PeerFacts::Outcome::unreachable);
+  EXPECT_NE(problems().find("split error: the ring is split, or peers are down: this peer has lost "
+                            "'d' (d:7400)outbound"),
+            std::string::npos);
+}
+
+TEST_F(AssessmentTest, TransientPeersAreNoSplit) {
+  fail_peer("c", PeerFacts::Outcome::closed, role::transient);
+  EXPECT_EQ(problems(), "");
+  fail_peer("d", PeerFacts::Outcome::unreachable, role::transient);
+  EXPECT_EQ(problems(), "outbound warning: cannot connect to d: failed");
+}
+
+TEST_F(AssessmentTest, ComparesOnlyTheSettingsThatBothPeersReport) {
+  facts_.settings = {{"old", "1"}, {"list", list_digest({"x", "y"})}};
+  EXPECT_EQ(problems(), "");
+  facts_.peers[0].settings = {{"new", "2"}, {"list", list_digest({"y", "x", "y"})}};
+  EXPECT_EQ(problems(), "");
+  facts_.peers[0].settings["list"] = list_digest({"x"});
   EXPECT_EQ(problems(),
-            "split error: the ring is split, or peers are down: this peer has lost 'c' "
-            "(10.0.0.3:7400), 'd' (10.0.0.4:7400)");
+            "settings warning: --list differs: this peer has a list, b has another list");
+}
+
+TEST_F(AssessmentTest, CountsTheProblemsThatItDoesNotList) {
+  for (const auto& [count, end] :
+       {std::pair(16U, ": x"), std::pair(17U, "x; 1 more are not listed"),
+        std::pair(160U, "x; 144 more are not listed")}) {
+    facts_.gateway.emplace().dead_letters.assign(count, "x");
+    EXPECT_TRUE(problems().ends_with(end)) << count;
+  }
 }
 
 TEST_F(AssessmentTest, NamesTheAddressOfASeedOnce) {
@@ -101,7 +128,7 @@ TEST_F(AssessmentTest, BlamesTheStorageBeforeADurableGroup) {
 
 TEST_F(AssessmentTest, DoesNotAdviseDeletingAGroupDuringASplit) {
   facts_.logs = {{"g", "delete it"}};
-  facts_.failed.resize(2);
+  fail_peer("c", PeerFacts::Outcome::unreachable);
   EXPECT_EQ(assess(facts_).findings.back().remedy, "Repair the split first.");
 }
 
