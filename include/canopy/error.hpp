@@ -57,7 +57,13 @@ enum class ErrorCause {
   gateway_away = 8,        // no_storage: the gateway that stores the group does not answer
   log_missing = 9,         // no_storage: that gateway is running, but has lost the group's messages
   old_gateway = 10,        // version: the group's gateway does not have this operation
-  table_full = 11,         // limit: too many groups or subscriptions; message() names the limit
+  not_stored = 11,         // no_storage: PublishOptions::require_storage, and no log has the name
+  // conflict: the log has refused a conditional publish of a NATS client.
+  wrong_log = 12,
+  wrong_last_position = 13,
+  wrong_last_id = 14,
+  unchecked_condition = 15,  // conflict, limit: the log cannot tell whether the condition holds
+  table_full = 16,           // limit: too many groups or subscriptions; message() names it
 };
 
 const boost::system::error_category& error_category() noexcept;

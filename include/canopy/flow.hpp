@@ -46,7 +46,7 @@ enum class LossCause : std::uint8_t {
   root_change = 4,      // the root was replaced without a handover, or two roots merged
   not_subscribed = 5,   // they were published before it resumed, and are not retained
   expired = 6,          // a durable group's retention limits removed them
-  restored = 7,         // a restore or a database failover removed them from a durable group
+  restored = 7,         // a restore, a failover or a split removed them from a durable group
 };
 
 // A subscription, or a link to a child peer, that does not keep up with its group.

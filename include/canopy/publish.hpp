@@ -48,6 +48,9 @@ struct PublishOptions {
   // A durable group stores a message with this id only once, within the window that
   // docs/durable-groups.md states. At most 1,024 bytes. Other groups ignore it.
   std::string id = {};
+  // Fail with no_storage (ErrorCause::not_stored) instead of succeeding with a message that no
+  // durable group has stored. Live subscribers may still get it. Ack::none counts as Ack::root.
+  bool require_storage = false;
 };
 
 // A part of the tree that did not confirm in time, or was lost within the time

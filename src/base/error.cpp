@@ -122,6 +122,16 @@ std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
     case ErrorCause::log_missing:
       return (error == errc::timed_out ? "timed out, with an unknown outcome; " : "") +
              storage_text(cause, detail);
+    case ErrorCause::not_stored:
+      return "the message was not stored, although live subscribers may have got it: this peer "
+             "knows of no durable group that has its name or captures it with --subjects";
+    case ErrorCause::wrong_log: return "the durable group is not the expected one";
+    case ErrorCause::wrong_last_position: return "the last position is not the expected one";
+    case ErrorCause::wrong_last_id: return "the last publish id is not the expected one";
+    case ErrorCause::unchecked_condition:
+      return error == errc::limit
+                 ? "the gateway's index of subjects is full, so it cannot check the condition"
+                 : "the durable group does not support this condition";
     case ErrorCause::old_gateway:
       if (!detail.empty())
         return detail +
@@ -202,6 +212,11 @@ const char* to_string(ErrorCause cause) noexcept {
     case ErrorCause::log_missing: return "log_missing";
     case ErrorCause::old_gateway: return "old_gateway";
     case ErrorCause::table_full: return "table_full";
+    case ErrorCause::not_stored: return "not_stored";
+    case ErrorCause::wrong_log: return "wrong_log";
+    case ErrorCause::wrong_last_position: return "wrong_last_position";
+    case ErrorCause::wrong_last_id: return "wrong_last_id";
+    case ErrorCause::unchecked_condition: return "unchecked_condition";
   }
   return "unknown";
 }

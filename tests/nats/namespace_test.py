@@ -139,6 +139,40 @@ class Namespace(NatsCase):
         self.assertEqual(self.canopy(1, "join", "EVENTS", "--from", "1", "--count", "5002"),
                          "".join(f"{name}\t{text}\n" for name, text in lines))
 
+    def test_a_log_applies_the_expectations_of_a_publish(self):
+        def expecting(subject, header, reply):
+            return pub(subject, b"x", reply, f"NATS/1.0\r\nNats-{header}\r\n\r\n".encode())
+
+        def result(message):
+            answer = json.loads(message.payload)
+            return answer["error"]["err_code"] if "error" in answer else answer["seq"]
+
+        self.canopy(0, "create", "IF", "--mode", "durable", "--subjects", "if.>")
+        self.client(2, "SUB if.b 1")
+        of_subject = "Expected-Last-Subject-Sequence"
+        steps = [("IF", "Expected-Last-Sequence: 0", 1), ("IF", "Expected-Last-Sequence: 0", 10071),
+                 ("if.a", "Expected-Last-Sequence: 99", 10071), ("IF", f"{of_subject}: 0", 10071),
+                 ("if.b", "Expected-Last-Sequence: x", 10071), ("if.a", f"{of_subject}: 0", 2),
+                 ("if.b", "Msg-Id: m", 3), ("if.a", "Expected-Last-Msg-Id: n", 10070),
+                 ("if.b", "Expected-Last-Msg-Id: m", 4), ("if.b", "Expected-Last-Msg-Id: m", 10070),
+                 ("if.a", "Msg-Id: m\r\nNats-Expected-Last-Sequence: 2", 3),
+                 ("if.a", "Expected-Stream: ELSE", 10060), ("if.b", "Expected-Stream: IF", 5),
+                 ("if.c", f"{of_subject}: 2\r\nNats-{of_subject}-Subject: if.a", 6),
+                 ("if.c", f"{of_subject}: 6\r\nNats-{of_subject}-Subject: if.*", 10003),
+                 ("if." + "x" * 300, f"{of_subject}: 1", 10071), ("if.a", "Expected-X: 1", 10003)]
+        clients = [self.client(number, f"SUB _INBOX.if{number} 1") for number in range(3)]
+        for subject, header, expected in steps:
+            (answer,) = clients[1].flush(expecting(subject, header, "_INBOX.if1"))
+            self.assertEqual(result(answer), expected, (subject, header))
+        for subject in ("IF", "if.a", "if.b"):
+            (answer,) = clients[1].flush(expecting(subject, steps[0][1], "_INBOX.if1"))
+            self.assertIn(b"wrong last sequence: 6", answer.payload)
+        for number, client in enumerate(clients):
+            client.send(*(expecting(f"if.{key}", f"{of_subject}: 0", f"_INBOX.if{number}")
+                          for key in range(20)))
+        self.assertEqual(sorted(result(each) for client in clients for each in client.flush()),
+                         [*range(7, 27), *40 * [10071]])
+
     def test_a_log_keeps_the_order_across_created_joined_and_other_names(self):
         self.canopy(0, "create", "mixed.0", "--mode", "durable")
         self.canopy(0, "create", "mixed.1", "--mode", "ordered")

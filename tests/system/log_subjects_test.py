@@ -85,6 +85,24 @@ class Subjects(Peers, RingCase):
         self.assertEqual(reader.payloads(), ["1", "2"])
         self.assertEqual(self.store.query("bridge", "list")["bridges"][0]["lost"], 0)
 
+    def test_a_publisher_can_require_storage(self):
+        self.create()
+        Follower(self, self.plain, "live", "--pattern", ">")
+        for name in ("g", "o.a"):
+            self.assertIn("stored", self.plain.cli("publish", name, "x", "--require-storage"))
+        words = ["publish", "other", "x", "--require-storage"]
+        self.assertIn("was not stored", self.plain.cli(*words, status=1))
+        self.assertIn("cannot be combined", self.plain.cli(*words, "--allow-empty", status=2))
+
+    def test_join_says_when_it_creates_a_consumer(self):
+        self.create()
+        publish(self.plain, numbers(1, 3))
+        first, second = (
+            subprocess.run(command(self.plain, "join", "g", "--consumer", "c", "--until-end"),
+                           capture_output=True, text=True, check=True).stderr for _ in range(2))
+        self.assertRegex(first, "created the consumer 'c' of g, starting at #4.*--from earliest")
+        self.assertNotIn("created", second)
+
     def test_an_error_names_the_log(self):
         self.create("g", "o.>", "--allow-publish", f"token:{self.token('writer')}")
         self.assertRegex(self.plain.cli("publish", "o.a", "x", status=1),
@@ -143,6 +161,21 @@ class Subjects(Peers, RingCase):
             result = subprocess.run(command(self.plain, "join", "g", "--filter", pattern,
                                             "--until-end"), capture_output=True, text=True)
             self.assertEqual((result.returncode, "matches no message" in result.stderr), (0, warns))
+
+
+class RestrictedCreators(Peers, RingCase):
+    def test_the_subjects_of_a_log_count_as_created(self):
+        option = ("--group-creators", "peer:a")
+        a, b = self.peer("a", *option, gateway=True, data=True), self.peer("b", *option)
+        a.cli("create", "g", "--mode", "durable", "--subjects", "o.>")
+        self.assertEqual([peer.query("publish", "o.eu", 1)["position"] for peer in (a, b)], [1, 2])
+        exact = Follower(self, b, "exact", "o.us")
+        pattern = Follower(self, b, "pattern", "--pattern", "o.*")
+        for name in ("o.us", "o.eu"):
+            a.cli("publish", name, name, "--require-storage")
+        self.wait(lambda: exact.payloads() == ["o.us"] and pattern.payloads() == ["o.us", "o.eu"])
+        self.assertIn("no such group", b.cli("publish", "other", "x", status=1))
+        self.assertIn("no such group", b.cli("join", "other", status=1))
 
 
 if __name__ == "__main__":

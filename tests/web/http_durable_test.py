@@ -125,6 +125,26 @@ class Durable(WebCase):
         event = asyncio.run(asyncio.wait_for(over_websocket(), DEADLINE_S))
         self.assertEqual(event["stored_at_ms"], stored)
 
+    def test_a_publish_can_require_storage(self):
+        async def over_websocket():
+            url = f"ws://127.0.0.1:{self.a.port}/v1/ws?access_token={TOKENS['admin']}"
+            async with websockets.connect(url) as socket:
+                await socket.send(json.dumps({"op": "publish", "group": "unkept", "payload": "x",
+                                              "require_storage": True}))
+                while "error" not in (event := json.loads(await socket.recv())):
+                    pass
+                return event
+
+        self.a.canopy("create", "kept", "--mode", "durable")
+        self.a.canopy("create", "unkept")
+        kept, unkept = (group_path(name, "messages") + "?require_storage=true"
+                        for name in ("kept", "unkept"))
+        self.assertEqual(self.a.ok(kept, "x")["position"], 1)
+        self.assert_refused(self.a.call(unkept, "x"), 503, "was not stored")
+        self.assert_refused(self.a.call(kept + "&ack=none", "x"), 400, "require_storage")
+        self.assertEqual(asyncio.run(asyncio.wait_for(over_websocket(), DEADLINE_S))["cause"],
+                         "not_stored")
+
     def test_errors_keep_their_status_and_name_their_cause(self):
         self.a.canopy("create", "sorted", "--mode", "ordered")
         for group in ("gone", "log"):

@@ -420,6 +420,8 @@ class Parser {
     command.flag("--lines", publish_.lines, "Send each line of standard input as a message");
     command.flag("--allow-empty", publish_.allow_empty,
                  "If the group has no subscribers, discard messages instead of failing");
+    command.flag("--require-storage", publish_.require_storage,
+                 "Fail unless a durable group has stored the message");
     command.option("--header", headers_, "A header for each message; repeatable")
         .value_name("KEY=VALUE")
         .repeatable();
@@ -636,6 +638,10 @@ class Parser {
       throw UsageError("publish: --id is for messages that are stored: leave out --to-one");
     if (publish_.allow_empty && (publish_.to_one || publish_.require != 0))
       throw UsageError("publish: --allow-empty cannot be combined with --to-one or --require");
+    if (publish_.require_storage && (publish_.to_one || publish_.allow_empty || ack_ == "none"))
+      throw UsageError(
+          "publish: --require-storage cannot be combined with --to-one, --allow-empty or --ack "
+          "none");
     if (publish_.wait && !publish_.to_one) throw UsageError("publish: --wait needs --to-one");
     publish_.headers = parse_headers("publish", headers_);
     publish_.token = presented_token(token_file_);

@@ -80,6 +80,7 @@ struct PublishCommand {
   bool to_one = false;  // member, in place of all
   bool wait = false;    // to one: until a member has room
   bool allow_empty = false;
+  bool require_storage = false;
   std::string key;
   std::string id;
 };

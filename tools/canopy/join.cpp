@@ -483,6 +483,7 @@ class Joining {
       json::object object = event("joined", member);
       if (again) object["reconnected"] = true;
       if (shares()) object["queue_group"] = command_.queue_group;
+      if (joined.new_consumer_at() != 0) object["new_consumer_at"] = joined.new_consumer_at();
       object["group_id"] = to_hex(joined.group_id());
       object["mode"] = text_of(control::mode_of(joined.mode()));
       print_json(object);
@@ -494,6 +495,13 @@ class Joining {
           "{} {}, {}", again ? "rejoined" : "joined", member.label,
           command_.pattern ? "as a pattern" : text_of(control::mode_of(joined.mode()))));
     }
+    if (joined.new_consumer_at() != 0 && !context_.json)
+      complain(fmt::format(
+          "created the consumer '{}' of {}, starting at #{}{}", command_.consumer, member.label,
+          joined.new_consumer_at(),
+          command_.from || joined.new_consumer_at() == 1
+              ? ""
+              : ": it skips all earlier messages, which --from earliest would include"));
     if (!again && command_.until_end && !command_.from && !member.consumer && !command_.last)
       complain("starting at the end of the log: add --from earliest to read what it holds");
     if (!again && !command_.pattern && looks_like_pattern(member.group.name))

@@ -13,6 +13,7 @@
 
 #include <canopy/error.hpp>
 
+#include "base/error_cause.hpp"
 #include "canopy/commands.hpp"
 #include "canopy/input.hpp"
 #include "canopy/line_backlog.hpp"
@@ -47,6 +48,15 @@ constexpr auto near_answer_time = 2ms;
 // Before lines that were too much for the root are sent again. The daemon has waited
 // for it in vain, and will do so again.
 constexpr auto pause = 250ms;
+
+// The command applies --require-storage itself, so that it works with daemons of every version.
+control::AnswerEnvelope not_stored_answer() {
+  control::Failure failure;
+  failure.set_error(static_cast<std::uint32_t>(errc::no_storage));
+  failure.set_cause(static_cast<std::uint32_t>(ErrorCause::not_stored));
+  failure.set_text(explained(errc::no_storage, ErrorCause::not_stored).message());
+  return control::make_answer(failure);
+}
 
 control::AnswerEnvelope outcome_of(const control::BatchOutcome& part) {
   return part.has_failure() ? control::make_answer(part.failure())
@@ -376,7 +386,8 @@ class Publishing {
 
   Failure describe(std::uint64_t number, const control::Failure& failure) const {
     const bool could_discard = static_cast<errc>(failure.error()) == errc::no_such_group &&
-                               command_.require == 0 && !command_.to_one;
+                               command_.require == 0 && !command_.to_one &&
+                               !command_.require_storage;
     return Failure(
         fmt::format("{}: {}{}", what(number), failure.text(),
                     could_discard ? " (use --allow-empty to publish without subscribers)" : ""),
@@ -426,6 +437,8 @@ class Publishing {
       done_with(number, lines);
       report_.taken(*taken);
     } else if (const auto* published = control::get_if<control::Published>(answer)) {
+      if (command_.require_storage && !durable::is_log_epoch(published->epoch()))
+        return fail(number, lines, not_stored_answer());
       done_with(number, lines);
       if (command_.to_one) return report_.taken(*published, lines);
       report_.published(*published, lines);

@@ -46,6 +46,7 @@ class ControlSink final : public clients::Sink {
     answer.set_group_id(control::to_proto(scribe::group_id(name, Id::bits)));
     // The messages of a log with subjects have their own names, like those of a pattern.
     answer.set_pattern(pattern_ || detail::SubscriptionState::of(subscription).has_subjects());
+    answer.set_new_consumer_at(detail::SubscriptionState::of(subscription).new_consumer_at());
     answer.set_queue_group(queue_group_);
     answer.set_takes_work_back(work_window_ != 0);
     answer.set_mode(static_cast<std::uint32_t>(subscription.mode()));

@@ -7,7 +7,9 @@
 #include "base/option_value.hpp"
 #include "base/text.hpp"
 #include "base/text/excerpt.hpp"
+#include "clients/nats/expectations.hpp"
 #include "io/log.hpp"
+#include "overlay/node/publish_intake.hpp"
 
 namespace canopy::clients::nats {
 namespace {
@@ -375,7 +377,9 @@ void ClientConnection::send(const Command& command) {
   const bool is_request = !command.reply.empty();
   const bool avoids_echo = !options_.echo && !envelope.sender.empty();
   const std::string id = publish_id(headers);
-  if (!avoids_echo && batcher_.add(route_, subject_.name, headers, payload, id, cost, is_request))
+  const std::string condition = condition_of(command.subject, command.header_block);
+  if (!avoids_echo && condition.empty() &&
+      batcher_.add(route_, subject_.name, headers, payload, id, cost, is_request))
     return;
 
   batcher_.flush();
@@ -385,10 +389,13 @@ void ClientConnection::send(const Command& command) {
                          .origin = avoids_echo ? id_ : 0,
                          .id = id};
   const Payload borrowed(nullptr, payload);  // the node copies it within the call
-  Node& node = context_.hub.node;
+  const auto publish_alone = [&](detail::Completion<PublishResult> done) {
+    node::PublishIntake::of(context_.hub.node)
+        .publish(subject_, borrowed, std::move(options), std::move(done), node::Recipients::all,
+                 condition);
+  };
   if (!is_request)
-    return node.async_publish(
-        subject_, borrowed, std::move(options),
+    return publish_alone(
         [self = shared_from_this(), cost](error_code error, const PublishResult& /*result*/) {
           if (error) self->note_failure(error);
           self->on_completed(cost);
@@ -396,13 +403,17 @@ void ClientConnection::send(const Command& command) {
   Request request{subject_, std::string(command.reply)};
   if (context_.native_responders.may_exist(subject_.name, net::mono_now()))
     request.content = Content{headers, Payload(payload)};
-  node.async_publish(subject_, borrowed, std::move(options),
-                     [self = shared_from_this(), cost, request = std::move(request)](
-                         error_code error, const PublishResult& result) mutable {
-                       if (error) self->note_failure(error);
-                       self->answer_request(request, error, result);
-                       self->on_completed(cost);
-                     });
+  publish_alone([self = shared_from_this(), cost, request = std::move(request)](
+                    error_code error, const PublishResult& result) mutable {
+    // A false condition is an ordinary answer, and no loss.
+    if (error == errc::conflict && error_cause(error) != ErrorCause::none) {
+      if (result.stored_in.empty()) self->subscribers_.forget_echoes();
+    } else if (error) {
+      self->note_failure(error);
+    }
+    self->answer_request(request, error, result);
+    self->on_completed(cost);
+  });
 }
 
 // The report is posted, so that it follows the deliveries that the messages have caused here.
@@ -453,6 +464,9 @@ void ClientConnection::answer_request(Request& request, error_code error,
                         {"seq", result.position}};
     if (result.duplicate) stored["duplicate"] = true;
     answer(reply, {{}, Payload(json::serialize(stored))});
+  } else if (const std::string refusal = refusal_of_condition(subject, error, result);
+             !refusal.empty()) {
+    answer(reply, {{}, Payload(refusal)});
   } else if (error == errc::no_storage) {
     const json::object failure{{"code", 503}, {"description", error.message()}};
     answer(reply, {{}, Payload(json::serialize(json::object{{"error", failure}}))});

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "gateway/durable/reading.hpp"
+#include "gateway/durable/renaming.hpp"
 #include "overlay/durable/calls.hpp"
 
 namespace canopy::journal {
@@ -14,6 +15,19 @@ constexpr std::size_t transaction_calls_max = 1024;
 constexpr std::size_t waiting_batches_max = 32;
 // Then the index of a log's publish ids is dropped, and read again when it is needed.
 constexpr std::uint64_t idle_ids_ms_max = 60'000;
+constexpr std::uint64_t idle_names_ms_max = 3'600'000;
+// For each transaction, so that indexing a long log delays its other calls only briefly.
+constexpr std::size_t indexed_pages_max = 128;
+// A copy that does not fit would otherwise keep filling the disk.
+constexpr std::uint64_t renaming_pause_ms = 600'000;
+
+bool sets_aside(const std::vector<durable::Call>& calls) {
+  return !calls.empty() && calls.front().kind() == durable::Call::SET_ASIDE;
+}
+
+bool asks_for_name(const durable::Call& call) {
+  return call.condition().has_last_position_of_name();
+}
 
 bool has_ids(const durable::Call& call) {
   return std::ranges::any_of(call.chunks(), [](const auto& chunk) { return !chunk.ids().empty(); });
@@ -49,7 +63,9 @@ void Logs::call(const queue::ExtensionCall& request, const OnOutcome& done) {
   lane.name = request.queue;
   if (lane.batches.size() > waiting_batches_max)
     return done(queue::unavailable_because("the group is overloaded"));
-  if (lane.batches.size() < 2 || lane.batches.back().calls.size() == transaction_calls_max ||
+  if (lane.batches.size() < 2 || call.kind() == durable::Call::SET_ASIDE ||
+      sets_aside(lane.batches.back().calls) ||
+      lane.batches.back().calls.size() == transaction_calls_max ||
       lane.batches.back().bytes + request.body.size() > transaction_bytes_max)
     lane.batches.emplace_back();
   Batch& batch = lane.batches.back();
@@ -97,9 +113,25 @@ void Logs::begin(Lane& lane) {
 
 void Logs::load(Lane& lane, queue::Result& /*result*/) {
   lane.in_doubt = false;
+  if (sets_aside(lane.batches.front().calls)) return set_aside(lane);
   queue::ReadRecords read = Transaction::records_for(lane.batches.front().calls);
   read.queue = lane.name;
   run(lane, std::move(read), &Logs::on_loaded);
+}
+
+void Logs::set_aside(Lane& lane) {
+  Batch& batch = lane.batches.front();
+  if (partition_.now() < no_renaming_until_) {
+    batch.answers.push_back(durable::failure(errc::no_storage, ErrorCause::disk_full));
+    return answer(lane);
+  }
+  rename_log(partition_, lane.name, batch.calls.front(),
+             [self = shared_from_this(), &lane](queue::Outcome&& outcome) {
+               if (!outcome && outcome.error().code == queue::ErrorCode::over_limit)
+                 self->no_renaming_until_ = self->partition_.now() + renaming_pause_ms;
+               lane.batches.front().callers.front()(outcome ? to_outcome({}) : std::move(outcome));
+               self->next(lane);
+             });
 }
 
 void Logs::on_loaded(Lane& lane, queue::Result& result) {
@@ -140,21 +172,23 @@ void Logs::prepare_ids(Lane& lane) {
   const std::uint64_t now = partition_.now();
   if (now >= ids_swept_at_ + idle_ids_ms_max) {
     ids_swept_at_ = now;
-    std::erase_if(ids_, [&](const auto& cached) {
-      return now >= cached.second.used_at + idle_ids_ms_max &&
+    const auto is_idle = [&](std::uint64_t idle_ms_max, const auto& cached) {
+      return now >= cached.second.used_at + idle_ms_max &&
              (cached.first == lane.name || !lanes_.contains(cached.first));
-    });
+    };
+    std::erase_if(ids_, std::bind_front(is_idle, idle_ids_ms_max));
+    std::erase_if(names_, std::bind_front(is_idle, idle_names_ms_max));
   }
   Batch& batch = lane.batches.front();
   batch.transaction->expire_ids();
-  if (std::ranges::none_of(batch.calls, has_ids)) return apply(lane);
-  CachedIds& cached = ids_.try_emplace(lane.name, partition_.id_budget).first->second;
+  if (std::ranges::none_of(batch.calls, has_ids)) return prepare_names(lane);
+  auto& cached = ids_.try_emplace(lane.name, partition_.id_budget).first->second;
   cached.used_at = now;
   batch.transaction->use_ids(cached.index);
   const durable::Head& head = batch.transaction->head();
-  if (cached.index.agrees_with(lane.number, head)) return apply(lane);
+  if (cached.index.agrees_with(lane.number, head)) return prepare_names(lane);
   cached.index.reset(lane.number, head);
-  if (!head.has_ids()) return apply(lane);
+  if (!head.has_ids()) return prepare_names(lane);
   read_ids(lane, ids_key(0, 0));
 }
 
@@ -172,7 +206,38 @@ void Logs::on_ids(Lane& lane, queue::Result& result) {
     if (durable::parse(stored.value, record))
       ids_.at(lane.name).index.load(generation_of(stored.key), record);
   }
-  page.next.empty() ? apply(lane) : read_ids(lane, page.next);
+  page.next.empty() ? prepare_names(lane) : read_ids(lane, page.next);
+}
+
+void Logs::prepare_names(Lane& lane) {
+  const Batch& batch = lane.batches.front();
+  if (std::ranges::none_of(batch.calls, asks_for_name)) return apply(lane);
+  auto& cached = names_.try_emplace(lane.name, partition_.id_budget).first->second;
+  cached.used_at = partition_.now();
+  cached.index.follow(lane.number, batch.transaction->head());
+  read_names(lane);
+}
+
+void Logs::read_names(Lane& lane) {
+  Batch& batch = lane.batches.front();
+  const LastPositions& index = names_.at(lane.name).index;
+  const bool complete = index.next() > batch.transaction->head().last();
+  if (complete) batch.transaction->use_names(index);
+  if (complete || ++batch.pages_indexed > indexed_pages_max) return apply(lane);
+  queue::ReadRecords read = read_table(chunk_key(index.next()), SIZE_MAX);
+  read.queue = lane.name;
+  read.number = lane.number;
+  run(lane, std::move(read), &Logs::on_names);
+}
+
+void Logs::on_names(Lane& lane, queue::Result& result) {
+  LastPositions& index = names_.at(lane.name).index;
+  durable::Chunk chunk;
+  for (const queue::Record& stored : std::get<queue::Records>(result).records) {
+    if (!durable::parse(stored.value, chunk) || !durable::is_valid(chunk)) return apply(lane);
+    index.add(chunk, lane.batches.front().transaction->head());
+  }
+  read_names(lane);
 }
 
 void Logs::apply(Lane& lane) {
@@ -180,7 +245,7 @@ void Logs::apply(Lane& lane) {
   const bool has_room = partition_.has_room();
   const auto cause = !has_room && partition_.is_full() ? ErrorCause::disk_full : ErrorCause::none;
   for (durable::Call& call : batch.calls) {
-    const bool refused = !has_room && call.kind() == durable::Call::APPEND;
+    const bool refused = !has_room && durable::is_append(call);
     batch.answers.push_back(refused ? durable::failure(errc::no_storage, cause)
                                     : batch.transaction->apply(std::move(call)));
   }
@@ -188,6 +253,7 @@ void Logs::apply(Lane& lane) {
   lane.in_doubt = true;
   queue::Result nothing;
   if (batch.transaction->deletes_log()) {
+    names_.erase(lane.name);
     // The copy goes first. Once the log is gone, nothing would remove it, and it would revive the
     // group.
     if (!partition_.copy_definition) return delete_log(lane, nothing);

@@ -40,6 +40,7 @@ class Logs : public std::enable_shared_from_this<Logs> {
     std::size_t bytes = 0;
     std::optional<Transaction> transaction;
     std::vector<durable::Answer> answers;
+    std::size_t pages_indexed = 0;
   };
   struct Lane {
     queue::QueueName name;
@@ -61,6 +62,10 @@ class Logs : public std::enable_shared_from_this<Logs> {
   void prepare_ids(Lane& lane);
   void read_ids(Lane& lane, const std::string& first);
   void on_ids(Lane& lane, queue::Result& result);
+  void prepare_names(Lane& lane);
+  void read_names(Lane& lane);
+  void on_names(Lane& lane, queue::Result& result);
+  void set_aside(Lane& lane);
   void apply(Lane& lane);
   void delete_log(Lane& lane, queue::Result& result);
   void on_committed(Lane& lane, queue::Result& result);
@@ -69,12 +74,15 @@ class Logs : public std::enable_shared_from_this<Logs> {
 
   const Partition partition_;
   std::map<queue::QueueName, Lane> lanes_;
-  struct CachedIds {
-    explicit CachedIds(const std::shared_ptr<IdBudget>& budget) : index(budget) {}
-    PublishIds index;
+  template <class Index>
+  struct Cached {
+    explicit Cached(const std::shared_ptr<IdBudget>& budget) : index(budget) {}
+    Index index;
     std::uint64_t used_at = 0;
   };
-  std::map<queue::QueueName, CachedIds> ids_;
+  std::map<queue::QueueName, Cached<PublishIds>> ids_;
+  std::map<queue::QueueName, Cached<LastPositions>> names_;
+  std::uint64_t no_renaming_until_ = 0;
   std::uint64_t ids_swept_at_ = 0;
 };
 

@@ -66,12 +66,14 @@ bool PublishIds::is_full(std::uint64_t position) const {
   return newer_.size() >= size_max || position - newer_.base >= generation_positions_max;
 }
 
-void PublishIds::begin_generation() {
+std::size_t PublishIds::begin_generation() {
+  const std::size_t dropped = older_.size();
   older_ = std::exchange(newer_, {});
   update_budget();
   ++generation_;
   if (older_.singles.size() >= budget_->generation_max)
     newer_.singles.reserve(older_.singles.size());
+  return dropped;
 }
 
 void PublishIds::add(Generation& generation, std::string_view ids, std::uint64_t first_number,

@@ -26,6 +26,8 @@ struct IdBudget {
   std::size_t total_max = 8'000'000;     // above it, no generation exceeds an equal share
   std::atomic<std::size_t> total = 0;
   std::atomic<std::size_t> logs = 0;
+  std::size_t names_max = 1'500'000;  // in all instances of LastPositions
+  std::atomic<std::size_t> names = 0;
 };
 
 class PublishIds {
@@ -51,17 +53,22 @@ class PublishIds {
 
   // Whether the newer generation should take no more ids than it has.
   bool is_full(std::uint64_t position) const;
-  void begin_generation();
+  // Returns how many ids that drops.
+  std::size_t begin_generation();
+
+  // 0 if the id is unknown.
+  std::uint64_t position_of(const wire::IdHash& id) const;
 
   // Looks up the messages from `index` on, as far as they form one run. Those that are new are
   // remembered at the positions from `position` on.
   Found find_or_add(const durable::Chunk& chunk, std::uint32_t index, std::uint64_t position);
 
- private:
   struct Hash {
     using is_avalanching = void;
     std::size_t operator()(const wire::IdHash& id) const noexcept;
   };
+
+ private:
   struct Run {
     std::uint64_t first_number = 0;
     std::uint64_t position = 0;
@@ -74,7 +81,6 @@ class PublishIds {
     std::size_t size() const noexcept;
   };
 
-  std::uint64_t position_of(const wire::IdHash& id) const;
   Found find_numbers(const wire::IdHash& series, std::uint64_t number, std::uint32_t count) const;
   void add(Generation& generation, std::string_view ids, std::uint64_t first_number,
            const Found& run);

@@ -6,6 +6,7 @@
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/epochs.hpp"
 #include "overlay/wire/batch.hpp"
+#include "overlay/wire/state_codec.hpp"
 
 namespace canopy::journal {
 
@@ -74,6 +75,11 @@ void note_ids(durable::IdRecord& record, const durable::Chunk& chunk, std::uint3
   run.set_first_number(labels.first_number);
 }
 }  // namespace
+
+bool is_meant_by(const Call& call, const std::string& definition) {
+  const auto state = wire::decode_state(definition);
+  return state && state->first_store == call.first_store() && state->life == call.life();
+}
 
 queue::ReadRecords Transaction::records_for(const std::vector<Call>& calls) {
   const bool needs_consumers = std::ranges::any_of(calls, [](const Call& call) {
@@ -185,16 +191,18 @@ Answer Transaction::apply(Call call) {
   if (head_.epoch() == 0 || (call.kind() != Call::GET_DEFINITION && call.life() != head_.life()))
     return durable::failure(errc::no_such_group);
   Answer answer;
-  if (const errc error = execute(call, answer); error != errc{}) return durable::failure(error);
+  answer.set_error(static_cast<std::uint32_t>(execute(call, answer)));
+  if (answer.error() != 0) return answer;
   if (call.kind() != Call::CREATE && !answer.has_head()) *answer.mutable_head() = head_;
-  answer.set_windows(call.kind() == Call::APPEND || call.kind() == Call::OPEN);
+  answer.set_windows(durable::is_append(call) || call.kind() == Call::OPEN);
   return answer;
 }
 
 errc Transaction::execute(Call& call, Answer& answer) {
   switch (call.kind()) {
     case Call::CREATE: return {};
-    case Call::APPEND: return append(call, answer);
+    case Call::APPEND:
+    case Call::APPEND_IF: return append(call, answer);
     case Call::OPEN: return open(call, answer);
     case Call::COMMIT:
       if (!durable::contains(head_, {call.epoch(), call.position()})) return errc::bad_position;
@@ -218,7 +226,13 @@ errc Transaction::execute(Call& call, Answer& answer) {
       answer.mutable_head()->set_age_ms_max(head_.age_ms_max());
       answer.mutable_head()->set_bytes_max(head_.bytes_max());
       return {};
-    case Call::GET_DEFINITION: answer.set_definition(records_[definition_key]); return {};
+    case Call::GET_DEFINITION:
+      if (call.first_store() != 0) {
+        if (!is_meant_by(call, records_[definition_key])) return errc::no_such_group;
+        head_.set_last_rival(call.rival());
+      }
+      answer.set_definition(records_[definition_key]);
+      return {};
     case Call::SET_DEFINITION: put(definition_key, call.definition()); return {};
     case Call::REINSTATE:
       head_.set_life(static_cast<std::uint32_t>(call.position()));
@@ -233,10 +247,12 @@ void Transaction::create(const Call& call) {
   records_.clear();
   deleted_ = false;
   ids_ = nullptr;  // they are those of the previous log
+  names_ = nullptr;
   head_.Clear();
   head_.set_epoch(std::max(now_ / 1000, durable::epoch_min) + call.life());
   head_.set_life(call.life());
   head_.set_first(1);
+  head_.set_identity(writer_);
   head_.set_age_ms_max(call.age_ms_max());
   head_.set_bytes_max(call.bytes_max());
   head_.set_receipt_table_time(now_);
@@ -255,17 +271,56 @@ errc Transaction::append(Call& call, Answer& answer) {
     if (stored == nullptr) return errc::conflict;  // a delayed retry
     answer.set_position(stored->position());
     *answer.mutable_repeats() = stored->repeats();
-    return {};
+    answer.set_cause(stored->refusal());
+    return stored->refusal() == 0 ? errc{} : errc::conflict;
   }
   if (call.after() != 0 && call.after() != receipt.sequence()) return errc::conflict;
-  expire_receipts();
-  begin_epoch();
   answer.set_position(head_.last() + 1);
+  const errc verdict = call.kind() == Call::APPEND_IF ? check_condition(call, answer) : errc{};
+  // A false condition gets a receipt too, or a delayed retry might be stored after the refusal.
+  if (verdict != errc{} && verdict != errc::conflict) return verdict;
+  receipt.set_refusal(answer.cause());
+  expire_receipts();
   add_receipt(receipt, first.sequence(), answer.position(), call);
   const std::string key = receipt_key(head_.receipt_table(), first);
-  add_new_messages(call, answer);
+  if (verdict == errc{}) {
+    begin_epoch();
+    add_new_messages(call, answer);
+  }
   *receipt.mutable_repeats() = answer.repeats();
   put(key, receipt.SerializeAsString());
+  return verdict;
+}
+
+errc Transaction::check_condition(const Call& call, Answer& answer) const {
+  const durable::Condition& condition = call.condition();
+  const auto refuse = [&](ErrorCause cause, std::uint64_t actual) {
+    answer.set_cause(static_cast<std::uint32_t>(cause));
+    answer.set_position(actual);
+    return errc::conflict;
+  };
+  if (condition.unsupported()) return refuse(ErrorCause::unchecked_condition, 0);
+  if (!condition.log().empty() && condition.log() != call.name())
+    return refuse(ErrorCause::wrong_log, 0);
+  // A repeat is acknowledged, although the first message has made its condition false.
+  if (ids_ != nullptr && ids_->position_of(wire::id_at(call.chunks(0).ids(), 0)) != 0) return {};
+  if (condition.has_last_position_of_name()) {
+    if (names_ == nullptr) return errc::no_storage;  // the caller retries while the index grows
+    const std::string name = condition.name() == call.name() ? std::string() : condition.name();
+    const auto added = added_names_.find(name);
+    const auto last = added == added_names_.end() ? names_->find(name, head_) : added->second;
+    if (!last) {
+      refuse(ErrorCause::unchecked_condition, 0);
+      return errc::limit;
+    }
+    if (*last != condition.last_position_of_name())
+      return refuse(ErrorCause::wrong_last_position, *last);
+  }
+  if (condition.has_last_position() && condition.last_position() != head_.last())
+    return refuse(ErrorCause::wrong_last_position, head_.last());
+  if (!condition.last_id().empty() &&
+      (head_.last_id_position() != head_.last() || head_.last_id() != condition.last_id()))
+    return refuse(ErrorCause::wrong_last_id, 0);
   return {};
 }
 
@@ -279,7 +334,10 @@ void Transaction::add_new_messages(Call& call, Answer& answer) {
       add_chunk(chunk);
       continue;
     }
-    if (!std::exchange(renewed, true)) renew_ids();
+    // A repeat that was exempt from its condition must not be forgotten now.
+    const bool is_exempt =
+        call.has_condition() && ids_->position_of(wire::id_at(chunk.ids(), 0)) != 0;
+    if (!std::exchange(renewed, true) && !is_exempt) renew_ids(answer);
     Buffer batch;
     for (std::uint32_t index = 0; index < chunk.count();) {
       const auto [count, earlier] = ids_->find_or_add(chunk, index, head_.last() + 1);
@@ -300,19 +358,26 @@ void Transaction::add_new_messages(Call& call, Answer& answer) {
     }
   }
   if (record.runs().empty()) return;
+  if (const auto& run = *record.runs().rbegin(); run.first_number() == 0) {
+    const wire::IdHash id = wire::id_at(run.ids(), run.count() - 1);
+    head_.set_last_id(id.data(), id.size());
+    head_.set_last_id_position(head_.ids().last_position());
+  }
   changes_.push_back(
       {ids_key(head_.ids().generation(), head_.ids().last_position()), record.SerializeAsString()});
 }
 
 // A generation is dropped only once its successor is full, or as old as the window.
-void Transaction::renew_ids() {
+void Transaction::renew_ids(Answer& answer) {
   durable::IdState& state = *head_.mutable_ids();
   if (state.last_position() == 0) state.set_time(now_);
-  if (now_ < state.time() + PublishIds::window_ms && !ids_->is_full(head_.last())) return;
+  const bool early = now_ < state.time() + PublishIds::window_ms;
+  if (early && !ids_->is_full(head_.last())) return;
   changes_.push_back({ids_key(0, 0), std::nullopt, ids_key(state.generation(), 0)});
   state.set_generation(state.generation() + 1);
   state.set_time(now_);
-  ids_->begin_generation();
+  const std::size_t dropped = ids_->begin_generation();
+  if (early) answer.set_ids_forgotten(static_cast<std::uint32_t>(dropped));
 }
 
 // A generation takes ids for at most one window.
@@ -336,6 +401,11 @@ void Transaction::add_chunk(durable::Chunk& chunk) {
   extent.set_time(std::max(now_, head_.last_time()));  // the index must stay in position order
   chunk.set_position(extent.first());
   chunk.set_time(extent.time());
+  if (std::string_view names = chunk.names(); names_ != nullptr) {
+    if (names.empty()) added_names_[{}] = extent.last();
+    for (std::uint64_t position = extent.first(); !names.empty(); ++position)
+      added_names_[std::string(wire::take_name(names))] = position;
+  }
   chunk.clear_ids();
   chunk.clear_first_number();
   changes_.push_back({chunk_key(extent.last()), chunk.SerializeAsString()});
@@ -369,6 +439,7 @@ errc Transaction::open(const Call& call, Answer& answer) {
     default: answer.set_position(head_.last() + 1);
   }
   if (answer.position() == 0 || answer.position() > head_.last() + 1) return errc::bad_position;
+  answer.set_new_consumer(!call.consumer().empty());
   return call.consumer().empty() ? errc{} : commit(call.consumer(), answer.position() - 1);
 }
 

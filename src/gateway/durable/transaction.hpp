@@ -4,10 +4,14 @@
 
 #include <map>
 
+#include "gateway/durable/last_positions.hpp"
 #include "gateway/durable/layout.hpp"
 #include "gateway/durable/publish_ids.hpp"
 
 namespace canopy::journal {
+
+// Whether the log with this encoded definition has the call's `first_store` and `life`.
+bool is_meant_by(const durable::Call& call, const std::string& definition);
 
 class Transaction {
  public:
@@ -34,6 +38,8 @@ class Transaction {
   const durable::Head& head() const { return head_; }
   // Needed for appends with publish ids. The index must agree with head().
   void use_ids(PublishIds& ids) { ids_ = &ids; }
+  // Needed for conditions about a name. The index must have reached the end of head().
+  void use_names(const LastPositions& names) { names_ = &names; }
   // Forgets the publish ids of a log that has had none for long. Call it before apply().
   void expire_ids();
 
@@ -52,10 +58,11 @@ class Transaction {
   bool is_too_large() const;
   void create(const durable::Call& call);
   errc append(durable::Call& call, durable::Answer& answer);
+  errc check_condition(const durable::Call& call, durable::Answer& answer) const;
   void begin_epoch();
   void add_chunk(durable::Chunk& chunk);
   void add_new_messages(durable::Call& call, durable::Answer& answer);
-  void renew_ids();
+  void renew_ids(durable::Answer& answer);
   void expire_receipts();
   errc open(const durable::Call& call, durable::Answer& answer);
   errc commit(const std::string& name, std::uint64_t position);
@@ -70,8 +77,10 @@ class Transaction {
   durable::Head head_;  // its epoch is 0 if there is no log
   std::vector<queue::RecordChange> changes_;
   PublishIds* ids_ = nullptr;
-  std::uint64_t purge_position_ = 0;  // messages before it are removed
-  std::uint64_t purge_time_ = 0;      // and so are those stored before this
+  const LastPositions* names_ = nullptr;
+  std::map<std::string, std::uint64_t> added_names_;  // what this transaction adds to `names_`
+  std::uint64_t purge_position_ = 0;                  // messages before it are removed
+  std::uint64_t purge_time_ = 0;                      // and so are those stored before this
   std::optional<durable::Extent> to_split_;
   bool only_newest_ = false;  // trim() has found that one chunk is left
   bool unfinished_ = false;   // trim() has run out of extents

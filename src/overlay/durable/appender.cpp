@@ -64,8 +64,7 @@ void Appender::send(const Id& group, Lane& lane) {
 
 // Whether what waits may follow the appends in flight now. Sets a timer if it may do so later.
 bool Appender::may_overlap(const Id& group, Lane& lane) {
-  if (lane.waiting.front().credentials() != lane.appends.back().publishes.front().credentials())
-    return false;
+  if (!lane.waiting.front().may_accompany(lane.appends.back().publishes.front())) return false;
   if (lane.waiting_bytes >= std::min(overlap_bytes_min, append_bytes(lane))) return true;
   if (lane.pause_runs) return false;
   const Duration round_trip = caller_.round_trip(group);
@@ -87,8 +86,7 @@ Appender::Append Appender::take_waiting(Lane& lane) {
     append.bytes += lane.waiting.front().bytes();
     append.publishes.push_back(std::move(lane.waiting.front()));
     lane.waiting.pop_front();
-  } while (!lane.waiting.empty() &&
-           lane.waiting.front().credentials() == append.publishes.front().credentials() &&
+  } while (!lane.waiting.empty() && lane.waiting.front().may_accompany(append.publishes.front()) &&
            append.bytes + lane.waiting.front().bytes() <= append_bytes(lane) &&
            append.publishes.size() < append_chunks_max);
   lane.waiting_bytes -= append.bytes;
@@ -111,6 +109,11 @@ void Appender::transmit(const Id& group, Lane& lane, std::size_t index) {
   Call call = make_call(Call::APPEND, first.name, first.proof);
   for (const Waiting& one : append.publishes)
     *call.add_chunks() = to_chunk(one.publish, one.labels);
+  if (const std::string& condition = append.publishes.front().labels.condition;
+      !condition.empty()) {
+    call.set_kind(Call::APPEND_IF);
+    parse(condition, *call.mutable_condition());
+  }
   append.state = Append::State::sent;
   append.attempt = ++attempts_;
   lane.sent_at = caller_.now();
@@ -138,6 +141,12 @@ void Appender::answered(const Id& group, std::uint64_t attempt, bool overlapped,
   const auto append = std::ranges::find(lane.appends, attempt, &Append::attempt);
   if (append == lane.appends.end()) return;
   const errc error = error_of(answer);
+  const Waiting& first = append->publishes.front();
+  const bool is_gone = !overlapped && (error == errc::unsupported || error == errc::no_such_group);
+  if (observer_ && (error == errc{} || is_gone)) observer_(first.publish, !is_gone);
+  if (!first.labels.condition.empty() &&
+      (error == errc::conflict || error == errc::version || error == errc::limit))
+    return refuse_condition(group, lane, answer);
   lane.appends_max = 1;
   if (error == errc{}) {
     lane.appends_max =
@@ -220,6 +229,14 @@ void Appender::fail(const Id& group, Lane& lane, boost::system::error_code error
   send(group, lane);
   if (error == errc::unsupported || error == errc::no_such_group) lanes_.erase(group);
   for (const Waiting& one : failed) one.done(error, {});
+}
+
+void Appender::refuse_condition(const Id& group, Lane& lane, const Answer& answer) {
+  const Waiting refused = std::move(lane.appends.front().publishes.front());
+  lane.appends.pop_front();
+  send(group, lane);
+  const scribe::StoredRun actual{1, {0, answer.position()}};
+  refused.done(error_code_of(answer), {&actual, 1});
 }
 
 void Appender::expire_later() {

@@ -4,6 +4,7 @@
 // LogWindow, so that neither the disk nor the link idles. Each of those names its predecessor,
 // and the log refuses it out of turn. Only the oldest append is retried; if an overlapped one
 // fails, it is sent again once it is the oldest, and so are all behind it (go-back-N).
+// A publish with a condition travels alone, and its refusal affects no other.
 #pragma once
 
 #include <deque>
@@ -19,6 +20,10 @@ class Appender {
  public:
   explicit Appender(LogCaller& caller) : caller_(caller) {}
 
+  // Learns from the answers whether a group is durable, or was deleted or given another mode.
+  using Observer = std::function<void(const wire::Publish&, bool is_durable)>;
+  void set_observer(Observer observer) { observer_ = std::move(observer); }
+
   // Whether the group has been appended to recently.
   bool knows(const Id& group) const { return lanes_.contains(group); }
   // If a publish fails, so do all that wait behind it. Does not call Scribe.
@@ -33,6 +38,10 @@ class Appender {
     // What the right to publish depends on.
     std::pair<wire::ProofRef, bool> credentials() const {
       return {publish.proof, labels.names.empty()};
+    }
+    bool may_accompany(const Waiting& other) const {
+      return credentials() == other.credentials() && labels.condition.empty() &&
+             other.labels.condition.empty();
     }
     std::size_t bytes() const {
       return publish.body.size() + labels.ids.size() + labels.names.size();
@@ -76,9 +85,11 @@ class Appender {
   static void note_positions(Append& append, const Answer& answer);
   void finish_stored(const Id& group, Lane& lane);
   void fail(const Id& group, Lane& lane, boost::system::error_code error);
+  void refuse_condition(const Id& group, Lane& lane, const Answer& answer);
   void expire_later();
 
   LogCaller& caller_;
+  Observer observer_;
   std::map<Id, Lane> lanes_;
   std::uint64_t attempts_ = 0;
   bool expiring_ = false;

@@ -11,6 +11,9 @@ Call make_call(Call::Kind kind, const wire::GroupName& group, const wire::ProofR
 wire::GroupName name_of(const Call& call);
 Id group_of(const Call& call);
 wire::ProofRef proof_of(const Call& call);
+inline bool is_append(const Call& call) {
+  return call.kind() == Call::APPEND || call.kind() == Call::APPEND_IF;
+}
 
 // For `detail`, see explained() in base/error_cause.hpp.
 Answer failure(errc error, ErrorCause cause, const std::string& detail = {});

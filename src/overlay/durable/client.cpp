@@ -132,22 +132,27 @@ void Client::send(const ExchangePtr& exchange, const PeerDescriptor& gateway) {
 
 // Unless the root knows who created the group, a gateway that is away may still have it.
 void Client::explain_absence(const ExchangePtr& exchange, const Location& location) {
-  host_.scribe.look(name_of(exchange->call), [=, this](error_code error,
-                                                       const wire::GroupState& state) {
-    if (state.mode == wire::GroupMode::durable) return await_log(exchange, state, location);
-    const bool deleted = error_cause(error) == ErrorCause::deleted;
-    const bool settled = state.created || !(location.uncertain || exchange->in_doubt);
-    if (!settled) return retry(exchange);
-    if (error && error != errc::no_such_group) return retry(exchange);
-    // Callers who know the group as durable wait for its definition to be restored.
-    const bool was_durable = exchange->call.kind() == Call::APPEND || exchange->call.epoch() != 0;
-    if (!error && !state.created && was_durable) return retry(exchange);
-    if (error)
-      return exchange->done(
-          failure(errc::no_such_group, deleted ? ErrorCause::deleted : ErrorCause::none));
-    exchange->done(failure(errc::unsupported, ErrorCause::not_durable,
-                           state.mode == wire::GroupMode::ordered ? "ordered" : "best-effort"));
-  });
+  host_.scribe.look(
+      name_of(exchange->call), [=, this](error_code error, const wire::GroupState& state) {
+        if (state.mode == wire::GroupMode::durable) return await_log(exchange, state, location);
+        const bool deleted = error_cause(error) == ErrorCause::deleted;
+        const bool settled = state.created || (deleted && !exchange->in_doubt) ||
+                             !(location.uncertain || exchange->in_doubt);
+        if (!settled) return retry(exchange);
+        if (error && error != errc::no_such_group) return retry(exchange);
+        // Callers who know the group as durable wait for its definition to be restored.
+        const bool was_durable = is_append(exchange->call) || exchange->call.epoch() != 0;
+        // An append also waits if the root has never heard of the group: this peer may be cut off.
+        if (error ? !deleted && is_append(exchange->call) : !state.created && was_durable) {
+          exchange->obstacle = failure(errc::no_storage, ErrorCause::gateway_away);
+          return retry(exchange);
+        }
+        if (error)
+          return exchange->done(
+              failure(errc::no_such_group, deleted ? ErrorCause::deleted : ErrorCause::none));
+        exchange->done(failure(errc::unsupported, ErrorCause::not_durable,
+                               state.mode == wire::GroupMode::ordered ? "ordered" : "best-effort"));
+      });
 }
 
 // A gateway that is away may come back. Waiting for one that lacks the log is of no use.

@@ -1,6 +1,7 @@
 #include "overlay/durable/definitions.hpp"
 
 #include "overlay/durable/calls.hpp"
+#include "overlay/durable/rivals.hpp"
 #include "overlay/scribe/common/access.hpp"
 #include "overlay/wire/state_codec.hpp"
 
@@ -48,7 +49,9 @@ void Definitions::fetch(const Id& group) {
 void Definitions::ask_root(const wire::GroupState& stored) {
   host_.scribe.look(stored.name, [this, stored](error_code error, const wire::GroupState& known) {
     if (error && error != errc::no_such_group) return finish(stored.group, errc::unavailable);
-    if (known.mode == stored.mode && known.life >= stored.life) return reconcile(stored, known);
+    if (known.mode == stored.mode && known.life >= stored.life &&
+        known.first_store == stored.first_store)
+      return reconcile(stored, known);
     // The answer to an offer distinguishes a deleted group from a forgotten one.
     host_.scribe.offer(stored, [this, stored](error_code failed, const wire::GroupState& merged) {
       if (failed) return finish(stored.group, errc::unavailable);
@@ -60,6 +63,52 @@ void Definitions::ask_root(const wire::GroupState& stored) {
 void Definitions::reconcile(const wire::GroupState& stored, const wire::GroupState& current) {
   if (current.name != stored.name || current.life < stored.life)
     return finish(stored.group, errc::unavailable);
+  if (!is_rival(stored, current)) return update(stored, current);
+  entries_.at(stored.group).expires = {};
+  current.life == stored.life ? find_older_log(stored, current) : set_aside(stored);
+}
+
+void Definitions::find_older_log(const wire::GroupState& stored, const wire::GroupState& current) {
+  Call probe = make_call(Call::PROBE, stored.name);
+  probe.set_life(current.life);
+  probe.set_first_store(current.first_store);
+  probe.set_rival(set_aside_definition(stored).group.high64());
+  find_(probe, [this, stored, current](const Location& location) {
+    if (location.home) return set_aside(stored);
+    if (location.uncertain || !(location.stores.contains(current.first_store) ||
+                                location.lacking.contains(current.first_gateway)))
+      return finish(stored.group, errc::no_such_group);
+    // The other creation was interrupted, so this log is the only one. It stays marked as a rival,
+    // in case the other one appears after all.
+    wire::GroupState kept = stored;
+    kept.access = current.access;
+    update(stored, kept);
+  });
+}
+
+void Definitions::set_aside(const wire::GroupState& stored) {
+  const wire::GroupState renamed = set_aside_definition(stored);
+  report_set_aside(renamed);
+  Call call = make_call(Call::SET_ASIDE, stored.name);
+  call.set_life(stored.life);
+  call.set_first_store(stored.first_store);
+  call.set_definition(wire::encode_state(renamed));
+  // After a failure, the log's next maintenance tries again.
+  storage_(stored.group, call, [this, from = stored.group, to = renamed.group](Answer&& answer) {
+    if (answer.error() == 0) {
+      ++host_.incidents.logs_set_aside;
+      refresh(to, [](errc, const wire::GroupState&) {});  // tells the ring of the new group
+    }
+    finish(from, errc::no_such_group);
+  });
+}
+
+void Definitions::report_set_aside(const wire::GroupState& state) {
+  if (host_.incidents.set_aside.emplace(state.group, state).second)
+    host_.warn(set_aside_text(state) + ". " + set_aside_remedy(state));
+}
+
+void Definitions::update(const wire::GroupState& stored, const wire::GroupState& current) {
   if (current.life == stored.life &&
       scribe::mark_of(current.access) == scribe::mark_of(stored.access))
     return finish(stored.group, {}, current);
@@ -111,6 +160,8 @@ void Definitions::reinstate(const wire::GroupState& stored, const wire::GroupSta
 }
 
 void Definitions::finish(const Id& group, errc error, const wire::GroupState& state) {
+  if (error == errc::no_such_group) host_.incidents.set_aside.erase(group);
+  if (error == errc{} && !former_name(state).empty()) report_set_aside(state);
   Entry& entry = entries_.at(group);
   entry.state = state;
   entry.expires = error == errc{} ? host_.env.now() + definition_lifetime : MonoTime{};

@@ -4,18 +4,21 @@
 // updates the copy, deletes the log of a deleted group, or restores a definition that the ring has
 // forgotten because its peers have no data directories. The ring also records that a log has been
 // deleted, so one that a restore brings back is recognised, and undoes the deletion.
+// A log whose name belongs to another one is set aside (rivals.hpp).
 #pragma once
 
 #include <map>
 #include <set>
 
-#include "overlay/durable/host.hpp"
+#include "overlay/durable/finder.hpp"
 #include "overlay/wire/durable_messages.hpp"
 
 namespace canopy::durable {
 
 // Executes a call in the partition that owns the log. Never completes within the call.
 using Storage = std::function<void(const Id& group, const Call& call, const OnAnswer& done)>;
+// As Finder::find.
+using FindLog = std::function<void(const Call& probe, const Finder::Found& found)>;
 
 class Definitions {
  public:
@@ -23,8 +26,8 @@ class Definitions {
   using Known = std::function<void(errc, const wire::GroupState&)>;
 
   // `store` identifies the storage, and must outlive this object.
-  Definitions(Host& host, Storage storage, const std::uint64_t& store)
-      : host_(host), storage_(std::move(storage)), store_(store) {}
+  Definitions(Host& host, Storage storage, FindLog find, const std::uint64_t& store)
+      : host_(host), storage_(std::move(storage)), find_(std::move(find)), store_(store) {}
 
   // Returns null unless the definition was confirmed in the last two seconds.
   const wire::GroupState* recent(const Id& group);
@@ -44,12 +47,17 @@ class Definitions {
   void fetch(const Id& group);
   void ask_root(const wire::GroupState& stored);
   void reconcile(const wire::GroupState& stored, const wire::GroupState& current);
+  void update(const wire::GroupState& stored, const wire::GroupState& current);
+  void find_older_log(const wire::GroupState& stored, const wire::GroupState& current);
+  void set_aside(const wire::GroupState& stored);
+  void report_set_aside(const wire::GroupState& state);
   void reinstate(const wire::GroupState& stored, const wire::GroupState& current);
   void record_removal(wire::GroupState current);
   void finish(const Id& group, errc error, const wire::GroupState& state = {});
 
   Host& host_;
   const Storage storage_;
+  const FindLog find_;
   const std::uint64_t& store_;
   std::map<Id, Entry> entries_;
   std::set<Id> set_aside_;  // restored logs that have been warned of

@@ -10,10 +10,14 @@ constexpr Duration probe_timeout = std::chrono::seconds(2);
 }  // namespace
 
 void Finder::find(const wire::GroupName& group, Found found) {
-  SearchPtr& search = searches_[scribe::group_id(group, Id::bits)];
+  find(make_call(Call::PROBE, group), std::move(found));
+}
+
+void Finder::find(const Call& probe, Found found) {
+  SearchPtr& search = searches_[group_of(probe)];
   if (!search) {
     search = std::make_shared<Search>();
-    search->probe = make_call(Call::PROBE, group);
+    search->probe = probe;
     ask(search, host_.env.peers()[host_.self]);
     for (const PeerDescriptor& gateway : gateways_) ask(search, gateway);
     list_gateways(search);

@@ -26,6 +26,7 @@ class Finder {
 
   // Concurrent searches for one group are merged.
   void find(const wire::GroupName& group, Found found);
+  void find(const Call& probe, Found found);
   // The next search does not wait for this process, unless it is listed again.
   void forget(const PeerDescriptor& gateway);
 

@@ -3,10 +3,19 @@
 #pragma once
 
 #include <functional>
+#include <map>
 
 #include "overlay/scribe/scribe.hpp"
 
 namespace canopy::durable {
+
+// What a gateway has to report.
+struct Incidents {
+  std::uint64_t logs_set_aside = 0;
+  std::uint64_t ids_forgotten_early = 0;
+  std::uint64_t conditions_over_limit = 0;
+  std::map<Id, wire::GroupState> set_aside;  // the logs that still exist (rivals.hpp)
+};
 
 struct Host {
   using Task = std::function<void()>;
@@ -18,6 +27,7 @@ struct Host {
   std::function<void(Duration, Task)> after;
   std::function<bool()> is_stopping;
   std::function<void(const std::string&)> warn;
+  Incidents incidents = {};
 };
 
 // The gateways that can store logs are members of this group.

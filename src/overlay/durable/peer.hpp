@@ -19,12 +19,15 @@ struct Peer {
   }
 
   Host host;
-  Server server{host};
+  Server server{host, [this](const Call& probe, const Finder::Found& found) {
+                  rival_finder.find(probe, found);
+                }};
   Inventory inventory{host};
   const Transport::Serve serve_log = std::bind_front(&Server::serve, &server);
   Transport::Serve answer_census = serve_log;  // the node replaces it
   Transport transport{host, std::bind_front(&Peer::serve, this)};
   Client client{host, transport};
+  Finder rival_finder{host, transport};  // its searches must not merge with the client's
   Appender appender{client};
 };
 

@@ -44,9 +44,9 @@ bool ReadProgress::begin_fetch() {
 
 std::uint64_t ReadProgress::on_fetched(const Head& head, bool has_messages) {
   // Multicasts can overtake the answer, so only what was known before the fetch must be in it.
-  const std::uint64_t shared = head.epoch() == head_.epoch() ? shared_length(head, known_) : 0;
-  const bool forked =
-      head.epoch() != head_.epoch() || shared < std::min(known_.sequence, head.last());
+  const bool same_log = head.epoch() == head_.epoch() && head.identity() == head_.identity();
+  const std::uint64_t shared = same_log ? shared_length(head, known_) : 0;
+  const bool forked = !same_log || shared < std::min(known_.sequence, head.last());
   const bool went_back = forked || head.last() < length_at_fetch_;
   const std::uint64_t kept = forked ? shared : head.last();
   const std::uint64_t lost = went_back ? known_length() - kept : 0;

@@ -17,6 +17,7 @@ constexpr std::size_t request_bytes_max = std::size_t{128} << 20;
 constexpr std::size_t request_overhead_bytes = std::size_t{32} << 10;
 constexpr std::size_t concurrent_maintenance_max = 32;
 constexpr Duration background_retry_pause = std::chrono::milliseconds(250);
+constexpr Duration ids_warning_pause = std::chrono::minutes(1);
 
 bool is_management(const Call& call) {
   return call.kind() == Call::SET_RETENTION || call.kind() == Call::PURGE;
@@ -24,13 +25,16 @@ bool is_management(const Call& call) {
 
 errc check_call(const Call& call) {
   const bool is_offered = (call.kind() >= Call::PROBE && call.kind() <= Call::DESCRIBE) ||
-                          is_management(call) || call.kind() == Call::GET_RETENTION;
+                          is_management(call) || call.kind() == Call::GET_RETENTION ||
+                          is_append(call);
   if (!is_offered) return errc::version;
   const bool has_consumer =
       call.kind() == Call::COMMIT || call.kind() == Call::FORGET || !call.consumer().empty();
   if (!scribe::valid_name(name_of(call)) || (has_consumer && !is_valid_name(call.consumer())))
     return errc::bad_name;
-  if (call.chunks().empty() == (call.kind() == Call::APPEND)) return errc::protocol;
+  if (call.chunks().empty() == is_append(call)) return errc::protocol;
+  if (call.kind() == Call::APPEND_IF && (call.chunks_size() != 1 || call.chunks(0).count() != 1))
+    return errc::protocol;
   for (const Chunk& chunk : call.chunks())
     if (!is_valid(chunk)) return errc::protocol;
   return {};
@@ -38,8 +42,9 @@ errc check_call(const Call& call) {
 
 }  // namespace
 
-Server::Server(Host& host)
-    : host_(host), definitions_(host, std::bind_front(&Server::store, this), store_) {}
+Server::Server(Host& host, FindLog find)
+    : host_(host),
+      definitions_(host, std::bind_front(&Server::store, this), std::move(find), store_) {}
 
 void Server::set_storage(Storage storage, std::uint64_t store) {
   store_ = store;
@@ -80,7 +85,10 @@ void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done
   const std::size_t bytes = call.ByteSizeLong() + request_overhead_bytes;
   if (request_bytes_ + bytes > request_bytes_max) return done(failure(errc::unavailable));
   request_bytes_ += bytes;
-  const OnAnswer release = [this, bytes, done](Answer&& answer) {
+  const OnAnswer release = [this, bytes, done, name = call.name(),
+                            conditional = call.has_condition()](Answer&& answer) {
+    if (conditional && error_of(answer) == errc::limit) ++host_.incidents.conditions_over_limit;
+    note_forgotten_ids(name, answer);
     request_bytes_ -= bytes;
     // A gateway that still waits for its database can neither rule a log out nor create one.
     if (store_ == 0 && error_of(answer) == errc::no_such_group) answer = failure(errc::unavailable);
@@ -92,10 +100,11 @@ void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done
   const auto request = std::make_shared<Request>(Request{from, std::move(call), release});
   const Call::Kind kind = request->call.kind();
   if (kind == Call::CREATE) return create(request);
+  if (kind == Call::PROBE && request->call.first_store() != 0) return answer_rival(*request);
 
   // Only the frequent calls rely on the cache, and none is refused because of it.
   const Id group = group_of(request->call);
-  const bool frequent = kind == Call::APPEND || kind == Call::READ || kind == Call::COMMIT;
+  const bool frequent = is_append(request->call) || kind == Call::READ || kind == Call::COMMIT;
   const wire::GroupState* cached = frequent ? definitions_.recent(group) : nullptr;
   if (cached && is_allowed(*request, *cached)) return execute(*request, *cached);
   if (cached || kind != Call::APPEND || request->call.after() == 0) return check_afresh(request);
@@ -104,6 +113,27 @@ void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done
     if (error != errc{} || !is_allowed(*request, state)) return check_afresh(request);
     execute(*request, state);
   });
+}
+
+// This bypasses the definitions, because this gateway's own refresh may be waiting for the answer.
+void Server::answer_rival(const Request& request) {
+  Call call = request.call;
+  call.set_kind(Call::GET_DEFINITION);
+  store(group_of(call), call, [done = request.done, wanted = call.first_store()](Answer&& answer) {
+    if (answer.error() != 0) return done(failure(error_of(answer)));
+    // A partition's owner of ae117b8c or earlier has not compared the stores.
+    const auto stored = wire::decode_state(answer.definition());
+    done(failure(stored && stored->first_store == wanted ? errc{} : errc::no_such_group));
+  });
+}
+
+void Server::note_forgotten_ids(const std::string& group, const Answer& answer) {
+  host_.incidents.ids_forgotten_early += answer.ids_forgotten();
+  if (answer.ids_forgotten() == 0 || host_.env.now() < next_ids_warning_) return;
+  next_ids_warning_ = host_.env.now() + ids_warning_pause;
+  host_.warn("the durable group '" + group +
+             "' gets more publish ids than it can remember for 10 minutes, so a late repeat may be "
+             "stored again");
 }
 
 void Server::check_afresh(const std::shared_ptr<Request>& request) {
@@ -133,7 +163,7 @@ void Server::create(const std::shared_ptr<Request>& request) {
 bool Server::is_allowed(const Request& request, const wire::GroupState& state) {
   if (state.name != name_of(request.call)) return false;
   if (request.call.kind() == Call::GET_RETENTION) return true;  // as public as the definition
-  auto right = request.call.kind() == Call::APPEND ? wire::Right::publish : wire::Right::join;
+  auto right = is_append(request.call) ? wire::Right::publish : wire::Right::join;
   if (is_management(request.call)) right = wire::Right::manage;
   // The publisher's peer has not checked its client against this list, so its name does not count.
   const bool is_captured =
@@ -157,6 +187,8 @@ void Server::execute(Request& request, const wire::GroupState& state) {
   store(state.group, request.call,
         [done = request.done, subjects = state.subjects](Answer&& answer) {
           if (answer.error() == 0) parse(subjects.view(), *answer.mutable_subjects());
+          if (answer.subjects().patterns().empty() && !answer.subjects().had_patterns())
+            answer.clear_subjects();
           done(std::move(answer));
         });
 }
@@ -201,7 +233,10 @@ void Server::maintain(const Id& group) {
 void Server::maintain_next() {
   if (!storage_ || host_.is_stopping()) return;
   while (!maintenance_due_.empty() && maintaining_.size() < concurrent_maintenance_max) {
-    const Id group = maintenance_due_.extract(maintenance_due_.begin()).value();
+    // The logs take turns, or those that keep failing would starve the ones with higher ids.
+    auto next = maintenance_due_.upper_bound(last_maintained_);
+    if (next == maintenance_due_.end()) next = maintenance_due_.begin();
+    const Id group = last_maintained_ = maintenance_due_.extract(next).value();
     maintaining_.insert(group);
     definitions_.refresh(group, [this, group](errc error, const wire::GroupState&) {
       const bool again = error == errc::unavailable;

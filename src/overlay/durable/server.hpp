@@ -10,7 +10,7 @@ namespace canopy::durable {
 
 class Server {
  public:
-  explicit Server(Host& host);
+  Server(Host& host, FindLog find);
 
   // Null withdraws the gateway. Gateways that share their storage have the same `store`.
   void set_storage(Storage storage, std::uint64_t store = 0);
@@ -32,6 +32,8 @@ class Server {
   void join();
   void store(const Id& group, const Call& call, const OnAnswer& done);
   void create(const std::shared_ptr<Request>& request);
+  void answer_rival(const Request& request);
+  void note_forgotten_ids(const std::string& group, const Answer& answer);
   void check_afresh(const std::shared_ptr<Request>& request);
   bool is_allowed(const Request& request, const wire::GroupState& state);
   void execute(Request& request, const wire::GroupState& state);
@@ -47,6 +49,8 @@ class Server {
   std::size_t request_bytes_ = 0;
   std::set<Id> maintenance_due_;
   std::set<Id> maintaining_;
+  Id last_maintained_;
+  MonoTime next_ids_warning_ = {};
 };
 
 }  // namespace canopy::durable

@@ -15,7 +15,7 @@ constexpr int round_trips_allowed = 4;
 // A transfer has its own lane on the link, so that its window delays neither other calls nor the
 // group's multicasts.
 Id link_lane_of(const Call& call) {
-  return call.kind() == Call::APPEND || call.kind() == Call::READ ? Id{} - group_of(call) : Id{};
+  return is_append(call) || call.kind() == Call::READ ? Id{} - group_of(call) : Id{};
 }
 }  // namespace
 

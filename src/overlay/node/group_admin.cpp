@@ -8,6 +8,7 @@
 #include <canopy/pattern.hpp>
 
 #include "base/error_cause.hpp"
+#include "io/clock.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/client.hpp"
 #include "overlay/node/convert/access_text.hpp"
@@ -188,6 +189,8 @@ void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& 
                                 const scribe::CreateCompletion& defined) {
     log.subjects = encode_subjects(options);
     log.created_by = node_.options.name;
+    if (log.first_store != 0)
+      log.created_ms = static_cast<std::uint64_t>(net::wall_now().time_since_epoch().count());
     node_.scribe().create(name, static_cast<wire::GroupMode>(options.mode), access,
                           token_key(options.token), after_rematching(name, access, defined),
                           options.flow == FlowPolicy::drop, log);

@@ -72,12 +72,18 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
   // Scribe calls `on_wait` only while it still has `finish`, so one copy serves both.
   auto shared = std::make_shared<const BatchCompletion>(done);
   const auto on_wait = [report = shared.get()] { (*report)({}); };
-  auto finish = [this, shared = std::move(shared), offset,
-                 ack = options.ack](const scribe::PublishOutcome& outcome) {
-    (*shared)({offset + outcome.offset, outcome.count, outcome.error, result_of(outcome, ack)});
+  const Ack ack = options.require_storage ? std::max(options.ack, Ack::root) : options.ack;
+  auto finish = [this, shared = std::move(shared), offset, ack, chain = options.chain,
+                 required = options.require_storage](const scribe::PublishOutcome& outcome) {
+    boost::system::error_code error = outcome.error;
+    if (required && !error && !outcome.persisted) {
+      error = explained(errc::no_storage, ErrorCause::not_stored);
+      break_chain(chain);
+    }
+    (*shared)({offset + outcome.offset, outcome.count, error, result_of(outcome, ack)});
   };
-  interest_.publish(name, pattern::hash_key(options.key), to_wire(options.ack),
-                    std::move(batch.body), std::move(finish),
+  interest_.publish(name, pattern::hash_key(options.key), to_wire(ack), std::move(batch.body),
+                    std::move(finish),
                     {.within = bounded(options.members_time),
                      .key = token_key(options.token),
                      .chain = options.chain,

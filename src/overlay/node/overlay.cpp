@@ -83,7 +83,12 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
                      peer_.scribe().written(state.group, state.epoch, state.version);
                      after_input();
                    }),
-      started_at_(net::mono_now()) {}
+      started_at_(net::mono_now()) {
+  durable_->appender.set_observer([this](const wire::Publish& publish, bool is_durable) {
+    pattern::KnownLogs& logs = interest_.known_logs();
+    is_durable ? logs.confirm(publish.group, publish.name) : logs.forget(publish.group);
+  });
+}
 
 Overlay::~Overlay() { end_subscriptions(); }
 
@@ -235,6 +240,11 @@ std::vector<Counter> Overlay::counters(const net::LinkCounters& links) const {
   all.push_back({"node.malformed_contents", memberships_.malformed()});
   all.push_back(
       {"node.messages_lost", memberships_.lost() + patterns_.lost() + queue_members_.lost()});
+  const durable::Incidents& logs = durable_->host.incidents;
+  all.push_back({"durable.logs_set_aside", logs.logs_set_aside});
+  all.push_back({"durable.ids_forgotten_early", logs.ids_forgotten_early});
+  all.push_back({"durable.conditions_over_limit", logs.conditions_over_limit});
+  all.push_back({"pattern.logs_forgotten", interest_.known_logs().evicted()});
   const pattern::Peer::Counters table = interest_.counters();
   all.push_back({"pattern.announcements", table.announcements});
   all.push_back({"pattern.announcement_timeouts", table.announcement_timeouts});
@@ -339,7 +349,9 @@ void Overlay::lost(const Id& group, std::uint64_t count, LossCause cause) {
 
 PeerRef Overlay::log_gateway(const Id& group) { return durable_->client.gateway_of(group); }
 
-bool Overlay::stores(const Id& group) { return durable_->appender.knows(group); }
+bool Overlay::stores(const Id& group) {
+  return durable_->appender.knows(group) || interest_.known_logs().contains(group);
+}
 
 bool Overlay::store(const wire::Publish& publish, wire::LogLabels&& labels, const Stored& done) {
   durable_->appender.append(publish, std::move(labels), done);

@@ -155,6 +155,9 @@ class Overlay final : private wire::Env,
     return interest_.ready_to_publish(group, name);
   }
   void root_state_changed(const Id& group) override { interest_.root_state_changed(group); }
+  bool is_log_subject(const wire::GroupName& name) override {
+    return interest_.is_log_subject(name);
+  }
   void interest_data(PeerRef from, const wire::InterestData& data) override {
     interest_.on_data(from, data);
   }

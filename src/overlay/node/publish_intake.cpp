@@ -21,7 +21,8 @@ std::size_t hash_of(const GroupName& group) { return std::hash<std::string>{}(gr
 
 bool same_terms(const PublishOptions& a, const PublishOptions& b) {
   return a.ack == b.ack && a.members_time == b.members_time && a.token == b.token &&
-         a.chain == b.chain && a.origin == b.origin && a.only_queue_group == b.only_queue_group;
+         a.chain == b.chain && a.origin == b.origin && a.only_queue_group == b.only_queue_group &&
+         a.require_storage == b.require_storage;
 }
 
 wire::Batch part_of(const wire::Batch& batch, std::uint32_t first, std::uint32_t end) {
@@ -70,7 +71,8 @@ PublishIntake::PublishIntake(Overlay& overlay, std::shared_ptr<Mailbox> mailbox,
 PublishIntake& PublishIntake::of(Node& node) { return node.core_->intake(); }
 
 void PublishIntake::publish(GroupName group, const Payload& payload, PublishOptions options,
-                            detail::Completion<PublishResult> done, Recipients recipients) {
+                            detail::Completion<PublishResult> done, Recipients recipients,
+                            std::string_view condition) {
   auto size = wire::encoded_size(options.headers, payload.view(), payload_bytes_max_);
   if (options.id.size() > wire::publish_id_bytes_max) size = errc::too_large;
   const bool has_id = !options.id.empty();
@@ -108,12 +110,17 @@ void PublishIntake::publish(GroupName group, const Payload& payload, PublishOpti
   if (!round_) round_ = std::make_shared<Round>();
   const Headers headers = std::exchange(options.headers, {});
   OpenBatch* batch = find_batch(group, options, *size + (name.empty() ? 0 : prefix.size()));
-  if (!batch || batch->recipients != recipients) {
+  if (!batch || batch->recipients != recipients || !condition.empty() ||
+      (batch->labels && !batch->labels->condition.empty())) {
     batch = &round_->batches.emplace_back(OpenBatch{std::move(group),
                                                     std::move(options),
                                                     {},
                                                     std::make_shared<PublishHandlers>(executor_),
                                                     recipients});
+  }
+  if (!condition.empty()) {
+    batch->labels = std::make_shared<wire::LogLabels>();
+    batch->labels->condition = condition;
   }
   if (has_id) {
     if (!batch->labels) batch->labels = std::make_shared<wire::LogLabels>();

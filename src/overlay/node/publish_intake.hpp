@@ -37,8 +37,10 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
 
   static PublishIntake& of(Node& node);
 
+  // `condition` is as in wire::LogLabels.
   void publish(GroupName group, const Payload& payload, PublishOptions options,
-               detail::Completion<PublishResult> done, Recipients recipients = Recipients::all);
+               detail::Completion<PublishResult> done, Recipients recipients = Recipients::all,
+               std::string_view condition = {});
 
   // Publishes a batch that is encoded already. `done` is called on any thread for each part of the
   // outcome, and with a count of 0 while the batch waits for flow control.

@@ -152,6 +152,13 @@ void Index::match(std::string_view creator, std::string_view name, Matches& matc
   if (literal != space.literals.children.end()) matches.push_back(&literal->second->targets);
 }
 
+bool Index::has_log_for(const wire::GroupName& name) const {
+  Matches matches;
+  if (!is_inbox(name.name)) match(name.creator, name.name, matches);
+  return std::ranges::any_of(matches,
+                             [](const Targets* targets) { return !targets->logs.empty(); });
+}
+
 const Targets* Index::find(const Filter& same_text) const {
   const auto space = spaces_.find(same_text.name.creator);
   if (space == spaces_.end()) return nullptr;

@@ -107,6 +107,7 @@ class Index {
 
   // Replaces the contents of `matches`, which are valid until the next change.
   void match(std::string_view creator, std::string_view name, Matches& matches) const;
+  bool has_log_for(const wire::GroupName& name) const;
   const Targets* find(const Filter& same_text) const;
   const NameCounts* find_name(std::uint64_t hash) const;
   bool has_names() const noexcept { return !names_.empty(); }

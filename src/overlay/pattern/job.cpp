@@ -76,7 +76,7 @@ void Job::report(PeerRef self, const wire::MessageId& publisher) {
     scribe::PublishOutcome outcome;
     if (item.outcome != no_outcome) outcome = outcomes[item.outcome];
     if (item.outcome == no_outcome && item.accepted) outcome.root = self;
-    if (!item.in_group && !outcome.persisted) outcome.epoch = outcome.sequence = 0;
+    if (!item.in_group && outcome.stored_in.empty()) outcome.epoch = outcome.sequence = 0;
     if (outcome.epoch != 0) outcome.sequence += item.offset;
     const errc error = error_of(item);
     if (outcome.error != error) outcome.error = error;  // an equal one may have a cause

@@ -71,6 +71,7 @@ void LogCopies::send_next(const wire::GroupName& log, const std::string& token_k
     sent.push_back(index);
   }
   if (sent.empty()) return;
+  if (given) labels.condition = given->condition;
   // It is no part of the chain, which a log that has just been deleted would break.
   const scribe::PublishTerms terms{
       .key = job.terms.key,
@@ -97,10 +98,9 @@ void LogCopies::completed(Job& job, const Indices& items, scribe::PublishOutcome
     const std::uint32_t index = items[outcome.offset + offset];
     Job::Item& item = job.items[index];
     // A failure describes the message too, because its error may have a cause.
-    const bool describes =
-        job.is_persisted(item)
-            ? error == errc{} && outcome.stored_in < job.outcomes[item.outcome].stored_in
-            : error != errc::no_such_group;
+    const bool describes = item.error == errc{} && error != errc::no_such_group &&
+                           (error != errc{} || !job.is_persisted(item) ||
+                            outcome.stored_in < job.outcomes[item.outcome].stored_in);
     if (describes) {
       item.outcome = static_cast<std::uint32_t>(job.outcomes.size());
       item.offset = offset;

@@ -255,6 +255,7 @@ void Peer::report_missed(const Id& group) {
 void Peer::tick() {
   replicator_.tick();
   advertiser_.tick();
+  known_logs_.tick();
   announcer_.tick();
   wide_announcer_.tick();
   matcher_.tick();

@@ -5,6 +5,7 @@
 #include "overlay/pattern/announcer.hpp"
 #include "overlay/pattern/handbacks.hpp"
 #include "overlay/pattern/inlets.hpp"
+#include "overlay/pattern/known_logs.hpp"
 #include "overlay/pattern/last_names.hpp"
 #include "overlay/pattern/matcher.hpp"
 #include "overlay/pattern/replicator.hpp"
@@ -63,10 +64,13 @@ class Peer {
             std::function<void(const std::optional<wire::Multicast>&)> done);
   Matcher& matcher() noexcept { return matcher_; }
   Handbacks& handbacks() noexcept { return handbacks_; }
+  KnownLogs& known_logs() noexcept { return known_logs_; }
+  const KnownLogs& known_logs() const noexcept { return known_logs_; }
 
   // --- scribe::Events, and the transport ---
 
   bool ready_to_publish(const Id& group, const wire::GroupName& name);
+  bool is_log_subject(const wire::GroupName& name) const { return index_->has_log_for(name); }
   // Returns whether the message was for this class.
   bool on_multicast(const wire::Multicast& message);
   void on_lost(const Id& group, LossCause cause);
@@ -109,7 +113,9 @@ class Peer {
   const Host host_;
   const std::shared_ptr<Index> index_;
   const OnMissed on_missed_;
-  Table table_{host_.env.peers(), host_.self(), *index_};
+  KnownLogs known_logs_{host_, *index_};
+  Table table_{host_.env.peers(), host_.self(), *index_,
+               std::bind_front(&KnownLogs::keep_subject, &known_logs_)};
   Advertiser advertiser_{host_, table_, *index_, [this](const Id& id) { report_missed(id); }};
   MissedEntries missed_{host_, table_};
   Router router_{host_, table_, *index_, missed_, sender(), [this] { flush(); }};

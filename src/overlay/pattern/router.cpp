@@ -274,9 +274,10 @@ void Router::completed(Job& job, const Part& part, const scribe::PublishOutcome&
   std::uint32_t offset = 0;
   for (const std::uint32_t index : items) {
     Job::Item& item = job.items[index];
-    const bool describes =
-        is_group ? error != errc::no_such_group && (outcome.persisted || !job.is_persisted(item))
-                 : item.outcome == Job::no_outcome;
+    const bool describes = is_group ? error != errc::no_such_group &&
+                                          (outcome.persisted || !job.is_persisted(item)) &&
+                                          item.error == errc{}
+                                    : item.outcome == Job::no_outcome;
     item.duplicate |= outcome.duplicate;
     if (part.gated && !passes_gate) item.verdict = Job::Verdict::refused;
     if (describes) {
@@ -344,8 +345,9 @@ void Router::open_gate(const wire::GroupName& name) {
   if (sweep_at_ == never) sweep_at_ = host_.wake_after(host_.heartbeat());
   host_.scribe.look(name, [this, name, &gate, count = gate.waiting.size(), asked_at = host_.now()](
                               boost::system::error_code error, const wire::GroupState& state) {
-    // With a limit on creators, a name without a group may not be used.
-    const bool open = !error || (error == errc::no_such_group && !host_.config.creators);
+    // With a limit on creators, a name without a group may be used only as a log's subject.
+    const bool open = !error || (error == errc::no_such_group &&
+                                 (!host_.config.creators || index_.has_log_for(name)));
     index_.match(name.creator, name.name, matches_);
     for (std::size_t left = count; left > 0; --left, gate.waiting.pop_front()) {
       const auto& [job, items] = gate.waiting.front();

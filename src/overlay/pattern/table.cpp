@@ -162,7 +162,9 @@ void Table::set_filter(Owner& owner, const interest::Filter& entry, MonoTime now
       known->second.token_key == entry.token_key() &&
       known->second.token_only == entry.token_only())
     return;
-  if (is_new && index_.filters() >= table_filters_max) return mark(owner.truncated, true);
+  // Bypassing the table finds patterns, but not the subjects of logs, so those get further room.
+  if (is_new && index_.filters() >= (entry.log().empty() ? 1 : 2) * table_filters_max)
+    return mark(owner.truncated, true);
   remove_filter(owner, entry.id());
   const PeerDescriptor& peer = peers_[news.owner];
   const Filter& filter =
@@ -187,6 +189,7 @@ void Table::set_filter(Owner& owner, const interest::Filter& entry, MonoTime now
 void Table::remove_filter(Owner& owner, std::uint64_t id) {
   const auto found = owner.filters.find(id);
   if (found == owner.filters.end()) return;
+  if (subject_ends_ && !found->second.log.empty()) subject_ends_(found->second);
   index_.remove(found->second);
   owner.filters.erase(found);
 }

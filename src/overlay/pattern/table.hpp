@@ -47,7 +47,10 @@ class Table {
     std::optional<std::pair<std::uint64_t, MonoTime>> unconfirmed = {};
   };
 
-  Table(PeerTable& peers, PeerRef self, Index& index) : peers_(peers), self_(self), index_(index) {}
+  // `subject_ends` is called before a subject of a log leaves the index.
+  Table(PeerTable& peers, PeerRef self, Index& index,
+        std::function<void(const Filter&)> subject_ends = nullptr)
+      : peers_(peers), self_(self), index_(index), subject_ends_(std::move(subject_ends)) {}
   ~Table();
   Table(const Table&) = delete;
   Table& operator=(const Table&) = delete;
@@ -103,6 +106,7 @@ class Table {
   PeerTable& peers_;
   const PeerRef self_;
   Index& index_;
+  const std::function<void(const Filter&)> subject_ends_;
   std::map<PeerRef, Owner> owners_;
   std::vector<PeerRef> behind_;
   std::size_t names_ = 0;

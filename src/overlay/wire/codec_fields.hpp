@@ -157,7 +157,7 @@ FIELDS_OF(GroupState) {
   SCALARS(mode, epoch, version, created);
   OPTIONAL(closed);
   OPTIONAL(access);
-  SCALARS(life, deleted_for_ms, first_store, first_gateway, subjects, created_by);
+  SCALARS(life, deleted_for_ms, first_store, first_gateway, subjects, created_by, log_created_ms);
   SCALAR_AS(log_removed_life, log_removed.life);
   SCALAR_AS(log_removed_store, log_removed.store);
   SCALARS(ignore_subscribers, last_number);

@@ -41,6 +41,7 @@ void LogLabels::add_name(std::string_view name) {
 
 LogLabels LogLabels::slice(std::uint32_t first, std::uint32_t count) const {
   LogLabels part;
+  part.condition = condition;
   if (first_number != 0) {
     part.ids = ids;
     part.first_number = first_number + first;

@@ -24,6 +24,8 @@ struct LogLabels {
   std::uint64_t first_number = 0;
   // Empty, or `u16 size | name` for each message.
   std::string names = {};
+  // Empty, or an encoded durable::Condition. The batch then has one message.
+  std::string condition = {};
 
   // Indices must increase.
   void set_id(std::uint32_t index, const IdHash& id);

@@ -81,6 +81,7 @@ struct GroupState {
   std::string first_gateway = {};    // the name of a gateway of `first_store`, for error messages
   Buffer subjects = {};              // of a durable group: an encoded durable::Subjects
   std::string created_by = {};       // the name of that peer, for people; it grants nothing
+  std::uint64_t log_created_ms = 0;  // Unix time; peers up to ae117b8c leave it out
 
   bool deleted() const noexcept { return life % 2 == 1; }
 };

@@ -28,6 +28,8 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
     settle();
   }
 
+  void TearDown() override { EXPECT_TRUE(refusals.empty()); }
+
   void restart() {
     Partition partition;
     partition.call = [this](const queue::Action& action, const OnOutcome& done) {
@@ -57,10 +59,13 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
   }
 
   void call(durable::Call request, durable::OnAnswer done) override {
+    if (old_gateway && request.kind() == durable::Call::APPEND_IF)
+      return after({}, [done] { done(durable::failure(errc::version)); });
     logs->call({"", {}, durable::to_buffer(request)}, [=, this](const queue::Outcome& outcome) {
       if (!outcome) return after({}, [=, this] { call(request, done); });
       durable::Answer answer;
       durable::parse(std::get<queue::ExtensionResult>(*outcome).bodies[0].view(), answer);
+      ids_forgotten += answer.ids_forgotten();
       done(std::move(answer));
     });
   }
@@ -88,7 +93,7 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
     message.id.sequence = sequence += message.count;
     message.body = writer.finish().body;
     appender.append(message, std::move(labels), [this](auto error, auto runs) {
-      EXPECT_FALSE(error);
+      if (error) return refusals.push_back(error);
       for (const scribe::StoredRun& run : runs)
         for (std::uint32_t left = run.count; left > 0; --left)
           placed.push_back({run.last.sequence + 1 - left, run.repeated});
@@ -101,6 +106,18 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
     submit({id}, labels);
     settle();
     return placed.back();
+  }
+
+  // An unconditional message follows it at once.
+  boost::system::error_code publish_after(const std::string& name, std::uint64_t position) {
+    durable::Condition condition;
+    condition.set_name(name);
+    condition.set_last_position_of_name(position);
+    submit({name}, {.condition = condition.SerializeAsString()});
+    submit({"filler"}, {});
+    settle();
+    EXPECT_LE(refusals.size(), 1U);
+    return refusals.empty() ? boost::system::error_code() : std::exchange(refusals, {}).front();
   }
 
   std::vector<std::string> stored_texts() const {
@@ -128,6 +145,9 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
   durable::Appender appender{*this};
   std::uint64_t sequence = 0;
   std::vector<Placed> placed;
+  std::vector<boost::system::error_code> refusals;
+  std::size_t ids_forgotten = 0;
+  bool old_gateway = false;
 };
 
 TEST_P(PublishIdsTest, EachIdIsStoredOnceAcrossFailuresAndRestarts) {
@@ -200,6 +220,55 @@ TEST_P(PublishIdsTest, MemoryAndRecordsStayBoundedAndTheLatestIdsAreKept) {
     ASSERT_LE(id_budget->total, 3 * limit);
     ASSERT_LE(id_records(), 3 * limit);
   }
+}
+
+TEST_P(PublishIdsTest, IdsThatAreForgottenEarlyAreCounted) {
+  id_budget->generation_max = 5;
+  for (std::size_t number = 1; number <= 100; ++number) {
+    publish(std::to_string(number));
+    ASSERT_EQ(ids_forgotten, number - id_budget->total);
+    ASSERT_EQ(ids_forgotten != 0, number > 10);
+  }
+  ids_forgotten = 0;
+  stored.now += PublishIds::window_ms;
+  publish("late");
+  EXPECT_EQ(ids_forgotten, 0U);
+}
+
+TEST_P(PublishIdsTest, AConditionDecidesOnlyItsOwnMessageAcrossFailuresAndRestarts) {
+  failure_rate = 0.15;
+  std::vector<std::string> log;
+  std::map<std::string, std::uint64_t> last;
+  for (int step = 0; step < 60; ++step) {
+    const std::string name = std::to_string(random.below(5));
+    const std::uint64_t expected = last[name] + random.below(2);
+    old_gateway = random.chance(0.1);
+    const auto error = publish_after(name, expected);
+    if (old_gateway || expected != last[name]) {
+      ASSERT_EQ(error, old_gateway ? errc::version : errc::conflict);
+    } else {
+      ASSERT_FALSE(error);
+      log.push_back(name);
+      last[name] = log.size();
+    }
+    log.emplace_back("filler");
+    if (random.chance(0.2)) restart();
+  }
+  EXPECT_EQ(stored_texts(), log);
+}
+
+TEST_P(PublishIdsTest, AFullIndexOfNamesRefusesWhatItCannotCheckUntilMessagesAreRemoved) {
+  id_budget->names_max = 8;
+  for (std::size_t names = 1; names <= 80; ++names) {  // with "filler"
+    ASSERT_EQ(publish_after("absent", 1), names <= 8 ? errc::conflict : errc::limit);
+    submit({std::to_string(names)}, {});
+  }
+  EXPECT_FALSE(publish_after("1", 2));
+  durable::Call purge = MemoryJournal::call_of(durable::Call::PURGE);
+  purge.set_time(++stored.now);
+  stored.run(purge);
+  EXPECT_FALSE(publish_after("1", 0));
+  EXPECT_FALSE(publish_after("80", 0));
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, PublishIdsTest, testing::Range<std::uint64_t>(1, 7));

@@ -16,7 +16,8 @@ const char* cause_text(LossCause cause) noexcept {
     case LossCause::expired:
       return "they have expired under the group's retention limits, or were purged";
     case LossCause::restored:
-      return "the group's storage has gone back to an earlier state (a restore or a failover)";
+      return "the group's storage has gone back to an earlier state (a restore or a failover), "
+             "or had a second log during a split (see `canopy doctor`)";
     case LossCause::unknown: break;
   }
   return "they could not be delivered";

@@ -20,6 +20,10 @@ paths:
         - {name: to, in: query, schema: {type: string, enum: [all, one], default: all}}
         - {name: key, in: query, description: Chooses a queue member., schema: {type: string}}
         - {name: id, in: query, description: Is stored only once., schema: {type: string}}
+        - name: require_storage
+          in: query
+          description: Fail unless a durable group has stored the message.
+          schema: {type: boolean}
         - name: allow_empty
           in: query
           description: Discard the message without an error if the group does not exist.

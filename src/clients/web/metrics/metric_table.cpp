@@ -229,6 +229,11 @@ constexpr MetricRow metric_rows[] = {
     {"plan.requests_repeated", "Times a source was asked again for a missing chunk."},
     {"plan.chunks_fetched", "Chunks served to tree children whose sources had not delivered."},
 
+    {"durable.logs_set_aside", "Logs that were renamed because an older one has their name."},
+    {"durable.ids_forgotten_early", "Publish ids that were forgotten early for lack of room."},
+    {"durable.conditions_over_limit", "Conditional publishes refused by a full subject index."},
+
+    {"pattern.logs_forgotten", "Durable groups that this peer forgot for lack of room."},
     {"pattern.announcements", "Requests that announced groups to pattern subscribers."},
     {"pattern.announcement_timeouts", "Announcements that were not answered in time."},
     {"pattern.table_filters", "Patterns and queue members in the interest table.",

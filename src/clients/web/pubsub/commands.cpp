@@ -125,6 +125,10 @@ PublishCommand read_publish(std::string_view group, Fields& fields) {
   command.allow_empty = fields.flag("allow_empty");
   if (command.to_one && (command.options.ack != Ack::root || command.allow_empty))
     fields.refuse("to", "cannot be 'one' together with 'ack' or 'allow_empty'");
+  command.options.require_storage = fields.flag("require_storage");
+  if (command.options.require_storage &&
+      (command.to_one || command.allow_empty || command.options.ack == Ack::none))
+    fields.refuse("require_storage", "cannot be combined with to=one, ack=none or 'allow_empty'");
   command.options.key = read_name(fields, "key");
   command.options.id = read_publish_id(fields);
   if (command.to_one && !command.options.id.empty())

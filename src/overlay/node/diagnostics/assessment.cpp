@@ -222,8 +222,12 @@ void assess_logs(const NodeFacts& facts, Findings& findings) {
         (finding.check == "split" || finding.check == "storage"))
       first_step = fmt::format("Repair the {} first.", finding.check);
   std::map<std::string, std::vector<std::string>> by_remedy;
-  for (const LogFacts& log : facts.logs)
-    by_remedy[first_step.empty() ? log.cause : first_step].push_back(log.group);
+  for (const LogFacts& log : facts.logs) {
+    if (log.set_aside_remedy.empty())
+      by_remedy[first_step.empty() ? log.cause : first_step].push_back(log.group);
+    else
+      findings.push_back({"durable", Severity::warning, log.cause, log.set_aside_remedy});
+  }
   for (const auto& [remedy, groups] : by_remedy) {
     std::string message = fmt::format("no gateway serves the durable group '{}'", groups.front());
     if (groups.size() > 1)

@@ -73,10 +73,11 @@ struct PeerFacts {
   SharedSettings settings = {};  // empty if unknown
 };
 
-// A durable group that no gateway serves.
+// A durable group that no gateway serves, or that was set aside after a split.
 struct LogFacts {
   std::string group;
   std::string cause;
+  std::string set_aside_remedy = {};
 };
 
 struct ListenerCertificate {

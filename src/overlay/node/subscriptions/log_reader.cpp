@@ -118,6 +118,7 @@ void LogReader::on_opened(const durable::Answer& answer) {
       });
   ahead_->resume(answer);
   subscription_->set_has_subjects(answer.has_subjects());
+  if (answer.new_consumer()) subscription_->set_new_consumer_at(next);
   if (options_.until_end) end_ = head.last();
   first_at_open_ = head.first();
   if (multicast_while_opening_) progress_->poll();
@@ -233,6 +234,10 @@ void LogReader::on_page(const durable::Answer& answer) {
   if (head.life() != progress_->head().life())
     return fail(explained(errc::no_such_group, ErrorCause::deleted));
   ahead_->resume(answer);
+  // The other side of a split has acknowledged messages that this log will never have.
+  if (head.identity() == progress_->head().identity() &&
+      head.last_rival() != progress_->head().last_rival())
+    subscription_->push(Lost{0, true, LossCause::restored});
   if (const std::uint64_t lost = progress_->on_fetched(head, !answer.chunks().empty())) {
     ahead_->clear();
     while (!early_->empty()) early_->pop();

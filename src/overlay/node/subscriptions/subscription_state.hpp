@@ -86,6 +86,9 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   void set_mode(GroupMode mode) noexcept { mode_ = mode; }
   void set_has_subjects(bool has) noexcept { has_subjects_ = has; }
   bool has_subjects() const noexcept { return has_subjects_; }
+  // The first position, if the subscription has created its consumer, and otherwise 0.
+  void set_new_consumer_at(std::uint64_t position) noexcept { new_consumer_at_ = position; }
+  std::uint64_t new_consumer_at() const noexcept { return new_consumer_at_; }
   // Set once, before anything is queued: a total to which lost() is added as it grows.
   void count_losses_in(std::shared_ptr<std::atomic<std::uint64_t>> total) noexcept {
     lost_total_ = std::move(total);
@@ -243,6 +246,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   std::shared_ptr<RoomSignal> room_signal_;
   GroupMode mode_ = GroupMode::best_effort;
   bool has_subjects_ = false;
+  std::uint64_t new_consumer_at_ = 0;
   std::atomic<std::uint64_t> lost_ = 0;
   std::shared_ptr<std::atomic<std::uint64_t>> lost_total_;
   std::atomic<std::size_t> requests_ = 0;

@@ -110,6 +110,8 @@ class Events {
   virtual void root_state_lost(const wire::GroupName& /*group*/, const std::string& /*what*/) {}
   // What Scribe::root_state() returns for the group may have changed. Must not call Scribe.
   virtual void root_state_changed(const Id& /*group*/) {}
+  // Whether a log captures the name, which then counts as created. Must not call Scribe.
+  virtual bool is_log_subject(const wire::GroupName& /*name*/) { return false; }
   virtual void interest_data(PeerRef /*from*/, const wire::InterestData& /*data*/) {}
   // As in pastry::Application.
   virtual void join_stalled(std::string_view /*reason*/) {}

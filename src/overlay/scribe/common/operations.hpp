@@ -66,6 +66,7 @@ struct LogDefinition {
   std::string first_gateway = {};
   Buffer subjects = {};
   std::string created_by = {};  // in any mode
+  std::uint64_t created_ms = 0;
 };
 
 // Of a create. `mode`: the group's, also where that is the error.

@@ -183,7 +183,10 @@ void Publisher::stored(PendingPublish& publish, boost::system::error_code error,
   if (!proceeds || core_.departing) {
     queued_bytes_ -= memory_of(publish);
     chains_.break_at(publish.chain);
-    return tell(publish, {}, proceeds ? errc::shutting_down : error);
+    wire::PublishAck refusal;
+    refusal.count = publish.message.count;
+    refusal.sequence = run.last.sequence;  // what a false condition has found
+    return tell(publish, refusal, proceeds ? errc::shutting_down : error);
   }
   const Id group = publish.message.group;
   restart_timeout(publish, core_.now());

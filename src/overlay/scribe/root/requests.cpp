@@ -42,6 +42,7 @@ void Requests::create(const wire::GroupName& name, wire::GroupMode mode, wire::A
   message.state.ignore_subscribers = ignore_subscribers;
   message.state.first_store = log.first_store;
   message.state.first_gateway = log.first_gateway;
+  message.state.log_created_ms = log.created_ms;
   message.state.subjects = log.subjects;
   message.state.created_by = log.created_by;
   message.state.access = std::move(access);

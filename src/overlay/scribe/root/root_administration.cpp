@@ -31,6 +31,7 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
     state.ignore_subscribers = wished.ignore_subscribers;
     state.first_store = wished.first_store;
     state.first_gateway = wished.first_gateway;
+    state.log_created_ms = wished.log_created_ms;
     state.subjects = wished.subjects;
     state.created_by = wished.created_by;
     state.created = true;
@@ -52,6 +53,7 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
     record->state.ignore_subscribers = wished.ignore_subscribers;
     record->state.first_store = wished.first_store;
     record->state.first_gateway = wished.first_gateway;
+    record->state.log_created_ms = wished.log_created_ms;
     record->state.subjects = wished.subjects;
     record->state.created_by = wished.created_by;
     if (wished.access) record->state.access = new_list(record->state.access, wished.access);

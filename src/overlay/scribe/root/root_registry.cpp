@@ -155,11 +155,17 @@ wire::GroupState merged(const wire::GroupState& a, const wire::GroupState& b) {
   state.mode = std::max(a.mode, b.mode);
   state.created = a.created || b.created;
   state.ignore_subscribers = a.ignore_subscribers || b.ignore_subscribers;
-  state.first_store = std::max(a.first_store, b.first_store);
-  const bool named_by_b =
-      std::tie(a.first_store, a.first_gateway) < std::tie(b.first_store, b.first_gateway);
-  state.first_gateway = named_by_b ? b.first_gateway : a.first_gateway;
+  // Of two logs, the older one keeps the name (overlay/durable/rivals.hpp).
+  const auto log_rank = [](const wire::GroupState& of) {
+    return std::tuple(of.first_store != 0, ~of.log_created_ms, of.first_store,
+                      std::string_view(of.first_gateway));
+  };
+  const wire::GroupState& older = log_rank(a) < log_rank(b) ? b : a;
+  state.first_store = older.first_store;
+  state.first_gateway = older.first_gateway;
+  state.log_created_ms = older.log_created_ms;
   state.subjects = a.subjects.view() < b.subjects.view() ? b.subjects : a.subjects;
+  if (a.first_store != b.first_store && !older.subjects.empty()) state.subjects = older.subjects;
   state.created_by = std::max(a.created_by, b.created_by);
   state.access = merged(a.access, b.access);
   return state;
@@ -171,6 +177,8 @@ std::string lost_between(const wire::GroupState& a, const wire::GroupState& b,
   if (a.life != b.life) return "the group's state from before its deletion";
   std::string lost;
   if (a.mode != b.mode) lost = "the best-effort mode";
+  if (!a.subjects.empty() && !b.subjects.empty() && a.subjects != b.subjects)
+    lost = "the subjects of one of its two definitions";
   const std::uint64_t mark = mark_of(kept.access);
   if (mark != mark_of(a.access) && mark != mark_of(b.access)) {
     lost += lost.empty() ? "" : ", ";

@@ -310,7 +310,8 @@ void Roots::finish_search(const Id& id) {
       record->offered = true;
       keeping_.note_change(id);
       serve(id, *record, Start::takeover);
-    } else if (wanted && core_.config.creators && !group->list() && !is_internal(*group->name())) {
+    } else if (wanted && core_.config.creators && !group->list() && !is_internal(*group->name()) &&
+               !core_.events.is_log_subject(*group->name())) {
       ++core_.counters.changes_denied;
       tree_.fail(id, wire::JoinRefusal::no_such_group);
     } else if (wanted) {
@@ -420,8 +421,9 @@ bool Roots::keep(const wire::GroupState& state) {
   if (record->own && withdraw_deleted(state.group, *record)) return true;
   const bool became_durable =
       record->state.mode == wire::GroupMode::durable && own.mode != record->state.mode;
-  const bool changed =
-      mark != mark_of(list_before) || record->state.life != life_before || became_durable;
+  const bool changed = mark != mark_of(list_before) || record->state.life != life_before ||
+                       became_durable || record->state.first_store != own.first_store ||
+                       record->state.subjects != own.subjects;
   if (record->own && changed) access_changed(state.group, *record);
   if (record->own && *table_.find(state.group)->name() != record->state.name) {
     // Two groups of one id, founded apart: this node's has lost.

@@ -1,0 +1,103 @@
+// A gateway's maintenance of its logs, with scripted storage and a root in virtual time.
+#include "overlay/durable/server.hpp"
+
+#include <deque>
+
+#include <gtest/gtest.h>
+
+#include "overlay/durable/rivals.hpp"
+#include "overlay/scribe/mini_net.hpp"
+#include "overlay/wire/state_codec.hpp"
+
+namespace canopy::durable {
+namespace {
+
+class LogMaintenance : public testing::Test {
+ protected:
+  using Kinds = std::vector<Call::Kind>;
+
+  static wire::GroupState definition(std::uint64_t store, std::uint64_t time,
+                                     std::uint32_t life = 0) {
+    const wire::GroupName name{std::string(255, 'n'), "ann"};
+    return {.group = scribe::group_id(name, Id::bits),
+            .name = name,
+            .mode = wire::GroupMode::durable,
+            .created = true,
+            .life = life,
+            .first_store = store,
+            .log_created_ms = time};
+  }
+
+  void run(int rounds) {
+    for (; rounds > 0; --rounds) {
+      for (const Host::Task& task : std::exchange(tasks, {})) task();
+      net.run_for(std::chrono::milliseconds(10));
+    }
+  }
+
+  // Returns the changes that the gateway makes to a log with the definition `stored`.
+  Kinds reconcile(const wire::GroupState& stored, const wire::GroupState& at_root) {
+    box.scribe().offer(at_root, [](auto, const auto&) {});
+    server.set_storage(
+        [=, this](const Id& group, const Call& call, const OnAnswer& done) {
+          if (call.kind() != Call::GET_DEFINITION) changes.push_back(call.kind());
+          Answer answer = failure(group == stored.group ? errc{} : errc::no_such_group);
+          answer.set_definition(wire::encode_state(stored));
+          tasks.emplace_back([=]() mutable { done(std::move(answer)); });
+        },
+        stored.first_store);
+    server.maintain(stored.group);
+    run(50);
+    return std::exchange(changes, {});
+  }
+
+  scribe::test::MiniNet net{1};
+  scribe::test::Box& box = [this]() -> auto& {
+    net.build(1);
+    return *net.live().front();
+  }
+  ();
+  std::deque<Host::Task> tasks;
+  Kinds changes;
+  Location other_log;
+  Host host{box.scribe(),
+            box,
+            box.ref,
+            [this](Duration, Host::Task task) { tasks.push_back(std::move(task)); },
+            [] { return false; },
+            [](const std::string&) {}};
+  Server server{host, [this](const Call&, const Finder::Found& found) { found(other_log); }};
+};
+
+TEST_F(LogMaintenance, ALogIsSetAsideOnlyForAnOlderOneThatExists) {
+  EXPECT_EQ(reconcile(definition(3, 20), definition(1, 10)), Kinds{});
+  other_log.stores[1] = {};
+  EXPECT_EQ(reconcile(definition(3, 20), definition(1, 10)), Kinds{});
+  other_log.home.emplace();
+  EXPECT_EQ(reconcile(definition(1, 10), definition(3, 20)), Kinds{});
+  EXPECT_EQ(reconcile(definition(3, 20), definition(1, 10)), Kinds{Call::SET_ASIDE});
+  EXPECT_TRUE(scribe::valid_name(set_aside_definition(definition(3, 20)).name));
+}
+
+TEST_F(LogMaintenance, ADeletionDoesNotRemoveTheLogOfAnotherCreation) {
+  EXPECT_TRUE(is_rival(definition(3, 5), definition(1, 10, 1)));
+  EXPECT_FALSE(is_rival(definition(1, 10), definition(1, 10, 1)));
+  EXPECT_EQ(reconcile(definition(3, 20), definition(1, 10, 2)), Kinds{Call::SET_ASIDE});
+  EXPECT_EQ(reconcile(definition(3, 5), definition(1, 10, 2)), Kinds{Call::SET_DEFINITION});
+}
+
+TEST_F(LogMaintenance, FailingLogsStarveNoOthers) {
+  std::set<Id> visited;
+  server.set_storage([&](const Id& group, const Call&, const OnAnswer& done) {
+    visited.insert(group);
+    tasks.emplace_back([done] { done(failure(errc::unavailable)); });
+  });
+  for (const std::size_t count : {31U, 33U, 320U}) {  // 32 run at a time
+    for (std::size_t log = 0; log < count; ++log) server.maintain(Id::hash_of(std::to_string(log)));
+    run(50);
+    EXPECT_EQ(visited.size(), count);
+  }
+}
+
+}  // namespace
+}  // namespace canopy::durable
