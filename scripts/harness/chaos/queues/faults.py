@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable
 
 from harness.chaos.queues.load import Load
+from harness.chaos.queues.rival_logs import check_rival_logs
 from harness.chaos.queues.testbed import ETCD, GATEWAYS, SERVERS, Testbed
 from harness.cluster.ring import STOP_TIMEOUT_S
 
@@ -59,6 +60,15 @@ class Faults:
         time.sleep(self.random.uniform(2, 8))
         self.testbed.reconnect()
 
+    def split(self, host: int) -> None:
+        """Splits the ring until its sides have forgotten each other's subscriptions."""
+        self.testbed.disconnect(host, GATEWAYS)
+        time.sleep(self.random.uniform(42, 50))
+        self.testbed.reconnect()
+
+    def split_creation(self, host: int) -> None:
+        check_rival_logs(self.testbed, host, f"twin-{self.random.getrandbits(32)}")
+
     def isolate(self, host: int) -> None:
         self.testbed.disconnect(host, GATEWAYS)
         self.cut_database(host)
@@ -101,6 +111,7 @@ Fault = Callable[[Faults, int], None]
 GATEWAY_FAULTS: dict[str, Fault] = {
     "kill": Faults.kill, "terminate": Faults.terminate, "pause": Faults.pause,
     "cut-database": Faults.cut_database, "cut-peers": Faults.cut_peers, "isolate": Faults.isolate,
+    "split": Faults.split, "split-creation": Faults.split_creation,
     "delay-append": Faults.delay_append, "delay-heartbeat": Faults.delay_heartbeat}
 FAILOVERS: dict[str, Fault] = {
     "kill-primary": Faults.kill_primary, "cut-replication": Faults.cut_replication,

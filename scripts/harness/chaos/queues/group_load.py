@@ -14,12 +14,14 @@ from harness.process import Process
 from harness.waiting import poll, wait_until
 
 PUBLISH_TIMEOUT_S = 60  # longer than a daemon retries
+SUBJECTS = f"{BRIDGED}.>"
+NAMES = [BRIDGED, f"{BRIDGED}.eu", f"{BRIDGED}.us"]
 
 
-def subscribe(daemon: Daemon) -> Process:
-    subscriber = Process(daemon.log.with_suffix(".subscriber"),
-                         daemon.client("--json", "--reconnect", "forever", "join", BRIDGED),
-                         daemon.log.with_suffix(".subscriber-log"))
+def subscribe(daemon: Daemon, role: str, *words: str) -> Process:
+    subscriber = Process(daemon.log.with_suffix(f".{role}"),
+                         daemon.client("--json", "--reconnect", "forever", "join", *words),
+                         daemon.log.with_suffix(f".{role}-log"))
     subscriber.start()
     return subscriber
 
@@ -40,16 +42,20 @@ class DurableGroup:
     def __init__(self, ring: GatewayRing) -> None:
         self._ring = ring
         self._published: list[Delivery] = []
-        ring.query("create", BRIDGED, "--mode", "durable")
+        ring.query("create", BRIDGED, "--mode", "durable", "--subjects", SUBJECTS)
         ring.query("bridge", "add", BRIDGED, BRIDGED)
-        self._subscribers = [subscribe(daemon) for daemon in ring.daemons]
+        self._subscribers = [subscribe(daemon, "subscriber", BRIDGED) for daemon in ring.daemons]
+        # With these, a publish that passed the log by would succeed, and so count as lost.
+        self._watchers = [subscribe(daemon, "watcher", "--pattern", SUBJECTS)
+                          for daemon in ring.daemons]
         wait_until(lambda: all(map(lines_of, self._subscribers)), "the subscribers to join")
 
     def publish(self, gateway: int, body: str) -> bool:
         """Returns whether the message was acknowledged. Thread-safe."""
+        name = NAMES[decode(body).number % len(NAMES)]
         try:
             receipt = self._ring.daemons[gateway].query(
-                "--reconnect", "0s", "publish", BRIDGED, body, timeout_s=PUBLISH_TIMEOUT_S)
+                "--reconnect", "0s", "publish", name, body, timeout_s=PUBLISH_TIMEOUT_S)
         except Failure:
             return False
         self._published.append(
@@ -68,6 +74,6 @@ class DurableGroup:
             return [*found, *find_reused_positions(list(dict.fromkeys(deliveries)))]
 
         poll(lambda: not find_violations(), 15)
-        for subscriber in self._subscribers:
+        for subscriber in self._subscribers + self._watchers:
             subscriber.kill()
         return find_violations()
