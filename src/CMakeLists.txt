@@ -20,7 +20,7 @@ canopy_library(sim FOLDERS sim/* DEPENDS scribe)
 
 # The canopy command needs these files, and would link all of the daemon with their unity unit.
 set_source_files_properties(clients/control/control_path.cpp clients/control/control_values.cpp
-  overlay/pattern/syntax.cpp overlay/node/convert/replay_text.cpp
+  clients/session/rights.cpp overlay/pattern/syntax.cpp overlay/node/convert/replay_text.cpp
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # For programs that embed Canopy with pub-sub alone.

@@ -94,6 +94,7 @@ struct GroupDefinition {
 // digits), "token:FILE" (whose only line is a token), "token:@VARIABLE" (of the
 // environment); or "anyone", or "nobody", which stand alone. Puts it into the grant
 // (or, `removes`, takes it out), or says what is wrong: empty if nothing is.
+// Several entries may be separated by commas, as to_text() writes them.
 std::string add_to(Grant& grant, std::string_view text);
 std::string remove_from(Grant& grant, std::string_view text);
 std::string to_text(const Grant& grant);  // "anyone", "nobody", or entries, by commas

@@ -38,6 +38,31 @@ std::vector<std::string> split_list(std::string_view text, const std::string& se
   return parts;
 }
 
+// Gives each principal a value of its own. A list with "anyone" or "nobody" stays whole, so that
+// its check refuses it.
+std::vector<std::string> separate_principals(const std::vector<std::string>& lists) {
+  std::vector<std::string> all;
+  for (const std::string& list : lists) {
+    const std::vector<std::string_view> entries = split_principals(list);
+    if (std::ranges::count(entries, "anyone") + std::ranges::count(entries, "nobody") != 0)
+      all.push_back(list);
+    else
+      all.insert(all.end(), entries.begin(), entries.end());
+  }
+  return all;
+}
+
+// The checks of all other repeatable options refuse a list in one value.
+std::string list_warning(const Option& option, std::string_view value) {
+  const std::string kind = option.value_name();
+  const char* remedy = option.repeatable() ? "repeat the option to give several" : "give only one";
+  if (kind == "WHO") return principals_warning(value);
+  if (kind == "HOST:PORT") return name_warning(value, "address", remedy);
+  if (kind == "[GROUP=]FILE" && value.find('=') != std::string_view::npos)
+    return name_warning(value.substr(0, value.find('=')), "group", remedy);
+  return {};
+}
+
 std::string_view source_text(OptionSource source) {
   switch (source) {
     case OptionSource::built_in: return "default";
@@ -162,9 +187,14 @@ class OptionTable::Collector {
           table_.options_[index]->environment_name()));
     }
     for (std::size_t i = 0; i < given.size(); ++i) {
+      if (table_.options_[i]->value_name() == "WHO")
+        given[i].values = separate_principals(given[i].values);
       for (std::string& value : given[i].values) {
         try {
           value = cleaned(*table_.options_[i], given[i].place, value, inputs);
+          if (const std::string warning = list_warning(*table_.options_[i], value);
+              !warning.empty())
+            warnings.push_back(fmt::format("{}: {}", given[i].place, warning));
         } catch (const std::runtime_error& error) {
           problems.push_back(
               fmt::format("{}: '{}' is not allowed: {}", given[i].place, value, error.what()));

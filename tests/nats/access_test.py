@@ -136,6 +136,33 @@ class Listener(NatsCase):
         self.assertEqual(self.raw().connect(), ["-ERR 'maximum connections exceeded'", ""])
         self.assertEqual(first.flush(), [])
 
+    def test_a_daemon_can_advertise_nothing(self):
+        self.alone("--nats-no-advertise")
+        others = [self.start(name, ANONYMOUS, "--join", self.daemons[0].address) for name in "bc"]
+        self.urls += [other.nats_url() for other in others]
+        advertised = sorted(url.removeprefix("nats://") for url in self.urls[1:])
+        until(lambda: self.raw(2).info.get("connect_urls") == advertised, "the addresses")
+        self.assertNotIn("connect_urls", self.client().info)
+
+    def test_a_gradual_shutdown_serves_a_client_until_its_turn(self):
+        self.alone("--nats-shutdown-notice", "0s", "--nats-shutdown-spread", "600s")
+        first, second = self.client(), self.client(0, "SUB a 1")
+        self.daemons[0].signal(signal.SIGTERM)
+        self.assertEqual(first.next(), "")
+        self.assertEqual(second.flush(pub("a")), [Message("a", "1", b"")])
+        first.close()
+        second.close()
+        self.assertEqual(self.daemons[0].process.wait(DEADLINE_S), 0)
+
+    def test_bursts_around_the_limits_on_lookups_and_starting_subscriptions(self):
+        self.alone()
+        for count in (127, 129, 255, 257, 2560):
+            names = [f"burst{count}.{number}" for number in range(count)]
+            client = self.client(0, *(f"SUB {name} {name}" for name in names))
+            self.client(0, *map(pub, names))
+            self.assertCountEqual([client.next().subject for _ in names], names)
+        self.assertEqual(self.daemons[0].counters()["nats.publishes_failed"], 0)
+
     def test_a_silent_client_is_stale(self):
         self.alone("--nats-ping-interval", "500ms")
         client = self.client()

@@ -13,6 +13,7 @@
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
 #include "clients/control/control_values.hpp"
+#include "clients/session/rights.hpp"
 #include "overlay/node/convert/access_text.hpp"
 #include "overlay/node/convert/values.hpp"
 
@@ -178,6 +179,19 @@ json::array report_unapplied(const CreateCommand& command, const control::Done& 
   return names;
 }
 
+// Returns them as a token file has them.
+std::string checked_rights(const TokenCommand& command) {
+  if (command.rights.empty()) return {};
+  if (!command.file.empty()) throw UsageError("token: --rights makes a new token, so give no FILE");
+  std::string rights = fmt::to_string(fmt::join(command.rights, ","));
+  if (rights.find_first_of("#\r\n") != std::string::npos)
+    throw UsageError("token: --rights cannot contain # or a line break");
+  const clients::ParsedRights parsed = clients::parse_rights(rights);
+  if (!parsed.problem.empty()) throw UsageError("token: --rights: " + parsed.problem);
+  warn_about("--rights", parsed.warning);
+  return rights;
+}
+
 }  // namespace
 
 control::Access access_of(Context& context, const wire::GroupName& group,
@@ -268,6 +282,7 @@ int run(Context& context, const DeleteCommand& command) {
 }
 
 int run(const TokenCommand& command, bool as_json) {
+  const std::string rights = checked_rights(command);
   std::string token;
   if (command.file.empty()) {
     token = make_token();
@@ -281,7 +296,10 @@ int run(const TokenCommand& command, bool as_json) {
     json::object object;
     if (command.file.empty()) object["token"] = token;
     object["key"] = key;
+    if (!rights.empty()) object["rights"] = rights;
     print_json(object);
+  } else if (!rights.empty()) {
+    print_line(token + ' ' + rights);
   } else {
     print_line(command.file.empty() ? token : key);
   }

@@ -2,7 +2,9 @@
 
 #include <cstdlib>
 
+#include "base/list_text.hpp"
 #include "canopy/failure.hpp"
+#include "canopy/output.hpp"
 #include "overlay/node/convert/access_text.hpp"
 
 namespace canopy::tools {
@@ -34,7 +36,8 @@ const char* const who_footer =
     "  token:FILE       holders of the token in this file\n"
     "  token:@VARIABLE  holders of the token in this environment variable\n"
     "  key:HEX          holders of the token with this public key (see `canopy token FILE`)\n"
-    "Options can be repeated. Naming a peer or token restricts a right that was open to anyone.\n"
+    "Repeat an option, or separate its entries by commas, as in peer:a,peer:b.\n"
+    "Naming a peer or token restricts a right that was open to anyone.\n"
     "Peers are not authenticated, so prefer tokens on a network that you do not trust.";
 
 void AccessChanges::apply(AccessList& list) const {
@@ -78,6 +81,12 @@ void check(const AccessChanges& changes) {
   AccessChanges named = changes;
   named.publish.deny = named.join.deny = named.manage.deny = {};
   named.apply(list);
+  const auto warn = [](const char* option, const AccessChanges::Right& right) {
+    for (const std::string& who : right.allow) warn_about(option, principals_warning(who));
+  };
+  warn("--allow-publish", changes.publish);
+  warn("--allow-join", changes.join);
+  warn("--allow-manage", changes.manage);
 }
 
 std::string presented_token(const std::string& file) {

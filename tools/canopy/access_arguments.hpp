@@ -37,7 +37,8 @@ struct DeleteCommand {
   std::string token;
 };
 struct TokenCommand {
-  std::string file;  // of a token whose key is to be shown; empty: makes one
+  std::string file;                 // of a token whose key is to be shown; empty: makes one
+  std::vector<std::string> rights;  // if any, a line of a daemon's token file is printed
 };
 
 // Whom the options name.

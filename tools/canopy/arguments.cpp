@@ -9,12 +9,14 @@
 #include <canopy/message.hpp>
 #include <canopy/pattern.hpp>
 
+#include "base/list_text.hpp"
 #include "base/number.hpp"
 #include "base/option_value.hpp"
 #include "base/text.hpp"
 #include "canopy/durable/retention.hpp"
 #include "canopy/failure.hpp"
 #include "canopy/header_arguments.hpp"
+#include "canopy/output.hpp"
 #include "canopy/queues/storage_arguments.hpp"
 #include "canopy/remote/server_arguments.hpp"
 #include "clients/control/control_path.hpp"
@@ -490,11 +492,18 @@ class Parser {
     command.footer(
         "Needs the right to manage. The group cannot be joined until it is created again.");
 
-    command = add("token", "Generate a secret token for access lists",
+    command = add("token", "Generate a secret token for access lists or API clients",
                   [this] { arguments_.command = token_; });
     command.option("file", token_.file, "Print the public key of the token in this file instead")
         .value_name("FILE");
+    command
+        .option("--rights", token_.rights,
+                "Print a line for --http-token-file or --nats-token-file: watch, work, inspect, "
+                "publish, admin, subscribe or read, each alone or as RIGHT:PATTERN")
+        .value_name("RIGHT,...")
+        .repeatable();
     command.footer(
+        "(umask 077; canopy token --rights watch,work:jobs >> tokens)\n"
         "(umask 077; canopy token > secret)\n"
         "canopy create prices --allow-join token:secret\n"
         "canopy join prices --token-file secret");
@@ -574,6 +583,7 @@ class Parser {
     for (const std::string& list : subjects_)
       if (const std::string problem = node::add_subjects(list, create_.subjects); !problem.empty())
         throw UsageError("create: invalid --subjects '" + list + "': " + problem);
+    warn_about("--subjects", subjects_warning(create_.subjects));
     create_.flow = parse_flow(flow_);
     check(create_.access);
     create_.token = presented_token(token_file_);
@@ -598,6 +608,8 @@ class Parser {
       const std::string_view error = pattern_error(parse_group(group).name);
       if (join_.pattern && !error.empty())
         throw UsageError("join: invalid pattern '" + group + "': " + std::string(error));
+      if (group.find_first_of(",;") != std::string::npos)
+        warn_about("join", name_warning(group, "name", "give several as separate arguments"));
     }
     const bool shares = !join_.queue_group.empty();
     if (shares && (join_.last || join_.presence || join_.from || !join_.consumer.empty()))

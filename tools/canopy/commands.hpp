@@ -93,7 +93,8 @@ auto managing(const std::string& group, const Ask& ask) {
     return about(group, ask);
   } catch (const Failure& failure) {
     if (failure.code() != static_cast<unsigned>(errc::denied) ||
-        std::string_view(failure.what()).find("needs a token with") != std::string_view::npos)
+        std::string_view(failure.what()).find("needs a token with") != std::string_view::npos ||
+        std::string_view(failure.what()).find("is reserved for") != std::string_view::npos)
       throw;
     throw Failure(fmt::format("{}. `canopy access` shows who manages the group. If that daemon is "
                               "gone, name this one or a token in --group-operators on every "

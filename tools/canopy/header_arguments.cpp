@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "base/list_text.hpp"
 #include "canopy/failure.hpp"
+#include "canopy/output.hpp"
 
 namespace canopy::tools {
 
@@ -37,6 +39,7 @@ wire::Headers parse_headers(const std::string& command, const std::vector<std::s
     const std::size_t equals = word.find('=');
     if (equals == 0 || equals == std::string::npos)
       throw UsageError(fmt::format("{}: --header '{}' is not KEY=VALUE", command, word));
+    warn_about("--header", pair_warning(word));
     headers.emplace_back(word.substr(0, equals), word.substr(equals + 1));
   }
   check_headers(command, headers);

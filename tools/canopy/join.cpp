@@ -353,6 +353,9 @@ class Joining {
         control::group_request(&control::Request::mutable_history, member.group, command_.token),
         [this, &member](const control::AnswerEnvelope& answer, bool) {
           if (over() || member.log_end) return;
+          // A token may watch without seeing the history. The daemon's end then applies.
+          if (answer.header.failure().error() == static_cast<unsigned>(errc::denied))
+            return start_join(member);
           if (answer.header.has_failure()) return on(member, answer.header.failure());
           member.log_end = answer.header.history().last();
           start_join(member);

@@ -168,7 +168,7 @@ int run(Context& context, const StatusCommand& command) {
   const auto status = context.client.ask<control::Status>(
       control::request(&control::Request::mutable_status), context.deadline(), &body);
   if (status.reduced())
-    throw Failure("access denied: this needs a token with the read right",
+    throw Failure("access denied: this needs a token with the inspect or the read right",
                   static_cast<unsigned>(errc::denied));
   const json::object health = body.empty() ? json::object() : json::parse(body).as_object();
   if (context.json) {

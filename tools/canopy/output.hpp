@@ -25,6 +25,11 @@ void print_json(const boost::json::object& object);
 // On standard error, after the program's name, made fit for a terminal.
 void complain(std::string_view text);
 
+// Complains of the value of an option, unless the warning is empty.
+inline void warn_about(const std::string& option, const std::string& warning) {
+  if (!warning.empty()) complain("warning: " + option + ": " + warning);
+}
+
 // A failure, and with --json an object {"error": {"code": C, "message": TEXT}} on
 // standard output as well; C, a number or AWS's name, only if a daemon gave it.
 void complain(const Failure& failure, bool json);

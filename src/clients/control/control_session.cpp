@@ -106,9 +106,10 @@ ControlSession::ControlSession(std::shared_ptr<ControlHost> host,
       channel_(std::move(channel)),
       number_(number),
       outbox_(*channel_),
-      session_(host_->hub, with_both_creator_forms(client, host_->hub.cluster),
+      session_(host_->hub, client,
                {host_->limits.joins_max, host_->limits.client_bytes_max, turn_bytes,
-                clients::Freshness::recent}),
+                clients::Freshness::recent},
+               clients::ClientProtocol::control),
       subscriptions_(host_->limits, session_, outbox_, number) {}
 
 bool ControlSession::is_sending() const noexcept {
@@ -179,7 +180,7 @@ void ControlSession::on_frame(const wire::Frame& frame) {
     refusal.set_not_started(true);
     send(id, std::move(refusal));
   } else {
-    session_.client().is_local ? execute(id, *decoded) : authorize(id, *decoded);
+    authorize(id, *decoded);
     if (sends && operations_.contains(id)) operations_.at(id).sends = true;
   }
   update_reading();
@@ -188,18 +189,17 @@ void ControlSession::on_frame(const wire::Frame& frame) {
 // --- Requests ---
 
 void ControlSession::authorize(RequestId id, const control::RequestEnvelope& request) {
-  std::optional<GroupDemand> demand;
+  std::optional<clients::GroupDemand> demand;
   try {
-    demand = require_rights(session_.client(), request);
+    demand = require_rights(session_.permissions(), request);
   } catch (const clients::InvalidRequest& refusal) {
     return send(id, refusal_of(refusal.result()));
   }
-  if (!demand) return execute(id, request);
-  check_access_list(host_->hub, session_.client(), *demand,
-                    bound(id, [id, request](ControlSession& self, error_code error) {
-                      self.end(id);
-                      error ? self.fail(id, error) : self.execute(id, request);
-                    }));
+  if (!demand || is_local()) return execute(id, request);
+  session_.check(*demand, bound(id, [id, request](ControlSession& self, error_code error) {
+    self.end(id);
+    error ? self.fail(id, error) : self.execute(id, request);
+  }));
 }
 
 void ControlSession::execute(RequestId id, const control::RequestEnvelope& request) {

@@ -61,7 +61,7 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void on_closed(std::string_view reason);
   void give_up();
 
-  // Dispatches a remote client's request if it has the rights.
+  // Dispatches a request if the client may make it.
   void authorize(RequestId id, const control::RequestEnvelope& request);
   // Dispatches a request, and notes what its operation holds.
   void execute(RequestId id, const control::RequestEnvelope& request);

@@ -158,9 +158,8 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
   options.pattern = request.pattern();
   options.queue_group = request.queue_group();
   // Taking an anycast keeps it from every other subscriber.
-  options.accept_anycast =
-      !request.no_anycast() &&
-      session_.client().may(clients::Rights::publish, group_named_by(request), request.pattern());
+  options.accept_anycast = !request.no_anycast() && session_.permissions().may_take_work(
+                                                        group_named_by(request), request.pattern());
   // A remote client's access to a single group is checked only in a plain join.
   if (options.pattern && !session_.client().is_local && !looks_like_pattern(request.name()) &&
       pattern_error(request.name()).empty())

@@ -172,7 +172,7 @@ bool ControlSession::dispatch_typed(RequestId id, const control::Request& reques
 
 // The body has the problems of the assessment, in JSON. Earlier releases ignore it.
 void ControlSession::on_status(RequestId id) {
-  const bool may_read = session_.client().may(clients::Rights::read);
+  const bool may_read = session_.client().may(clients::Rights::inspect);
   clients::assess(
       host_->hub, Effort::none, answers(id, [host = host_, may_read](const Health& health) {
         NodeStatus status = health.status;
@@ -183,6 +183,9 @@ void ControlSession::on_status(RequestId id) {
           status.counters.push_back(counter);
         if (host->hub.queues)
           for (const Counter& counter : host->hub.queues->counters())
+            status.counters.push_back(counter);
+        if (host->hub.nats)
+          for (const Counter& counter : host->hub.nats->counters())
             status.counters.push_back(counter);
         return control::make_answer(
             to_answer(status),

@@ -54,7 +54,8 @@ ClientConnection::ClientConnection(Context& context, std::shared_ptr<net::Connec
       id_(++context.hub.last_client_id),
       started_(net::mono_now()),
       session_(context.hub, context.tokens.identify(""),
-               {.subscriptions_max = SIZE_MAX, .freshness = Freshness::recent}),
+               {.subscriptions_max = SIZE_MAX, .freshness = Freshness::recent},
+               ClientProtocol::nats),
       subscribers_(context, *connection_, session_, options_, *this, id_),
       batcher_(context.hub, options_.token),
       next_ping_(started_ + context.settings.ping_interval) {
@@ -241,7 +242,7 @@ bool ClientConnection::subscribe(const Command& command) {
     return false;
   if (!is_filter(command.subject)) {
     send_error(invalid_subject);
-  } else if (!may_subscribe(command.subject)) {
+  } else if (!subscribers_.may_add(command.subject, command.queue)) {
     deny("Subscription", command.subject, command.queue);
   } else if (subscribers_.contains(command.sid)) {
     acknowledge();
@@ -254,10 +255,6 @@ bool ClientConnection::subscribe(const Command& command) {
     subscribers_.add(command.subject, command.queue, command.sid);
   }
   return true;
-}
-
-bool ClientConnection::may_subscribe(std::string_view filter) const {
-  return session_.client().may_subscribe({std::string(filter), {}}, looks_like_pattern(filter));
 }
 
 // Some clients subscribe to a new inbox before each request. Starting those that are already in the
@@ -279,8 +276,8 @@ void ClientConnection::look_ahead() {
     if (command.operation == Operation::subscribe && connection_->is_open() &&
         subscribers_.size() + transitions_max < context_.settings.subscriptions_max &&
         command.subject.starts_with(inbox_prefix) && is_filter(command.subject) &&
-        may_subscribe(command.subject) && !subscribers_.contains(command.sid) &&
-        !subscribers_.is_draining(command.sid))
+        subscribers_.may_add(command.subject, command.queue) &&
+        !subscribers_.contains(command.sid) && !subscribers_.is_draining(command.sid))
       subscribers_.add(command.subject, command.queue, command.sid);
   }
 }
@@ -317,6 +314,7 @@ bool ClientConnection::publish(const Command& command) {
   if (options_.pedantic && (!is_filter(command.subject) || looks_like_pattern(command.subject)))
     send_error("Invalid Publish Subject");  // nats-server publishes it all the same
   acknowledge();
+  if (session_.permissions().note_publish(command.subject)) admission_ = Admission::unknown;
   ++published_;
   ++context_.counts.published;
   if (!refusal_) {
@@ -352,7 +350,7 @@ bool ClientConnection::is_admitted(std::string_view subject) {
   route_ = batcher_.route_of(subject_);
   if (route_ == PublishBatcher::Route::named || route_ == PublishBatcher::Route::open_group) {
     admission_ = Admission::decided;
-    refusal_ = session_.client().may(Rights::publish, subject_) ? error_code() : errc::denied;
+    refusal_ = session_.permissions().may_publish(subject_) ? error_code() : errc::denied;
     return true;
   }
   admission_ = Admission::checking;
@@ -505,8 +503,11 @@ void ClientConnection::answer(const std::string& reply, Content content) {
   Envelope envelope = unpack(content.headers, content.payload.view(), block);
   if (!options_.headers) envelope.header_block = {};
   if (subscribers_.answer(reply, envelope)) return;
-  session_.publish({reply, {}}, {.token = options_.token, .long_name = true}, {std::move(content)},
-                   [](std::size_t, error_code, const PublishResult&) {});
+  session_.publish(
+      {reply, {}}, {.token = options_.token, .long_name = true}, {std::move(content)},
+      [self = shared_from_this()](std::size_t, error_code error, const PublishResult&) {
+        if (error && error != errc::denied) self->note_failure(error);
+      });
 }
 
 void ClientConnection::on_tick(MonoTime now) {

@@ -73,7 +73,6 @@ class ClientConnection final : public net::Protocol,
 
   void connect(std::string_view text);
   void look_ahead();
-  bool may_subscribe(std::string_view filter) const;
   void send(const Command& command);
   void collect_completions();
   void note_failure(error_code error);

@@ -20,6 +20,7 @@ struct Counts {
   std::uint64_t publishes_failed = 0;
   std::uint64_t delivered = 0;
   std::uint64_t lost = 0;
+  std::uint64_t unknown_losses = 0;
   std::uint64_t no_responders = 0;
   std::uint64_t denied = 0;
   std::uint64_t unauthorized = 0;

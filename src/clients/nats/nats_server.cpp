@@ -2,6 +2,7 @@
 
 #include "base/option_value.hpp"
 #include "clients/nats/client_connection.hpp"
+#include "clients/nats/shutdown_schedule.hpp"
 #include "io/http/tls_context.hpp"
 #include "io/log.hpp"
 #include "overlay/node/bootstrap/advertise.hpp"
@@ -53,10 +54,11 @@ Server::Server(boost::asio::io_context& io, const Settings& settings, Hub& hub)
                    discovery_.tick(now);
                    bridge_.keep_joined();
                  }}),
-      discovery_(
-          hub.node,
-          format_endpoint(advertised_address(settings, listener_.endpoint().port, hub.node.self())),
-          [this] { update_info(); }),
+      discovery_(hub.node,
+                 settings.no_advertise ? ""
+                                       : format_endpoint(advertised_address(
+                                             settings, listener_.endpoint().port, hub.node.self())),
+                 [this] { update_info(); }),
       bridge_(hub, std::bind_front(&Server::has_subscriber, this)),
       drain_timer_(io) {
   const PeerInfo self = hub.node.self();
@@ -89,7 +91,7 @@ std::string Server::url() const {
 void Server::update_info() {
   context_.ready = discovery_.is_ready();
   if (context_.ready) bridge_.keep_joined();
-  context_.info.addresses = discovery_.addresses();
+  if (!context_.settings.no_advertise) context_.info.addresses = discovery_.addresses();
   for (const auto& [id, client] : context_.clients) {
     client->send_info();
     client->wake();
@@ -98,7 +100,7 @@ void Server::update_info() {
 
 bool Server::has_subscriber(std::string_view subject) const {
   return std::ranges::any_of(context_.clients, [subject](const auto& client) {
-    return client.second->subscribers().matches(subject);
+    return client.second->subscribers().serves(subject);
   });
 }
 
@@ -117,14 +119,26 @@ void Server::drain(std::function<void()> done) {
   discovery_.withdraw();
   context_.info.shutting_down = true;
   update_info();
-  const auto disconnect = [this, done = std::move(done)] {
-    for (const auto& [id, client] : context_.clients) client->disconnect();
-    await_departures(disconnect_time_max, done);
-  };
-  await_departures(context_.settings.shutdown_notice, [this, disconnect] {
-    for (const auto& [id, client] : context_.clients) client->drain();
-    await_departures(last_replies_time, disconnect);
+  await_departures(context_.settings.shutdown_notice, [this, done = std::move(done)] {
+    for (const auto& [id, client] : context_.clients) dismissal_.clients.push_back(id);
+    dismissal_.started = net::mono_now();
+    dismiss_clients(done);
   });
+}
+
+void Server::dismiss_clients(const std::function<void()>& done) {
+  const std::vector<std::uint64_t>& ids = dismissal_.clients;
+  const auto advance = [&](std::size_t& next, Duration elapsed, void (ClientConnection::*step)()) {
+    for (; next < clients_due(ids.size(), context_.settings.shutdown_spread, elapsed); ++next)
+      if (const auto found = context_.clients.find(ids[next]); found != context_.clients.end())
+        (found->second->*step)();
+  };
+  const Duration elapsed = net::mono_now() - dismissal_.started;
+  advance(dismissal_.drained, elapsed, &ClientConnection::drain);
+  advance(dismissal_.disconnected, elapsed - last_replies_time, &ClientConnection::disconnect);
+  if (dismissal_.disconnected == ids.size() || context_.clients.empty())
+    return await_departures(disconnect_time_max, done);
+  await_departures(departure_poll_interval, [this, done] { dismiss_clients(done); });
 }
 
 void Server::await_departures(Duration time_max, std::function<void()> then) {
@@ -164,6 +178,8 @@ std::vector<Counter> Server::counters() {
                            {"nats.publishes_failed", counts.publishes_failed},
                            {"nats.messages_delivered", counts.delivered},
                            {"nats.messages_lost", counts.lost},
+                           {"nats.unknown_losses", counts.unknown_losses},
+                           {"nats.request_limit_reached", bridge_.times_full()},
                            {"nats.no_responders", counts.no_responders}};
   if (listener_.tls()) all.push_back({"nats.certificate_expiry", listener_.tls()->expiry()});
   return all;

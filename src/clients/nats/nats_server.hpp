@@ -38,6 +38,8 @@ class Server final : private ClientDirectory {
 
   void update_info();
   bool has_subscriber(std::string_view subject) const;
+  // Drains each client in its turn, and disconnects it once it has had time to reply.
+  void dismiss_clients(const std::function<void()>& done);
   // Calls `then` when no client is left, or after `time_max`.
   void await_departures(Duration time_max, std::function<void()> then);
 
@@ -46,6 +48,12 @@ class Server final : private ClientDirectory {
   Discovery discovery_;
   RequestBridge bridge_;
   boost::asio::steady_timer drain_timer_;
+  struct {
+    std::vector<std::uint64_t> clients;
+    MonoTime started;
+    std::size_t drained = 0;
+    std::size_t disconnected = 0;
+  } dismissal_;
 };
 
 }  // namespace canopy::clients::nats

@@ -19,6 +19,8 @@ OptionProblem check_combination(const Settings& settings, const std::string& htt
     return "give either --nats-token-file or --nats-allow-anonymous, not both";
   if (settings.listen && !has_access && http_token_file.empty())
     return "--nats needs --nats-token-file, --http-token-file or --nats-allow-anonymous";
+  if (settings.advertise && settings.no_advertise)
+    return "give either --nats-advertise or --nats-no-advertise, not both";
   if (settings.advertise && settings.advertise->port == 0)
     return "--nats-advertise needs a port other than 0";
   return std::nullopt;
@@ -31,6 +33,8 @@ void declare_options(OptionTable& table, Settings& settings, const std::string& 
   table.add("nats", settings.listen, "address for clients of the NATS protocol");
   table.add("nats-advertise", settings.advertise,
             "address that NATS clients are told to reconnect to, if it differs from --nats");
+  table.add("nats-no-advertise", settings.no_advertise,
+            "tell NATS clients no addresses to reconnect to, as behind a load balancer");
   table
       .add("nats-token-file", settings.token_file,
            "tokens for NATS clients, if they differ from those of --http-token-file; reloaded on "
@@ -54,6 +58,11 @@ void declare_options(OptionTable& table, Settings& settings, const std::string& 
   table
       .add("nats-shutdown-notice", settings.shutdown_notice,
            "how long NATS clients may stay after they were told of a shutdown")
+      .range(Duration(0s), Duration(10min));
+  table
+      .add("nats-shutdown-spread", settings.shutdown_spread,
+           "time over which the remaining NATS clients are disconnected, one by one, after "
+           "--nats-shutdown-notice")
       .range(Duration(0s), Duration(10min));
   table.add("limit.nats-connections", settings.connections_max, "maximum number of NATS clients")
       .range(1, 1'000'000);

@@ -14,12 +14,14 @@ namespace canopy::clients::nats {
 struct Settings {
   std::optional<Endpoint> listen;
   std::optional<Endpoint> advertise;
+  bool no_advertise = false;
   std::string token_file;
   bool allow_anonymous = false;
   std::string certificate_file;
   std::string key_file;
   Duration ping_interval = std::chrono::minutes(2);
   Duration shutdown_notice = std::chrono::seconds(1);
+  Duration shutdown_spread = {};
   std::size_t connections_max = 16'384;
   std::size_t subscriptions_max = 65'536;  // of one connection
 };

@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include "base/text.hpp"
+#include "base/text/excerpt.hpp"
 #include "clients/nats/envelope.hpp"
 #include "io/entropy.hpp"
+#include "io/log.hpp"
 #include "overlay/node/daemon_names.hpp"
 
 namespace canopy::clients::nats {
@@ -68,6 +71,13 @@ void RequestBridge::on_request(Event& event) {
   const std::string reply = inbox_ + token_of(request->id);
   request->headers.back() = {std::string(node::nats_reply_header), reply};
   open_.insert_or_assign(reply, std::move(*request));
+  if (open_.size() == open_requests_max) {
+    ++times_full_;
+    if (log_limit_.allow())
+      log::warn(
+          "the limit of {} requests that await NATS subscribers is reached; the latest is for '{}'",
+          open_requests_max, printable_excerpt(subject.name, max_name_size));
+  }
   hub_.access.check(subject, GroupRight::publish, {}, Freshness::recent,
                     [this, subject, reply](error_code refusal) {
                       if (!refusal) return publish(subject, reply);

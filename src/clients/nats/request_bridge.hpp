@@ -20,6 +20,9 @@ class RequestBridge {
   // Joins, unless it has done so or is doing so.
   void keep_joined();
 
+  // How often all places for open requests were taken.
+  std::uint64_t times_full() const noexcept { return times_full_; }
+
  private:
   struct Intake {
     Subscription subscription;
@@ -39,6 +42,8 @@ class RequestBridge {
   Intake requests_{.subscription = {}, .handle = &RequestBridge::on_request};
   Intake replies_{.subscription = {}, .handle = &RequestBridge::on_reply};
   std::map<std::string, Message> open_;  // by reply subject; erasing one declines it
+  std::uint64_t times_full_ = 0;
+  net::LogLimit log_limit_;
 };
 
 }  // namespace canopy::clients::nats

@@ -102,10 +102,15 @@ SubscriberSet::SubscriberSet(Context& context, net::Connection& connection, Sess
 
 SubscriberSet::~SubscriberSet() = default;
 
-bool SubscriberSet::matches(std::string_view subject) const {
+bool SubscriberSet::serves(std::string_view subject) const {
   bool found = false;
   index_.for_each_match(subject, [&found](const Subscriber& /*subscriber*/) { found = true; });
-  return found;
+  return found && session_.permissions().may_take_work({std::string(subject), {}}, false);
+}
+
+bool SubscriberSet::may_add(std::string_view filter, std::string_view queue) const {
+  return session_.permissions().may_subscribe({std::string(filter), {}},
+                                              join_options(filter, queue));
 }
 
 void SubscriberSet::add(std::string_view filter, std::string_view queue, std::string_view sid) {
@@ -218,6 +223,7 @@ void SubscriberSet::deliver(Subscriber& subscriber, const Message& run, std::uin
       envelope = unpack(headers, envelope.payload, context_.header_block);
       if (!options_.headers) envelope.header_block = {};
       if (envelope.sender == sender_ && !options_.echo) continue;
+      if (!envelope.reply.empty()) session_.permissions().note_request(run.group, envelope.reply);
       if (envelope.sender == sender_ && subscriber.echoes != 0) {
         --echoes_;
         if (--subscriber.echoes == 0) owner_.wake();
@@ -244,6 +250,7 @@ void SubscriberSet::deliver(Subscriber& subscriber, const Message& run, std::uin
 void SubscriberSet::lose(const Subscriber& subscriber, std::uint64_t count, LossCause cause) {
   if (cause == LossCause::restored) return;  // the storage lost them, not this subscriber
   context_.counts.lost += count;
+  if (count == 0) ++context_.counts.unknown_losses;
   if (cause == LossCause::slow_subscriber) return owner_.on_too_slow();
   if (!context_.log_limit.allow()) return;
   log::warn("the NATS client {} {} messages of '{}'", format_endpoint(connection_.client()),

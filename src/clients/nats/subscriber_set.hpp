@@ -34,7 +34,9 @@ class SubscriberSet {
 
   std::size_t size() const noexcept { return by_sid_.size(); }
   bool contains(std::string_view sid) const { return by_sid_.contains(sid); }
-  bool matches(std::string_view subject) const;
+  // Whether a subscription matches, and the client may do more than watch.
+  bool serves(std::string_view subject) const;
+  bool may_add(std::string_view filter, std::string_view queue) const;
   std::size_t joining() const noexcept { return joining_; }
   bool is_draining(std::string_view sid) const { return draining_by_sid_.contains(sid); }
   std::size_t draining() const noexcept { return draining_by_sid_.size(); }

@@ -21,13 +21,9 @@ json::object describe_bridge(const BridgeInfo& bridge, const std::string& cluste
 }
 
 // Answers the call itself if it returns null.
-Queues* gateway_for(const VerbCall& call, Rights rights) {
-  // A right that is limited to some groups says nothing about queues.
-  if (!call.client.may(rights))
-    call.done(failure(403, "forbidden", "bridges need a right that is not limited to a pattern"));
-  else if (call.hub.queues)
-    return call.hub.queues.get();
-  else if (call.hub.stopping)
+Queues* gateway_for(const VerbCall& call) {
+  if (call.hub.queues) return call.hub.queues.get();
+  if (call.hub.stopping)
     call.done(failure(errc::shutting_down));
   else
     call.done(failure(404, "no_gateway", "this daemon has no bridges: start it with --gateway"));
@@ -54,8 +50,7 @@ VerbAction bridges_verb(Fields& /*parameters*/) {
       for (const BridgeInfo& bridge : bridges) list.push_back(describe_bridge(bridge, hub.cluster));
       return json::object{{"bridges", std::move(list)}};
     };
-    if (Queues* queues = gateway_for(call, Rights::read))
-      queues->list_bridges(call.answer(describe));
+    if (Queues* queues = gateway_for(call)) queues->list_bridges(call.answer(describe));
   };
 }
 
@@ -64,14 +59,14 @@ VerbAction add_bridge_verb(Fields& parameters) {
     const auto describe = [&hub = call.hub](const BridgeInfo& bridge) {
       return describe_bridge(bridge, hub.cluster);
     };
-    if (Queues* queues = gateway_for(call, Rights::admin))
+    if (Queues* queues = gateway_for(call))
       queues->add_bridge(call.group, target.queue, target.filter, call.answer(describe));
   };
 }
 
 VerbAction remove_bridge_verb(Fields& parameters) {
   return [target = BridgeTarget(parameters)](const VerbCall& call) {
-    if (Queues* queues = gateway_for(call, Rights::admin))
+    if (Queues* queues = gateway_for(call))
       queues->remove_bridge(call.group, target.queue, target.filter, call.answer());
   };
 }

@@ -92,8 +92,9 @@ VerbAction all_groups_verb(Fields& parameters) {
   }
   return [options](const VerbCall& call) mutable {
     options.token = call.token;
-    options.as_peer = call.client.is_local;
-    options.as_operator = call.client.is_local || call.hub.access.is_operator(call.client, {});
+    const Client& client = call.permissions.client();
+    options.as_peer = client.is_local;
+    options.as_operator = client.is_local || call.hub.access.is_operator(client, {});
     call.hub.node.async_list_groups(
         options, call.answer(std::bind_front(describe_group_list, call.hub.cluster)));
   };

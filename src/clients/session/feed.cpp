@@ -58,7 +58,7 @@ void Feed::drain() {
 }
 
 void Feed::review_rights() {
-  if (!session_.client().may_subscribe(group_, options_.pattern)) end(errc::denied);
+  if (!session_.permissions().may_subscribe(group_, options_)) end(errc::denied);
 }
 
 void Feed::retry() {

@@ -40,6 +40,12 @@ bool GroupAccess::allows(const AccessList& list, GroupRight right, const std::st
           (lists_token(list.publish, token) || lists_token(list.manage, token)));
 }
 
+bool GroupAccess::may_manage(const Client& client, const GroupDefinition& group,
+                             const std::string& token) {
+  return client.is_local || is_operator(client, token) || !group.access ||
+         allows(*group.access, GroupRight::manage, token);
+}
+
 void GroupAccess::check(const GroupName& group, GroupRight right, const std::string& token,
                         Freshness freshness, Handler done) {
   // A check must not overtake earlier ones of the group.

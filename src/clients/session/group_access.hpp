@@ -36,8 +36,8 @@ class GroupAccess {
   void check(const GroupName& group, GroupRight right, const std::string& token,
              Freshness freshness, Handler done);
 
-  // For a list that the caller has just fetched.
-  bool allows(const AccessList& list, GroupRight right, const std::string& token);
+  // For a definition that the caller has just fetched.
+  bool may_manage(const Client& client, const GroupDefinition& group, const std::string& token);
 
   // As in NodeOptions::group_operators.
   void set_operators(Grant operators) { operators_ = std::move(operators); }
@@ -65,6 +65,7 @@ class GroupAccess {
     std::vector<Check> next_lookup;
   };
 
+  bool allows(const AccessList& list, GroupRight right, const std::string& token);
   void fetch(const GroupName& group, Entry& entry);
   void start_lookups();
   bool lists_token(const Grant& grant, const std::string& token);

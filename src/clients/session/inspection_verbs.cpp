@@ -34,9 +34,11 @@ json::object describe_status(const Hub& hub, const Client& client, const node::H
   body["groups"] = status.groups;
   body["subscriptions"] = status.subscriptions;
   json::array& rights = body["rights"].emplace_array();
-  // This verb needs `read`, which implies `subscribe`.
-  for (const auto& [name, right] : right_names)
-    if (right != Rights::subscribe && client.may(right)) rights.emplace_back(name);
+  // This verb needs `inspect`, which implies `watch`. Tokens of ae117b8c keep the lists they had.
+  rights.emplace_back(client.may(Rights::read) ? "read" : "inspect");
+  if (client.may(Rights::work) && !client.may(Rights::admin)) rights.emplace_back("work");
+  if (client.may(Rights::publish)) rights.emplace_back("publish");
+  if (client.may(Rights::admin)) rights.emplace_back("admin");
   if (hub.queues) body["gateway"] = hub.queues->describe();
   return body;
 }
@@ -126,7 +128,8 @@ json::object describe_tree(const Tree& tree, const std::string& cluster) {
 VerbAction status_verb(Fields& /*parameters*/) {
   return [](const VerbCall& call) {
     assess(call.hub, node::Effort::none,
-           call.answer(std::bind_front(describe_status, std::cref(call.hub), call.client)));
+           call.answer(
+               std::bind_front(describe_status, std::cref(call.hub), call.permissions.client())));
   };
 }
 

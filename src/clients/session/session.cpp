@@ -68,14 +68,27 @@ json::object Session::describe() const {
 
 void Session::check(const GroupName& group, GroupRight right, const std::string& token,
                     Freshness freshness, GroupAccess::Handler done) const {
-  if (client_.is_local || hub_.access.exempts(client_, right, token)) return done({});
+  if (client().is_local || hub_.access.exempts(client(), right, token)) return done({});
   hub_.access.check(group, right, token, freshness, std::move(done));
+}
+
+void Session::check(const GroupDemand& demand, GroupAccess::Handler done) const {
+  if (!demand.list_version || hub_.access.exempts(client(), demand.right, demand.token))
+    return check(demand.group, demand.right, demand.token, Freshness::current, std::move(done));
+  // The right must hold in the very list that the change replaces.
+  hub_.node.async_access(
+      demand.group, [&access = hub_.access, who = client(), demand, done = std::move(done)](
+                        error_code error, const GroupDefinition& group) {
+        if (error) return done(error);
+        if (!access.may_manage(who, group, demand.token)) return done(errc::denied);
+        group.access_version == demand.list_version ? done({}) : done(errc::conflict);
+      });
 }
 
 void Session::check_sender(const GroupName& group, const std::string& token,
                            GroupAccess::Handler done) const {
-  if (!client_.may(Rights::publish, group)) return done(errc::denied);
-  if (client_.is_local ||
+  if (!permissions_.may_publish(group)) return done(errc::denied);
+  if (client().is_local ||
       (senders_->empty() && !node::PublishIntake::of(hub_.node).is_wanted(group)))
     return check(group, GroupRight::publish, token, limits_.freshness, std::move(done));
   Sender& sender = senders_->emplace_back(Sender{std::move(done)});
@@ -149,11 +162,11 @@ void Session::request(const GroupName& group, RequestOptions options, Content co
 
 void Session::call(const Verb& verb, GroupName group, std::string token, Fields& parameters,
                    ResultHandler done) {
-  verb.has_group() ? client_.require(verb.rights, group) : client_.require(verb.rights);
+  permissions_.require(verb, group);
   VerbAction action = verb.prepare(parameters);
   parameters.refuse_unknown();
   if (verb.group_right == GroupRight::manage) done = with_manage_remedy(std::move(done));
-  const VerbCall call{hub_, client_, std::move(group), std::move(token), std::move(done)};
+  const VerbCall call{hub_, permissions_, std::move(group), std::move(token), std::move(done)};
   if (!verb.group_right) return action(call);
   check(call.group, *verb.group_right, call.token, Freshness::current,
         [call, action](error_code error) { error ? call.done(failure(error)) : action(call); });
@@ -193,7 +206,7 @@ bool Session::recall_work(bool overdue) const {
 }
 
 void Session::set_client(const Client& client) {
-  client_ = client;
+  permissions_.set_client(client);
   for (auto next = feeds_.begin(); next != feeds_.end();)
     std::shared_ptr((next++)->second)->review_rights();  // it may remove itself
 }

@@ -13,7 +13,7 @@
 
 #include "clients/session/fields.hpp"
 #include "clients/session/hub.hpp"
-#include "clients/session/tokens.hpp"
+#include "clients/session/permissions.hpp"
 #include "overlay/node/publish_handlers.hpp"
 #include "overlay/node/subscriptions/client_progress.hpp"
 #include "overlay/wire/batch.hpp"
@@ -78,6 +78,14 @@ struct SessionLimits {
   Freshness freshness = Freshness::current;             // of the access lists for sending
 };
 
+// What a group's access list must allow.
+struct GroupDemand {
+  GroupRight right;
+  GroupName group;
+  std::string token;
+  std::optional<std::uint64_t> list_version = {};  // that a change of the list is based on
+};
+
 class Session {
  public:
   using Slot = boost::asio::cancellation_slot;
@@ -86,14 +94,16 @@ class Session {
   using OnEach = std::function<void(std::size_t index, error_code, const Receipt&)>;
   static constexpr std::size_t refused = SIZE_MAX;
 
-  Session(Hub& hub, const Client& client, const SessionLimits& limits = {})
-      : hub_(hub), client_(client), limits_(limits) {}
+  Session(Hub& hub, const Client& client, const SessionLimits& limits = {},
+          ClientProtocol protocol = ClientProtocol::http)
+      : hub_(hub), permissions_(client, protocol, hub.cluster), limits_(limits) {}
   ~Session() { close(); }
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
   Hub& hub() const noexcept { return hub_; }
-  const Client& client() const noexcept { return client_; }
+  const Client& client() const noexcept { return permissions_.client(); }
+  Permissions& permissions() noexcept { return permissions_; }
   // Subscriptions that the new rights do not allow end with errc::denied.
   void set_client(const Client& client);
 
@@ -107,6 +117,9 @@ class Session {
   // The checks of names that a pattern or log wants complete in the order of the calls.
   void check_sender(const GroupName& group, const std::string& token,
                     GroupAccess::Handler done) const;
+
+  // For a request that the protocol carries out itself.
+  void check(const GroupDemand& demand, GroupAccess::Handler done) const;
 
   // A slot can cancel only a single message.
   void publish(const GroupName& group, const PublishOptions& options, std::vector<Content> messages,
@@ -170,7 +183,7 @@ class Session {
   };
 
   Hub& hub_;
-  Client client_;
+  Permissions permissions_;
   const SessionLimits limits_;
   struct Sender {
     GroupAccess::Handler done;

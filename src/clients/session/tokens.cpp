@@ -8,16 +8,15 @@
 #include <canopy/access.hpp>
 #include <canopy/pattern.hpp>
 
-#include "base/text/wildcard.hpp"
 #include "base/text_reader.hpp"
 #include "base/user_file.hpp"
-#include "clients/session/fields.hpp"
-#include "overlay/node/daemon_names.hpp"
+#include "io/log.hpp"
 
 namespace canopy::clients {
 namespace {
 
 constexpr std::size_t token_file_bytes_max = std::size_t{1} << 20;
+constexpr std::size_t token_warnings_max = 20;
 
 // The characters that RFC 6750 allows.
 bool is_bearer_character(char c) {
@@ -25,61 +24,19 @@ bool is_bearer_character(char c) {
          std::string_view("-._~+/=").find(c) != std::string_view::npos;
 }
 
-std::string_view take_word(std::string_view& line) {
-  const std::string_view word = line.substr(0, line.find_first_of(" \t,"));
-  line.remove_prefix(std::min(word.size() + 1, line.size()));
-  return trim_blanks(word);
-}
-
-// Adds RIGHT or RIGHT:PATTERN for each word. Returns what is wrong, or an empty text.
-std::string parse_rights(std::string_view text, Client& client) {
-  constexpr const char* expected =
-      "the token must be followed by its rights: subscribe, read, publish or admin, each alone or "
-      "as RIGHT:PATTERN";
-  std::vector<ScopedRights> scoped;
-  while (!text.empty()) {
-    const std::string_view word = take_word(text);
-    if (word.empty()) continue;
-    const std::string name = queue::lowered(word.substr(0, word.find(':')));
-    const auto* found = std::ranges::find_if(
-        right_names, [&name](const auto& right) { return name == right.first; });
-    if (found == std::end(right_names)) return expected;
-    if (name.size() == word.size()) {
-      // Otherwise a damaged line end would give this token the next one's rights.
-      if (!scoped.empty() && *(word.data() - 1) != ',')
-        return "after a right with a pattern, separate the rights by commas alone";
-      client.rights = static_cast<Rights>(static_cast<unsigned>(client.rights) |
-                                          static_cast<unsigned>(found->second));
-      continue;
-    }
-    scoped.push_back({found->second, GroupName::parse(word.substr(name.size() + 1))});
-    if (const auto problem = pattern_error(scoped.back().pattern.name); !problem.empty())
-      return std::string(problem);
-  }
-  if (!scoped.empty()) client.scoped = std::make_shared<const decltype(scoped)>(std::move(scoped));
-  return client.is_known() ? "" : expected;
+// "TOKEN=read,publish" is a valid line, whose token ends in "=read".
+bool ends_in_right(std::string_view token) {
+  const std::size_t equals = token.rfind('=');
+  return equals != std::string_view::npos && right_named(token.substr(equals + 1)) != Rights::none;
 }
 
 bool ends_in_tail_wildcard(std::string_view pattern) {
   return pattern == ">" || pattern.ends_with(".>");
 }
 
-// A group's id is the hash of its name and creator without a separator.
-bool is_daemon_group(const GroupName& group) {
-  return !group.creator.empty() && (group.name + group.creator).ends_with(node::daemon_creator);
-}
-
-std::string_view name_in_refusal(Rights wanted) {
-  if (wanted == Rights::subscribe) return "subscribe or the read";
-  for (const auto& [name, right] : right_names)
-    if (right == wanted) return name;
-  return {};
-}
-
 }  // namespace
 
 bool Client::may(Rights wanted, const GroupName& group, bool is_pattern) const {
-  if (!is_local && is_daemon_group(group)) return false;
   if (may(wanted)) return true;
   return scoped && std::ranges::any_of(*scoped, [&](const ScopedRights& each) {
            return includes(each.rights, wanted) && each.pattern.creator == group.creator &&
@@ -87,32 +44,6 @@ bool Client::may(Rights wanted, const GroupName& group, bool is_pattern) const {
                   (!is_pattern || !ends_in_tail_wildcard(group.name) ||
                    ends_in_tail_wildcard(each.pattern.name));
          });
-}
-
-// Such a client sees no other requests, so it cannot learn the random part of another's inbox.
-bool Client::may_subscribe(const GroupName& group, bool is_pattern) const {
-  if (may(Rights::subscribe, group, is_pattern)) return true;
-  if (scoped || !may(Rights::publish, group) || !group.name.starts_with(inbox_prefix)) return false;
-  const std::string_view rest = std::string_view(group.name).substr(inbox_prefix.size());
-  return !looks_like_pattern(rest.substr(0, rest.find('.')));
-}
-
-void Client::require(Rights wanted) const {
-  if (may(wanted)) return;
-  throw InvalidRequest(
-      fmt::format("this needs a token with the {} right{}", name_in_refusal(wanted),
-                  scoped ? ", not limited to a pattern" : ""),
-      403, "forbidden");
-}
-
-void Client::require(Rights wanted, const GroupName& group, bool is_pattern) const {
-  if (may(wanted, group, is_pattern)) return;
-  if (is_daemon_group(group))
-    throw InvalidRequest("this creator is reserved for the daemons", 403, "forbidden");
-  throw InvalidRequest(
-      fmt::format("this needs a token with the {} right{}", name_in_refusal(wanted),
-                  scoped ? fmt::format(" for '{}'", group.to_string()) : ""),
-      403, "forbidden");
 }
 
 Tokens Tokens::anonymous() {
@@ -127,26 +58,44 @@ Tokens Tokens::parse(std::string_view text) {
   const auto problem = [&lines](std::string_view what) {
     return std::runtime_error(fmt::format("line {}: {}", lines.number(), what));
   };
+  const auto warn = [&](std::string_view what) {
+    if (tokens.warnings_.size() < token_warnings_max)
+      tokens.warnings_.emplace_back(problem(what).what());
+  };
   while (const auto line = lines.next()) {
     std::string_view rest = trim_blanks(*line);
     if (rest.empty() || rest.starts_with('#')) continue;
-    const std::string_view token = take_word(rest);
+    const std::string_view token =
+        trim_blanks(rest.substr(0, rest.find_first_of(token_file_separators)));
     if (token.size() < token_size_min || !std::ranges::all_of(token, is_bearer_character))
       throw problem(
           "expected TOKEN RIGHTS, where the token has at least 16 letters, digits or characters of "
           "-._~+/= (canopy token prints one)");
-    Client client{sha256(token)};
-    if (const auto wrong = parse_rights(rest.substr(0, rest.find('#')), client); !wrong.empty())
-      throw problem(wrong);
+    rest = rest.substr(0, rest.find('#')).substr(token.size());
+    ParsedRights parsed = parse_rights(rest);
+    if (!parsed.problem.empty()) throw problem(parsed.problem);
+    if (!parsed.warning.empty()) warn(parsed.warning);
+    if (ends_in_right(token))
+      warn(
+          "the token ends in = and the name of a right: put a space between a token and its "
+          "rights");
+    Client client{sha256(token), parsed.rights};
+    if (!parsed.scoped.empty())
+      client.scoped = std::make_shared<const std::vector<ScopedRights>>(std::move(parsed.scoped));
     if (!tokens.clients_.emplace(client.digest, client).second)
       throw problem("this token is listed twice");
   }
+  if (tokens.clients_.empty())
+    tokens.warnings_.emplace_back("the file has no tokens, so every client is refused");
   return tokens;
 }
 
 Tokens Tokens::load(const std::string& path, std::string_view option) {
   try {
-    return parse(read_text_file(path, token_file_bytes_max));
+    Tokens tokens = parse(read_text_file(path, token_file_bytes_max));
+    for (const std::string& warning : tokens.warnings_)
+      log::warn("{} {}: {}", option, path, warning);
+    return tokens;
   } catch (const std::runtime_error& error) {
     throw std::runtime_error(fmt::format("{} {}: {}", option, path, error.what()));
   }

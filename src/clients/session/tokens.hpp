@@ -14,30 +14,12 @@
 
 #include "base/crypto.hpp"
 #include "clients/session/result.hpp"
+#include "clients/session/rights.hpp"
 
 namespace canopy::clients {
 
-// A bit set. `read` includes `subscribe`, and `admin` includes all others.
-enum class Rights : std::uint8_t { none = 0, subscribe = 1, read = 3, publish = 4, admin = 15 };
-
-constexpr bool includes(Rights held, Rights wanted) noexcept {
-  return (static_cast<unsigned>(wanted) & ~static_cast<unsigned>(held)) == 0;
-}
-
-inline constexpr std::pair<std::string_view, Rights> right_names[] = {
-    {"subscribe", Rights::subscribe},
-    {"read", Rights::read},
-    {"publish", Rights::publish},
-    {"admin", Rights::admin}};
-
 // Clients of the NATS protocol get their replies under names that begin like this.
 inline constexpr std::string_view inbox_prefix = "_INBOX.";
-
-// Rights that hold only for the names that match a pattern.
-struct ScopedRights {
-  Rights rights = Rights::none;
-  GroupName pattern;
-};
 
 struct Client {
   Sha256 digest{};
@@ -49,12 +31,6 @@ struct Client {
   bool may(Rights wanted) const noexcept { return includes(rights, wanted); }
   // If the name is a pattern, the client needs the rights for every name that it matches.
   bool may(Rights wanted, const GroupName& group, bool is_pattern = false) const;
-  // Like may(), but whoever may send requests to every name may also have an inbox for the replies.
-  bool may_subscribe(const GroupName& group, bool is_pattern) const;
-
-  // Both throw InvalidRequest with status 403.
-  void require(Rights wanted) const;
-  void require(Rights wanted, const GroupName& group, bool is_pattern = false) const;
 };
 
 class Tokens {
@@ -64,6 +40,9 @@ class Tokens {
   // Both throw std::runtime_error. The message names the line, but never quotes it.
   static Tokens parse(std::string_view text);
   static Tokens load(const std::string& path, std::string_view option);
+
+  // Likely mistakes in the file, which load() logs.
+  const std::vector<std::string>& warnings() const noexcept { return warnings_; }
 
   // An unknown token has no rights.
   Client identify(std::string_view token) const;
@@ -76,6 +55,7 @@ class Tokens {
   Client find(const Sha256& digest) const;
 
   std::map<Sha256, Client> clients_;
+  std::vector<std::string> warnings_;
   bool anonymous_ = false;
 };
 

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/list_text.hpp"
 #include "base/option_value.hpp"
 #include "clients/session/cluster_verbs.hpp"
 #include "clients/session/id_text.hpp"
@@ -21,8 +22,19 @@ constexpr std::pair<const char*, Grant AccessList::*> grant_fields[] = {
 
 using GrantChanges = std::vector<std::pair<Grant AccessList::*, Grant>>;
 
+void add_warning(std::string& warnings, std::string_view warning) {
+  if (!warning.empty()) warnings.append(warnings.empty() ? "" : "; ").append(warning);
+}
+
+json::object with_warnings(json::object result, std::string warnings) {
+  if (const json::value* other = result.if_contains("warning"))
+    add_warning(warnings, other->as_string());
+  if (!warnings.empty()) result["warning"] = warnings;
+  return result;
+}
+
 // The form token:FILE is left out, because it would read the daemon's files and environment.
-GrantChanges read_grants(Fields& fields) {
+GrantChanges read_grants(Fields& fields, std::string& warnings) {
   GrantChanges changes;
   for (const auto& [name, member] : grant_fields) {
     const auto text = fields.text(name);
@@ -37,6 +49,7 @@ GrantChanges read_grants(Fields& fields) {
       if (const std::string problem = add_to(grant, entry); !problem.empty())
         fields.refuse(name, "is invalid: " + problem);
     }
+    add_warning(warnings, principals_warning(*text));
     if (member == &AccessList::manage && *text == "nobody")
       fields.refuse(name, "must keep at least one manager");
   }
@@ -111,16 +124,15 @@ VerbAction create_verb(Fields& parameters) {
   RetentionChange limits;
   if (options.mode == GroupMode::durable) limits = read_retention(parameters);
   options.retention = {limits.age.value_or(Retention().age), limits.bytes.value_or(0)};
-  const GrantChanges grants = read_grants(parameters);
+  std::string warnings = subjects_warning(options.subjects);
+  const GrantChanges grants = read_grants(parameters, warnings);
   for (const auto& [member, grant] : grants) options.access.*member = grant;
-  const auto describe = [limits, has_grants = !grants.empty()](const CreateResult& created) {
-    return describe_creation(created, limits, has_grants);
+  const auto describe = [limits, warnings,
+                         has_grants = !grants.empty()](const CreateResult& created) {
+    return with_warnings(describe_creation(created, limits, has_grants), warnings);
   };
   return [options, describe](const VerbCall& call) mutable {
-    for (const std::string& pattern : options.subjects)
-      if (!call.client.may(Rights::subscribe, {pattern, call.group.creator}, true))
-        return call.done(
-            failure(403, "forbidden", "this token may not subscribe to the subject " + pattern));
+    call.permissions.require_settings(call.group, options);
     options.token = call.token;
     call.hub.node.async_create(call.group, options, call.answer(describe));
   };
@@ -165,21 +177,26 @@ VerbAction access_verb(Fields& /*parameters*/) {
 
 // The client's right is checked against the very list that the change is based on.
 VerbAction set_access_verb(Fields& parameters) {
-  const GrantChanges changes = read_grants(parameters);
+  std::string warnings;
+  const GrantChanges changes = read_grants(parameters, warnings);
   if (changes.empty())
     throw InvalidRequest("give at least one of the parameters publish, join and manage");
-  return [changes](VerbCall call) {
+  const auto describe = [warnings](const GroupDefinition& group) {
+    return with_warnings(describe_access(group), warnings);
+  };
+  return [changes, describe](VerbCall call) {
+    CreateOptions settings;
+    for (const auto& [member, grant] : changes) settings.access.*member = grant;
+    call.permissions.require_settings(call.group, settings);
     call.done = with_manage_remedy(std::move(call.done));
     call.hub.node.async_access(call.group, [=](error_code error, const GroupDefinition& group) {
       AccessList list = list_of(group);
-      if (!error && !call.client.is_local &&
-          !call.hub.access.is_operator(call.client, call.token) &&
-          !call.hub.access.allows(list, GroupRight::manage, call.token))
+      if (!error && !call.hub.access.may_manage(call.permissions.client(), group, call.token))
         error = errc::denied;
       if (error) return call.done(failure(error));
       for (const auto& [member, grant] : changes) list.*member = grant;
       call.hub.node.async_set_access(call.group, group.access_version, list, call.token,
-                                     call.answer(describe_access));
+                                     call.answer(describe));
     });
   };
 }
@@ -234,29 +251,33 @@ VerbAction forget_verb(Fields& parameters) { return set_consumer(parameters, std
 
 // Each verb is also described in src/clients/web/assets/openapi.yaml.
 constexpr Verb verb_table[] = {
-    {"status", Verb::Kind::reads_daemon, Rights::read, {}, status_verb},
-    {"health", Verb::Kind::reads_daemon, Rights::read, {}, health_verb},
-    {"doctor", Verb::Kind::reads_daemon, Rights::read, {}, doctor_verb},
+    {"status", Verb::Kind::reads_daemon, Rights::inspect, {}, status_verb},
+    {"health", Verb::Kind::reads_daemon, Rights::inspect, {}, health_verb},
+    {"doctor", Verb::Kind::reads_daemon, Rights::inspect, {}, doctor_verb},
     {"forget-peer", Verb::Kind::changes_daemon, Rights::admin, {}, forget_peer_verb},
-    {"ring", Verb::Kind::reads_daemon, Rights::read, {}, ring_verb},
-    {"groups", Verb::Kind::reads_daemon, Rights::read, {}, groups_verb},
-    {"peers", Verb::Kind::reads_daemon, Rights::read, {}, peers_verb},
-    {"rates", Verb::Kind::reads_daemon, Rights::read, {}, rates_verb},
-    {"clients", Verb::Kind::reads_daemon, Rights::read, {}, clients_verb},
-    {"tree", Verb::Kind::reads_group, Rights::read, GroupRight::inspect, tree_verb},
-    {"members", Verb::Kind::reads_group, Rights::read, GroupRight::inspect, members_verb},
-    {"access", Verb::Kind::reads_group, Rights::read, GroupRight::inspect, access_verb},
-    {"history", Verb::Kind::reads_group, Rights::read, GroupRight::join, history_verb},
-    {"create", Verb::Kind::changes_group, Rights::admin, {}, create_verb},
-    {"set-access", Verb::Kind::changes_group, Rights::admin, {}, set_access_verb},
+    {"ring", Verb::Kind::reads_daemon, Rights::inspect, {}, ring_verb},
+    {"groups", Verb::Kind::reads_daemon, Rights::inspect, {}, groups_verb},
+    {"peers", Verb::Kind::reads_daemon, Rights::inspect, {}, peers_verb},
+    {"rates", Verb::Kind::reads_daemon, Rights::inspect, {}, rates_verb},
+    {"clients", Verb::Kind::reads_daemon, Rights::inspect, {}, clients_verb},
+    {"tree", Verb::Kind::reads_group, Rights::inspect, GroupRight::inspect, tree_verb},
+    {"members", Verb::Kind::reads_group, Rights::inspect, GroupRight::inspect, members_verb},
+    {"access", Verb::Kind::reads_group, Rights::inspect, GroupRight::inspect, access_verb},
+    {"history", Verb::Kind::reads_group, Rights::inspect, GroupRight::join, history_verb},
+    {"create", Verb::Kind::changes_group, Rights::admin, std::nullopt, create_verb,
+     Verb::maintains_daemon_groups},
+    {"set-access", Verb::Kind::changes_group, Rights::admin, std::nullopt, set_access_verb,
+     Verb::maintains_daemon_groups},
     {"delete", Verb::Kind::changes_group, Rights::admin, GroupRight::manage, delete_verb},
     {"set-retention", Verb::Kind::changes_group, Rights::admin, GroupRight::manage,
      set_retention_verb},
     {"purge", Verb::Kind::changes_group, Rights::admin, GroupRight::manage, purge_verb},
-    {"bridges", Verb::Kind::reads_daemon, Rights::read, {}, bridges_verb},
-    {"add-bridge", Verb::Kind::changes_group, Rights::admin, GroupRight::join, add_bridge_verb},
-    {"remove-bridge", Verb::Kind::changes_group, Rights::admin, {}, remove_bridge_verb},
-    {"commit", Verb::Kind::changes_group, Rights::read, GroupRight::join, commit_verb},
+    {"bridges", Verb::Kind::reads_daemon, Rights::inspect, {}, bridges_verb},
+    {"add-bridge", Verb::Kind::changes_group, Rights::admin, GroupRight::join, add_bridge_verb,
+     Verb::concerns_queue},
+    {"remove-bridge", Verb::Kind::changes_group, Rights::admin, std::nullopt, remove_bridge_verb,
+     Verb::concerns_queue | Verb::maintains_daemon_groups},
+    {"commit", Verb::Kind::changes_group, Rights::consume, GroupRight::join, commit_verb},
     {"forget", Verb::Kind::changes_group, Rights::admin, GroupRight::join, forget_verb},
 };
 

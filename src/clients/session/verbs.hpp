@@ -7,13 +7,13 @@
 
 #include "clients/session/fields.hpp"
 #include "clients/session/hub.hpp"
-#include "clients/session/tokens.hpp"
+#include "clients/session/permissions.hpp"
 
 namespace canopy::clients {
 
 struct VerbCall {
   Hub& hub;
-  Client client;
+  Permissions permissions;
   GroupName group;
   std::string token;  // for the group's access list
   ResultHandler done;
@@ -33,14 +33,21 @@ using VerbAction = std::function<void(const VerbCall& call)>;
 
 struct Verb {
   enum class Kind : std::uint8_t { reads_daemon, changes_daemon, reads_group, changes_group };
+  enum Trait : std::uint8_t {
+    concerns_queue = 1,
+    maintains_daemon_groups = 2,  // needed to set up or repair the daemons' own groups
+  };
 
   std::string_view name;
   Kind kind;
   Rights rights;
   std::optional<GroupRight> group_right;
   // Reads the parameters, or throws InvalidRequest. The action runs once access has been granted.
+  // Without a `group_right` it runs at once, and may throw too.
   VerbAction (*prepare)(Fields& parameters);
+  unsigned traits = 0;
 
+  bool has(Trait trait) const noexcept { return (traits & trait) != 0; }
   bool has_group() const noexcept {
     return kind == Kind::reads_group || kind == Kind::changes_group;
   }

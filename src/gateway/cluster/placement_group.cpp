@@ -2,6 +2,7 @@
 
 #include <canopy/error.hpp>
 
+#include "base/text/daemon_groups.hpp"
 #include "io/log.hpp"
 #include "storage/placement/channel.hpp"
 
@@ -10,7 +11,7 @@ namespace canopy::routing {
 using boost::system::error_code;
 
 namespace {
-GroupName placement_group() { return {"canopy.placement", {}}; }
+GroupName placement_group() { return {std::string(placement_group_name), {}}; }
 }  // namespace
 
 // The key differs from the channel's, so that a notice cannot pass for a frame.

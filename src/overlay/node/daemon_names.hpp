@@ -3,10 +3,12 @@
 
 #include <string_view>
 
+#include "base/text/daemon_groups.hpp"
+
 namespace canopy::node {
 
-// Remote clients have no rights for names of this creator.
-inline constexpr std::string_view daemon_creator = "$canopy-daemon";
+// The creator of all these groups.
+using canopy::daemon_creator;
 
 // Gateways tell each other here where they keep their queues.
 inline constexpr std::string_view storage_places_group = "storage.places";

@@ -10,6 +10,7 @@
 
 #include "base/assert.hpp"
 #include "base/option_value.hpp"
+#include "base/text/daemon_groups.hpp"
 #include "io/entropy.hpp"
 #include "io/log.hpp"
 #include "overlay/durable/peer.hpp"
@@ -88,6 +89,7 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
     pattern::KnownLogs& logs = interest_.known_logs();
     is_durable ? logs.confirm(publish.group, publish.name) : logs.forget(publish.group);
   });
+  index_->hide({std::string(placement_group_name), options_.cluster});
 }
 
 Overlay::~Overlay() { end_subscriptions(); }

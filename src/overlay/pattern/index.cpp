@@ -141,7 +141,7 @@ void Index::descend(const Node& node, std::string_view rest, Matches& matches) {
 void Index::match(std::string_view creator, std::string_view name, Matches& matches) const {
   matches.clear();
   const auto found = spaces_.find(creator);
-  if (found == spaces_.end() || name.empty()) return;
+  if (found == spaces_.end() || name.empty() || hides(creator, name)) return;
   const Space& space = *found->second;
   descend(space.patterns, name, matches);
   if (!matches.empty() &&

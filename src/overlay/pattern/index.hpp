@@ -105,6 +105,12 @@ class Index {
   void set_state(State state);
   State state() const noexcept { return state_; }
 
+  // No filter matches this name. Call it before another thread uses the index.
+  void hide(wire::GroupName name) { hidden_ = std::move(name); }
+  bool hides(std::string_view creator, std::string_view name) const noexcept {
+    return name == hidden_.name && creator == hidden_.creator;
+  }
+
   // Replaces the contents of `matches`, which are valid until the next change.
   void match(std::string_view creator, std::string_view name, Matches& matches) const;
   bool has_log_for(const wire::GroupName& name) const;
@@ -154,6 +160,7 @@ class Index {
 
   ByText<std::unique_ptr<Space>> spaces_;
   boost::unordered_flat_map<std::uint64_t, NameCounts> names_;
+  wire::GroupName hidden_;
   std::size_t restricted_ = 0;
   std::atomic<std::size_t> filters_ = 0;
   std::atomic<State> state_ = State::loading;

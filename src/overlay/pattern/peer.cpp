@@ -175,6 +175,7 @@ void Peer::last(const wire::GroupName& name,
 bool Peer::ready_to_publish(const Id& group, const wire::GroupName& name) {
   const bool bypassed = index_->state() != Index::State::current;
   if ((!bypassed && index_->filters() == 0) || scribe::is_internal(name)) return true;
+  if (index_->hides(name.creator, name.name)) return true;
   index_->match(name.creator, name.name, matches_);
   const auto is_wanted = [&](Scope scope) {
     return std::ranges::any_of(matches_, [&](const Targets* targets) {

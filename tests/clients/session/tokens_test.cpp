@@ -38,16 +38,16 @@ TEST(Tokens, APatternLimitsARight) {
   EXPECT_FALSE(Tokens::parse("aaaaaaaaaaaaaaaa publish:orders.*,read").still_grants(app));
 }
 
-TEST(Tokens, APublisherHasOnlyItsOwnInbox) {
-  EXPECT_TRUE(client_with("publish").may_subscribe({"_INBOX.abc.*", ""}, true));
-  for (const char* filter : {"_INBOX.>", "_INBOX.*.1", "orders"})
-    EXPECT_FALSE(client_with("publish").may_subscribe({filter, ""}, true)) << filter;
-  EXPECT_FALSE(client_with("publish,subscribe:a").may_subscribe({"_INBOX.abc.*", ""}, true));
-}
-
-TEST(Tokens, NoTokenReachesTheDaemonsOwnNames) {
-  EXPECT_FALSE(client_with("admin").may(Rights::publish, {"nats.1", "$canopy-daemon"}));
-  EXPECT_FALSE(client_with("admin").may(Rights::publish, {"nats.1$canopy", "-daemon"}));
+TEST(Tokens, LikelyMistakesGetAWarningWithoutTheSecret) {
+  for (const char* text :
+       {"", "# secret\n", "secretsecretsecret=read,publish", "secretsecretsecret=Watch work",
+        "secretsecretsecret watch:a;work:secret", "secretsecretsecret watch:a|b",
+        "secretsecretsecret watch:\"a\"", "secretsecretsecret watch:a\xc2\xa0work"}) {
+    const Tokens tokens = Tokens::parse(text);
+    ASSERT_EQ(tokens.warnings().size(), 1U) << text;
+    EXPECT_EQ(tokens.warnings()[0].find("secret"), std::string::npos);
+  }
+  EXPECT_TRUE(Tokens::parse("secretsecretsecret== watch:a:b, work:c.>").warnings().empty());
 }
 
 TEST(Tokens, ErrorsNameTheLineButNotTheSecret) {

@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include "base/list_text.hpp"
 #include "base/option_value.hpp"
 #include "canopy/failure.hpp"
+#include "canopy/output.hpp"
 #include "common/whole_number.hpp"
 
 namespace canopy::tools {
@@ -53,6 +55,7 @@ std::pair<std::string, std::string> key_and_value(const std::string& text, const
   const std::size_t equals = text.find('=');
   if (equals == 0 || equals == std::string::npos)
     throw UsageError(fmt::format("{}: --attribute '{}' is not NAME=VALUE", command, text));
+  warn_about("--attribute", pair_warning(text));
   return {text.substr(0, equals), text.substr(equals + 1)};
 }
 

@@ -42,7 +42,7 @@ export function createGroup(name = '') {
     async action({ name: chosen, token, ...query }) {
       const { existed, warning } = await changeGroup(chosen, 'create', query, token.trim());
       location.hash = pageUrl('groups', chosen);
-      if (existed) toast(`${chosen}: ${warning ?? 'the group already exists'}.`, 'warn');
+      if (existed || warning) toast(`${chosen}: ${warning ?? 'the group already exists'}.`, 'warn');
       return !existed && `The group ${chosen} was created.`;
     },
   });
@@ -59,7 +59,8 @@ export async function editAccess(group) {
     async action(values) {
       const changes = changed(values, before);
       if (!Object.keys(changes).length) return 'Nothing was changed.';
-      await change(group, 'set-access', changes);
+      const { warning } = await change(group, 'set-access', changes);
+      if (warning) toast(`${group.name}: ${warning}.`, 'warn');
       return 'The access list was changed.';
     },
   });

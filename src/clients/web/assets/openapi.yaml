@@ -4,6 +4,8 @@ info:
   version: "1"
   description: >-
     The routes of `canopyd --http`. `x-right` names the right that the bearer token needs.
+    `watch`, `work` and `inspect` also serve for `subscribe`. `inspect` serves for `read`, except to
+    create or move a consumer, where `work` does.
     Unknown query parameters and JSON fields are refused. Responses may gain fields.
 security: [{bearer: []}]
 paths:
@@ -158,7 +160,7 @@ paths:
                   max_age_ms: {type: integer, description: In force in an existing durable group.}
                   max_size: {type: integer, description: Like max_age_ms.}
                   not_applied: {type: array, items: {type: string}}
-                  warning: {type: string, description: How to change what was not applied.}
+                  warning: {type: string, description: What was not applied or looks mistyped.}
         default: *error
   /v1/groups/{name}/access:
     get:
@@ -673,7 +675,9 @@ components:
             links: {type: integer}
             groups: {type: integer}
             subscriptions: {type: integer}
-            rights: {type: array, items: {type: string, enum: [read, publish, admin]}}
+            rights:
+              type: array
+              items: {type: string, enum: [inspect, read, work, publish, admin]}
             gateway:
               type: object
               properties: {url: {type: string}, account: {type: string}, region: {type: string}}

@@ -279,6 +279,8 @@ constexpr MetricRow metric_rows[] = {
     {"nats.publishes_failed", "Messages from NATS clients that were not acknowledged."},
     {"nats.messages_delivered", "Messages to NATS clients."},
     {"nats.messages_lost", "Messages that subscriptions of NATS clients are known to have missed."},
+    {"nats.unknown_losses", "Times that a NATS client may have missed messages of unknown number."},
+    {"nats.request_limit_reached", "Times that 1,024 native requests awaited NATS subscribers."},
     {"nats.no_responders", "Requests of NATS clients that no subscriber matched."},
 
     {"gateway.certificate_expiry", "When --gateway-certificate expires.",

@@ -147,8 +147,7 @@ RequestOptions read_request_options(Fields& fields) {
   return options;
 }
 
-JoinOptions read_join_options(const GroupName& group, Fields& fields, const Client& client,
-                              const Endpoint& address) {
+JoinOptions read_join_options(const GroupName& group, Fields& fields, const Endpoint& address) {
   constexpr FlowPolicy policies[] = {FlowPolicy::drop, FlowPolicy::automatic, FlowPolicy::wait};
   JoinOptions options;
   options.flow = policies[fields.choice("flow", {"drop", "auto", "wait"})];
@@ -156,8 +155,6 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
   options.last = fields.flag("last");
   options.presence = fields.flag("presence");
   options.accept_anycast = fields.flag("anycast");
-  // Taking an anycast keeps it from every other subscriber.
-  if (options.accept_anycast) client.require(Rights::publish, group);
   options.queue_bytes_max = SessionLimits().queue_bytes_max;
   options.name = fields.text("name").value_or("");
   options.identity = options.name;
@@ -165,7 +162,6 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
   if (!is_valid_name(options.name))
     fields.refuse("name", "must be at most 255 bytes of printable text");
   options.consumer = fields.text("consumer").value_or("");
-  if (!options.consumer.empty()) client.require(Rights::read, group);  // a new name is stored
   if (const auto from = fields.text_or_number("from")) {
     options.from = ReplayStart::parse(*from);
     if (!options.from) fields.refuse("from", fmt::format("must be {}", node::replay_start_forms));
@@ -183,7 +179,6 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
   }
   options.queue_group = read_name(fields, "queue_group");
   if (!options.queue_group.empty()) {
-    client.require(Rights::publish, group);  // a member keeps its messages from the others
     if (options.last || options.presence || options.accept_anycast || options.from ||
         !options.consumer.empty())
       fields.refuse("queue_group",
@@ -196,7 +191,6 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Clie
       fields.refuse("pattern", "cannot be combined with 'last', 'presence' or 'anycast'");
     options.pattern = looks_like_pattern(group.name);
   }
-  client.require(Rights::subscribe, group, options.pattern);
   return options;
 }
 

@@ -41,7 +41,6 @@ std::vector<Content> read_batch(json::value& messages, std::size_t payload_bytes
 PublishCommand read_publish(std::string_view group, Fields& fields);
 RequestOptions read_request_options(Fields& fields);
 // JoinOptions::pattern is set only if the name has a wildcard.
-JoinOptions read_join_options(const GroupName& group, Fields& fields, const Client& client,
-                              const Endpoint& address);
+JoinOptions read_join_options(const GroupName& group, Fields& fields, const Endpoint& address);
 
 }  // namespace canopy::clients::web

@@ -52,7 +52,7 @@ class SocketSession final : public net::Protocol,
   void on_input() override { reader_->wake(); }
 
   void on_tick(MonoTime now) override {
-    if (!context_.tokens.still_grants(client_))
+    if (!context_.tokens.still_grants(session_.client()))
       return close_websocket(*connection_, CloseCode::policy, "the token has been revoked");
     session_.tick();
     if (now < next_ping_) return;
@@ -114,9 +114,9 @@ class SocketSession final : public net::Protocol,
     const std::string id = fields.text("subscription").value_or(name);
     const bool confirms = fields.flag("confirm");
     const bool binary = fields.flag("binary");
-    JoinOptions options = read_join_options(group, fields, client_, connection_->client());
+    JoinOptions options = read_join_options(group, fields, connection_->client());
     options.requests = fields.number("requests", 0, socket_requests_max).value_or(0);
-    if (options.requests != 0) client_.require(Rights::publish, group);
+    session_.permissions().require_subscription(group, options);
     if (options.requests != 0 && options.pattern)
       fields.refuse("pattern", "cannot be combined with 'requests'");
     fields.refuse_unknown();
@@ -151,7 +151,7 @@ class SocketSession final : public net::Protocol,
   void on_publish(Command& command) {
     PublishCommand publication =
         read_publish(command.fields.required_text("group"), command.fields);
-    client_.require(Rights::publish, publication.group);
+    session_.permissions().require(Rights::publish, publication.group);
     json::value* batch = command.raw_payload ? nullptr : command.fields.find("messages");
     if (batch)
       publication.messages = read_batch(*batch, context_.hub.payload_bytes_max);
@@ -166,7 +166,7 @@ class SocketSession final : public net::Protocol,
 
   void on_request(Command& command) {
     const GroupName group = read_group_name(command.fields.required_text("group"));
-    client_.require(Rights::publish, group);
+    session_.permissions().require(Rights::publish, group);
     RequestOptions options = read_request_options(command.fields);
     Content content = content_of(command);
     command.fields.refuse_unknown();
@@ -188,8 +188,7 @@ class SocketSession final : public net::Protocol,
   }
 
   void on_reply(Command& command) {
-    // A client with patterns has requests only from groups that it may publish to.
-    if (!client_.scoped) client_.require(Rights::publish);
+    session_.permissions().require_replying();
     const std::string subscription = read_subscription(command.fields);
     const auto id = parse_id(command.fields.required_text("id"));
     const auto status = command.fields.number("status", 0, UINT32_MAX).value_or(0);
@@ -261,7 +260,6 @@ class SocketSession final : public net::Protocol,
   WebContext& context_;
   const std::shared_ptr<Connection> connection_;
   Session session_;
-  const Client& client_ = session_.client();
   std::shared_ptr<WebSocketReader> reader_;
   std::list<boost::asio::cancellation_signal> cancellations_;  // of the open requests
   std::size_t unacknowledged_bytes_ = 0;

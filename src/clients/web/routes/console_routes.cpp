@@ -29,7 +29,7 @@ void serve_asset(HttpSession& session, std::string_view name, unsigned status = 
 // which then asks for one.
 void get_console(Exchange& exchange) {
   serve_asset(*exchange.http, "index.html",
-              exchange.session.client().may(Rights::read) ? 200 : 401);
+              exchange.session.client().may(Rights::inspect) ? 200 : 401);
 }
 
 void get_asset(Exchange& exchange) { serve_asset(*exchange.http, exchange.name); }

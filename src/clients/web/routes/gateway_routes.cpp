@@ -136,6 +136,7 @@ void post_gateway_action(Exchange& exchange) {
   };
   // The topic will publish with the daemon's rights, which an HTTP client does not have.
   const auto group = subscribed_group(exchange.name, exchange.http->request().body);
+  if (group) exchange.session.permissions().require(Rights::publish, *group);
   group ? exchange.session.check_sender(*group, group_token, run) : run({});
 }
 

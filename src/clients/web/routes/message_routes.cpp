@@ -70,8 +70,9 @@ void get_events(Exchange& exchange) {
     exchange.query.set("after", id);
   const bool announce = exchange.query.flag("announce");
   GroupName group = read_group_name(exchange.name);
-  JoinOptions options = read_join_options(group, exchange.query, exchange.session.client(),
-                                          exchange.http->connection()->client());
+  JoinOptions options =
+      read_join_options(group, exchange.query, exchange.http->connection()->client());
+  exchange.session.permissions().require_subscription(group, options);
   exchange.query.refuse_unknown();
   serve_event_stream(exchange.backend, exchange.http, exchange.session.client(), std::move(group),
                      std::move(options), announce);

@@ -34,15 +34,15 @@ std::vector<HttpRoute> list_routes() {
       {"GET", "/", RouteKind::page, Rights::none, get_console},
       {"GET", "/assets/{name}", RouteKind::page, Rights::none, get_asset},
       {"GET", "/openapi.yaml", RouteKind::page, Rights::none, get_openapi},
-      {"GET", "/v1/groups/{name}/events", RouteKind::stream, Rights::subscribe, get_events},
+      {"GET", "/v1/groups/{name}/events", RouteKind::stream, Rights::watch, get_events},
       {"POST", "/v1/groups/{name}/messages", RouteKind::api, Rights::publish, post_message},
       {"POST", "/v1/groups/{name}/batch", RouteKind::api, Rights::publish, post_batch},
       {"POST", "/v1/groups/{name}/requests", RouteKind::api, Rights::publish, post_request},
       {"GET", "/v1/ws", RouteKind::stream, Rights::none, get_websocket},  // checks each command
       {"GET", "/v1/control", RouteKind::stream, Rights::none, get_control_socket},  // likewise
-      {"GET", "/v1/queues", RouteKind::api, Rights::read, get_queues},
-      {"GET", "/v1/placement", RouteKind::api, Rights::read, get_placement},
-      {"GET", "/v1/storage", RouteKind::api, Rights::read, get_storage},
+      {"GET", "/v1/queues", RouteKind::api, Rights::inspect, get_queues},
+      {"GET", "/v1/placement", RouteKind::api, Rights::inspect, get_placement},
+      {"GET", "/v1/storage", RouteKind::api, Rights::inspect, get_storage},
       {"POST", "/v1/storage/{name}", RouteKind::api, Rights::admin, post_storage_command},
       {"POST", "/v1/gateway/{name}", RouteKind::api, Rights::admin, post_gateway_action},
   };
@@ -152,10 +152,13 @@ void Router::authorize_and_call(const HttpRoute& route, const std::shared_ptr<Ht
       backend_, http, {backend_.hub, client}, std::move(name), read_query(http->request().query())};
   if (route.kind >= RouteKind::api && !client.is_known())
     return refuse(*http, backend_.tokens.refusal(token));
-  if (route.pattern.starts_with("/v1/groups/"))
-    client.require(route.rights, GroupName::parse(exchange.name));
+  const Permissions& permissions = exchange.session.permissions();
+  if (route.verb)
+    permissions.require(*route.verb, GroupName::parse(exchange.name));
+  else if (route.pattern.starts_with("/v1/groups/"))
+    permissions.require(route.rights, GroupName::parse(exchange.name));
   else
-    client.require(route.rights);
+    permissions.require(route.rights);
   if (route.kind == RouteKind::stream) {
     exchange.query.find("access_token");  // makes it a known parameter
     if (backend_.counts.event_streams + backend_.counts.websockets >= streams_max_) {

@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 
 #include "base/base64.hpp"
+#include "base/list_text.hpp"
 #include "base/text.hpp"
 #include "base/text_reader.hpp"
 #include "base/user_file.hpp"
@@ -94,6 +95,43 @@ std::string add_entry(Grant& grant, std::string_view text, bool also_verbatim) {
   return {};
 }
 
+std::string remove_entry(Grant& grant, std::string_view text) {
+  if (text == "anyone") return add_to(grant, "nobody");
+  const Entry entry = parse_entry(text);
+  if (const auto* problem = std::get_if<std::string>(&entry)) return *problem;
+  if (grant.everybody) {
+    return fmt::format("this right is open to anyone: to exclude {}, first list who is allowed",
+                       text);
+  }
+  std::size_t removed = 0;
+  if (const auto* peer = std::get_if<Key>(&entry)) removed = std::erase(grant.peers, *peer);
+  if (const auto* token = std::get_if<TokenKeys>(&entry))
+    removed = std::erase_if(grant.tokens, [token](const TokenId& key) {
+      return key == token->key || key == token->verbatim_key;
+    });
+  return removed > 0 ? "" : fmt::format("{} is not in the list", text);
+}
+
+// Leaves the grant as it is unless every entry of the list can be applied.
+template <class Change>
+std::string change_each(Grant& grant, std::string_view list, Change change) {
+  const std::vector<std::string_view> entries = split_principals(list);
+  Grant changed = grant;
+  for (const std::string_view entry : entries) {
+    if (entries.size() > 1 && (entry == "anyone" || entry == "nobody"))
+      return fmt::format("'{}' cannot be part of a list", entry);
+    if (std::string problem = change(changed, entry); !problem.empty()) return problem;
+  }
+  grant = std::move(changed);
+  return {};
+}
+
+std::string add_entries(Grant& grant, std::string_view list, bool also_verbatim) {
+  return change_each(grant, list, [also_verbatim](Grant& changed, std::string_view entry) {
+    return add_entry(changed, entry, also_verbatim);
+  });
+}
+
 }  // namespace
 
 std::string make_token() {
@@ -112,24 +150,11 @@ std::string make_token() {
 TokenId token_id(std::string_view token) { return SigningKey(sha256(token)).public_key(); }
 
 std::string add_to(Grant& grant, std::string_view text) {
-  return add_entry(grant, text, /*also_verbatim=*/false);
+  return add_entries(grant, text, /*also_verbatim=*/false);
 }
 
 std::string remove_from(Grant& grant, std::string_view text) {
-  if (text == "anyone") return add_to(grant, "nobody");
-  const Entry entry = parse_entry(text);
-  if (const auto* problem = std::get_if<std::string>(&entry)) return *problem;
-  if (grant.everybody) {
-    return fmt::format("this right is open to anyone: to exclude {}, first list who is allowed",
-                       text);
-  }
-  std::size_t removed = 0;
-  if (const auto* peer = std::get_if<Key>(&entry)) removed = std::erase(grant.peers, *peer);
-  if (const auto* token = std::get_if<TokenKeys>(&entry))
-    removed = std::erase_if(grant.tokens, [token](const TokenId& key) {
-      return key == token->key || key == token->verbatim_key;
-    });
-  return removed > 0 ? "" : fmt::format("{} is not in the list", text);
+  return change_each(grant, text, remove_entry);
 }
 
 std::string to_text(const Grant& grant) {
@@ -189,7 +214,7 @@ AccessList to_access_list(const wire::AccessList& list) {
 }
 
 std::string add_creator(Grant& grant, std::string_view text) {
-  return add_entry(grant, text, /*also_verbatim=*/true);
+  return add_entries(grant, text, /*also_verbatim=*/true);
 }
 
 scribe::TokenKey token_key(std::string_view token) {

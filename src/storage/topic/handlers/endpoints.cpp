@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "base/text/daemon_groups.hpp"
 #include "storage/queue/api/arn.hpp"
 #include "storage/topic/api/rejection.hpp"
 
@@ -41,6 +42,10 @@ void check_group(std::string_view group) {
     throw invalid(
         "Endpoint Reason: give a group as NAME or NAME@CREATOR; names that start with 'canopy.' "
         "are reserved");
+  if (at == std::string_view::npos) return;
+  const std::string id_text = std::string(group).erase(at, 1);
+  if (id_text.starts_with(placement_group_name) || id_text.ends_with(daemon_creator))
+    throw invalid("Endpoint Reason: this group is reserved for the daemons");
 }
 
 // Digits, with single separators between them.

@@ -1,0 +1,172 @@
+#include "clients/session/permissions.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include <canopy/pattern.hpp>
+
+#include "base/text/daemon_groups.hpp"
+#include "clients/session/verbs.hpp"
+
+namespace canopy::clients {
+namespace {
+
+// These show no message and no subscriber's address. All others need the admin right.
+constexpr std::string_view reading_actions[] = {
+    "ListQueues",     "GetQueueUrl",          "GetQueueAttributes",
+    "ListQueueTags",  "ListMessageMoveTasks", "ListDeadLetterSourceQueues",
+    "SNS.ListTopics", "Storage.ls",           "Storage.where"};
+
+[[noreturn]] void forbid(const std::string& reason) {
+  throw InvalidRequest(reason, 403, "forbidden");
+}
+
+[[noreturn]] void forbid_reserved(const GroupName& group, std::string_view detail = {}) {
+  forbid(fmt::format("the group '{}' is reserved for the daemons{}", group.name, detail));
+}
+
+std::string needed_token(Rights wanted, const Client& client) {
+  const auto names = [&] {
+    switch (wanted) {
+      case Rights::watch: return "watch, the subscribe or the read";
+      case Rights::inspect: return "inspect or the read";
+      case Rights::consume: return "work or the read";
+      case Rights::work: return client.may(Rights::subscribe) ? "work or the publish" : "work";
+      case Rights::subscribe:
+      case Rights::read: return "read";
+      case Rights::publish: return "publish";
+      default: return "admin";
+    }
+  };
+  return fmt::format("this needs a token with the {} right", names());
+}
+
+}  // namespace
+
+Permissions::Permissions(const Client& client, ClientProtocol protocol, std::string_view cluster)
+    : protocol_(protocol), cluster_(cluster) {
+  set_client(client);
+}
+
+// The `canopy` command writes out the default creator, and a token's patterns may omit it.
+void Permissions::set_client(const Client& client) {
+  client_ = client;
+  if (!client.scoped || protocol_ != ClientProtocol::control) return;
+  auto both = std::make_shared<std::vector<ScopedRights>>(*client.scoped);
+  for (ScopedRights each : *client.scoped) {
+    if (creator_of(each.pattern) != cluster_) continue;
+    each.pattern.creator = each.pattern.creator.empty() ? cluster_ : "";
+    both->push_back(std::move(each));
+  }
+  client_.scoped = std::move(both);
+}
+
+std::string_view Permissions::creator_of(const GroupName& group) const noexcept {
+  return group.creator.empty() ? cluster_ : group.creator;
+}
+
+bool Permissions::is_reserved(const GroupName& group) const {
+  return has_daemon_creator(group.name, creator_of(group)) ||
+         is_placement_group(group.name, creator_of(group), cluster_);
+}
+
+// With --group-creators, an operator has to create the daemons' groups. Another spelling of the
+// same id would keep the daemons out with a name conflict.
+bool Permissions::may_maintain(const GroupName& group) const {
+  return (group.name == placement_group_name && creator_of(group) == cluster_) ||
+         (client_.is_local && group.creator == daemon_creator);
+}
+
+void Permissions::refuse(Rights wanted, const GroupName& group) const {
+  forbid(needed_token(wanted, client_) +
+         (client_.scoped ? fmt::format(" for '{}'", group.to_string()) : ""));
+}
+
+void Permissions::require(Rights wanted) const {
+  if (!client_.may(wanted))
+    forbid(needed_token(wanted, client_) + (client_.scoped ? ", not limited to a pattern" : ""));
+}
+
+void Permissions::require(Rights wanted, const GroupName& group, bool is_pattern) const {
+  if (is_reserved(group)) forbid_reserved(group);
+  if (!client_.may(wanted, group, is_pattern)) refuse(wanted, group);
+}
+
+void Permissions::require(const Verb& verb, const GroupName& group) const {
+  // A right that is limited to some groups says nothing about queues.
+  if (!verb.has_group() || verb.has(Verb::concerns_queue)) require(verb.rights);
+  if (!verb.has_group()) return;
+  const bool is_harmless = !verb.changes() || verb.has(Verb::maintains_daemon_groups);
+  if (is_reserved(group) && !(is_harmless && may_maintain(group))) forbid_reserved(group);
+  if (!client_.may(verb.rights, group)) refuse(verb.rights, group);
+}
+
+void Permissions::require_settings(const GroupName& group, const CreateOptions& settings) const {
+  if (is_reserved(group) && !(settings.mode == GroupMode::best_effort &&
+                              settings.access.publish.everybody && settings.access.join.everybody))
+    forbid_reserved(group, ", so it must be best-effort and let anyone join and publish");
+  for (const std::string& subject : settings.subjects)
+    require(Rights::watch, {subject, group.creator}, true);
+}
+
+void Permissions::require_gateway_action(std::string_view action) const {
+  require(std::ranges::count(reading_actions, action) != 0 ? Rights::inspect : Rights::admin);
+}
+
+bool Permissions::may_publish(const GroupName& group) const {
+  return !is_reserved(group) && (client_.may(Rights::publish, group) || owed_.contains(group.name));
+}
+
+// Whoever may send requests to every name may have an inbox for the replies. Without another right
+// it sees no requests, so it cannot learn the random part of another client's inbox.
+bool Permissions::is_own_inbox(const GroupName& group) const {
+  if (protocol_ == ClientProtocol::http || client_.scoped || !client_.may(Rights::publish) ||
+      !group.name.starts_with(inbox_prefix))
+    return false;
+  const std::string_view rest = std::string_view(group.name).substr(inbox_prefix.size());
+  return !looks_like_pattern(rest.substr(0, rest.find('.')));
+}
+
+bool Permissions::may_take_work(const GroupName& group, bool is_pattern) const {
+  if (client_.may(Rights::work, group, is_pattern) || is_own_inbox(group)) return true;
+  if (!client_.may(Rights::subscribe, group, is_pattern)) return false;
+  // HTTP compares a pattern with the publish right as if it were a name.
+  return protocol_ == ClientProtocol::nats ||
+         client_.may(Rights::publish, group, is_pattern && protocol_ != ClientProtocol::http);
+}
+
+Rights Permissions::missing_right(const GroupName& group, const JoinOptions& options) const {
+  const bool takes_work =
+      options.accept_anycast || options.requests != 0 || !options.queue_group.empty();
+  if (takes_work && !may_take_work(group, options.pattern)) return Rights::work;
+  if (!options.consumer.empty() && !client_.may(Rights::consume, group)) return Rights::consume;
+  if (client_.may(Rights::watch, group, options.pattern) || is_own_inbox(group))
+    return Rights::none;
+  return Rights::watch;
+}
+
+bool Permissions::may_subscribe(const GroupName& group, const JoinOptions& options) const {
+  return !is_reserved(group) && missing_right(group, options) == Rights::none;
+}
+
+void Permissions::require_subscription(const GroupName& group, const JoinOptions& options) const {
+  if (is_reserved(group)) forbid_reserved(group);
+  if (const Rights missing = missing_right(group, options); missing != Rights::none)
+    refuse(missing, group);
+}
+
+// A client with patterns has requests only from groups whose work it may take.
+void Permissions::require_replying() const {
+  if (!client_.scoped && !client_.may(Rights::publish)) require(Rights::work);
+}
+
+// The sender chooses the reply subject, which therefore must not open an ordinary name. Private
+// inboxes usually have prefixes such as "_INBOX_shop".
+void Permissions::note_request(const GroupName& group, std::string_view reply_subject) {
+  if (!client_.may(Rights::publish) && reply_subject.starts_with("_INBOX") &&
+      client_.may(Rights::work, {group.name, {}}))
+    owed_.add(reply_subject);
+}
+
+}  // namespace canopy::clients

@@ -1,0 +1,53 @@
+#include "clients/session/rights.hpp"
+
+#include <algorithm>
+
+#include <canopy/pattern.hpp>
+
+#include "base/list_text.hpp"
+#include "base/text/wildcard.hpp"
+#include "base/text_reader.hpp"
+
+namespace canopy::clients {
+
+Rights right_named(std::string_view name) {
+  const std::string lower_case = queue::lowered(name);
+  for (const auto& [known, right] : right_names)
+    if (known == lower_case) return right;
+  return Rights::none;
+}
+
+ParsedRights parse_rights(std::string_view text) {
+  constexpr const char* expected =
+      "the token must be followed by its rights: watch, work, inspect, subscribe, read, publish or "
+      "admin, each alone or as RIGHT:PATTERN";
+  ParsedRights parsed;
+  while (!text.empty()) {
+    const std::string_view field = text.substr(0, text.find_first_of(token_file_separators));
+    text.remove_prefix(std::min(field.size() + 1, text.size()));
+    const std::string_view word = trim_blanks(field);
+    if (word.empty()) continue;
+    const std::size_t colon = word.find(':');
+    const Rights right = right_named(word.substr(0, colon));
+    if (right == Rights::none) return {.problem = expected};
+    if (colon == std::string_view::npos) {
+      // Otherwise a damaged line end would give this token the next one's rights.
+      if (!parsed.scoped.empty() && *(word.data() - 1) != ',')
+        return {.problem = "after a right with a pattern, separate the rights by commas alone"};
+      parsed.rights =
+          static_cast<Rights>(static_cast<unsigned>(parsed.rights) | static_cast<unsigned>(right));
+      continue;
+    }
+    const std::string_view pattern = word.substr(colon + 1);
+    parsed.scoped.push_back({right, GroupName::parse(pattern)});
+    if (const auto problem = pattern_error(parsed.scoped.back().pattern.name); !problem.empty())
+      return {.problem = std::string(problem)};
+    if (looks_like_list(pattern) || pattern.starts_with('\''))
+      parsed.warning =
+          "a separator or quote is taken as part of a pattern: write a list as watch:a,watch:b";
+  }
+  if (parsed.rights == Rights::none && parsed.scoped.empty()) parsed.problem = expected;
+  return parsed;
+}
+
+}  // namespace canopy::clients
