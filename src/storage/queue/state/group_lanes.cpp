@@ -175,8 +175,8 @@ void GroupLanes::end_turn(const Turn& turn, bool has_redeliveries, Millis now) {
     changed.since = changed.asleep ? unread.time : now;
     changed.ticket = ++last_ticket_;
     changed.redelivered = turn.redelivered;
+    if (changed.asleep) --awake_;
   });
-  if (entry->asleep) --awake_;
 }
 
 // --- The search for lanes that the table lacks. ---
