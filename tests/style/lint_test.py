@@ -46,6 +46,11 @@ class LintTest(CheckTest):
         self.assert_caught("lint", "src/base/c.cpp:1:")
         self.assert_clean("lint", self.root / "src/base/a.cpp")
 
+    def test_a_clash_hides_no_finding_on_either_side(self):
+        self.plant("src/base/a.cpp", INTEGER_DIVISION)
+        self.plant("src/base/b.cpp", INTEGER_DIVISION)
+        self.assert_caught("lint", "src/base/a.cpp:1:", "src/base/b.cpp:1:")
+
     def test_rejects_a_missing_file(self):
         self.assertEqual(self.run_check("lint", self.root / "missing.cpp")[0], 2)
 

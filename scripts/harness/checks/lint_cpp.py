@@ -1,7 +1,7 @@
 """Runs clang-tidy on many files per translation unit.
 
 Nearly all of clang-tidy's time goes into library headers, so a unit of twenty files costs little
-more than a unit of one. Files that do not compile together are split into smaller units.
+more than a unit of one. Files that do not compile with the others are checked again without them.
 """
 
 import json
@@ -26,7 +26,8 @@ def compiler_flags(root: Path, build: Path) -> list[str]:
         words = shlex.split(entry["command"].replace(" -isystem ", " -isystem"))
         flags += [word for word in words if word.startswith(("-D", "-I", "-isystem"))]
     # Templates that nothing instantiates are not parsed, which leaves out most of the libraries.
-    return ["-std=c++20", "-w", "-fdelayed-template-parsing", *dict.fromkeys(flags)]
+    return ["-std=c++20", "-w", "-ferror-limit=0", "-fdelayed-template-parsing",
+            *dict.fromkeys(flags)]
 
 
 def translation_units(root: Path, files: list[Path]) -> list[list[Path]]:
@@ -45,6 +46,18 @@ def translation_units(root: Path, files: list[Path]) -> list[list[Path]]:
     return sorted(units.values(), key=len, reverse=True)
 
 
+def files_with_errors(root: Path, files: list[Path], diagnostics: list[str]) -> list[Path]:
+    """For each compile error, the first of the files that it names; all if one names none."""
+    by_name = {str(root / path): path for path in files}
+    failed = set()
+    for error in (diagnostic for diagnostic in diagnostics if COMPILE_ERROR in diagnostic):
+        names = [name for line in error.splitlines() if (name := line.split(":")[0]) in by_name]
+        if not names:
+            return files
+        failed.add(by_name[names[0]])
+    return [path for path in files if path in failed]
+
+
 def run_clang_tidy(root: Path, flags: list[str], files: list[Path]) -> tuple[bool, str]:
     """Whether the files pass, and the diagnostics that are located in them."""
     with tempfile.NamedTemporaryFile("w", suffix=".cpp", encoding="utf-8") as unit:
@@ -56,14 +69,19 @@ def run_clang_tidy(root: Path, flags: list[str], files: list[Path]) -> tuple[boo
         result = subprocess.run(
             ["clang-tidy", "--quiet", f"--config-file={root / '.clang-tidy'}", "--header-filter=.*",
              unit.name, "--", *flags], capture_output=True, text=True, check=False)
-    if COMPILE_ERROR in result.stdout and len(files) > 1:
+    diagnostics = DIAGNOSTIC_START.split(result.stdout)
+    if len(files) > 1 and (failed := files_with_errors(root, files, diagnostics)):
+        others = tuple(f"{root / path}:" for path in files if path not in failed)
+        found = "".join(diagnostic for diagnostic in diagnostics if diagnostic.startswith(others))
         middle = len(files) // 2
-        halves = [run_clang_tidy(root, flags, half) for half in (files[:middle], files[middle:])]
-        return all(passed for passed, _ in halves), "".join(output for _, output in halves)
+        parts = [run_clang_tidy(root, flags, part)
+                 for part in ([failed] if others else [files[:middle], files[middle:]])]
+        return (not found and all(passed for passed, _ in parts),
+                found + "".join(output for _, output in parts))
     if f"'{OPTIONAL_HEADER}' file not found" in result.stdout:
         return True, f"{files[0]}: skipped because {OPTIONAL_HEADER} is not installed\n"
     locations = tuple(f"{root / path}:" for path in files)
-    output = "".join(diagnostic for diagnostic in DIAGNOSTIC_START.split(result.stdout)
+    output = "".join(diagnostic for diagnostic in diagnostics
                      if diagnostic.startswith(locations) or COMPILE_ERROR in diagnostic)
     if result.returncode != 0:
         return False, output or result.stderr
