@@ -39,6 +39,16 @@ class Console(BrowserCase):
         peer.kill()
         self.see("cannot be reached")
 
+    def test_an_inspect_token_opens_the_pages_and_the_tail(self):
+        token, path = "inspect-0123456789abcdef", self.folder / "inspect"
+        path.write_text(f"{token} inspect\n")
+        peer = self.start("inspected", "--http-token-file", path, tokens=False)
+        self.browser.get(f"{peer.url}/#/groups/news")
+        self.type("token", token, Keys.ENTER)
+        self.see("the publish right")
+        self.press("Start tail")
+        self.see("live", "#tail-state")
+
     def test_nats_clients_are_listed(self):
         peer = self.start("broker", "--nats", "127.0.0.1:0")
         self.visit(peer, "clients")

@@ -297,6 +297,13 @@ class DaemonGroups(RightsCase):
                       "topic subscribe news canopy storage.places@$canopy-daemon"):
             self.assertFalse(self.try_local("", Action(ADMINS, "", "", words), ""), words)
 
+    def test_an_operator_creates_the_group_where_creation_is_restricted(self):
+        peer = self.start("strict", *GATEWAY, "--queue-scope", "ring", "--group-creators",
+                          "peer:strict", ready=False)
+        until(lambda: peer.ok("/v1/status")["state"] == "active")
+        peer.canopy("create", PLACEMENT)
+        until(lambda: peer.call("/readyz")[0] == 200, peer.log_tail)
+
     def test_patterns_and_logs_skip_the_notices_but_no_similar_name(self):
         self.peer.canopy("create", "all", "--mode", "durable", "--subjects", "canopy.>")
         clients = [self.nats("admin", words) for words in ("SUB > 1", "SUB canopy.* q 1")]
