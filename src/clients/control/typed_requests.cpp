@@ -184,9 +184,6 @@ void ControlSession::on_status(RequestId id) {
         if (host->hub.queues)
           for (const Counter& counter : host->hub.queues->counters())
             status.counters.push_back(counter);
-        if (host->hub.nats)
-          for (const Counter& counter : host->hub.nats->counters())
-            status.counters.push_back(counter);
         return control::make_answer(
             to_answer(status),
             Buffer::copy_of(serialize(clients::describe_health(health.assessment, true))));
