@@ -148,7 +148,9 @@ class PatroniCluster:
 
     def asynchronous_standby(self) -> int:
         """Returns its host once it has everything that was committed before the call."""
-        host = next(host for host in self.hosts if self.has_role(host, "asynchronous"))
+        host = wait_until(
+            lambda: [each for each in self.hosts if self.has_role(each, "asynchronous")],
+            "an asynchronous standby")[0]
         end = self.sql("select pg_current_wal_lsn()")
         replayed = f"select pg_last_wal_replay_lsn() >= '{end}'"
         wait_until(lambda: self.sql(replayed, host=host) == "t", f"{self.name(host)} to catch up")
