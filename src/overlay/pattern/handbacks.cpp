@@ -66,7 +66,7 @@ void Handbacks::send(std::uint64_t number, Backlog& backlog, std::uint64_t first
   const auto unanswered = std::make_shared<std::uint32_t>(batch.count);
   const auto completed = [this, number, first, batch, unanswered](const auto& outcome) {
     const auto found = backlogs_.find(number);
-    if (found == backlogs_.end() || outcome.count == 0) return;
+    if (found == backlogs_.end() || found->second.open == 0 || outcome.count == 0) return;
     Backlog& same = found->second;
     if ((*unanswered -= outcome.count) == 0) --same.sending;
     const auto error = static_cast<errc>(outcome.error.value());
@@ -78,6 +78,11 @@ void Handbacks::send(std::uint64_t number, Backlog& backlog, std::uint64_t first
       same.unsent[first + outcome.offset] = {
           wire::slice_batch(batch.body, batch.count, outcome.offset, outcome.count), outcome.count};
       same.retry_at = host_.now() + host_.heartbeat() / 10;
+    } else if (error == errc::no_member) {
+      // Searches fail message by message, which would outlast the worker's wait for the outcome.
+      same.unsent.clear();
+      same.transferred.clear();
+      give_up(same, same.open, error);
     } else {
       give_up(same, outcome.count, error);
     }

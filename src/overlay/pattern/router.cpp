@@ -4,6 +4,7 @@
 
 #include "base/text.hpp"
 #include "overlay/scribe/common/access.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/common/reach.hpp"
 
 namespace canopy::pattern {
@@ -392,7 +393,8 @@ void Router::flush() {
 
 void Router::retire(Job& job) {
   bytes_ -= memory_of(job);
-  unassigned_ += job.unreported_misses();
+  if (job.has_unassigned && !scribe::is_housekeeping({job.name, job.creator}))
+    unassigned_ += job.unreported_misses();
   const auto owned = jobs_.extract(job.number);
   job.report(host_.self(), host_.scribe.reserve_ids(0));
 }
