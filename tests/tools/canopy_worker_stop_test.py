@@ -97,6 +97,29 @@ class WorkerStopTest(WorkerCase):
             eventually(lambda: re.search(f"{self.group}'.*discarded {lost} ", self.last.output()),
                        "the log line")
 
+    def test_a_stopped_worker_reports_the_jobs_that_were_dropped_behind_its_backlog(self):
+        leaver = self.subscribe(self.last, "--queue-group", self.group, *SLOW, "--flow", "drop",
+                                "--fail-on-loss")
+        jobs = self.send(400, width=30_000)
+        other = self.subscribe(self.first, "--queue-group", self.group)
+        self.stop(leaver, status=1)
+        lost = sum(map(int, re.findall(r"(\d+) messages? lost", leaver.err.read_text())))
+        eventually(lambda: len(self.done(leaver, other)) == len(jobs) - lost, "the other jobs")
+
+    def test_jobs_that_are_left_undone_after_a_deletion_are_counted(self):
+        before = self.counter(self.last, "work.discarded")
+        for command in (), SLOW, HUNG:
+            self.canopy(self.first, "create", self.group)
+            worker = self.subscribe(self.last, *command)
+            jobs = self.send(7, "--to-one")
+            self.canopy(self.first, "delete", self.group)
+            if command != HUNG:
+                self.assertEqual(worker.wait(DEADLINE_S), 1)
+                self.assert_done_once(jobs, worker)
+        worker.terminate()
+        self.await_text(worker, "7 messages lost")
+        eventually(lambda: self.counter(self.last, "work.discarded") - before == 7, "the count")
+
     def responder(self, *options):
         process = self.spawn(self.last.client("reply", self.group, *options),
                              stdout=subprocess.PIPE, stderr=subprocess.PIPE)

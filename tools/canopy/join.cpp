@@ -163,9 +163,24 @@ class Joining {
     }
     const bool may_print = !output_closed_ && lines_.written() == lines_.appended();
     work_.close(output_closed_);
+    if (shares() && !enough()) report_deferred_losses(may_print);
     for (const auto& member : memberships_) report_work(*member, may_print);
     // The grace of a stop may be over, so one attempt has to do.
     if (may_print) lines_.write_once();
+  }
+
+  // Jobs were dropped behind those that this worker has not got to.
+  void report_deferred_losses(bool may_print) {
+    for (const Deferred& next : std::exchange(deferred_, {})) {
+      const control::Lost& lost = next.answer.header.lost();
+      if (lost.count() == 0) continue;
+      if (may_print) {
+        on(*next.member, lost);
+      } else {
+        complain(fmt::format("{}: {}", next.member->label, loss_text(lost)));
+        failed_on_loss_ = command_.fail_on_loss;
+      }
+    }
   }
 
   void report_work(Membership& member, bool may_print) {
@@ -274,6 +289,7 @@ class Joining {
 
   void arrive(Membership& member, const control::AnswerEnvelope& answer) {
     const bool is_work = work_.note(*member.work, answer.header) != 0;
+    if (over() && shares() && answer.header.has_lost()) deferred_.push_back({&member, answer, 0});
     if (over() || member.complete) return;
     if (!work_.is_active() || !(exec_ || settling_ || lines_.full() || !deferred_.empty()))
       return receive(member, answer);

@@ -109,6 +109,7 @@ void Feed::track_work(State& state, State::Delivery&& run) {
 
 void Feed::confirm(std::uint64_t count) {
   unconfirmed_.confirm(count);
+  if (outlives_group_ && unconfirmed_.messages() == 0) return close();
   if (std::exchange(awaits_confirmation_, false)) pump_poster()();
 }
 
@@ -127,23 +128,25 @@ std::vector<Feed::State::Delivery> Feed::take_work() {
 }
 
 void Feed::hand_back(bool may_keep) {
-  if (!subscription_ || std::exchange(handing_back_, true)) return;
+  if (!subscription_ || outlives_group_ || std::exchange(handing_back_, true)) return;
   const std::uint64_t keepable = may_keep ? unconfirmed_.messages() : 0;
   const auto tell = while_open([this](const State::HandedBack& outcome) {
     handing_back_ = false;
     sink_->on_handed_back(outcome.passed_on, outcome.discarded, outcome.kept);
-    if (awaits_confirmation_) pump();
   });
   const auto done = [executor = session_.hub().node.get_executor(),
                      tell](const State::HandedBack& outcome) {
     boost::asio::post(executor, [tell, outcome] { tell(outcome); });
   };
+  // Reports of earlier losses go ahead of the outcome, after which the client may exit.
+  if (std::exchange(awaits_confirmation_, false)) pump_poster()();
   State::of(subscription_).hand_back({take_work(), keepable, done});
 }
 
 // For a client that confirms nothing, the node hands back what is queued when it stops.
 bool Feed::recall_work(bool overdue) {
-  if (!subscription_ || sink_->work_window() == 0) return false;
+  if (outlives_group_) unconfirmed_.take();
+  if (outlives_group_ || !subscription_ || sink_->work_window() == 0) return false;
   const bool is_first = !std::exchange(recalled_, true);
   if (is_first) withdraw_work();
   if (unconfirmed_.messages() == 0 && withdrawn_.empty()) return handing_back_ || !requests.empty();
@@ -191,8 +194,13 @@ void Feed::deliver(const State::Delivery& delivery) {
 }
 
 void Feed::end(error_code reason) {
-  unconfirmed_.take();  // the client goes on with what it has been sent
-  close();
+  if (outlives_group_) return;
+  // The client goes on with what it has been sent. What it then leaves undone is counted.
+  outlives_group_ = reason == errc::no_such_group && unconfirmed_.messages() != 0;
+  if (!outlives_group_) {
+    unconfirmed_.take();
+    close();
+  }
   if (started_)
     sink_->on_notice(Detached{reason}, position_);
   else

@@ -69,6 +69,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   UnconfirmedWork unconfirmed_;
   std::vector<State::Delivery> withdrawn_;  // work that the client will not get
   bool awaits_confirmation_ = false;        // before it sends more
+  bool outlives_group_ = false;             // it has ended, but the client still confirms its work
   bool recalled_ = false;
   bool handing_back_ = false;
   StreamPosition position_;  // after the last event that the sink has

@@ -192,7 +192,8 @@ void Session::drain(const std::string& id) {
 }
 
 void Session::confirm(const std::string& id, std::uint64_t count) {
-  if (const auto feed = feeds_.find(id); feed != feeds_.end()) feed->second->confirm(count);
+  if (const auto feed = feeds_.find(id); feed != feeds_.end())
+    std::shared_ptr(feed->second)->confirm(count);
 }
 
 void Session::hand_back(const std::string& id, bool may_keep) {

@@ -182,16 +182,19 @@ void Overlay::stop(std::shared_ptr<Operation<>> done) {
   bootstrap_.stop();
   neighbors_.stop();
   monitor_.stop();
-  stop_timer_ =
-      timers_.after(options_.departure_time_max, [this] { departure_over(errc::timed_out); });
+  const auto limit_time = [this] {
+    stop_timer_ =
+        timers_.after(options_.departure_time_max, [this] { departure_over(errc::timed_out); });
+  };
   if (member) {
-    // The rest of the time is for handing over the groups.
-    memberships_.work().depart(options_.departure_time_max * 3 / 5, [this] {
+    memberships_.work().depart(options_.departure_time_max * 3 / 5, [this, limit_time] {
+      limit_time();
       interest_.depart();
       peer_.depart();
       after_input();
     });
   } else {
+    limit_time();
     flushing_ = true;
     links_.shutdown([this] { departure_over({}); });
   }

@@ -29,6 +29,10 @@ class Advertiser {
   std::uint64_t add_filter(Filter filter, Done done, MonoTime not_before = {});
   void remove_filter(std::uint64_t id);
   std::size_t filters() const noexcept { return filters_.size(); }
+  const Filter* find_filter(std::uint64_t id) const {
+    const auto found = filters_.find(id);
+    return found == filters_.end() ? nullptr : &found->second.first;
+  }
 
   // This peer has a subscription to the group. Returns false if publishers do not know that yet;
   // when_confirmed() then tells when they do.

@@ -13,6 +13,11 @@ namespace {
 constexpr std::size_t handback_batches_max = 16;
 constexpr Duration handback_anycast_wait = std::chrono::minutes(5);
 constexpr int handback_retry_heartbeats = 10;
+constexpr std::size_t large_handback_bytes = std::size_t{256} << 10;
+constexpr int departure_stretch_max = 20;
+// Each byte that leaves earns a departing peer this much time, so 16 KB/s keep it from giving up.
+constexpr Duration departure_time_per_byte = std::chrono::microseconds(60);
+constexpr Duration recent_loss_time = std::chrono::minutes(1);
 
 bool is_valid_transfer(const interest::Transfer& transfer, const Buffer& body) {
   if (transfer.count() > wire::batch_count_max || !wire::is_batch(body.view(), transfer.count()))
@@ -41,6 +46,7 @@ void Handbacks::append(Backlog& backlog, wire::Batch batch) {
   backlog.open += batch.count;
   if (!has_room()) return give_up(backlog, batch.count, errc::limit);
   backlog.bytes += batch.body.size();
+  backlog.largest = std::max(backlog.largest, batch.body.size());
   bytes_ += batch.body.size();
   backlog.unsent.emplace(first, std::move(batch));
 }
@@ -74,6 +80,7 @@ void Handbacks::send(std::uint64_t number, Backlog& backlog, std::uint64_t first
       same.open -= outcome.count;
       same.failing_since = never;
       handed_back_ += outcome.count;
+      note_progress(batch.body.size() * outcome.count / batch.count);
     } else if (should_retry(same, error)) {
       same.unsent[first + outcome.offset] = {
           wire::slice_batch(batch.body, batch.count, outcome.offset, outcome.count), outcome.count};
@@ -123,24 +130,63 @@ void Handbacks::account(Backlog& backlog) {
   Outcome outcome{backlog.total - backlog.failed, std::exchange(backlog.failed, 0)};
   outcome.kept = report && outcome.passed_on == 0 && backlog.keepable != 0;
   if (outcome.kept) outcome.discarded -= backlog.keepable;
-  discarded_ += outcome.discarded;
-  if (outcome.discarded != 0 && hooks_.discarded)
-    hooks_.discarded(backlog.to, outcome.discarded, backlog.reason);
+  if (outcome.discarded != 0) note_discarded(backlog.to, outcome.discarded, backlog.reason);
   if (report) report(outcome);
+}
+
+void Handbacks::note_discarded(const Destination& to, std::uint64_t count, errc reason) {
+  discarded_ += count;
+  if (hooks_.discarded) hooks_.discarded(to, count, reason);
+  if (std::exchange(recent_loss_until_, host_.now() + recent_loss_time) < host_.now())
+    recent_loss_.Clear();
+  recent_loss_.set_discarded(recent_loss_.discarded() + count);
+  recent_loss_.set_creator(to.name.creator);
+  recent_loss_.set_name(to.name.name);
+  recent_loss_.set_queue(to.queue);
 }
 
 // --- Departing ---
 
 void Handbacks::depart(Duration time_max, std::function<void()> done) {
-  if (backlogs_.empty()) {
-    close();
-    return done();
-  }
-  phase_ = Phase::departing;
   departed_ = std::move(done);
+  if (backlogs_.empty()) return finish_departure();
+  phase_ = Phase::departing;
+  departs_since_ = host_.now();
+  departure_time_ = time_max;
   transfer_at_ = host_.now() + std::min(host_.heartbeat(), time_max / 3);
   close_at_ = host_.now() + time_max;
+  // A large message shows no progress until all of it has arrived.
+  std::size_t largest = 0;
+  for (const auto& [number, backlog] : backlogs_) largest = std::max(largest, backlog.largest);
+  if (largest > large_handback_bytes) note_progress(largest);
   wake_at(host_.now());
+}
+
+// A transfer would share the slow link with what is in transit, and repeat it.
+void Handbacks::note_progress(std::size_t bytes) {
+  if (!departed_) return;
+  const Duration earned = departure_time_per_byte * static_cast<Duration::rep>(bytes);
+  const MonoTime silent_at = host_.now() + std::max(departure_time_, earned / 8);
+  const Duration longest = departure_stretch_max * departure_time_;
+  if (phase_ == Phase::transferring) {
+    close_at_ = std::max(close_at_, std::min(silent_at, departs_since_ + longest));
+    return;
+  }
+  const MonoTime later = std::min({transfer_at_ + earned, silent_at, departs_since_ + longest / 2});
+  if (later > transfer_at_) close_at_ += later - std::exchange(transfer_at_, later);
+}
+
+// This peer's counters end with it, so a neighbour counts what no scrape may have seen.
+void Handbacks::finish_departure() {
+  const auto done = std::exchange(departed_, nullptr);
+  close();
+  const auto leaves = host_.pastry.leaf_set().all();
+  if (host_.now() < recent_loss_until_ && !leaves.empty()) {
+    interest::Frame frame;
+    *frame.mutable_transfer() = recent_loss_;
+    host_.send(successor_ ? successor_ : leaves.front().peer, frame);
+  }
+  done();
 }
 
 void Handbacks::close() {
@@ -194,6 +240,7 @@ void Handbacks::on_answer(PeerRef from, const interest::Transfer& answer) {
   --backlog.sending;
   if (answer.accepted()) {
     backlog.open -= batch.mapped().count;
+    note_progress(batch.mapped().body.size());
     return;
   }
   backlog.unsent.insert(std::move(batch));
@@ -203,6 +250,10 @@ void Handbacks::on_answer(PeerRef from, const interest::Transfer& answer) {
 // --- Taking over from a neighbour ---
 
 void Handbacks::on_transfer(PeerRef from, const interest::Transfer& transfer, const Buffer& body) {
+  if (transfer.discarded() != 0) {
+    return note_discarded({{transfer.name(), transfer.creator()}, transfer.queue()},
+                          transfer.discarded(), errc::shutting_down);
+  }
   const auto answer = [this, from, transfer](bool accepted) {
     interest::Frame frame;
     *frame.mutable_transfer_answer() = transfer;
@@ -272,9 +323,7 @@ void Handbacks::tick() {
   const bool is_alone = phase_ == Phase::transferring && !successor_ && candidates_ == 0;
   if (!backlogs_.empty() && now < close_at_ && !is_alone)
     return wake_at(std::min(transfer_at_, close_at_));
-  const auto done = std::exchange(departed_, nullptr);
-  close();
-  done();
+  finish_departure();
 }
 
 void Handbacks::collect_peers(std::vector<PeerRef>& in_use) const {

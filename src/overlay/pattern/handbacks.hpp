@@ -45,7 +45,8 @@ class Handbacks {
   // `keepable` of them stay with the caller and do not count as discarded. `report` is called once,
   // within a heartbeat, and possibly within this call.
   void add(Destination to, std::vector<wire::Batch> batches, std::uint64_t keepable, Report report);
-  // Calls `done` when no work is left here, after `time_max` at the latest. That may be at once.
+  // Calls `done` when no work is left here, which may be at once, or after `time_max`. Work that
+  // keeps leaving over a slow link extends that time up to twentyfold.
   // Work that is added afterwards is discarded.
   void depart(Duration time_max, std::function<void()> done);
   // Discards what is left.
@@ -72,6 +73,7 @@ class Handbacks {
     Batches transferred = {};  // and not yet accepted
     std::size_t sending = 0;   // batches
     std::size_t bytes = 0;
+    std::size_t largest = 0;  // batch
     std::uint64_t total = 0;
     std::uint64_t open = 0;    // messages that were neither taken nor given up
     std::uint64_t failed = 0;  // given up, and not yet counted
@@ -91,6 +93,9 @@ class Handbacks {
   void give_up(Backlog& backlog, std::uint64_t count, errc reason);
   void account(Backlog& backlog);
   void seek_successor();
+  void note_progress(std::size_t bytes);
+  void note_discarded(const Destination& to, std::uint64_t count, errc reason);
+  void finish_departure();
   void wake_at(MonoTime time);
 
   const Host& host_;
@@ -106,6 +111,10 @@ class Handbacks {
   Phase phase_ = Phase::serving;
   MonoTime transfer_at_ = never;
   MonoTime close_at_ = never;
+  MonoTime departs_since_ = {};
+  Duration departure_time_ = {};
+  interest::Transfer recent_loss_;  // named after the latest
+  MonoTime recent_loss_until_ = {};
   PeerRef successor_;
   std::size_t candidates_ = 0;  // neighbours that have not answered yet
   std::function<void()> departed_;

@@ -4,6 +4,7 @@
 
 #include "base/error_cause.hpp"
 #include "overlay/pattern/member_rank.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
 
 namespace canopy::pattern {
 
@@ -242,7 +243,8 @@ void Peer::on_missed(const interest::Missed& missed) {
   for (const interest::Doubt& doubt : missed.doubts())
     if (advertiser_.is_loss(doubt)) (doubt.is_filter() ? filters : names).insert(doubt.id());
   for (const std::uint64_t filter : filters) {
-    if (table_.contains(host_.self(), filter)) ++missed_reports_;
+    const Filter* own = advertiser_.find_filter(filter);
+    if (own && !scribe::is_housekeeping(own->name)) ++missed_reports_;
     on_missed_.filter(filter);
   }
   for (const Id& group : advertiser_.groups_named(names)) report_missed(group);

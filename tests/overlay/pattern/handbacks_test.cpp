@@ -137,6 +137,59 @@ TEST_F(SharedWork, WaitingWorkOutlivesOnePeerAfterAnother) {
   EXPECT_EQ(discarded(), 0U);
 }
 
+TEST_F(SharedWork, ADepartureWaitsForASlowLink) {
+  for (const std::size_t at : {0U, 2U}) {
+    CountingWorker& worker = at == 0 ? join(1, "x") : workers.front();
+    worker.keys.clear();
+    worker.free = at == 0 ? jobs_max : 0;  // without room, the jobs go to a neighbour
+    MonoTime busy_until = net.now();
+    net.lag = [&](PeerRef from, PeerRef, const wire::Message& message) -> Duration {
+      const auto* data = std::get_if<wire::InterestData>(&message);
+      if (!data || from != peers[at].box.ref) return 0s;
+      busy_until = std::max(busy_until, net.now()) + 40us * static_cast<int>(data->body.size());
+      return busy_until - net.now();
+    };
+    hand_back(at, jobs_max);
+    bool done = false;
+    peers[at].peer.handbacks().depart(3s, [&] { done = true; });
+    ASSERT_TRUE(net.run_until([&] { return done; }, 60s));
+    net.lag = nullptr;
+    worker.free = UINT32_MAX;
+    net.run_for(10s);
+    EXPECT_EQ(worker.keys.size(), jobs_max);
+    EXPECT_EQ(discarded(), 0U);
+  }
+}
+
+TEST_F(SharedWork, ANeighbourCountsWhatADepartingPeerHasLost) {
+  hand_back(0, 100);
+  depart(0);
+  net.run_for(1s);
+  EXPECT_EQ(discarded() - peers[0].peer.counters().discarded, 100U);
+}
+
+TEST_F(SharedWork, TheLastWorkerLearnsOfAllAnycastsThatNobodyTakes) {
+  ASSERT_FALSE(net.create(peers[0].box.ref, shared_jobs));
+  net.lag = [](PeerRef, PeerRef, const wire::Message&) { return 50ms; };
+  for (std::size_t at = 0; at < 2; ++at) {
+    hand_back(at, jobs_max, "");
+    EXPECT_EQ(outcome.discarded, jobs_max);
+  }
+}
+
+TEST_F(SharedWork, NoticesBetweenDaemonsAreNoWork) {
+  const wire::GroupName mailbox{"nats.b", "$canopy-daemon"};
+  peers[1].peer.add_filter({.name = mailbox, .literal = true}, &workers.emplace_back(), [] {});
+  net.run_for(1s);
+  net.hang(peers[1].box.ref);
+  peers[0].peer.publish(mailbox, 0, wire::AckMode::none, Buffer::copy_of("x"), [](const auto&) {},
+                        {});
+  net.run_for(10s);
+  net.wake_up(peers[1].box.ref);
+  net.run_for(10s);
+  EXPECT_EQ(peers[0].peer.counters().unassigned + peers[1].peer.counters().missed, 0U);
+}
+
 TEST_F(SharedWork, ADepartureEndsInTimeIfNoNeighbourAnswers) {
   join(1, "x").free = 0;
   hand_back(0, 100);

@@ -14,7 +14,7 @@ const char* cause_text(LossCause cause) noexcept {
     case LossCause::not_subscribed:
       return "they were published while this command was not in the group";
     case LossCause::expired:
-      return "they have expired under the group's retention limits, or were purged";
+      return "they have expired under the group's retention limits, or were purged or deleted";
     case LossCause::restored:
       return "the group's storage has gone back to an earlier state (a restore or a failover), "
              "or had a second log during a split (see `canopy doctor`)";

@@ -41,6 +41,8 @@ std::uint32_t WorkLedger::note(Account& account, const control::Answer& answer) 
       account.set_aside.clear();
     }
   } else if (answer.has_failure() || answer.has_done()) {
+    account.deleted = account.state == State::open &&
+                      answer.failure().error() == static_cast<unsigned>(errc::no_such_group);
     keep(account);
   }
   account.received += count;
@@ -52,7 +54,10 @@ std::uint32_t WorkLedger::note(Account& account, const control::Answer& answer) 
 }
 
 void WorkLedger::disconnected() {
-  for (Account& account : accounts_) keep(account);
+  for (Account& account : accounts_) {
+    account.deleted = false;
+    keep(account);
+  }
   recalled_at_.reset();
 }
 
@@ -93,7 +98,8 @@ void WorkLedger::command_ended(Account& account) {
 bool WorkLedger::send(control::Progress progress) {
   pass_lines(output_.consumed());
   for (const Account* account : changed_) {
-    if (account->state != State::open || account->done <= account->earlier) continue;
+    if ((account->state != State::open && !account->deleted) || account->done <= account->earlier)
+      continue;
     control::WorkDone& work = *progress.add_work();
     work.set_join(account->join);
     work.set_count(account->done - account->earlier);
@@ -194,6 +200,7 @@ void WorkLedger::close(bool reader_gone) {
         (account.state == State::open && (account.shares || has_had_work)))
       ask(account, account.done, false);
   }
+  if (active_ && std::ranges::any_of(accounts_, &Account::deleted) && send({})) poll();
   await_outcomes();
   for (Account& account : accounts_) {
     const std::uint64_t held = account.state == State::open ? account.earlier : account.received;

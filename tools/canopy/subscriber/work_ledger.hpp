@@ -29,8 +29,9 @@ class WorkLedger {
     std::uint64_t received = 0;
     std::uint64_t started = 0;
     std::uint64_t done = 0;
-    std::uint64_t claimed = 0;                // left out of the hand-back
-    bool changed = false;                     // the daemon has not heard of `done`
+    std::uint64_t claimed = 0;  // left out of the hand-back
+    bool changed = false;       // the daemon has not heard of `done`
+    bool deleted = false;       // its group was, and the daemon counts what is left undone
     std::vector<std::string> set_aside = {};  // lines, until the outcome is known
     std::uint64_t passed_on = 0;              // these two are for the caller to report and reset
     std::uint64_t discarded = 0;

@@ -398,6 +398,7 @@ void LogReader::report_unread() {
   const std::uint64_t last = end_.value_or(std::max(last_heard_, progress_->head().last()));
   const bool end_unknown = lost_since_tick_ && !end_;
   if (next > last && !end_unknown) return;
+  if (next <= last) subscription_->count_expired(last + 1 - next);
   subscription_->push(Gap{durable::position_in(progress_->head(), next).epoch, next,
                           end_unknown ? 0 : last, LossCause::expired});
 }

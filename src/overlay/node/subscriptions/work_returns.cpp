@@ -12,7 +12,7 @@ void log_discarded_work(const std::string& group, const std::string& queue, std:
                         errc reason) {
   std::string why = make_error_code(reason).message();
   if (reason == errc::no_such_group || reason == errc::no_member) why = "there is no other member";
-  if (reason == errc::shutting_down) why = "no other member took them before this peer stopped";
+  if (reason == errc::shutting_down) why = "no other member took them before its peer stopped";
   if (reason == errc::limit) why = "a rate limit, or the limit for work that waits, was reached";
   log::warn("group '{}'{}: discarded {} messages that a worker had not processed: {}", group,
             queue.empty() ? "" : ", queue group '" + queue + "'", count, why);

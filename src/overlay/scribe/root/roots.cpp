@@ -418,6 +418,8 @@ bool Roots::keep(const wire::GroupState& state) {
     rare<"access: two lists were made at once">();
     ++core_.counters.access_conflicts;
   }
+  // Another root has deleted it, so this one cannot tell its members where the messages ended.
+  if (record->own && record->state.deleted()) table_.find(state.group)->step_down();
   if (record->own && withdraw_deleted(state.group, *record)) return true;
   const bool became_durable =
       record->state.mode == wire::GroupMode::durable && own.mode != record->state.mode;

@@ -83,6 +83,18 @@ TEST_P(LastMessagesOfAGroup, AreReportedToAPeerThatWasCutOff) {
   EXPECT_EQ(leaf->gaps.size() + leaf->loss_causes.size(), 1U);
 }
 
+TEST_P(LastMessagesOfAGroup, AreReportedOnARootThatWasReplacedMeanwhile) {
+  net.hang(root);
+  net.run_for(15s);
+  ASSERT_FALSE(net.publish(leaf->ref, prices, "result").error);
+  ASSERT_FALSE(net.remove(leaf->ref, prices));
+  net.wake_up(root);
+  net.run_for(5s);
+  net.shout(root, prices, "anybody?");
+  ASSERT_TRUE(net.run_until([&] { return !net[root].detachments.empty(); }, 90s));
+  EXPECT_GE(net[root].gaps.size() + net[root].loss_causes.size(), 1U);
+}
+
 TEST_P(LastMessagesOfAGroup, NeedNoRoomAtASubscriberThatHasThem) {
   publish_ten();
   leaf->scribe().set_subscribers_full(group, true);
