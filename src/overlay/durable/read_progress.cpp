@@ -21,6 +21,12 @@ void ReadProgress::on_multicast(const StreamPosition& last, bool used) {
   if (last.sequence > known_.sequence && last.epoch != head_.epoch()) known_ = last;
 }
 
+// After a takeover, the hole may belong to either epoch. Guessing would look like a restore.
+void ReadProgress::on_hole_before(const StreamPosition& first) {
+  const bool known = first == position_in(head_, first.sequence);
+  on_multicast(known ? position_in(head_, first.sequence - 1) : first, false);
+}
+
 void ReadProgress::tick() {
   if (std::exchange(heard_, false)) return;
   live_ = false;

@@ -22,6 +22,8 @@ class ReadProgress {
   bool continues(const StreamPosition& first) const;
   // A multicast that ends at `last` has been delivered or was a repeat (`used`), or was dropped.
   void on_multicast(const StreamPosition& last, bool used);
+  // The multicasts before this one will not come.
+  void on_hole_before(const StreamPosition& first);
   void tick();
   // Asks for one fetch, whatever the multicasts show.
   void poll() { poll_ = true; }

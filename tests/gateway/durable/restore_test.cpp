@@ -54,6 +54,18 @@ class RestoredLog : public testing::TestWithParam<std::uint64_t>, protected Memo
   std::uint64_t appended = 0;
 };
 
+TEST_P(RestoredLog, AHoleAtATakeoverIsNoLoss) {
+  durable::ReadProgress progress(head(), 1);
+  append(3);
+  progress.on_fetched(head(), true);
+  progress.advance_to(4);
+  restart();
+  progress.on_hole_before(append(2));
+  ASSERT_TRUE(progress.begin_fetch());
+  EXPECT_EQ(progress.on_fetched(head(), true), 0U);
+  EXPECT_EQ(progress.next(), 4U);
+}
+
 TEST_P(RestoredLog, EveryReaderContinuesExactlyWhereTheHistoriesPart) {
   struct Reader {
     StreamPosition position;

@@ -384,9 +384,7 @@ void LogReader::tick() {
   } else {
     progress_->tick();
     // The hole has not filled by itself.
-    if (!early_->empty() && patient_ticks_ != 0)
-      progress_->on_multicast(
-          durable::position_in(progress_->head(), early_->front().first().sequence - 1), false);
+    if (!early_->empty() && patient_ticks_ != 0) progress_->on_hole_before(early_->front().first());
   }
   ahead_->tick();
   read();
