@@ -68,7 +68,7 @@ class Rounds:
         load.start()
         time.sleep(self.random.uniform(0.02, ROUND_S_MAX))
         load.end()
-        if self.random.random() < 0.1:
+        if orderly := self.random.random() < 0.1:
             self.stop()
         else:
             self.disk.crash(self.daemon)
@@ -77,6 +77,8 @@ class Rounds:
         if last or self.random.random() < 0.2:
             self.check_files()
         self.start()
+        if orderly:
+            self.expect_answers(QUEUES[0], self.finish_held, self.queues[0])
         self.check(last or self.random.random() < 0.5)
         if self.problems:
             raise Found(str(self.problems))
@@ -89,6 +91,15 @@ class Rounds:
             raise Found("canopyd does not end when it is told to") from None
         if status != 0:
             self.problems.add(f"canopyd did not end well: {self.daemon.errors()}")
+
+    def finish_held(self, queue):
+        """After an orderly stop, a standard queue's messages are still in flight."""
+        with self.daemon.connect() as connection:
+            for message in queue.held():
+                if not message.delete_asked:
+                    connection.call("ChangeMessageVisibility", QueueUrl=url_of(queue.name),
+                                    ReceiptHandle=message.handle, VisibilityTimeout=600)
+                crash_load.delete(connection, queue, [message])
 
     def check_files(self):
         status, text = check_store(self.disk.data)

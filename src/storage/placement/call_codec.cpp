@@ -24,7 +24,7 @@ std::string encode_answer(std::uint64_t id, const queue::Outcome& outcome) {
 }
 
 std::string encode_cancel(std::uint64_t id, bool withdraws) {
-  return queue::pack(Kind::cancel, id, withdraws);
+  return withdraws ? queue::pack(Kind::cancel, id, true) : queue::pack(Kind::cancel, id);
 }
 
 std::string encode_give_back(const GiveBack& back) {
