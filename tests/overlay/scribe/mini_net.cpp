@@ -29,8 +29,7 @@ void Box::send(PeerRef to, wire::Message message) {
 }
 
 wire::LinkStatus Box::link_status(PeerRef to) {
-  return {.flow_control = net.has_flow_control,
-          .round_trip = net.link_round_trip ? net.link_round_trip(ref, to) : 0s};
+  return {.round_trip = net.link_round_trip ? net.link_round_trip(ref, to) : 0s};
 }
 
 void Box::wake_at(MonoTime deadline) {

@@ -148,7 +148,6 @@ class MiniNet {
   // Whether bulk messages wait for the control messages that were sent before them, as on a real
   // link.
   bool control_goes_first = false;
-  bool has_flow_control = false;  // what links report
 
   void run_for(Duration span);
   // Whether it came true before the deadline.

@@ -11,7 +11,6 @@ namespace {
 class LastMessagesOfAGroup : public testing::TestWithParam<wire::GroupMode> {
  protected:
   void SetUp() override {
-    net.has_flow_control = true;
     net.config.pastry.b = 1;  // deep trees
     net.config.pastry.leaf_set_size = 8;
     net.build(24);
