@@ -2,6 +2,7 @@
 """Transfers deliver their data over a link with delay. scripts/bench-transfers compares it."""
 
 import json
+import os
 import subprocess
 import sys
 import unittest
@@ -30,6 +31,7 @@ class TransfersTest(unittest.TestCase):
         self.bench(["queue-group", "to-one"],
                    "--members 3 --round-trip 200 --rate 5 --seconds 6 --message-bytes 900000")
 
+    @unittest.skipUnless(os.environ.get("CANOPY_TEST_FULL") == "1", "takes a minute")
     def test_large_queue_messages_do_not_time_out_behind_each_other(self):
         self.bench(["forwarded-send"], "--rate 5 --seconds 8 --message-bytes 250000")
         self.bench(["forwarded-receive"], "--rate 7 --seconds 12 --message-bytes 250000")

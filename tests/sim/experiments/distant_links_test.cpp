@@ -5,6 +5,7 @@
 #include "sim/engine/simulation.hpp"
 #include "sim/topology/plane.hpp"
 #include "support/batches.hpp"
+#include "support/full_run.hpp"
 
 namespace canopy::sim {
 namespace {
@@ -145,6 +146,7 @@ TEST_P(DistantLinks, HundredsOfGroupsDoNotOverrunASlowMember) {
 }
 
 TEST_P(DistantLinks, HundredsOfGroupsWithManyRootsAndFastMembersWaitForASlowOne) {
+  if (!canopy::full_run()) GTEST_SKIP() << "needs --full";
   build({0, 0, 0, 0, 0, 0, 1}, 100, 1000 * mbit_per_s);
   world->links().set_rates(6, {10 * mbit_per_s, 10 * mbit_per_s, 1});
   for (NodeIndex group = 0; group < 500; ++group) add_group(group % 6, {3, 4, 5, 6});
