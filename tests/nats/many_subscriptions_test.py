@@ -18,9 +18,10 @@ class Churn(NatsCase):
     def come_and_go(self, client, kinds, first, end):
         for start in range(first, end, AT_A_TIME):
             numbers = range(start, start + AT_A_TIME)
-            self.assertEqual(client.flush(
-                *(f"SUB {kinds[n % len(kinds)].format(n)} {n}" for n in numbers)), [])
-            self.assertEqual(client.flush(*(f"UNSUB {n}" for n in numbers)), [])
+            events = client.flush(*(f"SUB {kinds[n % len(kinds)].format(n)} {n}" for n in numbers))
+            for event in events + client.flush(*(f"UNSUB {n}" for n in numbers)):
+                self.assertEqual(event, "PING")
+                client.send("PONG")
 
     def test_empty_groups_do_not_pile_up(self):
         self.start_ring(ANONYMOUS, names="ab")
