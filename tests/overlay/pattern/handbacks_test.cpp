@@ -182,7 +182,7 @@ TEST_F(SharedWork, NoticesBetweenDaemonsAreNoWork) {
   peers[1].peer.add_filter({.name = mailbox, .literal = true}, &workers.emplace_back(), [] {});
   net.run_for(1s);
   net.hang(peers[1].box.ref);
-  peers[0].peer.publish(mailbox, 0, wire::AckMode::none, Buffer::copy_of("x"), [](const auto&) {},
+  peers[0].peer.publish(mailbox, 1, wire::AckMode::none, Buffer::copy_of("x"), [](const auto&) {},
                         {});
   net.run_for(10s);
   net.wake_up(peers[1].box.ref);
