@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "base/text.hpp"
 #include "base/uuid.hpp"
 #include "clients/control/control_path.hpp"

@@ -9,7 +9,7 @@
 
 #include <canopy/options.hpp>
 
-#include "base/option_table.hpp"
+#include "base/options/option_table.hpp"
 #include "base/peer.hpp"
 #include "overlay/scribe/overlay_peer.hpp"
 

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "gateway/aws/http_server.hpp"
 #include "gateway/aws/queue_url.hpp"
 #include "gateway/cluster/attached_storage.hpp"

@@ -7,7 +7,7 @@
 
 #include <canopy/options.hpp>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "gateway/bridges/bridge_tokens.hpp"
 #include "gateway/gateway_settings.hpp"
 #include "gateway/storage_settings.hpp"

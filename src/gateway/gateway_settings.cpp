@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "gateway/aws/queue_url.hpp"
 #include "gateway/bridges/bridge_tokens.hpp"
 #include "gateway/declared_queues.hpp"

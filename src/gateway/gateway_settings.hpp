@@ -9,7 +9,7 @@
 
 #include <canopy/gateway.hpp>
 
-#include "base/option_table.hpp"
+#include "base/options/option_table.hpp"
 #include "base/peer.hpp"
 
 namespace canopy::node {

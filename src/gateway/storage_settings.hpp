@@ -3,7 +3,7 @@
 
 #include <canopy/gateway.hpp>
 
-#include "base/option_table.hpp"
+#include "base/options/option_table.hpp"
 
 namespace canopy::node {
 

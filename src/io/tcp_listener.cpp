@@ -10,7 +10,7 @@
 #include <boost/asio/ip/v6_only.hpp>
 #include <fmt/format.h>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 
 namespace canopy::net {
 

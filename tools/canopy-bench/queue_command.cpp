@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "canopy-bench/commands.hpp"
 #include "canopy-bench/echo_server.hpp"
 #include "canopy-bench/ledger.hpp"

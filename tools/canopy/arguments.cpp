@@ -11,7 +11,7 @@
 
 #include "base/list_text.hpp"
 #include "base/number.hpp"
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "base/text.hpp"
 #include "canopy/durable/retention.hpp"
 #include "canopy/failure.hpp"

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <map>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "canopy/commands.hpp"
 #include "canopy/output.hpp"
 

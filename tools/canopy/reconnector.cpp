@@ -6,7 +6,7 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <fmt/format.h>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "canopy/output.hpp"
 
 namespace canopy::tools {

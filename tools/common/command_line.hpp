@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/option_table.hpp"
+#include "base/options/option_table.hpp"
 
 namespace canopy::tools {
 

@@ -2,7 +2,7 @@
 
 #include <cstdint>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 
 namespace canopy::tools {
 

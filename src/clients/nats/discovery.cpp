@@ -1,6 +1,6 @@
 #include "clients/nats/discovery.hpp"
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "io/clock.hpp"
 #include "overlay/node/daemon_names.hpp"
 

@@ -1,6 +1,6 @@
 #include "clients/nats/nats_server.hpp"
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "clients/nats/client_connection.hpp"
 #include "clients/nats/shutdown_schedule.hpp"
 #include "io/http/tls_context.hpp"

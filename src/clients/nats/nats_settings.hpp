@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "base/option_table.hpp"
+#include "base/options/option_table.hpp"
 #include "base/peer.hpp"
 #include "base/time.hpp"
 

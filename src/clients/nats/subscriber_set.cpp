@@ -1,7 +1,7 @@
 #include "clients/nats/subscriber_set.hpp"
 
 #include "base/assert.hpp"
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "base/text.hpp"
 #include "base/text/excerpt.hpp"
 #include "clients/nats/parser.hpp"

@@ -7,7 +7,7 @@
 
 #include "base/base64.hpp"
 #include "base/json_text.hpp"
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "base/text.hpp"
 #include "base/text/excerpt.hpp"
 #include "base/text/json_scan.hpp"

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 
 namespace canopy::clients {
 

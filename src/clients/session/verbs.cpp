@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/list_text.hpp"
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "clients/session/cluster_verbs.hpp"
 #include "clients/session/id_text.hpp"
 #include "overlay/node/convert/replay_text.hpp"

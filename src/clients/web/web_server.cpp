@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "clients/web/routes/router.hpp"
 #include "io/http/tls_context.hpp"
 #include "io/log.hpp"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/option_table.hpp"
+#include "base/options/option_table.hpp"
 #include "base/peer.hpp"
 
 namespace canopy::clients::web {

@@ -6,7 +6,7 @@
 #include <boost/asio/post.hpp>
 #include <fmt/format.h>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "gateway/aws/aws_session.hpp"
 #include "io/http/listener.hpp"
 #include "io/http/tls_context.hpp"

@@ -9,7 +9,7 @@
 #include <boost/asio/post.hpp>
 #include <fmt/format.h>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 
 namespace canopy::net {
 

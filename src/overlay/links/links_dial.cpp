@@ -7,7 +7,7 @@
 
 #include <canopy/error.hpp>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "io/clock.hpp"
 #include "io/log.hpp"
 #include "overlay/links/links.hpp"

@@ -5,7 +5,7 @@
 
 #include <boost/asio/post.hpp>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "io/clock.hpp"
 #include "io/listen_error.hpp"
 #include "overlay/node/convert/values.hpp"

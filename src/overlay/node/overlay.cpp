@@ -9,7 +9,7 @@
 #include <canopy/error.hpp>
 
 #include "base/assert.hpp"
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "base/text/daemon_groups.hpp"
 #include "io/entropy.hpp"
 #include "io/log.hpp"

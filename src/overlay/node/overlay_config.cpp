@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "base/text.hpp"
 #include "base/uuid.hpp"
 #include "overlay/node/convert/access_text.hpp"

@@ -9,7 +9,7 @@
 
 #include <canopy/error.hpp>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "overlay/links/link_harness.hpp"
 
 namespace canopy::net {

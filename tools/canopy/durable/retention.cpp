@@ -1,7 +1,7 @@
 // retention and purge: change what a durable group keeps.
 #include "canopy/durable/retention.hpp"
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
 #include "overlay/node/convert/replay_text.hpp"

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/list_text.hpp"
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "canopy/failure.hpp"
 #include "canopy/output.hpp"
 #include "common/whole_number.hpp"

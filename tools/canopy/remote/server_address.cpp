@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "base/text_reader.hpp"
 #include "base/user_file.hpp"
 #include "canopy/failure.hpp"

@@ -4,7 +4,7 @@
 
 #include <canopy/pattern.hpp>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "base/text.hpp"
 #include "clients/web/pubsub/event_json.hpp"
 #include "overlay/node/convert/replay_text.hpp"

@@ -4,7 +4,7 @@
 
 #include <boost/asio/post.hpp>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "clients/control/control_session.hpp"
 #include "clients/web/transport/websocket.hpp"
 #include "io/clock.hpp"

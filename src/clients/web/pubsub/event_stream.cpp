@@ -6,7 +6,7 @@
 #include <boost/json/value.hpp>
 #include <fmt/format.h>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "clients/web/pubsub/event_json.hpp"
 #include "io/clock.hpp"
 #include "io/http/http_text.hpp"

@@ -3,7 +3,7 @@
 #include <list>
 #include <utility>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "base/text.hpp"
 #include "clients/session/id_text.hpp"
 #include "clients/session/verbs.hpp"

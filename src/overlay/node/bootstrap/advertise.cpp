@@ -10,7 +10,7 @@
 #include <boost/asio/ip/udp.hpp>
 #include <ifaddrs.h>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 
 namespace canopy::node {
 namespace {

@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "io/entropy.hpp"
 #include "io/log.hpp"
 #include "overlay/pastry/self_tuning.hpp"

@@ -5,7 +5,7 @@
 
 #include <canopy/error.hpp>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "io/log.hpp"
 #include "overlay/pastry/body_peers.hpp"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 
 namespace canopy::node {
 

@@ -6,7 +6,7 @@
 #include <canopy/pattern.hpp>
 
 #include "base/iso_time.hpp"
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "io/clock.hpp"
 
 namespace canopy {

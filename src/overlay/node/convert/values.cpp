@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "base/sha1.hpp"
 
 namespace canopy {

@@ -5,7 +5,7 @@
 
 #include <fmt/core.h>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "overlay/links/tls/x509.hpp"
 #include "overlay/node/bootstrap/gone_peers.hpp"
 #include "overlay/node/diagnostics/gateway_assessment.hpp"

@@ -9,7 +9,7 @@
 
 #include <canopy/error.hpp>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "io/clock.hpp"
 #include "io/log.hpp"
 #include "overlay/node/bootstrap/advertise.hpp"

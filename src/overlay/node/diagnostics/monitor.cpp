@@ -6,7 +6,7 @@
 
 #include <fmt/core.h>
 
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "io/clock.hpp"
 #include "io/log.hpp"
 

@@ -13,7 +13,7 @@
 #include <boost/system/system_error.hpp>
 
 #include "base/json_text.hpp"
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 #include "base/user_file.hpp"
 #include "io/durable_file.hpp"
 #include "io/log.hpp"

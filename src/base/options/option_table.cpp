@@ -1,4 +1,4 @@
-#include "base/option_table.hpp"
+#include "base/options/option_table.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 
 #include "base/list_text.hpp"
-#include "base/option_file.hpp"
-#include "base/option_suggestion.hpp"
+#include "base/options/option_file.hpp"
+#include "base/options/option_suggestion.hpp"
 #include "base/text_reader.hpp"
 #include "base/words.hpp"
 

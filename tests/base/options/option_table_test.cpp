@@ -1,4 +1,4 @@
-#include "base/option_table.hpp"
+#include "base/options/option_table.hpp"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "base/option_file.hpp"
+#include "base/options/option_file.hpp"
 
 #include <algorithm>
 #include <optional>

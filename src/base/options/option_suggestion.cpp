@@ -1,4 +1,4 @@
-#include "base/option_suggestion.hpp"
+#include "base/options/option_suggestion.hpp"
 
 #include <algorithm>
 #include <array>

@@ -36,7 +36,7 @@
 #include <vector>
 
 #include "base/assert.hpp"
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 
 namespace canopy {
 

@@ -1,4 +1,4 @@
-#include "base/option_value.hpp"
+#include "base/options/option_value.hpp"
 
 #include <algorithm>
 #include <array>
