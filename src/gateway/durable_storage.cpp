@@ -31,23 +31,23 @@ class ServiceLink {
   }
 
   // Completes on the overlay's thread, even if the service drops the call.
-  void call(queue::Action action, journal::OnOutcome done) {
+  void call(queue::Action action, durable::OnOutcome done) {
     const auto reply = reply_to(std::move(done));
     const std::lock_guard lock(mutex_);
     if (service_)
-      service_->call(queue::Caller::local_root(journal::account), std::move(action), reply);
+      service_->call(queue::Caller::local_root(durable::account), std::move(action), reply);
   }
 
   // Without its lease, a partition still has a copy in memory, which may be out of date.
   void call_with_lease(const std::function<bool()>& has_lease, queue::Action action,
-                       journal::OnOutcome done) {
+                       durable::OnOutcome done) {
     if (has_lease()) return call(std::move(action), std::move(done));
     reply_to(std::move(done))->done(queue::unavailable_because("the lease has expired"));
   }
 
   // `copies` must outlive the service. `done` may be null.
   void copy_definition(routing::DefinitionCopies* copies, const std::string& group,
-                       const std::string& definition, const journal::OnOutcome& done) {
+                       const std::string& definition, const durable::OnOutcome& done) {
     const auto reply = done ? reply_to(done) : nullptr;
     const std::lock_guard lock(mutex_);
     if (service_) copies->save(group, definition, reply);
@@ -76,7 +76,7 @@ class ServiceLink {
   }
 
  private:
-  std::shared_ptr<gateway::Call> reply_to(journal::OnOutcome done) const {
+  std::shared_ptr<gateway::Call> reply_to(durable::OnOutcome done) const {
     auto then = [&node = node_, done = std::move(done)](queue::Outcome outcome) {
       done(std::move(outcome));
       node.overlay().durable_peer().host.scribe.flush();
@@ -103,7 +103,7 @@ void sweep_logs(durable::Peer& peer, const std::weak_ptr<ServiceLink>& partition
       const auto& listed = std::get<queue::ListQueuesResult>(*outcome);
       for (const queue::QueueName& name : listed.queues) {
         const auto group = Id::from_hex(name.name);
-        if (group && name.region == journal::region) peer.server.maintain(*group);
+        if (group && name.region == durable::region) peer.server.maintain(*group);
       }
       if (!listed.next_token.empty()) return sweep_logs(peer, partition, listed.next_token);
     }
@@ -112,9 +112,9 @@ void sweep_logs(durable::Peer& peer, const std::weak_ptr<ServiceLink>& partition
   });
 }
 
-journal::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
+durable::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
                                     const QueueBackend& queues, routing::DefinitionCopies* copies) {
-  journal::Partition partition;
+  durable::Partition partition;
   partition.call = std::bind_front(&ServiceLink::call, link);
   partition.has_room = std::bind_front(&ServiceLink::is_healthy, link);
   partition.is_full = std::bind_front(&ServiceLink::is_full, link);
@@ -126,7 +126,7 @@ journal::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
     const WallTime now = clock.at(net::mono_now(), net::wall_now());
     return static_cast<std::uint64_t>(now.time_since_epoch().count());
   };
-  static const auto id_budget = std::make_shared<journal::IdBudget>();
+  static const auto id_budget = std::make_shared<durable::IdBudget>();
   partition.id_budget = id_budget;
   std::random_device entropy;
   partition.opening = std::uniform_int_distribution<std::uint64_t>()(entropy);
@@ -140,8 +140,8 @@ class DurableExtension final : public Extension {
   DurableExtension(detail::NodeCore& node, const QueueBackend& queues, gateway::Service& local,
                    routing::DefinitionCopies* copies, const QueueBackend::Site& site)
       : link_(std::make_shared<ServiceLink>(node, local)),
-        logs_(std::make_shared<journal::Logs>(to_log_partition(link_, queues, copies))),
-        shelf_(std::make_shared<durable::LogShelf>(journal::make_shelf(
+        logs_(std::make_shared<durable::Logs>(to_log_partition(link_, queues, copies))),
+        shelf_(std::make_shared<durable::LogShelf>(durable::make_shelf(
             site.pool, std::bind_front(&ServiceLink::call_with_lease, link_, site.has_lease)))) {
     link_->post([link = link_, shelf = shelf_](durable::Peer& peer) {
       peer.inventory.add_shelf(shelf);
@@ -160,7 +160,7 @@ class DurableExtension final : public Extension {
 
  private:
   const std::shared_ptr<ServiceLink> link_;
-  const std::shared_ptr<journal::Logs> logs_;
+  const std::shared_ptr<durable::Logs> logs_;
   const std::shared_ptr<const durable::LogShelf> shelf_;
 };
 
@@ -184,14 +184,14 @@ std::map<std::string, std::string> stored_definitions(const QueueBackend& queues
   std::string page;
   do {
     const auto listing =
-        call_and_wait(*queues.embedded(), journal::account, queue::ListHiddenQueues{page});
+        call_and_wait(*queues.embedded(), durable::account, queue::ListHiddenQueues{page});
     if (!listing) break;
     const auto& listed = std::get<queue::ListQueuesResult>(*listing);
     for (const queue::QueueName& name : listed.queues) {
-      if (name.region != journal::region) continue;
+      if (name.region != durable::region) continue;
       const auto read =
-          call_and_wait(*queues.embedded(), journal::account,
-                        queue::ReadRecords{.keys = {journal::definition_key}, .queue = name});
+          call_and_wait(*queues.embedded(), durable::account,
+                        queue::ReadRecords{.keys = {durable::definition_key}, .queue = name});
       if (!read) continue;
       for (const queue::Record& record : std::get<queue::Records>(*read).records)
         all[name.name] = record.value;
@@ -228,7 +228,7 @@ void DurableStorage::announce() {
   const auto storage = [link = link_](const Id& group, const durable::Call& call,
                                       const durable::OnAnswer& done) {
     link->call(queue::ExtensionCall{extension,
-                                    {journal::region, journal::account, group.to_hex()},
+                                    {durable::region, durable::account, group.to_hex()},
                                     durable::to_buffer(call),
                                     call.kind() == durable::Call::CREATE},
                [done](queue::Outcome&& outcome) { done(to_log_answer(outcome)); });

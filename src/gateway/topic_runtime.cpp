@@ -77,8 +77,8 @@ topic::Config topic_config(const GatewayOptions& options) {
   return config;
 }
 
-webhook::ClientOptions webhook_options(const TopicOptions& options) {
-  webhook::check_ca_file(options.http_ca_file);
+topics::ClientOptions webhook_options(const TopicOptions& options) {
+  topics::check_ca_file(options.http_ca_file);
   return {{options.http_allow, options.http_deny},
           options.http_ca_file,
           options.limits.http_timeout,

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 ChunkTimes::ChunkTimes(durable::Answer answer, std::uint64_t hint)
     : answer_(std::move(answer)),
@@ -48,4 +48,4 @@ void ChunkTimes::take(const std::vector<queue::Record>& extents) {
   guess_ = low_ + (high_ - low_) / 2;
 }
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -7,7 +7,7 @@
 
 #include "gateway/durable/layout.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 class ChunkTimes {
  public:
@@ -30,4 +30,4 @@ class ChunkTimes {
   std::uint64_t guess_;
 };
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

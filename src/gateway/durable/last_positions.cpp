@@ -2,7 +2,7 @@
 
 #include "overlay/durable/epochs.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 void LastPositions::follow(std::uint64_t log, const durable::Head& head) {
   constexpr std::size_t sweep_share = 8;  // bounds the cost of sweeping for each removed message
@@ -46,4 +46,4 @@ std::optional<std::uint64_t> LastPositions::find(std::string_view name,
   return 0;
 }
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -10,7 +10,7 @@
 
 #include "gateway/durable/publish_ids.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 class LastPositions {
  public:
@@ -39,4 +39,4 @@ class LastPositions {
   std::uint64_t last_omitted_ = 0;  // the last position whose name found no room
 };
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -14,7 +14,7 @@
 #include "overlay/wire/durable_messages.hpp"
 #include "storage/queue/api/actions.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 inline constexpr const char* region = "durable/groups";
 inline constexpr const char* account = "000000000000";
@@ -56,4 +56,4 @@ inline queue::ReadRecords read_table(const std::string& first, std::size_t count
   return {first, std::string(1, static_cast<char>(first.front() + 1)), count_max, page_bytes};
 }
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -6,7 +6,7 @@
 #include "gateway/durable/renaming.hpp"
 #include "overlay/durable/calls.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 namespace {
 
@@ -296,4 +296,4 @@ void Logs::next(Lane& lane) {
   if (!lane.in_doubt) lanes_.erase(lanes_.find(lane.name));
 }
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -8,7 +8,7 @@
 #include "gateway/durable/chunk_times.hpp"
 #include "gateway/durable/transaction.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 using OnOutcome = std::function<void(queue::Outcome&&)>;
 
@@ -86,4 +86,4 @@ class Logs : public std::enable_shared_from_this<Logs> {
   std::uint64_t ids_swept_at_ = 0;
 };
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

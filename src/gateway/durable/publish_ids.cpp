@@ -4,7 +4,7 @@
 #include <cstring>
 #include <utility>
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 namespace {
 constexpr std::size_t ids_per_run = 4;
@@ -136,4 +136,4 @@ PublishIds::Found PublishIds::find_or_add(const durable::Chunk& chunk, std::uint
   return found;
 }
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

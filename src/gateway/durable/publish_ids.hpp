@@ -18,7 +18,7 @@
 #include "overlay/wire/durable_messages.hpp"
 #include "overlay/wire/log_labels.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 // Shared by the logs of a process. A run of a series counts as several ids.
 struct IdBudget {
@@ -96,4 +96,4 @@ class PublishIds {
   Generation older_;
 };
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -1,6 +1,6 @@
 #include "gateway/durable/reading.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 namespace {
 constexpr std::size_t page_chunks_max = 4096;
@@ -45,4 +45,4 @@ durable::Answer answer_read(const durable::Call& call, queue::Records found) {
   return answer;
 }
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

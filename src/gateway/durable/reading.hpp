@@ -3,9 +3,9 @@
 
 #include "gateway/durable/layout.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 queue::ReadRecords records_to_read(const durable::Call& call);
 durable::Answer answer_read(const durable::Call& call, queue::Records found);
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -2,7 +2,7 @@
 
 #include "overlay/wire/state_codec.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 namespace {
 
 class LogRenaming : public std::enable_shared_from_this<LogRenaming> {
@@ -96,4 +96,4 @@ void rename_log(const Partition& partition, const queue::QueueName& log, const d
   std::make_shared<LogRenaming>(partition, log, call, std::move(done))->start();
 }
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -6,11 +6,11 @@
 
 #include "gateway/durable/logs.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 // Carries out a SET_ASIDE call. Nothing else may write to the log meanwhile, and the partition must
 // outlive `done`. If it runs out of room, the copy is removed and the error is over_limit.
 void rename_log(const Partition& partition, const queue::QueueName& log, const durable::Call& call,
                 OnOutcome done);
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -5,7 +5,7 @@
 #include "storage/dispatch/request.hpp"
 #include "storage/queue/format/keys.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 namespace {
 
@@ -81,4 +81,4 @@ durable::LogShelf make_shelf(std::string pool, std::function<void(queue::Action,
   return {std::move(pool), std::move(read)};
 }
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

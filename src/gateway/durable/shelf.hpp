@@ -4,9 +4,9 @@
 #include "gateway/durable/logs.hpp"
 #include "overlay/durable/inventory.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 // `call` is as in Partition.
 durable::LogShelf make_shelf(std::string pool, std::function<void(queue::Action, OnOutcome)> call);
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -8,10 +8,7 @@
 #include "overlay/wire/batch.hpp"
 #include "overlay/wire/state_codec.hpp"
 
-namespace canopy::journal {
-
-using durable::Answer;
-using durable::Call;
+namespace canopy::durable {
 
 namespace {
 constexpr std::size_t trimmed_chunks_max = 4096;
@@ -476,4 +473,4 @@ void Transaction::put(const std::string& key, const std::string& value) {
   changes_.push_back({key, value});
 }
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -8,7 +8,7 @@
 #include "gateway/durable/layout.hpp"
 #include "gateway/durable/publish_ids.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 // Whether the log with this encoded definition has the call's `first_store` and `life`.
 bool is_meant_by(const durable::Call& call, const std::string& definition);
@@ -88,4 +88,4 @@ class Transaction {
   bool redefined_ = false;
 };
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

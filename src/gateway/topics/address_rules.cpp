@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace canopy::webhook {
+namespace canopy::topics {
 
 namespace {
 
@@ -72,4 +72,4 @@ bool AddressRules::permits(const IpAddress& address) const {
   return longest_prefix(allowed_, address) >= longest_prefix(denied_, address);
 }
 
-}  // namespace canopy::webhook
+}  // namespace canopy::topics

@@ -7,7 +7,7 @@
 
 #include "base/text/ip_range.hpp"
 
-namespace canopy::webhook {
+namespace canopy::topics {
 
 class AddressRules {
  public:
@@ -26,4 +26,4 @@ class AddressRules {
   std::vector<queue::IpRange> denied_;
 };
 
-}  // namespace canopy::webhook
+}  // namespace canopy::topics

@@ -15,7 +15,7 @@
 #include "io/log.hpp"
 #include "io/pem_file.hpp"
 
-namespace canopy::webhook {
+namespace canopy::topics {
 
 class Client::Loop {
  public:
@@ -129,4 +129,4 @@ void check_ca_file(const std::string& path) {
   if (!damage.empty()) log::warn("--sns-http-ca: a part of {} is ignored: {}", path, damage);
 }
 
-}  // namespace canopy::webhook
+}  // namespace canopy::topics

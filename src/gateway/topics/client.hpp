@@ -8,7 +8,7 @@
 #include "gateway/topics/address_rules.hpp"
 #include "storage/topic/state/host.hpp"
 
-namespace canopy::webhook {
+namespace canopy::topics {
 
 struct ClientOptions {
   AddressRules addresses;
@@ -35,4 +35,4 @@ class Client {
 // Throws std::runtime_error unless the path is empty or names a file with certificates.
 void check_ca_file(const std::string& path);
 
-}  // namespace canopy::webhook
+}  // namespace canopy::topics

@@ -29,7 +29,7 @@ struct TopicResources {
   const std::optional<detail::NodeRef> node;
   const std::string cluster;
   const topic::Config config;
-  const webhook::ClientOptions http_options;
+  const topics::ClientOptions http_options;
   const std::size_t request_bytes_max;
 
   // Thread-safe.
@@ -38,7 +38,7 @@ struct TopicResources {
   std::atomic<std::size_t> request_bytes = 0;  // of the requests that are under way
 
   std::set<std::shared_ptr<TopicHost>> hosts = {};
-  std::optional<webhook::Client> http = {};  // started by the first request
+  std::optional<topics::Client> http = {};  // started by the first request
   std::string base_url = {};
   net::LogLimit log = {};
 };

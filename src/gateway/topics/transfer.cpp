@@ -10,7 +10,7 @@
 
 #include "base/assert.hpp"
 
-namespace canopy::webhook {
+namespace canopy::topics {
 
 namespace {
 
@@ -118,4 +118,4 @@ topic::Attempt Transfer::result(CURLcode code) const {
   return {code == CURLE_URL_MALFORMAT ? Attempt::failed : Attempt::retry, curl_easy_strerror(code)};
 }
 
-}  // namespace canopy::webhook
+}  // namespace canopy::topics

@@ -11,7 +11,7 @@
 
 #include "gateway/topics/client.hpp"
 
-namespace canopy::webhook {
+namespace canopy::topics {
 
 class Transfer {
  public:
@@ -40,4 +40,4 @@ class Transfer {
   bool may_use_digest_;
 };
 
-}  // namespace canopy::webhook
+}  // namespace canopy::topics

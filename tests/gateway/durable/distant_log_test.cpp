@@ -7,16 +7,13 @@
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/read_ahead.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 namespace {
 
 using namespace std::chrono_literals;
 
 class DistantLog : public testing::Test, public durable::LogCaller {
  protected:
-  using Answer = durable::Answer;
-  using Call = durable::Call;
-
   DistantLog() { log.run(MemoryJournal::call_of(Call::CREATE)); }
 
   MonoTime now() const override { return time; }
@@ -232,4 +229,4 @@ TEST_F(DistantLog, TheLogRemembersAsManyAppendsAsAreUnanswered) {
 }
 
 }  // namespace
-}  // namespace canopy::journal
+}  // namespace canopy::durable

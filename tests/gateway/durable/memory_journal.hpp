@@ -3,12 +3,9 @@
 
 #include "gateway/durable/transaction.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 
 struct MemoryJournal {
-  using Answer = durable::Answer;
-  using Call = durable::Call;
-
   std::vector<queue::Record> read(const queue::ReadRecords& range) const {
     std::vector<queue::Record> found;
     for (const std::string& key : range.keys)
@@ -48,4 +45,4 @@ struct MemoryJournal {
   std::uint64_t writer = 1;
 };
 
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -6,14 +6,13 @@
 #include "overlay/durable/appender.hpp"
 #include "overlay/durable/calls.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 namespace {
 
 using namespace std::chrono_literals;
 
 class OverlappedAppends : public testing::TestWithParam<std::uint64_t>, public durable::LogCaller {
  protected:
-  using Call = durable::Call;
   struct Result {
     errc error = {};
     std::uint64_t position = 0;
@@ -157,4 +156,4 @@ TEST_P(AppendWindow, TheLogRemembersAllAppendsInFlight) {
 INSTANTIATE_TEST_SUITE_P(Fixed, AppendWindow, testing::Values(1));
 
 }  // namespace
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -11,7 +11,7 @@
 #include "overlay/durable/calls.hpp"
 #include "overlay/wire/batch.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 namespace {
 
 class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public durable::LogCaller {
@@ -280,4 +280,4 @@ TEST(PublishIdHash, KeepsItsStoredForm) {
 }
 
 }  // namespace
-}  // namespace canopy::journal
+}  // namespace canopy::durable

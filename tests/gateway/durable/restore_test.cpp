@@ -5,7 +5,7 @@
 #include "gateway/durable/memory_journal.hpp"
 #include "overlay/durable/read_progress.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 namespace {
 
 class RestoredLog : public testing::TestWithParam<std::uint64_t>, protected MemoryJournal {
@@ -170,4 +170,4 @@ TEST_F(RestoredLog, APositionOfADeletedGroupIsNotOfItsSuccessor) {
 }
 
 }  // namespace
-}  // namespace canopy::journal
+}  // namespace canopy::durable

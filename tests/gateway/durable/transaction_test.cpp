@@ -6,7 +6,7 @@
 #include "gateway/durable/memory_journal.hpp"
 #include "gateway/durable/reading.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 namespace {
 
 class TransactionTest : public testing::TestWithParam<std::uint64_t>, protected MemoryJournal {};
@@ -58,4 +58,4 @@ TEST_P(TransactionTest, RetriesAndRetentionLeaveConsecutivePositions) {
 INSTANTIATE_TEST_SUITE_P(Seeds, TransactionTest, testing::Range<std::uint64_t>(1, 6));
 
 }  // namespace
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -9,7 +9,7 @@
 #include "gateway/durable/reading.hpp"
 #include "overlay/wire/batch.hpp"
 
-namespace canopy::journal {
+namespace canopy::durable {
 namespace {
 
 class TrimmingTest : public testing::TestWithParam<std::uint64_t>, protected MemoryJournal {
@@ -160,4 +160,4 @@ TEST_F(LongLogTest, APurgeSaysThatMoreIsLeftAndRefusesAPositionThatTheLogLacks) 
 }
 
 }  // namespace
-}  // namespace canopy::journal
+}  // namespace canopy::durable

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace canopy::webhook {
+namespace canopy::topics {
 namespace {
 
 TEST(AddressRules, DeniesLinkLocalAndUnspecifiedAddressesByDefault) {
@@ -46,4 +46,4 @@ TEST(AddressRules, TheMostSpecificRangeDecides) {
 }
 
 }  // namespace
-}  // namespace canopy::webhook
+}  // namespace canopy::topics
