@@ -69,6 +69,7 @@ void PartitionStore::configure(rocksdb::Options& options) const {
       std::clamp<std::size_t>(memory_.cache->GetCapacity() / 16, 1 << 20, 16 << 20);
   options.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(0, memory_.cache);
   options.compaction_readahead_size = FileTable::chunk_bytes_max;
+  options.writable_file_max_buffer_size = 64 << 10;  // the file system collects whole chunks
 
   // The time of a takeover must not grow with the backlog.
   options.max_open_files = 10'000;

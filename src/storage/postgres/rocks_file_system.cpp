@@ -70,6 +70,9 @@ class ChunkWriter final : public rocksdb::FSWritableFile {
   ChunkWriter(FileTable& files, std::string name) : files_(files), name_(std::move(name)) {}
 
   IOStatus Append(const Slice& data, const IOOptions&, IODebugContext*) override {
+    // Growing in steps would leave as much again in each background thread's heap.
+    constexpr std::size_t slack = FileTable::chunk_bytes_max / 8;
+    if (buffer_.size() + data.size() > slack) buffer_.reserve(FileTable::chunk_bytes_max + slack);
     buffer_.append(data.data(), data.size());
     size_ += data.size();
     return write_while(FileTable::chunk_bytes_max);

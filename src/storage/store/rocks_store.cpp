@@ -21,6 +21,7 @@
 #include "io/directories.hpp"
 #include "storage/store/damage.hpp"
 #include "storage/store/rocks_batch.hpp"
+#include "storage/store/rocks_cache_sweeper.hpp"
 #include "storage/store/rocks_deletions.hpp"
 #include "storage/store/rocks_files.hpp"
 #include "storage/store/rocks_format.hpp"
@@ -270,11 +271,14 @@ RocksStore::RocksStore(const std::string& directory, const RocksOptions& wanted)
   resumer_->start(*db_);
 }
 
-void RocksStore::open(const std::string& directory, const rocksdb::Options& options) {
+void RocksStore::open(const std::string& directory, rocksdb::Options options) {
+  const auto sweeper = std::make_shared<CacheSweeper>(options);
+  options.listeners.push_back(sweeper);
   rocksdb::DB* opened = nullptr;
   rocksdb::Status status = rocksdb::DB::Open(options, directory, &opened);
   if (!status.ok()) throw Damage(directory, "cannot be opened: " + status.ToString());
   db_.reset(opened);
+  sweeper->opened(*db_);
 }
 
 // RocksDB's own waits for a flush have no deadline, and only the cancellation ends them.

@@ -66,7 +66,7 @@ class RocksStore final : public KeyValueStore {
   class Listener;
   friend void write_checkpoint(KeyValueStore* store, const std::string& directory);
 
-  void open(const std::string& directory, const rocksdb::Options& options);
+  void open(const std::string& directory, rocksdb::Options options);
 
   std::unique_ptr<RocksResumer> resumer_;
   std::shared_ptr<Listener> listener_;
