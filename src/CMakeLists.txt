@@ -9,8 +9,8 @@ canopy_library(io FOLDERS io DEPENDS base LIBS spdlog::spdlog OpenSSL::SSL)
 
 canopy_library(wire FOLDERS overlay/wire DEPENDS base LIBS ${canopy_proto_lib})
 canopy_library(pastry FOLDERS overlay/pastry overlay/pastry/* DEPENDS wire)
-canopy_library(scribe FOLDERS overlay/scribe overlay/scribe/* overlay/pattern overlay/durable
-  DEPENDS pastry)
+canopy_library(scribe FOLDERS overlay/scribe overlay/scribe/* overlay/pattern overlay/pattern/*
+  overlay/calls overlay/durable overlay/peer overlay/peer/* DEPENDS pastry)
 canopy_library(links FOLDERS overlay/links overlay/links/* DEPENDS io wire)
 canopy_library(node FOLDERS overlay/node overlay/node/* DEPENDS scribe links)
 

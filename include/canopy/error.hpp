@@ -64,6 +64,7 @@ enum class ErrorCause {
   wrong_last_id = 14,
   unchecked_condition = 15,  // conflict, limit: the log cannot tell whether the condition holds
   table_full = 16,           // limit: too many groups or subscriptions; message() names it
+  option_conflict = 17,      // bad_name: two JoinOptions do not go together; message() names them
 };
 
 const boost::system::error_category& error_category() noexcept;

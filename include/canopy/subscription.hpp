@@ -75,6 +75,7 @@ struct JoinOptions {
   // this node or `token` may join, including groups that appear later, and Message::group names the
   // source. It takes no anycasts, and reports all losses as Lost. The join fails with bad_name if
   // the pattern is invalid, or is combined with `requests`, `presence`, `last` or `resume_after`.
+  // Such a combination has ErrorCause::option_conflict.
   bool pattern = false;
   // For a pattern that serves a remote client: rights that a list gives this node by name do not
   // count. The join fails with bad_name unless it is for a pattern with a wildcard.

@@ -114,6 +114,8 @@ std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
       return "the group has 512 consumers, which is a fixed limit, so retrying does not help: "
              "remove one with `canopy history GROUP --forget NAME`";
     case ErrorCause::table_full: return "a configured limit is reached: " + detail;
+    case ErrorCause::option_conflict:
+      return "the subscription's options conflict" + (detail.empty() ? "" : ": " + detail);
     case ErrorCause::future_time:
       return "the time is in the future, by the gateway's clock: give an earlier one (the default "
              "time zone is UTC)";
@@ -176,7 +178,7 @@ boost::system::error_code make_error_code(errc error) noexcept {
 
 boost::system::error_code explained(errc error, ErrorCause cause, std::string_view detail) {
   constexpr std::size_t categories_max = 1024;
-  if (cause <= ErrorCause::none || cause > ErrorCause::table_full) return error;
+  if (cause <= ErrorCause::none || cause > ErrorCause::option_conflict) return error;
   // The list only grows, because error codes point into it. A race may add a harmless duplicate.
   struct Entry {
     Category category;
@@ -212,6 +214,7 @@ const char* to_string(ErrorCause cause) noexcept {
     case ErrorCause::log_missing: return "log_missing";
     case ErrorCause::old_gateway: return "old_gateway";
     case ErrorCause::table_full: return "table_full";
+    case ErrorCause::option_conflict: return "option_conflict";
     case ErrorCause::not_stored: return "not_stored";
     case ErrorCause::wrong_log: return "wrong_log";
     case ErrorCause::wrong_last_position: return "wrong_last_position";

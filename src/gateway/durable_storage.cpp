@@ -107,8 +107,8 @@ void sweep_logs(durable::Peer& peer, const std::weak_ptr<ServiceLink>& partition
       }
       if (!listed.next_token.empty()) return sweep_logs(peer, partition, listed.next_token);
     }
-    peer.host.after(std::chrono::seconds(outcome ? 30 : 1),
-                    [&peer, partition] { sweep_logs(peer, partition, {}); });
+    peer.host.env.after(std::chrono::seconds(outcome ? 30 : 1),
+                        [&peer, partition] { sweep_logs(peer, partition, {}); });
   });
 }
 

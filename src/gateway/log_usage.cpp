@@ -4,7 +4,7 @@
 
 #include "overlay/durable/inventory.hpp"
 #include "overlay/node/convert/replay_text.hpp"
-#include "overlay/node/convert/values.hpp"
+#include "overlay/peer/common/values.hpp"
 #include "overlay/scribe/common/access.hpp"
 
 namespace canopy::node {

@@ -3,10 +3,10 @@
 #include <utility>
 
 #include "base/codec/archive.hpp"
+#include "base/text/daemon_groups.hpp"
 #include "base/text/excerpt.hpp"
 #include "io/clock.hpp"
 #include "io/log.hpp"
-#include "overlay/node/daemon_names.hpp"
 #include "overlay/node/diagnostics/gateway_assessment.hpp"
 
 namespace canopy::node {

@@ -8,7 +8,6 @@
 // claimed. Until then the operation counts as work of both. Thread-safe.
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -28,12 +27,14 @@
 #include <canopy/detail/initiate.hpp>
 #include <canopy/error.hpp>
 
+#include "base/promise.hpp"
 #include "io/completion_scope.hpp"
 
 namespace canopy::node {
 
 template <class... Results>
-class Operation : public std::enable_shared_from_this<Operation<Results...>> {
+class Operation final : public Promise<Results...>,
+                        public std::enable_shared_from_this<Operation<Results...>> {
  public:
   using Handler = detail::Completion<Results...>;
   using Error = boost::system::error_code;
@@ -58,20 +59,12 @@ class Operation : public std::enable_shared_from_this<Operation<Results...>> {
   }
   Operation(const Operation&) = delete;
   Operation& operator=(const Operation&) = delete;
-  ~Operation() { complete(errc::shutting_down, Results{}...); }
-
-  // True for the one caller that has to finish() it.
-  bool claim() noexcept {
-    return stage_.exchange(Stage::claimed, std::memory_order_acq_rel) != Stage::claimed;
+  ~Operation() override {
+    if (this->claim()) Operation::finish(errc::shutting_down, Results{}...);
   }
-  bool claimed() const noexcept { return stage_.load(std::memory_order_acquire) == Stage::claimed; }
-
-  // Call before the first side effect: total cancellation is ignored from then on. Returns false
-  // if the operation was cancelled first.
-  bool commit() noexcept { return leave_start(Stage::committed); }
 
   // Only after claim().
-  void finish(Error error, Results... results) {
+  void finish(Error error, Results... results) override {
     finish_with(error, [values = std::tuple<Results...>(std::move(results)...)]() mutable {
       return std::move(values);
     });
@@ -95,19 +88,9 @@ class Operation : public std::enable_shared_from_this<Operation<Results...>> {
     handler_executor_.reset();
   }
 
-  // Unless somebody else has claimed it.
-  void complete(Error error, Results... results) {
-    if (claim()) finish(error, std::move(results)...);
-  }
-  void fail(Error error) { complete(error, Results{}...); }
-
  private:
-  enum class Stage : std::uint8_t { started, committed, claimed };
+  using Stage = typename Promise<Results...>::Stage;
 
-  bool leave_start(Stage next) noexcept {
-    Stage expected = Stage::started;
-    return stage_.compare_exchange_strong(expected, next, std::memory_order_acq_rel);
-  }
   template <class Executor>
   static Executor tracked(const Executor& executor) {
     return boost::asio::prefer(executor, boost::asio::execution::outstanding_work.tracked);
@@ -131,7 +114,6 @@ class Operation : public std::enable_shared_from_this<Operation<Results...>> {
   std::optional<boost::asio::any_io_executor> executor_;
   std::optional<boost::asio::any_completion_executor> handler_executor_;  // if it is another
   Handler handler_;
-  std::atomic<Stage> stage_ = Stage::started;
 };
 
 }  // namespace canopy::node

@@ -20,7 +20,7 @@ def publish_lines(peer, group, count, size):
 
 class Losses(DiagnosisCase):
     def test_every_watched_counter_exists(self):
-        table = (SOURCE / "src/overlay/node/diagnostics/counter_table.cpp").read_text()
+        table = (SOURCE / "src/base/text/counter_table.cpp").read_text()
         watched = set(re.findall(r'^ +\{"([\w.]+)",', table, re.MULTILINE))
         self.assertIn("bridge.refused", watched)
         a = self.daemon("all", *GATEWAY, "--queue-scope", "ring", "--nats", "127.0.0.1:0")

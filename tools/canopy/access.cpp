@@ -15,7 +15,7 @@
 #include "clients/control/control_values.hpp"
 #include "clients/session/rights.hpp"
 #include "overlay/node/convert/access_text.hpp"
-#include "overlay/node/convert/values.hpp"
+#include "overlay/peer/common/values.hpp"
 
 namespace canopy::tools {
 

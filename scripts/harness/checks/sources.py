@@ -7,8 +7,8 @@ import sys
 
 # The layers of src/, in order: each may include only those before it.
 LAYERS = ["base", "io", "io/http",
-          "overlay/wire", "overlay/pastry", "overlay/scribe", "overlay/pattern", "overlay/durable",
-          "overlay/links", "overlay/node",
+          "overlay/wire", "overlay/pastry", "overlay/scribe", "overlay/pattern", "overlay/calls",
+          "overlay/durable", "overlay/peer", "overlay/links", "overlay/node",
           "storage/store", "storage/queue", "storage/topic", "storage/placement",
           "storage/postgres", "storage/partition", "storage/dispatch",
           "gateway/aws", "gateway/cluster", "gateway/bridges", "gateway/topics", "gateway/durable",
@@ -26,15 +26,16 @@ SUBFOLDERS = {
     "storage/queue": ["text", "api", "policy", "validation", "format", "state", "handlers"],
     "storage/topic": ["api", "policy", "message", "state", "delivery", "handlers"],
     "clients/web": ["transport", "access", "pubsub", "metrics", "routes"],
+    "overlay/peer": ["common", "subscriptions"],
     "overlay/links": ["tls"],
-    "overlay/node": ["disk", "bootstrap", "diagnostics", "convert", "subscriptions"],
+    "overlay/node": ["disk", "bootstrap", "diagnostics", "convert"],
     "sim": ["topology", "engine", "model", "check", "scenario", "fuzz", "experiments"],
 }
 
 # Layers that never touch a clock, a socket, a thread or a global random source.
 SANS_IO = ["base", "overlay/wire", "overlay/pastry", "overlay/scribe", "overlay/pattern",
-           "overlay/durable", "storage/queue", "storage/topic", "storage/placement",
-           "gateway/durable", "sim"]
+           "overlay/calls", "overlay/durable", "overlay/peer", "storage/queue", "storage/topic",
+           "storage/placement", "gateway/durable", "sim"]
 
 CPP_FOLDERS = ["docs/examples/embedding", "include", "src", "tests", "tools"]
 TEXT_FOLDERS = CPP_FOLDERS + ["proto", "scripts", ".ci"]

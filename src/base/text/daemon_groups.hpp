@@ -9,8 +9,20 @@
 
 namespace canopy {
 
-// New groups of the daemons take this creator: see overlay/node/daemon_names.hpp.
+// New groups of the daemons take this creator.
 inline constexpr std::string_view daemon_creator = "$canopy-daemon";
+
+// Gateways tell each other here where they keep their queues.
+inline constexpr std::string_view storage_places_group = "storage.places";
+
+// A request that no member of its group takes goes to this group. A module registers as a fallback
+// responder for the whole cluster by joining it. Peers since ae117b8c expect these three texts.
+inline constexpr std::string_view fallback_group = "nats.requests";
+// The last header of such a request, which names the original group.
+inline constexpr std::string_view fallback_name_header = "Canopy-Nats-Subject";
+// Where a module's client expects replies. The modules' clients have been offered a request with
+// this header already, so it does not fall back.
+inline constexpr std::string_view fallback_reply_header = "Canopy-Nats-Reply";
 
 // The gateways' notices. This group has the cluster's default creator, because released gateways
 // expect it there.

@@ -16,8 +16,8 @@
 #include "clients/control/control_values.hpp"
 #include "clients/control/request_rights.hpp"
 #include "clients/session/verbs.hpp"
-#include "overlay/node/convert/shared_content.hpp"
-#include "overlay/node/convert/values.hpp"
+#include "overlay/peer/common/shared_content.hpp"
+#include "overlay/peer/common/values.hpp"
 
 namespace canopy::node {
 

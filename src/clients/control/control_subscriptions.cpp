@@ -9,8 +9,8 @@
 #include <canopy/pattern.hpp>
 
 #include "clients/control/control_values.hpp"
-#include "overlay/node/subscriptions/message_run.hpp"
-#include "overlay/node/subscriptions/subscription_state.hpp"
+#include "overlay/peer/subscriptions/message_run.hpp"
+#include "overlay/peer/subscriptions/subscription_state.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 
 namespace canopy::node {
@@ -135,7 +135,7 @@ class ControlSink final : public clients::Sink {
 
 void ControlSubscriptions::join(std::uint64_t id, const control::Join& request) {
   if (request.batches() && !progress_) {
-    progress_ = std::make_shared<detail::ClientProgress>();
+    progress_ = std::make_shared<clients::ReportedProgress>();
     progress_->messages_max = request.messages_max();
     progress_->prefetch = request.prefetch();
     session_.track_progress(progress_);

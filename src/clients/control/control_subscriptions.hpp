@@ -4,6 +4,7 @@
 
 #include "clients/control/control_outbox.hpp"
 #include "clients/control/control_server.hpp"
+#include "clients/control/reported_progress.hpp"
 #include "clients/session/session.hpp"
 
 namespace canopy::node {
@@ -25,7 +26,7 @@ class ControlSubscriptions {
   clients::Session& session_;
   ControlOutbox& outbox_;
   std::uint64_t client_;
-  std::shared_ptr<detail::ClientProgress> progress_;
+  std::shared_ptr<clients::ReportedProgress> progress_;
 };
 
 }  // namespace canopy::node

@@ -6,8 +6,8 @@
 
 #include "base/for_each_name.hpp"
 #include "overlay/node/convert/access_text.hpp"
-#include "overlay/node/convert/shared_content.hpp"
-#include "overlay/node/convert/values.hpp"
+#include "overlay/peer/common/shared_content.hpp"
+#include "overlay/peer/common/values.hpp"
 #include "overlay/wire/control_requests.hpp"
 
 // Copies members of `source` to the fields of `out` that have the same names.

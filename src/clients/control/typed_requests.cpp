@@ -6,7 +6,7 @@
 #include "clients/control/control_session.hpp"
 #include "clients/control/control_values.hpp"
 #include "clients/session/health.hpp"
-#include "overlay/node/convert/values.hpp"
+#include "overlay/peer/common/values.hpp"
 
 namespace canopy::node {
 namespace {

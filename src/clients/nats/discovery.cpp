@@ -1,8 +1,8 @@
 #include "clients/nats/discovery.hpp"
 
 #include "base/options/option_value.hpp"
+#include "base/text/daemon_groups.hpp"
 #include "io/clock.hpp"
-#include "overlay/node/daemon_names.hpp"
 
 namespace canopy::clients::nats {
 namespace {
@@ -13,7 +13,7 @@ constexpr auto greeting_interval = std::chrono::seconds(10);
 constexpr std::size_t discovery_events_max = 64;
 
 GroupName mailbox_of(const Key& peer) {
-  return {"nats." + peer.to_hex(), std::string(node::daemon_creator)};
+  return {"nats." + peer.to_hex(), std::string(daemon_creator)};
 }
 
 }  // namespace

@@ -4,8 +4,8 @@
 #include <charconv>
 
 #include "base/number.hpp"
+#include "base/text/daemon_groups.hpp"
 #include "clients/nats/parser.hpp"
-#include "overlay/node/daemon_names.hpp"
 #include "overlay/wire/content.hpp"
 #include "overlay/wire/log_labels.hpp"
 
@@ -13,7 +13,7 @@ namespace canopy::clients::nats {
 namespace {
 
 constexpr std::string_view reserved_prefix = "Canopy-Nats-";
-constexpr std::string_view reply_key = node::nats_reply_header;
+constexpr std::string_view reply_key = fallback_reply_header;
 constexpr std::string_view sender_key = "Canopy-Nats-Sender";
 constexpr std::string_view block_key = "Canopy-Nats-Block";
 constexpr std::string_view block_size_key = "Canopy-Nats-Block-Size";

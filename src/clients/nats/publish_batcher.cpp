@@ -3,8 +3,8 @@
 #include <boost/asio/post.hpp>
 
 #include "base/text.hpp"
-#include "overlay/node/operation_context.hpp"
 #include "overlay/node/publish_intake.hpp"
+#include "overlay/peer/operation_context.hpp"
 #include "overlay/wire/named_batch.hpp"
 
 namespace canopy::clients::nats {

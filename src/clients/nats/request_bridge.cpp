@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include "base/text.hpp"
+#include "base/text/daemon_groups.hpp"
 #include "base/text/excerpt.hpp"
 #include "clients/nats/envelope.hpp"
 #include "io/entropy.hpp"
 #include "io/log.hpp"
-#include "overlay/node/daemon_names.hpp"
 
 namespace canopy::clients::nats {
 namespace {
@@ -34,7 +34,7 @@ RequestBridge::RequestBridge(Hub& hub, HasSubscriber has_subscriber)
 void RequestBridge::keep_joined() {
   join(replies_, {inbox_ + '*', {}}, {.pattern = true, .direct = true});
   if (!replies_.subscription) return;
-  join(requests_, {std::string(node::nats_requests_group), std::string(node::daemon_creator)},
+  join(requests_, {std::string(fallback_group), std::string(daemon_creator)},
        {.accept_anycast = false, .requests = open_requests_max, .flow = FlowPolicy::drop});
 }
 
@@ -64,12 +64,12 @@ void RequestBridge::on_request(Event& event) {
     open_.erase(inbox_ + token_of(ended->id));
   auto* request = std::get_if<Message>(&event);
   if (!request || !request->request || request->headers.empty() ||
-      request->headers.back().first != node::nats_subject_header)
+      request->headers.back().first != fallback_name_header)
     return;
   const GroupName subject{request->headers.back().second, {}};
   if (!has_subscriber_(subject.name)) return;
   const std::string reply = inbox_ + token_of(request->id);
-  request->headers.back() = {std::string(node::nats_reply_header), reply};
+  request->headers.back() = {std::string(fallback_reply_header), reply};
   open_.insert_or_assign(reply, std::move(*request));
   if (open_.size() == open_requests_max) {
     ++times_full_;

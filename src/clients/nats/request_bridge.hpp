@@ -1,7 +1,7 @@
 // Lets NATS subscribers answer Canopy's own requests. Used on the node's executor only.
 //
 // A request that no member of its group takes is offered to the daemons with --nats in turn
-// (overlay/node/daemon_names.hpp). The first that has a matching subscriber publishes it with a
+// (base/text/daemon_groups.hpp). The first that has a matching subscriber publishes it with a
 // reply subject, so it reaches the same subscribers as a NATS request, and passes the first reply
 // back.
 #pragma once

@@ -1,7 +1,7 @@
 #include "clients/session/cluster_verbs.hpp"
 
 #include "overlay/node/convert/replay_text.hpp"
-#include "overlay/node/convert/values.hpp"
+#include "overlay/peer/common/values.hpp"
 
 namespace canopy::clients {
 namespace {

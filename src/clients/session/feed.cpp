@@ -5,7 +5,7 @@
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/post.hpp>
 
-#include "overlay/node/subscriptions/message_run.hpp"
+#include "overlay/peer/subscriptions/message_run.hpp"
 
 namespace canopy::clients {
 

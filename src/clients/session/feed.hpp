@@ -4,7 +4,7 @@
 
 #include "clients/session/session.hpp"
 #include "clients/session/unconfirmed_work.hpp"
-#include "overlay/node/subscriptions/subscription_state.hpp"
+#include "overlay/peer/subscriptions/subscription_state.hpp"
 
 namespace canopy::clients {
 

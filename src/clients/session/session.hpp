@@ -15,7 +15,7 @@
 #include "clients/session/hub.hpp"
 #include "clients/session/permissions.hpp"
 #include "overlay/node/publish_handlers.hpp"
-#include "overlay/node/subscriptions/client_progress.hpp"
+#include "overlay/peer/subscriptions/client_progress.hpp"
 #include "overlay/wire/batch.hpp"
 #include "overlay/wire/log_labels.hpp"
 
@@ -49,7 +49,7 @@ class Sink {
 
   // Called once. Events follow unless there is an error.
   virtual void on_started(error_code error, const Subscription& subscription) = 0;
-  // A run of messages (overlay/node/subscriptions/message_run.hpp), and the position after it.
+  // A run of messages (overlay/peer/subscriptions/message_run.hpp), and the position after it.
   virtual void on_messages(const Message& run, std::uint32_t count,
                            const StreamPosition& position) = 0;
   // Takes a mixed run whole. If it returns false, on_messages() gets the parts.

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "base/fifo.hpp"
-#include "overlay/node/subscriptions/message_run.hpp"
-#include "overlay/node/subscriptions/subscription_state.hpp"
+#include "overlay/peer/subscriptions/message_run.hpp"
+#include "overlay/peer/subscriptions/subscription_state.hpp"
 
 namespace canopy::clients {
 

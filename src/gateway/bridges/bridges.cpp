@@ -17,7 +17,7 @@
 #include "base/text_reader.hpp"
 #include "io/log.hpp"
 #include "overlay/durable/calls.hpp"
-#include "overlay/node/convert/values.hpp"
+#include "overlay/peer/common/values.hpp"
 #include "storage/topic/api/call.hpp"
 
 namespace canopy::detail {

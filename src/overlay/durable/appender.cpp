@@ -26,7 +26,7 @@ constexpr Duration lane_idle_max = std::chrono::minutes(1);
 
 void Appender::append(const wire::Publish& publish, wire::LogLabels labels,
                       scribe::Events::Stored done) {
-  Lane& lane = lanes_[publish.group];
+  LogLane& lane = lanes_[publish.group];
   lane.used = caller_.now();
   lane.has_ids |= !labels.ids.empty() && labels.first_number == 0;
   lane.waiting.push_back({publish, std::move(labels), std::move(done)});
@@ -36,8 +36,8 @@ void Appender::append(const wire::Publish& publish, wire::LogLabels labels,
   expire_later();
 }
 
-void Appender::send_after(Duration delay, const Id& group, Lane& lane) {
-  const auto scheduled = delay == Duration::zero() ? &Lane::send_due : &Lane::pause_runs;
+void Appender::send_after(Duration delay, const Id& group, LogLane& lane) {
+  const auto scheduled = delay == Duration::zero() ? &LogLane::send_due : &LogLane::pause_runs;
   if (std::exchange(lane.*scheduled, true)) return;
   caller_.after(delay, [this, group, scheduled] {
     const auto found = lanes_.find(group);
@@ -47,7 +47,7 @@ void Appender::send_after(Duration delay, const Id& group, Lane& lane) {
   });
 }
 
-void Appender::send(const Id& group, Lane& lane) {
+void Appender::send(const Id& group, LogLane& lane) {
   std::size_t in_flight = 0;
   for (std::size_t i = 0; i < lane.appends_max && in_flight < lane.window.bytes(); ++i) {
     if (i != 0 && (lane.appends[i - 1].state == Append::State::failed ||
@@ -63,7 +63,7 @@ void Appender::send(const Id& group, Lane& lane) {
 }
 
 // Whether what waits may follow the appends in flight now. Sets a timer if it may do so later.
-bool Appender::may_overlap(const Id& group, Lane& lane) {
+bool Appender::may_overlap(const Id& group, LogLane& lane) {
   if (!lane.waiting.front().may_accompany(lane.appends.back().publishes.front())) return false;
   if (lane.waiting_bytes >= std::min(overlap_bytes_min, append_bytes(lane))) return true;
   if (lane.pause_runs) return false;
@@ -75,12 +75,12 @@ bool Appender::may_overlap(const Id& group, Lane& lane) {
 }
 
 // If few appends may be in flight, they have to be larger to fill the window.
-std::size_t Appender::append_bytes(const Lane& lane) {
+std::size_t Appender::append_bytes(const LogLane& lane) {
   const std::size_t factor = lane.appends_max < appends_remembered_max ? 2 : 1;
   return std::min(factor * lane.window.call_bytes(), append_bytes_max);
 }
 
-Appender::Append Appender::take_waiting(Lane& lane) {
+Appender::Append Appender::take_waiting(LogLane& lane) {
   Append append;
   do {
     append.bytes += lane.waiting.front().bytes();
@@ -93,7 +93,7 @@ Appender::Append Appender::take_waiting(Lane& lane) {
   return append;
 }
 
-bool Appender::is_busy(Lane& lane, std::size_t bytes_sent) {
+bool Appender::is_busy(LogLane& lane, std::size_t bytes_sent) {
   if (lane.sent_at >= lane.counted_from + busy_period) {
     lane.counted_from = lane.sent_at;
     lane.counted_bytes = 0;
@@ -103,7 +103,7 @@ bool Appender::is_busy(Lane& lane, std::size_t bytes_sent) {
   return lane.sent_at < lane.busy_until;
 }
 
-void Appender::transmit(const Id& group, Lane& lane, std::size_t index) {
+void Appender::transmit(const Id& group, LogLane& lane, std::size_t index) {
   Append& append = lane.appends[index];
   const wire::Publish& first = append.publishes.front().publish;
   Call call = make_call(Call::APPEND, first.name, first.proof);
@@ -137,7 +137,7 @@ void Appender::answered(const Id& group, std::uint64_t attempt, bool overlapped,
                         const Answer& answer) {
   const auto found = lanes_.find(group);
   if (found == lanes_.end()) return;
-  Lane& lane = found->second;
+  LogLane& lane = found->second;
   const auto append = std::ranges::find(lane.appends, attempt, &Append::attempt);
   if (append == lane.appends.end()) return;
   const errc error = error_of(answer);
@@ -184,7 +184,7 @@ void Appender::note_positions(Append& append, const Answer& answer) {
 }
 
 // Completions come last here and in fail(), because they may append again.
-void Appender::finish_stored(const Id& group, Lane& lane) {
+void Appender::finish_stored(const Id& group, LogLane& lane) {
   std::vector<Append> finished;
   while (!lane.appends.empty() && lane.appends.front().state == Append::State::stored) {
     finished.push_back(std::move(lane.appends.front()));
@@ -207,7 +207,7 @@ void Appender::finish_stored(const Id& group, Lane& lane) {
   }
 }
 
-void Appender::fail(const Id& group, Lane& lane, boost::system::error_code error) {
+void Appender::fail(const Id& group, LogLane& lane, boost::system::error_code error) {
   // The log cannot have stored a later append without the oldest one.
   if (error == errc::no_storage && lane.appends.front().overlapped)
     error = explained(errc::timed_out, error_cause(error));
@@ -231,7 +231,7 @@ void Appender::fail(const Id& group, Lane& lane, boost::system::error_code error
   for (const Waiting& one : failed) one.done(error, {});
 }
 
-void Appender::refuse_condition(const Id& group, Lane& lane, const Answer& answer) {
+void Appender::refuse_condition(const Id& group, LogLane& lane, const Answer& answer) {
   const Waiting refused = std::move(lane.appends.front().publishes.front());
   lane.appends.pop_front();
   send(group, lane);
@@ -244,7 +244,7 @@ void Appender::expire_later() {
   caller_.after(lane_idle_max, [this] {
     expiring_ = false;
     std::erase_if(lanes_, [now = caller_.now()](const auto& entry) {
-      const Lane& lane = entry.second;
+      const LogLane& lane = entry.second;
       return lane.waiting.empty() && lane.appends.empty() && now - lane.used >= lane_idle_max;
     });
     expire_later();

@@ -58,7 +58,7 @@ class Appender {
     std::vector<scribe::StoredRun> runs = {};  // of all publishes; none spans two
     LogWindow::Start start = {};
   };
-  struct Lane {
+  struct LogLane {
     std::deque<Append> appends;
     std::deque<Waiting> waiting;
     std::size_t waiting_bytes = 0;
@@ -74,23 +74,23 @@ class Appender {
     MonoTime used;
   };
 
-  void send(const Id& group, Lane& lane);
-  void send_after(Duration delay, const Id& group, Lane& lane);
-  bool may_overlap(const Id& group, Lane& lane);
-  static std::size_t append_bytes(const Lane& lane);
-  static bool is_busy(Lane& lane, std::size_t bytes_sent);
-  static Append take_waiting(Lane& lane);
-  void transmit(const Id& group, Lane& lane, std::size_t index);
+  void send(const Id& group, LogLane& lane);
+  void send_after(Duration delay, const Id& group, LogLane& lane);
+  bool may_overlap(const Id& group, LogLane& lane);
+  static std::size_t append_bytes(const LogLane& lane);
+  static bool is_busy(LogLane& lane, std::size_t bytes_sent);
+  static Append take_waiting(LogLane& lane);
+  void transmit(const Id& group, LogLane& lane, std::size_t index);
   void answered(const Id& group, std::uint64_t attempt, bool overlapped, const Answer& answer);
   static void note_positions(Append& append, const Answer& answer);
-  void finish_stored(const Id& group, Lane& lane);
-  void fail(const Id& group, Lane& lane, boost::system::error_code error);
-  void refuse_condition(const Id& group, Lane& lane, const Answer& answer);
+  void finish_stored(const Id& group, LogLane& lane);
+  void fail(const Id& group, LogLane& lane, boost::system::error_code error);
+  void refuse_condition(const Id& group, LogLane& lane, const Answer& answer);
   void expire_later();
 
   LogCaller& caller_;
   Observer observer_;
-  std::map<Id, Lane> lanes_;
+  std::map<Id, LogLane> lanes_;
   std::uint64_t attempts_ = 0;
   bool expiring_ = false;
 };

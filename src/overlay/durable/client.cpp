@@ -45,7 +45,7 @@ void probe_until_stored(Host& host, Finder& finder, const wire::GroupName& group
   if (host.is_stopping() || host.env.now() >= deadline) return done();
   finder.find(group, [&host, &finder, group, deadline, done](const Location& location) {
     if (location.home || !location.uncertain) return done();
-    host.after(retry_pause, [&host, &finder, group, deadline, done] {
+    host.env.after(retry_pause, [&host, &finder, group, deadline, done] {
       probe_until_stored(host, finder, group, deadline, done);
     });
   });
@@ -176,7 +176,7 @@ void Client::give_up(Exchange& exchange) {
 void Client::retry(const ExchangePtr& exchange) {
   if (host_.is_stopping()) return exchange->done(failure(errc::shutting_down));
   if (host_.env.now() - exchange->started >= call_time_max) return give_up(*exchange);
-  host_.after(retry_pause, [this, exchange] { attempt(exchange); });
+  host_.env.after(retry_pause, [this, exchange] { attempt(exchange); });
 }
 
 void Client::create(Call call, Define define, scribe::CreateCompletion done) {
@@ -190,7 +190,7 @@ void Client::place(const Creation& creation) {
     if (host_.is_stopping()) return creation.done(errc::shutting_down, {});
     if (host_.env.now() - creation.started >= (location.uncertain ? call_time_max : gateway_grace))
       return refuse(creation, location);
-    host_.after(retry_pause, [this, creation] { place(creation); });
+    host_.env.after(retry_pause, [this, creation] { place(creation); });
   });
 }
 

@@ -11,7 +11,7 @@ class Client final : public LogCaller {
   // Creates the group at its root.
   using Define = std::function<void(const scribe::LogDefinition&, const scribe::CreateCompletion&)>;
 
-  Client(Host& host, Transport& transport)
+  Client(Host& host, calls::Transport& transport)
       : host_(host), transport_(transport), finder_(host, transport) {}
 
   Host& host() const { return host_; }
@@ -22,7 +22,7 @@ class Client final : public LogCaller {
   Call::Keep keep_for(const Id& group) override;
   Quota& budget() override { return budget_; }
   MonoTime now() const override { return host_.env.now(); }
-  void after(Duration delay, Host::Task task) override { host_.after(delay, std::move(task)); }
+  void after(Duration delay, Host::Task task) override { host_.env.after(delay, std::move(task)); }
 
   // The gateway that is known to serve the log, if any.
   PeerRef gateway_of(const Id& group) const;
@@ -77,7 +77,7 @@ class Client final : public LogCaller {
   void create_log(const Call& request, const Location& location, const OnAnswer& done);
 
   Host& host_;
-  Transport& transport_;
+  calls::Transport& transport_;
   Finder finder_;
   Quota budget_{SIZE_MAX, host_.scribe.config().window_budget};
   std::map<Id, PeerDescriptor> homes_;

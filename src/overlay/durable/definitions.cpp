@@ -105,7 +105,7 @@ void Definitions::set_aside(const wire::GroupState& stored) {
 
 void Definitions::report_set_aside(const wire::GroupState& state) {
   if (host_.incidents.set_aside.emplace(state.group, state).second)
-    host_.warn(set_aside_text(state) + ". " + set_aside_remedy(state));
+    host_.env.warn(set_aside_text(state) + ". " + set_aside_remedy(state));
 }
 
 void Definitions::update(const wire::GroupState& stored, const wire::GroupState& current) {
@@ -137,7 +137,7 @@ void Definitions::record_removal(wire::GroupState current) {
 void Definitions::reinstate(const wire::GroupState& stored, const wire::GroupState& current) {
   if (!current.deleted()) {
     if (set_aside_.insert(stored.group).second)
-      host_.warn(
+      host_.env.warn(
           "a restore has brought back the durable group '" + stored.name.name +
           "', but another group has that name now: "
           "`canopy delete` returns to the restored one, and `canopy create --mode durable` may "
@@ -154,7 +154,7 @@ void Definitions::reinstate(const wire::GroupState& stored, const wire::GroupSta
   call.set_definition(wire::encode_state(next));
   storage_(stored.group, call, [this, next](Answer&& answer) {
     if (answer.error() != 0) return finish(next.group, errc::unavailable);
-    host_.warn("a restore has brought back the deleted durable group '" + next.name.name + "'");
+    host_.env.warn("a restore has brought back the deleted durable group '" + next.name.name + "'");
     ask_root(next);
   });
 }
@@ -167,7 +167,7 @@ void Definitions::finish(const Id& group, errc error, const wire::GroupState& st
   entry.expires = error == errc{} ? host_.env.now() + definition_lifetime : MonoTime{};
   const std::vector<Known> waiting = std::exchange(entry.this_fetch, {});
   if (!entry.next_fetch.empty()) fetch(group);
-  host_.after(definition_lifetime, [this, group] {
+  host_.env.after(definition_lifetime, [this, group] {
     const auto found = entries_.find(group);
     if (found != entries_.end() && found->second.this_fetch.empty() &&
         found->second.expires <= host_.env.now())

@@ -26,7 +26,7 @@ void Finder::find(const Call& probe, Found found) {
 }
 
 void Finder::forget(const PeerDescriptor& gateway) {
-  std::erase_if(gateways_, std::bind_front(is_same_process, gateway));
+  std::erase_if(gateways_, std::bind_front(calls::is_same_process, gateway));
 }
 
 void Finder::list_gateways(const SearchPtr& search) {

@@ -4,7 +4,8 @@
 #include <optional>
 #include <set>
 
-#include "overlay/durable/transport.hpp"
+#include "overlay/calls/transport.hpp"
+#include "overlay/durable/host.hpp"
 
 namespace canopy::durable {
 
@@ -22,7 +23,7 @@ class Finder {
  public:
   using Found = std::function<void(const Location&)>;
 
-  Finder(Host& host, Transport& transport) : host_(host), transport_(transport) {}
+  Finder(Host& host, calls::Transport& transport) : host_(host), transport_(transport) {}
 
   // Concurrent searches for one group are merged.
   void find(const wire::GroupName& group, Found found);
@@ -45,7 +46,7 @@ class Finder {
   void answered(Search& search);
 
   Host& host_;
-  Transport& transport_;
+  calls::Transport& transport_;
   std::map<Id, SearchPtr> searches_;
   std::vector<PeerDescriptor> gateways_;
   std::vector<SearchPtr> awaiting_list_;

@@ -21,12 +21,9 @@ struct Host {
   using Task = std::function<void()>;
 
   scribe::Scribe& scribe;
-  wire::Env& env;
+  wire::TaskEnv& env;
   PeerRef self;
-  // Never runs the task within the call.
-  std::function<void(Duration, Task)> after;
   std::function<bool()> is_stopping;
-  std::function<void(const std::string&)> warn;
   Incidents incidents = {};
 };
 

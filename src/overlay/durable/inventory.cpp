@@ -1,7 +1,6 @@
 #include "overlay/durable/inventory.hpp"
 
 #include <algorithm>
-#include <cstring>
 
 #include "overlay/durable/calls.hpp"
 #include "overlay/scribe/common/access.hpp"
@@ -16,18 +15,6 @@ constexpr std::size_t listed_log_bytes_max = std::size_t{512} << 10;
 constexpr Duration scan_time_max = std::chrono::seconds(2);
 
 }  // namespace
-
-std::string id_field(const Id& id) {
-  const Id::Bytes bytes = id.to_bytes();
-  return {bytes.begin(), bytes.end()};
-}
-
-std::optional<Id> id_in(const std::string& field) {
-  Id::Bytes bytes{};
-  if (field.size() != bytes.size()) return std::nullopt;
-  std::memcpy(bytes.data(), field.data(), bytes.size());
-  return Id::from_bytes(bytes);
-}
 
 struct Inventory::Scan {
   struct Reader {

@@ -17,9 +17,6 @@ inline constexpr std::size_t listed_groups_max = 1000;
 // A token is proven for this id, because a proof for each group cannot be made in advance.
 inline Id listing_id() { return scribe::group_id(scribe::internal_group("listing"), Id::bits); }
 
-std::string id_field(const Id& id);
-std::optional<Id> id_in(const std::string& field);
-
 struct StoredLog {
   wire::GroupState definition;
   Head head;

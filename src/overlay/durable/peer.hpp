@@ -2,6 +2,7 @@
 #pragma once
 
 #include "overlay/durable/appender.hpp"
+#include "overlay/durable/calls.hpp"
 #include "overlay/durable/client.hpp"
 #include "overlay/durable/inventory.hpp"
 #include "overlay/durable/server.hpp"
@@ -23,9 +24,10 @@ struct Peer {
                   rival_finder.find(probe, found);
                 }};
   Inventory inventory{host};
-  const Transport::Serve serve_log = std::bind_front(&Server::serve, &server);
-  Transport::Serve answer_census = serve_log;  // the node replaces it
-  Transport transport{host, std::bind_front(&Peer::serve, this)};
+  const calls::Transport::Serve serve_log = std::bind_front(&Server::serve, &server);
+  calls::Transport::Serve answer_census = serve_log;  // the node replaces it
+  calls::Transport transport{host.env, host.self, host.is_stopping, link_lane_of,
+                             std::bind_front(&Peer::serve, this)};
   Client client{host, transport};
   Finder rival_finder{host, transport};  // its searches must not merge with the client's
   Appender appender{client};

@@ -62,7 +62,7 @@ void Server::join() {
 }
 
 void Server::on_detached(const Id& group) {
-  if (group == gateways_) host_.after(background_retry_pause, [this] { join(); });
+  if (group == gateways_) host_.env.after(background_retry_pause, [this] { join(); });
 }
 
 bool Server::on_multicast(const wire::Multicast& message) {
@@ -76,7 +76,7 @@ bool Server::on_multicast(const wire::Multicast& message) {
 
 void Server::store(const Id& group, const Call& call, const OnAnswer& done) {
   if (storage_) return storage_(group, call, done);
-  host_.after({}, [done] { done(failure(errc::unavailable)); });
+  host_.env.after({}, [done] { done(failure(errc::unavailable)); });
 }
 
 void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done) {
@@ -131,9 +131,10 @@ void Server::note_forgotten_ids(const std::string& group, const Answer& answer) 
   host_.incidents.ids_forgotten_early += answer.ids_forgotten();
   if (answer.ids_forgotten() == 0 || host_.env.now() < next_ids_warning_) return;
   next_ids_warning_ = host_.env.now() + ids_warning_pause;
-  host_.warn("the durable group '" + group +
-             "' gets more publish ids than it can remember for 10 minutes, so a late repeat may be "
-             "stored again");
+  host_.env.warn(
+      "the durable group '" + group +
+      "' gets more publish ids than it can remember for 10 minutes, so a late repeat may be "
+      "stored again");
 }
 
 void Server::check_afresh(const std::shared_ptr<Request>& request) {
@@ -240,7 +241,7 @@ void Server::maintain_next() {
     maintaining_.insert(group);
     definitions_.refresh(group, [this, group](errc error, const wire::GroupState&) {
       const bool again = error == errc::unavailable;
-      host_.after(again ? background_retry_pause : Duration::zero(), [this, group, again] {
+      host_.env.after(again ? background_retry_pause : Duration::zero(), [this, group, again] {
         maintaining_.erase(group);
         maintain_next();
         if (again) maintain(group);

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "overlay/durable/inventory.hpp"
-#include "overlay/node/convert/values.hpp"
-#include "overlay/node/log_trimming.hpp"
+#include "overlay/peer/common/values.hpp"
+#include "overlay/peer/log_trimming.hpp"
 
 namespace canopy::node {
 namespace {
@@ -14,7 +14,7 @@ using MissingReasons = std::map<std::string, MissingPeer::Reason>;
 
 constexpr std::size_t page_log_bytes_max = std::size_t{1} << 20;
 
-MissingReasons unanswered_in(const durable::Census& census) {
+MissingReasons unanswered_in(const calls::Census& census) {
   MissingReasons missing;
   for (const std::string& name : census.lost) missing[name] = MissingPeer::Reason::no_answer;
   for (const auto& [id, entry] : census.entries) {
@@ -69,7 +69,7 @@ Id listed_id(const Named& named) {
   return scribe::group_id({named.name(), named.creator()}, Id::bits);
 }
 
-std::map<Id, GroupAccounts> accounts_in(const durable::Census& census) {
+std::map<Id, GroupAccounts> accounts_in(const calls::Census& census) {
   std::map<Id, GroupAccounts> groups;
   for (const auto& [peer, entry] : census.entries) {
     for (const Listing::Definition& definition : entry.answer.listing().definitions()) {
@@ -83,7 +83,7 @@ std::map<Id, GroupAccounts> accounts_in(const durable::Census& census) {
 }
 
 // The range that all answers cover.
-std::optional<Id> common_end(const durable::Census& census) {
+std::optional<Id> common_end(const calls::Census& census) {
   std::optional<Id> common;
   for (const auto& [peer, entry] : census.entries)
     if (const auto end = durable::id_in(entry.answer.listing().end()))
@@ -91,7 +91,7 @@ std::optional<Id> common_end(const durable::Census& census) {
   return common;
 }
 
-const std::string& root_name(const durable::Census& census, const Id& group) {
+const std::string& root_name(const calls::Census& census, const Id& group) {
   const auto nearer = [&](const auto& a, const auto& b) {
     return closer_to(group, a.first, b.first);
   };
@@ -126,7 +126,7 @@ bool needs_row_of_its_own(const GroupAccounts& group) {
 
 }  // namespace
 
-GroupList to_group_list(const durable::Census& census) {
+GroupList to_group_list(const calls::Census& census) {
   MissingReasons missing = unanswered_in(census);
   const bool all_answered = missing.empty() && !census.truncated;
   std::optional<Id> end = common_end(census);
@@ -167,7 +167,7 @@ GroupList to_group_list(const durable::Census& census) {
   return list;
 }
 
-PeerList to_peer_list(const durable::Census& census) {
+PeerList to_peer_list(const calls::Census& census) {
   PeerList list;
   for (const auto& [id, entry] : census.entries) {
     if (entry.answer.error() != 0) continue;

@@ -3,11 +3,11 @@
 
 #include <canopy/census.hpp>
 
-#include "overlay/durable/census.hpp"
+#include "overlay/calls/census.hpp"
 
 namespace canopy::node {
 
-GroupList to_group_list(const durable::Census& census);
-PeerList to_peer_list(const durable::Census& census);
+GroupList to_group_list(const calls::Census& census);
+PeerList to_peer_list(const calls::Census& census);
 
 }  // namespace canopy::node

@@ -1,11 +1,8 @@
 #include "overlay/node/census_taker.hpp"
 
 #include "io/process_usage.hpp"
-#include "overlay/durable/calls.hpp"
-#include "overlay/durable/peer.hpp"
 #include "overlay/node/bootstrap/gone_peers.hpp"
 #include "overlay/node/census_lists.hpp"
-#include "overlay/node/convert/access_text.hpp"
 #include "overlay/node/start_operation.hpp"
 
 namespace canopy::node {
@@ -20,8 +17,7 @@ CensusTaker::CensusTaker(const OperationContext& node, durable::Peer& peer, cons
   peer.answer_census = [this](const PeerDescriptor& from, durable::Call&& call,
                               const durable::OnAnswer& done) {
     const auto with_leaves = [this, done](durable::Answer&& answer) {
-      for (const PeerDescriptor& leaf : leaves())
-        durable::add_leaf(*answer.mutable_listing(), leaf);
+      for (const PeerDescriptor& leaf : leaves()) calls::add_leaf(*answer.mutable_listing(), leaf);
       done(std::move(answer));
     };
     if (call.kind() == durable::Call::REPORT_PEER) return with_leaves(describe_process());
@@ -58,8 +54,8 @@ void CensusTaker::take(durable::Call call, const std::shared_ptr<Operation<List>
   ++running_;
   std::vector<PeerDescriptor> first = leaves();
   first.push_back(node_.peers[peer_.host.self]);
-  durable::take_census(
-      peer_.transport, first, std::move(call), [this, done, combine](durable::Census&& census) {
+  calls::take_census(
+      peer_.transport, first, std::move(call), [this, done, combine](calls::Census&& census) {
         --running_;
         for (const GonePeer& gone : gone_.list(net::mono_now()))
           if (gone.reason == GonePeer::Reason::failed && !census.entries.contains(gone.peer.id))

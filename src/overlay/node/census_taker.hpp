@@ -9,13 +9,9 @@
 #include <canopy/census.hpp>
 
 #include "io/clock.hpp"
-#include "overlay/node/operation_context.hpp"
-
-namespace canopy::durable {
-class Answer;
-class Call;
-struct Peer;
-}  // namespace canopy::durable
+#include "io/operation.hpp"
+#include "overlay/durable/peer.hpp"
+#include "overlay/peer/operation_context.hpp"
 
 namespace canopy::node {
 

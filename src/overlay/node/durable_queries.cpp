@@ -3,9 +3,8 @@
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/epochs.hpp"
 #include "overlay/durable/peer.hpp"
-#include "overlay/node/convert/access_text.hpp"
-#include "overlay/node/log_trimming.hpp"
 #include "overlay/node/start_operation.hpp"
+#include "overlay/peer/log_trimming.hpp"
 
 namespace canopy::node {
 namespace {

@@ -5,8 +5,6 @@
 
 #include <canopy/error.hpp>
 
-#include "overlay/node/convert/access_text.hpp"
-
 namespace canopy::node {
 
 Inspector::Inspector(const OperationContext& node, const Memberships& memberships, wire::Env& env,

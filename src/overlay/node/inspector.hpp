@@ -9,9 +9,10 @@
 
 #include <canopy/inspect.hpp>
 
-#include "overlay/node/operation_context.hpp"
-#include "overlay/node/subscriptions/memberships.hpp"
+#include "io/operation.hpp"
 #include "overlay/node/tree_walk.hpp"
+#include "overlay/peer/operation_context.hpp"
+#include "overlay/peer/subscriptions/memberships.hpp"
 
 namespace canopy::node {
 

@@ -1,19 +1,33 @@
 #include <utility>
 
+#include <boost/asio/system_executor.hpp>
+
 #include <canopy/node.hpp>
 
 #include "overlay/node/anycast_handler.hpp"
+#include "overlay/node/shared_queue.hpp"
 #include "overlay/node/start_operation.hpp"
-#include "overlay/node/subscriptions/open_request.hpp"
+#include "overlay/peer/subscriptions/open_request.hpp"
 
 namespace canopy {
 namespace detail {
 namespace {
 
+using node::GroupAdmin, node::Inspector, node::Messaging, node::Overlay;
+
 std::size_t size_of(const Payload& payload, const Headers& headers) {
   std::size_t bytes = payload.size();
   for (const auto& [key, value] : headers) bytes += key.size() + value.size();
   return bytes;
+}
+
+// For start_on(): calls a function of one of the overlay's parts, with the operation last.
+template <class Part, class Function, class... Arguments>
+auto calling(Part part, Function function, Arguments... arguments) {
+  return [part, function, ... held = std::move(arguments)](node::Overlay& overlay,
+                                                           const auto& operation) {
+    std::invoke(function, std::invoke(part, overlay), held..., operation);
+  };
 }
 
 }  // namespace
@@ -22,18 +36,15 @@ NodeRef::NodeRef(std::weak_ptr<NodeCore> core, boost::asio::any_io_executor exec
     : core_(std::move(core)), executor_(std::move(executor)) {}
 
 void NodeRef::start(Completion<> done) const {
-  start_on(core_, executor_, std::move(done), 0,
-           [](node::Overlay& overlay, const auto& operation) { overlay.start(operation); });
+  start_on(core_, executor_, std::move(done), 0, std::mem_fn(&Overlay::start));
 }
 
 void NodeRef::stop(Completion<> done) const {
-  start_on(core_, executor_, std::move(done), 0,
-           [](node::Overlay& overlay, const auto& operation) { overlay.stop(operation); });
+  start_on(core_, executor_, std::move(done), 0, std::mem_fn(&Overlay::stop));
 }
 
 void NodeRef::wait(Completion<> done) const {
-  start_on(core_, executor_, std::move(done), 0,
-           [](node::Overlay& overlay, const auto& operation) { overlay.wait(operation); });
+  start_on(core_, executor_, std::move(done), 0, std::mem_fn(&Overlay::wait));
 }
 
 void NodeRef::create(GroupName group, GroupMode mode, Completion<> done) const {
@@ -54,33 +65,25 @@ void NodeRef::create_with(GroupName group, CreateOptions options,
 
 void NodeRef::access(GroupName group, Completion<GroupDefinition> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           [group = std::move(group)](node::Overlay& overlay, const auto& operation) {
-             overlay.admin().access(group, operation);
-           });
+           calling(&Overlay::admin, &GroupAdmin::access, std::move(group)));
 }
 
 void NodeRef::set_access(GroupName group, std::uint64_t version, AccessList access,
                          std::string secret, Completion<GroupDefinition> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           [group = std::move(group), version, access = std::move(access),
-            secret = std::move(secret)](node::Overlay& overlay, const auto& operation) {
-             overlay.admin().set_access(group, version, access, secret, operation);
-           });
+           calling(&Overlay::admin, &GroupAdmin::set_access, std::move(group), version,
+                   std::move(access), std::move(secret)));
 }
 
 void NodeRef::delete_group(GroupName group, std::string secret, Completion<> done) const {
-  start_on(core_, executor_, std::move(done), 0,
-           [group = std::move(group), secret = std::move(secret)](node::Overlay& overlay,
-                                                                  const auto& operation) {
-             overlay.admin().delete_group(group, secret, operation);
-           });
+  start_on(
+      core_, executor_, std::move(done), 0,
+      calling(&Overlay::admin, &GroupAdmin::delete_group, std::move(group), std::move(secret)));
 }
 
 void NodeRef::join(GroupName group, JoinOptions options, Completion<Subscription> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           [group = std::move(group), options](node::Overlay& overlay, const auto& operation) {
-             overlay.messaging().join(group, options, operation);
-           });
+           calling(&Overlay::messaging, &Messaging::join, std::move(group), std::move(options)));
 }
 
 void NodeRef::publish(GroupName group, Payload payload, PublishOptions options,
@@ -118,28 +121,22 @@ void NodeRef::request(GroupName group, Payload payload, RequestOptions options,
     core->mailbox().post_always(
         [raw = core.get(), id] { raw->overlay().messaging().cancel_request(*id); });
   };
-  start_on(
-      core_, executor_, std::move(done), bytes,
-      [group = std::move(group), payload = std::move(payload), options = std::move(options), id](
-          node::Overlay& overlay, const auto& operation) {
-        overlay.messaging().request(group, payload, options, id, operation);
-      },
-      std::move(cancelled));
+  start_on(core_, executor_, std::move(done), bytes,
+           calling(&Overlay::messaging, &Messaging::request, std::move(group), std::move(payload),
+                   std::move(options), id),
+           std::move(cancelled));
 }
 
 void NodeRef::reply(std::shared_ptr<OpenRequest> request, Payload payload, ReplyOptions options,
                     Completion<> done) const {
   const std::size_t bytes = size_of(payload, options.headers);
   start_on(core_, executor_, std::move(done), bytes,
-           [request = std::move(request), payload = std::move(payload),
-            options = std::move(options)](node::Overlay& overlay, const auto& operation) {
-             overlay.messaging().reply(request, payload, options, operation);
-           });
+           calling(&Overlay::messaging, &Messaging::reply, std::move(request), std::move(payload),
+                   std::move(options)));
 }
 
 void NodeRef::status(Completion<NodeStatus> done) const {
-  start_on(core_, executor_, std::move(done), 0,
-           [](node::Overlay& overlay, const auto& operation) { overlay.status(operation); });
+  start_on(core_, executor_, std::move(done), 0, std::mem_fn(&Overlay::status));
 }
 
 void NodeRef::diagnose(Completion<std::vector<Finding>> done) const {
@@ -156,42 +153,43 @@ void NodeRef::diagnose(Completion<std::vector<Finding>> done) const {
 }
 
 void NodeRef::ring(Completion<Ring> done) const {
-  start_on(core_, executor_, std::move(done), 0, [](node::Overlay& overlay, const auto& operation) {
-    overlay.inspector().ring(operation);
-  });
+  start_on(core_, executor_, std::move(done), 0, calling(&Overlay::inspector, &Inspector::ring));
 }
 
 void NodeRef::route(Key key, Completion<Route> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           [key](node::Overlay& overlay, const auto& operation) {
-             overlay.inspector().route(key, operation);
-           });
+           calling(&Overlay::inspector, &Inspector::route, key));
 }
 
 void NodeRef::tree(GroupName group, std::string secret, Completion<Tree> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           [group = std::move(group), secret = std::move(secret)](node::Overlay& overlay,
-                                                                  const auto& operation) {
-             overlay.inspector().tree(group, secret, operation);
-           });
+           calling(&Overlay::inspector, &Inspector::tree, std::move(group), std::move(secret)));
 }
 
 void NodeRef::member_count(GroupName group, std::string secret,
                            Completion<MemberCount> done) const {
-  start_on(core_, executor_, std::move(done), 0,
-           [group = std::move(group), secret = std::move(secret)](node::Overlay& overlay,
-                                                                  const auto& operation) {
-             overlay.inspector().member_count(group, secret, operation);
-           });
+  start_on(
+      core_, executor_, std::move(done), 0,
+      calling(&Overlay::inspector, &Inspector::member_count, std::move(group), std::move(secret)));
 }
 
 void NodeRef::groups(Completion<std::vector<GroupInfo>> done) const {
-  start_on(core_, executor_, std::move(done), 0, [](node::Overlay& overlay, const auto& operation) {
-    overlay.inspector().groups(operation);
-  });
+  start_on(core_, executor_, std::move(done), 0, calling(&Overlay::inspector, &Inspector::groups));
 }
 
 }  // namespace detail
+
+void Subscription::start_receive(const std::shared_ptr<detail::SubscriptionState>& state,
+                                 std::size_t max_events,
+                                 detail::Completion<std::vector<Event>> done) {
+  using Receive = node::SharedQueue::AsyncReceive;
+  if (state) {
+    auto& queue = static_cast<node::SharedQueue&>(*state);
+    queue.receive(max_events, Receive::start(queue.executor(), std::move(done)));
+  } else {
+    Receive::start(boost::asio::system_executor(), std::move(done))->fail(errc::not_joined);
+  }
+}
 
 Node::Node(boost::asio::any_io_executor executor, NodeOptions options)
     : core_(std::make_shared<detail::NodeCore>(executor, std::move(options))),

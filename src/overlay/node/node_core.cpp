@@ -8,8 +8,8 @@
 #include "base/options/option_value.hpp"
 #include "io/clock.hpp"
 #include "io/listen_error.hpp"
-#include "overlay/node/convert/values.hpp"
 #include "overlay/node/overlay_config.hpp"
+#include "overlay/peer/common/values.hpp"
 
 namespace canopy::detail {
 namespace {

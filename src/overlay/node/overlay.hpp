@@ -1,5 +1,5 @@
-// The overlay of a node: Pastry and Scribe with real sockets and the boot
-// clock, and everything that lives on their thread beside them.
+// The overlay of a node: a peer::Peer with real sockets and the boot
+// clock, and everything that lives on its thread beside it.
 //
 // One event loop's thread calls all of it, but for constructor and destructor,
 // which run while the loop does not. The loop, the peer's mailbox and the
@@ -24,7 +24,7 @@
 #include "base/random.hpp"
 #include "base/uuid.hpp"
 #include "io/clock.hpp"
-#include "io/log_limit.hpp"
+#include "io/log.hpp"
 #include "io/mailbox.hpp"
 #include "io/operation.hpp"
 #include "io/timer_queue.hpp"
@@ -38,21 +38,12 @@
 #include "overlay/node/disk/cluster_record.hpp"
 #include "overlay/node/disk/group_record.hpp"
 #include "overlay/node/disk/peer_record.hpp"
-#include "overlay/node/group_admin.hpp"
 #include "overlay/node/health_queries.hpp"
 #include "overlay/node/inspector.hpp"
-#include "overlay/node/messaging.hpp"
 #include "overlay/node/peer_tls.hpp"
 #include "overlay/node/shared_index.hpp"
-#include "overlay/node/subscriptions/memberships.hpp"
-#include "overlay/node/subscriptions/pattern_subscriptions.hpp"
-#include "overlay/pattern/peer.hpp"
-#include "overlay/scribe/overlay_peer.hpp"
-#include "overlay/wire/env.hpp"
-
-namespace canopy::durable {
-struct Peer;
-}
+#include "overlay/node/shared_queue.hpp"
+#include "overlay/peer/peer.hpp"
 
 namespace canopy::node {
 
@@ -66,17 +57,14 @@ struct OverlayHooks {
   std::function<void(const std::string& text)> failed;
 };
 
-class Overlay final : private wire::Env,
-                      private scribe::Events,
-                      private net::LinkEvents,
-                      private PeerHost {
+class Overlay final : private peer::Host, private net::LinkEvents, private BootstrapHost {
  public:
   // `hello` is what the peer says of itself; its descriptor lacks addresses.
   // Listens; throws StartError.
   Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire::Hello hello,
           std::shared_ptr<Mailbox> mailbox, boost::asio::any_io_executor executor,
           OverlayHooks hooks);
-  ~Overlay();
+  ~Overlay() { peer_.stop(); }
   Overlay(const Overlay&) = delete;
   Overlay& operator=(const Overlay&) = delete;
 
@@ -100,7 +88,7 @@ class Overlay final : private wire::Env,
     step_time_ = outer;
   }
   std::shared_ptr<const SharedIndex> interest_index() const noexcept { return index_; }
-  durable::Peer& durable_peer() noexcept { return *durable_; }
+  durable::Peer& durable_peer() noexcept { return peer_.durable(); }
 
   // Best-effort messages between gateways. The receiver is called on the overlay's thread.
   using GatewayReceiver = std::function<void(const PeerDescriptor& from, Buffer data)>;
@@ -126,14 +114,14 @@ class Overlay final : private wire::Env,
   void assess(Effort effort, const NodeFacts& facts, const Assessed& done);
   void observe(const std::vector<Counter>& counters) { monitor_.observe(counters); }
   bool forget_peer(const std::string& name);
-  const OperationContext& context() const noexcept { return context_; }
-  GroupAdmin& admin() noexcept { return admin_; }
-  Messaging& messaging() noexcept { return messaging_; }
+  const OperationContext& context() const noexcept { return peer_.context(); }
+  GroupAdmin& admin() noexcept { return peer_.admin(); }
+  Messaging& messaging() noexcept { return peer_.messaging(); }
   Inspector& inspector() noexcept { return inspector_; }
   CensusTaker& census() noexcept { return census_; }
 
  private:
-  // wire::Env
+  // peer::Host
   MonoTime now() const override { return step_time_ != never ? step_time_ : net::mono_now(); }
   Random& random() override { return random_; }
   PeerTable& peers() override { return peers_; }
@@ -145,51 +133,26 @@ class Overlay final : private wire::Env,
   }
   wire::LinkProgress link_progress(PeerRef to) override { return links_.progress(to); }
   void wake_at(MonoTime deadline) override;
-
-  // scribe::Events
-  void multicast(const wire::Multicast& message) override;
-  void gap(const Id& group, const scribe::Missed& missed) override;
-  void lost(const Id& group, std::uint64_t count, LossCause cause) override;
-  void replayed(const scribe::OrderItem& item) override { memberships_.replayed(item); }
-  bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
-    return interest_.ready_to_publish(group, name);
+  void after(Duration delay, std::function<void()> task) override;
+  WallTime wall_now() const override { return net::wall_now(); }
+  void info(const std::string& text) override { log::info("{}", text); }
+  void warn(const std::string& text) override { handle_->warn(text); }
+  std::shared_ptr<const peer::HostHandle> handle() override { return handle_; }
+  std::shared_ptr<detail::SubscriptionState> make_queue(GroupName group,
+                                                        const JoinOptions& options) override {
+    return std::make_shared<SharedQueue>(executor_, std::move(group), options);
   }
-  void root_state_changed(const Id& group) override { interest_.root_state_changed(group); }
-  bool is_log_subject(const wire::GroupName& name) override {
-    return interest_.is_log_subject(name);
-  }
-  void interest_data(PeerRef from, const wire::InterestData& data) override {
-    interest_.on_data(from, data);
-  }
-  PeerRef log_gateway(const Id& group) override;
-  bool stores(const Id& group) override;
-  bool store(const wire::Publish& publish, wire::LogLabels&& labels, const Stored& done) override;
-  void child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) override;
-  std::vector<SlowConsumer> slow_subscribers(const Id& group) override {
-    return memberships_.slow_subscribers(group);
-  }
-  scribe::AnycastRoom anycast_room(const Id& group, bool wants_reply, bool notify) override {
-    return memberships_.anycast_room(group, wants_reply, notify);
-  }
-  std::optional<std::uint32_t> anycast_batch(const wire::AnycastOffer& batch,
-                                             std::uint32_t count) override {
-    return memberships_.anycast_batch(batch, count);
-  }
-  void presence(const Id& group, const scribe::Presence& presence) override;
-  bool anycast(const wire::Anycast& message) override;
-  void request_over(const wire::MessageId& id, boost::system::error_code reason) override;
-  void detached(const Id& group, boost::system::error_code reason) override;
+  void activated() override;
+  void input_handled() override;
   void keep_state(const wire::GroupState& state) override { groups_kept_.keep(state); }
   void forget_state(const Id& group) override { groups_kept_.forget(group); }
-  void root_state_lost(const wire::GroupName& group, const std::string& what) override;
-  void join_stalled(std::string_view reason) override;
   void superseded(PeerRef by) override { name_guard_.superseded(by); }
 
   // net::LinkEvents
   void received(PeerRef from, wire::Message message) override;
   void connected(PeerRef peer, const wire::Hello& hello) override;
   void disconnected(PeerRef peer, net::Disconnect reason) override;
-  void unreachable(PeerRef peer, std::string_view text) override;
+  void unreachable(PeerRef peer, std::string_view) override { peer_.unreachable(peer); }
   void rejected(const net::Rejection& rejection) override;
   std::optional<wire::HelloReject> screen(const wire::Hello& hello) override {
     return bootstrap_.screen(hello);
@@ -199,20 +162,16 @@ class Overlay final : private wire::Env,
   }
   bool wanted(PeerRef peer) override;
 
-  // PeerHost
-  void after_input() override;
+  // BootstrapHost
+  void after_input() override { peer_.after_input(); }
 
   PeerRef advertise();
   void tick();
-  void become_active();
   void sweep_peers();
 
   void departure_over(boost::system::error_code error);
   void stopped(boost::system::error_code error);
 
-  std::shared_ptr<durable::Peer> make_durable_peer();
-  pattern::Peer::OnMissed on_missed();
-  void end_subscriptions();
   NodeStatus current_status();
   Health current_health(NodeFacts facts);
   std::vector<Counter> counters(const net::LinkCounters& links) const;
@@ -222,6 +181,8 @@ class Overlay final : private wire::Env,
   const scribe::OverlayConfig config_;
   const OverlayHooks hooks_;
   std::shared_ptr<Mailbox> mailbox_;
+  const std::shared_ptr<const peer::HostHandle> handle_;
+  const boost::asio::any_io_executor executor_;
 
   GatewayReceiver gateway_receiver_;
   PeerTable peers_;
@@ -230,24 +191,15 @@ class Overlay final : private wire::Env,
   net::Links links_;
   const Endpoint bound_;
   const PeerRef self_;
-  scribe::OverlayPeer peer_;
-  NodeState state_ = NodeState::created;
-  const OperationContext context_{options_, state_, peers_, peer_, *this};
-  const std::shared_ptr<durable::Peer> durable_ = make_durable_peer();
   const std::shared_ptr<SharedIndex> index_ = std::make_shared<SharedIndex>();
-  pattern::Peer interest_{
-      {config_.scribe, peer_.pastry(), peer_.scribe(), *this}, index_, on_missed()};
-  Memberships memberships_;
-  PatternSubscriptions patterns_{peer_.scribe(), interest_, memberships_, mailbox_};
-  QueueMembers queue_members_{interest_, memberships_, mailbox_};
-  GroupAdmin admin_;
-  Messaging messaging_{context_, memberships_, patterns_, queue_members_, interest_};
+  peer::Peer peer_{options_, config_, self_, *this, index_};
+  const NodeState& state_ = peer_.state();
   Inspector inspector_;
   PeerTls tls_;
   Bootstrap bootstrap_;
   NameGuard name_guard_;
   NeighborWatch neighbors_;
-  CensusTaker census_{context_, *durable_, neighbors_.gone()};
+  CensusTaker census_{context(), peer_.durable(), neighbors_.gone()};
   Doctor doctor_;
   HealthMonitor monitor_;
   GroupRecord groups_kept_;
@@ -260,7 +212,6 @@ class Overlay final : private wire::Env,
   std::vector<std::shared_ptr<Operation<>>> wait_done_;
   boost::system::error_code ended_by_;  // once stopped; none: by stop()
   TimerQueue::Entry stop_timer_ = TimerQueue::none;
-  net::LogLimit lagging_log_;
   bool flushing_ = false;  // said goodbye; the links write what is left
   std::size_t peers_after_sweep_ = 512;
 };

@@ -12,23 +12,13 @@
 #include <canopy/publish.hpp>
 
 #include "io/operation.hpp"
+#include "overlay/peer/common/batch_outcome.hpp"
 
 namespace canopy::node {
 
 // For the terms of an anycast, see Messaging::anycast.
 // `by_name` is for named batches.
 enum class Recipients : std::uint8_t { all, one, one_when_free, by_name };
-
-// The outcome of `count` messages of a batch from index `offset`. `first` describes the first of
-// them; the others have consecutive ids and positions.
-struct BatchOutcome {
-  std::uint32_t offset = 0;
-  std::uint32_t count = 0;
-  boost::system::error_code error = {};
-  PublishResult first = {};
-};
-
-using BatchCompletion = std::function<void(BatchOutcome)>;
 
 class PublishHandlers {
  public:

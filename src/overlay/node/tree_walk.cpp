@@ -4,7 +4,7 @@
 
 #include <canopy/error.hpp>
 
-#include "overlay/node/convert/values.hpp"
+#include "overlay/peer/common/values.hpp"
 
 namespace canopy::node {
 

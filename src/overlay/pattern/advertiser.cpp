@@ -26,7 +26,7 @@ std::uint64_t Advertiser::add_filter(Filter filter, Done done, MonoTime not_befo
   if (filter.id == 0) filter.id = ++last_filter_;
   const std::uint64_t id = filter.id;
   filters_.emplace(id, std::pair(std::move(filter), std::move(done)));
-  if (not_before <= host_.now()) {
+  if (not_before <= host_.env.now()) {
     announce(id);
   } else {
     postponed_.emplace(not_before, id);
@@ -124,13 +124,13 @@ bool Advertiser::add_definition(const wire::GroupName& name, bool restricted) {
   Group& group = groups_[id];
   group.name = name;
   group.defined = name_flag::created | (restricted ? name_flag::restricted : 0);
-  group.defined_until = host_.wake_after(definition_lifetime * host_.heartbeat());
+  group.defined_until = host_.env.wake_after(definition_lifetime * host_.heartbeat());
   definitions_.emplace_back(group.defined_until, id);
   return !review(id);
 }
 
 void Advertiser::root_state_changed(const Id& id) {
-  if (changed_states_.empty()) host_.wake_after({});
+  if (changed_states_.empty()) host_.env.wake_after({});
   if (changed_states_.empty() || changed_states_.back() != id) changed_states_.push_back(id);
 }
 
@@ -235,7 +235,7 @@ void Advertiser::set_sees_older_peer(bool sees) {
 // --- Sending ---
 
 interest::Update& Advertiser::open_update(bool is_request, std::size_t bytes) {
-  if (unsent_.empty()) host_.wake_after({});
+  if (unsent_.empty()) host_.env.wake_after({});
   if (unsent_.empty() || unsent_.back().is_request != is_request ||
       unsent_.back().bytes >= update_bytes_max)
     unsent_.push_back({{}, 0, is_request});
@@ -245,7 +245,7 @@ interest::Update& Advertiser::open_update(bool is_request, std::size_t bytes) {
 
 void Advertiser::when_confirmed(Done done) {
   waiters_.emplace_back(version_ + unsent_.size(), std::move(done));
-  host_.wake_after({});
+  host_.env.wake_after({});
 }
 
 interest::Update Advertiser::heading() const {
@@ -277,8 +277,8 @@ void Advertiser::flush() {
       });
       send_change(body, version_, restricts, send_attempts);
     }
-    cover(table_.apply(host_.self(), update, host_.now()).texts);
-    remind_at_ = std::min(remind_at_, host_.now() + reminder_interval * host_.heartbeat());
+    cover(table_.apply(host_.self(), update, host_.env.now()).texts);
+    remind_at_ = std::min(remind_at_, host_.env.now() + reminder_interval * host_.heartbeat());
   }
 }
 
@@ -297,19 +297,19 @@ void Advertiser::send_request(const Buffer& body, std::vector<std::uint64_t> fil
 
 void Advertiser::send_change(const Buffer& body, std::uint64_t version, bool restricts,
                              unsigned attempts) {
-  const MonoTime sent_at = host_.now();
+  const MonoTime sent_at = host_.env.now();
   const auto acknowledged = [=, this](const scribe::PublishOutcome& outcome) {
     if (outcome.error && attempts > 1) return send_change(body, version, restricts, attempts - 1);
     if (outcome.reach.complete) return confirm(version);
     quick_reminders_ = reminders_after_doubt;
     doubted_ = std::max(doubted_, std::pair(version, sent_at));
-    given_up_[version] = std::max(host_.now(), sent_at + age_error_max);
-    while (given_up_.begin()->second < host_.now() - doubt_lifetime * host_.heartbeat())
+    given_up_[version] = std::max(host_.env.now(), sent_at + age_error_max);
+    while (given_up_.begin()->second < host_.env.now() - doubt_lifetime * host_.heartbeat())
       given_up_.erase(given_up_.begin());
     remind();
     if (!restricts) return confirm(version);
     // By then subscribers refuse the messages of a publisher that has not heard of the list.
-    delayed_.emplace_back(host_.wake_after(host_.heartbeat()), version);
+    delayed_.emplace_back(host_.env.wake_after(host_.heartbeat()), version);
   };
   host_.scribe.publish(table_group(), wire::AckMode::members, body, acknowledged,
                        {.within = host_.heartbeat() + host_.pastry.round_trips().for_answer()});
@@ -318,7 +318,7 @@ void Advertiser::send_change(const Buffer& body, std::uint64_t version, bool res
 bool Advertiser::is_loss(const interest::Doubt& doubt) const {
   const auto found = given_up_.find(doubt.version());
   return found != given_up_.end() &&
-         host_.now() - std::chrono::milliseconds(doubt.age_ms()) >= found->second;
+         host_.env.now() - std::chrono::milliseconds(doubt.age_ms()) >= found->second;
 }
 
 void Advertiser::confirm(std::uint64_t version) {
@@ -338,7 +338,7 @@ void Advertiser::run_waiters() {
 
 void Advertiser::remind() {
   if (version_ == 0) return;
-  remind_at_ = std::min(remind_at_, std::max(host_.now(), reminded_at_ + host_.heartbeat()));
+  remind_at_ = std::min(remind_at_, std::max(host_.env.now(), reminded_at_ + host_.heartbeat()));
   host_.env.wake_at(remind_at_);
 }
 
@@ -356,7 +356,7 @@ void Advertiser::start() {
     if (!state.subjects.empty()) review_log(state.group);
   });
   if (!logs_.empty()) flush();
-  host_.wake_after({});
+  host_.env.wake_after({});
 }
 
 void Advertiser::depart() {
@@ -366,7 +366,7 @@ void Advertiser::depart() {
 }
 
 void Advertiser::tick() {
-  const MonoTime now = host_.now();
+  const MonoTime now = host_.env.now();
   while (!postponed_.empty() && postponed_.begin()->first <= now)
     announce(postponed_.extract(postponed_.begin()).mapped());
   if (!postponed_.empty()) host_.env.wake_at(postponed_.begin()->first);

@@ -18,15 +18,15 @@ constexpr unsigned idle_ticks_max = 10 * ticks_per_heartbeat;
 
 // --- Choosing a member ---
 
-Dispatcher::Lane& Dispatcher::lane_of(const Filter& member) {
+Dispatcher::MemberLane& Dispatcher::lane_of(const Filter& member) {
   const auto [found, added] = lanes_.try_emplace({member.owner.index(), member.id});
-  Lane& lane = found->second;
+  MemberLane& lane = found->second;
   if (!added) return lane;
   lane.peer = member.owner;
   lane.member = member.id;
   lane.queue = member.queue;
   lane.attempt = ++last_attempt_;
-  if (tick_at_ == never) tick_at_ = host_.wake_after(host_.heartbeat() / ticks_per_heartbeat);
+  if (tick_at_ == never) tick_at_ = host_.env.wake_after(host_.heartbeat() / ticks_per_heartbeat);
   return lane;
 }
 
@@ -70,7 +70,7 @@ void Dispatcher::dispatch(Job& job, std::uint32_t item, const Matches& matches,
       if (name.empty()) {
         for (const Filter* member : members) {
           if (!admits(job, access, *member)) continue;
-          Lane& lane = lane_of(*member);
+          MemberLane& lane = lane_of(*member);
           lane.missed |= lane.down;
           if (lane.down) job.mark_unassigned(item);
           if (lane.down || lane.gone) continue;
@@ -98,7 +98,7 @@ bool Dispatcher::assign(Parcel& parcel, Queue& queue, const Filters& members) {
   // Without a key, the first member in turn with the highest score wins.
   enum Score : std::uint8_t { lagging = 1, full, far, near };
   const std::uint64_t key = parcel.entry().number;
-  Lane* best = nullptr;
+  MemberLane* best = nullptr;
   std::uint64_t best_score = 0;
   std::size_t best_turn = 0;
   for (std::size_t turn = queue.turn; turn < queue.turn + members.size(); ++turn) {
@@ -108,7 +108,7 @@ bool Dispatcher::assign(Parcel& parcel, Queue& queue, const Filters& members) {
     if (key != 0 && best && score <= best_score &&
         (score < best_score || !wins_tie(member, best->member, key)))
       continue;
-    Lane& lane = lane_of(member);
+    MemberLane& lane = lane_of(member);
     if (lane.down || lane.gone) continue;
     if (key == 0) {
       const bool has_room =
@@ -126,7 +126,7 @@ bool Dispatcher::assign(Parcel& parcel, Queue& queue, const Filters& members) {
   if (!best) {
     for (const Filter* member : members) {
       if (!admits(*parcel.job, parcel.access, *member)) continue;
-      Lane& lane = lane_of(*member);
+      MemberLane& lane = lane_of(*member);
       lane.missed |= lane.down;
       parcel.owed |= lane.down;
     }
@@ -146,17 +146,17 @@ bool Dispatcher::assign_again(Parcel& parcel, const std::string& name, Queue& qu
   return assign(parcel, queue, members_of(matches_, name));
 }
 
-void Dispatcher::add(Lane& lane, Parcel parcel) {
+void Dispatcher::add(MemberLane& lane, Parcel parcel) {
   lane.bytes += parcel.entry().size();
   lane.parcels.push_back(std::move(parcel));
   schedule(lane);
 }
 
-std::size_t Dispatcher::window_of(const Lane& lane) const {
+std::size_t Dispatcher::window_of(const MemberLane& lane) const {
   return sent_bytes_ < host_.config.window_budget ? lane.window.size() : lane_bytes_min;
 }
 
-void Dispatcher::schedule(Lane& lane) {
+void Dispatcher::schedule(MemberLane& lane) {
   if (!std::exchange(lane.due, true)) due_.push_back(&lane);
 }
 
@@ -166,7 +166,7 @@ void Dispatcher::finish(const Parcel& parcel, errc error) {
 }
 
 // Starts a new attempt. Messages for any member go ahead of those that are waiting.
-void Dispatcher::take_back(Lane& lane) {
+void Dispatcher::take_back(MemberLane& lane) {
   std::deque<Parcel> parcels = std::exchange(lane.parcels, {});
   lane.attempt = ++last_attempt_;
   lane.window.reset();
@@ -202,11 +202,11 @@ void Dispatcher::flush() {
         queue.waiting.pop_front();
     }
   }
-  for (Lane* lane : due_) send(*lane);
+  for (MemberLane* lane : due_) send(*lane);
   due_.clear();
 }
 
-interest::Frame Dispatcher::frame_of(const Lane& lane, std::uint32_t count) const {
+interest::Frame Dispatcher::frame_of(const MemberLane& lane, std::uint32_t count) const {
   interest::Frame frame;
   interest::Delivery& delivery = *frame.mutable_delivery();
   delivery.set_member(lane.member);
@@ -217,7 +217,7 @@ interest::Frame Dispatcher::frame_of(const Lane& lane, std::uint32_t count) cons
   return frame;
 }
 
-void Dispatcher::send(Lane& lane) {
+void Dispatcher::send(MemberLane& lane) {
   lane.due = false;
   lane.idle_ticks = 0;
   const std::size_t end = std::min(lane.parcels.size(), lane.room);
@@ -243,14 +243,14 @@ void Dispatcher::send(Lane& lane) {
       delivery.add_keys(lane.parcels[lane.sent + index].entry().number);
     send_(lane.peer, frame, std::move(batch.body));
     lane.sent += batch.count;
-    lane.parcels[lane.sent - 1].mark = {host_.now(), lane.sent_bytes};
+    lane.parcels[lane.sent - 1].mark = {host_.env.now(), lane.sent_bytes};
   }
 }
 
 void Dispatcher::on_receipt(PeerRef from, const interest::Receipt& receipt) {
   const auto found = lanes_.find({from.index(), receipt.member()});
   if (found == lanes_.end()) return;
-  Lane& lane = found->second;
+  MemberLane& lane = found->second;
   // With nothing in flight, the receipt for an earlier attempt still tells the member's room.
   const bool is_current = receipt.attempt() == lane.attempt;
   if (is_current ? receipt.next() < lane.oldest || receipt.next() > lane.oldest + lane.sent
@@ -269,7 +269,8 @@ void Dispatcher::on_receipt(PeerRef from, const interest::Receipt& receipt) {
   }
   const std::size_t confirmed = sent_before - lane.sent_bytes;
   sent_bytes_ -= confirmed;
-  if (confirmed != 0 && !receipt.refused()) lane.window.acknowledged(mark, confirmed, host_.now());
+  if (confirmed != 0 && !receipt.refused())
+    lane.window.acknowledged(mark, confirmed, host_.env.now());
   lane.silent_ticks = 0;
   lane.suspected = lane.down = false;
   lane.room = receipt.room();
@@ -295,7 +296,7 @@ void Dispatcher::unreachable(PeerRef peer) {
 
 // Returns false if the lane can be forgotten. Time is counted in ticks, so that a pause of this
 // process is not blamed on the peer.
-bool Dispatcher::review(Lane& lane) {
+bool Dispatcher::review(MemberLane& lane) {
   const bool listed = table_.contains(lane.peer, lane.member);
   const bool is_ready = lane.room != 0 && !lane.lagging && !lane.suspected && !lane.down;
   if (lane.parcels.empty() && !listed) return false;
@@ -314,7 +315,7 @@ bool Dispatcher::review(Lane& lane) {
   const Duration silence_max =
       5 * host_.heartbeat() / 2 + host_.pastry.round_trips().for_answer(lane.peer);
   const unsigned limit =
-      link.received_at > host_.now() - silence_max ? slow_link_ticks_max : silent_ticks_max;
+      link.received_at > host_.env.now() - silence_max ? slow_link_ticks_max : silent_ticks_max;
   if (lane.silent_ticks > limit && !std::exchange(lane.down, true)) {
     for (std::size_t index = 0; index < lane.sent; ++index) lane.parcels[index].in_doubt = true;
     take_back(lane);
@@ -327,13 +328,13 @@ bool Dispatcher::review(Lane& lane) {
 }
 
 void Dispatcher::tick() {
-  if (host_.now() >= tick_at_) {
+  if (host_.env.now() >= tick_at_) {
     for (auto lane = lanes_.begin(); lane != lanes_.end();)
       lane = review(lane->second) || lane->second.due ? std::next(lane) : lanes_.erase(lane);
     if (queues_.size() > lanes_.size())
       std::erase_if(queues_, [](const auto& queue) { return queue.second.waiting.empty(); });
     room_changed_ = true;
-    tick_at_ = lanes_.empty() ? never : host_.now() + host_.heartbeat() / ticks_per_heartbeat;
+    tick_at_ = lanes_.empty() ? never : host_.env.now() + host_.heartbeat() / ticks_per_heartbeat;
   }
   host_.env.wake_at(tick_at_);
 }

@@ -63,7 +63,7 @@ class Dispatcher {
   };
 
   // The messages for one member.
-  struct Lane {
+  struct MemberLane {
     PeerRef peer;
     std::uint64_t member = 0;
     std::string queue;
@@ -86,20 +86,20 @@ class Dispatcher {
   };
   using LaneKey = std::pair<std::uint32_t, std::uint64_t>;
 
-  Lane& lane_of(const Filter& member);
+  MemberLane& lane_of(const Filter& member);
   bool admits(const Job& job, const wire::AccessRef& access, const Filter& member) const;
   const Filters& members_of(const Matches& matches, const std::string& queue);
   // Return false if the parcel has to wait.
   bool assign(Parcel& parcel, Queue& queue, const Filters& members);
   bool assign_again(Parcel& parcel, const std::string& name, Queue& queue);
-  void add(Lane& lane, Parcel parcel);
-  std::size_t window_of(const Lane& lane) const;
-  void schedule(Lane& lane);
+  void add(MemberLane& lane, Parcel parcel);
+  std::size_t window_of(const MemberLane& lane) const;
+  void schedule(MemberLane& lane);
   void finish(const Parcel& parcel, errc error);
-  void take_back(Lane& lane);
-  void send(Lane& lane);
-  interest::Frame frame_of(const Lane& lane, std::uint32_t count) const;
-  bool review(Lane& lane);
+  void take_back(MemberLane& lane);
+  void send(MemberLane& lane);
+  interest::Frame frame_of(const MemberLane& lane, std::uint32_t count) const;
+  bool review(MemberLane& lane);
 
   const Host& host_;
   const Table& table_;
@@ -107,10 +107,10 @@ class Dispatcher {
   std::vector<Job*>& touched_;
   const Send send_;
 
-  std::map<LaneKey, Lane> lanes_;
+  std::map<LaneKey, MemberLane> lanes_;
   std::map<std::string, Queue, std::less<>> queues_;
   std::map<std::uint64_t, std::uint64_t> origins_;
-  std::vector<Lane*> due_;
+  std::vector<MemberLane*> due_;
   std::size_t sent_bytes_ = 0;  // of all lanes
   bool room_changed_ = false;
   std::uint64_t last_attempt_ = 0;

@@ -33,10 +33,10 @@ bool is_valid_transfer(const interest::Transfer& transfer, const Buffer& body) {
 void Handbacks::add(Destination to, std::vector<wire::Batch> batches, std::uint64_t keepable,
                     Report report) {
   Backlog& backlog = backlogs_[++last_backlog_] = {std::move(to), std::move(report),
-                                                   host_.now() + host_.heartbeat(), keepable};
+                                                   host_.env.now() + host_.heartbeat(), keepable};
   for (wire::Batch& batch : batches) append(backlog, std::move(batch));
   if (phase_ == Phase::closed) close();
-  wake_at(host_.now());
+  wake_at(host_.env.now());
 }
 
 bool Handbacks::has_room() const noexcept { return bytes_ < 4 * host_.config.pending_bytes_max; }
@@ -57,7 +57,7 @@ void Handbacks::advance(std::uint64_t number, Backlog& backlog) {
   const bool transfers = phase_ == Phase::transferring;
   if (transfers && !successor_) return;
   while (!backlog.unsent.empty() && backlog.sending < handback_batches_max) {
-    if (!transfers && host_.now() < backlog.retry_at) return wake_at(backlog.retry_at);
+    if (!transfers && host_.env.now() < backlog.retry_at) return wake_at(backlog.retry_at);
     const auto next = backlog.unsent.extract(backlog.unsent.begin());
     ++backlog.sending;
     if (transfers)
@@ -84,7 +84,7 @@ void Handbacks::send(std::uint64_t number, Backlog& backlog, std::uint64_t first
     } else if (should_retry(same, error)) {
       same.unsent[first + outcome.offset] = {
           wire::slice_batch(batch.body, batch.count, outcome.offset, outcome.count), outcome.count};
-      same.retry_at = host_.now() + host_.heartbeat() / 10;
+      same.retry_at = host_.env.now() + host_.heartbeat() / 10;
     } else if (error == errc::no_member) {
       // Searches fail message by message, which would outlast the worker's wait for the outcome.
       same.unsent.clear();
@@ -93,7 +93,7 @@ void Handbacks::send(std::uint64_t number, Backlog& backlog, std::uint64_t first
     } else {
       give_up(same, outcome.count, error);
     }
-    wake_at(host_.now());
+    wake_at(host_.env.now());
   };
   const Destination& to = backlog.to;
   if (to.queue.empty()) {
@@ -113,8 +113,8 @@ bool Handbacks::should_retry(Backlog& backlog, errc error) {
   // whereas a search misses them while their tree is being repaired.
   if (backlog.report && error == errc::no_member) patience = host_.heartbeat() / 4;
   if ((backlog.report && error == errc::no_such_group) || error == errc::denied) return false;
-  backlog.failing_since = std::min(backlog.failing_since, host_.now());
-  return host_.now() < backlog.failing_since + patience;
+  backlog.failing_since = std::min(backlog.failing_since, host_.env.now());
+  return host_.env.now() < backlog.failing_since + patience;
 }
 
 void Handbacks::give_up(Backlog& backlog, std::uint64_t count, errc reason) {
@@ -124,7 +124,7 @@ void Handbacks::give_up(Backlog& backlog, std::uint64_t count, errc reason) {
 }
 
 void Handbacks::account(Backlog& backlog) {
-  if (backlog.report && backlog.open != 0 && host_.now() < backlog.report_at)
+  if (backlog.report && backlog.open != 0 && host_.env.now() < backlog.report_at)
     return wake_at(backlog.report_at);
   const Report report = std::exchange(backlog.report, nullptr);
   Outcome outcome{backlog.total - backlog.failed, std::exchange(backlog.failed, 0)};
@@ -137,7 +137,7 @@ void Handbacks::account(Backlog& backlog) {
 void Handbacks::note_discarded(const Destination& to, std::uint64_t count, errc reason) {
   discarded_ += count;
   if (hooks_.discarded) hooks_.discarded(to, count, reason);
-  if (std::exchange(recent_loss_until_, host_.now() + recent_loss_time) < host_.now())
+  if (std::exchange(recent_loss_until_, host_.env.now() + recent_loss_time) < host_.env.now())
     recent_loss_.Clear();
   recent_loss_.set_discarded(recent_loss_.discarded() + count);
   recent_loss_.set_creator(to.name.creator);
@@ -151,22 +151,22 @@ void Handbacks::depart(Duration time_max, std::function<void()> done) {
   departed_ = std::move(done);
   if (backlogs_.empty()) return finish_departure();
   phase_ = Phase::departing;
-  departs_since_ = host_.now();
+  departs_since_ = host_.env.now();
   departure_time_ = time_max;
-  transfer_at_ = host_.now() + std::min(host_.heartbeat(), time_max / 3);
-  close_at_ = host_.now() + time_max;
+  transfer_at_ = host_.env.now() + std::min(host_.heartbeat(), time_max / 3);
+  close_at_ = host_.env.now() + time_max;
   // A large message shows no progress until all of it has arrived.
   std::size_t largest = 0;
   for (const auto& [number, backlog] : backlogs_) largest = std::max(largest, backlog.largest);
   if (largest > large_handback_bytes) note_progress(largest);
-  wake_at(host_.now());
+  wake_at(host_.env.now());
 }
 
 // A transfer would share the slow link with what is in transit, and repeat it.
 void Handbacks::note_progress(std::size_t bytes) {
   if (!departed_) return;
   const Duration earned = departure_time_per_byte * static_cast<Duration::rep>(bytes);
-  const MonoTime silent_at = host_.now() + std::max(departure_time_, earned / 8);
+  const MonoTime silent_at = host_.env.now() + std::max(departure_time_, earned / 8);
   const Duration longest = departure_stretch_max * departure_time_;
   if (phase_ == Phase::transferring) {
     close_at_ = std::max(close_at_, std::min(silent_at, departs_since_ + longest));
@@ -181,7 +181,7 @@ void Handbacks::finish_departure() {
   const auto done = std::exchange(departed_, nullptr);
   close();
   const auto leaves = host_.pastry.leaf_set().all();
-  if (host_.now() < recent_loss_until_ && !leaves.empty()) {
+  if (host_.env.now() < recent_loss_until_ && !leaves.empty()) {
     interest::Frame frame;
     *frame.mutable_transfer() = recent_loss_;
     host_.send(successor_ ? successor_ : leaves.front().peer, frame);
@@ -227,7 +227,7 @@ void Handbacks::transfer(std::uint64_t number, Backlog& backlog, std::uint64_t f
 
 void Handbacks::on_answer(PeerRef from, const interest::Transfer& answer) {
   if (phase_ != Phase::transferring) return;
-  wake_at(host_.now());
+  wake_at(host_.env.now());
   if (answer.backlog() == 0 && candidates_ != 0) {
     --candidates_;
     if (answer.accepted() && !successor_) successor_ = from;
@@ -289,7 +289,7 @@ bool Handbacks::accept(const interest::Transfer& transfer, const Buffer& body) {
   });
   if (same == backlogs_.end()) same = backlogs_.emplace(++last_backlog_, Backlog{to}).first;
   append(same->second, {body, transfer.count()});
-  wake_at(host_.now());
+  wake_at(host_.env.now());
   return true;
 }
 
@@ -301,7 +301,7 @@ void Handbacks::wake_at(MonoTime time) {
 }
 
 void Handbacks::tick() {
-  const MonoTime now = host_.now();
+  const MonoTime now = host_.env.now();
   if (now < due_) return host_.env.wake_at(due_);
   due_ = never;
   if (now >= transfer_at_) {

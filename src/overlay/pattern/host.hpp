@@ -14,14 +14,7 @@ struct Host {
   wire::Env& env;
 
   PeerRef self() const noexcept { return pastry.self(); }
-  MonoTime now() const { return env.now(); }
   Duration heartbeat() const noexcept { return config.heartbeat_interval; }
-  // Requests a tick, and returns its time.
-  MonoTime wake_after(Duration delay) const {
-    const MonoTime time = now() + delay;
-    env.wake_at(time);
-    return time;
-  }
   void send(PeerRef to, const interest::Frame& frame, Buffer body = {}) const {
     pastry.send(to,
                 wire::InterestData{Buffer::copy_of(frame.SerializeAsString()), std::move(body)});

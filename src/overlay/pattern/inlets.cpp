@@ -39,7 +39,7 @@ void Inlets::room_changed(std::uint64_t id) {
   if (!room.gone && room.messages == 0) return;
   for (auto stream = streams_.lower_bound({id, PeerRef(0)});
        stream != streams_.end() && stream->first.first == id; ++stream) {
-    if (room.gone && stream->second.gone_at) stream->second.gone_at = host_.now();
+    if (room.gone && stream->second.gone_at) stream->second.gone_at = host_.env.now();
     if (stream->second.waits) answer(stream->first, stream->second, room);
   }
 }
@@ -52,7 +52,7 @@ void Inlets::on_delivery(PeerRef from, const interest::Delivery& delivery, const
   if (delivery.attempt() < stream.attempt) return;
   if (delivery.attempt() > stream.attempt) stream = {delivery.attempt(), delivery.oldest()};
   stream.used = true;
-  if (sweep_at_ == never) sweep_at_ = host_.wake_after(stream_memory * host_.heartbeat());
+  if (sweep_at_ == never) sweep_at_ = host_.env.wake_after(stream_memory * host_.heartbeat());
 
   Room room = room_of(delivery.member());
   stream.refused |= delivery.first() > stream.next;
@@ -74,7 +74,7 @@ void Inlets::on_delivery(PeerRef from, const interest::Delivery& delivery, const
 
 void Inlets::answer(const StreamKey& key, Stream& stream, const Room& room) {
   stream.waits = room.messages == 0 && !room.gone;
-  stream.gone_at = room.gone ? std::optional(host_.now()) : std::nullopt;
+  stream.gone_at = room.gone ? std::optional(host_.env.now()) : std::nullopt;
   interest::Frame frame;
   interest::Receipt& receipt = *frame.mutable_receipt();
   receipt.set_member(key.first);
@@ -88,11 +88,11 @@ void Inlets::answer(const StreamKey& key, Stream& stream, const Room& room) {
 }
 
 void Inlets::tick() {
-  if (host_.now() >= sweep_at_) {
+  if (host_.env.now() >= sweep_at_) {
     for (auto stream = streams_.begin(); stream != streams_.end();)
       stream =
           std::exchange(stream->second.used, false) ? std::next(stream) : streams_.erase(stream);
-    sweep_at_ = streams_.empty() ? never : host_.now() + stream_memory * host_.heartbeat();
+    sweep_at_ = streams_.empty() ? never : host_.env.now() + stream_memory * host_.heartbeat();
   }
   host_.env.wake_at(sweep_at_);
 }

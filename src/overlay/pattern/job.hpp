@@ -1,5 +1,5 @@
-// A batch that the Router is publishing. Each of its messages may have several copies under way,
-// and completes when all of them have.
+// A batch that the Distributor is publishing. Each of its messages may have several copies under
+// way, and completes when all of them have.
 #pragma once
 
 #include <map>
@@ -65,8 +65,8 @@ struct Job {
   std::size_t incomplete = 0;                      // items
   bool has_direct_copies = false;
   bool has_unassigned = false;
-  bool touched = false;  // an item has completed since the Router last looked
-  bool partial = false;  // the Router will report the complete items soon
+  bool touched = false;  // an item has completed since the Distributor last looked
+  bool partial = false;  // the Distributor will report the complete items soon
 
   // A copy has arrived or failed.
   void finish(std::uint32_t index, errc error, bool wanted);

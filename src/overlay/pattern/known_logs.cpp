@@ -24,9 +24,9 @@ void KnownLogs::confirm(const Id& group, const wire::GroupName& name) {
       forget(expiries_.begin()->second);
     }
     found = logs_.emplace(group, Log{name}).first;
-    index_.change_name(hash_name(name.creator, name.name), 0, name_flag::created, host_.now());
+    index_.change_name(hash_name(name.creator, name.name), 0, name_flag::created, host_.env.now());
   }
-  const MonoTime expires = host_.now() + host_.config.deletion_memory;
+  const MonoTime expires = host_.env.now() + host_.config.deletion_memory;
   if (expires < found->second.expires + host_.heartbeat()) return;
   expiries_.erase({std::exchange(found->second.expires, expires), group});
   expiries_.emplace(expires, group);
@@ -53,7 +53,7 @@ void KnownLogs::keep_subject(const Filter& filter) {
   const Id group = scribe::group_id(name, Id::bits);
   confirm(group, name);
   std::list<Filter>& subjects = logs_.at(group).subjects;
-  if (subjects.empty()) checks_due_.emplace(host_.wake_after({}), group);
+  if (subjects.empty()) checks_due_.emplace(host_.env.wake_after({}), group);
   // It is inactive, because the table may also have lost the groups that it matches.
   subjects.push_back({.name = filter.name,
                       .token_key = filter.token_key,
@@ -82,7 +82,7 @@ void KnownLogs::check(const Id& group) {
 void KnownLogs::on_definition(const Id& group, boost::system::error_code error,
                               const wire::GroupState& state) {
   --checks_running_;
-  host_.wake_after({});
+  host_.env.wake_after({});
   if (error_cause(error) == ErrorCause::deleted ||
       (state.created && state.mode != wire::GroupMode::durable))
     forget(group);
@@ -99,11 +99,11 @@ void KnownLogs::on_definition(const Id& group, boost::system::error_code error,
     });
   }
   if (!found->second.subjects.empty())
-    checks_due_.emplace(host_.now() + log_check_interval * host_.heartbeat(), group);
+    checks_due_.emplace(host_.env.now() + log_check_interval * host_.heartbeat(), group);
 }
 
 void KnownLogs::tick() {
-  const MonoTime now = host_.now();
+  const MonoTime now = host_.env.now();
   while (!expiries_.empty() && expiries_.begin()->first <= now) forget(expiries_.begin()->second);
   while (!checks_due_.empty() && checks_running_ < concurrent_log_checks_max) {
     const auto [due, group] = *checks_due_.begin();

@@ -59,7 +59,7 @@ std::optional<MonoTime> MissedEntries::published_at(const Filter& filter) const 
 }
 
 void MissedEntries::remember(const Table::News& news) {
-  const MonoTime now = host_.now();
+  const MonoTime now = host_.env.now();
   const MonoTime oldest = now - recent_lifetime * host_.heartbeat();
   const auto add = [&](bool is_filter, std::uint64_t id, std::optional<MonoTime> published) {
     if (published && *published >= now - doubt_lifetime * host_.heartbeat())
@@ -85,7 +85,7 @@ void MissedEntries::report_recent(const Predicate& was_late) {
 }
 
 void MissedEntries::on_table_lost() {
-  const MonoTime oldest = host_.now() - recent_lifetime * host_.heartbeat();
+  const MonoTime oldest = host_.env.now() - recent_lifetime * host_.heartbeat();
   report_recent([&](const Recent& entry) {
     return entry.arrived_at >= oldest && entry.published_at + host_.heartbeat() >= entry.arrived_at;
   });
@@ -102,7 +102,7 @@ void MissedEntries::ask_owner(PeerRef owner, std::uint64_t version) {
     doubt.set_version(entry.version);
     doubt.set_is_filter(entry.is_filter);
     doubt.set_id(entry.id);
-    doubt.set_age_ms(age_ms(entry.published_at, host_.now()));
+    doubt.set_age_ms(age_ms(entry.published_at, host_.env.now()));
   }
   frames.send();
 }

@@ -15,7 +15,7 @@ void Peer::depart() {
   replicator_.depart();
   advertiser_.depart();
   inlets_.remove_all();
-  router_.dispatcher().shut_down();
+  distributor_.dispatcher().shut_down();
   flush();
 }
 
@@ -32,7 +32,7 @@ Handbacks::Hooks Peer::handback_hooks() {
             publish({"", creator}, 0, wire::AckMode::root, std::move(body), std::move(done), terms);
           },
           [this] {
-            router_.dispatcher().shut_down();
+            distributor_.dispatcher().shut_down();
             flush();
           }};
 }
@@ -43,7 +43,7 @@ void Peer::flush() {
   while (std::exchange(flush_again_, false) || !to_self_.empty()) {
     for (; !to_self_.empty(); to_self_.pop_front())
       handle(host_.self(), to_self_.front().first, to_self_.front().second);
-    router_.flush();
+    distributor_.flush();
   }
   flushing_ = false;
 }
@@ -51,7 +51,7 @@ void Peer::flush() {
 void Peer::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack, Buffer body,
                    scribe::PublishCompletion done, const scribe::PublishTerms& terms) {
   if (index_->state() != Index::State::loading) {
-    router_.publish(name, key, ack, std::move(body), std::move(done), terms);
+    distributor_.publish(name, key, ack, std::move(body), std::move(done), terms);
     return flush();
   }
   if (held_bytes_ >= host_.config.pending_bytes_max) {
@@ -119,7 +119,7 @@ void Peer::group_changed(const wire::GroupName& name, bool restricted, Advertise
 
 wire::Batch Peer::receive(const wire::Multicast& message, const std::string& creator) {
   const std::uint64_t seed = hash_text(creator);
-  const MonoTime known_since = host_.now() - host_.heartbeat();
+  const MonoTime known_since = host_.env.now() - host_.heartbeat();
   // A publisher that was cut off when the access list was made has not heard of it.
   const auto is_restricted = [&](std::uint64_t hash) {
     const NameCounts* counts = index_->has_restricted_names() ? index_->find_name(hash) : nullptr;
@@ -165,7 +165,7 @@ void Peer::last(const wire::GroupName& name,
   request.set_creator(name.creator);
   request.set_name(name.name);
   last_calls_[last_call_] = {
-      host_.wake_after(host_.heartbeat() + host_.pastry.round_trips().for_answer()),
+      host_.env.wake_after(host_.heartbeat() + host_.pastry.round_trips().for_answer()),
       std::move(done)};
   sender()(oldest->owner, frame, {});
   flush();
@@ -219,7 +219,7 @@ void Peer::on_data(PeerRef from, const wire::InterestData& data) {
 
 void Peer::handle(PeerRef from, const interest::Frame& frame, const Buffer& body) {
   if (frame.has_delivery()) return inlets_.on_delivery(from, frame.delivery(), body);
-  if (frame.has_receipt()) return router_.dispatcher().on_receipt(from, frame.receipt());
+  if (frame.has_receipt()) return distributor_.dispatcher().on_receipt(from, frame.receipt());
   if (frame.has_missed()) return on_missed(frame.missed());
   if (frame.has_transfer()) return handbacks_.on_transfer(from, frame.transfer(), body);
   if (frame.has_transfer_answer()) return handbacks_.on_answer(from, frame.transfer_answer());
@@ -263,8 +263,8 @@ void Peer::tick() {
   wide_announcer_.tick();
   matcher_.tick();
   inlets_.tick();
-  router_.tick();
-  while (!last_calls_.empty() && last_calls_.begin()->second.deadline <= host_.now())
+  distributor_.tick();
+  while (!last_calls_.empty() && last_calls_.begin()->second.deadline <= host_.env.now())
     last_calls_.extract(last_calls_.begin()).mapped().done(std::nullopt);
   if (!last_calls_.empty()) host_.env.wake_at(last_calls_.begin()->second.deadline);
   flush();
@@ -279,17 +279,17 @@ Peer::Counters Peer::counters() const {
           index_->filters(),
           table_.names(),
           index_->state() == Index::State::current ? 0U : 1U,
-          router_.dispatcher().reassigned(),
+          distributor_.dispatcher().reassigned(),
           handbacks_.handed_back(),
           handbacks_.discarded(),
-          router_.unassigned()};
+          distributor_.unassigned()};
 }
 
 void Peer::collect_peers(std::vector<PeerRef>& in_use) const {
   table_.collect_peers(in_use);
   missed_.collect_peers(in_use);
   replicator_.collect_peers(in_use);
-  router_.dispatcher().collect_peers(in_use);
+  distributor_.dispatcher().collect_peers(in_use);
   inlets_.collect_peers(in_use);
   handbacks_.collect_peers(in_use);
 }

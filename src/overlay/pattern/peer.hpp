@@ -3,13 +3,13 @@
 #pragma once
 
 #include "overlay/pattern/announcer.hpp"
+#include "overlay/pattern/distributor.hpp"
 #include "overlay/pattern/handbacks.hpp"
 #include "overlay/pattern/inlets.hpp"
 #include "overlay/pattern/known_logs.hpp"
 #include "overlay/pattern/last_names.hpp"
 #include "overlay/pattern/matcher.hpp"
 #include "overlay/pattern/replicator.hpp"
-#include "overlay/pattern/router.hpp"
 
 namespace canopy::pattern {
 
@@ -30,7 +30,7 @@ class Peer {
   void start() { replicator_.start(); }
   void depart();
 
-  // As Router::publish. `done` may be called within the call.
+  // As Distributor::publish. `done` may be called within the call.
   void publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack, Buffer body,
                scribe::PublishCompletion done, const scribe::PublishTerms& terms);
 
@@ -45,7 +45,7 @@ class Peer {
   // False while a peer of the ring is too old to use the table.
   bool is_table_usable() const noexcept { return table_.is_usable(); }
   void set_origin(std::uint64_t member, std::uint64_t origin) {
-    router_.dispatcher().set_origin(member, origin);
+    distributor_.dispatcher().set_origin(member, origin);
   }
   void room_changed(std::uint64_t member);
   // This peer has joined the group for a subscription. Returns true if publishers send to it
@@ -78,7 +78,7 @@ class Peer {
   void on_data(PeerRef from, const wire::InterestData& data);
   void root_state_changed(const Id& group) { advertiser_.root_state_changed(group); }
   void on_older_peer(PeerRef peer, bool linked) { replicator_.on_older_peer(peer, linked); }
-  void unreachable(PeerRef peer) { router_.dispatcher().unreachable(peer); }
+  void unreachable(PeerRef peer) { distributor_.dispatcher().unreachable(peer); }
   void tick();
 
   struct Counters {
@@ -118,7 +118,7 @@ class Peer {
                std::bind_front(&KnownLogs::keep_subject, &known_logs_)};
   Advertiser advertiser_{host_, table_, *index_, [this](const Id& id) { report_missed(id); }};
   MissedEntries missed_{host_, table_};
-  Router router_{host_, table_, *index_, missed_, sender(), [this] { flush(); }};
+  Distributor distributor_{host_, table_, *index_, missed_, sender(), [this] { flush(); }};
   Replicator replicator_{
       host_, table_, *index_, advertiser_,
       [this](const Table::News& news, bool heard) { missed_.on_news(news, heard); }};

@@ -17,8 +17,9 @@ constexpr int older_peer_memory = 10;
 }  // namespace
 
 void Replicator::start() {
-  hold_until_ = host_.wake_after(host_.heartbeat() + 2 * host_.pastry.round_trips().for_answer());
-  age_at_ = host_.now() + age_interval * host_.heartbeat();
+  hold_until_ =
+      host_.env.wake_after(host_.heartbeat() + 2 * host_.pastry.round_trips().for_answer());
+  age_at_ = host_.env.now() + age_interval * host_.heartbeat();
   join();
   update_state();
 }
@@ -34,7 +35,7 @@ void Replicator::join() {
 }
 
 void Replicator::on_detached(const Id& group) {
-  if (group == group_ && !departed_) join_at_ = host_.wake_after(host_.heartbeat());
+  if (group == group_ && !departed_) join_at_ = host_.env.wake_after(host_.heartbeat());
 }
 
 void Replicator::depart() {
@@ -51,7 +52,7 @@ void Replicator::when_loaded(std::function<void()> task) {
 void Replicator::update_state() {
   using State = Index::State;
   const bool sees_older_peer = !older_peers_.empty() || older_peer_until_ != never;
-  if (!loaded_ && !departed_ && host_.now() < hold_until_ &&
+  if (!loaded_ && !departed_ && host_.env.now() < hold_until_ &&
       !(sees_older_peer && hold_until_ != never))
     return;
   if (std::exchange(hold_until_, MonoTime{}) != MonoTime{} && !departed_) advertiser_.start();
@@ -68,7 +69,7 @@ void Replicator::on_older_peer(PeerRef peer, bool linked) {
     advertiser_.set_sees_older_peer(true);
     update_state();
   } else if (older_peers_.erase(peer) != 0 && older_peers_.empty()) {
-    older_peer_until_ = host_.wake_after(older_peer_memory * host_.heartbeat());
+    older_peer_until_ = host_.env.wake_after(older_peer_memory * host_.heartbeat());
   }
 }
 
@@ -93,12 +94,12 @@ void Replicator::apply(const interest::Update& update, PeerRef from) {
   const PeerRef owner = table_.owner_of(update);
   // An earlier process with this peer's name is an owner like any other.
   if (!owner || owner == host_.self()) return;
-  const Table::News news = table_.apply(owner, update, host_.now());
+  const Table::News news = table_.apply(owner, update, host_.env.now());
   advertiser_.cover(news.texts);
   on_news_(news, !from || from == owner);
   // A change that was overtaken arrives in a moment.
   if (!table_.behind().empty() && repair_at_ == never)
-    repair_at_ = host_.wake_after(host_.heartbeat() / 20);
+    repair_at_ = host_.env.wake_after(host_.heartbeat() / 20);
   update_state();
 }
 
@@ -137,7 +138,7 @@ void Replicator::fetch_table() {
     host_.send(source, frame);
   }
   ++fetches_;
-  fetch_at_ = host_.wake_after(host_.heartbeat() / 4);
+  fetch_at_ = host_.env.wake_after(host_.heartbeat() / 4);
 }
 
 void Replicator::on_frame(PeerRef from, const interest::Frame& frame) {
@@ -145,7 +146,7 @@ void Replicator::on_frame(PeerRef from, const interest::Frame& frame) {
   if (frame.has_page() && frame.page().pages() != 0) {
     if (source != sources_.end()) {
       ++source->second;
-      fetch_at_ = host_.wake_after(host_.heartbeat());  // a large table takes its time
+      fetch_at_ = host_.env.wake_after(host_.heartbeat());  // a large table takes its time
     }
     apply(frame.page(), from);
   } else if (frame.has_fetched() && source != sources_.end()) {
@@ -159,7 +160,7 @@ void Replicator::on_frame(PeerRef from, const interest::Frame& frame) {
 void Replicator::answer(PeerRef to, const interest::Fetch& fetch) {
   // The answer to an earlier request is still on its way.
   if (host_.pastry.group_backlog(to, Id{}) > 2 * host_.config.window_usual) return;
-  std::vector<interest::Update> pages = table_.pages_for(fetch, host_.now());
+  std::vector<interest::Update> pages = table_.pages_for(fetch, host_.env.now());
   interest::Frame frame;
   for (interest::Update& page : pages) {
     *frame.mutable_page() = std::move(page);
@@ -179,7 +180,7 @@ void Replicator::set_loaded() {
 }
 
 void Replicator::tick() {
-  const MonoTime now = host_.now();
+  const MonoTime now = host_.env.now();
   if (now >= join_at_) join();
   if (now >= fetch_at_) fetch_table();
   if (now >= repair_at_) {

@@ -1,6 +1,7 @@
 // The messages of proto/durable.proto, and conversions for them.
 #pragma once
 
+#include <cstring>
 #include <functional>
 #include <memory>
 #include <string>
@@ -8,6 +9,7 @@
 #include <canopy/error.hpp>
 
 #include "base/buffer.hpp"
+#include "base/id.hpp"
 #include "durable.pb.h"
 
 namespace canopy::durable {
@@ -20,6 +22,18 @@ inline Answer failure(errc error) {
   Answer answer;
   answer.set_error(static_cast<std::uint32_t>(error));
   return answer;
+}
+
+inline std::string id_field(const Id& id) {
+  const Id::Bytes bytes = id.to_bytes();
+  return {bytes.begin(), bytes.end()};
+}
+
+inline std::optional<Id> id_in(const std::string& field) {
+  Id::Bytes bytes{};
+  if (field.size() != bytes.size()) return std::nullopt;
+  std::memcpy(bytes.data(), field.data(), bytes.size());
+  return Id::from_bytes(bytes);
 }
 
 inline Buffer to_buffer(const google::protobuf::MessageLite& message) {

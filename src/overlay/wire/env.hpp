@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 
 #include "base/peer.hpp"
 #include "base/random.hpp"
@@ -55,9 +56,29 @@ class Env {
   // Asks for a tick() at this time at the latest. The earliest of all requests
   // since the last tick counts; the layer asks anew in every tick.
   virtual void wake_at(MonoTime deadline) = 0;
+  // The same after a delay. Returns the deadline.
+  MonoTime wake_after(Duration delay) {
+    const MonoTime deadline = now() + delay;
+    wake_at(deadline);
+    return deadline;
+  }
 
  protected:
   ~Env() = default;
+};
+
+// The layers above the trees also run tasks, read the date and log.
+class TaskEnv : public Env {
+ public:
+  // Never runs the task within this call, or once the peer is destroyed. Tasks that are due at the
+  // same time keep their order.
+  virtual void after(Duration delay, std::function<void()> task) = 0;
+  virtual WallTime wall_now() const = 0;
+  virtual void info(const std::string& /*text*/) {}
+  virtual void warn(const std::string& /*text*/) {}
+
+ protected:
+  ~TaskEnv() = default;
 };
 
 }  // namespace canopy::wire

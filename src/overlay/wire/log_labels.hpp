@@ -11,6 +11,7 @@
 namespace canopy::wire {
 
 inline constexpr std::size_t publish_id_bytes_max = 1024;
+inline constexpr std::size_t subjects_max = 16;  // of one log
 
 // Logs store these, so the function must never change. All zeros stand for no id.
 using IdHash = std::array<char, 12>;

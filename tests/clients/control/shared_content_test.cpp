@@ -1,4 +1,4 @@
-#include "overlay/node/convert/shared_content.hpp"
+#include "overlay/peer/common/shared_content.hpp"
 
 #include <gtest/gtest.h>
 

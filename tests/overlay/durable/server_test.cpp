@@ -12,7 +12,7 @@
 namespace canopy::durable {
 namespace {
 
-class LogMaintenance : public testing::Test {
+class LogMaintenance : public testing::Test, public wire::TaskEnv {
  protected:
   using Kinds = std::vector<Call::Kind>;
 
@@ -27,6 +27,14 @@ class LogMaintenance : public testing::Test {
             .first_store = store,
             .log_created_ms = time};
   }
+
+  MonoTime now() const override { return box.now(); }
+  WallTime wall_now() const override { return {}; }
+  Random& random() override { return box.random(); }
+  PeerTable& peers() override { return box.peers(); }
+  void send(PeerRef to, wire::Message message) override { box.send(to, std::move(message)); }
+  void wake_at(MonoTime deadline) override { box.wake_at(deadline); }
+  void after(Duration /*delay*/, Host::Task task) override { tasks.push_back(std::move(task)); }
 
   void run(int rounds) {
     for (; rounds > 0; --rounds) {
@@ -60,12 +68,7 @@ class LogMaintenance : public testing::Test {
   std::deque<Host::Task> tasks;
   Kinds changes;
   Location other_log;
-  Host host{box.scribe(),
-            box,
-            box.ref,
-            [this](Duration, Host::Task task) { tasks.push_back(std::move(task)); },
-            [] { return false; },
-            [](const std::string&) {}};
+  Host host{box.scribe(), *this, box.ref, [] { return false; }};
   Server server{host, [this](const Call&, const Finder::Found& found) { found(other_log); }};
 };
 

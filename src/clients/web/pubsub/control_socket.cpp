@@ -8,7 +8,7 @@
 #include "clients/control/control_session.hpp"
 #include "clients/web/transport/websocket.hpp"
 #include "io/clock.hpp"
-#include "overlay/node/convert/values.hpp"
+#include "overlay/peer/common/values.hpp"
 
 namespace canopy::clients::web {
 namespace {

@@ -8,7 +8,7 @@
 #include "base/loss_cause.hpp"
 #include "base/text.hpp"
 #include "gateway/aws/json_writer.hpp"
-#include "overlay/node/subscriptions/subscription_state.hpp"
+#include "overlay/peer/subscriptions/subscription_state.hpp"
 
 namespace canopy::clients::web {
 namespace {

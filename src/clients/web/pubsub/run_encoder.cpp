@@ -1,7 +1,7 @@
 #include "clients/web/pubsub/run_encoder.hpp"
 
 #include "clients/web/pubsub/event_json.hpp"
-#include "overlay/node/subscriptions/message_run.hpp"
+#include "overlay/peer/subscriptions/message_run.hpp"
 
 namespace canopy::clients::web {
 namespace {

@@ -1,4 +1,4 @@
-// Encodes each run of messages (overlay/node/subscriptions/message_run.hpp) once for all
+// Encodes each run of messages (overlay/peer/subscriptions/message_run.hpp) once for all
 // subscribers. The cache holds about 16 MiB at most. Not thread-safe.
 #pragma once
 

@@ -15,7 +15,7 @@
 
 #include "overlay/links/links.hpp"
 #include "overlay/node/bootstrap/arrival.hpp"
-#include "overlay/node/bootstrap/peer_host.hpp"
+#include "overlay/node/bootstrap/bootstrap_host.hpp"
 #include "overlay/node/bootstrap/seed_resolver.hpp"
 #include "overlay/node/disk/cluster_record.hpp"
 #include "overlay/node/disk/peer_record.hpp"
@@ -32,7 +32,7 @@ class Bootstrap final : private ArrivalHost {
     TimerQueue& timers;
     net::Links& links;
     pastry::Pastry& pastry;
-    PeerHost& host;
+    BootstrapHost& host;
   };
 
   Bootstrap(const Parts& parts, Random random, ClusterRecord::Keep save_cluster,
@@ -85,7 +85,7 @@ class Bootstrap final : private ArrivalHost {
   const PeerTable& peers_;
   net::Links& links_;
   pastry::Pastry& pastry_;
-  PeerHost& host_;
+  BootstrapHost& host_;
   const ClusterRecord::Keep save_cluster_;
   const std::optional<Uuid> left_cluster_;
   Arrival arrival_;

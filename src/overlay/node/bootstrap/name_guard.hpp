@@ -8,14 +8,15 @@
 #include <vector>
 
 #include "overlay/links/links.hpp"
-#include "overlay/node/bootstrap/peer_host.hpp"
+#include "overlay/node/bootstrap/bootstrap_host.hpp"
 #include "overlay/scribe/overlay_peer.hpp"
 
 namespace canopy::node {
 
 class NameGuard {
  public:
-  NameGuard(scribe::OverlayPeer& peer, const PeerTable& peers, net::Links& links, PeerHost& host)
+  NameGuard(scribe::OverlayPeer& peer, const PeerTable& peers, net::Links& links,
+            BootstrapHost& host)
       : peer_(peer), peers_(peers), links_(links), host_(host) {}
 
   // Returns true if it has taken the message, which it delivers once the joiner is verified.
@@ -41,7 +42,7 @@ class NameGuard {
   scribe::OverlayPeer& peer_;
   const PeerTable& peers_;
   net::Links& links_;
-  PeerHost& host_;
+  BootstrapHost& host_;
   std::map<PeerRef, HeldJoin> held_joins_;  // by joiner
   std::uint64_t joins_dropped_ = 0;
   std::vector<Endpoint> refusers_;  // that have refused this node's name since their last link

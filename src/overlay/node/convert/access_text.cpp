@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
-#include <map>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -18,7 +17,6 @@
 #include "base/user_file.hpp"
 #include "io/entropy.hpp"
 #include "io/piped_file.hpp"
-#include "overlay/node/convert/values.hpp"
 
 namespace canopy {
 
@@ -192,40 +190,8 @@ TokenText checked(std::string_view text, const std::string& where) {
 
 }  // namespace
 
-wire::Grant to_wire(const Grant& grant) {
-  wire::Grant out{grant.everybody, {}, grant.tokens};
-  for (const Key& peer : grant.peers) out.peers.push_back(to_id(peer));
-  return out;
-}
-
-Grant to_grant(const wire::Grant& grant) {
-  Grant out{grant.everybody, {}, grant.keys};
-  for (const Id& peer : grant.peers) out.peers.push_back(to_key(peer));
-  return out;
-}
-
-wire::AccessRef to_wire(const AccessList& list) {
-  return std::make_shared<const wire::AccessList>(
-      wire::AccessList{to_wire(list.publish), to_wire(list.join), to_wire(list.manage), 0, {}});
-}
-
-AccessList to_access_list(const wire::AccessList& list) {
-  return {to_grant(list.publish), to_grant(list.join), to_grant(list.manage)};
-}
-
 std::string add_creator(Grant& grant, std::string_view text) {
   return add_entries(grant, text, /*also_verbatim=*/true);
-}
-
-scribe::TokenKey token_key(std::string_view token) {
-  if (token.empty()) return nullptr;
-  // Deriving a key takes far longer than publishing a batch with it.
-  constexpr std::size_t cached_keys_max = 1024;
-  thread_local std::map<Sha256, scribe::TokenKey> cached;
-  const Sha256 seed = sha256(token);
-  if (const auto found = cached.find(seed); found != cached.end()) return found->second;
-  if (cached.size() == cached_keys_max) cached.clear();
-  return cached[seed] = std::make_shared<const SigningKey>(seed);
 }
 
 TokenText read_token(const std::string& path) {

@@ -8,6 +8,7 @@
 #include "base/iso_time.hpp"
 #include "base/options/option_value.hpp"
 #include "io/clock.hpp"
+#include "overlay/wire/log_labels.hpp"
 
 namespace canopy {
 
@@ -57,8 +58,8 @@ std::string canopy::node::add_subjects(std::string_view list, std::vector<std::s
     if (subjects.back().front() == ' ') return "a pattern in the list begins with a space";
     if (subjects.back().find('@') != std::string::npos)
       return "a subject has the creator of its log: leave out the @";
-    if (subjects.size() > subjects_max)
-      return "a log has at most " + std::to_string(subjects_max) + " subjects";
+    if (subjects.size() > wire::subjects_max)
+      return "a log has at most " + std::to_string(wire::subjects_max) + " subjects";
   }
   return {};
 }

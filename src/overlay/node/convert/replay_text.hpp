@@ -24,7 +24,6 @@ struct ConsumerLag {
 };
 ConsumerLag consumer_lag(std::uint64_t position, std::uint64_t first, std::uint64_t last);
 
-inline constexpr std::size_t subjects_max = 16;
 // Adds the patterns of a comma-separated list. Returns what is wrong with it, or nothing.
 std::string add_subjects(std::string_view list, std::vector<std::string>& subjects);
 

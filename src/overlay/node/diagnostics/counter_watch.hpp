@@ -8,8 +8,8 @@
 
 #include <canopy/inspect.hpp>
 
+#include "base/text/counter_table.hpp"
 #include "base/time.hpp"
-#include "overlay/node/diagnostics/counter_table.hpp"
 
 namespace canopy::node {
 

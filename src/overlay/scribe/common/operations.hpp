@@ -51,7 +51,7 @@ struct PublishTerms {
   // Called now and then while the publish waits for credit. Must not call Scribe.
   std::function<void()> on_wait = nullptr;
   bool in_filters = false;  // as in wire::Publish
-  // For pattern::Router, as in PublishOptions.
+  // For pattern::Distributor, as in PublishOptions.
   std::uint64_t origin = 0;
   std::string only_queue = {};
   // For a durable group. With names, the batch is stored without asking the root for the mode.

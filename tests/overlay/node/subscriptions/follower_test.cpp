@@ -1,4 +1,4 @@
-#include "overlay/node/subscriptions/follower.hpp"
+#include "overlay/peer/subscriptions/follower.hpp"
 
 #include <optional>
 #include <string>
@@ -8,6 +8,8 @@
 #include <gtest/gtest.h>
 
 #include <canopy/error.hpp>
+
+#include "overlay/node/shared_queue.hpp"
 
 namespace canopy::node {
 namespace {
@@ -81,7 +83,7 @@ class FollowerTest : public testing::Test {
 
   std::string words_;  // a receive that finds nothing completes during a later read()
   boost::asio::io_context io_;
-  std::shared_ptr<Follower::State> state_ = std::make_shared<Follower::State>(
+  std::shared_ptr<Follower::State> state_ = std::make_shared<SharedQueue>(
       io_.get_executor(), GroupName{"g", "c"}, JoinOptions{.queue_messages_max = room_for});
   Subscription subscription_{state_};
   Follower follower_{state_};

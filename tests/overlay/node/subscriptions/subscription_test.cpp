@@ -9,7 +9,7 @@
 
 #include <canopy/subscription.hpp>
 
-#include "overlay/node/subscriptions/subscription_state.hpp"
+#include "overlay/node/shared_queue.hpp"
 
 namespace canopy {
 namespace {
@@ -20,7 +20,7 @@ using detail::SubscriptionState;
 class SubscriptionTest : public testing::Test {
  protected:
   void open(JoinOptions options = {}) {
-    state_ = std::make_shared<SubscriptionState>(io_.get_executor(), GroupName{"g", "c"}, options);
+    state_ = std::make_shared<node::SharedQueue>(io_.get_executor(), GroupName{"g", "c"}, options);
     state_->on_end([this] { ++ended_; });
     subscription_ = Subscription(state_);
   }
@@ -157,7 +157,7 @@ TEST_F(SubscriptionTest, WhatIsLargerThanTheQueueIsTakenAlone) {
 TEST_F(SubscriptionTest, SeveralQueuesShareARoom) {
   const auto room = std::make_shared<QueueRoom>(10'000);
   open({.shared_room = room});
-  SubscriptionState other(io_.get_executor(), GroupName{"h", "c"}, {.shared_room = room});
+  SubscriptionState other(GroupName{"h", "c"}, {.shared_room = room});
   for (int i = 0; i < 3; ++i) push(std::string(3000, 'x'));
   Message message;
   message.payload = Payload(std::string(3000, 'x'));

@@ -1,0 +1,74 @@
+#include "overlay/calls/census.hpp"
+
+#include "base/text.hpp"
+
+namespace canopy::calls {
+
+namespace {
+
+constexpr Duration census_answer_timeout = std::chrono::seconds(4);
+
+std::optional<PeerDescriptor> descriptor_of(const durable::Listing::Leaf& leaf) {
+  const std::optional<Id> id = durable::id_in(leaf.id());
+  if (!id || !is_valid_name(leaf.name())) return std::nullopt;
+  PeerDescriptor peer{
+      *id,        leaf.incarnation(), leaf.name(), {}, static_cast<std::uint8_t>(leaf.roles()),
+      leaf.zone()};
+  for (const durable::Listing::Address& address : leaf.addresses())
+    peer.addresses.push_back({address.host(), static_cast<std::uint16_t>(address.port())});
+  return peer;
+}
+
+struct CensusRun : std::enable_shared_from_this<CensusRun> {
+  CensusRun(Transport& carrier, Call question, std::function<void(Census&&)> then)
+      : transport(carrier), call(std::move(question)), done(std::move(then)) {}
+
+  void ask(const PeerDescriptor& peer) {
+    if (census.entries.contains(peer.id)) return;
+    if (census.entries.size() == census_peers_max) {
+      census.truncated = true;
+      return;
+    }
+    census.entries[peer.id].peer = peer;
+    ++unanswered;
+    transport.call(peer, call, census_answer_timeout,
+                   std::bind_front(&CensusRun::answered, shared_from_this(), peer.id));
+  }
+
+  void answered(const Id& peer, Answer&& answer) {
+    for (const durable::Listing::Leaf& leaf : answer.listing().leaves())
+      if (const auto next = descriptor_of(leaf)) ask(*next);
+    census.entries.at(peer).answer = std::move(answer);
+    if (--unanswered == 0) done(std::move(census));
+  }
+
+  Transport& transport;
+  const Call call;
+  const std::function<void(Census&&)> done;
+  Census census;
+  std::size_t unanswered = 0;
+};
+
+}  // namespace
+
+void add_leaf(durable::Listing& listing, const PeerDescriptor& leaf) {
+  durable::Listing::Leaf& added = *listing.add_leaves();
+  added.set_id(durable::id_field(leaf.id));
+  added.set_incarnation(leaf.incarnation);
+  added.set_name(leaf.name);
+  added.set_roles(leaf.roles);
+  added.set_zone(leaf.zone);
+  for (const Endpoint& endpoint : leaf.addresses) {
+    durable::Listing::Address& address = *added.add_addresses();
+    address.set_host(endpoint.host);
+    address.set_port(endpoint.port);
+  }
+}
+
+void take_census(Transport& transport, const std::vector<PeerDescriptor>& first, Call call,
+                 std::function<void(Census&&)> done) {
+  const auto run = std::make_shared<CensusRun>(transport, std::move(call), std::move(done));
+  for (const PeerDescriptor& peer : first) run->ask(peer);
+}
+
+}  // namespace canopy::calls

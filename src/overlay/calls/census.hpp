@@ -1,0 +1,30 @@
+// Makes one call to every peer of the ring.
+//
+// Each answer names its peer's leaves, which are asked next. Unlike a walk around the ring or a
+// request along a tree, this gets past dead peers, and knows whom it has not heard from.
+#pragma once
+
+#include "overlay/calls/transport.hpp"
+
+namespace canopy::calls {
+
+inline constexpr std::size_t census_peers_max = 1024;
+
+struct Census {
+  struct Entry {
+    PeerDescriptor peer;
+    Answer answer;  // errc::timed_out if there was none
+  };
+  std::map<Id, Entry> entries;
+  std::vector<std::string> lost;  // peers that have failed, and so were not asked
+  bool truncated = false;         // the ring has more than census_peers_max peers
+};
+
+// Makes an answer lead to this peer.
+void add_leaf(durable::Listing& listing, const PeerDescriptor& leaf);
+
+// Begins with `first`, which must not be empty. Never completes within the call.
+void take_census(Transport& transport, const std::vector<PeerDescriptor>& first, Call call,
+                 std::function<void(Census&&)> done);
+
+}  // namespace canopy::calls

@@ -1,0 +1,430 @@
+#include "overlay/pattern/distributor.hpp"
+
+#include <algorithm>
+
+#include "base/text.hpp"
+#include "overlay/scribe/common/access.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
+#include "overlay/scribe/common/reach.hpp"
+
+namespace canopy::pattern {
+namespace {
+
+// Messages of a batch are reported together, unless some of them take longer than this.
+constexpr Duration report_delay_max = std::chrono::milliseconds(5);
+
+std::size_t memory_of(const Job& job) {
+  return job.body.size() + job.items.size() * sizeof(Job::Item) + sizeof(Job);
+}
+
+bool has_queues(const Targets* targets) { return !targets->queues.empty(); }
+bool has_queues_or_logs(const Targets* targets) {
+  return has_queues(targets) || !targets->logs.empty();
+}
+
+// The ids of these messages, which must be consecutive if they are part of a series.
+wire::LabelsRef labels_of(const Job& job, const std::vector<std::uint32_t>& items) {
+  const wire::LabelsRef& all = job.terms.labels;
+  if (!all || items.size() == job.items.size()) return all;
+  const auto count = static_cast<std::uint32_t>(items.size());
+  if (all->first_number != 0) return std::make_shared<wire::LogLabels>(all->slice(items[0], count));
+  const auto part = std::make_shared<wire::LogLabels>();
+  for (std::uint32_t i = 0; i < count; ++i) part->set_id(i, wire::id_at(all->ids, items[i]));
+  return part;
+}
+
+}  // namespace
+
+void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack,
+                          Buffer body, scribe::PublishCompletion done,
+                          const scribe::PublishTerms& terms) {
+  const bool named = name.name.empty();
+  if (!named && terms.only_queue.empty()) {
+    index_.match(name.creator, name.name, matches_);
+    if (std::ranges::none_of(matches_, has_queues_or_logs) && scribe::valid_name(name) &&
+        (std::ranges::none_of(matches_, &Targets::active) ||
+         index_.state() != Index::State::current)) {
+      missed_.note_publish(name.name, host_.env.now(), false);
+      host_.scribe.publish(name, ack, std::move(body), std::move(done), terms);
+      return;
+    }
+  }
+
+  errc refusal = bytes_ < host_.config.pending_bytes_max ? errc{} : errc::queue_full;
+  if (host_.scribe.is_broken(terms.chain)) refusal = errc::chain_broken;
+  if (refusal != errc{}) {
+    host_.scribe.break_chain(terms.chain);
+    scribe::PublishOutcome outcome;
+    outcome.error = refusal;
+    outcome.count = terms.count;
+    return done(outcome);
+  }
+
+  Job& job = jobs_[++last_job_];
+  job.number = last_job_;
+  job.started = host_.env.now();
+  job.creator = name.creator;
+  job.name = name.name;
+  job.ack = ack;
+  job.terms = terms;
+  job.done = std::move(done);
+  job.body = std::move(body);
+  job.items.reserve(terms.count);
+  // Each item has one copy for the routing itself, so that it cannot complete halfway.
+  for (wire::BatchReader reader(job.body.view(), terms.count); !reader.done();) {
+    const std::string_view bytes = reader.next();
+    job.items.push_back(
+        {named ? wire::NamedEntry::parse(bytes) : wire::NamedEntry{key, job.name, bytes}, 0, 1});
+  }
+  job.incomplete = job.items.size();
+  if (ack == wire::AckMode::members) job.tallies.resize(job.items.size());
+  bytes_ += memory_of(job);
+  terms.only_queue.empty() ? route(job) : route_to_one_queue(job);
+  for (std::uint32_t item = 0; item < terms.count; ++item)
+    job.finish(item, errc::no_such_group, false);
+  if (job.incomplete != job.items.size()) job.touch(touched_);
+  watch_progress(job);
+}
+
+// `matches_` must be those of the name.
+Distributor::Path Distributor::path_of(const Job& job, std::string_view name) const {
+  if (name.size() > max_name_size) return Path::filters;
+  const NameCounts* counts =
+      index_.has_names() ? index_.find_name(hash_name(job.creator, name)) : nullptr;
+  if (counts && counts->created != 0) return Path::created_group;
+  if (index_.state() != Index::State::current) return Path::group;
+  if (counts) return Path::both;
+  return is_inbox(name) || std::ranges::any_of(matches_, &Targets::active) ? Path::filters
+                                                                           : Path::group;
+}
+
+void Distributor::route(Job& job) {
+  std::vector<std::pair<std::string_view, Part>> groups;
+  boost::unordered_flat_map<std::string_view, std::size_t> group_places;
+  std::vector<std::pair<const Targets*, Indices>> trees;
+  boost::unordered_flat_map<const Targets*, std::size_t> tree_places;
+  std::size_t tree_place = 0;
+  Indices direct;
+
+  Path path = Path::filters;
+  for (std::uint32_t index = 0; index < job.items.size(); ++index) {
+    const std::string_view name = job.items[index].entry.name;
+    if (index == 0 || name != job.items[index - 1].entry.name) {
+      index_.match(job.creator, name, matches_);
+      path = path_of(job, name);
+      missed_.note_publish(name, job.started, path == Path::filters);
+    }
+    const bool has_members = std::ranges::any_of(matches_, has_queues);
+    const bool gated = path != Path::filters && path != Path::both &&
+                       std::ranges::any_of(matches_, has_queues_or_logs);
+    if (gated) job.items[index].verdict = Job::Verdict::awaited;
+    logs_.add(job, index, matches_);
+    if (path != Path::filters) {
+      const auto [place, added] = group_places.try_emplace(name, groups.size());
+      if (added) groups.emplace_back(name, Part{{}, path, gated});
+      groups[place->second].second.items.push_back(index);
+    }
+    if (!job.tallies.empty()) expect_members(job, index);
+    if (path != Path::filters && path != Path::both) continue;
+    if (has_members) direct.push_back(index);
+    for (const Targets* targets : matches_) {
+      if (targets->subscribers.empty()) continue;
+      if (trees.empty() || trees[tree_place].first != targets) {
+        tree_place = tree_places.try_emplace(targets, trees.size()).first->second;
+        if (tree_place == trees.size()) trees.emplace_back(targets, Indices());
+      }
+      trees[tree_place].second.push_back(index);
+    }
+  }
+
+  // A group's publisher assigns the ids, and all copies of a message have the same one.
+  for (const auto& [name, part] : groups) send_to_group(job, name, part);
+  if (const auto count =
+          static_cast<std::uint32_t>(std::ranges::count(job.items, false, &Job::Item::in_group))) {
+    std::uint64_t sequence = host_.scribe.reserve_ids(count).sequence - count;
+    for (Job::Item& item : job.items)
+      if (!item.in_group) item.sequence = ++sequence;
+  }
+  for (Job::Item& item : job.items)
+    if (item.sequence == 0) item.verdict = Job::Verdict::refused;  // by its group's publisher
+  logs_.flush();
+  for (const auto& [targets, items] : trees) send_to_tree(job, targets->tree, items);
+  std::string_view matched;
+  for (const std::uint32_t index : direct) {
+    const Job::Item& item = job.items[index];
+    if (item.sequence == 0) continue;
+    if (std::exchange(matched, item.entry.name) != item.entry.name)
+      index_.match(job.creator, matched, matches_);
+    dispatcher_.dispatch(job, index, matches_, nullptr);
+  }
+}
+
+// No root sees these messages, so the gate applies the right to publish too.
+void Distributor::route_to_one_queue(Job& job) {
+  const auto count = static_cast<std::uint32_t>(job.items.size());
+  std::uint64_t sequence = host_.scribe.reserve_ids(count).sequence - count;
+  for (std::uint32_t index = 0; index < count; ++index) {
+    Job::Item& item = job.items[index];
+    item.sequence = ++sequence;
+    const wire::GroupName name{std::string(item.entry.name), job.creator};
+    const NameCounts* counts = index_.find_name(hash_name(name.creator, name.name));
+    const bool is_open =
+        index_.state() == Index::State::current && (!counts || counts->restricted == 0);
+    if (name.name.size() > max_name_size || (job.terms.handed_back && is_open)) {
+      index_.match(job.creator, name.name, matches_);
+      dispatcher_.dispatch(job, index, matches_, nullptr);
+      continue;
+    }
+    ++item.copies;
+    gates_[{name.creator, name.name}].waiting.emplace_back(&job, Indices{index});
+    open_gate(name);
+  }
+}
+
+void Distributor::expect_members(Job& job, std::uint32_t item) const {
+  Job::Tally& tally = job.tallies[item];
+  const auto add = [&](PeerRef peer) {
+    tally.overlap += tally.expected.insert(peer).second ? 0 : 1;
+  };
+  for (const PeerRef peer : table_.members_of(hash_name(job.creator, job.items[item].entry.name)))
+    add(peer);
+  for (const Targets* targets : matches_) {
+    std::set<PeerRef> peers;
+    for (const Filter* filter : targets->subscribers) peers.insert(filter->owner);
+    std::ranges::for_each(peers, add);
+  }
+}
+
+void Distributor::send_to_group(Job& job, std::string_view name, const Part& part) {
+  const wire::GroupName group{std::string(name), job.creator};
+  scribe::PublishTerms terms = job.terms;
+  terms.in_filters = part.path == Path::both;
+  // That the name has no group is no failure if a queue member takes the message.
+  if (part.gated && part.path == Path::group) terms.chain = 0;
+  // The queue members' copies need the root's verdict.
+  const bool needs_ack = part.gated && job.ack == wire::AckMode::none;
+  for (auto next = part.items.begin(); next != part.items.end();) {
+    Part sent{{}, part.path, part.gated};
+    wire::BatchWriter writer;
+    const bool is_whole_body = !job.name.empty();
+    for (; next != part.items.end(); ++next) {
+      const std::string_view content = job.items[*next].entry.content;
+      if (!is_whole_body && !writer.has_room_for(content.size())) break;
+      if (!is_whole_body) std::ranges::copy(content, writer.append(content.size()));
+      sent.items.push_back(*next);
+    }
+    terms.count = static_cast<std::uint32_t>(sent.items.size());
+    terms.labels = labels_of(job, sent.items);
+    const wire::MessageId last = host_.scribe.publish(
+        group, needs_ack ? wire::AckMode::root : job.ack,
+        is_whole_body ? job.body : writer.finish().body,
+        [this, &job, sent](const auto& outcome) { completed(job, sent, outcome, true); }, terms);
+    std::uint64_t sequence = last.sequence - terms.count;
+    for (const std::uint32_t index : sent.items) {
+      Job::Item& item = job.items[index];
+      ++item.copies;
+      item.in_group = true;
+      if (last.sequence != 0) item.sequence = ++sequence;
+    }
+  }
+}
+
+void Distributor::send_to_tree(Job& job, const wire::GroupName& tree, const Indices& items) {
+  scribe::PublishTerms terms = job.terms;
+  terms.key = nullptr;
+  terms.labels = nullptr;
+  terms.in_filters = true;
+  for (auto next = items.begin(); next != items.end();) {
+    Part sent{.items = {}, .tree = tree.name};
+    sent.items.reserve(static_cast<std::size_t>(items.end() - next));
+    wire::BatchWriter writer;
+    for (; next != items.end(); ++next) {
+      Job::Item& item = job.items[*next];
+      if (item.sequence == 0) continue;  // its group's publisher has refused it
+      wire::NamedEntry entry = item.entry;
+      if (!writer.has_room_for(entry.size())) break;
+      entry.number = item.sequence;
+      entry.append_to(writer);
+      ++item.copies;
+      sent.items.push_back(*next);
+    }
+    terms.count = writer.count();
+    if (terms.count == 0) return;
+    host_.scribe.publish(
+        tree, job.ack, writer.finish().body,
+        [this, &job, sent = std::move(sent)](const auto& outcome) {
+          completed(job, sent, outcome, false);
+        },
+        terms);
+  }
+}
+
+void Distributor::completed(Job& job, const Part& part, const scribe::PublishOutcome& outcome,
+                            bool is_group) {
+  const auto error = static_cast<errc>(outcome.error.value());
+  const bool passes_gate =
+      part.gated && (error == errc{} || (error == errc::no_such_group && part.path == Path::group));
+  const auto place = static_cast<std::uint32_t>(job.outcomes.size());
+  job.outcomes.push_back(outcome);
+  if (!job.tallies.empty() && error == errc{} && !outcome.reach.complete) {
+    for (const PeerRef peer : outcome.reach.unreachable) scribe::miss(job.missed, peer);
+    scribe::miss_unnamed(job.missed, outcome.reach.more);
+  }
+
+  const auto first = part.items.begin() + outcome.offset;
+  const Indices items(first, first + outcome.count);
+  std::uint32_t offset = 0;
+  for (const std::uint32_t index : items) {
+    Job::Item& item = job.items[index];
+    const bool describes = is_group ? error != errc::no_such_group &&
+                                          (outcome.persisted || !job.is_persisted(item)) &&
+                                          item.error == errc{}
+                                    : item.outcome == Job::no_outcome;
+    item.duplicate |= outcome.duplicate;
+    if (part.gated && !passes_gate) item.verdict = Job::Verdict::refused;
+    if (describes) {
+      item.outcome = place;
+      item.offset = offset;
+    }
+    ++offset;
+    if (!job.tallies.empty() && error == errc{}) {
+      Job::Tally& tally = job.tallies[index];
+      tally.sum += outcome.reach.members;
+      tally.largest = std::max(tally.largest, outcome.reach.members);
+      tally.complete &= outcome.reach.complete;
+    }
+    if (passes_gate) ++item.copies;
+    // AckMode::none reports no errors of the root.
+    const bool hidden = job.ack == wire::AckMode::none && part.gated && item.sequence != 0;
+    job.finish(index, hidden ? errc::no_such_group : error, error == errc{} && !outcome.no_members);
+  }
+  job.touch(touched_);
+  if (error == errc::no_such_group || outcome.no_members) note_absent_subscribers(job, part);
+  if (passes_gate) pass_gate(job, items, part.path);
+  after_completion_();
+}
+
+// The table lists subscribers that the root does not have, as on one side of a partition.
+void Distributor::note_absent_subscribers(const Job& job, const Part& part) {
+  const std::string_view name = job.items[part.items.front()].entry.name;
+  if (part.path == Path::both) missed_.skipped_members(hash_name(job.creator, name), job.started);
+  index_.match(job.creator, name, matches_);
+  for (const Targets* targets : matches_) {
+    if (targets->tree.name != part.tree) continue;
+    for (const Filter* filter : targets->subscribers)
+      if (filter->since <= job.started) missed_.skipped(*filter);
+  }
+}
+
+// A new list is in the table before its change completes, or else that takes a heartbeat.
+void Distributor::pass_gate(Job& job, const Indices& items, Path path) {
+  const wire::GroupName name{std::string(job.items[items.front()].entry.name), job.creator};
+  Gate& gate = gates_[{name.creator, name.name}];
+  const NameCounts* counts = index_.find_name(hash_name(name.creator, name.name));
+  if (path != Path::created_group || index_.state() != Index::State::current || !counts ||
+      counts->restricted != 0 || !gate.waiting.empty() || host_.env.now() >= gate.open_until) {
+    gate.waiting.emplace_back(&job, items);
+    return open_gate(name);
+  }
+  index_.match(name.creator, name.name, matches_);
+  for (const std::uint32_t item : items) {
+    dispatcher_.dispatch(job, item, matches_, nullptr);
+    job.items[item].verdict = Job::Verdict::allowed;
+    job.finish(item, errc::no_such_group, false);
+  }
+  watch_progress(job);
+}
+
+void Distributor::watch_progress(const Job& job) {
+  if (job.has_direct_copies && job.terms.on_wait && notify_at_ == never)
+    notify_at_ = host_.env.wake_after(host_.heartbeat() / 2);
+}
+
+// The list is fetched after the root has accepted the messages, so it is at least as new as they.
+void Distributor::open_gate(const wire::GroupName& name) {
+  Gate& gate = gates_.at({name.creator, name.name});
+  if (gate.waiting.empty() || std::exchange(gate.looking, true)) return;
+  if (sweep_at_ == never) sweep_at_ = host_.env.wake_after(host_.heartbeat());
+  host_.scribe.look(
+      name, [this, name, &gate, count = gate.waiting.size(), asked_at = host_.env.now()](
+                boost::system::error_code error, const wire::GroupState& state) {
+        // With a limit on creators, a name without a group may be used only as a log's subject.
+        const bool open = !error || (error == errc::no_such_group &&
+                                     (!host_.config.creators || index_.has_log_for(name)));
+        index_.match(name.creator, name.name, matches_);
+        for (std::size_t left = count; left > 0; --left, gate.waiting.pop_front()) {
+          const auto& [job, items] = gate.waiting.front();
+          const bool denied = !job->terms.only_queue.empty() && !job->terms.handed_back &&
+                              state.access && !state.access->publish.everybody;
+          for (const std::uint32_t item : items) {
+            if (denied) {
+              job->finish(item, errc::denied, false);
+              continue;
+            }
+            job->items[item].verdict = open ? Job::Verdict::allowed : Job::Verdict::refused;
+            if (scribe::restricts_joining(state.access)) job->lists[item] = state.access;
+            if (open) dispatcher_.dispatch(*job, item, matches_, state.access);
+            job->finish(item, open ? errc::no_such_group : static_cast<errc>(error.value()), false);
+          }
+          job->touch(touched_);
+          watch_progress(*job);
+        }
+        gate.looking = false;
+        const bool unlisted = !error && !scribe::restricts_joining(state.access);
+        gate.open_until = unlisted ? asked_at + host_.heartbeat() : MonoTime{};
+        open_gate(name);
+        after_completion_();
+      });
+}
+
+// --- Outcomes ---
+
+void Distributor::flush() {
+  dispatcher_.flush();
+  logs_.flush();
+  for (Job* job : std::exchange(touched_, {})) {
+    job->touched = false;
+    if (job->terms.chain != 0 && job->has_failed()) host_.scribe.break_chain(job->terms.chain);
+    if (job->incomplete == 0) {
+      retire(*job);
+    } else if (!std::exchange(job->partial, true)) {
+      partial_.emplace_back(host_.env.wake_after(report_delay_max), job->number);
+    }
+  }
+}
+
+void Distributor::retire(Job& job) {
+  bytes_ -= memory_of(job);
+  if (job.has_unassigned && !scribe::is_housekeeping({job.name, job.creator}))
+    unassigned_ += job.unreported_misses();
+  const auto owned = jobs_.extract(job.number);
+  job.report(host_.self(), host_.scribe.reserve_ids(0));
+}
+
+void Distributor::tick() {
+  const MonoTime now = host_.env.now();
+  dispatcher_.tick();
+  for (; !partial_.empty() && partial_.front().first <= now; partial_.pop_front()) {
+    const auto found = jobs_.find(partial_.front().second);
+    if (found != jobs_.end() && std::exchange(found->second.partial, false))
+      found->second.report(host_.self(), host_.scribe.reserve_ids(0));
+  }
+  if (now >= notify_at_) {
+    notify_at_ = never;
+    for (const auto& [number, job] : jobs_) {
+      if (!job.has_direct_copies || !job.terms.on_wait) continue;
+      job.terms.on_wait();
+      notify_at_ = now + host_.heartbeat() / 2;
+    }
+  }
+  if (now >= sweep_at_) {
+    std::erase_if(gates_, [&](const auto& gate) {
+      return gate.second.waiting.empty() && now >= gate.second.open_until;
+    });
+    sweep_at_ = gates_.empty() ? never : now + host_.heartbeat();
+  }
+  host_.env.wake_at(
+      std::min({notify_at_, sweep_at_, partial_.empty() ? never : partial_.front().first}));
+}
+
+}  // namespace canopy::pattern

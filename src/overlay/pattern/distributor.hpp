@@ -1,0 +1,90 @@
+// Publishes by the table: to the name's group, into the trees of the matching patterns, and to the
+// matching queue groups and logs. README.md has the rules.
+#pragma once
+
+#include "overlay/pattern/dispatcher.hpp"
+#include "overlay/pattern/log_copies.hpp"
+#include "overlay/pattern/missed_entries.hpp"
+
+namespace canopy::pattern {
+
+class Distributor {
+ public:
+  Distributor(const Host& host, const Table& table, const Index& index, MissedEntries& missed,
+              Dispatcher::Send send, std::function<void()> after_completion)
+      : host_(host),
+        table_(table),
+        index_(index),
+        missed_(missed),
+        dispatcher_(host, table, index, touched_, std::move(send)),
+        after_completion_(std::move(after_completion)),
+        logs_(host, touched_, after_completion_) {}
+
+  // As Scribe::publish. With an empty name, the body is a named batch whose numbers are key hashes,
+  // and `key` is ignored.
+  void publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack, Buffer body,
+               scribe::PublishCompletion done, const scribe::PublishTerms& terms);
+  // Sends what is due and reports outcomes. `after_completion` is to call it.
+  void flush();
+
+  Dispatcher& dispatcher() noexcept { return dispatcher_; }
+  const Dispatcher& dispatcher() const noexcept { return dispatcher_; }
+  void tick();
+  // Messages that succeeded for their publisher, although a queue group has missed them.
+  std::uint64_t unassigned() const noexcept { return unassigned_; }
+
+ private:
+  using Indices = std::vector<std::uint32_t>;
+  enum class Path : std::uint8_t {
+    filters,       // the name has no group
+    both,          // the group of the name, and the filters
+    group,         // only the group; pattern subscribers are its members
+    created_group  // the same, and the table knows that it was created
+  };
+  struct Part {
+    Indices items;
+    Path path = Path::filters;
+    bool gated = false;     // queue members and logs wait for the group's verdict
+    std::string tree = {};  // its name, unless the part is for a group
+  };
+  // Copies for queue members that wait for their group's access list.
+  struct Gate {
+    std::deque<std::pair<Job*, Indices>> waiting;
+    bool looking = false;
+    MonoTime open_until = {};  // the group was found to have no list for joining
+  };
+
+  void route(Job& job);
+  void route_to_one_queue(Job& job);
+  Path path_of(const Job& job, std::string_view name) const;
+  void expect_members(Job& job, std::uint32_t item) const;
+  void send_to_group(Job& job, std::string_view name, const Part& part);
+  void send_to_tree(Job& job, const wire::GroupName& tree, const Indices& items);
+  void completed(Job& job, const Part& part, const scribe::PublishOutcome& outcome, bool is_group);
+  void note_absent_subscribers(const Job& job, const Part& part);
+  void pass_gate(Job& job, const Indices& items, Path path);
+  void open_gate(const wire::GroupName& name);
+  void watch_progress(const Job& job);
+  void retire(Job& job);
+
+  const Host& host_;
+  const Table& table_;
+  const Index& index_;
+  MissedEntries& missed_;
+  std::vector<Job*> touched_;
+  Dispatcher dispatcher_;
+  const std::function<void()> after_completion_;
+  LogCopies logs_;
+
+  std::map<std::uint64_t, Job> jobs_;
+  std::uint64_t last_job_ = 0;
+  std::uint64_t unassigned_ = 0;
+  std::size_t bytes_ = 0;
+  std::deque<std::pair<MonoTime, std::uint64_t>> partial_;
+  std::map<std::pair<std::string, std::string>, Gate> gates_;
+  MonoTime sweep_at_ = never;
+  MonoTime notify_at_ = never;
+  Matches matches_;
+};
+
+}  // namespace canopy::pattern

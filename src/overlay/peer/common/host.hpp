@@ -1,0 +1,49 @@
+// Everything that a peer needs from the world. node::Overlay implements it with sockets, threads
+// and the boot clock, and the simulator with a virtual network and virtual time.
+//
+// The host calls its peer on one thread, "the overlay's thread". It calls Peer::after_input() after
+// each task of after(), and whenever it has called Pastry, Scribe or the durable layer directly.
+#pragma once
+
+#include <memory>
+
+#include <canopy/subscription.hpp>
+
+#include "overlay/wire/env.hpp"
+
+namespace canopy::peer {
+
+// What subscriptions keep of the host, because they may outlive it. For any thread.
+struct HostHandle {
+  // Runs the tasks later and in order, on the overlay's thread. Drops them if the peer is gone.
+  std::function<void(std::function<void()>&&)> post_always;
+  std::function<void(const std::string&)> warn;
+};
+
+class Host : public wire::TaskEnv {
+ public:
+  virtual std::shared_ptr<const HostHandle> handle() = 0;
+  // A host whose subscribers have their own threads returns a subclass that locks.
+  virtual std::shared_ptr<detail::SubscriptionState> make_queue(GroupName group,
+                                                                const JoinOptions& options) = 0;
+
+  // The peer has joined the ring. Operations may begin once this call has returned.
+  virtual void activated() {}
+  // Follows every input, which may have changed the leaf set or completed the departure.
+  virtual void input_handled() {}
+  // As in scribe::Events.
+  virtual void keep_state(const wire::GroupState& /*state*/) {}
+  virtual void forget_state(const Id& /*group*/) {}
+  virtual void superseded(PeerRef /*by*/) {}
+
+  // Returns a function for any thread, which posts the task each time.
+  template <class Task>
+  std::function<void()> posting(Task task) {
+    return [host = handle(), task = std::move(task)] { host->post_always(task); };
+  }
+
+ protected:
+  ~Host() = default;
+};
+
+}  // namespace canopy::peer

@@ -1,0 +1,209 @@
+#include "overlay/peer/group_admin.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include <canopy/error.hpp>
+#include <canopy/pattern.hpp>
+
+#include "base/error_cause.hpp"
+#include "overlay/durable/calls.hpp"
+#include "overlay/peer/common/values.hpp"
+#include "overlay/peer/log_trimming.hpp"
+
+namespace canopy::node {
+namespace {
+
+errc check_subjects(const CreateOptions& options) {
+  if (!options.subjects.empty() && options.mode != GroupMode::durable) return errc::unsupported;
+  if (options.subjects.size() > wire::subjects_max) return errc::limit;
+  for (const std::string& pattern : options.subjects)
+    if (!pattern_error(pattern).empty()) return errc::bad_name;
+  return {};
+}
+
+boost::system::error_code too_old_for_subjects() {
+  return explained(errc::version, ErrorCause::old_gateway, "--subjects");
+}
+
+Buffer encode_subjects(const CreateOptions& options) {
+  if (options.subjects.empty()) return {};
+  durable::Subjects subjects;
+  for (const std::string& pattern : std::set(options.subjects.begin(), options.subjects.end()))
+    subjects.add_patterns(pattern);
+  if (const scribe::TokenKey key = token_key(options.token))
+    subjects.mutable_token_key()->assign(key->public_key().begin(), key->public_key().end());
+  return durable::to_buffer(subjects);
+}
+
+bool grants_the_same(const Grant& a, const Grant& b) {
+  if (a.everybody || b.everybody) return a.everybody == b.everybody;
+  return std::ranges::is_permutation(a.peers, b.peers) &&
+         std::ranges::is_permutation(a.tokens, b.tokens);
+}
+
+// Any manager satisfies a caller who has named none.
+bool has_access_list(const wire::GroupState& group, const AccessList& wished) {
+  const AccessList list = group.access ? to_access_list(*group.access) : AccessList{{}, {}, {}};
+  return grants_the_same(list.publish, wished.publish) && grants_the_same(list.join, wished.join) &&
+         (wished.manage == AccessList().manage || grants_the_same(list.manage, wished.manage));
+}
+
+}  // namespace
+
+void GroupAdmin::create(const GroupName& group, GroupMode mode,
+                        const std::shared_ptr<Promise<>>& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name) || !done->commit()) return;
+  create_group(name, {.mode = mode}, nullptr,
+               [done](boost::system::error_code error, const scribe::CreateOutcome&) {
+                 done->complete(error);
+               });
+  node_.after_input();
+}
+
+void GroupAdmin::create(const GroupName& group, const CreateOptions& options,
+                        const std::shared_ptr<Promise<CreateResult>>& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name) || !done->commit()) return;
+  AccessList access = options.access;
+  if (access.manage == Grant{.everybody = false})
+    access.manage.peers.push_back(node_.info(node_.peer.pastry().self()).id);
+  if (const errc error = check_subjects(options); error != errc{}) return done->fail(error);
+  if (!options.subjects.empty() && !interest_.is_table_usable())
+    return done->complete(too_old_for_subjects(), {});
+  const OnCreated complete = [this, name, options, done](boost::system::error_code error,
+                                                         CreateResult result) {
+    if (!error && result.existed) return compare_settings(name, options, result, done);
+    if (!error && options.mode == GroupMode::durable) result.retention = options.retention;
+    done->complete(error, result);
+  };
+  const auto finish = [this, name, subjects = encode_subjects(options), complete](
+                          boost::system::error_code error, const scribe::CreateOutcome& outcome) {
+    const CreateResult result{outcome.existed, static_cast<GroupMode>(outcome.mode)};
+    if (error || subjects.empty()) return complete(error, result);
+    confirm_subjects(name, subjects, result, complete);
+  };
+  create_group(name, options, to_wire(access), finish);
+  node_.after_input();
+}
+
+// The group may have existed without these subjects, and a root of an earlier version drops them.
+void GroupAdmin::confirm_subjects(const wire::GroupName& name, const Buffer& subjects,
+                                  CreateResult result, const OnCreated& done) {
+  node_.scribe().look(
+      name, [=, this](boost::system::error_code error, const wire::GroupState& state) mutable {
+        result.subjects_differ = !error && state.subjects != subjects;
+        if (result.subjects_differ && !result.existed) error = too_old_for_subjects();
+        if (error || result.subjects_differ) return done(error, result);
+        interest_.introduce_log(name, subjects, [=] { done({}, result); });
+      });
+  node_.after_input();
+}
+
+// The create has succeeded already, so a setting that cannot be read only counts as different.
+void GroupAdmin::compare_settings(const wire::GroupName& name, const CreateOptions& options,
+                                  const CreateResult& created,
+                                  const std::shared_ptr<Promise<CreateResult>>& done) {
+  node_.scribe().look(name, [=, this](boost::system::error_code error,
+                                      const wire::GroupState& group) {
+    CreateResult result = created;
+    result.access_differs = error || !has_access_list(group, options.access);
+    result.flow_differs = error || group.ignore_subscribers != (options.flow == FlowPolicy::drop);
+    if (options.mode != GroupMode::durable) return done->complete({}, result);
+    const auto compare = [=](const durable::Answer& answer) mutable {
+      if (answer.error() == 0) result.retention = retention_of(answer.head());
+      result.retention_differs = result.retention != options.retention;
+      done->complete({}, result);
+    };
+    logs_.call(durable::make_call(durable::Call::GET_RETENTION, name),
+               [this, name, report = durable::OnAnswer(compare)](durable::Answer&& answer) {
+                 if (error_of(answer) != errc::version) return report(std::move(answer));
+                 logs_.call(durable::make_call(durable::Call::DESCRIBE, name), report);
+               });
+  });
+  node_.after_input();
+}
+
+scribe::StateCompletion GroupAdmin::tells(
+    const std::shared_ptr<Promise<GroupDefinition>>& done) const {
+  return [done](boost::system::error_code error, const wire::GroupState& state) {
+    GroupDefinition group;
+    group.name = to_group_name(state.name);
+    group.id = to_key(state.group);
+    group.mode = static_cast<GroupMode>(state.mode);
+    group.created = state.created;
+    if (state.created && is_valid_name(state.created_by)) group.created_by = state.created_by;
+    if (state.access) {
+      group.access = to_access_list(*state.access);
+      group.access_version = state.access->mark;
+    }
+    done->complete(error, std::move(group));
+  };
+}
+
+void GroupAdmin::access(const GroupName& group,
+                        const std::shared_ptr<Promise<GroupDefinition>>& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name)) return;
+  node_.scribe().look(name, tells(done));
+  node_.after_input();
+}
+
+void GroupAdmin::set_access(const GroupName& group, std::uint64_t version, const AccessList& access,
+                            const std::string& secret,
+                            const std::shared_ptr<Promise<GroupDefinition>>& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name) || !done->commit()) return;
+  node_.scribe().set_access(name, version, to_wire(access), token_key(secret),
+                            after_rematching(name, to_wire(access), after_storing(tells(done))));
+  node_.after_input();
+}
+
+void GroupAdmin::delete_group(const GroupName& group, const std::string& secret,
+                              const std::shared_ptr<Promise<>>& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name) || !done->commit()) return;
+  // The answer to a deletion does not say whether the group had a log to delete as well.
+  // Assume that it had, in case the deletion overtakes the question.
+  const auto before = std::make_shared<wire::GroupState>();
+  before->name = name;
+  before->mode = wire::GroupMode::durable;
+  node_.scribe().look(name, [before](auto error, const wire::GroupState& state) {
+    if (!error) *before = state;
+  });
+  const auto finish = after_storing([done](auto error, const auto&) { done->complete(error); });
+  node_.scribe().remove(name, token_key(secret),
+                        [before, finish](auto error, const auto&) { finish(error, *before); });
+  node_.after_input();
+}
+
+void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& options,
+                              const wire::AccessRef& access, const scribe::CreateCompletion& done) {
+  const auto define = [=, this](scribe::LogDefinition log,
+                                const scribe::CreateCompletion& defined) {
+    log.subjects = encode_subjects(options);
+    log.created_by = node_.options.name;
+    if (log.first_store != 0)
+      log.created_ms = static_cast<std::uint64_t>(node_.host.wall_now().time_since_epoch().count());
+    node_.scribe().create(name, static_cast<wire::GroupMode>(options.mode), access,
+                          token_key(options.token), after_rematching(name, access, defined),
+                          options.flow == FlowPolicy::drop, log);
+  };
+  if (options.mode != GroupMode::durable) return define({}, done);
+  if (options.retention.age.count() < 0) return done(errc::limit, {});
+  durable::Call call = durable::make_call(durable::Call::CREATE, name);
+  call.set_age_ms_max(static_cast<std::uint64_t>(options.retention.age.count()));
+  call.set_bytes_max(options.retention.bytes);
+  logs_.create(std::move(call), define, done);
+}
+
+scribe::StateCompletion GroupAdmin::after_storing(const scribe::StateCompletion& done) {
+  return [this, done](boost::system::error_code error, const wire::GroupState& state) {
+    if (error || state.mode != wire::GroupMode::durable) return done(error, state);
+    logs_.definition_changed(state.name, [=] { done(error, state); });
+  };
+}
+
+}  // namespace canopy::node

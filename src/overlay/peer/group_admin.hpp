@@ -1,0 +1,56 @@
+// The public operations that create, change and delete groups.
+// It runs on the overlay's thread, and the constructor's arguments must outlive it.
+#pragma once
+
+#include <canopy/access.hpp>
+
+#include "overlay/durable/client.hpp"
+#include "overlay/pattern/peer.hpp"
+#include "overlay/peer/operation_context.hpp"
+#include "overlay/scribe/common/access.hpp"
+
+namespace canopy::node {
+
+class GroupAdmin {
+ public:
+  GroupAdmin(const OperationContext& node, pattern::Peer& interest, durable::Client& logs)
+      : node_(node), interest_(interest), logs_(logs) {}
+
+  void create(const GroupName& group, GroupMode mode, const std::shared_ptr<Promise<>>& done);
+  void create(const GroupName& group, const CreateOptions& options,
+              const std::shared_ptr<Promise<CreateResult>>& done);
+  void access(const GroupName& group, const std::shared_ptr<Promise<GroupDefinition>>& done);
+  void set_access(const GroupName& group, std::uint64_t version, const AccessList& access,
+                  const std::string& secret, const std::shared_ptr<Promise<GroupDefinition>>& done);
+  void delete_group(const GroupName& group, const std::string& secret,
+                    const std::shared_ptr<Promise<>>& done);
+
+ private:
+  // Wraps the completion of a change to a group, so that publishers and patterns know of it first.
+  template <class Done>
+  auto after_rematching(const wire::GroupName& name, const wire::AccessRef& access, Done done) {
+    return [this, name, restricted = scribe::restricts_joining(access), done](
+               boost::system::error_code error, const auto&... results) {
+      if (error && error != errc::unconfirmed) return done(error, results...);
+      interest_.group_changed(name, restricted,
+                              [done, error, results...] { done(error, results...); });
+    };
+  }
+  // Wraps the completion of a change, so that a durable group's gateway learns of it first.
+  scribe::StateCompletion after_storing(const scribe::StateCompletion& done);
+  void create_group(const wire::GroupName& name, const CreateOptions& options,
+                    const wire::AccessRef& access, const scribe::CreateCompletion& done);
+  using OnCreated = std::function<void(boost::system::error_code, CreateResult)>;
+  void confirm_subjects(const wire::GroupName& name, const Buffer& subjects, CreateResult result,
+                        const OnCreated& done);
+  void compare_settings(const wire::GroupName& name, const CreateOptions& options,
+                        const CreateResult& created,
+                        const std::shared_ptr<Promise<CreateResult>>& done);
+  scribe::StateCompletion tells(const std::shared_ptr<Promise<GroupDefinition>>& done) const;
+
+  const OperationContext& node_;
+  pattern::Peer& interest_;
+  durable::Client& logs_;
+};
+
+}  // namespace canopy::node

@@ -1,0 +1,207 @@
+#include "overlay/peer/messaging.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include <canopy/error.hpp>
+
+#include "base/error_cause.hpp"
+#include "overlay/peer/common/shared_content.hpp"
+#include "overlay/peer/common/values.hpp"
+#include "overlay/peer/request_run.hpp"
+#include "overlay/peer/subscriptions/open_request.hpp"
+#include "overlay/wire/content.hpp"
+
+namespace canopy::node {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+wire::AckMode to_wire(Ack ack) {
+  switch (ack) {
+    case Ack::none: return wire::AckMode::none;
+    case Ack::root: break;
+    case Ack::members: return wire::AckMode::members;
+  }
+  return wire::AckMode::root;
+}
+
+// Longer than anybody waits, and can be added to any time. 0 stays 0.
+Duration bounded(std::chrono::milliseconds time) {
+  return std::clamp<std::chrono::milliseconds>(time, 0ms, 24h);
+}
+
+}  // namespace
+
+void Messaging::join(const GroupName& group, JoinOptions options,
+                     std::shared_ptr<Promise<Subscription>> done) {
+  const wire::GroupName name = node_.full_name(group);
+  // classify_join() checks the length of a direct subscription's name.
+  const wire::GroupName checked{options.direct ? "-" : name.name, name.creator};
+  if (node_.refuse(done, &checked)) return;
+  const auto kind = peer::classify_join(name, options);
+  if (!kind) return done->fail(kind.error());
+  // Patterns take no anycasts. The room of a direct subscription is measured as for anycasts.
+  if (options.pattern) options.accept_anycast = false;
+  if (const auto* direct = std::get_if<peer::DirectJoin>(&*kind)) {
+    options.accept_anycast = true;
+    queue_members_.join(direct->filter, options, std::move(done));
+  } else if (std::holds_alternative<peer::PatternJoin>(*kind)) {
+    patterns_.join(name, std::move(options), std::move(done));
+  } else {
+    memberships_.join(name, std::get<peer::GroupJoin>(*kind), options, std::move(done));
+  }
+  node_.after_input();
+}
+
+void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
+                        const PublishOptions& options, const BatchCompletion& done, bool named,
+                        wire::LabelsRef labels) {
+  const wire::GroupName name = node_.full_name(group);
+  if (const errc error = node_.refusal(named ? nullptr : &name); error != errc{}) {
+    break_chain(options.chain);
+    return done({offset, batch.count, error});
+  }
+  // Scribe calls `on_wait` only while it still has `finish`, so one copy serves both.
+  auto shared = std::make_shared<const BatchCompletion>(done);
+  const auto on_wait = [report = shared.get()] { (*report)({}); };
+  const Ack ack = options.require_storage ? std::max(options.ack, Ack::root) : options.ack;
+  auto finish = [this, shared = std::move(shared), offset, ack, chain = options.chain,
+                 required = options.require_storage](const scribe::PublishOutcome& outcome) {
+    boost::system::error_code error = outcome.error;
+    if (required && !error && !outcome.persisted) {
+      error = explained(errc::no_storage, ErrorCause::not_stored);
+      break_chain(chain);
+    }
+    (*shared)({offset + outcome.offset, outcome.count, error, result_of(outcome, ack)});
+  };
+  interest_.publish(name, pattern::hash_key(options.key), to_wire(ack), std::move(batch.body),
+                    std::move(finish),
+                    {.within = bounded(options.members_time),
+                     .key = token_key(options.token),
+                     .chain = options.chain,
+                     .count = batch.count,
+                     .on_wait = on_wait,
+                     .origin = options.origin,
+                     .only_queue = options.only_queue_group,
+                     .labels = std::move(labels)});
+  node_.after_input();
+}
+
+void Messaging::break_chain(std::uint64_t chain) { node_.scribe().break_chain(chain); }
+
+PublishResult Messaging::result_of(const scribe::PublishOutcome& outcome, Ack ack) const {
+  PublishResult result;
+  result.id = to_message_id(outcome.id);
+  if (outcome.root) result.root = node_.info(outcome.root);
+  result.persisted = outcome.persisted;
+  result.duplicate = outcome.duplicate;
+  result.stored_in = outcome.stored_in;
+  result.without_group = outcome.without_group;
+  result.no_subscribers = outcome.no_members && ack != Ack::none;
+  result.epoch = outcome.epoch;
+  result.position = outcome.sequence;
+  result.retry_after = std::chrono::duration_cast<std::chrono::milliseconds>(outcome.retry_after);
+  if (ack != Ack::members || outcome.error) return result;
+  result.members_reached = outcome.reach.members;
+  result.complete = outcome.reach.complete;
+  for (const PeerInfo& peer : node_.infos(outcome.reach.unreachable))
+    result.unreachable.push_back({peer});
+  result.unreachable_more = outcome.reach.more;
+  return result;
+}
+
+void Messaging::anycast(const GroupName& group, wire::Batch batch, std::uint32_t offset,
+                        const PublishOptions& options, bool wait_for_member,
+                        const BatchCompletion& done) {
+  const wire::GroupName name = node_.full_name(group);
+  if (const errc error = node_.refusal(&name); error != errc{})
+    return done({offset, batch.count, error});
+  const auto finish = [this, done, offset](const scribe::AnycastOutcome& outcome) {
+    PublishResult first;
+    first.id = to_message_id(outcome.id);
+    if (outcome.member) first.root = node_.info(outcome.member);
+    done({offset + outcome.offset, outcome.count, outcome.error, std::move(first)});
+  };
+  node_.scribe().anycast(
+      name, std::move(batch.body), finish,
+      {bounded(options.members_time),
+       wait_for_member ? scribe::Patience::until_deadline : scribe::Patience::none,
+       token_key(options.token), batch.count, options.chain});
+  node_.after_input();
+}
+
+void Messaging::request(const GroupName& group, const Payload& payload,
+                        const RequestOptions& options, const std::shared_ptr<wire::MessageId>& id,
+                        const std::shared_ptr<Promise<RequestResult>>& done) {
+  wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name)) return;
+  auto body = content_of(options.headers, payload, node_.options.payload_bytes_max);
+  if (!body) return done->fail(body.error());
+  scribe::RequestTerms terms;
+  terms.to_all = options.to == Audience::all;
+  terms.within = bounded(options.within);
+  if (!options.wait_for_member) terms.patience = scribe::Patience::none;
+  terms.replies = options.replies;
+  terms.replies_max = options.replies_max;
+  terms.bytes_max = options.replies_bytes_max;
+  terms.key = token_key(options.token);
+  const auto finish = [this](auto& operation, const scribe::RequestOutcome& outcome) {
+    operation.complete(outcome.error, result_of(outcome));
+  };
+  RequestRun::Request request{std::move(name), std::move(*body), terms, id, done};
+  std::make_shared<RequestRun>(node_, std::move(request), finish)->start();
+  node_.after_input();
+}
+
+RequestResult Messaging::result_of(const scribe::RequestOutcome& outcome) const {
+  RequestResult result;
+  result.id = to_message_id(outcome.id);
+  result.members = outcome.members;
+  result.complete = outcome.complete;
+  result.declined = outcome.declined;
+  result.dropped = outcome.dropped;
+  for (const scribe::GivenReply& given : outcome.replies) {
+    auto content = wire::decode_content(given.body, node_.options.payload_bytes_max);
+    if (!content) {
+      ++result.dropped;
+      continue;
+    }
+    result.replies.push_back({node_.info(given.from), given.status, std::move(content->headers),
+                              payload_of(*content, given.body)});
+  }
+  return result;
+}
+
+void Messaging::cancel_request(const wire::MessageId& id) {
+  if (id == wire::MessageId{}) return;
+  node_.scribe().cancel_request(id);
+  node_.after_input();
+}
+
+void Messaging::reply(const std::shared_ptr<detail::OpenRequest>& request, const Payload& payload,
+                      const ReplyOptions& options, const std::shared_ptr<Promise<>>& done) {
+  if (node_.refuse(done, nullptr) || !done->commit()) return;
+  auto body = content_of(options.headers, payload, node_.options.payload_bytes_max);
+  if (!body) return done->fail(body.error());
+  if (!request || !request->claim()) return done->fail(errc::not_awaited);
+  const auto settle = [this, request] {
+    request->keep();
+    memberships_.requests().settled(request->id());
+  };
+  const auto finish = [request, done, settle](boost::system::error_code error) {
+    if (error == errc::queue_full) {
+      request->release();
+    } else if (!request->settled()) {
+      settle();
+    }
+    done->complete(error);
+  };
+  // The subscription is free for its next request without waiting for the acknowledgement.
+  if (node_.scribe().reply(request->id(), options.status, std::move(*body), finish)) settle();
+  node_.after_input();
+}
+
+}  // namespace canopy::node

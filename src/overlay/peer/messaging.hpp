@@ -1,0 +1,58 @@
+// The public operations that subscribe to groups and send messages, requests and replies.
+// It runs on the overlay's thread, and the constructor's arguments must outlive it.
+#pragma once
+
+#include <canopy/publish.hpp>
+#include <canopy/request.hpp>
+
+#include "overlay/peer/common/batch_outcome.hpp"
+#include "overlay/peer/operation_context.hpp"
+#include "overlay/peer/subscriptions/pattern_subscriptions.hpp"
+#include "overlay/peer/subscriptions/queue_members.hpp"
+#include "overlay/wire/batch.hpp"
+
+namespace canopy::node {
+
+class Messaging {
+ public:
+  Messaging(const OperationContext& node, Memberships& memberships, PatternSubscriptions& patterns,
+            QueueMembers& queue_members, pattern::Peer& interest)
+      : node_(node),
+        memberships_(memberships),
+        patterns_(patterns),
+        queue_members_(queue_members),
+        interest_(interest) {}
+
+  void join(const GroupName& group, JoinOptions options,
+            std::shared_ptr<Promise<Subscription>> done);
+  // `offset` is added to the offsets of the outcomes. The entries of a `named` batch must have
+  // valid names, and the group's name must then be empty.
+  void publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
+               const PublishOptions& options, const BatchCompletion& done, bool named,
+               wire::LabelsRef labels);
+  // One of its publishes has failed before it came here.
+  void break_chain(std::uint64_t chain);
+  // As publish(). `options.members_time` is the time within which a member has to take them, and
+  // the root of a result is that member.
+  void anycast(const GroupName& group, wire::Batch batch, std::uint32_t offset,
+               const PublishOptions& options, bool wait_for_member, const BatchCompletion& done);
+  // Keeps the id for cancel_request() in `id`, which stays zero if the request cannot be sent.
+  void request(const GroupName& group, const Payload& payload, const RequestOptions& options,
+               const std::shared_ptr<wire::MessageId>& id,
+               const std::shared_ptr<Promise<RequestResult>>& done);
+  void cancel_request(const wire::MessageId& id);
+  void reply(const std::shared_ptr<detail::OpenRequest>& request, const Payload& payload,
+             const ReplyOptions& options, const std::shared_ptr<Promise<>>& done);
+
+ private:
+  PublishResult result_of(const scribe::PublishOutcome& outcome, Ack ack) const;
+  RequestResult result_of(const scribe::RequestOutcome& outcome) const;
+
+  const OperationContext& node_;
+  Memberships& memberships_;
+  PatternSubscriptions& patterns_;
+  QueueMembers& queue_members_;
+  pattern::Peer& interest_;
+};
+
+}  // namespace canopy::node

@@ -1,0 +1,66 @@
+// What the public operations need from their node: its protocols, and whether an operation may
+// begin. For the overlay's thread.
+#pragma once
+
+#include <span>
+
+#include <canopy/options.hpp>
+
+#include "base/promise.hpp"
+#include "base/text.hpp"
+#include "overlay/peer/common/host.hpp"
+#include "overlay/peer/common/values.hpp"
+#include "overlay/scribe/overlay_peer.hpp"
+
+namespace canopy::node {
+
+struct OperationContext {
+  const NodeOptions& options;
+  const NodeState& state;
+  const PeerTable& peers;
+  scribe::OverlayPeer& peer;
+  peer::Host& host;
+  std::function<void()> after_input;
+
+  scribe::Scribe& scribe() const { return peer.scribe(); }
+
+  // A group's id is the hash of its name and creator without a separator, so any split of an
+  // internal group's name would take that group's id.
+  static bool is_reserved(std::string_view name, std::string_view creator) {
+    static const std::string internal = scribe::internal_group({}).creator;
+    const std::size_t in_name = internal.size() - std::min(internal.size(), creator.size());
+    return creator.ends_with(std::string_view(internal).substr(in_name)) &&
+           name.ends_with(std::string_view(internal).substr(0, in_name));
+  }
+
+  bool is_stopping() const { return state == NodeState::departing || state == NodeState::stopped; }
+  errc refusal(const wire::GroupName* group) const {
+    if (is_stopping()) return errc::shutting_down;
+    if (state != NodeState::active) return errc::not_active;
+    if (group && !(is_valid_name(group->name) && is_valid_name(group->creator)))
+      return errc::bad_name;
+    if (group && is_reserved(group->name, group->creator)) return errc::bad_name;
+    return {};
+  }
+  // Returns true if the operation was cancelled, or has now been failed.
+  template <class Done>
+  bool refuse(const std::shared_ptr<Done>& done, const wire::GroupName* group) const {
+    if (done->claimed()) return true;
+    const errc error = refusal(group);
+    if (error != errc{}) done->fail(error);
+    return error != errc{};
+  }
+
+  wire::GroupName full_name(const GroupName& group) const {
+    return to_wire(group, options.cluster);
+  }
+  PeerInfo info(PeerRef one) const { return to_peer_info(peers[one]); }
+  std::vector<PeerInfo> infos(std::span<const PeerRef> some) const {
+    std::vector<PeerInfo> all;
+    all.reserve(some.size());
+    for (const PeerRef one : some) all.push_back(info(one));
+    return all;
+  }
+};
+
+}  // namespace canopy::node

@@ -1,0 +1,168 @@
+#include "overlay/peer/peer.hpp"
+
+#include <fmt/format.h>
+
+#include "base/text/daemon_groups.hpp"
+
+namespace canopy::peer {
+
+Peer::Peer(const NodeOptions& options, const scribe::OverlayConfig& config, PeerRef self,
+           Host& host, const std::shared_ptr<pattern::Index>& index)
+    : host_(host),
+      overlay_(config, self, host, *this),
+      context_{options, state_, host.peers(), overlay_, host, [this] { after_input(); }},
+      durable_({scribe(), host, self, [this] { return context_.is_stopping(); }}),
+      interest_({config.scribe, pastry(), scribe(), host}, index, on_missed()) {
+  durable_.appender.set_observer([this](const wire::Publish& publish, bool is_durable) {
+    pattern::KnownLogs& logs = interest_.known_logs();
+    is_durable ? logs.confirm(publish.group, publish.name) : logs.forget(publish.group);
+  });
+  index->hide({std::string(placement_group_name), options.cluster});
+}
+
+void Peer::depart(const std::function<void()>& leaving) {
+  if (std::exchange(state_, NodeState::departing) != NodeState::active) return;
+  memberships_.work().depart(context_.options.departure_time_max * 3 / 5, [this, leaving] {
+    leaving();
+    interest_.depart();
+    overlay_.depart();
+    after_input();
+  });
+}
+
+void Peer::stop() {
+  state_ = NodeState::stopped;
+  memberships_.work().close();
+  queue_members_.end(errc::shutting_down);
+  patterns_.end(errc::shutting_down);
+  memberships_.end(errc::shutting_down);
+}
+
+void Peer::receive(PeerRef from, wire::Message&& message) {
+  if (const auto* data = std::get_if<wire::GatewayData>(&message)) {
+    if (data->durable) durable_.transport.receive(from, data->body);
+  } else {
+    overlay_.receive(from, std::move(message));
+  }
+  after_input();
+}
+
+void Peer::tick() {
+  overlay_.tick();
+  if (state_ != NodeState::stopped) interest_.tick();
+  after_input();
+}
+
+void Peer::unreachable(PeerRef other) {
+  overlay_.unreachable(other);
+  interest_.unreachable(other);
+  durable_.client.on_unreachable(context_.peers[other]);
+  after_input();
+}
+
+void Peer::after_input() {
+  scribe().flush();
+  if (state_ == NodeState::joining && pastry().active()) {
+    state_ = NodeState::active;
+    host_.activated();
+    interest_.start();
+  }
+  host_.input_handled();
+}
+
+void Peer::add_counters(std::vector<Counter>& all) const {
+  all.push_back({"flow.subscribers_lagging", memberships_.times_lagging()});
+  all.push_back({"node.joins_over_limit", memberships_.refused()});
+  all.push_back({"node.malformed_contents", memberships_.malformed()});
+  all.push_back({"node.messages_lost", memberships_.lost()});
+  const durable::Incidents& logs = durable_.host.incidents;
+  all.push_back({"durable.logs_set_aside", logs.logs_set_aside});
+  all.push_back({"durable.ids_forgotten_early", logs.ids_forgotten_early});
+  all.push_back({"durable.conditions_over_limit", logs.conditions_over_limit});
+  all.push_back({"pattern.logs_forgotten", interest_.known_logs().evicted()});
+  const pattern::Peer::Counters table = interest_.counters();
+  all.push_back({"pattern.announcements", table.announcements});
+  all.push_back({"pattern.announcement_timeouts", table.announcement_timeouts});
+  all.push_back({"pattern.filters_refused", table.refused});
+  all.push_back({"pattern.missed_reports", table.missed});
+  all.push_back({"pattern.table_filters", table.filters});
+  all.push_back({"pattern.table_names", table.names});
+  all.push_back({"pattern.table_bypassed", table.bypassed});
+  all.push_back({"pattern.messages_reassigned", table.reassigned});
+  all.push_back({"work.handed_back", table.handed_back});
+  all.push_back({"work.discarded", table.discarded});
+  all.push_back({"work.unassigned", table.unassigned});
+}
+
+void Peer::collect_peers(std::vector<PeerRef>& in_use) const {
+  overlay_.collect_peers(in_use);
+  interest_.collect_peers(in_use);
+}
+
+pattern::Peer::OnMissed Peer::on_missed() {
+  return {[this](std::uint64_t filter) {
+            patterns_.missed(filter);
+            queue_members_.missed(filter);
+          },
+          [this](const Id& group) {
+            // Messages of a created group never take another path.
+            if (!scribe().history(group)) memberships_.lost(group, 0, LossCause::not_subscribed);
+          }};
+}
+
+// --- scribe::Events ---
+
+void Peer::multicast(const wire::Multicast& message) {
+  if (interest_.on_multicast(message)) return;
+  if (durable_.server.on_multicast(message)) return;
+  const std::size_t repliers = memberships_.multicast(message);
+  if (message.asking.asker) scribe().expect_replies(message, repliers);
+}
+
+void Peer::lost(const Id& group, std::uint64_t count, LossCause cause) {
+  memberships_.lost(group, count, cause);
+  interest_.on_lost(group, cause);
+}
+
+void Peer::child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) {
+  if (!lagging_log_.allow(host_.now())) return;
+  if (lagging) {
+    host_.warn(fmt::format(
+        "group '{}': peer '{}' is lagging, because its link is congested or it does not respond. "
+        "Publishers no longer wait for it, so its subscribers may lose messages.",
+        group.name, context_.peers[child].name));
+  } else {
+    host_.info(
+        fmt::format("group '{}': peer '{}' has caught up", group.name, context_.peers[child].name));
+  }
+}
+
+void Peer::presence(const Id& group, const scribe::Presence& presence) {
+  const auto names = [this](const wire::Peers& peers) {
+    std::vector<MemberName> all;
+    for (const PeerRef peer : peers)
+      all.push_back({node::to_key(context_.peers[peer].id), context_.peers[peer].name});
+    return all;
+  };
+  const wire::MemberChanges& changes = presence.changes;
+  memberships_.presence(group, {presence.members, presence.complete, names(changes.joined),
+                                names(changes.left), changes.more_joined, changes.more_left});
+}
+
+void Peer::detached(const Id& group, boost::system::error_code reason) {
+  memberships_.detached(group, reason);
+  durable_.server.on_detached(group);
+  interest_.on_detached(group, reason);
+}
+
+void Peer::root_state_lost(const wire::GroupName& group, const std::string& what) {
+  host_.warn(fmt::format(
+      "{}: group '{}' had two roots, as after a network partition, and has merged. Discarded: {}",
+      context_.options.name, group.name, what));
+}
+
+void Peer::join_stalled(std::string_view reason) {
+  host_.info(fmt::format("{}: cannot join the ring yet: {}", context_.options.name, reason));
+}
+
+}  // namespace canopy::peer

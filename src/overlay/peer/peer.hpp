@@ -1,0 +1,120 @@
+// One whole peer: Pastry, Scribe, patterns, durable groups and subscriptions. It routes events
+// between these layers. The daemon and the simulator both run it, each with its own Host.
+//
+// Deterministic, and not thread-safe. The constructor's references must outlive it.
+#pragma once
+
+#include "overlay/durable/peer.hpp"
+#include "overlay/peer/group_admin.hpp"
+#include "overlay/peer/messaging.hpp"
+
+namespace canopy::peer {
+
+class Peer final : private scribe::Events {
+ public:
+  Peer(const NodeOptions& options, const scribe::OverlayConfig& config, PeerRef self, Host& host,
+       const std::shared_ptr<pattern::Index>& index = std::make_shared<pattern::Index>());
+  ~Peer() { stop(); }
+
+  // The host then lets Pastry found or join a ring.
+  void start() noexcept { state_ = NodeState::joining; }
+  // Refuses further operations. An active peer hands back its subscribers' work, calls `leaving`,
+  // and leaves the ring. It needs its inputs until overlay().departed().
+  void depart(const std::function<void()>& leaving);
+  // Ends every subscription.
+  void stop();
+  const NodeState& state() const noexcept { return state_; }
+
+  // --- Inputs ---
+  void receive(PeerRef from, wire::Message&& message);
+  void tick();
+  void unreachable(PeerRef other);
+  // Runs the completions and events that have come due.
+  void after_input();
+
+  // --- Operations ---
+  node::Messaging& messaging() noexcept { return messaging_; }
+  node::GroupAdmin& admin() noexcept { return admin_; }
+  const node::OperationContext& context() const noexcept { return context_; }
+
+  // --- Layers ---
+  scribe::OverlayPeer& overlay() noexcept { return overlay_; }
+  pastry::Pastry& pastry() noexcept { return overlay_.pastry(); }
+  scribe::Scribe& scribe() noexcept { return overlay_.scribe(); }
+  pattern::Peer& interest() noexcept { return interest_; }
+  durable::Peer& durable() noexcept { return durable_; }
+  const node::Memberships& memberships() const noexcept { return memberships_; }
+
+  std::size_t subscriptions() const noexcept {
+    return memberships_.subscriptions() + patterns_.size() + queue_members_.size();
+  }
+  // Those of the layers above Scribe.
+  void add_counters(std::vector<Counter>& all) const;
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  // scribe::Events
+  void multicast(const wire::Multicast& message) override;
+  void gap(const Id& group, const scribe::Missed& missed) override {
+    memberships_.gap(group, missed);
+  }
+  void lost(const Id& group, std::uint64_t count, LossCause cause) override;
+  void replayed(const scribe::OrderItem& item) override { memberships_.replayed(item); }
+  bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
+    return interest_.ready_to_publish(group, name);
+  }
+  void root_state_changed(const Id& group) override { interest_.root_state_changed(group); }
+  bool is_log_subject(const wire::GroupName& name) override {
+    return interest_.is_log_subject(name);
+  }
+  void interest_data(PeerRef from, const wire::InterestData& data) override {
+    interest_.on_data(from, data);
+  }
+  PeerRef log_gateway(const Id& group) override { return durable_.client.gateway_of(group); }
+  bool stores(const Id& group) override {
+    return durable_.appender.knows(group) || interest_.known_logs().contains(group);
+  }
+  bool store(const wire::Publish& publish, wire::LogLabels&& labels, const Stored& done) override {
+    durable_.appender.append(publish, std::move(labels), done);
+    return true;
+  }
+  void child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) override;
+  std::vector<SlowConsumer> slow_subscribers(const Id& group) override {
+    return memberships_.slow_subscribers(group);
+  }
+  scribe::AnycastRoom anycast_room(const Id& group, bool wants_reply, bool notify) override {
+    return memberships_.anycast_room(group, wants_reply, notify);
+  }
+  std::optional<std::uint32_t> anycast_batch(const wire::AnycastOffer& batch,
+                                             std::uint32_t count) override {
+    return memberships_.anycast_batch(batch, count);
+  }
+  void presence(const Id& group, const scribe::Presence& presence) override;
+  bool anycast(const wire::Anycast& message) override { return memberships_.anycast(message); }
+  void request_over(const wire::MessageId& id, boost::system::error_code reason) override {
+    memberships_.requests().over(id, reason);
+  }
+  void detached(const Id& group, boost::system::error_code reason) override;
+  void root_state_lost(const wire::GroupName& group, const std::string& what) override;
+  void join_stalled(std::string_view reason) override;
+  void keep_state(const wire::GroupState& state) override { host_.keep_state(state); }
+  void forget_state(const Id& group) override { host_.forget_state(group); }
+  void superseded(PeerRef by) override { host_.superseded(by); }
+
+  pattern::Peer::OnMissed on_missed();
+
+  Host& host_;
+  NodeState state_ = NodeState::created;
+  scribe::OverlayPeer overlay_;
+  const node::OperationContext context_;
+  durable::Peer durable_;
+  pattern::Peer interest_;
+  node::Memberships memberships_{scribe(), interest_, durable_.client, host_, context_.options};
+  node::PatternSubscriptions patterns_{scribe(), interest_, memberships_};
+  node::QueueMembers queue_members_{interest_, memberships_};
+  node::GroupAdmin admin_{context_, interest_, durable_.client};
+  node::Messaging messaging_{context_, memberships_, patterns_, queue_members_, interest_};
+  LogRate lagging_log_;
+};
+
+}  // namespace canopy::peer

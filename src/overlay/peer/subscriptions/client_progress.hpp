@@ -1,0 +1,36 @@
+// What a client of the control socket has processed, as it reports itself. The client's
+// subscriptions share it, and use it in place of what has left their queues. Thread-safe.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <memory>
+
+#include "overlay/peer/subscriptions/room_signal.hpp"
+
+namespace canopy::detail {
+
+struct ClientProgress {
+  std::atomic<std::uint64_t> consumed = 0;  // by wire::flow_bytes()
+  std::atomic<std::uint64_t> messages = 0;  // queued for the client in all
+  std::atomic<std::uint32_t> anycasts = 0;  // queued or sent, and not yet processed
+
+  // Set before it is shared. 0 means no limit.
+  std::uint64_t messages_max = 0;
+  std::uint32_t prefetch = 0;
+
+  std::uint64_t anycast_room() const noexcept {
+    const auto left = [](std::uint64_t max, std::uint64_t used) {
+      return max == 0 ? UINT64_MAX : max - std::min(max, used);
+    };
+    return std::min(left(messages_max, messages), left(prefetch, anycasts));
+  }
+
+  // The signal is raised when the client has next processed an anycast.
+  virtual void watch(const std::shared_ptr<RoomSignal>& signal) = 0;
+  virtual void unwatch(const std::shared_ptr<RoomSignal>& signal) = 0;
+  virtual ~ClientProgress() = default;
+};
+
+}  // namespace canopy::detail

@@ -1,0 +1,222 @@
+#include "overlay/peer/subscriptions/follower.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "overlay/peer/subscriptions/message_run.hpp"
+#include "overlay/wire/split.hpp"
+
+namespace canopy::node {
+
+namespace {
+
+// Behind these nobody waits for a last message any more.
+constexpr std::size_t held_messages_max = 256;
+constexpr std::size_t held_bytes_max = std::size_t{1} << 20;
+
+Gap to_gap(const scribe::Missed& missed, LossCause cause) {
+  return {missed.epoch, missed.first, missed.last, cause};
+}
+
+}  // namespace
+
+Gap to_gap(const scribe::Missed& missed) {
+  if (missed.congestion) return to_gap(missed, LossCause::congestion);
+  return to_gap(missed, missed.last == 0 ? LossCause::root_change : LossCause::peer_failure);
+}
+
+void Follower::multicast(const wire::Multicast& multicast, const Message& message,
+                         const scribe::OrderHistory* history, const Translate& translate) {
+  if (multicast.epoch == 0)
+    return held_ ? hold(message, multicast.count)
+                 : subscription_->push(message, multicast.count, multicast.sequence);
+  const wire::Position position{multicast.epoch, multicast.sequence};
+  const wire::Position before{multicast.epoch, multicast.sequence - multicast.count};
+  if (is_over(history)) tell_rest();
+  if (!position_) position_ = before;
+  if (held_ || position <= position_) return;
+  if (position_ == before && !behind_ && subscription_->offer(message, multicast.count)) {
+    position_ = position;
+    ends_in_loss_ = false;
+  } else {
+    catch_up(history, translate);
+  }
+}
+
+void Follower::gap(const scribe::Missed& missed, const scribe::OrderHistory* history,
+                   const Translate& translate) {
+  if (!position_) return subscription_->push(to_gap(missed));
+  catch_up(history, translate);
+}
+
+void Follower::catch_up(const scribe::OrderHistory* history, const Translate& translate) {
+  if (is_over(history)) return tell_rest();
+  if (!position_ || held_) return;
+  behind_ = true;
+  if (replaying_ && !history->covers(position_)) return;
+  replaying_ = false;
+  if (!history->covers(position_)) {
+    if (!subscription_->has_room()) return;
+    const auto missed = scribe::missed_by(wire::LostUpTo{{}, history->base()}, position_);
+    subscription_->miss(to_gap(*missed, LossCause::slow_subscriber));
+    position_ = history->base();
+  }
+  while (const scribe::OrderItem* item = history->next_after(position_)) {
+    if (!subscription_->has_room()) return;
+    report_unissued(*item);
+    if (const auto missed = scribe::missed_by(*item, position_)) report(to_gap(*missed));
+    const auto* multicast = std::get_if<wire::Multicast>(item);
+    const wire::Position position = scribe::position_of(*item);
+    const scribe::Withheld withheld = history->withheld(position);
+    if (withheld == scribe::Withheld::overtaken) {
+      subscription_->push(
+          Gap{position.epoch, position_.sequence + 1, position.sequence, LossCause::root_change});
+    }
+    if (multicast && withheld == scribe::Withheld::no && !offer(*multicast, translate)) return;
+    position_ = position;
+  }
+  behind_ = false;
+}
+
+// Offers the messages after position_. A malformed one is skipped alone.
+bool Follower::offer(const wire::Multicast& multicast, const Translate& translate) {
+  ends_in_loss_ = false;
+  const wire::Multicast rest = scribe::rest_after(multicast, position_);
+  if (Message message; translate(rest, message))
+    return subscription_->offer(std::move(message), rest.count);
+  if (rest.count == 1) return true;
+  for (const wire::Multicast& single : wire::split(rest)) {
+    if (!offer(single, translate)) return false;
+    position_.sequence = single.sequence;
+  }
+  return true;
+}
+
+// --- Resuming ---
+
+bool Follower::resume(const wire::Position& after, bool wants_last,
+                      const scribe::OrderHistory* history, const Translate& translate) {
+  position_ = after;
+  wants_last_ = wants_last;
+  replaying_ = true;
+  catch_up(history, translate);
+  return replaying_;
+}
+
+void Follower::restart(const wire::Position& after, const wire::Position& start,
+                       const scribe::OrderHistory* history, const Translate& translate) {
+  const Lost unknown{0, true, LossCause::not_subscribed};
+  if (position_ != after) return subscription_->push(unknown);  // the group has passed it since
+  subscription_->push(unknown, {start.epoch, start.sequence});
+  ends_in_loss_ = true;
+  position_ = start;
+  catch_up(history, translate);
+}
+
+bool Follower::claim_last() {
+  return ends_in_loss_ && !replaying_ && !behind_ && std::exchange(wants_last_, false);
+}
+
+void Follower::report(const Gap& gap) {
+  ends_in_loss_ = true;
+  subscription_->push(gap);
+}
+
+// A subscriber may resume beyond the end of an epoch that has been closed.
+void Follower::report_unissued(const scribe::OrderItem& next) {
+  const auto* start = std::get_if<wire::EpochStart>(&next);
+  if (!start || !start->exact || start->previous.epoch != position_.epoch ||
+      position_ <= start->previous)
+    return;
+  ends_in_loss_ = true;
+  subscription_->push(Lost{0, true, LossCause::not_subscribed}, {start->epoch, 0});
+}
+
+void Follower::replayed(const scribe::OrderItem& item, const scribe::OrderHistory* history,
+                        const Translate& translate) {
+  if (!replaying_ || !scribe::follows(item, position_)) return;
+  report_unissued(item);
+  if (const auto missed = scribe::missed_by(item, position_)) {
+    const bool expired = std::holds_alternative<wire::LostUpTo>(item);
+    report(to_gap(*missed, expired ? LossCause::not_subscribed : LossCause::root_change));
+    // The part of an open gap that lies in the last epoch has a known size.
+    if (const wire::Position end = scribe::position_of(item);
+        missed->last == 0 && end.sequence != 0) {
+      subscription_->push(Gap{end.epoch, 1, end.sequence, LossCause::not_subscribed});
+    }
+  }
+  const auto* multicast = std::get_if<wire::Multicast>(&item);
+  if (multicast && !offer(*multicast, translate)) {
+    replaying_ = false;  // the queue has overflowed, so the rest becomes a gap
+  } else {
+    position_ = scribe::position_of(item);
+  }
+  catch_up(history, translate);
+}
+
+// --- The last message before it ---
+
+void Follower::await_last() { held_ = std::make_unique<Held>(); }
+
+void Follower::hold(Message message, std::uint32_t count) {
+  held_->bytes += message.payload.size();
+  std::vector<Event> earlier;
+  if (count > 1) take_from_run(message, count, count - 1, &earlier);
+  for (Event& event : earlier) held_->messages.push_back(std::get<Message>(std::move(event)));
+  held_->messages.push_back(std::move(message));
+  const bool full = held_->messages.size() >= held_messages_max || held_->bytes >= held_bytes_max;
+  if (full) release();
+}
+
+void Follower::last(const std::optional<Message>& message, const scribe::OrderHistory* history,
+                    const Translate& translate) {
+  if (!held_) return;
+  if (!history) return release(message, !message);
+  if (!position_) position_ = history->end();
+  // Else it comes by itself.
+  const wire::Position place =
+      message ? wire::Position{message->epoch, message->position} : wire::Position{};
+  if (place <= position_) release(message, !message);
+  held_.reset();
+  catch_up(history, translate);
+}
+
+void Follower::no_last_known(const scribe::OrderHistory* history, const Translate& translate) {
+  if (!held_) return;
+  if (history && !position_) position_ = history->end();
+  release();
+  if (history) catch_up(history, translate);
+}
+
+void Follower::release(const std::optional<Message>& last, bool none) {
+  const auto held = std::exchange(held_, nullptr);
+  const bool among_them =
+      last && std::ranges::find(held->messages, last->id, &Message::id) != held->messages.end();
+  if (last && !among_them) subscription_->push(*last);
+  if (none && held->messages.empty()) subscription_->push(NoLast{});
+  for (Message& message : held->messages) subscription_->push(std::move(message));
+}
+
+void Follower::detach(boost::system::error_code reason) {
+  if (held_) release();
+  if (behind_) tell_rest();
+  subscription_->detach(reason);
+}
+
+// Whether the order that it follows has ended: there is none now, or another that
+// has not got as far.
+bool Follower::is_over(const scribe::OrderHistory* history) const {
+  return position_ && (!history || position_.epoch > history->end().epoch);
+}
+
+// What it has not been told nobody will.
+void Follower::tell_rest() {
+  subscription_->miss({position_.epoch, position_.sequence + 1, 0,
+                       behind_ ? LossCause::slow_subscriber : LossCause::root_change});
+  ends_in_loss_ = true;
+  replaying_ = false;
+  position_ = {};
+  behind_ = false;
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,98 @@
+// One subscription's way through its group.
+//
+// Of a best-effort group it gets what comes; a full queue makes room. Of an
+// ordered group it gets what comes as long as its queue has room, and then goes
+// on, as it has room again, through what the node keeps of the group anyway: a
+// subscriber that reads slowly is behind, and holds no more memory than one that
+// does not. What it comes too late for is told as a gap.
+// On the overlay's thread, as Memberships is.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "overlay/peer/subscriptions/subscription_state.hpp"
+#include "overlay/scribe/state/order_history.hpp"
+
+namespace canopy::node {
+
+Gap to_gap(const scribe::Missed& missed);
+
+class LogReader;
+
+class Follower {
+ public:
+  using State = detail::SubscriptionState;
+  // A multicast as users see it, or a batch as a run (message_run.hpp); false if it makes no sense.
+  using Translate = std::function<bool(const wire::Multicast& multicast, Message& message)>;
+
+  explicit Follower(std::shared_ptr<State> subscription, FlowPolicy policy = FlowPolicy::drop)
+      : lag(policy), subscription_(std::move(subscription)) {}
+
+  LagDetector lag;
+  std::shared_ptr<LogReader> reader;  // in a durable group, it delivers the messages instead
+
+  // It waits for other peers, while the history that it will need fills up.
+  bool is_starting() const noexcept { return replaying_ || (held_ && position_); }
+
+  // Continues an ordered group after this position. Returns true if that needs Scribe::replay().
+  bool resume(const wire::Position& after, bool wants_last, const scribe::OrderHistory* history,
+              const Translate& translate);
+  // The group has never issued `after`. Reports an unknown loss, and continues after `start`.
+  void restart(const wire::Position& after, const wire::Position& start,
+               const scribe::OrderHistory* history, const Translate& translate);
+  // Returns true, once, if the resumption ended with a loss that the last message is to follow.
+  bool claim_last();
+  void replayed(const scribe::OrderItem& item, const scribe::OrderHistory* history,
+                const Translate& translate);
+
+  State& subscription() const noexcept { return *subscription_; }
+  const std::shared_ptr<State>& handle() const noexcept { return subscription_; }
+
+  // The next message of the group, as both see it; the history of an ordered one.
+  void multicast(const wire::Multicast& multicast, const Message& message,
+                 const scribe::OrderHistory* history, const Translate& translate);
+  // The order goes on behind this gap, or it has ended: there is no history then.
+  void gap(const scribe::Missed& missed, const scribe::OrderHistory* history,
+           const Translate& translate);
+  // The queue has room again.
+  void catch_up(const scribe::OrderHistory* history, const Translate& translate);
+  // What comes from now on waits for the group's last message, which is to come first.
+  void await_last();
+  // Here it is, as users see it; or there is none.
+  void last(const std::optional<Message>& message, const scribe::OrderHistory* history,
+            const Translate& translate);
+  // Nobody has answered: what came is told.
+  void no_last_known(const scribe::OrderHistory* history, const Translate& translate);
+  // The membership ends.
+  void detach(boost::system::error_code reason);
+
+ private:
+  // What came while the last message was asked for. That of an ordered group is in
+  // its history.
+  struct Held {
+    std::vector<Message> messages;
+    std::size_t bytes = 0;
+  };
+
+  bool is_over(const scribe::OrderHistory* history) const;
+  void tell_rest();
+  void report(const Gap& gap);
+  void report_unissued(const scribe::OrderItem& next);
+  void hold(Message message, std::uint32_t count);
+  bool offer(const wire::Multicast& multicast, const Translate& translate);
+  void release(const std::optional<Message>& last = {}, bool none = false);
+
+  std::shared_ptr<State> subscription_;
+  wire::Position position_;  // of an ordered group: up to here it was told everything
+  bool behind_ = false;
+  bool replaying_ = false;
+  bool wants_last_ = false;
+  bool ends_in_loss_ = false;   // no message has followed the latest report
+  std::unique_ptr<Held> held_;  // while it waits
+};
+
+}  // namespace canopy::node

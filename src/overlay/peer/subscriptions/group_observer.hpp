@@ -1,0 +1,30 @@
+// Shares the node's memberships with subscriptions that span many groups. Memberships calls it on
+// the overlay's thread, and must not be called back from within these functions.
+#pragma once
+
+#include <span>
+
+#include "overlay/peer/subscriptions/follower.hpp"
+
+namespace canopy::node {
+
+class GroupObserver {
+ public:
+  // The subscriptions whose queues take part in the flow control of each observed group.
+  virtual std::span<Follower> followers() = 0;
+  // Whether it has a right of its own to the group, whichever token the node has joined with.
+  virtual bool may_observe(const Id& group) const = 0;
+
+  virtual void joined(const Id& group, boost::system::error_code error) = 0;
+  // A run of `count` messages (message_run.hpp).
+  virtual void received(const Id& group, const Message& message, std::uint32_t count) = 0;
+  // The same from a pattern's own tree, whose batches are named.
+  virtual void received_named(const wire::Multicast& message) = 0;
+  virtual void lost(const Lost& lost) = 0;
+  virtual void detached(const Id& group) = 0;
+
+ protected:
+  ~GroupObserver() = default;
+};
+
+}  // namespace canopy::node

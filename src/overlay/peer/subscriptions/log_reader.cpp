@@ -1,0 +1,406 @@
+#include "overlay/peer/subscriptions/log_reader.hpp"
+
+#include <canopy/pattern.hpp>
+
+#include "base/error_cause.hpp"
+#include "overlay/durable/calls.hpp"
+#include "overlay/peer/common/values.hpp"
+#include "overlay/peer/subscriptions/message_run.hpp"
+#include "overlay/wire/named_batch.hpp"
+
+namespace canopy::node {
+
+namespace {
+constexpr std::uint32_t idle_check_bytes = 16U << 10;
+// A hole before a multicast of this size is in a busy stream, which probably fills it by itself.
+constexpr std::size_t busy_run_bytes = std::size_t{4} << 10;
+constexpr int patient_ticks_max = 2;
+constexpr std::size_t early_run_overhead = 1024;
+}  // namespace
+
+bool LogReader::is_needed(durable::Client& client, const Id& group, peer::GroupJoin kind) {
+  const scribe::Scribe& scribe = client.host().scribe;
+  if (scribe.is_durable(group) || kind.needs_log) return true;
+  // After a restart of the whole ring, this peer may not have heard yet that the group is durable.
+  return kind.resumes_log && scribe.access_version(group) == 0 && !scribe.history(group);
+}
+
+LogReader::LogReader(durable::Client& client, const wire::GroupName& group, JoinOptions options,
+                     std::shared_ptr<detail::SubscriptionState> subscription,
+                     std::function<void()> ended)
+    : client_(client),
+      name_(group),
+      group_(scribe::group_id(group, Id::bits)),
+      options_(std::move(options)),
+      proof_(client.host().scribe.access_control().prove(group_, wire::Right::join,
+                                                         token_key(options_.token))),
+      subscription_(std::move(subscription)),
+      ended_(std::move(ended)),
+      early_(client.budget(), client.host().scribe.config().window_budget / 4) {}
+
+void LogReader::ask(durable::Call call, Step then) {
+  if (options_.resume_after) call.set_epoch(options_.resume_after->epoch);
+  if (progress_) call.set_epoch(progress_->head().epoch());
+  client_.call(std::move(call), [weak = weak_from_this(), then](durable::Answer&& answer) {
+    const auto self = weak.lock();
+    if (!self) return;
+    // An open subscription outlasts any outage. The tree reports the deletion of the group.
+    const errc error = error_of(answer);
+    const bool fatal = self->join_ || error == errc::denied || error == errc::unsupported;
+    self->reading_ = false;
+    if (error == errc{}) return (*self.*then)(answer);
+    if (error == errc::bad_position && self->from_future_)
+      return self->fail(explained(error, ErrorCause::future_time));
+    if (fatal) self->fail(durable::error_code_of(answer));
+  });
+}
+
+void LogReader::start(std::shared_ptr<Promise<Subscription>> join) {
+  join_ = std::move(join);
+  subscription_->set_mode(GroupMode::durable);
+  if (options_.resume_after || options_.from || !options_.consumer.empty()) options_.last = false;
+  if (options_.resume_after) options_.from.reset();
+  options_.from&& options_.from->kind == ReplayStart::Kind::time ? seek() : open();
+}
+
+void LogReader::seek() {
+  durable::Call call = durable::make_call(durable::Call::SEEK, name_, proof_);
+  call.set_time(options_.from->value);
+  ask(std::move(call), &LogReader::on_time_found);
+}
+
+void LogReader::on_time_found(const durable::Answer& answer) {
+  const std::uint64_t wanted = options_.from->value;
+  const auto here =
+      static_cast<std::uint64_t>(client_.host().env.wall_now().time_since_epoch().count());
+  const std::uint64_t now = answer.time() != 0 ? answer.time() : here;  // an earlier gateway
+  const bool ahead = wanted > now && answer.position() > answer.head().last();
+  if (ahead && wanted - now <= durable::clock_skew_ms_max)
+    return client_.host().env.after(std::chrono::milliseconds(wanted - now),
+                                    [weak = weak_from_this()] {
+                                      if (const auto self = weak.lock()) self->seek();
+                                    });
+  // The log refuses position 0, unless the consumer has a position of its own.
+  from_future_ = ahead && wanted > here;
+  options_.from = ReplayStart{ReplayStart::Kind::position, from_future_ ? 0 : answer.position()};
+  open();
+}
+
+void LogReader::open() {
+  durable::Call call = durable::make_call(durable::Call::OPEN, name_, proof_);
+  if (!options_.resume_after) call.set_consumer(options_.consumer);
+  if (options_.last) call.set_start(durable::Call::LAST);
+  if (options_.from) {
+    const bool earliest = options_.from->kind == ReplayStart::Kind::earliest;
+    call.set_start(earliest ? durable::Call::EARLIEST : durable::Call::POSITION);
+    call.set_position(options_.from->value);
+  }
+  ask(std::move(call), &LogReader::on_opened);
+}
+
+void LogReader::on_opened(const durable::Answer& answer) {
+  const durable::Head& head = answer.head();
+  const auto after = std::exchange(options_.resume_after, std::nullopt);
+  const std::uint64_t next = after ? resume(answer, *after) : answer.position();
+  progress_ = std::make_unique<durable::ReadProgress>(head, next);
+  ahead_ = std::make_shared<durable::ReadAhead>(
+      client_, durable::make_call(durable::Call::READ, name_, proof_), [weak = weak_from_this()] {
+        if (const auto self = weak.lock()) self->on_drained();
+      });
+  ahead_->resume(answer);
+  subscription_->set_has_subjects(answer.has_subjects());
+  if (answer.new_consumer()) subscription_->set_new_consumer_at(next);
+  if (options_.until_end) end_ = head.last();
+  first_at_open_ = head.first();
+  if (multicast_while_opening_) progress_->poll();
+  if (options_.last && next == head.last()) marked_last_ = next;
+  if (options_.last && marked_last_ == 0) subscription_->push(NoLast{});
+  // A client that is cut off before it has been told of a loss must be told when it resumes.
+  const bool rewinds = after && durable::is_of_log(head, after->epoch) && after->sequence >= next;
+  subscription_->set_position(
+      rewinds ? *after : durable::position_in(head, std::max(next - 1, marked_last_)));
+  access_version_ = client_.host().scribe.access_version(group_);
+  std::exchange(join_, nullptr)->complete({}, Subscription(subscription_));
+  read();
+  tick_later();
+}
+
+// Returns the next position.
+std::uint64_t LogReader::resume(const durable::Answer& answer, const StreamPosition& after) {
+  const durable::Head& head = answer.head();
+  const std::uint64_t kept = durable::resumable_length(head, after);
+  if (!durable::is_of_log(head, after.epoch))  // the group has been created again
+    subscription_->push(Lost{0, true, LossCause::not_subscribed});
+  else if (kept < after.sequence)
+    subscription_->push(Lost{after.sequence - kept, true, LossCause::restored},
+                        durable::position_in(head, kept));
+  return kept + 1;
+}
+
+void LogReader::on_multicast(const wire::Multicast& multicast, Message run) {
+  if (!multicast.stored && multicast.asking.asker) {  // requests are not stored
+    subscription_->offer(std::move(run), multicast.count);
+  } else if (!progress_) {
+    multicast_while_opening_ = true;
+  } else if (!multicast.stored) {  // a peer of an earlier version has forwarded it
+    progress_->poll();
+  } else {
+    const StreamPosition first{run.epoch, run.position};
+    last_heard_ = std::max(last_heard_, first.sequence + multicast.count - 1);
+    Run live{std::move(run), multicast.count, skips(name_.name)};
+    // The multicast of messages that the log has captured lacks their names.
+    const bool used = !multicast.in_filters && progress_->continues(first) && deliver(live);
+    if (used) patient_ticks_ = 0;
+    if (used || multicast.in_filters || !keep_for_later(live, multicast.body.size()))
+      progress_->on_multicast({first.epoch, first.sequence + multicast.count - 1}, used);
+  }
+  read();
+}
+
+// A kept multicast is treated as if the network had delayed it. The newest ones are worth most,
+// because they connect to those still to come. A log on this machine is cheap to read.
+bool LogReader::keep_for_later(const Run& run, std::size_t bytes) {
+  const StreamPosition first{run.message.epoch, run.message.position};
+  if (first.sequence <= progress_->next() || end_ || !subscription_->has_room() ||
+      client_.round_trip(group_) == Duration::zero())
+    return false;
+  while (!early_.empty() && !early_.has_room_for(bytes + early_run_overhead)) drop_early_run();
+  const bool was_empty = early_.empty();
+  if (!early_.add({run.message, run.count, bytes + early_run_overhead})) return false;
+  kept_any_ = true;
+  if (first != durable::position_in(progress_->head(), first.sequence)) {
+    progress_->poll();
+  } else if (was_empty && bytes < busy_run_bytes) {
+    progress_->on_multicast({first.epoch, first.sequence - 1}, false);
+  }
+  return true;
+}
+
+void LogReader::drop_early_run() { progress_->on_multicast(early_.pop().last(), false); }
+
+void LogReader::deliver_early_runs() {
+  while (!early_.empty() && early_.front().first().sequence <= progress_->next()) {
+    const EarlyRuns::Run& early = early_.front();
+    Run run{early.message, early.count, skips(name_.name)};
+    const bool usable = progress_->continues(early.first());
+    if (usable && !deliver(run)) return;  // on_drained() tries again
+    patient_ticks_ = 0;
+    progress_->on_multicast(early_.pop().last(), usable);
+  }
+}
+
+// Batches are stored whole, so the end never lies within a run.
+bool LogReader::at_end() const { return end_ && progress_->next() > *end_; }
+
+void LogReader::read() {
+  while (progress_ && !reading_ && page_.empty() && !at_end()) {
+    const auto page = ahead_->take(progress_->next());
+    if (!page) break;
+    if (!add_page(*page)) return fail(errc::protocol);
+    while (!page_.empty() && deliver(page_.front())) page_.pop_front();
+  }
+  deliver_early_runs();
+  if (at_end()) {
+    const StreamPosition last = durable::position_in(progress_->head(), progress_->next() - 1);
+    if (subscription_->detach({}, last)) ended_();
+    return;
+  }
+  if (!progress_ || reading_ || !page_.empty()) return;
+  const std::uint64_t kept_from = early_.empty() ? UINT64_MAX : early_.front().first().sequence;
+  if (kept_from <= progress_->next()) return;
+  const std::uint64_t last =
+      std::min({progress_->last_wanted(), end_.value_or(UINT64_MAX), kept_from - 1});
+  if (ahead_->fetch(progress_->next(), last, last_time_) || !progress_->begin_fetch()) return;
+  reading_ = true;
+  durable::Call call = durable::make_call(durable::Call::READ, name_, proof_);
+  call.set_position(progress_->next());
+  call.set_time(last_time_);
+  if (progress_->is_checking() || !early_.empty()) call.set_page_bytes(idle_check_bytes);
+  ask(std::move(call), &LogReader::on_page);
+}
+
+void LogReader::on_page(const durable::Answer& answer) {
+  if (at_end()) return;  // multicasts have brought the rest meanwhile
+  const durable::Head& head = answer.head();
+  if (head.life() != progress_->head().life())
+    return fail(explained(errc::no_such_group, ErrorCause::deleted));
+  ahead_->resume(answer);
+  // The other side of a split has acknowledged messages that this log will never have.
+  if (head.identity() == progress_->head().identity() &&
+      head.last_rival() != progress_->head().last_rival())
+    subscription_->push(Lost{0, true, LossCause::restored});
+  if (const std::uint64_t lost = progress_->on_fetched(head, !answer.chunks().empty())) {
+    ahead_->clear();
+    while (!early_.empty()) early_.pop();
+    marked_last_ = last_heard_ = 0;
+    if (end_) end_ = head.last();
+    subscription_->push(Lost{lost, true, LossCause::restored},
+                        durable::position_in(head, progress_->next() - 1));
+    return read();
+  }
+  if (progress_->next() < head.first()) {
+    if (!subscription_->has_room()) return;  // on_drained() tries again
+    const std::uint64_t expired = std::min(head.first() - 1, end_.value_or(UINT64_MAX));
+    const StreamPosition last = durable::position_in(head, expired);
+    subscription_->push(Gap{last.epoch, progress_->next(), last.sequence, LossCause::expired});
+    // What expired while a consumer was away is a finding of the log's gateway.
+    const std::uint64_t missed_from = std::max(progress_->next(), first_at_open_);
+    if (expired >= missed_from) subscription_->count_expired(expired + 1 - missed_from);
+    progress_->advance_to(expired + 1);
+    if (at_end()) return read();
+  }
+  if (!add_page(answer)) return fail(errc::protocol);
+  on_drained();
+}
+
+bool LogReader::add_page(const durable::Answer& answer) {
+  std::uint64_t end = progress_->next();
+  return std::ranges::all_of(answer.chunks(),
+                             [&](const std::string& bytes) { return add_chunk(bytes, end); });
+}
+
+bool LogReader::skips(std::string_view name) const {
+  return !options_.filter.empty() && !pattern_matches(options_.filter, name);
+}
+
+// `end` is the position after the page so far.
+bool LogReader::add_chunk(const std::string& bytes, std::uint64_t& end) {
+  const auto chunk = std::make_shared<durable::Chunk>();
+  if (!durable::parse(bytes, *chunk) || !durable::is_valid(*chunk) || chunk->position() > end)
+    return false;
+  end = std::max(end, chunk->position() + chunk->count());
+  Message message;
+  message.group = to_group_name(name_);
+  message.id = to_message_id(durable::first_id(*chunk));
+  message.epoch = durable::position_in(progress_->head(), chunk->position()).epoch;
+  message.position = chunk->position();
+  message.stored_at_ms = last_time_ = chunk->time();
+  if (!chunk->names().empty()) {
+    add_named(std::move(message), *chunk);
+    return true;
+  }
+  std::string_view payload = chunk->batch();
+  if (chunk->count() == 1) payload = wire::BatchReader(payload, 1).next_payload(message.headers);
+  message.payload = Payload(chunk, payload);
+  page_.push_back({std::move(message), chunk->count(), skips(name_.name)});
+  return true;
+}
+
+// Divides the chunk into runs that the filter takes and runs that it skips.
+void LogReader::add_named(Message first, const durable::Chunk& chunk) {
+  first.group.name.clear();
+  std::string_view names = chunk.names();
+  wire::BatchWriter taken;
+  const auto end_run = [&](std::uint32_t end) {
+    if (taken.count() == 0) return;
+    first.position = chunk.position() + end - taken.count();
+    const wire::Batch batch = taken.finish();
+    page_.push_back(
+        {batch.count == 1 ? run_of_named(first, batch, SIZE_MAX).message : first, batch.count});
+    if (batch.count > 1) page_.back().message.payload = to_payload(batch.body);
+  };
+  wire::BatchReader contents(chunk.batch(), chunk.count());
+  for (std::uint32_t index = 0; index < chunk.count(); ++index) {
+    const wire::NamedEntry entry{chunk.sequence() + index, wire::take_name(names), contents.next()};
+    if (!skips(entry.name)) {
+      if (!taken.has_room_for(entry.size())) end_run(index);
+      entry.append_to(taken);
+      continue;
+    }
+    end_run(index);
+    if (index == 0 || !page_.back().skipped) {
+      page_.push_back({{}, 0, true});
+      page_.back().message.position = chunk.position() + index;
+    }
+    ++page_.back().count;
+  }
+  end_run(chunk.count());
+}
+
+void LogReader::on_drained() {
+  subscription_->set_access_version(client_.host().scribe.access_version(group_));
+  while (!page_.empty() && deliver(page_.front())) page_.pop_front();
+  read();
+}
+
+// The run must not start after the next position. Returns false if the queue is full.
+bool LogReader::deliver(Run& run) {
+  const std::uint64_t next = progress_->next();
+  const std::uint64_t known = next - run.message.position;
+  if (known >= run.count || at_end()) return true;
+  if (run.skipped) {
+    progress_->advance_to(run.message.position + run.count);
+    skipped_ = true;
+    return true;
+  }
+  if (known != 0) take_from_run(run.message, run.count, static_cast<std::uint32_t>(known), nullptr);
+  run.count -= static_cast<std::uint32_t>(known);
+  run.message.last = next == marked_last_;
+  if (!subscription_->offer(run.message, run.count)) return false;
+  progress_->advance_to(next + run.count);
+  skipped_ = false;
+  return true;
+}
+
+void LogReader::tick_later() {
+  client_.host().env.after(std::chrono::seconds(1), [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->tick();
+  });
+}
+
+void LogReader::tick() {
+  lost_since_tick_ = false;
+  // Only the gateway checks this subscription's own token, and it follows a change within 2 s.
+  const std::uint64_t version = client_.host().scribe.access_version(group_);
+  if (std::exchange(access_version_, version) != version) access_checks_left_ = 4;
+  if (access_checks_left_ > 0) {
+    --access_checks_left_;
+    progress_->poll();
+  }
+  // Otherwise a consumer with a rare filter would seem to lag, and later to have missed messages.
+  if (skipped_ && progress_->next() > 1 && subscription_->has_room()) {
+    skipped_ = false;
+    subscription_->skip_to(durable::position_in(progress_->head(), progress_->next() - 1));
+  }
+  if (!subscription_->has_room()) {
+    while (!early_.empty()) drop_early_run();
+  }
+  // On busy links, the multicasts may be seconds behind the log.
+  const bool expects_multicasts = progress_->last_wanted() < progress_->next() &&
+                                  progress_->next() <= progress_->head().last() &&
+                                  client_.round_trip(group_) != Duration::zero();
+  if ((std::exchange(kept_any_, false) || expects_multicasts) &&
+      patient_ticks_ < patient_ticks_max) {
+    ++patient_ticks_;
+  } else {
+    progress_->tick();
+    // The hole has not filled by itself.
+    if (!early_.empty() && patient_ticks_ != 0) progress_->on_hole_before(early_.front().first());
+  }
+  ahead_->tick();
+  read();
+  tick_later();
+}
+
+void LogReader::report_unread() {
+  const std::uint64_t next = progress_->next();
+  const std::uint64_t last = end_.value_or(std::max(last_heard_, progress_->head().last()));
+  const bool end_unknown = lost_since_tick_ && !end_;
+  if (next > last && !end_unknown) return;
+  if (next <= last) subscription_->count_expired(last + 1 - next);
+  subscription_->push(Gap{durable::position_in(progress_->head(), next).epoch, next,
+                          end_unknown ? 0 : last, LossCause::expired});
+}
+
+void LogReader::stop(boost::system::error_code reason) {
+  if (join_) join_->fail(reason);
+  if (progress_ && reason == errc::no_such_group) report_unread();
+  subscription_->detach(reason);
+}
+
+void LogReader::fail(boost::system::error_code error) {
+  stop(error);
+  ended_();
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,676 @@
+#include "overlay/peer/subscriptions/memberships.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/error_cause.hpp"
+#include "base/text.hpp"
+#include "overlay/peer/common/shared_content.hpp"
+#include "overlay/peer/common/values.hpp"
+#include "overlay/scribe/state/loss_meter.hpp"
+#include "overlay/wire/batch.hpp"
+#include "overlay/wire/content.hpp"
+#include "overlay/wire/split.hpp"
+
+namespace canopy::node {
+
+namespace {
+
+// A program that lowers the bounds and names no policy expects the oldest messages to be dropped.
+FlowPolicy policy_of(const JoinOptions& options, FlowPolicy usual) {
+  const JoinOptions defaults;
+  const bool lowered = options.queue_messages_max < defaults.queue_messages_max ||
+                       options.queue_bytes_max < defaults.queue_bytes_max || options.shared_room;
+  return options.flow.value_or(lowered ? FlowPolicy::drop : usual);
+}
+
+// The best-effort messages after loss number `last`; nothing if that cannot be known.
+std::optional<std::uint64_t> sent_since(std::uint64_t last, const wire::StreamState& stream) {
+  if (last == 0) return std::nullopt;
+  if (scribe::same_reign(last, stream.latest)) return std::max(stream.latest, last) - last;
+  if (!scribe::same_reign(last, stream.previous)) return std::nullopt;
+  return std::max(stream.previous, last) - last + scribe::count_of(stream.latest);
+}
+
+}  // namespace
+
+Memberships::Memberships(scribe::Scribe& scribe, pattern::Peer& interest, durable::Client& logs,
+                         peer::Host& host, const NodeOptions& options)
+    : scribe_(scribe),
+      interest_(interest),
+      logs_(logs),
+      host_(host),
+      limits_(options),
+      requests_(host.handle(),
+                [this](const wire::MessageId& id, bool leaving) {
+                  requests_.settled(id);
+                  scribe_.decline(id, leaving);
+                }),
+      replay_gate_(logs.host()) {}
+
+void Memberships::join(const wire::GroupName& name, peer::GroupJoin kind,
+                       const JoinOptions& options, std::shared_ptr<Join> join) {
+  Waiting waiting{options, std::move(join), nullptr, kind};
+  const Id id = scribe::group_id(name, Id::bits);
+  const bool replays = kind.needs_log || kind.resumes_log;
+  if (!replays || (groups_.contains(id) && scribe_.is_durable(id)))
+    return enter(name, std::move(waiting));
+  if (const auto error = check_room(replay_gate_.size())) return waiting.fail(id, error);
+  replay_gate_.check(name, kind, [this, id, name, waiting](boost::system::error_code error) {
+    if (error) return waiting.fail(id, error);
+    if (!waiting.join->claimed()) enter(name, waiting);
+  });
+}
+
+void Memberships::observe(const wire::GroupName& name, const std::string& token,
+                          GroupObserver& observer) {
+  enter(name, {{.token = token}, nullptr, &observer});
+}
+
+void Memberships::stop_observing(const Id& id, const GroupObserver& observer) {
+  Group& group = groups_.at(id);
+  std::erase(group.observers, &observer);
+  waiting_ -= std::erase_if(group.waiting,
+                            [&](const Waiting& waiting) { return waiting.observer == &observer; });
+  leave_if_unused(id);
+}
+
+void Memberships::Waiting::fail(const Id& id, boost::system::error_code error) const {
+  if (observer) return observer->joined(id, error);
+  join->fail(error);
+}
+
+boost::system::error_code Memberships::check_room(std::size_t subscriptions) {
+  return subscriptions < subscriptions_max_ ? boost::system::error_code() : refuse();
+}
+
+boost::system::error_code Memberships::refuse() {
+  ++refused_;
+  return explained(errc::limit, ErrorCause::table_full,
+                   "this peer has as many subscriptions as --limit-groups allows");
+}
+
+void Memberships::enter(const wire::GroupName& name, Waiting waiting) {
+  const Id id = scribe::group_id(name, Id::bits);
+  // The groups that patterns match leave a quarter to explicit subscriptions.
+  const bool matched = waiting.observer && !scribe::is_filter_group(name);
+  const std::size_t groups_max =
+      limits_.groups_joined_max - (matched ? limits_.groups_joined_max / 4 : 0);
+  const bool full = subscriptions_ + waiting_ >= subscriptions_max_ ||
+                    (groups_.size() >= groups_max && !groups_.contains(id));
+  if (full) return waiting.fail(id, refuse());
+  auto [position, fresh] = groups_.try_emplace(id);
+  Group& group = position->second;
+  if (fresh) {
+    group.name = name;
+  } else if (group.name != name) {
+    return waiting.fail(id, errc::name_conflict);
+  }
+  if (group.joined) return admit(id, group, std::move(waiting));
+  group.waiting.push_back(std::move(waiting));
+  ++waiting_;
+  if (!fresh) return;
+  group.token = group.waiting.back().options.token;
+  start_join(id, group);
+}
+
+void Memberships::start_join(const Id& id, Group& group) {
+  scribe_.join(
+      group.name, [this, id](boost::system::error_code error) { joined(id, error); },
+      token_key(group.token));
+}
+
+// Of those that wait, the first with one that was not shown yet.
+bool Memberships::try_other_token(const Id& id, Group& group) {
+  const auto shown = [&](const Waiting& waiting) { return waiting.options.token == group.token; };
+  for (const Waiting& waiting : group.waiting) {
+    if (shown(waiting)) waiting.fail(id, errc::denied);
+  }
+  waiting_ -= std::erase_if(group.waiting, shown);
+  if (group.waiting.empty()) return false;
+  group.token = group.waiting.front().options.token;
+  start_join(id, group);
+  return true;
+}
+
+void Memberships::joined(const Id& id, boost::system::error_code error) {
+  auto position = groups_.find(id);
+  if (position == groups_.end()) return;  // the node has stopped meanwhile
+  if (error == errc::denied && try_other_token(id, position->second)) return;
+  if (error) {
+    end_group(id, position->second, error);
+    groups_.erase(position);
+    return;
+  }
+  Group& group = position->second;
+  group.joined = true;
+  waiting_ -= group.waiting.size();
+  for (Waiting& waiting : std::exchange(group.waiting, {})) admit(id, group, std::move(waiting));
+  leave_if_unused(id);
+}
+
+void Memberships::admit(const Id& id, Group& group, Waiting waiting) {
+  if (!waiting.observer && group.advertisement == 0) {
+    const std::uint64_t number = group.advertisement = ++advertisements_;
+    group.advertised =
+        interest_.add_member(id, group.name, [this, id, number] { advertised(id, number); });
+  }
+  if (waiting.observer || group.advertised) return subscribe(id, group, waiting);
+  group.waiting.push_back(std::move(waiting));
+  ++waiting_;
+}
+
+void Memberships::advertised(const Id& id, std::uint64_t number) {
+  const auto position = groups_.find(id);
+  if (position == groups_.end() || position->second.advertisement != number) return;
+  position->second.advertised = true;
+  joined(id, {});
+}
+
+Follower Memberships::make_follower(const wire::GroupName& name, JoinOptions options) {
+  ++subscriptions_made_;
+  if (!is_valid_name(options.name))
+    options.name = fmt::format("subscription {}", subscriptions_made_);
+  const auto state = host_.make_queue(to_group_name(name), options);
+  FlowPolicy policy = policy_of(options, limits_.flow.policy);
+  // A worker that holds few messages at a time cannot keep a minimum rate.
+  if (!options.queue_group.empty() && state->has_prefetch() && policy == FlowPolicy::automatic)
+    policy = FlowPolicy::wait;
+  state->allow_overshoot(limits_.flow.budget_bytes);
+  state->count_losses_in(lost_);
+  work_.watch(state);
+  Follower follower(state, policy);
+  follower.subscription().set_paced(follower.lag.paced());
+  return follower;
+}
+
+void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) {
+  if (waiting.observer) {
+    if (!waiting.observer->may_observe(id)) return waiting.fail(id, errc::denied);
+    group.observers.push_back(waiting.observer);
+    return waiting.observer->joined(id, {});
+  }
+  JoinOptions options = waiting.options;
+  const bool reads_log = LogReader::is_needed(logs_, id, waiting.kind);
+  if (reads_log ? waiting.join->claimed() : !waiting.join->claim()) return;  // cancelled
+  if (reads_log) {
+    options.flow = FlowPolicy::drop;
+    options.queue_bytes_max = std::min(options.queue_bytes_max, LogReader::queue_bytes_max);
+  }
+  Follower& follower = group.subscriptions.emplace_back(make_follower(group.name, options));
+  std::shared_ptr<State> subscription = follower.handle();
+  subscription->set_access_version(scribe_.access_version(id));
+  const wire::Position position = scribe_.position(id);
+  subscription->set_position({position.epoch, position.sequence});
+  if (scribe_.history(id)) subscription->set_mode(GroupMode::ordered);
+  const std::weak_ptr weak = subscription;
+  const auto remove = host_.posting([this, id, weak] { ended(id, weak.lock()); });
+  subscription->on_end(remove);
+  subscription->on_drained(host_.posting([this, id, weak] { drained(id, weak.lock()); }));
+  subscription->on_room(host_.posting([this, id] {
+    scribe_.resume_anycasts(id);
+    scribe_.flush();
+  }));
+  ++subscriptions_;
+  scribe_.resume_anycasts(id);
+  if (reads_log) {
+    follower.reader = std::make_shared<LogReader>(logs_, group.name, options, subscription, remove);
+    follower.reader->start(waiting.join);
+  } else if (options.resume_after) {
+    resume(id, group, follower, *options.resume_after, options.last);
+  } else if (options.last) {
+    begin_last(id, follower);
+  }
+  if (waiting.options.presence) begin_presence(id, *subscription);
+  if (!reads_log) waiting.join->finish({}, Subscription(std::move(subscription)));
+}
+
+void Memberships::resume(const Id& id, Group& group, Follower& follower,
+                         const StreamPosition& after, bool wants_last) {
+  if (const wire::Position position{after.epoch, after.sequence}) {
+    follower.subscription().set_position(after);
+    const scribe::OrderHistory* history = scribe_.history(id);
+    if (follower.resume(position, wants_last, history, translation(group)))
+      scribe_.replay(id, position);
+    if (history && position.epoch == history->end().epoch && position > history->end())
+      verify_position(id, group, follower, position);
+    if (follower.claim_last()) begin_last(id, follower);
+  } else if (const auto missed = sent_since(after.sequence, scribe_.stream(id)); missed != 0U) {
+    follower.subscription().push(Lost{missed.value_or(0), true, LossCause::not_subscribed});
+    // Everything that the present root has sent was certainly missed.
+    const std::uint64_t certain = missed ? 0 : scribe::count_of(scribe_.stream(id).latest);
+    if (certain != 0) follower.subscription().push(Lost{certain, true, LossCause::not_subscribed});
+    if (wants_last) begin_last(id, follower);
+  }
+}
+
+// The subscriber is ahead of this node. Either it comes from a peer that had got further, or the
+// group has never issued its position. Only the root can tell.
+void Memberships::verify_position(const Id& id, const Group& group, const Follower& follower,
+                                  const wire::Position& after) {
+  const auto judge = [this, id, after, start = scribe_.history(id)->end(),
+                      weak = std::weak_ptr(follower.handle())](boost::system::error_code,
+                                                               const wire::GroupState& root) {
+    const auto [current, found] = find(id, weak.lock());
+    const scribe::OrderHistory* history = scribe_.history(id);
+    if (!found || !history) return;
+    // A root of an earlier version does not give its position.
+    if (after <= (root.closed.epoch == after.epoch ? root.closed : history->end())) return;
+    found->restart(after, start, history, translation(*current));
+    if (found->claim_last()) begin_last(id, *found);
+  };
+  scribe_.look(group.name, judge);
+}
+
+void Memberships::replayed(const scribe::OrderItem& item) {
+  const Id& id = scribe::group_of(item);
+  const auto position = groups_.find(id);
+  if (position == groups_.end()) return;
+  for (Follower& follower : position->second.subscriptions) {
+    follower.replayed(item, scribe_.history(id), translation(position->second));
+    if (follower.claim_last()) begin_last(id, follower);
+  }
+  review_flow(id);
+}
+
+// Tells Scribe whether publishers must wait, and looks again soon while that may change.
+void Memberships::review_flow(const Id& id) {
+  const auto position = groups_.find(id);
+  if (position == groups_.end()) return;
+  const bool ignored = scribe_.ignores_subscribers(id);
+  const MonoTime now = host_.now();
+  bool full = false;
+  bool lagging = false;
+  const auto review = [&](Follower& follower, bool may_pace) {
+    if (follower.reader) return;
+    review_lag(follower, follower.subscription().sample(), now);
+    follower.subscription().set_paced(follower.lag.paced() && may_pace);
+    full |= follower.lag.limiting() || (follower.lag.paced() && follower.is_starting());
+    lagging |= follower.lag.lagging();
+  };
+  for (Follower& follower : position->second.subscriptions) review(follower, !ignored);
+  // An observer's queue also serves other groups, whose publishers may be waiting for it.
+  for (GroupObserver* observer : position->second.observers) {
+    for (Follower& follower : observer->followers()) review(follower, true);
+  }
+  scribe_.set_subscribers_full(id, full);
+  if (!full && !lagging) return;
+  if (under_pressure_.empty()) {
+    host_.after(std::chrono::milliseconds(50), [this] {
+      for (const Id& group : std::exchange(under_pressure_, {})) review_flow(group);
+    });
+  }
+  under_pressure_.insert(id);
+}
+
+void Memberships::update_access_version(const Id& id, const Group& group) const {
+  const std::uint64_t version = scribe_.access_version(id);
+  if (version == 0) return;
+  for (const Follower& follower : group.subscriptions)
+    follower.subscription().set_access_version(version);
+}
+
+void Memberships::review_full_groups() {
+  for (const Id& group : under_pressure_) review_flow(group);
+  scribe_.flush();
+}
+
+void Memberships::review_lag(Follower& follower, const QueueSample& sample, MonoTime now) {
+  const bool was_lagging = follower.lag.lagging();
+  follower.lag.update(sample, limits_.flow, now);
+  if (follower.lag.lagging() == was_lagging) return;
+  if (follower.lag.lagging()) ++times_lagging_;
+  if (!lag_log_.allow(now)) return;
+  const std::string& name = follower.subscription().name();
+  const std::string& group = follower.subscription().group().name;
+  if (follower.lag.lagging()) {
+    host_.warn(fmt::format(
+        "group '{}': subscriber '{}' is lagging. Publishers do not wait for it, so it may lose "
+        "messages.",
+        group, name));
+  } else {
+    host_.info(fmt::format("group '{}': subscriber '{}' has caught up", group, name));
+  }
+}
+
+std::vector<SlowConsumer> Memberships::slow_subscribers(const Id& id) const {
+  std::vector<SlowConsumer> slow;
+  const auto position = groups_.find(id);
+  if (position == groups_.end()) return slow;
+  const auto add = [&](const Follower& follower) {
+    if (follower.lag.lagging() || follower.lag.limiting())
+      slow.push_back({follower.subscription().name(), follower.lag.lagging()});
+  };
+  std::ranges::for_each(position->second.subscriptions, add);
+  for (GroupObserver* observer : position->second.observers)
+    std::ranges::for_each(observer->followers(), add);
+  std::ranges::stable_sort(slow, {}, &SlowConsumer::lagging);
+  return slow;
+}
+
+// What others were told is the first that this one is; else it comes by itself.
+void Memberships::begin_presence(const Id& id, State& subscription) {
+  scribe_.watch(id, true);
+  if (const auto now = scribe_.presence(id)) {
+    subscription.push(Presence{now->members, now->complete, {}, {}, 0, 0});
+  }
+}
+
+void Memberships::begin_last(const Id& id, Follower& follower) {
+  follower.await_last();
+  scribe_.last(id,
+               [this, id, weak = std::weak_ptr(follower.handle())](
+                   boost::system::error_code error, const std::optional<wire::Multicast>& found) {
+                 const auto group = groups_.find(id);
+                 if (error || found || group == groups_.end())
+                   return last(id, weak.lock(), error, found);
+                 interest_.last(group->second.name, [this, id, weak](const auto& earlier) {
+                   last(id, weak.lock(), {}, earlier);
+                 });
+               });
+}
+
+void Memberships::last(const Id& id, const std::shared_ptr<State>& subscription,
+                       boost::system::error_code error,
+                       const std::optional<wire::Multicast>& found) {
+  const auto [group, follower] = find(id, subscription);
+  if (!follower) return;
+  if (error) return follower->no_last_known(scribe_.history(id), translation(*group));
+  std::optional<Message> message;
+  if (found && to_message(*group, *found, message.emplace())) {
+    message->last = true;
+  } else {
+    message.reset();
+  }
+  follower->last(message, scribe_.history(id), translation(*group));
+}
+
+void Memberships::presence(const Id& id, const Presence& presence) {
+  auto position = groups_.find(id);
+  if (position == groups_.end()) return;
+  update_access_version(id, position->second);
+  for (const Follower& follower : position->second.subscriptions)
+    if (follower.subscription().wants_presence()) follower.subscription().push(presence);
+}
+
+void Memberships::ended(const Id& id, const std::shared_ptr<State>& subscription) {
+  const auto [group, found] = find(id, subscription);
+  if (!found) return;
+  group->subscriptions.erase(group->subscriptions.begin() + (found - group->subscriptions.data()));
+  --subscriptions_;
+  const bool watched = std::ranges::any_of(group->subscriptions, [](const Follower& follower) {
+    return follower.subscription().wants_presence();
+  });
+  if (!watched) scribe_.watch(id, false);
+  leave_if_unused(id);
+}
+
+void Memberships::drained(const Id& id, const std::shared_ptr<State>& subscription) {
+  const auto [group, found] = find(id, subscription);
+  if (!found) return;
+  if (found->reader)
+    found->reader->on_drained();
+  else
+    found->catch_up(scribe_.history(id), translation(*group));
+  review_flow(id);
+  scribe_.flush();
+}
+
+Memberships::Found Memberships::find(const Id& id, const std::shared_ptr<State>& subscription) {
+  const auto position = groups_.find(id);
+  if (position == groups_.end()) return {};
+  auto& all = position->second.subscriptions;
+  const auto found = std::ranges::find(all, subscription, &Follower::handle);
+  return {&position->second, found == all.end() ? nullptr : &*found};
+}
+
+Follower::Translate Memberships::translation(const Group& group) {
+  return [this, &group](const wire::Multicast& multicast, Message& message) {
+    return to_message(group, multicast, message);
+  };
+}
+
+void Memberships::leave_if_unused(const Id& id) {
+  auto position = groups_.find(id);
+  const Group& group = position->second;
+  if (!group.joined || !group.subscriptions.empty() || !group.observers.empty() ||
+      !group.waiting.empty())
+    return;
+  interest_.remove_member(id);
+  groups_.erase(position);
+  scribe_.leave(id);
+}
+
+std::size_t Memberships::multicast(const wire::Multicast& multicast) {
+  auto position = groups_.find(multicast.group);
+  if (position == groups_.end()) return 0;
+  Group& group = position->second;
+  if (scribe::is_filter_group(group.name)) {
+    for (GroupObserver* observer : group.observers) observer->received_named(multicast);
+    review_flow(multicast.group);
+    return 0;
+  }
+  Message message;
+  if (!to_message(group, multicast, message)) {
+    if (multicast.count == 1) return 0;
+    for (const wire::Multicast& single : wire::split(multicast)) this->multicast(single);
+    return 0;
+  }
+  const auto* history = multicast.epoch == 0 ? nullptr : scribe_.history(multicast.group);
+  const auto translate = translation(group);
+  update_access_version(multicast.group, group);
+  const wire::Asking& asking = multicast.asking;
+  const bool asks = asking.asker && asking.within_ms != 0 && multicast.count == 1;
+  std::size_t repliers = 0;
+  const auto pass_on = [&](Follower& follower, const Message& run) {
+    if (follower.reader) return follower.reader->on_multicast(multicast, run);
+    follower.multicast(multicast, run, history, translate);
+  };
+  for (Follower& follower : group.subscriptions) {
+    if (asks && follower.subscription().replies()) {
+      // One that is behind gets it later, as an ordinary message: this one declines.
+      Message request = message;
+      request.request = requests_.issue(multicast.id, asking.within_ms, follower.handle());
+      pass_on(follower, request);
+      ++repliers;
+    } else {
+      pass_on(follower, message);
+    }
+  }
+  if (!group.observers.empty() && !multicast.in_filters)
+    tell_observers(multicast.group, group, message, multicast.count);
+  review_flow(multicast.group);
+  return repliers;
+}
+
+// This may erase the group, if the access list has changed and no longer admits its observers.
+void Memberships::tell_observers(const Id& id, Group& group, const Message& message,
+                                 std::uint32_t count) {
+  std::erase_if(group.observers, [&](GroupObserver* observer) {
+    if (observer->may_observe(id)) return false;
+    observer->detached(id);
+    return true;
+  });
+  for (GroupObserver* observer : group.observers) observer->received(id, message, count);
+  leave_if_unused(id);
+}
+
+void Memberships::gap(const Id& id, const scribe::Missed& missed) {
+  auto position = groups_.find(id);
+  if (position == groups_.end()) return;
+  const auto* history = scribe_.history(id);
+  const auto translate = translation(position->second);
+  for (Follower& follower : position->second.subscriptions)
+    follower.gap(missed, history, translate);
+  const Gap gap = to_gap(missed);
+  for (GroupObserver* observer : position->second.observers)
+    observer->lost({gap.last == 0 ? 0 : gap.last - gap.first + 1, true, gap.cause});
+}
+
+void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
+  auto position = groups_.find(id);
+  if (position == groups_.end()) return;
+  for (const Follower& follower : position->second.subscriptions) {
+    if (follower.reader) {
+      follower.reader->on_lost();
+    } else {
+      follower.subscription().push(Lost{count, true, cause});
+    }
+  }
+  for (GroupObserver* observer : position->second.observers) observer->lost({count, true, cause});
+}
+
+scribe::AnycastRoom Memberships::anycast_room(const Id& id, bool wants_reply, bool notify) const {
+  scribe::AnycastRoom all{.messages = 0, .has_responders = false};
+  const auto position = groups_.find(id);
+  if (position == groups_.end()) return all;
+  for (const Follower& follower : position->second.subscriptions) {
+    const State::Room room = follower.subscription().anycast_room(wants_reply, notify);
+    all.has_responders =
+        all.has_responders || (wants_reply ? follower.subscription().replies()
+                                           : follower.subscription().accepts_anycast());
+    all.unprocessed += room.unprocessed;
+    if (room.messages == 0) continue;
+    all.backlog = all.messages == 0 ? room.unprocessed : std::min(all.backlog, room.unprocessed);
+    all.messages +=
+        static_cast<std::uint32_t>(std::min<std::size_t>(room.messages, UINT32_MAX - all.messages));
+  }
+  return all;
+}
+
+// Several subscriptions take turns message by message.
+std::optional<std::uint32_t> Memberships::anycast_batch(const wire::AnycastOffer& batch,
+                                                        std::uint32_t count) {
+  const auto position = groups_.find(batch.group);
+  if (position == groups_.end()) return 0;
+  const Group& group = position->second;
+  const auto accepts = [](const Follower& one) { return one.subscription().accepts_anycast(); };
+  // Another thread may seal the subscription at any time, so it is looked up only once.
+  const auto taker = std::ranges::find_if(group.subscriptions, accepts);
+  if (taker == group.subscriptions.end() ||
+      std::any_of(std::next(taker), group.subscriptions.end(), accepts) ||
+      !wire::has_valid_contents(batch.body.view(), batch.count, limits_.payload_bytes_max))
+    return std::nullopt;
+  Message run;
+  run.group = to_group_name(group.name);
+  run.id = to_message_id(batch.id);
+  run.id.sequence -= batch.count - 1;
+  run.anycast = true;
+  run.payload = to_payload(batch.body);
+  update_access_version(batch.group, group);
+  return taker->subscription().take(std::move(run), batch.count, count);
+}
+
+bool Memberships::anycast(const wire::Anycast& anycast) {
+  auto position = groups_.find(anycast.group);
+  if (position == groups_.end()) return false;
+  Group& group = position->second;
+  auto& all = group.subscriptions;
+  Message message;
+  if (all.empty() || !to_message(group, anycast.id, anycast.body, message)) return false;
+  message.anycast = true;
+  update_access_version(anycast.group, group);
+  // The first pass leaves out subscriptions that have much more to do than another.
+  const std::uint32_t backlog_max =
+      anycast.wants_reply ? 0 : 2 * anycast_room(anycast.group, false, false).backlog + 3;
+  for (std::size_t n = anycast.wants_reply ? all.size() : 0; n < 2 * all.size(); ++n) {
+    Follower& follower = all[(group.next_anycast + n) % all.size()];
+    if (n < all.size() && follower.subscription().anycast_backlog() > backlog_max) continue;
+    if (!give(follower, anycast, message)) continue;
+    group.next_anycast += n + 1;
+    return true;
+  }
+  return false;
+}
+
+bool Memberships::give(Follower& follower, const wire::Anycast& anycast, Message& message) {
+  State& subscription = follower.subscription();
+  if (!anycast.wants_reply) return subscription.anycast_backlog() && subscription.take(message);
+  if (!subscription.takes_request()) return false;
+  message.request = requests_.issue(anycast.id, anycast.within_ms, follower.handle());
+  const auto request = message.request->handle;
+  if (subscription.take(message)) return true;
+  request->revoke();
+  requests_.settled(anycast.id);
+  return false;
+}
+
+bool Memberships::to_message(const Group& group, const wire::Multicast& multicast,
+                             Message& message) {
+  if (multicast.count == 1) {
+    if (!to_message(group, multicast.id, multicast.body, message)) return false;
+  } else {
+    if (!wire::has_valid_contents(multicast.body.view(), multicast.count,
+                                  limits_.payload_bytes_max))
+      return false;
+    message.group = to_group_name(group.name);
+    message.id = to_message_id(wire::first_id(multicast));
+    message.payload = to_payload(multicast.body);
+  }
+  const wire::Position last =
+      multicast.stored ? multicast.stored : wire::Position{multicast.epoch, multicast.sequence};
+  message.epoch = last.epoch;
+  if (last) message.position = last.sequence - (multicast.count - 1);
+  return true;
+}
+
+bool Memberships::to_message(const Group& group, const wire::MessageId& id, const Buffer& body,
+                             Message& message) {
+  auto content = wire::decode_content(body, limits_.payload_bytes_max);
+  if (!content) {
+    ++malformed_;
+    return false;
+  }
+  message.group = to_group_name(group.name);
+  message.id = to_message_id(id);
+  message.headers = std::move(content->headers);
+  message.payload = payload_of(*content, body);
+  return true;
+}
+
+Run Memberships::to_run(const std::string& creator, const wire::MessageId& publisher,
+                        const wire::Batch& named) {
+  Message common;
+  common.group.creator = creator;
+  common.id = to_message_id(publisher);
+  Run run = run_of_named(std::move(common), named, limits_.payload_bytes_max);
+  malformed_ += named.count - run.count;
+  return run;
+}
+
+void Memberships::detached(const Id& id, boost::system::error_code reason) {
+  auto position = groups_.find(id);
+  if (position == groups_.end()) return;
+  end_group(id, position->second, reason);
+  groups_.erase(position);
+  interest_.remove_member(id);
+}
+
+void Memberships::end(boost::system::error_code reason) {
+  replay_gate_.end(reason);
+  for (auto& [id, group] : groups_) end_group(id, group, reason);
+  groups_.clear();
+}
+
+void Memberships::end_group(const Id& id, Group& group, boost::system::error_code reason) {
+  waiting_ -= group.waiting.size();
+  for (const Waiting& waiting : group.waiting) waiting.fail(id, reason);
+  for (GroupObserver* observer : group.observers) observer->detached(id);
+  for (Follower& follower : group.subscriptions) {
+    if (follower.reader) follower.reader->stop(reason);
+    follower.detach(reason);
+  }
+  subscriptions_ -= group.subscriptions.size();
+}
+
+std::size_t Memberships::subscriptions_of(const Id& group) const {
+  auto position = groups_.find(group);
+  if (position == groups_.end()) return 0;
+  std::size_t count = position->second.subscriptions.size();
+  for (GroupObserver* observer : position->second.observers) count += observer->followers().size();
+  return count;
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,172 @@
+// Which subscriptions of this process belong to which group: several share one
+// membership of the node, which ends with the last of them.
+//
+// On the overlay's thread. The Scribe and the host, which brings the ends of
+// subscriptions in from other threads, must outlive it.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <boost/system/error_code.hpp>
+
+#include <canopy/options.hpp>
+#include <canopy/subscription.hpp>
+
+#include "base/id.hpp"
+#include "base/promise.hpp"
+#include "base/text/log_rate.hpp"
+#include "overlay/pattern/peer.hpp"
+#include "overlay/peer/common/host.hpp"
+#include "overlay/peer/subscriptions/follower.hpp"
+#include "overlay/peer/subscriptions/group_observer.hpp"
+#include "overlay/peer/subscriptions/log_reader.hpp"
+#include "overlay/peer/subscriptions/message_run.hpp"
+#include "overlay/peer/subscriptions/replay_gate.hpp"
+#include "overlay/peer/subscriptions/request_book.hpp"
+#include "overlay/peer/subscriptions/work_returns.hpp"
+#include "overlay/scribe/common/id_map.hpp"
+#include "overlay/scribe/scribe.hpp"
+#include "overlay/wire/scribe_messages.hpp"
+
+namespace canopy::node {
+
+class Memberships {
+ public:
+  using Join = Promise<Subscription>;
+
+  Memberships(scribe::Scribe& scribe, pattern::Peer& interest, durable::Client& logs,
+              peer::Host& host, const NodeOptions& options);
+
+  // The creator is filled in. Becomes a member if this node is none yet.
+  void join(const wire::GroupName& name, peer::GroupJoin kind, const JoinOptions& options,
+            std::shared_ptr<Join> join);
+
+  // --- For patterns and queue groups ---
+  peer::Host& host() const noexcept { return host_; }
+  // Joins on behalf of the observer, which may be told the result within this call.
+  void observe(const wire::GroupName& name, const std::string& token, GroupObserver& observer);
+  void stop_observing(const Id& group, const GroupObserver& observer);
+  // Fails, and counts that, if the node may not have more subscriptions of one kind.
+  boost::system::error_code check_room(std::size_t subscriptions);
+  // A subscription that belongs to no group yet.
+  Follower make_follower(const wire::GroupName& name, JoinOptions options);
+  // An observer's queue has room again.
+  void review_full_groups();
+  // Decides whether publishers wait for the subscriber, and logs a change.
+  void review_lag(Follower& follower, const QueueSample& sample, MonoTime now);
+  Run to_run(const std::string& creator, const wire::MessageId& publisher,
+             const wire::Batch& named);
+
+  // --- From the tree ---
+  // So many subscriptions owe a reply, if it asks for any.
+  std::size_t multicast(const wire::Multicast& message);
+  void gap(const Id& group, const scribe::Missed& missed);
+  void lost(const Id& group, std::uint64_t count, LossCause cause);
+  void replayed(const scribe::OrderItem& item);
+  scribe::AnycastRoom anycast_room(const Id& group, bool wants_reply, bool notify) const;
+  std::vector<SlowConsumer> slow_subscribers(const Id& group) const;
+  void presence(const Id& group, const Presence& presence);
+  bool anycast(const wire::Anycast& message);
+  std::optional<std::uint32_t> anycast_batch(const wire::AnycastOffer& batch, std::uint32_t count);
+  void detached(const Id& group, boost::system::error_code reason);
+
+  RequestBook& requests() noexcept { return requests_; }
+  WorkReturns& work() noexcept { return work_; }
+  // The node stops: every subscription and every join under way ends.
+  void end(boost::system::error_code reason);
+
+  std::size_t subscriptions() const noexcept { return subscriptions_; }
+  std::size_t subscriptions_of(const Id& group) const;
+  std::uint64_t malformed() const noexcept { return malformed_; }
+  std::uint64_t times_lagging() const noexcept { return times_lagging_; }
+  // For want of room for another group or subscription.
+  std::uint64_t refused() const noexcept { return refused_; }
+  // Messages that subscribers were too slow for.
+  std::uint64_t lost() const noexcept { return *lost_; }
+
+ private:
+  using State = detail::SubscriptionState;
+  struct Waiting {
+    JoinOptions options;
+    std::shared_ptr<Join> join;
+    GroupObserver* observer = nullptr;  // instead of `join`
+    peer::GroupJoin kind = {};
+
+    void fail(const Id& id, boost::system::error_code error) const;
+  };
+  struct Group {
+    wire::GroupName name;
+    bool joined = false;
+    // Subscriptions begin once publishers that use the interest table know of them.
+    std::uint64_t advertisement = 0;  // its number, if it was made
+    bool advertised = false;
+    std::vector<Follower> subscriptions;
+    std::vector<GroupObserver*> observers;
+    std::vector<Waiting> waiting;  // for the tree
+    std::size_t next_anycast = 0;  // whose turn it is to be offered one
+    std::string token;             // that the join under way shows
+  };
+
+  boost::system::error_code refuse();
+  void enter(const wire::GroupName& name, Waiting waiting);
+  void tell_observers(const Id& id, Group& group, const Message& message, std::uint32_t count);
+  void start_join(const Id& id, Group& group);
+  void joined(const Id& id, boost::system::error_code error);
+  bool try_other_token(const Id& id, Group& group);
+  void admit(const Id& id, Group& group, Waiting waiting);
+  void advertised(const Id& id, std::uint64_t number);
+  void subscribe(const Id& id, Group& group, const Waiting& waiting);
+  void resume(const Id& id, Group& group, Follower& follower, const StreamPosition& after,
+              bool wants_last);
+  void verify_position(const Id& id, const Group& group, const Follower& follower,
+                       const wire::Position& after);
+  void review_flow(const Id& id);
+  void update_access_version(const Id& id, const Group& group) const;
+  void begin_presence(const Id& id, State& subscription);
+  void begin_last(const Id& id, Follower& follower);
+  void last(const Id& id, const std::shared_ptr<State>& subscription,
+            boost::system::error_code error, const std::optional<wire::Multicast>& found);
+  void ended(const Id& id, const std::shared_ptr<State>& subscription);
+  void drained(const Id& id, const std::shared_ptr<State>& subscription);
+  using Found = std::pair<Group*, Follower*>;  // the follower is null if it has ended
+  Found find(const Id& id, const std::shared_ptr<State>& subscription);
+  Follower::Translate translation(const Group& group);
+  void leave_if_unused(const Id& id);
+  void end_group(const Id& id, Group& group, boost::system::error_code reason);
+  bool to_message(const Group& group, const wire::MessageId& id, const Buffer& body,
+                  Message& message);
+  bool to_message(const Group& group, const wire::Multicast& multicast, Message& message);
+  bool give(Follower& follower, const wire::Anycast& anycast, Message& message);
+
+  scribe::Scribe& scribe_;
+  pattern::Peer& interest_;
+  durable::Client& logs_;
+  peer::Host& host_;
+  const NodeOptions& limits_;
+  const std::size_t subscriptions_max_ =
+      std::max(limits_.groups_joined_max, NodeOptions().groups_joined_max);
+  RequestBook requests_;
+  ReplayGate replay_gate_;
+  WorkReturns work_{interest_.handbacks(), host_};
+  scribe::IdMap<Group> groups_;
+  std::set<Id> under_pressure_;  // groups to review when the timer fires
+  LogRate lag_log_;
+  std::uint64_t times_lagging_ = 0;
+  std::uint64_t subscriptions_made_ = 0;
+  std::uint64_t advertisements_ = 0;
+  std::size_t subscriptions_ = 0;
+  std::size_t waiting_ = 0;  // joins, of all groups; cancelled ones stay until the tree answers
+  std::uint64_t malformed_ = 0;
+  std::uint64_t refused_ = 0;
+  std::shared_ptr<std::atomic<std::uint64_t>> lost_ =
+      std::make_shared<std::atomic<std::uint64_t>>();
+};
+
+}  // namespace canopy::node

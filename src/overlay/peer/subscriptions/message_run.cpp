@@ -1,0 +1,126 @@
+#include "overlay/peer/subscriptions/message_run.hpp"
+
+#include "overlay/peer/common/values.hpp"
+#include "overlay/wire/named_batch.hpp"
+
+namespace canopy::node {
+namespace {
+
+void fill(Message& message, const wire::NamedEntry& entry, const Payload& batch) {
+  message.group.name = entry.name;
+  message.id.sequence = entry.number;
+  message.payload =
+      Payload(batch.owner(), wire::BatchReader(entry.content, 1).next_payload(message.headers));
+}
+
+bool follows(const wire::NamedEntry& entry, const wire::NamedEntry& first, std::uint32_t distance) {
+  return entry.number == first.number + distance && entry.name == first.name;
+}
+
+[[gnu::noinline]] void take_from_mixed_run(Message& run, std::uint32_t count, std::uint32_t taken,
+                                           std::vector<Event>* events) {
+  wire::BatchReader reader(run.payload.view(), count);
+  const Payload batch = std::exchange(run.payload, {});
+  for (std::uint32_t i = 0; i < taken; ++i) {
+    const std::string_view entry = reader.next();
+    if (events)
+      fill(std::get<Message>(events->emplace_back(run)), wire::NamedEntry::parse(entry), batch);
+    if (run.epoch != 0) ++run.position;
+  }
+  if (count - taken == 1) return fill(run, wire::NamedEntry::parse(reader.next()), batch);
+  run.payload = Payload(batch.owner(), reader.rest());
+}
+
+}  // namespace
+
+// Inlining the copy of a Message saves a call for each of its members.
+[[gnu::flatten]] void take_from_run(Message& run, std::uint32_t count, std::uint32_t taken,
+                                    std::vector<Event>* events) {
+  if (run.group.name.empty()) return take_from_mixed_run(run, count, taken, events);
+  wire::BatchReader reader(run.payload.view(), count);
+  const Payload batch = std::exchange(run.payload, {});
+  for (std::uint32_t i = 0; i < taken; ++i) {
+    if (events) {
+      auto& message = std::get<Message>(events->emplace_back(run));
+      message.payload = Payload(batch.owner(), reader.next_payload(message.headers));
+    } else {
+      reader.next();
+    }
+    ++run.id.sequence;
+    if (run.epoch != 0) ++run.position;
+  }
+  run.payload =
+      Payload(batch.owner(), count - taken == 1 ? reader.next_payload(run.headers) : reader.rest());
+}
+
+std::vector<Event> events_of(Message&& run, std::uint32_t count) {
+  std::vector<Event> events;
+  events.reserve(count);
+  take_from_run(run, count, count, &events);
+  return events;
+}
+
+Run run_of_named(Message common, const wire::Batch& batch, std::size_t payload_bytes_max) {
+  const auto is_valid = [&](std::string_view bytes) {
+    if (!wire::NamedEntry::is_valid(bytes)) return false;
+    const wire::NamedEntry entry = wire::NamedEntry::parse(bytes);
+    return !entry.name.empty() && wire::has_valid_contents(entry.content, 1, payload_bytes_max);
+  };
+  wire::NamedEntry first;
+  std::uint32_t valid = 0;
+  bool uniform = true;
+  for (wire::BatchReader reader(batch.body.view(), batch.count); !reader.done();) {
+    const std::string_view bytes = reader.next();
+    if (!is_valid(bytes)) continue;
+    if (valid == 0) first = wire::NamedEntry::parse(bytes);
+    uniform = uniform && follows(wire::NamedEntry::parse(bytes), first, valid);
+    ++valid;
+  }
+  if (valid == 0) return {};
+
+  Run run{std::move(common), valid};
+  if (valid == 1) {
+    fill(run.message, first, to_payload(batch.body));
+  } else if (uniform && valid == batch.count) {
+    // Clients' encoders share the work for a run with one name.
+    run.message.payload = to_payload(batch.body);
+    split_mixed_run(Message(run.message), valid,
+                    [&](const Message& whole, std::uint32_t) { run.message = whole; });
+  } else if (valid == batch.count) {
+    run.message.payload = to_payload(batch.body);
+  } else {
+    wire::BatchWriter kept;
+    for (wire::BatchReader reader(batch.body.view(), batch.count); !reader.done();) {
+      const std::string_view bytes = reader.next();
+      if (is_valid(bytes)) wire::NamedEntry::parse(bytes).append_to(kept);
+    }
+    run.message.payload = to_payload(kept.finish().body);
+  }
+  return run;
+}
+
+void split_mixed_run(const Message& run, std::uint32_t count,
+                     const std::function<void(const Message&, std::uint32_t)>& visit) {
+  Message part = run;
+  for (wire::BatchReader reader(run.payload.view(), count); !reader.done();) {
+    const wire::NamedEntry first = wire::NamedEntry::parse(reader.next());
+    wire::BatchWriter writer;
+    std::uint32_t length = 1;
+    for (; !reader.done(); ++length) {
+      const wire::NamedEntry entry = wire::NamedEntry::parse(wire::BatchReader(reader).next());
+      if (!follows(entry, first, length)) break;
+      if (length == 1) std::ranges::copy(first.content, writer.append(first.content.size()));
+      std::ranges::copy(entry.content, writer.append(entry.content.size()));
+      reader.next();
+    }
+    fill(part, first, run.payload);
+    if (length > 1) {
+      part.headers.clear();
+      part.payload = to_payload(writer.finish().body);
+    }
+    visit(part, length);
+    if (part.epoch != 0) part.position += length;
+  }
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,181 @@
+#include "overlay/peer/subscriptions/pattern_subscriptions.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "overlay/peer/common/values.hpp"
+
+namespace canopy::node {
+
+class PatternSubscriptions::Entry final : public std::enable_shared_from_this<Entry>,
+                                          public GroupObserver,
+                                          public pattern::Matcher::Subscriber {
+ public:
+  Entry(PatternSubscriptions& owner, wire::GroupName name, const JoinOptions& options)
+      : owner_(owner),
+        name_(std::move(name)),
+        token_(options.token),
+        token_only_(options.token_only),
+        key_(token_key(token_)),
+        handle_(owner.interest_.matcher().add(name_, *this)) {}
+
+  void join_tree() {
+    observes_tree_ = true;
+    owner_.memberships_.observe(scribe::filter_group(name_), {}, *this);
+  }
+
+  void add(JoinOptions options, std::shared_ptr<Memberships::Join> join) {
+    ++owner_.size_;
+    waiting_.emplace_back(std::move(options), std::move(join));
+    if (steps_left_ == 0) admit_waiting();
+  }
+
+  void end(boost::system::error_code reason) {
+    owner_.size_ -= waiting_.size() + followers_.size();
+    for (const auto& [options, join] : std::exchange(waiting_, {})) join->fail(reason);
+    for (Follower& follower : std::exchange(followers_, {})) follower.detach(reason);
+  }
+
+  // --- Matcher::Subscriber ---
+
+  void activated() override {
+    if (--steps_left_ == 0) admit_waiting();
+  }
+  void admit_waiting() {
+    for (const auto& [options, join] : std::exchange(waiting_, {})) {
+      if (join->claim()) {
+        join->finish({}, subscribe(options));
+      } else {
+        --owner_.size_;  // cancelled
+      }
+    }
+    destroy_if_unused();
+  }
+  void failed(boost::system::error_code error) override {
+    end(error);
+    destroy_if_unused();
+  }
+  void follow(const Id&, const wire::GroupName& name) override {
+    if (!owner_.stopped_) owner_.memberships_.observe(name, token_, *this);
+  }
+  void unfollow(const Id& group) override {
+    if (!owner_.stopped_) owner_.memberships_.stop_observing(group, *this);
+  }
+  void missed(LossCause cause) override { lost({0, true, cause}); }
+
+  // --- GroupObserver ---
+
+  std::span<Follower> followers() override { return followers_; }
+  bool may_observe(const Id& group) const override {
+    return owner_.scribe_.may_join(group, key_, token_only_);
+  }
+  void joined(const Id& group, boost::system::error_code error) override {
+    if (group == tree_) return error ? lose_tree(error) : advertise();
+    if (!owner_.stopped_) owner_.interest_.matcher().on_joined(handle_, group, error);
+  }
+  void received(const Id& group, const Message& message, std::uint32_t count) override {
+    owner_.interest_.matcher().on_message(handle_, group);
+    for (const Follower& follower : followers_) follower.subscription().push(message, count);
+  }
+  void received_named(const wire::Multicast& message) override {
+    const wire::Batch allowed = owner_.interest_.receive(message, name_.creator);
+    if (allowed.count != message.count)
+      lost({message.count - allowed.count, true, LossCause::not_subscribed});
+    const auto [run, count] = owner_.memberships_.to_run(name_.creator, message.id, allowed);
+    if (count == 0) return;
+    for (const Follower& follower : followers_) follower.subscription().push(run, count);
+  }
+  void lost(const Lost& event) override {
+    for (const Follower& follower : followers_) follower.subscription().push(event);
+  }
+  void detached(const Id& group) override {
+    if (group == tree_) return lose_tree(errc::no_such_group);
+    owner_.interest_.matcher().on_left(handle_, group);
+  }
+
+ private:
+  void advertise() {
+    filter_ = owner_.interest_.add_filter({name_}, nullptr, [this] { activated(); });
+    owner_.by_filter_[filter_] = this;
+  }
+
+  void lose_tree(boost::system::error_code error) {
+    observes_tree_ = false;
+    if (owner_.stopped_) return;
+    owner_.memberships_.host().after({}, [self = weak_from_this(), error] {
+      if (const auto entry = self.lock()) entry->failed(error);
+    });
+  }
+
+  Subscription subscribe(const JoinOptions& options) {
+    const auto state =
+        followers_.emplace_back(owner_.memberships_.make_follower(name_, options)).handle();
+    peer::Host& host = owner_.memberships_.host();
+    state->on_end(host.posting([self = weak_from_this(), ended = std::weak_ptr(state)] {
+      if (const auto entry = self.lock()) entry->remove(ended.lock());
+    }));
+    state->on_drained(host.posting([all = &owner_.memberships_] { all->review_full_groups(); }));
+    return Subscription(state);
+  }
+
+  void remove(const std::shared_ptr<Follower::State>& state) {
+    const auto follower = std::ranges::find(followers_, state, &Follower::handle);
+    if (follower == followers_.end()) return;
+    --owner_.size_;
+    followers_.erase(follower);
+    destroy_if_unused();
+  }
+
+  void destroy_if_unused() {
+    if (!followers_.empty() || owner_.stopped_) return;
+    owner_.interest_.matcher().remove(handle_);
+    if (observes_tree_) owner_.memberships_.stop_observing(tree_, *this);
+    if (owner_.by_filter_.erase(filter_) != 0) owner_.interest_.remove_filter(filter_);
+    owner_.entries_.erase({name_.name, name_.creator, token_, token_only_});
+  }
+
+  PatternSubscriptions& owner_;
+  const wire::GroupName name_;
+  const std::string token_;
+  const bool token_only_;
+  const scribe::TokenKey key_;
+  const pattern::Matcher::Handle handle_;
+  const Id tree_ = scribe::group_id(scribe::filter_group(name_), Id::bits);
+  bool observes_tree_ = false;
+  std::uint64_t filter_ = 0;
+  int steps_left_ = 2;  // the activations by the Matcher and in the table
+  std::vector<std::pair<JoinOptions, std::shared_ptr<Memberships::Join>>> waiting_;
+  std::vector<Follower> followers_;
+};
+
+PatternSubscriptions::PatternSubscriptions(scribe::Scribe& scribe, pattern::Peer& interest,
+                                           Memberships& memberships)
+    : scribe_(scribe), interest_(interest), memberships_(memberships) {}
+
+PatternSubscriptions::~PatternSubscriptions() = default;
+
+void PatternSubscriptions::join(const wire::GroupName& pattern, JoinOptions options,
+                                std::shared_ptr<Memberships::Join> join) {
+  const EntryKey key{pattern.name, pattern.creator, options.token, options.token_only};
+  boost::system::error_code error = memberships_.check_room(size_);
+  if (!error && !entries_.contains(key)) error = interest_.admit_filter(pattern.name);
+  if (error) return join->fail(error);
+  std::shared_ptr<Entry>& entry = entries_[key];
+  if (!entry) {
+    entry = std::make_shared<Entry>(*this, pattern, options);
+    entry->join_tree();
+  }
+  std::shared_ptr(entry)->add(std::move(options), std::move(join));
+}
+
+void PatternSubscriptions::missed(std::uint64_t filter) {
+  if (const auto entry = by_filter_.find(filter); entry != by_filter_.end())
+    entry->second->missed(LossCause::not_subscribed);
+}
+
+void PatternSubscriptions::end(boost::system::error_code reason) {
+  stopped_ = true;
+  for (const auto& [key, entry] : entries_) entry->end(reason);
+}
+
+}  // namespace canopy::node

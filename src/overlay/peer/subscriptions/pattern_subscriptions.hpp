@@ -1,0 +1,46 @@
+// The subscriptions of this process to patterns. Those with the same pattern and token share one
+// entry. It receives through Memberships: from the pattern's own tree, and from the groups that the
+// Matcher chooses.
+//
+// Runs on the overlay's thread. The constructor's arguments must outlive it.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <tuple>
+
+#include "overlay/peer/subscriptions/memberships.hpp"
+
+namespace canopy::node {
+
+class PatternSubscriptions {
+ public:
+  PatternSubscriptions(scribe::Scribe& scribe, pattern::Peer& interest, Memberships& memberships);
+  ~PatternSubscriptions();
+
+  void join(const wire::GroupName& pattern, JoinOptions options,
+            std::shared_ptr<Memberships::Join> join);
+  // A publisher may have passed over the pattern with this filter id.
+  void missed(std::uint64_t filter);
+  // Ends every subscription because the node stops. Call this before Memberships::end().
+  void end(boost::system::error_code reason);
+
+  // Includes joins in progress.
+  std::size_t size() const noexcept { return size_; }
+
+ private:
+  class Entry;
+  // Name, creator, token and token_only.
+  using EntryKey = std::tuple<std::string, std::string, std::string, bool>;
+
+  scribe::Scribe& scribe_;
+  pattern::Peer& interest_;
+  Memberships& memberships_;
+  std::map<EntryKey, std::shared_ptr<Entry>> entries_;
+  std::map<std::uint64_t, Entry*> by_filter_;
+  std::size_t size_ = 0;
+  bool stopped_ = false;
+};
+
+}  // namespace canopy::node

@@ -1,0 +1,40 @@
+// The subscriptions of this process to which publishers send directly: members of queue groups, and
+// those with JoinOptions::direct.
+//
+// Runs on the overlay's thread. The constructor's arguments must outlive it.
+#pragma once
+
+#include <map>
+#include <memory>
+
+#include "overlay/peer/subscriptions/memberships.hpp"
+
+namespace canopy::node {
+
+class QueueMembers {
+ public:
+  QueueMembers(pattern::Peer& interest, Memberships& memberships);
+  ~QueueMembers();
+
+  void join(const pattern::Filter& filter, const JoinOptions& options,
+            std::shared_ptr<Memberships::Join> join);
+  // A publisher may have passed over the member with this filter id.
+  void missed(std::uint64_t id);
+  // Ends every subscription because the node stops.
+  void end(boost::system::error_code reason);
+
+  // Includes joins in progress.
+  std::size_t size() const noexcept { return members_.size(); }
+
+ private:
+  class Member;
+
+  void activated(std::uint64_t id);
+  void remove(std::uint64_t id);
+
+  pattern::Peer& interest_;
+  Memberships& memberships_;
+  std::map<std::uint64_t, std::unique_ptr<Member>> members_;
+};
+
+}  // namespace canopy::node

@@ -1,0 +1,293 @@
+// The queue between a group's tree and one subscriber: filled on the overlay's
+// thread, emptied from any.
+//
+// Bounded in messages and bytes. A full queue drops its oldest messages, and
+// gaps as the messages that they stand for, and tells how many in their place;
+// or it refuses what is offered, and says when it has room. Anycasts are never
+// dropped, as nobody else has them: they are not taken if there is no room.
+// While publishers wait for the subscriber (set_paced), the queue also takes what was in flight
+// when it filled up. Batches stay whole in it (message_run.hpp).
+//
+// "Work" means the messages that no other subscriber has: those of a queue member, and anycasts
+// that want no reply. It goes back to the other members when the subscription ends
+// (work_returns.hpp). It has no mutex or executor: node/shared_queue.hpp adds them, and makes it
+// thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include <boost/system/error_code.hpp>
+
+#include <canopy/message.hpp>
+#include <canopy/subscription.hpp>
+
+#include "base/fifo.hpp"
+#include "base/promise.hpp"
+#include "overlay/peer/subscriptions/client_progress.hpp"
+#include "overlay/peer/subscriptions/lag_detector.hpp"
+
+namespace canopy::detail {
+
+class SubscriptionState : public std::enable_shared_from_this<SubscriptionState> {
+ public:
+  using Receive = Promise<std::vector<Event>>;
+
+  SubscriptionState(GroupName group, JoinOptions options);
+  virtual ~SubscriptionState();
+
+  // Only the queue itself calls these, around every use of its contents.
+  virtual void lock() {}
+  virtual void unlock() {}
+
+  // The key hashes of a run, or null. The last one belongs to its last message.
+  using Keys = std::shared_ptr<const std::vector<std::uint64_t>>;
+
+  // An event, or a run of `count` messages.
+  struct Delivery {
+    Event event;
+    std::uint32_t count = 1;
+    StreamPosition position = {};  // after it; set by take_runs()
+    Keys keys = {};
+  };
+
+  struct HandedBack {
+    std::uint64_t passed_on = 0;  // other members have them, or will when they have room
+    std::uint64_t discarded = 0;
+    bool kept = false;  // see Handback::keepable
+  };
+  struct Handback {
+    std::vector<Delivery> runs;
+    // How many of the messages the caller keeps if no member takes any.
+    std::uint64_t keepable = 0;
+    std::function<void(const HandedBack&)> done = {};  // on any thread
+  };
+  using HandBack = std::function<void(std::shared_ptr<SubscriptionState>, Handback)>;
+
+  static SubscriptionState& of(const Subscription& subscription) { return *subscription.state_; }
+  // Subscriptions made with this room from now on are judged by the client's reports.
+  static void attach(QueueRoom& room, std::shared_ptr<ClientProgress> client) {
+    room.client_ = std::move(client);
+  }
+
+  const std::string& name() const noexcept { return options_.name; }
+  const GroupName& group() const noexcept { return group_; }
+  bool accepts_anycast() const noexcept { return options_.accept_anycast && !sealed_; }
+  const JoinOptions& options() const noexcept { return options_; }
+  bool wants_presence() const noexcept { return options_.presence; }
+  bool replies() const noexcept { return options_.requests != 0; }
+  // Whether it may have another request to one member.
+  bool takes_request() const noexcept { return !sealed_ && requests_ < options_.requests; }
+  std::uint64_t lost() const noexcept { return lost_.load(std::memory_order_relaxed); }
+
+  // Set once, before the subscriber has it.
+  void set_mode(GroupMode mode) noexcept { mode_ = mode; }
+  void set_has_subjects(bool has) noexcept { has_subjects_ = has; }
+  bool has_subjects() const noexcept { return has_subjects_; }
+  // The first position, if the subscription has created its consumer, and otherwise 0.
+  void set_new_consumer_at(std::uint64_t position) noexcept { new_consumer_at_ = position; }
+  std::uint64_t new_consumer_at() const noexcept { return new_consumer_at_; }
+  // Set once, before anything is queued: a total to which lost() is added as it grows.
+  void count_losses_in(std::shared_ptr<std::atomic<std::uint64_t>> total) noexcept {
+    lost_total_ = std::move(total);
+  }
+  // Adds messages to that total that a log has discarded before this subscriber could read them.
+  void count_expired(std::uint64_t count) noexcept {
+    if (lost_total_) *lost_total_ += count;
+  }
+  GroupMode mode() const noexcept { return mode_; }
+
+  // The version of the group's access list when the latest event was queued. A subscriber that
+  // acts for a remote client checks that client's rights again when it changes.
+  void set_access_version(std::uint64_t version) noexcept {
+    access_version_.store(version, std::memory_order_relaxed);
+  }
+  std::uint64_t access_version() const noexcept { return access_version_; }
+
+  // --- The subscriber ---
+  void receive(std::size_t max_events, std::shared_ptr<Receive> operation);
+  void leave();
+  void drain();
+  StreamPosition position();
+
+  // Takes whole runs, about `bytes_max` of them. If there are none, `ready` is called once there
+  // are, on any thread. It must not block or call back.
+  std::vector<Delivery> take_runs(std::size_t bytes_max, std::function<void()> ready);
+
+  // --- Work ---
+  bool is_work(const Event& event) const noexcept {
+    const auto* message = std::get_if<Message>(&event);
+    return message && (message->anycast ? !message->request : !options_.queue_group.empty());
+  }
+  // Takes no more work or requests to one member, and removes the work that is queued.
+  std::vector<Delivery> withdraw_work();
+  bool is_sealed() const noexcept { return sealed_; }
+  void hand_back(Handback work);
+  // Withdraws the work and hands it back, unless the subscription is draining. If no member takes
+  // any, it returns to the queue. `then` is called afterwards, on any thread or within the call.
+  void offer_work(const std::function<void()>& then);
+  // Set once, before the subscriber has it.
+  void on_hand_back(HandBack hook) { hand_back_ = std::move(hook); }
+
+  // --- The overlay ---
+  // Called once, from any thread, when the subscriber ends it.
+  void on_end(std::function<void()> ended);
+  // Called when half of the queue is free after it had no room, and when it is no longer full
+  // after sample() said so. Must not block or call back.
+  void on_drained(std::function<void()> drained);
+  void set_position(const StreamPosition& position);
+  // Queues an event that only moves position(). receive() leaves it out, and take_runs() does not.
+  void skip_to(const StreamPosition& position) {
+    push(Gap{position.epoch, 0, position.sequence, LossCause::not_subscribed});
+  }
+  static bool is_skip(const Event& event) {
+    const auto* gap = std::get_if<Gap>(&event);
+    return gap && gap->first == 0 && gap->last != 0;
+  }
+  void set_paced(bool paced);
+  // Lets a paced queue take this much beyond its bounds, if that is more than the default.
+  void allow_overshoot(std::size_t bytes);
+  node::QueueSample sample();
+  // Its unprocessed anycasts; nothing if it would not take another.
+  std::optional<std::uint32_t> anycast_backlog();
+  struct Room {
+    std::size_t messages = 0;
+    std::uint32_t unprocessed = 0;  // anycasts
+  };
+  // For anycasts, or for requests to one member. With `notify`, the function given to on_room() is
+  // called once there may be more.
+  Room anycast_room(bool wants_reply, bool notify);
+  // For a member of a queue group: how many messages it still wants in all, and how many of them
+  // fit now. If none do, the function given to on_room() is called when that may have changed.
+  std::pair<std::uint64_t, std::size_t> member_room();
+  bool has_prefetch() const noexcept { return client_ && client_->prefetch != 0; }
+  // Set once, before the subscriber has it. Must not block or call back.
+  void on_room(std::function<void()> notify);
+
+  // Takes the message if there is room, or nothing else is there.
+  bool offer(Message message, std::uint32_t count = 1);
+  // The same of an anycast; one that is not taken stays as it is. None is once the
+  // subscription is over.
+  bool take(Message& message);
+  // Takes up to `wanted` anycasts from the front of a run of `count`, and returns how many.
+  std::uint32_t take(Message run, std::uint32_t count, std::uint32_t wanted);
+  // Takes a queue member's run, and makes room for it. Returns false if the subscription is over.
+  // What another member has handed back is kept beside the queue's bounds, up to 64 MiB.
+  bool take_share(Message run, std::uint32_t count, Keys keys, bool handed_back);
+  bool has_room();
+  // What it was too slow for.
+  void miss(const Gap& gap);
+  // Makes room.
+  void push(Message message, std::uint32_t count = 1, std::uint64_t loss_number = 0);
+  void push(const Gap& gap) { push_notice(queue_, gap); }
+  // Once the event has been taken, position() is `rewound_to`, if that is given.
+  void push(const Lost& lost, const StreamPosition& rewound_to = {}) {
+    push_notice(queue_, lost, rewound_to);
+  }
+  void push(const NoLast& none) { push_notice(kept_, none); }
+  // Becomes one with that which was not taken yet.
+  void push(Presence presence);
+  void push(const RequestEnded& ended) { push_notice(kept_, ended); }
+  // The last event; false if the subscription is over anyway. Once it has been taken, position() is
+  // `reached`, if that is given.
+  bool detach(boost::system::error_code reason, const StreamPosition& reached = {});
+
+  // Requests that it has and has not replied to.
+  void request_begins() noexcept { requests_.fetch_add(1, std::memory_order_relaxed); }
+  void request_ends() noexcept;
+
+ protected:
+  // Completes a claimed receive with the messages of a run.
+  virtual void finish_with_run(Receive& operation, Message&& run, std::uint32_t count);
+
+ private:
+  using Lock = std::unique_lock<SubscriptionState>;
+  struct Queued {
+    Event event;
+    std::size_t bytes = 0;
+    std::uint64_t number = 0;  // in the order of coming
+    std::uint32_t count = 1;
+    // The loss number of a best-effort run's last message, or where a Lost event rewinds to.
+    StreamPosition position = {};
+    Keys keys = {};
+    bool extra = false;  // it counts in extra_bytes_, and not towards the bounds
+  };
+  static bool is_idle(const Event& event);
+  std::size_t size() const noexcept { return events_; }
+  bool empty() const noexcept { return queue_.empty() && kept_.empty(); }
+  bool fits(std::size_t bytes, std::size_t count = 1) const noexcept;
+  bool accepts(std::size_t bytes, std::size_t count) const noexcept;
+  bool full() const noexcept;
+  bool half_empty() const noexcept;
+  bool fits_shared_room(std::size_t bytes) const noexcept;
+  void occupy(std::size_t bytes);
+  void release(std::size_t bytes);
+
+  void copy_if_it_waits(Message& message) const;
+  bool deliverable();
+  void enqueue(Fifo<Queued>& queue, Event event, std::size_t bytes, std::uint32_t count = 1,
+               const StreamPosition& position = {}, Keys keys = {});
+  void push_notice(Fifo<Queued>& queue, Event event, const StreamPosition& rewound_to = {});
+  void enqueue_extra(Delivery run);
+  void restore(std::vector<Delivery> runs);
+  void vacate(const Queued& queued, std::size_t bytes, std::uint32_t count);
+  Queued dequeue(Fifo<Queued>& queue);
+  void take_part(Fifo<Queued>& queue, std::uint32_t count, std::vector<Event>* events);
+  void advance_position(const Queued& queued, std::uint32_t count) noexcept;
+  std::optional<Delivery> take_next(bool first);
+  void notify_if_drained();
+  Fifo<Queued>& next_queue() noexcept;
+  void hand_over(Lock& lock);
+  bool give_at_once(Lock& lock, Message& run, std::uint32_t count, std::uint64_t loss_number);
+  void shed();
+  void count_lost(std::uint64_t count) noexcept;
+
+  std::vector<Event> take(std::size_t max_events);
+
+  const GroupName group_;
+  const JoinOptions options_;
+  const std::shared_ptr<ClientProgress> client_;
+  std::shared_ptr<RoomSignal> room_signal_;
+  GroupMode mode_ = GroupMode::best_effort;
+  bool has_subjects_ = false;
+  std::uint64_t new_consumer_at_ = 0;
+  std::atomic<std::uint64_t> lost_ = 0;
+  std::shared_ptr<std::atomic<std::uint64_t>> lost_total_;
+  std::atomic<std::size_t> requests_ = 0;
+  std::atomic<std::uint64_t> access_version_ = 0;
+  std::atomic<bool> sealed_ = false;  // by withdraw_work()
+  HandBack hand_back_;
+
+  // Guarded by lock().
+  std::function<void()> ended_;
+  std::function<void()> drained_;
+  bool refused_ = false;            // has had no room since drained_ was called
+  bool queue_limits_room_ = false;  // so taking from it raises room_signal_
+  bool paced_ = false;
+  std::size_t overshoot_bytes_ = 0;
+  bool reported_full_ = false;
+  bool overflowed_ = false;  // since the last sample
+  std::function<void()> ready_;
+  StreamPosition position_;
+  std::uint64_t consumed_ = 0;
+  std::size_t events_ = 0;  // queued, with every message of a run
+  Fifo<Queued> queue_;
+  Fifo<Queued> kept_;  // what is never dropped
+  std::uint64_t arrivals_ = 0;
+  std::size_t bytes_ = 0;
+  std::size_t extra_bytes_ = 0;
+  std::size_t shared_bytes_ = 0;  // those of them that count in the shared room
+  std::uint64_t lost_here_ = 0;   // dropped in front of what is queued
+  std::unique_ptr<Presence> presence_;
+  bool presence_told_ = false;  // before that, the number alone
+  bool over_ = false;           // nothing comes any more
+  std::shared_ptr<Receive> waiting_;
+  std::size_t waiting_max_ = 0;
+};
+
+}  // namespace canopy::detail

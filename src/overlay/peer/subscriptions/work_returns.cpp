@@ -1,0 +1,106 @@
+#include "overlay/peer/subscriptions/work_returns.hpp"
+
+#include <fmt/format.h>
+
+#include "overlay/peer/common/values.hpp"
+#include "overlay/peer/subscriptions/message_run.hpp"
+#include "overlay/wire/named_batch.hpp"
+
+namespace canopy::node {
+namespace {
+
+std::string discarded_text(const std::string& group, const std::string& queue, std::uint64_t count,
+                           errc reason) {
+  std::string why = make_error_code(reason).message();
+  if (reason == errc::no_such_group || reason == errc::no_member) why = "there is no other member";
+  if (reason == errc::shutting_down) why = "no other member took them before its peer stopped";
+  if (reason == errc::limit) why = "a rate limit, or the limit for work that waits, was reached";
+  return fmt::format("group '{}'{}: discarded {} messages that a worker had not processed: {}",
+                     group, queue.empty() ? "" : ", queue group '" + queue + "'", count, why);
+}
+
+std::vector<wire::Batch> encode_work(const std::vector<WorkReturns::State::Delivery>& runs,
+                                     bool named) {
+  std::vector<wire::Batch> batches;
+  wire::BatchWriter writer;
+  std::vector<Event> events;
+  for (const auto& run : runs) {
+    events.clear();
+    Message rest = std::get<Message>(run.event);
+    if (run.count == 1)
+      events.emplace_back(std::move(rest));
+    else
+      take_from_run(rest, run.count, run.count, &events);
+    for (std::size_t index = 0; index < events.size(); ++index) {
+      const Message& message = std::get<Message>(events[index]);
+      const std::string_view payload = message.payload.view();
+      const std::size_t size = wire::encoded_size(message.headers, payload, payload.size()).value();
+      const std::uint64_t key = run.keys ? (*run.keys)[run.keys->size() - run.count + index] : 0;
+      const wire::NamedEntry entry{key, message.group.name, {}};
+      if (!writer.has_room_for(entry.size() + size)) batches.push_back(writer.finish());
+      wire::write_content(named ? entry.append_to(writer, size) : writer.append(size),
+                          message.headers, payload);
+    }
+  }
+  batches.push_back(writer.finish());
+  return batches;
+}
+
+}  // namespace
+
+WorkReturns::WorkReturns(pattern::Handbacks& handbacks, peer::Host& host)
+    : handbacks_(handbacks), host_(host) {
+  handbacks_.on_discarded([this](const auto& to, std::uint64_t count, errc reason) {
+    if (log_.allow(host_.now())) host_.warn(discarded_text(to.name.name, to.queue, count, reason));
+  });
+}
+
+void WorkReturns::watch(const std::shared_ptr<State>& subscription) {
+  if (!subscription->accepts_anycast()) return;
+  if (departing_) subscription->withdraw_work();
+  if (subscriptions_.size() >= sweep_at_) {
+    std::erase_if(subscriptions_, [](const auto& weak) { return weak.expired(); });
+    sweep_at_ = 2 * subscriptions_.size() + 64;
+  }
+  subscriptions_.push_back(subscription);
+  subscription->on_hand_back([this, host = host_.handle(), closed = closed_](
+                                 std::shared_ptr<State> from, State::Handback work) {
+    if (!*closed)
+      return host->post_always(
+          [this, from = std::move(from), work = std::move(work)] { add(*from, work); });
+    std::uint64_t count = 0;
+    for (const State::Delivery& run : work.runs) count += run.count;
+    count -= work.keepable;
+    if (count != 0)
+      host->warn(discarded_text(from->group().name, from->options().queue_group, count,
+                                errc::shutting_down));
+    if (work.done) work.done({0, count, work.keepable != 0});
+  });
+}
+
+void WorkReturns::add(const State& subscription, const State::Handback& work) {
+  const GroupName& group = subscription.group();
+  const JoinOptions& options = subscription.options();
+  handbacks_.add({{group.name, group.creator}, options.queue_group, token_key(options.token)},
+                 encode_work(work.runs, !options.queue_group.empty()), work.keepable,
+                 [done = work.done](const pattern::Handbacks::Outcome& outcome) {
+                   if (done) done({outcome.passed_on, outcome.discarded, outcome.kept});
+                 });
+}
+
+void WorkReturns::depart(Duration time_max, std::function<void()> done) {
+  departing_ = true;
+  for (const auto& weak : subscriptions_)
+    if (const auto subscription = weak.lock()) subscription->offer_work([] {});
+  // The work is ahead of this call in the mailbox.
+  host_.handle()->post_always([this, time_max, done = std::move(done)] {
+    if (!*closed_) handbacks_.depart(time_max, done);
+  });
+}
+
+void WorkReturns::close() {
+  *closed_ = true;
+  handbacks_.close();
+}
+
+}  // namespace canopy::node
