@@ -27,6 +27,7 @@ SUBFOLDERS = {
     "storage/topic": ["api", "policy", "message", "state", "delivery", "handlers"],
     "clients/web": ["transport", "access", "pubsub", "metrics", "routes"],
     "overlay/peer": ["common", "subscriptions"],
+    "overlay/pattern": ["directory"],
     "overlay/links": ["tls"],
     "overlay/node": ["disk", "bootstrap", "diagnostics", "convert"],
     "sim": ["topology", "engine", "model", "check", "scenario", "fuzz", "experiments"],

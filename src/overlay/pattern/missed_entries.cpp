@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "overlay/pattern/directory.hpp"
+#include "overlay/pattern/directory/directory.hpp"
 
 namespace canopy::pattern {
 namespace {

@@ -108,7 +108,7 @@ bool Peer::add_member(const Id& group, const wire::GroupName& name, Advertiser::
 
 void Peer::group_changed(const wire::GroupName& name, bool restricted, Advertiser::Done done) {
   replicator_.when_loaded([=, this, done = std::move(done)] {
-    const auto rematch = [=, this] { matcher_.group_changed(name, done); };
+    const auto rematch = [=, this] { matcher().group_changed(name, done); };
     if (advertiser_.add_definition(name, restricted)) {
       // No filter matches the name. A later one makes publishers announce it again.
       return index_->state() == Index::State::current ? done() : rematch();
@@ -186,28 +186,23 @@ bool Peer::ready_to_publish(const Id& group, const wire::GroupName& name) {
   };
   const bool narrow = bypassed || is_wanted(Scope::first_segment);
   const bool wide = is_wanted(Scope::all_names);
-  const bool ready = !narrow || announcer_.ready_to_publish(group, name);
-  return (!wide || wide_announcer_.ready_to_publish(group, name)) && ready;
+  const bool ready = !narrow || directories_.ready_to_publish(group, name, Scope::first_segment);
+  return (!wide || directories_.ready_to_publish(group, name, Scope::all_names)) && ready;
 }
 
 bool Peer::on_multicast(const wire::Multicast& message) {
-  return replicator_.on_multicast(message) || announcer_.on_multicast(message) ||
-         wide_announcer_.on_multicast(message) || matcher_.on_multicast(message);
+  return replicator_.on_multicast(message) || directories_.on_multicast(message);
 }
 
 void Peer::on_lost(const Id& group, LossCause cause) {
   replicator_.on_lost(group);
   if (group == replicator_.group()) missed_.on_table_lost();
-  announcer_.on_lost(group);
-  wide_announcer_.on_lost(group);
-  matcher_.on_lost(group, cause);
+  directories_.on_lost(group, cause);
 }
 
 void Peer::on_detached(const Id& group, boost::system::error_code reason) {
   replicator_.on_detached(group);
-  announcer_.on_detached(group);
-  wide_announcer_.on_detached(group);
-  matcher_.on_detached(group, reason);
+  directories_.on_detached(group, reason);
 }
 
 void Peer::on_data(PeerRef from, const wire::InterestData& data) {
@@ -259,9 +254,7 @@ void Peer::tick() {
   replicator_.tick();
   advertiser_.tick();
   known_logs_.tick();
-  announcer_.tick();
-  wide_announcer_.tick();
-  matcher_.tick();
+  directories_.tick();
   inlets_.tick();
   distributor_.tick();
   while (!last_calls_.empty() && last_calls_.begin()->second.deadline <= host_.env.now())
@@ -272,10 +265,10 @@ void Peer::tick() {
 }
 
 Peer::Counters Peer::counters() const {
-  return {announcer_.counters().announcements + wide_announcer_.counters().announcements,
-          announcer_.counters().timeouts + wide_announcer_.counters().timeouts,
+  return {directories_.requests(),
+          directories_.timeouts(),
           filters_refused_,
-          missed_reports_ + matcher_.missed_reports(),
+          missed_reports_ + directories_.missed_reports(),
           index_->filters(),
           table_.names(),
           index_->state() == Index::State::current ? 0U : 1U,

@@ -2,13 +2,12 @@
 // README.md explains the protocol. No I/O. Not thread-safe.
 #pragma once
 
-#include "overlay/pattern/announcer.hpp"
+#include "overlay/pattern/directory/directories.hpp"
 #include "overlay/pattern/distributor.hpp"
 #include "overlay/pattern/handbacks.hpp"
 #include "overlay/pattern/inlets.hpp"
 #include "overlay/pattern/known_logs.hpp"
 #include "overlay/pattern/last_names.hpp"
-#include "overlay/pattern/matcher.hpp"
 #include "overlay/pattern/replicator.hpp"
 
 namespace canopy::pattern {
@@ -62,7 +61,7 @@ class Peer {
   // The latest message of a name that had no group. `done` may be called within the call.
   void last(const wire::GroupName& name,
             std::function<void(const std::optional<wire::Multicast>&)> done);
-  Matcher& matcher() noexcept { return matcher_; }
+  Matcher& matcher() noexcept { return directories_.matcher(); }
   Handbacks& handbacks() noexcept { return handbacks_; }
   KnownLogs& known_logs() noexcept { return known_logs_; }
   const KnownLogs& known_logs() const noexcept { return known_logs_; }
@@ -125,9 +124,7 @@ class Peer {
   Inlets inlets_{host_, sender()};
   Handbacks handbacks_{host_, handback_hooks()};
   LastNames last_names_{host_.config.last_bytes_max / 2};
-  Announcer announcer_{host_.config, host_.scribe, host_.env, Scope::first_segment};
-  Announcer wide_announcer_{host_.config, host_.scribe, host_.env, Scope::all_names};
-  Matcher matcher_{host_.config, host_.scribe, host_.env};
+  Directories directories_{host_.config, host_.scribe, host_.env};
 
   std::deque<std::pair<interest::Frame, Buffer>> to_self_;
   std::map<std::uint64_t, LastCall> last_calls_;

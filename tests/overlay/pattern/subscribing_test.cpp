@@ -1,10 +1,9 @@
-// Announcer and Matcher together, on a ring in virtual time.
+// Directories on a ring in virtual time.
 #include <gtest/gtest.h>
 
 #include <canopy/error.hpp>
 
-#include "overlay/pattern/announcer.hpp"
-#include "overlay/pattern/matcher.hpp"
+#include "overlay/pattern/directory/directories.hpp"
 #include "overlay/scribe/mini_net.hpp"
 
 namespace canopy::pattern {
@@ -21,20 +20,16 @@ Id id_of(const wire::GroupName& name) { return scribe::group_id(name, Id::bits);
 struct Host final : scribe::test::UpperLayer, Matcher::Subscriber {
   explicit Host(scribe::test::Box& peer) : box(peer) { box.upper = this; }
 
-  void tick() override {
-    announcer.tick();
-    matcher.tick();
-  }
+  void tick() override { directories.tick(); }
   bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
-    return announcer.ready_to_publish(group, name);
+    return directories.ready_to_publish(group, name, Scope::first_segment);
   }
   void multicast(const wire::Multicast& message) override {
-    if (announcer.on_multicast(message) || matcher.on_multicast(message)) return;
+    if (directories.on_multicast(message)) return;
     received.emplace_back(message.body.view());
   }
   void lost(const Id& group, std::uint64_t, LossCause cause) override {
-    announcer.on_lost(group);
-    matcher.on_lost(group, cause);
+    directories.on_lost(group, cause);
     if (followed.contains(group)) missed(cause);
   }
   bool anycast(const wire::Anycast&) override { return false; }
@@ -54,8 +49,8 @@ struct Host final : scribe::test::UpperLayer, Matcher::Subscriber {
   void missed(LossCause cause) override { losses.push_back(cause); }
 
   scribe::test::Box& box;
-  Announcer announcer{box.net.config.scribe, box.scribe(), box, Scope::first_segment};
-  Matcher matcher{box.net.config.scribe, box.scribe(), box};
+  Directories directories{box.net.config.scribe, box.scribe(), box};
+  Matcher& matcher = directories.matcher();
   Matcher::Handle handle = 0;
   bool active = false;
   std::set<Id> followed;
@@ -149,9 +144,9 @@ TEST_P(PatternRing, EverythingAfterActivationArrivesOnceWhileGroupsAreBusy) {
 TEST_P(PatternRing, WithoutSubscribersOnlyTheFirstGroupWaits) {
   build();
   publish("plain", "x");
-  EXPECT_EQ(writer->announcer.counters().announcements, 0U);
+  EXPECT_EQ(writer->directories.requests(), 0U);
   for (const char* group : {"orders.a", "orders.b", "orders.c"}) publish(group, "x");
-  EXPECT_EQ(writer->announcer.counters().announcements, 1U);
+  EXPECT_EQ(writer->directories.requests(), 1U);
   EXPECT_TRUE(writer->box.scribe().groups().empty());
 }
 

@@ -3,7 +3,7 @@
 #include <canopy/pattern.hpp>
 
 #include "base/random.hpp"
-#include "overlay/pattern/directory.hpp"
+#include "overlay/pattern/directory/directory.hpp"
 
 namespace canopy::pattern {
 namespace {

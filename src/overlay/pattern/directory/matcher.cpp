@@ -1,4 +1,4 @@
-#include "overlay/pattern/matcher.hpp"
+#include "overlay/pattern/directory/matcher.hpp"
 
 #include <algorithm>
 #include <utility>

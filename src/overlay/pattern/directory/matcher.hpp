@@ -4,8 +4,6 @@
 // answers an announcement once the host has joined the matching groups, and leaves a group that has
 // been idle for twice the validity of an announcement. Messages travel in each group's own tree,
 // so access lists, ordering and flow control apply to them as they do to any member.
-//
-// No I/O. Not thread-safe. Scribe must not run completions after this object is destroyed.
 #pragma once
 
 #include <functional>
@@ -13,7 +11,7 @@
 #include <memory>
 #include <set>
 
-#include "overlay/pattern/directory.hpp"
+#include "overlay/pattern/directory/directory.hpp"
 #include "overlay/scribe/scribe.hpp"
 
 namespace canopy::pattern {
@@ -53,12 +51,10 @@ class Matcher {
   // After a group was created or its access list changed, lets patterns that it refused try again.
   void group_changed(const wire::GroupName& name, std::function<void()> done);
 
-  // Events of any group. on_multicast returns whether the message was for this class.
+  // See Directories.
   bool on_multicast(const wire::Multicast& message);
   void on_lost(const Id& group, LossCause cause);
   void on_detached(const Id& group, boost::system::error_code reason);
-
-  // The host calls this in each tick that wire::Env was asked for.
   void tick();
   // How often a pattern was not in a group that had messages for it.
   std::uint64_t missed_reports() const noexcept { return missed_reports_; }

@@ -1,4 +1,4 @@
-#include "overlay/pattern/announcer.hpp"
+#include "overlay/pattern/directory/announcer.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -160,7 +160,7 @@ void Announcer::announce(Directory& directory) {
 }
 
 void Announcer::send(Directory& directory, std::vector<Id> groups) {
-  Request request{++counters_.announcements, directory.generation, env_.now(), std::move(groups)};
+  Request request{++requests_, directory.generation, env_.now(), std::move(groups)};
   std::vector<Announcement> announcements;
   for (const Id& id : request.groups) {
     Group& group = groups_.at(id);
@@ -201,7 +201,7 @@ void Announcer::on_answer(Directory& directory, const Request& request,
     }
   }
   const bool timed_out = now >= request.sent_at + timing_.answer_timeout;
-  if (timed_out) ++counters_.timeouts;
+  if (timed_out) ++timeouts_;
   // Otherwise a long queue would wait for one timeout after another.
   if (timed_out || directory.no_subscribers) {
     for (const Id& id : std::exchange(directory.waiting, {})) release(id, groups_.at(id), now);

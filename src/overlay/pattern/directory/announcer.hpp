@@ -7,15 +7,13 @@
 // An unanswered announcement does not block publishing beyond its timeout. Groups in use are
 // announced again in the background, with the times of their messages, so a subscriber that was
 // not reached joins late and knows that it has missed something.
-//
-// No I/O. Not thread-safe. Scribe must not run completions after this object is destroyed.
 #pragma once
 
 #include <deque>
 #include <map>
 #include <set>
 
-#include "overlay/pattern/directory.hpp"
+#include "overlay/pattern/directory/directory.hpp"
 #include "overlay/scribe/common/deadline_set.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/scribe.hpp"
@@ -24,25 +22,17 @@ namespace canopy::pattern {
 
 class Announcer {
  public:
-  struct Counters {
-    std::uint64_t announcements = 0;
-    std::uint64_t timeouts = 0;
-  };
-
   Announcer(const scribe::Config& config, scribe::Scribe& scribe, wire::Env& env, Scope scope);
 
-  // Implements scribe::Events::ready_to_publish.
+  // See Directories.
   bool ready_to_publish(const Id& group, const wire::GroupName& name);
-
-  // Events of any group. on_multicast returns whether the message was for this class.
   bool on_multicast(const wire::Multicast& message);
   void on_lost(const Id& group);
   void on_detached(const Id& group);
-
-  // The host calls this in each tick that wire::Env was asked for.
   void tick();
 
-  const Counters& counters() const noexcept { return counters_; }
+  std::uint64_t requests() const noexcept { return requests_; }
+  std::uint64_t timeouts() const noexcept { return timeouts_; }
 
  private:
   // This node's membership in the group that carries a directory's new patterns.
@@ -101,7 +91,8 @@ class Announcer {
   MonoTime sweep_at_ = never;
   std::size_t evict_at_;  // a size of groups_
   std::size_t watches_ = 0;
-  Counters counters_;
+  std::uint64_t requests_ = 0;
+  std::uint64_t timeouts_ = 0;
 };
 
 }  // namespace canopy::pattern

@@ -1,4 +1,4 @@
-#include "overlay/pattern/directory.hpp"
+#include "overlay/pattern/directory/directory.hpp"
 
 #include <algorithm>
 #include <charconv>
