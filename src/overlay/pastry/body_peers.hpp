@@ -8,6 +8,7 @@
 
 namespace canopy::pastry {
 
+void collect_body_peers(const wire::RoutedBody& body, std::vector<PeerRef>& in_use);
 void collect_body_peers(const wire::Routed& message, std::vector<PeerRef>& in_use);
 
 }  // namespace canopy::pastry

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/find.hpp"
 #include "base/rare.hpp"
 
 namespace canopy::pastry {
@@ -19,9 +20,7 @@ constexpr int direct_part = 4;  // of its timeout
 }  // namespace
 
 const Prober::Pending* Prober::find(PeerRef peer) const noexcept {
-  const auto at = std::find_if(pending_.begin(), pending_.end(),
-                               [peer](const Pending& pending) { return pending.peer == peer; });
-  return at == pending_.end() ? nullptr : &*at;
+  return find_by(pending_, peer, &Pending::peer);
 }
 
 Prober::Pending* Prober::find(PeerRef peer) noexcept {

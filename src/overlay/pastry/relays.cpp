@@ -4,6 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "base/find.hpp"
+
 namespace canopy::pastry {
 
 namespace {
@@ -13,8 +15,7 @@ constexpr std::size_t candidates_max = 4;
 }  // namespace
 
 const Relays::Relayed* Relays::find(PeerRef peer) const noexcept {
-  const auto at = std::ranges::find(relayed_, peer, &Relayed::peer);
-  return at == relayed_.end() ? nullptr : &*at;
+  return find_by(relayed_, peer, &Relayed::peer);
 }
 
 Relays::Relayed* Relays::find(PeerRef peer) noexcept {

@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 
+#include "base/find.hpp"
 #include "overlay/scribe/common/access.hpp"
 #include "overlay/scribe/common/duplicate_window.hpp"
 #include "overlay/scribe/common/publish_rate.hpp"
@@ -32,10 +33,7 @@ class Remembered {
  public:
   explicit Remembered(std::size_t max) : max_(max) {}
 
-  Value* find(const Subject& subject) {
-    const auto found = values_.find(subject);
-    return found == values_.end() ? nullptr : &found->second;
-  }
+  Value* find(const Subject& subject) { return find_mapped(values_, subject); }
   void set(const Subject& subject, Value value) {
     if (!values_.insert_or_assign(subject, std::move(value)).second) return;
     order_.push_back(subject);

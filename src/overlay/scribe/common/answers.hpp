@@ -39,12 +39,6 @@ class Answers {
   void end(PeerRef origin, std::uint32_t nonce, const Reply& reply) {
     if (Entry* entry = find(origin, nonce)) entry->reply = reply;
   }
-  // To be carried out again if it is asked again.
-  void forget(PeerRef origin, std::uint32_t nonce) {
-    std::erase_if(entries_, [&](const Entry& entry) {
-      return entry.origin == origin && entry.nonce == nonce;
-    });
-  }
 
   void collect_peers(std::vector<PeerRef>& in_use) const {
     for (const Entry& entry : entries_) in_use.push_back(entry.origin);

@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/find.hpp"
 #include "overlay/scribe/common/deadline_set.hpp"
 #include "overlay/scribe/common/environment.hpp"
 
@@ -27,10 +28,7 @@ class PendingCalls {
     return calls_.emplace(nonce, std::move(call)).first->second;
   }
 
-  Call* find(std::uint32_t nonce) {
-    const auto found = calls_.find(nonce);
-    return found == calls_.end() ? nullptr : &found->second;
-  }
+  Call* find(std::uint32_t nonce) { return find_mapped(calls_, nonce); }
 
   // The call must exist.
   Call take(std::uint32_t nonce) {

@@ -58,19 +58,4 @@ bool consistent(const wire::Routed& message, const PeerTable& peers, unsigned id
   return true;
 }
 
-void collect_peers_of(const wire::RoutedBody& body, std::vector<PeerRef>& in_use) {
-  std::visit(
-      [&](const auto& message) {
-        using Body = std::decay_t<decltype(message)>;
-        if constexpr (requires { message.origin; }) in_use.push_back(message.origin);
-        if constexpr (std::is_same_v<Body, wire::GroupJoin>) in_use.push_back(message.child);
-        if constexpr (std::is_same_v<Body, wire::Anycast>) {
-          in_use.insert(in_use.end(), message.visited.begin(), message.visited.end());
-          in_use.insert(in_use.end(), message.to_visit.begin(), message.to_visit.end());
-          in_use.insert(in_use.end(), message.passed_over.begin(), message.passed_over.end());
-        }
-      },
-      body);
-}
-
 }  // namespace canopy::scribe

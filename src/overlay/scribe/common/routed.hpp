@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <optional>
-#include <vector>
 
 #include "base/id.hpp"
 #include "base/peer.hpp"
@@ -18,7 +17,5 @@ std::optional<Id> group_of(const wire::RoutedBody& body);
 // routed to, names fit ids, content is within its bound and numbered by its origin.
 bool consistent(const wire::Routed& message, const PeerTable& peers, unsigned id_bits,
                 std::size_t body_max);
-
-void collect_peers_of(const wire::RoutedBody& body, std::vector<PeerRef>& in_use);
 
 }  // namespace canopy::scribe

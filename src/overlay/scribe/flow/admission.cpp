@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/find.hpp"
 #include "overlay/scribe/common/time_left.hpp"
 #include "overlay/scribe/flow/flow_control.hpp"
 
@@ -22,8 +23,7 @@ std::uint32_t Admission::publisher_window() const noexcept {
 const Admission::Source* Admission::find(const Id& group, PeerRef publisher) const {
   const auto turns = groups_.find(group);
   if (turns == groups_.end()) return nullptr;
-  const auto source = turns->second.sources.find(publisher);
-  return source == turns->second.sources.end() ? nullptr : &source->second;
+  return find_mapped(turns->second.sources, publisher);
 }
 
 bool Admission::would_overtake(const wire::Publish& publish) const {

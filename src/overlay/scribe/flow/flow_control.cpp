@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/find.hpp"
 #include "overlay/wire/codec.hpp"
 
 namespace canopy::scribe {
@@ -40,8 +41,7 @@ FlowControl::Stream& FlowControl::activate(const Group& group, const Id& id) {
 const FlowControl::ChildCredit* FlowControl::find(const Id& id, PeerRef child) const {
   const auto stream = streams_.find(id);
   if (stream == streams_.end()) return nullptr;
-  const auto found = stream->second.children.find(child);
-  return found == stream->second.children.end() ? nullptr : &found->second;
+  return find_mapped(stream->second.children, child);
 }
 
 // --- The root's window ---
@@ -49,8 +49,7 @@ const FlowControl::ChildCredit* FlowControl::find(const Id& id, PeerRef child) c
 bool FlowControl::has_credit(const Group& group, const wire::Publish& publish) {
   if (group.draining) return false;
   const Id& id = publish.group;
-  const auto found = streams_.find(id);
-  const Stream* stream = found == streams_.end() ? nullptr : &found->second;
+  const Stream* stream = find_mapped(streams_, id);
   if (stream && stream->in_flight >= stream->window.bytes()) return false;
   // A large window is for data on its way. What waits at the root gains nothing, and would be lost
   // if the root stopped.

@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "base/find.hpp"
 #include "base/rare.hpp"
 #include "overlay/scribe/common/planted_bug.hpp"
+#include "overlay/scribe/common/time_left.hpp"
 #include "overlay/wire/batch.hpp"
 
 namespace canopy::scribe {
@@ -41,10 +43,7 @@ Tracking::Tracking(Environment& core, GroupTable& table, Report report)
       report_(std::move(report)),
       room_(core.config.tracked_rounds_max, core.config.tracked_bytes_max) {}
 
-TrackedRound* Tracking::find(const wire::MessageId& id) {
-  const auto found = rounds_.find(id);
-  return found == rounds_.end() ? nullptr : &found->second;
-}
+TrackedRound* Tracking::find(const wire::MessageId& id) { return find_mapped(rounds_, id); }
 
 LostSubtrees& Tracking::lost_of(Group& group) {
   if (!group.lost) group.lost = std::make_unique<LostSubtrees>();
@@ -132,9 +131,7 @@ void Tracking::forget(Rounds::iterator round) {
 void Tracking::ask_again(TrackedRound& round) {
   const wire::Multicast& message = round.message();
   wire::Multicast again = message;
-  const auto left = round.give_up_at() - core_.now();
-  again.tracking.within_ms =
-      static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(left).count());
+  again.tracking.within_ms = time_left(round.give_up_at(), core_.now());
   for (const PeerRef child : round.awaited()) {
     if (round.has_it(child)) {
       core_.send(child, wire::AckRequest{message.group, message.id, round.round()});

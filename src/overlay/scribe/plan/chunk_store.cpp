@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/find.hpp"
 #include "overlay/scribe/common/order_item.hpp"
 #include "overlay/wire/batch.hpp"
 
@@ -17,8 +18,7 @@ std::size_t stored_bytes(const wire::Chunk& chunk) { return chunk.body.size() + 
 }  // namespace
 
 const ChunkStore::Stored* ChunkStore::find(std::uint64_t number) const {
-  const auto found = chunks_.find(number);
-  return found == chunks_.end() ? nullptr : &found->second;
+  return find_mapped(chunks_, number);
 }
 
 bool ChunkStore::add(wire::Chunk chunk, MonoTime now, PeerRef holder) {

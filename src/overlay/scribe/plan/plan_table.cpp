@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/find.hpp"
+
 namespace canopy::scribe {
 namespace {
 
@@ -26,8 +28,7 @@ void collect_stream_peers(const PlanStream& stream, std::vector<PeerRef>& in_use
 }  // namespace
 
 PlanStream* GroupPlans::find(std::uint64_t stream) {
-  const auto found = std::ranges::find(streams, stream, &PlanStream::id);
-  return found == streams.end() ? nullptr : &*found;
+  return find_by(streams, stream, &PlanStream::id);
 }
 
 GroupPlans* PlanTable::find(const Id& group) {

@@ -643,10 +643,6 @@ void Publisher::tell(PendingPublish& pending, const wire::PublishAck& ack,
 void Publisher::on_publish_ack(PeerRef, const wire::PublishAck& ack) {
   const PeerDescriptor& self = core_.env.peers()[core_.self];
   if (ack.id.publisher != self.id || ack.id.incarnation != self.incarnation) return;
-  take_answer(ack);
-}
-
-void Publisher::take_answer(const wire::PublishAck& ack) {
   PendingPublish* pending = pending_.find(ack.id.sequence);
   if (!pending) return;
   if (ack.error == static_cast<std::uint16_t>(errc::unsupported)) {

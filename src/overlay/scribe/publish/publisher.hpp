@@ -114,7 +114,6 @@ class Publisher {
   bool needs_ack(const wire::Publish& message, const CachedRoot* cached) const;
   void send(const wire::Publish& publish, PeerRef root);
   void send_again(std::uint64_t sequence);
-  void take_answer(const wire::PublishAck& ack);
   void mark_overtaken(std::uint64_t sequence);
   void wait_on(PendingPublish& pending, const wire::PublishAck& ack);
   bool back_off(PendingPublish& pending, const wire::PublishAck& ack);

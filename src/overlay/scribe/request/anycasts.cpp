@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/find.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/wire/batch.hpp"
 
@@ -95,9 +96,7 @@ void Anycasts::add(AnycastLine::Terms terms, Run run) {
 }
 
 AnycastLine* Anycasts::find(std::uint64_t number) {
-  if (!state_) return nullptr;
-  const auto found = state_->lines.find(number);
-  return found == state_->lines.end() ? nullptr : &found->second;
+  return state_ ? find_mapped(state_->lines, number) : nullptr;
 }
 
 // --- For the lines ---

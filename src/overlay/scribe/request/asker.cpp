@@ -6,6 +6,7 @@
 #include <canopy/error.hpp>
 
 #include "base/assert.hpp"
+#include "base/find.hpp"
 #include "base/rare.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/publish/publisher.hpp"
@@ -38,8 +39,7 @@ Asker::State& Asker::ensure() {
 Asker::Asked* Asker::find(const wire::MessageId& id) {
   const PeerDescriptor& self = core_.env.peers()[core_.self];
   if (!state_ || id.publisher != self.id || id.incarnation != self.incarnation) return nullptr;
-  const auto found = state_->asked.find(id.sequence);
-  return found == state_->asked.end() ? nullptr : &found->second;
+  return find_mapped(state_->asked, id.sequence);
 }
 
 Duration Asker::taker_patience() const {

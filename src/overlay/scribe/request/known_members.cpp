@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/find.hpp"
+
 namespace canopy::scribe {
 namespace {
 
@@ -23,8 +25,7 @@ bool is_answering(const KnownMembers::Member& member) {
 }  // namespace
 
 KnownMembers::Member* KnownMembers::find(PeerRef peer) {
-  const auto found = std::ranges::find(members_, peer, &Member::peer);
-  return found == members_.end() ? nullptr : &*found;
+  return find_by(members_, peer, &Member::peer);
 }
 
 KnownMembers::Member& KnownMembers::operator[](PeerRef peer) {

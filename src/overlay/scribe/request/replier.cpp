@@ -6,6 +6,8 @@
 
 #include <canopy/error.hpp>
 
+#include "base/find.hpp"
+
 namespace canopy::scribe {
 
 namespace {
@@ -24,9 +26,7 @@ Replier::State& Replier::ensure() {
 }
 
 Replier::Open* Replier::find(const wire::MessageId& id) {
-  if (!state_) return nullptr;
-  const auto found = state_->open.find(id);
-  return found == state_->open.end() ? nullptr : &found->second;
+  return state_ ? find_mapped(state_->open, id) : nullptr;
 }
 
 // --- Having them ---

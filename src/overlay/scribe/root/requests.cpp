@@ -28,10 +28,10 @@ constexpr std::size_t reply_children_max = 1024;  // as the codec carries them
 void Requests::create(const wire::GroupName& name, wire::GroupMode mode, wire::AccessRef access,
                       const TokenKey& key, CreateCompletion done, bool ignore_subscribers,
                       const LogDefinition& log) {
-  errc error{};
+  errc error = refusal();
   if (!valid_name(name)) error = errc::bad_name;
   if (access && grants_of(*access) > wire::grants_max) error = errc::limit;
-  if (error != errc{} || !acceptable(error)) {
+  if (error != errc{}) {
     core_.upcalls.call([done = std::move(done), error] { done(error, {}); });
     return;
   }
@@ -76,8 +76,7 @@ void Requests::members(const wire::GroupName& name, const TokenKey& key,
 }
 
 void Requests::look(const wire::TreeRequest& request, PeerRef peer, TreeCompletion done) {
-  errc error{};
-  if (!acceptable(error)) {
+  if (const errc error = refusal(); error != errc{}) {
     core_.upcalls.call([done = std::move(done), error] { done(error, {}); });
     return;
   }
@@ -86,17 +85,10 @@ void Requests::look(const wire::TreeRequest& request, PeerRef peer, TreeCompleti
   ask(message.nonce, Look{message, peer, std::move(done)});
 }
 
-bool Requests::acceptable(errc& error) const {
-  if (core_.departing) {
-    error = errc::shutting_down;
-  } else if (!core_.pastry.active()) {
-    error = errc::not_active;
-  } else if (pending_.all().size() >= pending_max) {
-    error = errc::queue_full;
-  } else {
-    return true;
-  }
-  return false;
+errc Requests::refusal() const {
+  if (core_.departing) return errc::shutting_down;
+  if (!core_.pastry.active()) return errc::not_active;
+  return pending_.all().size() < pending_max ? errc{} : errc::queue_full;
 }
 
 void Requests::ask(std::uint32_t nonce, std::variant<Creation, Look> what) {

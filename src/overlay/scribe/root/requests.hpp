@@ -66,7 +66,7 @@ class Requests {
     MonoTime deadline;
   };
 
-  bool acceptable(errc& error) const;
+  errc refusal() const;
   wire::ProofRef pass(const Id& group, const TokenKey& key);
   void look(const wire::TreeRequest& message, PeerRef peer, TreeCompletion done);
   void ask(std::uint32_t nonce, std::variant<Creation, Look> what);

@@ -23,18 +23,21 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
     ++core_.counters.changes_denied;
     return {errc::denied};
   }
-  if (!there) {
-    wire::GroupState state;
-    state.group = id;
-    state.name = wished.name;
-    state.mode = wished.mode;
+  const auto define = [&wished](wire::GroupState& state) {
+    state.created = true;
     state.ignore_subscribers = wished.ignore_subscribers;
     state.first_store = wished.first_store;
     state.first_gateway = wished.first_gateway;
     state.log_created_ms = wished.log_created_ms;
     state.subjects = wished.subjects;
     state.created_by = wished.created_by;
-    state.created = true;
+  };
+  if (!there) {
+    wire::GroupState state;
+    state.group = id;
+    state.name = wished.name;
+    state.mode = wished.mode;
+    define(state);
     state.access = new_list(nullptr, wished.access);
     if (record) {  // once more
       state.life = record->state.life + 1;
@@ -49,13 +52,7 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
     }
   }
   if (!existed) {
-    record->state.created = true;
-    record->state.ignore_subscribers = wished.ignore_subscribers;
-    record->state.first_store = wished.first_store;
-    record->state.first_gateway = wished.first_gateway;
-    record->state.log_created_ms = wished.log_created_ms;
-    record->state.subjects = wished.subjects;
-    record->state.created_by = wished.created_by;
+    define(record->state);
     if (wished.access) record->state.access = new_list(record->state.access, wished.access);
     roots_.access_changed(id, *record);
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "base/find.hpp"
 #include "base/mix.hpp"
 #include "overlay/scribe/common/access.hpp"
 
@@ -14,15 +15,9 @@ void ReplicaSet::add(const wire::GroupState& state) noexcept {
   ++count;
 }
 
-RootRecord* RootRegistry::find(const Id& group) {
-  const auto found = records_.find(group);
-  return found == records_.end() ? nullptr : &found->second;
-}
+RootRecord* RootRegistry::find(const Id& group) { return find_mapped(records_, group); }
 
-const RootRecord* RootRegistry::find(const Id& group) const {
-  const auto found = records_.find(group);
-  return found == records_.end() ? nullptr : &found->second;
-}
+const RootRecord* RootRegistry::find(const Id& group) const { return find_mapped(records_, group); }
 
 RootRecord* RootRegistry::merge(const wire::GroupState& state, MonoTime now) {
   RootRecord* record = find(state.group);

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "overlay/pastry/body_peers.hpp"
 #include "overlay/scribe/common/group_name.hpp"
-#include "overlay/scribe/common/routed.hpp"
 
 namespace canopy::scribe {
 
@@ -179,7 +179,7 @@ std::vector<Id> RootSearch::peer_failed(PeerRef peer) {
 void RootSearch::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const auto& [id, search] : searches_) {
     in_use.insert(in_use.end(), search.unanswered.begin(), search.unanswered.end());
-    for (const wire::RoutedBody& body : search.held) collect_peers_of(body, in_use);
+    for (const wire::RoutedBody& body : search.held) pastry::collect_body_peers(body, in_use);
   }
 }
 

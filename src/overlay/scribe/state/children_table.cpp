@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/find.hpp"
+
 namespace canopy::scribe {
 
 namespace {
@@ -15,14 +17,10 @@ std::uint32_t tenths_of_second(MonoTime time) noexcept {
 
 }  // namespace
 
-Child* ChildrenTable::find(PeerRef peer) noexcept {
-  const auto found = std::ranges::find(children_, peer, &Child::peer);
-  return found == children_.end() ? nullptr : &*found;
-}
+Child* ChildrenTable::find(PeerRef peer) noexcept { return find_by(children_, peer, &Child::peer); }
 
 const Child* ChildrenTable::find(PeerRef peer) const noexcept {
-  const auto found = std::ranges::find(children_, peer, &Child::peer);
-  return found == children_.end() ? nullptr : &*found;
+  return find_by(children_, peer, &Child::peer);
 }
 
 Child& ChildrenTable::adopt(PeerRef peer, std::uint32_t nonce, MonoTime now) {

@@ -67,8 +67,7 @@ PathVerdict Group::on_root_path(PeerRef from, const wire::Peers& path, PeerRef s
 
 void Group::lose_parent() noexcept {
   if (parent_) owe_leave_to(parent_);
-  parent_ = {};
-  if (standing_ == Standing::attached) standing_ = Standing::joining;
+  drop_parent();
 }
 
 void Group::owe_leave_to(PeerRef peer) noexcept {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/fifo.hpp"
+#include "base/find.hpp"
 #include "overlay/scribe/common/environment.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/state/group.hpp"
@@ -44,14 +45,8 @@ class GroupTable {
 
   const PeerTable& peers() const { return env_.env.peers(); }
 
-  Group* find(const Id& id) {
-    const auto found = groups.find(id);
-    return found == groups.end() ? nullptr : &found->second;
-  }
-  const Group* find(const Id& id) const {
-    const auto found = groups.find(id);
-    return found == groups.end() ? nullptr : &found->second;
-  }
+  Group* find(const Id& id) { return find_mapped(groups, id); }
+  const Group* find(const Id& id) const { return find_mapped(groups, id); }
 
   // Returns a copy of the ids, so the caller may erase groups while it iterates.
   template <class Predicate>

@@ -199,8 +199,7 @@ Neighbors::Neighbor* Neighbors::find(PeerRef peer) noexcept {
 }
 
 const Neighbors::Neighbor* Neighbors::find(PeerRef peer) const noexcept {
-  const auto place = std::ranges::lower_bound(table_, peer, {}, &Neighbor::peer);
-  return place != table_.end() && place->peer == peer ? &*place : nullptr;
+  return const_cast<Neighbors*>(this)->find(peer);
 }
 
 MonoTime Neighbors::heartbeat_due(const Neighbor& neighbor) const noexcept {

@@ -103,11 +103,7 @@ void Tree::forget_parent(Group& group, const Id& id) {
 void Tree::drop_looped_parent(Group& group, const Id& id) {
   rare<"trees: a loop is found">();
   ++core_.counters.loops_found;
-  say_farewell(group, id);
-  const PeerRef looped = group.parent();
-  if (looped) forget_parent(group, id);
-  group.drop_parent();
-  if (looped) group.owe_leave_to(looped);  // which says who answers for this node from now on
+  dropped_by_parent(group, id);
   look_elsewhere(id);
 }
 
@@ -141,9 +137,9 @@ void Tree::on_denied(const Id& id) {
 void Tree::dropped_by_parent(Group& group, const Id& id) {
   say_farewell(group, id);
   const PeerRef parent = group.parent();
-  forget_parent(group, id);
+  if (parent) forget_parent(group, id);
   group.drop_parent();
-  group.owe_leave_to(parent);
+  if (parent) group.owe_leave_to(parent);
 }
 
 void Tree::take_list(Group& group, const Id& id, const wire::AccessRef& list, std::uint32_t life) {
