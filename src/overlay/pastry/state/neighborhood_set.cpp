@@ -37,9 +37,4 @@ bool NeighborhoodSet::contains(PeerRef peer) const noexcept {
                      [peer](const Entry& entry) { return entry.peer == peer; });
 }
 
-bool NeighborhoodSet::would_take(std::uint32_t distance_us) const noexcept {
-  if (entries_.size() < capacity_) return true;
-  return !entries_.empty() && distance_us < entries_.back().distance_us;
-}
-
 }  // namespace canopy::pastry

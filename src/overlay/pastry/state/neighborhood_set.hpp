@@ -31,7 +31,6 @@ class NeighborhoodSet {
   bool insert(PeerRef peer, const Id& id, std::uint32_t distance_us);
   bool remove(PeerRef peer);
   bool contains(PeerRef peer) const noexcept;
-  bool would_take(std::uint32_t distance_us) const noexcept;
 
   std::size_t size() const noexcept { return entries_.size(); }
   std::size_t capacity() const noexcept { return capacity_; }

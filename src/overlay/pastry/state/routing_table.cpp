@@ -62,15 +62,6 @@ bool RoutingTable::better(const Entry& incumbent, PeerRef peer, const Id& id,
   return distance_us != unknown_distance && id < peers_->id(incumbent.peer);
 }
 
-bool RoutingTable::would_take(PeerRef peer, const Id& id,
-                              std::uint32_t distance_us) const noexcept {
-  if (id == self_) return false;
-  const Slot slot = slot_of(id);
-  const std::size_t at = position(slot);
-  if (!holds(at, slot)) return true;
-  return entries_[at].peer != peer && better(entries_[at], peer, id, distance_us);
-}
-
 bool RoutingTable::insert(PeerRef peer, const Id& id, std::uint32_t distance_us) {
   if (id == self_) return false;
   const Slot slot = slot_of(id);

@@ -57,8 +57,6 @@ class RoutingTable {
   // The entry for the next digit of the key after the shared prefix.
   PeerRef towards(const Id& key) const noexcept;
   bool contains(PeerRef peer, const Id& id) const noexcept;
-  // Whether insert would put the peer into the table.
-  bool would_take(PeerRef peer, const Id& id, std::uint32_t distance_us) const noexcept;
 
   // Whether the peer is of the node's zone and the entry for it is not.
   bool prefers_zone_of(PeerRef peer, const Id& id) const noexcept;

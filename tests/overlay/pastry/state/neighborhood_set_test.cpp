@@ -61,15 +61,6 @@ TEST_F(NeighborhoodSetTest, RemovesMembers) {
   insert("a0", 10);
   EXPECT_TRUE(set_.remove(peer("a0")));
   EXPECT_FALSE(set_.remove(peer("a0")));
-  EXPECT_TRUE(set_.would_take(1'000'000));
-}
-
-TEST_F(NeighborhoodSetTest, WouldTakeWhoIsCloserThanTheFarthest) {
-  insert("a0", 10);
-  insert("b0", 20);
-  insert("c0", 30);
-  EXPECT_TRUE(set_.would_take(29));
-  EXPECT_FALSE(set_.would_take(30));
 }
 
 TEST(NeighborhoodSet, OfSizeZeroStaysEmpty) {
@@ -77,7 +68,6 @@ TEST(NeighborhoodSet, OfSizeZeroStaysEmpty) {
   NeighborhoodSet set(0, peers);
   const PeerRef peer = peers.intern({Id::hash_of("a"), 1, "a", {}, 0, ""});
   EXPECT_FALSE(set.insert(peer, peers.id(peer), 1));
-  EXPECT_FALSE(set.would_take(1));
 }
 
 }  // namespace

@@ -94,16 +94,7 @@ TEST_F(RoutingTableTest, AnotherIncarnationTakesTheEntryWhateverItsDistance) {
 
 TEST_F(RoutingTableTest, TheNodeItselfHasNoEntry) {
   EXPECT_FALSE(insert("1234", 1));
-  EXPECT_FALSE(table_.would_take(peer("1234"), *Id::from_hex("1234"), 1));
   EXPECT_TRUE(table_.empty());
-}
-
-TEST_F(RoutingTableTest, WouldTakeSaysWhatInsertDoes) {
-  insert("5003", 100);
-  EXPECT_TRUE(table_.would_take(peer("6000"), *Id::from_hex("6000"), unknown_distance));
-  EXPECT_TRUE(table_.would_take(peer("5002"), *Id::from_hex("5002"), 100));
-  EXPECT_FALSE(table_.would_take(peer("5004"), *Id::from_hex("5004"), 100));
-  EXPECT_FALSE(table_.would_take(peer("5003"), *Id::from_hex("5003"), 1));
 }
 
 TEST_F(RoutingTableTest, RemovesOnlyThePeerThatStandsThere) {
