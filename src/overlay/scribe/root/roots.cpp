@@ -257,7 +257,10 @@ void Roots::review_own(const Id& id, RootRecord& record) {
   Group* group = table_.find(id);
   CANOPY_ASSERT(group && group->serves_as_root());
   const PeerRef closer = core_.pastry.next_hop(id);
-  if (!closer) {
+  // While the leaf set is being repaired, the routing table may offer a hop that is farther away.
+  const PeerTable& peers = core_.env.peers();
+  if (!closer ||
+      (closer_to(id, peers.id(core_.self), peers.id(closer)) && states_.among_closest(id, 1))) {
     if (group->standing() == Standing::handing_over) {
       transfers_.cancel(record.successor, Purpose::handover, id);
       resume(id, record);

@@ -226,6 +226,41 @@ TEST_P(BusyHandover, ANewcomerGivesUpOnARootThatNeverAnswers) {
   EXPECT_EQ(newcomer.scribe().counters().takeovers, 1U);
 }
 
+// More than half of the ring is empty, and the group's id lies in that gap. A leaf set that is not
+// full does not span it, so the root's next hop comes from its table and is farther from the id.
+TEST(Handover, ARootKeepsItsGroupWhileItsLeafSetIsRepaired) {
+  MiniNet net(1);
+  net.config.pastry.b = 1;
+  net.config.pastry.leaf_set_size = 4;
+  net.build(1);
+  Box& member = *net.live().front();
+  ASSERT_TRUE(net.table().id(member.ref).to_hex().starts_with('f'));
+  for (int n = 0; net.live().size() < 8; ++n) {
+    const std::string peer = "peer" + std::to_string(n);
+    if (Id::hash_of(peer).to_hex().starts_with('4')) net.add(peer);
+  }
+  wire::GroupName name = prices;
+  for (int n = 0; !group_id(name, Id::bits).to_hex().starts_with('8'); ++n)
+    name.name = "hall" + std::to_string(n);
+  const Id id = group_id(name, Id::bits);
+  net.run_for(30s);
+  ASSERT_FALSE(net.create(member.ref, name, wire::GroupMode::ordered));
+  ASSERT_FALSE(net.join(member.ref, name));
+  Box& root = net[net.closest_live(id)];
+  std::size_t handovers = 0;
+  net.lag = [&](PeerRef, PeerRef, const wire::Message& message) {
+    const auto* states = std::get_if<wire::RootStates>(&message);
+    handovers += states && states->handover ? 1 : 0;
+    return std::holds_alternative<wire::LeafProbe>(message) ? 100ms : 0ms;
+  };
+  net[root.peer->pastry().closest(id, 2).back()].peer->depart();
+  ASSERT_TRUE(net.run_until([&] { return root.peer->pastry().next_hop(id) == member.ref; }, 5s));
+  net.run_for(10s);
+  EXPECT_EQ(handovers, 0U);
+  EXPECT_TRUE(member.gaps.empty());
+  EXPECT_EQ(net.roots(id), std::vector{root.ref});
+}
+
 INSTANTIATE_TEST_SUITE_P(Modes, BusyHandover,
                          testing::Values(wire::GroupMode::best_effort, wire::GroupMode::ordered));
 
