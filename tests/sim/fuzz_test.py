@@ -64,7 +64,8 @@ class Fuzz(unittest.TestCase):
                             (431, "a new relay lacked the earlier chunks that its sinks needed"),
                             (654, "a slow reader needed over 20 s for its backlog"),
                             (941, "retries postponed each other, to one a second"),
-                            (6253, "two members took an anycast whose search was rerouted")]:
+                            (6253, "two members took an anycast whose search was rerouted"),
+                            (20295, "a root handed its group to a peer that was farther away")]:
             result = fuzz("--plans", "--overload", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")
 
@@ -122,6 +123,7 @@ class Fuzz(unittest.TestCase):
                 "10",  # an asker's own member had a request within the call that sent it
                 "927",  # who left, and was stopped meanwhile, passed old requests on as if fresh
                 "368",  # a new root held a request for longer than its sender waited
+                "30030",  # a failed peer was forgotten during its retry, and evicted by one probe
         )
         for seed in seeds if FULL else seeds[:4]:
             result = fuzz("--hard", "--seeds", seed)

@@ -330,6 +330,9 @@ std::vector<PeerRef> Prober::expire() {
     if (pending.deadline > now || extend_deadline(pending)) continue;
     const bool stranger = this->stranger(pending);
     const unsigned tries_max = this->tries_max(pending);
+    // One probe (try_once) is enough only for a peer that is still remembered as failed.
+    const bool tried_once = pending.previous_nonce == 0 && pending.tries >= tries_max;
+    if (tried_once && !pending.heard && !state_.departed.contains(pending.peer)) pending.tries = 1;
     if (pending.tries < tries_max) {
       want(pending);
     } else if (pending.relay) {

@@ -49,6 +49,20 @@ TEST_F(ProberTest, SilenceIsRepeatedThenFails) {
   EXPECT_FALSE(prober.suspected(peer));
 }
 
+TEST_F(ProberTest, OneProbeIsEnoughOnlyForAPeerThatIsStillRememberedAsFailed) {
+  state.departed.add(peer, false, env.time);
+  prober.try_once(peer);
+  EXPECT_EQ(after(config.probe_timeout), std::vector{peer});
+
+  prober.try_once(peer);
+  for (unsigned i = 0; i < config.departed_max; ++i)
+    state.departed.add(env.peer(std::to_string(10 + i).c_str()), false, env.time);
+  ASSERT_FALSE(state.departed.contains(peer));
+  for (unsigned i = 0; i < config.probe_retries; ++i)
+    EXPECT_TRUE(after(config.probe_timeout).empty());
+  EXPECT_EQ(after(config.probe_timeout), std::vector{peer});
+}
+
 TEST_F(ProberTest, ALateTurnLeavesTheOthersTheirTime) {
   const PeerRef neighbor = leaf("81");
   for (const char* other : {"70", "78", "88", "90"}) leaf(other);
