@@ -56,7 +56,7 @@ TEST_F(ProberTest, OneProbeIsEnoughOnlyForAPeerThatIsStillRememberedAsFailed) {
 
   prober.try_once(peer);
   for (unsigned i = 0; i < config.departed_max; ++i)
-    state.departed.add(env.peer(std::to_string(10 + i).c_str()), false, env.time);
+    state.departed.add(env.peer(std::to_string(10 + i)), false, env.time);
   ASSERT_FALSE(state.departed.contains(peer));
   for (unsigned i = 0; i < config.probe_retries; ++i)
     EXPECT_TRUE(after(config.probe_timeout).empty());
