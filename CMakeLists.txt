@@ -17,6 +17,7 @@ include(CanopyOptions)
 include(CanopyDependencies)
 include(CanopyTargets)
 include(CanopyPrecompiled)
+include(CanopyQuickBuild)
 
 enable_testing()
 if(CANOPY_TOOLS OR CANOPY_TESTS OR CANOPY_INSTALL)

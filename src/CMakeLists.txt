@@ -31,6 +31,9 @@ canopy_reuse_precompiled(canopy_base canopy_wire canopy_pastry canopy_scribe can
 target_precompile_headers(canopy_io PRIVATE ${CANOPY_ASIO_HEADERS})
 canopy_reuse_precompiled(canopy_io canopy_links canopy_node canopy_clients canopy_daemon)
 
+canopy_optimise_less(-Og canopy_daemon)
+canopy_separate_planted_sources(canopy_pastry canopy_scribe)
+
 if(CANOPY_GROUPS_ONLY)
   return()
 endif()
@@ -49,6 +52,9 @@ canopy_library(gateway
 canopy_library(nats FOLDERS clients/nats DEPENDS clients http)
 canopy_library(web FOLDERS clients/queues clients/web clients/web/* daemon/modules
   DEPENDS daemon gateway nats LIBS ${CANOPY_LIBPROMETHEUS})
+
+# These are large, and most of their code administers queues or waits for the storage.
+canopy_optimise_less(-O1 canopy_queue canopy_storage canopy_gateway)
 
 # For programs that embed Canopy with queues.
 add_library(canopy::canopy ALIAS canopy_gateway)

@@ -1,10 +1,19 @@
 # The programs: each a thin main over a library. tools/common holds what several of them share.
 
-# It takes longest to compile, so it comes first and in two units, which keeps both cores busy.
+# The command has two units: what `publish --lines` and `join` run for each message, and the rest.
 canopy_program(canopy DEPENDS clients LIBS canopy_tools_common)
-set_target_properties(canopy PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
-# Beast and Asio's TLS stream compile slowly.
-set_source_files_properties(canopy/remote/tunnel.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set(per_message client input join line_.* output payload_format publish.* remote/tunnel
+  subscriber/.* values)
+list(JOIN per_message "|" per_message)
+get_target_property(hot canopy SOURCES)
+set(cold ${hot})
+list(FILTER hot INCLUDE REGEX "/tools/canopy/(${per_message})\\.cpp$")
+list(REMOVE_ITEM cold ${hot})
+set_target_properties(canopy PROPERTIES SOURCES "${hot}")
+add_library(canopy_commands STATIC ${cold})
+set_target_properties(canopy_commands PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+target_link_libraries(canopy_commands PRIVATE canopy_clients canopy_tools_common canopy_warnings)
+target_link_libraries(canopy PRIVATE canopy_commands)
 
 file(GLOB common CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tools/common/*.cpp)
 if(common)
@@ -27,15 +36,26 @@ else()
 endif()
 
 # With their own copy of fmt and spdlog, the packaged programs also run on later Debian releases.
-add_library(canopy_static OBJECT static/fmt_and_spdlog.cpp)
+add_library(canopy_static OBJECT EXCLUDE_FROM_ALL static/fmt_and_spdlog.cpp)
 target_link_libraries(canopy_static PRIVATE canopy_options spdlog::spdlog)
 foreach(program IN ITEMS canopyd canopy)
-  target_link_libraries(${program} PRIVATE canopy_static)
+  if(CANOPY_PRIVATE_FMT)
+    target_link_libraries(${program} PRIVATE canopy_static)
+  endif()
   target_link_options(${program} PRIVATE LINKER:--as-needed)
 endforeach()
 
+canopy_optimise_less(-Og canopy_commands canopy_tools_common canopyd)
+if(CANOPY_QUICK_BUILD)
+  # `canopy join` passes every payload through it.
+  set_source_files_properties(common/escaped.cpp PROPERTIES COMPILE_OPTIONS -O2)
+endif()
+canopy_link_first(canopy base io proto wire)
+canopy_link_first(canopyd base io proto wire pastry scribe links node clients http store aws nats web
+  queue storage gateway)
+
 canopy_reuse_precompiled(canopy_base canopy_tools_common canopy-sim canopy-bench)
-canopy_reuse_precompiled(canopy_io canopyd canopy)
+canopy_reuse_precompiled(canopy_io canopyd canopy canopy_commands)
 
 if(PROJECT_IS_TOP_LEVEL)
   canopy_program(delay-router)

@@ -5,7 +5,9 @@ option(CANOPY_GROUPS_ONLY "Leave out queues, topics and --http, the tests and th
 option(CANOPY_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(CANOPY_TOOLS "Build the programs by default" ${PROJECT_IS_TOP_LEVEL})
 option(CANOPY_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
-option(CANOPY_STYLE_CHECKS "Run the style checks with the tests" ON)
+option(CANOPY_STYLE_CHECKS "Register the style checks and their tests" ON)
+option(CANOPY_QUICK_BUILD "Optimise less where the programs spend little time" OFF)
+option(CANOPY_PRIVATE_FMT "Compile fmt and spdlog into canopyd and canopy, as packages need" OFF)
 # New warnings of a later compiler than Debian 12's must not stop a user's build.
 set(werror OFF)
 if(PROJECT_IS_TOP_LEVEL AND
@@ -27,9 +29,13 @@ endif()
 find_program(CANOPY_CCACHE ccache)
 mark_as_advanced(CANOPY_CCACHE)
 if(CANOPY_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  # What ccache's manual asks for where headers are precompiled.
+  # What ccache's manual asks for where headers are precompiled. With the base directory, presets
+  # that have the same flags share their objects. The depend mode saves a run of the preprocessor,
+  # and huge pages save the compiler page faults.
   set(CMAKE_CXX_COMPILER_LAUNCHER
-    ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros ${CANOPY_CCACHE})
+    ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros
+    CCACHE_BASEDIR=${CMAKE_BINARY_DIR} CCACHE_DEPEND=1 GLIBC_TUNABLES=glibc.malloc.hugetlb=1
+    ${CANOPY_CCACHE})
 endif()
 
 # A link takes a sixth of the time that it takes by binutils' linker.

@@ -46,6 +46,26 @@ function(canopy_library name)
     PRIVATE $<BUILD_INTERFACE:canopy_warnings>)
 endfunction()
 
+# canopy_separate_planted_sources(<target>...)
+# Gives the sources that know of planted bugs their own unity unit, and lists them in the global
+# property CANOPY_PLANTED_SOURCES. Builds without tests do so too, and thus have the same objects.
+function(canopy_separate_planted_sources)
+  foreach(target IN LISTS ARGN)
+    set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+    get_target_property(sources ${target} SOURCES)
+    foreach(source IN LISTS sources)
+      file(STRINGS ${source} mentions REGEX "planted_bug")
+      set(unit other)
+      if(mentions)
+        set_property(GLOBAL APPEND PROPERTY CANOPY_PLANTED_SOURCES ${source})
+        set(unit planted)
+      endif()
+      # An object that is replaced must hold nothing else, or both versions would be linked.
+      set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${unit})
+    endforeach()
+  endforeach()
+endfunction()
+
 # canopy_protobuf(<target>)
 # proto/**/*.proto -> static library of generated code, included as "<path below proto>.pb.h".
 function(canopy_protobuf target)
@@ -171,7 +191,7 @@ function(canopy_tests folder)
       CANOPY_SANITIZE=${CANOPY_SANITIZE})
     set_tests_properties(${folder}.${stem} PROPERTIES
       TIMEOUT ${CANOPY_SCRIPT_TIMEOUT} RUN_SERIAL ${script_serial} SKIP_RETURN_CODE 77
-      LABELS ${label}
+      LABELS ${label} COST 10
       ENVIRONMENT "${environment}")
   endforeach()
 endfunction()

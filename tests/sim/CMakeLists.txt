@@ -2,23 +2,7 @@
 # catch. Those sources that know of planted bugs are compiled anew and take precedence over their
 # layers' libraries; everything else is that of canopy-sim.
 function(canopy_sim_with_planted_bugs)
-  set(planted)
-  foreach(layer IN LISTS ARGN)
-    set_target_properties(canopy_${layer} PROPERTIES UNITY_BUILD_MODE GROUP)
-    get_target_property(sources canopy_${layer} SOURCES)
-    foreach(source IN LISTS sources)
-      file(STRINGS ${source} mentions REGEX "planted_bug")
-      if(mentions)
-        list(APPEND planted ${source})
-        set(unit planted)
-      else()
-        set(unit other)
-      endif()
-      # An object that is replaced must hold nothing else, or both versions would be linked.
-      set_source_files_properties(${source} TARGET_DIRECTORY canopy_${layer}
-        PROPERTIES UNITY_GROUP ${unit})
-    endforeach()
-  endforeach()
+  get_property(planted GLOBAL PROPERTY CANOPY_PLANTED_SOURCES)
   canopy_existing(shared canopy_tools_common)
   add_executable(canopy-sim-planted
     planted/planted_bugs.cpp $<TARGET_OBJECTS:canopy-sim> ${planted})
@@ -30,5 +14,5 @@ function(canopy_sim_with_planted_bugs)
 endfunction()
 
 if(TARGET canopy-sim)
-  canopy_sim_with_planted_bugs(pastry scribe)
+  canopy_sim_with_planted_bugs()
 endif()

@@ -10,10 +10,13 @@ import tempfile
 import unittest
 import urllib.request
 
+from harness.full_run import full_only
 from harness.paths import BIN, SOURCE
 
 
-full_only = unittest.skipUnless(os.environ.get("CANOPY_TEST_FULL") == "1", "needs a full run")
+packaged_only = unittest.skipUnless(
+    "CANOPY_PRIVATE_FMT:BOOL=ON" in (BIN.parent / "CMakeCache.txt").read_text(),
+    "needs the preset package")
 PROJECT = "cmake_minimum_required(VERSION 3.25)\nproject(app LANGUAGES CXX)\n"
 
 
@@ -57,6 +60,7 @@ class InstallTest(unittest.TestCase):
             gateway.communicate(timeout=60)
         self.assertEqual(gateway.returncode, 0)
 
+    @full_only
     def test_find_package(self):
         for path in self.prefix.rglob("*.cmake"):
             self.assertNotIn(f"{SOURCE}/", path.read_text())
@@ -105,6 +109,7 @@ class InstallTest(unittest.TestCase):
         self.assertIn("`node.hpp` (`include/canopy/node.hpp` in the sources)",
                       (manual / "docs/embedding.md").read_text(encoding="utf-8"))
 
+    @packaged_only
     def test_programs_need_no_shared_fmt_or_spdlog(self):
         for program in "canopy", "canopyd":
             needed = run("readelf", "--dynamic", self.prefix / "bin" / program)
@@ -125,6 +130,7 @@ class InstallTest(unittest.TestCase):
                              expected + "\n", line)
 
     @full_only
+    @packaged_only
     def test_packages(self):
         said = run(SOURCE / "scripts/package", "--build", BIN.parent, "--output", self.folder,
                    "--json")

@@ -34,8 +34,8 @@ def skip(reason):
 def require_full_run():
     if os.environ.get("CANOPY_TEST_FULL") != "1":
         skip("needs a full run")
-    if os.environ.get("CANOPY_SANITIZE"):
-        skip("instrumented programs are not packaged")
+    if "CANOPY_PRIVATE_FMT:BOOL=ON" not in (BIN.parent / "CMakeCache.txt").read_text():
+        skip("needs the preset package: run scripts/test --full packaging")
     if os.geteuid() != 0:
         skip("needs root")
 
