@@ -10,6 +10,8 @@ SOURCE = Path(__file__).resolve().parents[2]
 RELEASE_BIN = SOURCE / "build/release/bin"
 # The programs under test. ctest sets the variable.
 BIN = Path(os.environ.get("CANOPY_BIN_DIR", RELEASE_BIN)).resolve()
+# Shared by all checkouts, and safe to delete.
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")) / "canopy"
 
 
 @contextlib.contextmanager

@@ -28,6 +28,7 @@ class CheckTest(unittest.TestCase):
 
     def run_check(self, name, *args):
         result = subprocess.run([SOURCE_DIR / "scripts" / name, "--root", self.root, *args],
+                                env=os.environ | {"XDG_CACHE_HOME": str(self.root / ".cache")},
                                 capture_output=True, text=True, check=False)
         return result.returncode, result.stdout + result.stderr
 
@@ -145,6 +146,15 @@ class HeadersTest(CheckTest):
         self.assert_clean("check-headers")
         self.plant("src/base/torn.hpp", HEADER + "std::string torn();\n")
         self.assert_caught("check-headers", "src/base/torn.hpp:1:", "1 of 2")
+
+    def test_checks_a_header_again_when_one_below_it_changes(self):
+        self.plant("src/base/low.hpp", HEADER + "struct Low;\n")
+        self.plant("src/base/middle.hpp", HEADER + '#include "low.hpp"\n')
+        self.plant("src/base/top.hpp", HEADER + '#include "base/middle.hpp"\nLow* low();\n')
+        self.assert_clean("check-headers")
+        self.plant("src/base/low.hpp", HEADER)
+        for _ in range(2):
+            self.assert_caught("check-headers", "src/base/top.hpp:1:", "1 of 3")
 
 
 class StyleTest(CheckTest):

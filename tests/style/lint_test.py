@@ -1,5 +1,6 @@
 """scripts/lint reports planted faults in new files and leaves exempt files alone."""
 
+import json
 import unittest
 
 from checks_test import SOURCE_DIR, CheckTest
@@ -49,7 +50,34 @@ class LintTest(CheckTest):
     def test_a_clash_hides_no_finding_on_either_side(self):
         self.plant("src/base/a.cpp", INTEGER_DIVISION)
         self.plant("src/base/b.cpp", INTEGER_DIVISION)
-        self.assert_caught("lint", "src/base/a.cpp:1:", "src/base/b.cpp:1:")
+        self.assert_caught("lint", "src/base/a.cpp:1:", "src/base/b.cpp:1:",
+                           "costs a second pass: ", "redefinition of 'half'")
+
+    def linted(self, *options):
+        status, output = self.run_check("lint", "--json", self.root / "src", *options)
+        self.assertEqual(status, 0, output)
+        return [file for line in output.splitlines() for file in json.loads(line)["files"]]
+
+    def test_repeats_only_what_a_change_affects(self):
+        self.plant("src/base/old.hpp", "")
+        self.plant("src/base/a.cpp", '#include "base/old.hpp"\n')
+        self.plant("src/base/b.cpp", "")
+        both = ["src/base/a.cpp", "src/base/b.cpp"]
+        self.assertEqual(self.linted(), both)
+        self.assertEqual(self.linted(), [])
+        self.assertEqual(self.linted("--again"), both)
+        self.plant("src/base/old.hpp", "struct Added;\n")
+        self.assertEqual(self.linted(), both[:1])
+        self.plant(".clang-tidy", "Checks: '-*,misc-*'\n")
+        self.assertEqual(self.linted(), both)
+
+    def test_reports_a_template_that_passed_before_it_was_instantiated(self):
+        self.plant("src/base/half.hpp",
+                   "#pragma once\ntemplate <class T> double half(T n) { return 1.0 * (n / 2); }\n")
+        self.assert_clean("lint")
+        self.plant("src/base/a.cpp", '#include "base/half.hpp"\ndouble one = half(2);\n')
+        for _ in range(2):
+            self.assert_caught("lint", "src/base/half.hpp:2:")
 
     def test_rejects_a_missing_file(self):
         self.assertEqual(self.run_check("lint", self.root / "missing.cpp")[0], 2)

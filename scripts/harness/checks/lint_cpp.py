@@ -5,6 +5,7 @@ more than a unit of one. Files that do not compile with the others are checked a
 """
 
 import json
+import os
 import re
 import shlex
 import subprocess
@@ -15,8 +16,13 @@ from harness.checks.sources import CPP_FOLDERS
 
 DIAGNOSTIC_START = re.compile(r"^(?=(?:\S.*:\d+:\d+: )?(?:warning|error): )", re.MULTILINE)
 COMPILE_ERROR = "[clang-diagnostic-error]"
+CLASH = re.compile(r"^(\S+): error: (redefinition of '.*?')", re.MULTILINE)
 # Only the benchmark needs this library, and scripts/setup does not install it.
 OPTIONAL_HEADER = "zenoh.h"
+# Parts that use the same libraries share a unit. The simulator's commands must stay apart from
+# those of the CLI, which have the same names.
+UNIT_OF_PART = {**dict.fromkeys(("overlay", "sim", "canopy-sim"), "overlay"),
+                **dict.fromkeys(("storage", "gateway"), "storage")}
 
 
 def compiler_flags(root: Path, build: Path) -> list[str]:
@@ -30,18 +36,22 @@ def compiler_flags(root: Path, build: Path) -> list[str]:
             *dict.fromkeys(flags)]
 
 
+def is_test(path: Path) -> bool:
+    return path.parts[0] == "tests"
+
+
 def translation_units(root: Path, files: list[Path]) -> list[list[Path]]:
-    """One unit each for the tests, the programs' main files and the rest of the product."""
+    """One unit each for the tests, the programs' main files and each third of the product."""
     units: dict[str, list[Path]] = {}
     for path in files:
         if f"<{OPTIONAL_HEADER}>".encode() in (root / path).read_bytes():
             key = str(path)
         elif re.search(rb"^int main\(", (root / path).read_bytes(), re.MULTILINE):
             key = "programs"
-        elif path.parts[:2] == ("tools", "canopy-sim"):
-            key = "simulator"  # its commands have the same names as those of the CLI
+        elif is_test(path):
+            key = "tests"
         else:
-            key = "tests" if path.parts[0] == "tests" else "product"
+            key = UNIT_OF_PART.get(path.parts[1], "clients")
         units.setdefault(key, []).append(path)
     return sorted(units.values(), key=len, reverse=True)
 
@@ -58,8 +68,11 @@ def files_with_errors(root: Path, files: list[Path], diagnostics: list[str]) -> 
     return [path for path in files if path in failed]
 
 
-def run_clang_tidy(root: Path, flags: list[str], files: list[Path]) -> tuple[bool, str]:
-    """Whether the files pass, and the diagnostics that are located in them."""
+def run_clang_tidy(root: Path, flags: list[str], lintable: list[Path],
+                   files: list[Path]) -> tuple[bool, str]:
+    """Whether the files pass, and the diagnostics in them or in the templates that they use."""
+    # What a test passes to a template says nothing about the product.
+    reported = list(filter(is_test, lintable)) if all(map(is_test, files)) else lintable
     with tempfile.NamedTemporaryFile("w", suffix=".cpp", encoding="utf-8") as unit:
         # Programs and fuzz targets define the same functions, which would force a split.
         unit.writelines(f'#define main main_{index}\n#define LLVMFuzzerTestOneInput fuzz_{index}\n'
@@ -68,19 +81,23 @@ def run_clang_tidy(root: Path, flags: list[str], files: list[Path]) -> tuple[boo
         unit.flush()
         result = subprocess.run(
             ["clang-tidy", "--quiet", f"--config-file={root / '.clang-tidy'}", "--header-filter=.*",
-             unit.name, "--", *flags], capture_output=True, text=True, check=False)
+             unit.name, "--", *flags], capture_output=True, text=True, check=False,
+            env={"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1", **os.environ})  # fewer page faults
     diagnostics = DIAGNOSTIC_START.split(result.stdout)
     if len(files) > 1 and (failed := files_with_errors(root, files, diagnostics)):
-        others = tuple(f"{root / path}:" for path in files if path not in failed)
-        found = "".join(diagnostic for diagnostic in diagnostics if diagnostic.startswith(others))
+        others = tuple(f"{root / path}:" for path in reported if path not in failed)
+        found = "".join(diagnostic for diagnostic in diagnostics if failed != files
+                        and diagnostic.startswith(others) and COMPILE_ERROR not in diagnostic)
         middle = len(files) // 2
-        parts = [run_clang_tidy(root, flags, part)
-                 for part in ([failed] if others else [files[:middle], files[middle:]])]
+        parts = [run_clang_tidy(root, flags, lintable, part)
+                 for part in ([failed] if failed != files else [files[:middle], files[middle:]])]
+        clashes = "".join(f"lint: this clash costs a second pass: {place}: {what}\n"
+                          for place, what in CLASH.findall(result.stdout))
         return (not found and all(passed for passed, _ in parts),
-                found + "".join(output for _, output in parts))
+                clashes + found + "".join(output for _, output in parts))
     if f"'{OPTIONAL_HEADER}' file not found" in result.stdout:
         return True, f"{files[0]}: skipped because {OPTIONAL_HEADER} is not installed\n"
-    locations = tuple(f"{root / path}:" for path in files)
+    locations = tuple(f"{root / path}:" for path in reported)
     output = "".join(diagnostic for diagnostic in diagnostics
                      if diagnostic.startswith(locations) or COMPILE_ERROR in diagnostic)
     if result.returncode != 0:
