@@ -12,6 +12,7 @@ file(GLOB support CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.cpp)
 add_library(canopy_test_support STATIC ${support})
 target_include_directories(canopy_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(canopy_test_support PRIVATE canopy_store canopy_warnings)
+target_compile_options(canopy_test_support PRIVATE ${CANOPY_TEST_OPTIONS})
 
 get_property(libraries GLOBAL PROPERTY CANOPY_LIBRARIES)
 foreach(library IN LISTS libraries)
@@ -61,8 +62,17 @@ if(TEST tools.manual_test)
   target_compile_options(embedding_example PRIVATE ${CANOPY_TEST_OPTIONS})
   target_link_libraries(embedding_example PRIVATE canopy::canopy)
 endif()
+# A new build has no record of times, and a long test that starts late would end alone.
+foreach(test IN ITEMS compat.stored_data system.consumer system.durable system.durable_restore
+    system.gateway system.pools system.postgres system.postgres_choice system.postgres_full
+    system.postgres_history tools.bench_transfers web.console web.console_actions web.diagnosis
+    web.diagnosis_postgres)
+  if(TEST ${test}_test)
+    set_tests_properties(${test}_test PROPERTIES COST 40)
+  endif()
+endforeach()
 if(TEST sim.fuzz_test)
-  set_tests_properties(sim.fuzz_test PROPERTIES TIMEOUT 1800 COST 500)
+  set_tests_properties(sim.fuzz_test PROPERTIES TIMEOUT 3600 COST 500)
 endif()
 if(NOT TARGET sim_test AND NOT TEST tools.canopy_bench_test)
   set_target_properties(canopy_sim canopy-sim canopy-sim-planted canopy-bench

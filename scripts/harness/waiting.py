@@ -30,6 +30,23 @@ def poll(condition: Callable[[], T | None], timeout_s: float, interval_s: float 
         time.sleep(min(0.5, 0.02 + waited_s / 10) if interval_s is None else interval_s)
 
 
+def poll_gently(condition: Callable[[], T | None], timeout_s: float, interval_s: float) -> T | None:
+    """Like poll(), but pauses longer after a costly condition, such as one that starts a program.
+
+    Tests that wait side by side would otherwise keep the machine busy. The added pause is at most
+    250 ms, and at most a fifth of the time waited.
+    """
+    started = time.monotonic()
+
+    def check_and_pause() -> T | None:
+        before = time.monotonic()
+        if not (result := condition()):
+            time.sleep(min(0.25, 15 * (time.monotonic() - before), (before - started) / 5))
+        return result
+
+    return poll(check_and_pause, timeout_s, interval_s)
+
+
 def wait_until(condition: Callable[[], T | None], what: str, timeout_s: float = TIMEOUT_S,
                interval_s: float | None = None, ignoring: tuple[type[Exception], ...] = ()) -> T:
     """Like poll(), but raises Failure after the timeout."""

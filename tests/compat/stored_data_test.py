@@ -6,6 +6,7 @@ import unittest
 
 from compat_support import (CURRENT, FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, TIMEOUT_S,
                             differences, run)
+from harness.full_run import full_only
 from stored_state import (MESSAGE_GROUPS, PEER, STORES, TOPICS, StoredData, read_state,
                           receive_all, token_file, wait_for_message)
 
@@ -25,6 +26,7 @@ class ContentsTest(unittest.TestCase):
     def test_has_what_the_release_finds_in_it(self):
         self.check_each_store(lambda data: None)
 
+    @full_only
     def test_passes_the_check_and_survives_a_restart(self):
         def check_and_restart(data):
             run(CURRENT / "canopyd", "--check-store", data.ring.folder / PEER)
@@ -174,6 +176,7 @@ class SecondDirectoryTest(TopicAndDurableCases, unittest.TestCase):
     release, store = SECOND_RELEASE, "embedded"
 
 
+@full_only
 class SecondDatabaseTest(TopicAndDurableCases, unittest.TestCase):
     release, store = SECOND_RELEASE, "postgres"
 

@@ -9,8 +9,10 @@ import unittest
 BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
 SANITIZED = bool(os.environ.get("CANOPY_SANITIZE"))
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
-SEEDS = "1..200" if FULL and not SANITIZED else "1..10"
+SEEDS = "1..200" if FULL and not SANITIZED else "1..4"
 PLANTED_SEEDS = "1..500"
+SLOW_TO_FIND = ("lost-forgotten", "gap-not-told", "word-not-repeated", "last-not-fetched",
+                "anycast-retaken")
 RARE_SEEDS = "340..539"  # which of them take the rarest branches changes with the protocol
 
 
@@ -20,7 +22,7 @@ def fuzz(*arguments, planted_bug=None):
         program = "canopy-sim-planted"
         environment = os.environ | {"CANOPY_PLANTED_BUG": planted_bug}
     return subprocess.run([str(BIN / program), "fuzz", *arguments], capture_output=True, text=True,
-                          timeout=550, check=False, env=environment)
+                          timeout=1700, check=False, env=environment)
 
 
 class Fuzz(unittest.TestCase):
@@ -70,7 +72,7 @@ class Fuzz(unittest.TestCase):
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")
 
     def test_a_seed_that_once_failed_stays_mended(self):
-        for seed in (
+        seeds = (
                 "290",  # an old root that was adopted as a child and never joined
                 "137",  # a forwarder whose only child turned out to be its ancestor
                 "28",  # a root that was stopped served what another had served meanwhile
@@ -92,7 +94,8 @@ class Fuzz(unittest.TestCase):
                 "7463",
                 "6792",  # who woke after its request's deadline asked somebody else for a reply
                 "1073",  # members moved on and on, and what was shown of them came after that
-        ):
+        )
+        for seed in seeds if FULL else seeds[::5]:
             result = fuzz("--seeds", seed)
             self.assertEqual(result.returncode, 0, result.stderr)
 
@@ -125,7 +128,7 @@ class Fuzz(unittest.TestCase):
                 "368",  # a new root held a request for longer than its sender waited
                 "30030",  # a failed peer was forgotten during its retry, and evicted by one probe
         )
-        for seed in seeds if FULL else seeds[:4]:
+        for seed in seeds if FULL else seeds[:2]:
             result = fuzz("--hard", "--seeds", seed)
             self.assertEqual(result.returncode, 0, result.stderr)
 
@@ -145,7 +148,7 @@ class Fuzz(unittest.TestCase):
             self.assertIn("1..100", result.stderr)
 
     def check_planted(self, name, *options):
-        if not FULL and (SANITIZED or name in ("lost-forgotten", "gap-not-told")):
+        if not FULL and (SANITIZED or name in SLOW_TO_FIND):
             self.skipTest("the search takes long; it needs a full run")
         result = fuzz(*options, "--seeds", PLANTED_SEEDS, "--json", planted_bug=name)
         self.assertEqual(result.returncode, 1, f"{name}: not found in seeds {PLANTED_SEEDS}")

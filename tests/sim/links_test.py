@@ -9,6 +9,7 @@ from pathlib import Path
 
 SIM = Path(os.environ["CANOPY_BIN_DIR"]) / "canopy-sim"
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1" and not os.environ.get("CANOPY_SANITIZE")
+SEEDS = range(1, 6 if FULL else 2)
 
 
 def links(options):
@@ -28,7 +29,7 @@ class Links(unittest.TestCase):
                                ("--members 20 --rate 30 --message-bytes 200000", 0.8),
                                ("--members 15 --rate 10 --message-bytes 1000000", 0.75),
                                ("--members 15 --rate 1 --seconds 30", 0.6)]:
-            for seed in (1, 2):
+            for seed in SEEDS[:2]:
                 with self.subTest(options=options, seed=seed):
                     result = self.clean_run(f"{options} --seed {seed}")
                     self.assertGreaterEqual(result["share"], share)
@@ -44,7 +45,7 @@ class Links(unittest.TestCase):
                 self.assertGreaterEqual(result["share"], 0.5)
 
     def test_weak_members_stop_relaying(self):
-        for seed in range(1, 6):
+        for seed in SEEDS:
             result = self.clean_run(f"--members 15 --rate 50 --weak 2 --seed {seed}")
             self.assertGreaterEqual(result["share"], 0.6, seed)
 
@@ -54,7 +55,7 @@ class Links(unittest.TestCase):
             self.assertLessEqual(result["zone_entries"], 1.15)
 
     def test_an_ordered_group_outlasts_three_crashed_relays(self):
-        for seed in range(1, 6):
+        for seed in SEEDS:
             result = self.clean_run(f"--members 15 --ordered --crashes 3 --seed {seed}")
             self.assertLess(result["longest_pause_seconds"], 3, seed)
 

@@ -11,6 +11,7 @@ import tempfile
 import threading
 import unittest
 
+from harness.full_run import full_only
 from lib.gateway_daemon import DEADLINE_S, Daemon, eventually
 
 MESSAGES_A_ROUND = 200
@@ -185,6 +186,7 @@ class BridgeOfAPeer(unittest.TestCase):
                 self.assertGreaterEqual(counts[queue]["lost"], missed)
 
 
+@full_only
 class BridgeOfTheRoot(BridgeOfAPeer):
     group = "bonds"
 

@@ -12,11 +12,11 @@ import termios
 import time
 import unittest
 
+from harness.full_run import FULL
 from lib.cluster_case import RingCase
 from lib.durable_case import Follower, Peers, command, numbers, publish
 from lib.gateway_daemon import DEADLINE_S
 
-FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 CONSUMER = ("--consumer", "c", "--from", "earliest")
 PIPE = subprocess.PIPE
 
@@ -246,8 +246,9 @@ class Exec(ConsumerCase):
         self.assertEqual(worker.communicate(timeout=DEADLINE_S)[0].split(),
                          [f"jobs={number}" for number in range(1, 6)])
 
-    def test_fifty_stops_skip_nothing_and_each_repeats_at_most_one_message(self):
-        total, stops, chance = 1000, 50, random.Random(1)
+    def test_many_stops_skip_nothing_and_each_repeats_at_most_one_message(self):
+        total, stops = (1000, 50) if FULL else (200, 9)
+        chance = random.Random(1)
         publish(self.store, numbers(1, total))
         script = f"x=$(cat); sleep 0.002; echo $x {self.append}"
         join = shlex.join(command(self.store, "join", "g", *CONSUMER, "--exec", script))

@@ -7,6 +7,7 @@ import subprocess
 import unittest
 
 from harness.cluster.postgres import program, run
+from harness.full_run import full_only
 from lib.cluster_case import PostgresCase, RingCase
 from lib.durable_case import Follower, Peers, command, numbers, publish, take
 from lib.gateway_daemon import DEADLINE_S
@@ -100,6 +101,7 @@ class Embedded(Restoring, RingCase):
     def test_a_group_newer_than_the_backup_is_created_again(self):
         self.check_newer_group(self.back_up, self.restore)
 
+    @full_only
     def test_a_restored_backup_undoes_deletions(self):
         self.check_deletions(self.back_up, self.restore)
 
@@ -114,6 +116,7 @@ class Embedded(Restoring, RingCase):
         self.assertFalse(plain.query("create", "g", "--mode", "durable")["existed"])
         self.assertEqual(plain.query("history", "g")["last"], 0)
 
+    @full_only
     def test_readers_are_told_of_a_restored_plain_copy(self):
         def copy():
             self.store.stop()

@@ -14,15 +14,13 @@ from harness.cluster.postgres import Cluster
 HERE = pathlib.Path(__file__).resolve().parent
 
 SKIPPED = 77
-MAIN = [
-    "gateway_answers_test.py",
+MAIN = ["gateway_answers_test.py"]
+# Omits tests of the data directory, and those that build their own ring.
+REMAINING = [
     "gateway_errors_test.py",
     "gateway_portability_test.py -k Queues -k DeadLetters",
     "topic_crash_test.py",
     "gateway_test.py -k Receiving -k stays_deleted -k deduplication_id_survive",
-]
-# Omits tests of the data directory, and those that build their own ring.
-REMAINING = [
     "gateway_test.py -k Options -k Signals -k survives_kill_9",
     "gateway_operation_test.py -k Requests -k Tls -k localstack -k declared -k missing_queue "
     "-k cors -k reload",

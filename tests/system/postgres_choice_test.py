@@ -8,6 +8,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from harness.cluster.postgres import ROLE, program, run
+from harness.full_run import full_only
 from harness.paths import BIN
 from lib.cluster_case import Gateway, PostgresCase
 from lib.postgres_proxies import pgbouncer, statement_tracker, tls_proxy
@@ -148,6 +149,7 @@ class Choice(ServersCase):
         self.assertEqual((b.take_all("q"), b.take_all("new")), (["1"], ["2"]))
         self.assertNotIn("lost data", a.errors() + forwarder.errors())
 
+    @full_only
     def test_gateways_wait_for_the_primary_and_return_to_it(self):
         old = self.cluster.primary
         url = self.url_at(old.port, *(standby.port for standby in self.cluster.standbys))

@@ -6,12 +6,12 @@ import shutil
 import unittest
 
 from harness.cluster.postgres import ROLE, SUPERUSER, run
+from harness.full_run import FULL, full_only
 from lib.cluster_case import PostgresCase
 from lib.gateway_daemon import Failed, eventually
 
 CLONE_NEWNS = 0x20000
 RESUME_S = 30
-FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 
 
 def random_body(size=200_000):
@@ -66,6 +66,7 @@ class FullDatabase(PostgresCase):
             lambda: gateway.error_of("SendMessage", queue, MessageBody=random_body()) is None,
             RESUME_S), gateway.errors()[-3000:])
 
+    @full_only
     def test_a_backlog_can_be_purged_or_deleted(self):
         a = self.start("a", "--queue", "q", "--queue", "other", "--queue", "doomed")
         a.send("other", "waiting")

@@ -9,10 +9,10 @@ import time
 import unittest
 
 from harness.cluster.postgres import program
+from harness.full_run import FULL, full_only
 from lib.cluster_case import PostgresCase
 from lib.postgres_session import Session
 
-FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 LOSS = "has lost data and is halted"
 MANIFEST = "select sum(size) from canopy.file where name like 'MANIFEST%'"
 LAST = "select last from canopy.part"
@@ -153,6 +153,7 @@ class LaggingStandby(HistoryCase):
             self.gateways["f"].says("closing ", 180)))
 
 
+@full_only
 class RandomCuts(HistoryCase):
     standbys = 2
     BACKLOG = 120
@@ -237,7 +238,7 @@ class RandomCuts(HistoryCase):
         self.random = random.Random(seed)
         # The smallest write buffer makes flushes and compactions frequent.
         gateway = self.start_on(self.database, "a", "--limit-storage-memory", "16MiB")
-        queued, losses, points = frozenset(), 0, 24 if FULL else 2
+        queued, losses, points = frozenset(), 0, 24
         print(f"CANOPY_TEST_SEED={seed}", flush=True)
         for _ in range(points):
             queued, lost = self.check_point(gateway, queued)

@@ -13,12 +13,12 @@ import tempfile
 import time
 import unittest
 
+from harness.full_run import FULL, full_only
 from lib import skipping
 from lib.gateway_daemon import Daemon, Failed, check_store, eventually, url_of
 
 LIB = pathlib.Path(__file__).resolve().parent / "lib"
 
-FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 NOISE = base64.b64encode(random.Random(1).randbytes(150_000)).decode()  # does not compress
 
 
@@ -132,6 +132,7 @@ class FullDisk(StorageCase):
         self.assertTrue(eventually(lambda: accepted(self.connection, "q", "x")))
         self.assertEqual(canopy("publish", "g", "second")["position"], 2)
 
+    @full_only
     def test_deleting_every_message(self):
         self.assertEqual(self.fill("q"), len(self.connection.take_all("q")))
         self.expect_recovery(0.02)

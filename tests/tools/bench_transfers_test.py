@@ -8,6 +8,7 @@ import sys
 import unittest
 
 from harness.command import NOT_ALLOWED
+from harness.full_run import full_only
 from harness.paths import BIN, SOURCE
 
 
@@ -27,6 +28,7 @@ class TransfersTest(unittest.TestCase):
         rows = ["to-one-wait", "forwarded-send", "migrate-here", "server-receive", "server-backup"]
         self.bench(rows, "--round-trip 20 --rate 200 --seconds 0.25 --message-bytes 4000")
 
+    @full_only
     def test_shared_work_arrives_once_although_each_message_takes_seconds(self):
         self.bench(["queue-group", "to-one"],
                    "--members 3 --round-trip 200 --rate 5 --seconds 6 --message-bytes 900000")

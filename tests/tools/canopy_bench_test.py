@@ -11,6 +11,7 @@ import tempfile
 import threading
 import unittest
 
+from harness.full_run import full_only
 from harness.paths import BIN, SOURCE
 from lib.gateway_server import Server
 
@@ -203,6 +204,7 @@ os.execv({server!r}, [{server!r}, "--port", port, "--anonymous",
             self.assertIn(text, result.stderr)
 
 
+@full_only
 class ScaleTest(unittest.TestCase):
     """scripts/bench-scale, with little of everything."""
 

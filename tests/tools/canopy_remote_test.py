@@ -17,9 +17,9 @@ from harness.paths import BIN
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 HERE = pathlib.Path(__file__).resolve().parent
-QUICK = ["canopy_test", "canopy_queue_test"]
+QUICK = ["canopy_test"]
 # canopy_tree_test is missing because it talks to a socket of its own instead of a daemon.
-LONG = ["canopy_bridge_test", "canopy_request_test",
+LONG = ["canopy_queue_test", "canopy_bridge_test", "canopy_request_test",
         "canopy_backup_test", "canopy_members_test", "canopy_pattern_test",
         "canopy_queue_group_test", "canopy_reconnect_test", "canopy_restart_test",
         "canopy_scripting_test", "canopy_flow_test", "canopy_rate_test", "canopy_worker_stop_test",

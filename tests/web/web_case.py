@@ -16,7 +16,7 @@ import urllib.parse
 from harness.clients.sqs import ask_queues
 from harness.cluster.daemon import Daemon
 from harness.paths import BIN
-from harness.waiting import poll
+from harness.waiting import poll_gently
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 DEADLINE_S = 60
@@ -38,7 +38,7 @@ def require(name):
 
 
 def until(condition, describe=lambda: ""):
-    if result := poll(condition, DEADLINE_S, 0.05):
+    if result := poll_gently(condition, DEADLINE_S, 0.05):
         return result
     raise AssertionError(f"timed out: {describe()}")
 

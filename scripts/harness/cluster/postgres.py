@@ -17,9 +17,11 @@ import signal
 import socket
 import subprocess
 import tempfile
+import zlib
 from collections.abc import Mapping
 from pathlib import Path
 
+from harness.cache import cached_folder
 from harness.errors import Failure
 from harness.process import Process
 from harness.waiting import wait_until
@@ -29,6 +31,10 @@ SUPERUSER = "postgres"
 TIMEOUT_S = 120
 # Outgoing connections use higher ports, and could take that of a stopped server.
 PORTS = range(20_000, 32_768)
+INITDB_OPTIONS = ("--no-sync", "--no-locale", "--encoding=UTF8", "--auth=reject",
+                  "--username", SUPERUSER)
+# scripts/test names a folder, if possible in memory. Tests kill servers but never the machine.
+TEST_DIRECTORY = os.environ.get("CANOPY_TEST_DATABASE_DIR")
 
 SETTINGS = {
     "listen_addresses": "127.0.0.1",
@@ -90,12 +96,27 @@ def unused_port() -> int:
     raise Failure(f"found no free port between {PORTS[0]} and {PORTS[-1]}")
 
 
-def server_directory(parent: Path | None = None) -> Path:
+def server_directory(parent: Path | str | None = None) -> Path:
     """Creates a temporary directory that only the servers' account can use."""
     directory = Path(tempfile.mkdtemp(prefix="canopy-pg-", dir=parent)).resolve()
     if os.geteuid() == 0:
         shutil.chown(directory, SUPERUSER, SUPERUSER)
     return directory
+
+
+def initialize(data: Path) -> None:
+    run(*unprivileged(), program("initdb"), *INITDB_OPTIONS, data)
+
+
+def copy_template(data: Path) -> None:
+    """Much faster than initialize(), but all copies have the same system identifier."""
+    def fill(folder: Path) -> None:
+        initialize(data)  # the servers' account may have no access to the cache
+        run("mv", data, folder / "data")
+
+    version = f"{program('initdb').stat().st_mtime} {INITDB_OPTIONS}"
+    template = cached_folder(f"postgres/{zlib.crc32(version.encode()):x}", fill)
+    run("cp", "--archive", template / "data", data)
 
 
 def running_processes() -> dict[int, int]:
@@ -198,14 +219,13 @@ class Cluster:
 
     def __init__(self, standbys: int = 0, directory: Path | None = None,
                  settings: Mapping[str, str] | None = None) -> None:
-        initdb = program("initdb")
-        self.folder = server_directory(directory)
+        program("initdb")  # fails before anything is created
+        self.folder = server_directory(directory or TEST_DIRECTORY)
         self.sockets = server_directory()  # `directory` may be too long for a socket address
         self.servers: list[Server] = []
         try:
             self.primary = self._add_server()
-            run(*unprivileged(), initdb, "--no-sync", "--no-locale", "--encoding=UTF8",
-                "--auth=reject", "--username", SUPERUSER, self.primary.data)
+            (copy_template if TEST_DIRECTORY else initialize)(self.primary.data)
             (self.primary.data / "pg_hba.conf").write_text(ACCESS_RULES)
             names = ", ".join(f"pg{number + 1}" for number in range(standbys + 1))
             self.primary.configure({

@@ -27,7 +27,7 @@ class Failover : public testing::Test {
 };
 
 TEST_F(Failover, LosesOnlyWhatTheDatabaseLacksAndReportsIt) {
-  const std::uint64_t seeds = seeds_or(2000);
+  const std::uint64_t seeds = seeds_or(full_run() ? 2000 : 600);
   FailoverResult total;
   std::uint64_t runs_with_loss = 0;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {

@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 
 from harness.clients.sqs import ACCOUNT
+from harness.full_run import full_only
 from lib.gateway_daemon import DEADLINE_S, Daemon
 
 MANUAL = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"]) / "docs/queues.md"
@@ -96,6 +97,7 @@ class CliCases:
         message, = received["Messages"]
         self.assertEqual((message["Body"], message["MessageId"]), ("hello", sent["MessageId"]))
 
+    @full_only
     def test_messages_with_everything(self):
         url = self.sqs("create-queue", "--queue-name", "q.fifo", "--attributes",
                        "FifoQueue=true,ContentBasedDeduplication=true", "--tags",
@@ -122,6 +124,7 @@ class CliCases:
         self.assertEqual(deleted["Successful"], [{"Id": "a"}])
         self.assertEqual(deleted["Failed"][0]["Code"], "ReceiptHandleIsInvalid")
 
+    @full_only
     def test_pages_errors_and_who_asks(self):
         for name in ("p1", "p2", "p3"):
             self.sqs("create-queue", "--queue-name", name)

@@ -10,7 +10,7 @@ import subprocess
 from harness.clients.sqs import ACCOUNT
 from harness.cluster import daemon
 from harness.paths import BIN
-from harness.waiting import poll
+from harness.waiting import poll_gently
 
 DEADLINE_S = 60
 
@@ -25,7 +25,7 @@ class Failed(Exception):
 
 
 def eventually(condition, seconds=DEADLINE_S):
-    return bool(poll(condition, seconds, 0.01))
+    return bool(poll_gently(condition, seconds, 0.01))
 
 
 class Connection:

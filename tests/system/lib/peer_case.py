@@ -9,7 +9,7 @@ import unittest
 
 from harness.cluster.daemon import Daemon
 from harness.paths import BIN, temporary_folder
-from harness.waiting import poll
+from harness.waiting import poll_gently
 
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
@@ -92,7 +92,7 @@ class PeerCase(unittest.TestCase):
         return self.all_peers[-len(names):]
 
     def wait_for(self, condition, what):
-        if not poll(condition, DEADLINE_S, 0.1):
+        if not poll_gently(condition, DEADLINE_S, 0.1):
             logs = "\n".join(peer.output()[-2000:] for peer in self.all_peers[-9:])
             self.fail(f"timed out waiting for {what}\n{logs}")
 
