@@ -32,7 +32,8 @@ run_test_groups() {
     local build=$1 cores realtime_jobs in_turn=${CANOPY_TEST_FULL:-}
     shift
     cores=$(nproc)
-    realtime_jobs=$((cores + 2))
+    realtime_jobs=$((cores + 4))
+    [[ $in_turn != 1 ]] || realtime_jobs=$((cores + 2))
     if grep -qs '^CANOPY_SANITIZE:STRING=.' "$build/CMakeCache.txt"; then
         realtime_jobs=$cores
         in_turn=1
@@ -51,6 +52,12 @@ run_test_groups() {
             run_test_group "$build" realtime 0 -L realtime \
                 -j "${CANOPY_TEST_JOBS:-$realtime_jobs}" "$@"
     } 3>&1
+}
+
+# list_slowest_tests COUNT CTEST_LOG...
+list_slowest_tests() {
+    awk '/^ *[0-9]+\/[0-9]+ +Test +#[0-9]+: .* sec$/ { printf "%7.0f s  %s\n", $(NF - 1), $4 }' \
+        "${@:2}" | sort -rns | sed -n "1,$1p"
 }
 
 # summarize_tests CTEST_LOG...: fails if a test failed, ctest itself failed, a sanitizer found

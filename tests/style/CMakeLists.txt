@@ -1,8 +1,10 @@
-# The checks of scripts/ as tests, and tests that each of them catches what it is for.
+# The checks of scripts/, and tests that each of them catches what it is for.
 
-function(canopy_check name)
-  add_test(NAME style.${name} COMMAND ${PROJECT_SOURCE_DIR}/scripts/check-${name} ${ARGN})
-  set_tests_properties(style.${name} PROPERTIES TIMEOUT 600 LABELS style)
+# canopy_check(<name> <script> <argument>...): runs only with `ctest -C Checks`, as in .ci/run.
+function(canopy_check name script)
+  add_test(NAME style.${name} CONFIGURATIONS Checks
+    COMMAND ${PROJECT_SOURCE_DIR}/scripts/${script} ${ARGN})
+  set_tests_properties(style.${name} PROPERTIES TIMEOUT 3600 SKIP_RETURN_CODE 77 LABELS check)
 endfunction()
 
 # check-headers compiles with what the targets compile with.
@@ -14,22 +16,15 @@ list(TRANSFORM boost_definitions PREPEND "-D")
 list(JOIN boost_includes " " boost_includes)
 list(JOIN boost_definitions " " boost_definitions)
 
-canopy_check(layers)
-canopy_check(format)
-canopy_check(style)
 set(header_options
   --compiler ${CMAKE_CXX_COMPILER}
-  --scratch ${PROJECT_BINARY_DIR}/headers
   "--flags=-I${PROJECT_BINARY_DIR}/proto ${boost_includes} ${boost_definitions}")
-canopy_check(headers --full-run-only ${header_options})
-add_test(NAME style.public_headers
-  COMMAND ${PROJECT_SOURCE_DIR}/scripts/check-headers --public ${header_options})
-set_tests_properties(style.headers style.public_headers PROPERTIES
-  TIMEOUT 3600 SKIP_RETURN_CODE 77 LABELS style RESOURCE_LOCK header_scratch)
 
-# The high cost makes ctest start this long test first.
-add_test(NAME style.lint
-  COMMAND ${PROJECT_SOURCE_DIR}/scripts/lint --build ${PROJECT_BINARY_DIR} --jobs 1)
-set_tests_properties(style.lint PROPERTIES TIMEOUT 1500 COST 1000 LABELS style)
+canopy_check(lint lint --build ${PROJECT_BINARY_DIR})
+canopy_check(layers check-layers)
+canopy_check(format check-format)
+canopy_check(style check-style)
+canopy_check(public_headers check-headers --public ${header_options})
+canopy_check(headers check-headers --full-run-only ${header_options})
 
 canopy_tests(style)

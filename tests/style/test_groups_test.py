@@ -42,6 +42,14 @@ class Summary(unittest.TestCase):
                           *(f"    {number}" for number in range(61, 101)),
                           "2 passed, 1 failed, 2 skipped"])
 
+    def test_lists_the_slowest_tests_whatever_their_outcome(self):
+        log = (" 1/3 Test  #7: quick ....   Passed    0.20 sec\n"
+               " 2/3 Test  #8: slow  # GetParam() = 1 ...   Passed    9.10 sec\n"
+               " 3/3 Test #19: hung .....***Timeout 300.01 sec\n")
+        listed = subprocess.check_output(
+            ["bash", "-c", 'source "$0"; list_slowest_tests 2 -', LIBRARY], input=log, text=True)
+        self.assertEqual(listed.split(), "300 s hung 9 s slow".split())
+
     def test_counts_and_exit_status(self):
         with tempfile.TemporaryDirectory() as folder:
             build = pathlib.Path(folder) / "build"
