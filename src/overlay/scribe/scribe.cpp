@@ -33,6 +33,9 @@ using pastry::ForwardAction;
 
 namespace {
 
+template <class Part, class... Types>
+constexpr bool part_is = (std::is_same_v<Part, Types> || ...);
+
 Duration departure_time(const Environment& core, std::size_t groups) {
   const Config& config = core.config;
   constexpr Duration per_slice = std::chrono::milliseconds(250);
@@ -224,6 +227,18 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   // Users are told from the next tick on what came of a call of theirs.
   void tell_later() {
     if (!core.upcalls.empty()) core.wake_at(core.now());
+  }
+
+  // Calls `visit` with every part, in the order in which their timers run. A part gets
+  // tick(), next_deadline(), collect_peers(), peer_failed() and shut_down() by declaring them.
+  template <class Visit>
+  void for_each(Visit visit) {
+    const auto each = [&](auto&... part) { (visit(part), ...); };
+    each(core.chores, repair, relocations);
+    if (remover) each(*remover);
+    each(collapse, tree, counts, last, table.kept, search, states, keeping, roots, changes,
+         ordering, tracking, flow, losses, plans, dissemination, publisher, anycasts, taker, visits,
+         asker, replier, requests, administration);
   }
 
   Environment core;
@@ -461,13 +476,10 @@ void Scribe::depart() {
   core.wake_at(parts_->departure_deadline);
   parts_->roots.depart();
   parts_->tree.depart();
-  parts_->publisher.shut_down();
-  parts_->asker.shut_down();
-  parts_->replier.shut_down();
-  parts_->anycasts.shut_down();
-  parts_->requests.shut_down();
-  parts_->administration.shut_down();
-  parts_->last.shut_down();
+  parts_->asker.shut_down();  // before the anycasts that carry its requests
+  parts_->for_each([](auto& part) {
+    if constexpr (requires { part.shut_down(); }) part.shut_down();
+  });
   parts_->tell_later();
 }
 
@@ -499,29 +511,14 @@ void Scribe::tick() {
   Parts& parts = *parts_;
   parts.core.look_at_clock();
   parts.core.clock.clear_wake();
-  parts.core.chores.tick(parts.core.now());
-  parts.repair.tick();
-  parts.relocations.tick();
-  if (parts.remover) parts.remover->tick();
-  parts.collapse.tick();
-  parts.tree.tick();
-  parts.counts.tick();
-  parts.last.tick();
-  parts.table.kept.tick(parts.core.now());
-  parts.roots.tick();
-  parts.ordering.tick();
-  parts.tracking.tick();
-  parts.flow.tick();
-  parts.losses.tick();
-  parts.plans.tick();
-  parts.dissemination.tick();
-  parts.publisher.tick();
-  parts.anycasts.tick();
-  parts.taker.tick();
-  parts.asker.tick();
-  parts.replier.tick();
-  parts.requests.tick();
-  parts.administration.tick();
+  parts.for_each([now = parts.core.now()]<class Part>(Part& part) {
+    if constexpr (requires { part.tick(now); }) {
+      part.tick(now);
+    } else if constexpr (requires { part.tick(); }) {
+      // These two also have work without a deadline.
+      if (part_is<Part, MemberCounts, Roots> || part.next_deadline() <= now) part.tick();
+    }
+  });
   if (parts.departure_deadline <= parts.core.now()) {
     parts.departure_deadline = never;
     parts.left_behind = groups_left_behind();
@@ -529,37 +526,18 @@ void Scribe::tick() {
     parts.tracking.give_up_all();
   }
   flush();
-  parts.core.wake_at(std::min({parts.core.due_at(parts.table.neighbors.next_deadline()),
-                               parts.core.chores.next_deadline(),
-                               parts.tree.next_deadline(),
-                               parts.roots.next_deadline(),
-                               parts.ordering.next_deadline(),
-                               parts.tracking.next_deadline(),
-                               parts.dissemination.next_deadline(),
-                               parts.publisher.next_deadline(),
-                               parts.flow.next_deadline(),
-                               parts.losses.next_deadline(),
-                               parts.plans.next_deadline(),
-                               parts.anycasts.next_deadline(),
-                               parts.taker.next_deadline(),
-                               parts.asker.next_deadline(),
-                               parts.replier.next_deadline(),
-                               parts.requests.next_deadline(),
-                               parts.administration.next_deadline(),
-                               parts.relocations.next_deadline(),
-                               parts.remover ? parts.remover->next_deadline() : never,
-                               parts.collapse.next_deadline(),
-                               parts.counts.next_deadline(),
-                               parts.last.next_deadline(),
-                               parts.table.kept.next_deadline(),
-                               parts.departure_deadline}));
+  MonoTime next = parts.departure_deadline;
+  parts.for_each([&](auto& part) {
+    if constexpr (requires { part.next_deadline(); }) next = std::min(next, part.next_deadline());
+  });
+  parts.core.wake_at(next);
 }
 
 void Scribe::unreachable(PeerRef peer) {
   parts_->publisher.avoid(peer);
   parts_->asker.unreachable(peer);
   parts_->anycasts.unreachable(peer);
-  parts_->taker.forget(peer);
+  parts_->taker.peer_failed(peer);
   parts_->plans.unreachable(peer);
   if (is_tree_neighbor(peer)) {
     parts_->losses.link_broken(peer);
@@ -659,24 +637,9 @@ void Scribe::collect_peers(std::vector<PeerRef>& in_use) const {
   const GroupTable& table = parts_->table;
   for (const auto& [id, group] : table.groups) group.collect_peers(in_use);
   table.neighbors.collect_peers(in_use);
-  parts_->search.collect_peers(in_use);
-  parts_->states.collect_peers(in_use);
-  parts_->keeping.collect_peers(in_use);
-  parts_->tracking.collect_peers(in_use);
-  parts_->dissemination.collect_peers(in_use);
-  parts_->publisher.collect_peers(in_use);
-  parts_->flow.collect_peers(in_use);
-  parts_->plans.collect_peers(in_use);
-  parts_->anycasts.collect_peers(in_use);
-  parts_->taker.collect_peers(in_use);
-  parts_->asker.collect_peers(in_use);
-  parts_->replier.collect_peers(in_use);
-  parts_->requests.collect_peers(in_use);
-  parts_->administration.collect_peers(in_use);
-  parts_->counts.collect_peers(in_use);
-  parts_->last.collect_peers(in_use);
-  parts_->relocations.collect_peers(in_use);
-  if (parts_->remover) parts_->remover->collect_peers(in_use);
+  parts_->for_each([&](auto& part) {
+    if constexpr (requires { part.collect_peers(in_use); }) part.collect_peers(in_use);
+  });
 }
 
 // --- pastry::Application ---
@@ -701,14 +664,11 @@ void Scribe::leaf_failed(PeerRef peer) { parts_->roots.leaf_failed(peer); }
 
 void Scribe::peer_failed(PeerRef peer) {
   Parts& parts = *parts_;
-  parts.publisher.peer_failed(peer);
-  parts.roots.peer_failed(peer);
-  parts.requests.peer_failed(peer);
-  parts.anycasts.peer_failed(peer);
-  parts.taker.forget(peer);
-  parts.asker.peer_failed(peer);
-  parts.replier.peer_failed(peer);
-  parts.plans.unreachable(peer);
+  parts.for_each([&]<class Part>(Part& part) {
+    // Roots tells RootSearch, and Tracking must come after the tree.
+    if constexpr (!part_is<Part, RootSearch, Tracking> && requires { part.peer_failed(peer); })
+      part.peer_failed(peer);
+  });
   if (parts.core.config.reacts_to_failures) {
     parts.tree.parent_lost(peer, Tree::Loss::failed, parts.core.config.heartbeat_interval / 20);
     parts.tree.child_lost(peer);

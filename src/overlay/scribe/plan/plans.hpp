@@ -43,6 +43,7 @@ class Plans final : public PlanHooks {
   void child_left(const Id& group, PeerRef child);
   // The peer has failed, or its link has.
   void unreachable(PeerRef peer);
+  void peer_failed(PeerRef peer) { unreachable(peer); }
 
   // Whether chunks have yet to leave this node, even of groups that it has left.
   bool has_backlog() const;

@@ -350,7 +350,7 @@ void AnycastTaker::resume(const Id& group) {
   for (const bool wants_reply : {false, true}) call_waiters({group, wants_reply});
 }
 
-void AnycastTaker::forget(PeerRef peer) {
+void AnycastTaker::peer_failed(PeerRef peer) {
   if (!state_) return;
   std::vector<Service> affected;
   for (const auto& [service, line] : state_->waiting) {

@@ -42,7 +42,7 @@ class AnycastTaker {
   // There may be more room.
   void resume(const Id& group);
   // The peer has failed or cannot be reached, and loses its places in line.
-  void forget(PeerRef peer);
+  void peer_failed(PeerRef peer);
 
   void tick();
   MonoTime next_deadline() const { return state_ ? state_->timers.next() : never; }

@@ -24,6 +24,7 @@ class Repair {
   void on_heartbeat(PeerRef from, const wire::TreeHeartbeat& heartbeat);
   void on_page(PeerRef from, const wire::GroupSetPage& page);
   void tick();
+  MonoTime next_deadline() const { return core_.due_at(table_.neighbors.next_deadline()); }
 
  private:
   void ask(PeerRef parent);
