@@ -15,7 +15,8 @@ KEYS = ["memberships", "tree_nodes", "joins", "tables_per_node_mean", "tables_pe
         "entries_per_node_mean", "entries_per_node_median", "entries_per_node_max", "rad_median",
         "rad_max", "rmd_median", "rmd_max", "link_messages_scribe", "link_messages_ip",
         "link_messages_unicast", "link_stress_max_scribe", "link_stress_max_ip",
-        "link_stress_max_unicast", "remover_moves", "wall_seconds", "max_rss_bytes", "source"]
+        "link_stress_max_unicast", "remover_moves", "wall_seconds", "max_rss_bytes", "source",
+        "groups_above_rad_2", "members_max_above_rad_2", "median_group", "worst_group"]
 
 
 def scribe(*arguments):
@@ -54,6 +55,14 @@ class Scribe(unittest.TestCase):
         for key in ("tree_nodes", "tables_per_node_mean", "entries_per_node_mean", "rad_median",
                     "rmd_median", "link_messages_scribe"):
             self.assertAlmostEqual(built[key] / ideal[key], 1, delta=0.1, msg=key)
+
+    def test_the_levels_of_the_worst_group_add_up_to_its_penalty(self):
+        report = scribe_json("--nodes", 800, "--groups", 41)
+        for name, key in (("worst_group", "rad_max"), ("median_group", "rad_median")):
+            group = report[name]
+            self.assertEqual(group["rad"], report[key])
+            self.assertEqual(group["members"], int(800 / (group["group"] + 1) ** 1.25 + 0.5))
+            self.assertAlmostEqual(sum(group["level_ms"]) / group["direct_ms"], report[key], 2)
 
     def test_trees_are_repaired_after_failures(self):
         options = ("--nodes", 600, "--groups", 60)
@@ -117,7 +126,7 @@ class Scribe(unittest.TestCase):
         result = scribe("--nodes", 500, "--groups", 20)
         self.assertEqual((result.returncode, result.stderr), (0, ""))
         for text in ("model", "paper", "2.4, most 40", "6.2, median 3, most 1,059",
-                     "2,489,824 / 758,853", "JOINs"):
+                     "2,489,824 / 758,853", "highest RAD: group", "JOINs"):
             self.assertIn(text, result.stdout)
         few = scribe("--nodes", 500, "--groups", 20, "--sizes", "fixed:11", "--collapse")
         self.assertIn("8.5", few.stdout)

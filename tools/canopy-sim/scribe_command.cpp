@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/json_line.hpp"
 #include "canopy-sim/commands.hpp"
@@ -36,6 +37,16 @@ std::string tree_source(const ScribeCommand& command) {
   return command.tables == "protocol" ? "protocol" : "model";
 }
 
+JsonLine group_delay_json(const sim::GroupDelay& delay) {
+  return JsonLine()
+      .add("group", std::uint64_t{delay.group})
+      .add("members", std::uint64_t{delay.members})
+      .add("root_children", std::uint64_t{delay.root_children})
+      .add("rad", delay.rad, 4)
+      .add("direct_ms", delay.direct_ms, 2)
+      .add("level_ms", delay.level_ms, 2);
+}
+
 void print_json(const ScribeCommand& command, const ScribeResult& result) {
   const sim::ScribeFigures& figures = result.report.figures;
   JsonLine line;
@@ -60,7 +71,11 @@ void print_json(const ScribeCommand& command, const ScribeResult& result) {
       .add("remover_moves", result.report.remover_moves)
       .add("wall_seconds", result.wall_seconds, 3)
       .add("max_rss_bytes", peak_resident_bytes())
-      .add("source", tree_source(command));
+      .add("source", tree_source(command))
+      .add("groups_above_rad_2", std::uint64_t{figures.groups_above_2})
+      .add("members_max_above_rad_2", std::uint64_t{figures.largest_above_2})
+      .add("median_group", group_delay_json(figures.median_group))
+      .add("worst_group", group_delay_json(figures.worst_group));
   std::puts(line.text().c_str());
 }
 
@@ -155,6 +170,12 @@ void print_table(const ScribeCommand& command, const ScribeResult& result) {
       with_commas(figures.memberships), with_commas(figures.tree_nodes));
   for (const Row& row : rows) {
     text += fmt::format("{:<45}{:<29}{}\n", row.what, row.measured, row.paper);
+  }
+  if (const sim::GroupDelay& worst = figures.worst_group; worst.members != 0) {
+    text += fmt::format(
+        "\nhighest RAD: group {} with {} members; average delay {:.1f} ms by IP multicast,\n"
+        "and {:.1f} ms over the levels of its tree\n",
+        worst.group, worst.members, worst.direct_ms, fmt::join(worst.level_ms, " + "));
   }
   text += command.tables == "protocol"
               ? "\nprotocol: the daemon's protocol code built these trees on a simulated network.\n"

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <utility>
 
 namespace canopy::sim {
 
@@ -33,6 +34,32 @@ double ratio(Duration a, Duration b) {
   return static_cast<double>(a.count()) / static_cast<double>(b.count());
 }
 
+std::size_t members_in_tree(const GroupTrees& trees, std::size_t tree) {
+  return static_cast<std::size_t>(std::ranges::count_if(trees.places.begin() + trees.begin(tree),
+                                                        trees.places.begin() + trees.end(tree),
+                                                        &GroupTrees::Place::member));
+}
+
+GroupDelay delay_by_level(const GroupTrees& trees, std::size_t tree, double rad,
+                          const TransitStub& internet) {
+  const auto& places = trees.places;
+  const GroupTrees::Place& root = places[trees.begin(tree)];
+  GroupDelay delay{tree, members_in_tree(trees, tree), root.children, rad, 0, {}};
+  const auto share_ms = [&](NodeIndex from, NodeIndex to) {
+    return ratio(internet.delay(from, to), std::chrono::milliseconds(delay.members));
+  };
+  for (auto member = trees.begin(tree); member < trees.end(tree); ++member) {
+    if (!places[member].member) continue;
+    delay.direct_ms += share_ms(root.node, places[member].node);
+    std::size_t level = 0;
+    for (auto at = member; !trees.is_root(at); at = places[at].parent) ++level;
+    if (level > delay.level_ms.size()) delay.level_ms.resize(level);
+    for (auto at = member; !trees.is_root(at); at = places[at].parent)
+      delay.level_ms[--level] += share_ms(places[places[at].parent].node, places[at].node);
+  }
+  return delay;
+}
+
 template <class Value>
 Summary summary_of(std::vector<Value> values) {
   if (values.empty()) return {};
@@ -59,15 +86,25 @@ ScribeFigures::ScribeFigures(const GroupTrees& trees, const TransitStub& interne
     if (place.children > 0) ++tables[place.node];
     entries[place.node] += place.children;
   }
+  std::vector<std::pair<double, std::size_t>> by_rad;
   for (std::size_t tree = 0; tree < trees.size(); ++tree) {
     progress("measuring",
              static_cast<double>(trees.begin(tree)) / static_cast<double>(trees.places.size()));
-    measure_delays(trees, tree, internet);
     measure_loads(trees, tree);
+    if (!measure_delays(trees, tree, internet)) continue;
+    by_rad.emplace_back(rad.back(), tree);
+    if (rad.back() <= 2) continue;
+    ++groups_above_2;
+    largest_above_2 = std::max(largest_above_2, members_in_tree(trees, tree));
   }
+  if (by_rad.empty()) return;
+  std::ranges::sort(by_rad);
+  const auto& middle = by_rad[(by_rad.size() - 1) / 2];
+  median_group = delay_by_level(trees, middle.second, middle.first, internet);
+  worst_group = delay_by_level(trees, by_rad.back().second, by_rad.back().first, internet);
 }
 
-void ScribeFigures::measure_delays(const GroupTrees& trees, std::size_t tree,
+bool ScribeFigures::measure_delays(const GroupTrees& trees, std::size_t tree,
                                    const TransitStub& internet) {
   const NodeIndex root = trees.places[trees.begin(tree)].node;
   Delays along_tree;
@@ -77,9 +114,10 @@ void ScribeFigures::measure_delays(const GroupTrees& trees, std::size_t tree,
     along_tree.add(delay_in_tree(trees, place, internet));
     direct.add(internet.delay(root, trees.places[place].node));
   }
-  if (direct.most.count() == 0) return;
+  if (direct.most.count() == 0) return false;
   rad.push_back(ratio(along_tree.sum, direct.sum));
   rmd.push_back(ratio(along_tree.most, direct.most));
+  return true;
 }
 
 void ScribeFigures::measure_loads(const GroupTrees& trees, std::size_t tree) {

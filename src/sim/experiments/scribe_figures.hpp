@@ -14,6 +14,17 @@
 
 namespace canopy::sim {
 
+// Where the delay of one group arises. Delays are averages over its members.
+struct GroupDelay {
+  std::size_t group = 0;  // its index among the trees
+  std::size_t members = 0;
+  std::size_t root_children = 0;
+  double rad = 0;
+  double direct_ms = 0;  // by IP multicast
+  // What each level of the tree adds, from the root down. The sum is the delay along the tree.
+  std::vector<double> level_ms;
+};
+
 struct ScribeFigures {
   // Node i lives on host i.
   ScribeFigures(const GroupTrees& trees, const TransitStub& internet, const Progress& progress);
@@ -30,6 +41,12 @@ struct ScribeFigures {
   // member beside the root.
   std::vector<double> rad;
   std::vector<double> rmd;
+  // The groups with the highest and the median RAD; all zero if no group has a RAD.
+  GroupDelay worst_group;
+  GroupDelay median_group;
+  // The groups whose RAD exceeds the paper's maximum, and the size of the largest of them.
+  std::size_t groups_above_2 = 0;
+  std::size_t largest_above_2 = 0;
 
   // Link stress.
   LinkLoads scribe;
@@ -37,7 +54,8 @@ struct ScribeFigures {
   LinkLoads unicast;
 
  private:
-  void measure_delays(const GroupTrees& trees, std::size_t tree, const TransitStub& internet);
+  // Returns whether the group has a RAD.
+  bool measure_delays(const GroupTrees& trees, std::size_t tree, const TransitStub& internet);
   void measure_loads(const GroupTrees& trees, std::size_t tree);
 };
 

@@ -91,6 +91,25 @@ TEST_F(Figures, follow_from_the_tree) {
   EXPECT_EQ(figures.scribe.messages(), figures.unicast.messages() + 2);
 }
 
+// In the second group, a reaches its neighbour b by way of the distant c.
+TEST_F(Figures, show_where_the_delay_of_the_worst_group_arises) {
+  find_hosts();
+  GroupTrees trees;
+  trees.begins = {0, 2};
+  trees.places = {
+      {a_, 0, 1, false}, {b_, 0, 0, true}, {a_, 2, 1, false}, {c_, 2, 1, true}, {b_, 3, 0, true}};
+  const ScribeFigures figures(trees, internet_, no_progress);
+  const double far_ms = static_cast<double>(internet_.delay(a_, c_).count()) / 1000;
+  const GroupDelay& worst = figures.worst_group;
+  EXPECT_EQ(worst.group, 1U);
+  EXPECT_EQ(worst.root_children, 1U);
+  EXPECT_DOUBLE_EQ(worst.direct_ms, (far_ms + 2) / 2);
+  EXPECT_EQ(worst.level_ms, (std::vector{far_ms, far_ms / 2}));
+  EXPECT_EQ(figures.median_group.rad, 1);
+  EXPECT_EQ(figures.groups_above_2, 1U);
+  EXPECT_EQ(figures.largest_above_2, 2U);
+}
+
 TEST(Summaries, have_mean_median_and_most) {
   const Summary odd = summary(std::vector<std::uint32_t>{5, 1, 3});
   EXPECT_DOUBLE_EQ(odd.mean, 3);
