@@ -376,7 +376,10 @@ void Prober::settle_deadline() noexcept {
 }
 
 void Prober::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const Pending& pending : pending_) in_use.push_back(pending.peer);
+  for (const Pending& pending : pending_) {
+    in_use.push_back(pending.peer);
+    if (pending.relay) in_use.push_back(pending.relay);
+  }
 }
 
 }  // namespace canopy::pastry

@@ -77,6 +77,16 @@ TEST_F(ProberTest, ALateTurnLeavesTheOthersTheirTime) {
   EXPECT_EQ(after(config.probe_timeout), std::vector{neighbor});
 }
 
+TEST_F(ProberTest, TheRelayOfAnAnswerStaysInUse) {
+  const PeerRef relay = env.peer("a0");
+  prober.probe(peer, goal::life);
+  state.relays.handle(peer, relay);
+  prober.heard(peer);
+  std::vector<PeerRef> in_use;
+  prober.collect_peers(in_use);
+  EXPECT_EQ(in_use, (std::vector{peer, relay}));
+}
+
 TEST_F(ProberTest, WhoWasProbedByOthersInVainGetsFewerRepeats) {
   config.probe_retries = 5;
   prober.confirm(peer);

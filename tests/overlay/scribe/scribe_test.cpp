@@ -5,6 +5,8 @@
 
 #include <canopy/error.hpp>
 
+#include "overlay/scribe/members/member_counts.hpp"
+#include "overlay/scribe/members/tracked_round.hpp"
 #include "overlay/scribe/mini_net.hpp"
 
 namespace canopy::scribe::test {
@@ -342,6 +344,26 @@ TEST_F(ScribeTest, ManyGroupsShareTheirHeartbeats) {
   std::uint64_t mismatches = 0;
   for (Box* box : net.live()) mismatches += box->scribe().counters().set_mismatches;
   EXPECT_EQ(mismatches, 0u);
+}
+
+TEST_F(ScribeTest, AMemberWhoseLeavingIsNotCountedYetStaysInUse) {
+  build(2);
+  Box& box = net[refs[0]];
+  Environment core{net.config.scribe, box.peer->pastry(), box, box, {}};
+  GroupTable table(core);
+  table.members_changed(group);
+  table.members_changed(group, refs[1]);
+  std::vector<PeerRef> in_use;
+  MemberCounts(core, table).collect_peers(in_use);
+  EXPECT_EQ(in_use, std::vector{refs[1]});
+}
+
+TEST_F(ScribeTest, AChildThatARoundHasCountedStaysInUse) {
+  TrackedRound round({}, false, never, never);
+  ASSERT_TRUE(round.count_once(PeerRef(7)));
+  std::vector<PeerRef> in_use;
+  round.collect_peers(in_use);
+  EXPECT_EQ(in_use, std::vector{PeerRef(7)});
 }
 
 TEST_F(ScribeTest, EveryHandleInUseIsCollected) {

@@ -293,6 +293,8 @@ void MemberCounts::on_presence(PeerRef from, const wire::PresenceUpdate& update)
 }
 
 void MemberCounts::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (auto news = table_.member_news; !news.empty();)
+    if (const PeerRef left = news.pop().left) in_use.push_back(left);
   if (!state_) return;
   for (const auto& [id, change] : state_->changes) {
     in_use.insert(in_use.end(), change.who.joined.begin(), change.who.joined.end());

@@ -359,14 +359,7 @@ void Tracking::tick() {
 }
 
 void Tracking::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [id, round] : rounds_) {
-    in_use.insert(in_use.end(), round.awaited().begin(), round.awaited().end());
-    in_use.insert(in_use.end(), round.askers().begin(), round.askers().end());
-    in_use.insert(in_use.end(), round.reach.unreachable.begin(), round.reach.unreachable.end());
-    in_use.insert(in_use.end(), round.lost.unreachable.begin(), round.lost.unreachable.end());
-    if (round.publisher) in_use.push_back(round.publisher);
-    if (round.message().asking.asker) in_use.push_back(round.message().asking.asker);
-  }
+  for (const auto& [id, round] : rounds_) round.collect_peers(in_use);
 }
 
 }  // namespace canopy::scribe
