@@ -15,10 +15,13 @@ PeerRef PeerTable::intern(PeerDescriptor descriptor) {
     index = static_cast<std::uint32_t>(slots_.size());
     slots_.emplace_back();
     ids_.emplace_back();
+    shares_id_.push_back(false);
   } else {
     index = free_.back();
     free_.pop_back();
   }
+  shares_id_[index] = first != last;
+  for (auto it = first; it != last; ++it) shares_id_[it->second] = true;
   index_by_identity_.emplace(descriptor.id, index);
   ids_[index] = descriptor.id;
   slots_[index] = {std::move(descriptor), true};

@@ -78,6 +78,10 @@ class PeerTable {
   // same one, that of the largest handle); an empty ref if there is none.
   PeerRef find(const Id& id) const;
 
+  // Whether the table has, or once had, another descriptor with this peer's id. If not, a search
+  // for the id need only compare handles.
+  bool shares_id(PeerRef ref) const { return shares_id_[ref.index()]; }
+
   // Number of descriptors held.
   std::size_t size() const noexcept { return index_by_identity_.size(); }
 
@@ -92,7 +96,8 @@ class PeerTable {
     bool used = false;
   };
   std::deque<Slot> slots_;
-  std::vector<Id> ids_;  // by handle
+  std::vector<Id> ids_;          // by handle
+  std::vector<bool> shares_id_;  // by handle
   std::vector<std::uint32_t> free_;
   std::unordered_multimap<Id, std::uint32_t> index_by_identity_;  // looked up, never iterated whole
 };

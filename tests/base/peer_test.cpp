@@ -17,6 +17,18 @@ PeerDescriptor peer(const std::string& name, std::uint64_t incarnation = 1) {
           .zone = "a"};
 }
 
+TEST(PeerTable, KnowsWhichHandlesShareAnId) {
+  PeerTable table;
+  const PeerRef first = table.intern(peer("one"));
+  EXPECT_FALSE(table.shares_id(table.intern(peer("one"))));
+  const PeerRef restarted = table.intern(peer("one", 2));
+  EXPECT_TRUE(table.shares_id(first));
+  EXPECT_TRUE(table.shares_id(restarted));
+  table.sweep(std::vector{restarted});
+  ASSERT_EQ(table.intern(peer("two")), first);
+  EXPECT_FALSE(table.shares_id(first));
+}
+
 TEST(PeerTable, InternsEqualDescriptorsOnce) {
   PeerTable table;
   const PeerRef first = table.intern(peer("one"));

@@ -35,7 +35,7 @@ bool Membership::admit(PeerRef from) {
     if (from != state_.self && newer(from, state_.self)) application_.superseded(from);
     return false;
   }
-  const PeerRef known = state_.find(id);
+  const PeerRef known = state_.env.peers().shares_id(from) ? state_.find(id) : PeerRef();
   if (known && known != from) {
     if (newer(known, from)) {
       ++state_.counters.stale_senders;

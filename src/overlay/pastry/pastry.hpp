@@ -117,6 +117,7 @@ class Pastry {
   const LeafSet& leaf_set() const noexcept { return state_.leaves; }
   const RoutingTable& routing_table() const noexcept { return state_.table; }
   const NeighborhoodSet& neighborhood_set() const noexcept { return state_.neighborhood; }
+  const Proximity& proximity() const noexcept { return state_.proximity; }
   const Counters& counters() const noexcept { return state_.counters; }
   // Offers a live peer, with its distance, to all three sets.
   void learn(PeerRef peer, Duration round_trip);

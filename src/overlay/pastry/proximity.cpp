@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/partition_index.hpp"
 #include "overlay/pastry/state/routing_table.hpp"
 
 namespace canopy::pastry {
@@ -28,9 +29,8 @@ std::uint32_t distance_of(Duration round_trip) noexcept {
 }
 
 const Proximity::Record* Proximity::find(PeerRef peer) const noexcept {
-  const auto at = std::partition_point(records_.begin(), records_.end(),
-                                       [peer](const Record& r) { return r.peer < peer; });
-  return at != records_.end() && at->peer == peer ? &*at : nullptr;
+  const std::size_t at = partition_index(peers_, [peer](PeerRef other) { return other < peer; });
+  return at < peers_.size() && peers_[at] == peer ? &records_[at] : nullptr;
 }
 
 Proximity::Record* Proximity::find(PeerRef peer) noexcept {
@@ -41,16 +41,18 @@ void Proximity::track(PeerRef peer, MonoTime now) { record(peer, now); }
 
 // Of this peer, begun unless there is one.
 Proximity::Record& Proximity::record(PeerRef peer, MonoTime now) {
-  const auto at = std::partition_point(records_.begin(), records_.end(),
-                                       [peer](const Record& r) { return r.peer < peer; });
-  if (at != records_.end() && at->peer == peer) return *at;
-  const auto offset = at - records_.begin();
-  if (records_.size() == records_.capacity()) records_.reserve(records_.size() + records_growth);
-  return *records_.insert(records_.begin() + offset, {peer, unknown_distance, 0, 0, coarse(now)});
+  if (Record* known = find(peer)) return *known;
+  if (size() == records_.capacity()) {
+    peers_.reserve(size() + records_growth);
+    records_.reserve(size() + records_growth);
+  }
+  const auto at = std::ranges::lower_bound(peers_, peer) - peers_.begin();
+  peers_.insert(peers_.begin() + at, peer);
+  return *records_.insert(records_.begin() + at, {unknown_distance, 0, 0, coarse(now)});
 }
 
 void Proximity::remove(PeerRef peer) {
-  std::erase_if(records_, [peer](const Record& r) { return r.peer == peer; });
+  if (knows(peer)) trim([peer](PeerRef other) { return other != peer; });
 }
 
 bool Proximity::knows(PeerRef peer) const noexcept { return find(peer) != nullptr; }
@@ -101,10 +103,10 @@ std::optional<Duration> Proximity::round_trip(PeerRef peer) const noexcept {
 std::vector<PeerRef> Proximity::about_as_far_as(std::uint32_t distance_us,
                                                 std::size_t count) const {
   std::vector<std::pair<std::uint32_t, PeerRef>> ranked;
-  for (const Record& record : records_) {
-    if (record.distance_us == unknown_distance) continue;
-    const auto [less, more] = std::minmax(record.distance_us, distance_us);
-    ranked.emplace_back(more - less, record.peer);
+  for (std::size_t i = 0; i < size(); ++i) {
+    if (records_[i].distance_us == unknown_distance) continue;
+    const auto [less, more] = std::minmax(records_[i].distance_us, distance_us);
+    ranked.emplace_back(more - less, peers_[i]);
   }
   const std::size_t wanted = std::min(count, ranked.size());
   std::partial_sort(ranked.begin(), ranked.begin() + static_cast<std::ptrdiff_t>(wanted),
@@ -133,12 +135,20 @@ Duration Proximity::tight_timeout(PeerRef peer, Duration floor, Duration ceiling
 }
 
 void Proximity::trim(const std::function<bool(PeerRef)>& keep) {
-  std::erase_if(records_, [&keep](const Record& r) { return !keep(r.peer); });
+  std::size_t kept = 0;
+  for (std::size_t i = 0; i < size(); ++i) {
+    if (!keep(peers_[i])) continue;
+    peers_[kept] = peers_[i];
+    records_[kept++] = records_[i];
+  }
+  peers_.resize(kept);
+  peers_.shrink_to_fit();
+  records_.resize(kept);
   records_.shrink_to_fit();
 }
 
 void Proximity::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const Record& record : records_) in_use.push_back(record.peer);
+  in_use.insert(in_use.end(), peers_.begin(), peers_.end());
 }
 
 }  // namespace canopy::pastry

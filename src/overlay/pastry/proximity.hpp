@@ -1,6 +1,6 @@
 // How far the neighbours of a node are, and when it heard from them last.
 //
-// One record of twenty bytes a neighbour, in one array ordered by handle. The
+// One record of twenty bytes a neighbour, ordered by handle. The
 // distance is the lowest round trip ever seen, which queues and connection
 // set-ups cannot inflate for long: it ranks peers. The smoothed round trip and
 // its variation set timeouts, as in TCP (Jacobson 1988; Karn's rule is the
@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/peer.hpp"
+#include "base/prefetch.hpp"
 #include "base/time.hpp"
 
 namespace canopy::pastry {
@@ -49,13 +50,13 @@ class Proximity {
   Duration tight_timeout(PeerRef peer, Duration floor, Duration ceiling) const noexcept;
 
   std::size_t size() const noexcept { return records_.size(); }
+  void prefetch() const noexcept { prefetch_elements(peers_); }
   // Forgets those records whose peer is not to be kept.
   void trim(const std::function<bool(PeerRef)>& keep);
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Record {
-    PeerRef peer;
     std::uint32_t distance_us;
     std::uint32_t smoothed_us;
     std::uint32_t variation_us;
@@ -69,6 +70,8 @@ class Proximity {
   Record* find(PeerRef peer) noexcept;
   const Record* find(PeerRef peer) const noexcept;
 
+  // Kept apart from their records, so that a search reads few cache lines.
+  std::vector<PeerRef> peers_;
   std::vector<Record> records_;
 };
 

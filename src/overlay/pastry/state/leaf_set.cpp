@@ -96,10 +96,6 @@ const Leaf& LeafSet::smaller(std::size_t i) const noexcept {
   return leaves_[leaves_.size() - 1 - i];
 }
 
-PeerRef LeafSet::left() const noexcept { return empty() ? PeerRef() : leaves_.back().peer; }
-
-PeerRef LeafSet::right() const noexcept { return empty() ? PeerRef() : leaves_.front().peer; }
-
 bool LeafSet::is_next(const Id& id) const noexcept {
   return leaves_.empty() || id - self_ <= leaves_.front().id - self_ ||
          self_ - id <= self_ - leaves_.back().id;

@@ -66,8 +66,8 @@ class LeafSet {
   // set with leaves; at least 1.
   std::size_t short_side_size() const noexcept;
   // Nearest on the smaller and on the larger side; empty if alone.
-  PeerRef left() const noexcept;
-  PeerRef right() const noexcept;
+  PeerRef left() const noexcept { return empty() ? PeerRef() : leaves_.back().peer; }
+  PeerRef right() const noexcept { return empty() ? PeerRef() : leaves_.front().peer; }
 
   // Whether no leaf lies between the node and this id, on one way at least.
   bool is_next(const Id& id) const noexcept;

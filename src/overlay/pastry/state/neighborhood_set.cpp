@@ -8,8 +8,9 @@ NeighborhoodSet::NeighborhoodSet(unsigned size, const PeerTable& peers)
     : capacity_(size), peers_(&peers) {}
 
 bool NeighborhoodSet::insert(PeerRef peer, const Id& id, std::uint32_t distance_us) {
+  const bool shares_id = peers_->shares_id(peer);
   const auto same = std::find_if(entries_.begin(), entries_.end(), [&](const Entry& entry) {
-    return entry.peer == peer || peers_->id(entry.peer) == id;
+    return entry.peer == peer || (shares_id && peers_->id(entry.peer) == id);
   });
   const bool known = same != entries_.end() && same->peer == peer;
   if (same != entries_.end()) entries_.erase(same);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "base/partition_index.hpp"
 
 namespace canopy::pastry {
 
@@ -33,10 +34,8 @@ RoutingTable::Slot RoutingTable::slot_of(const Id& id) const noexcept {
 }
 
 std::size_t RoutingTable::position(Slot slot) const noexcept {
-  const auto at = std::partition_point(
-      entries_.begin(), entries_.end(),
-      [order = order_of(slot.row, slot.column)](const Entry& e) { return order_of(e) < order; });
-  return static_cast<std::size_t>(at - entries_.begin());
+  const std::uint32_t order = order_of(slot.row, slot.column);
+  return partition_index(entries_, [order](const Entry& e) { return order_of(e) < order; });
 }
 
 bool RoutingTable::holds(std::size_t at, Slot slot) const noexcept {
