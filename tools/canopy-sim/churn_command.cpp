@@ -8,6 +8,7 @@
 #include "base/json_line.hpp"
 #include "canopy-sim/churn_plot.hpp"
 #include "canopy-sim/commands.hpp"
+#include "canopy-sim/resident_memory.hpp"
 #include "canopy-sim/trace_file.hpp"
 #include "common/progress_bar.hpp"
 #include "sim/experiments/churn_experiment.hpp"
@@ -115,6 +116,7 @@ bool write_plot(const std::string& path, const sim::ChurnResults& results) {
 }  // namespace
 
 int run(const ChurnCommand& command) {
+  use_huge_pages(command.options.nodes);
   TraceFile trace(command.trace);
   if (!trace.open()) return 2;
   if (!command.plot.empty() && !can_write_plot(command.plot)) return 2;

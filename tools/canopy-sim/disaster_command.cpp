@@ -144,6 +144,7 @@ int run(const DisasterCommand& command) {
                  command.what.c_str());
     return 2;
   }
+  use_huge_pages(command.options.nodes);
   TraceFile trace(command.trace);
   if (!trace.open()) return 2;
   sim::DisasterOptions options = command.options;

@@ -1,7 +1,10 @@
 #include "canopy-sim/resident_memory.hpp"
 
+#include <algorithm>
+#include <cstdlib>
 #include <fstream>
 #include <string>
+#include <sys/mman.h>
 
 #include <malloc.h>
 
@@ -28,6 +31,18 @@ std::uint64_t peak_resident_bytes() { return status_bytes("VmHWM:"); }
 std::uint64_t heap_bytes() {
   const struct mallinfo2 info = mallinfo2();
   return info.uordblks + info.hblkhd;
+}
+
+// Grows glibc's heap by one block, marks it, and frees it for the allocations that follow.
+void use_huge_pages(std::size_t nodes) {
+  constexpr std::size_t huge_page = std::size_t{2} << 20;
+  constexpr std::size_t nodes_per_page = 64;
+  constexpr std::size_t pages_max = 4'096;
+  const std::size_t bytes = std::min(nodes / nodes_per_page + 1, pages_max) * huge_page;
+  if (::mallopt(M_MMAP_MAX, 0) == 0 || ::mallopt(M_TRIM_THRESHOLD, -1) == 0) return;
+  void* block = std::aligned_alloc(huge_page, bytes);
+  if (block != nullptr) ::madvise(block, bytes, MADV_HUGEPAGE);
+  std::free(block);
 }
 
 }  // namespace canopy::tools

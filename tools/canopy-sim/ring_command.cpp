@@ -137,6 +137,7 @@ void print_table(const RingCommand& command, const RingReport& report) {
 }  // namespace
 
 int run(const RingCommand& command) {
+  use_huge_pages(command.options.nodes);
   TraceFile trace(command.trace);
   if (!trace.open()) return 2;
   sim::RingOptions options = command.options;

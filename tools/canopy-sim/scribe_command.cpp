@@ -233,7 +233,10 @@ int run(const ScribeCommand& command) {
   }
   if (!command.plot.empty() && !make_folder(command.plot)) return 1;
   sim::ScribeOptions options = command.options;
-  if (command.tables == "protocol") options.tables = sim::ScribeOptions::Tables::protocol;
+  if (command.tables == "protocol") {
+    options.tables = sim::ScribeOptions::Tables::protocol;
+    use_huge_pages(options.nodes);
+  }
   ProgressBar bar;
   const auto start = std::chrono::steady_clock::now();
   const auto report = sim::run_scribe_experiment(

@@ -19,7 +19,7 @@ struct Flight {
 
 class FlightPool {
  public:
-  std::uint32_t put(Flight flight) {
+  std::uint32_t put(Flight&& flight) {
     if (free_.empty()) grow();
     const std::uint32_t slot = free_.back();
     free_.pop_back();
@@ -34,10 +34,10 @@ class FlightPool {
     return flight;
   }
 
+  Flight& at(std::uint32_t slot) { return chunks_[slot / chunk_size][slot % chunk_size]; }
+
  private:
   static constexpr std::uint32_t chunk_size = 256;
-
-  Flight& at(std::uint32_t slot) { return chunks_[slot / chunk_size][slot % chunk_size]; }
 
   void grow() {
     const auto first = static_cast<std::uint32_t>(chunks_.size()) * chunk_size;

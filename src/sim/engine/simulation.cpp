@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "base/prefetch.hpp"
 #include "sim/engine/codec_pass.hpp"
 
 namespace canopy::sim {
@@ -14,6 +15,8 @@ constexpr EventType depart_event("depart");
 constexpr EventType restart_event("restart");
 constexpr EventType hang_event("hang");
 constexpr EventType resume_event("resume");
+
+constexpr std::size_t prefetch_nodes_min = 1'000;  // fewer stay in the cache
 
 }  // namespace
 
@@ -172,14 +175,14 @@ void Simulation::after(VirtualNode& node) {
 
 // --- Messages ---
 
-void Simulation::send(VirtualNode& from, PeerRef to, wire::Message message) {
+void Simulation::send(VirtualNode& from, PeerRef to, wire::Message&& message) {
   const NodeIndex target = node_of(to);
   const std::size_t kind = kind_of(message);
   const EventType& type = type_of(kind, message);
   const std::size_t bytes = wire::size_estimate(message);
   ++sent_[kind].messages;
   sent_[kind].bytes += bytes;
-  trace_.add(now_, ids_[from.index_], ids_[target], type, bytes);
+  trace_.add(now_, peers_.id(from.self_), peers_.id(to), type, bytes);
   for (Observer* observer : observers_) observer->sent(from.index_, target, message);
   tell_said(from, target, message);
 
@@ -197,14 +200,14 @@ void Simulation::send(VirtualNode& from, PeerRef to, wire::Message message) {
   schedule_uplink(from);
 }
 
-void Simulation::pass_to_network(Flight flight, Duration waited) {
+void Simulation::pass_to_network(Flight&& flight, Duration waited) {
   const NodeIndex from = node_of(flight.from);
   const NodeIndex to = node_of(flight.to);
   const std::size_t bytes = wire::size_estimate(flight.message);
   const Network::Fate fate = network_.fate(from, to, now_, bytes);
   if (fate.copies == 0)
     return lose(type_of(kind_of(flight.message), flight.message), from, to, bytes);
-  if (fate.copies == 2) launch(flight, waited + fate.delay[1]);
+  if (fate.copies == 2) launch(Flight(flight), waited + fate.delay[1]);
   launch(std::move(flight), waited + fate.delay[0]);
 }
 
@@ -245,7 +248,7 @@ void Simulation::trace_lost(const EventType& type, NodeIndex from, NodeIndex to,
   trace_.add(now_, ids_[from], ids_[to], EventType(lost), bytes);
 }
 
-void Simulation::launch(Flight flight, Duration delay) {
+void Simulation::launch(Flight&& flight, Duration delay) {
   const NodeIndex target = node_of(flight.to);
   ++in_flight_;
   wheel_.schedule({now_ + delay, target, flights_.put(std::move(flight)), message_arrives});
@@ -273,7 +276,7 @@ void Simulation::arrive(std::uint32_t slot) {
   receive(node, std::move(flight));
 }
 
-void Simulation::receive(VirtualNode& node, Flight flight) {
+void Simulation::receive(VirtualNode& node, Flight&& flight) {
   if (node.state_ != NodeState::running) return;  // departed meanwhile
   node.peer_->receive(flight.from, std::move(flight.message));
   after(node);
@@ -331,8 +334,39 @@ bool Simulation::step(MonoTime limit) {
   if (!event) return false;
   now_ = event->at;
   ++events_;
+  if (ids_.size() >= prefetch_nodes_min) prefetch_ahead();
   handle(*event);
   return true;
+}
+
+// In a large simulation every event finds its node evicted from the cache. Each stage loads the
+// memory that holds the addresses for the next one.
+void Simulation::prefetch_ahead() {
+  const auto node_to_run = [this](const Event* event) -> const VirtualNode* {
+    if (event == nullptr) return nullptr;
+    const VirtualNode& node = nodes_[event->subject];
+    const bool outdated = event->kind == node_wakes && event->detail != node.wake_generation_;
+    return node.peer_ && !outdated ? &node : nullptr;
+  };
+  if (const Event* event = wheel_.peek(2)) {
+    prefetch_objects(nodes_[event->subject]);
+    if (event->kind == message_arrives) prefetch_objects(flights_.at(event->detail));
+  }
+  if (const VirtualNode* node = node_to_run(wheel_.peek(1)))
+    prefetch_bytes(node->peer_.get(), sizeof(scribe::OverlayPeer));
+  const Event* event = wheel_.peek(0);
+  const VirtualNode* node = node_to_run(event);
+  if (node == nullptr) return;
+  const pastry::Pastry& ring = node->peer_->pastry();
+  ring.proximity().prefetch();
+  prefetch_elements(ring.leaf_set().all());
+  prefetch_objects(peers_.id(node->self_), node_of_peer_[node->self_.index()]);
+  if (event->kind != message_arrives) return;
+  const auto& [message, from, to] = flights_.at(event->detail);
+  prefetch_objects(peers_.id(from), node_of_peer_[from.index()]);
+  if (wire::for_pastry(message) && !std::holds_alternative<wire::Heartbeat>(message) &&
+      !std::holds_alternative<wire::Probe>(message))
+    prefetch_elements(ring.routing_table().all(), ring.neighborhood_set().all());
 }
 
 void Simulation::handle(const Event& event) {

@@ -125,20 +125,21 @@ class Simulation {
 
   void start_process(VirtualNode& node);
   void stop_process(VirtualNode& node);
-  void send(VirtualNode& from, PeerRef to, wire::Message message);
-  void launch(Flight flight, Duration delay);
-  void pass_to_network(Flight flight, Duration waited);
+  void send(VirtualNode& from, PeerRef to, wire::Message&& message);
+  void launch(Flight&& flight, Duration delay);
+  void pass_to_network(Flight&& flight, Duration waited);
   void schedule_uplink(VirtualNode& node);
   void use_uplink(VirtualNode& node);
   void request_wake(VirtualNode& node, MonoTime deadline);
   void schedule_wake(VirtualNode& node);
+  void prefetch_ahead();
   void handle(const Event& event);
   void arrive(std::uint32_t slot);
   void refuse(const Flight& flight);
   void wake(VirtualNode& node, std::uint32_t generation);
   void tick(VirtualNode& node);
   void after(VirtualNode& node);
-  void receive(VirtualNode& node, Flight flight);
+  void receive(VirtualNode& node, Flight&& flight);
   void tell_said(const VirtualNode& from, NodeIndex to, const wire::Message& message);
   void lose(const EventType& type, NodeIndex from, NodeIndex to, std::size_t bytes);
   void trace_lost(const EventType& type, NodeIndex from, NodeIndex to, std::size_t bytes);

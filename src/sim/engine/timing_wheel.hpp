@@ -1,7 +1,7 @@
 // The future of a simulation: events in the order (time, sequence of scheduling).
 //
 // A hierarchical timing wheel (Varghese and Lauck, SOSP 1987): five levels of
-// 256 slots, the lowest of 1.024 ms each, so that scheduling and popping cost
+// 256 slots, the lowest of 4.096 ms each, so that scheduling and popping cost
 // the same whatever is pending. A slot keeps its events in scheduling order
 // (cascading a slot of a higher level keeps it too, and nothing is put into a
 // lower slot before its range has been cascaded), so a stable sort by time when
@@ -35,11 +35,17 @@ class TimingWheel {
   // The next event unless it is later than `limit`.
   std::optional<Event> pop(MonoTime limit);
 
+  // The pending event that follows `skipped` others, or null if it lies beyond the current slot.
+  const Event* peek(std::size_t skipped) const noexcept {
+    const std::size_t at = position_ + skipped;
+    return at < order_.size() ? &current_[static_cast<std::uint32_t>(order_[at])] : nullptr;
+  }
+
   std::size_t size() const noexcept { return size_; }
   bool empty() const noexcept { return size_ == 0; }
 
  private:
-  static constexpr unsigned tick_bits = 10;  // microseconds in a slot of the lowest level
+  static constexpr unsigned tick_bits = 12;  // microseconds in a slot of the lowest level
   static constexpr unsigned level_bits = 8;
   static constexpr unsigned levels = 5;
   static constexpr std::size_t slots_per_level = std::size_t{1} << level_bits;

@@ -12,6 +12,7 @@ namespace canopy::sim {
 class VirtualClock {
  public:
   MonoTime local(MonoTime global) const noexcept {
+    if (drift_ppm_ == 0) return local_base_ + (global - global_base_);
     const std::int64_t passed = (global - global_base_).count();
     return local_base_ + Duration(passed + scaled(passed, drift_ppm_));
   }

@@ -32,6 +32,16 @@ TEST(TimingWheel, keeps_an_event_until_its_time) {
   EXPECT_TRUE(wheel.empty());
 }
 
+TEST(TimingWheel, shows_the_next_events_of_the_current_slot) {
+  TimingWheel wheel;
+  for (const std::uint32_t us : {30U, 10U, 20U, 1'000'000U}) wheel.schedule({at_us(us), us, 0, 0});
+  EXPECT_EQ(wheel.pop(never)->subject, 10U);
+  EXPECT_EQ(wheel.peek(0)->subject, 20U);
+  EXPECT_EQ(wheel.peek(1)->subject, 30U);
+  EXPECT_EQ(wheel.peek(2), nullptr);
+  EXPECT_EQ(wheel.size(), 3U);
+}
+
 TEST(TimingWheel, hands_out_equal_times_in_scheduling_order) {
   TimingWheel wheel;
   for (std::uint32_t i = 0; i < 100; ++i) wheel.schedule({at_us(70'000'000), i, 0, 0});
