@@ -53,9 +53,6 @@ canopy_library(nats FOLDERS clients/nats DEPENDS clients http)
 canopy_library(web FOLDERS clients/queues clients/web clients/web/* daemon/modules
   DEPENDS daemon gateway nats LIBS ${CANOPY_LIBPROMETHEUS})
 
-# These are large, and most of their code administers queues or waits for the storage.
-canopy_optimise_less(-O1 canopy_queue canopy_storage canopy_gateway)
-
 # For programs that embed Canopy with queues.
 add_library(canopy::canopy ALIAS canopy_gateway)
 
