@@ -31,6 +31,11 @@ class ReportTest(unittest.TestCase):
         summary = summarize(ROWS["small-10"], {"best-effort": [run(10)], "tls": [run(6)]}, {})
         self.assertIn("TLS/plain 0.60 (target >= 0.7) MISSED", format_summary(summary))
 
+    def test_compares_with_another_build_by_throughput_or_at_a_fixed_rate_by_latency(self):
+        rounds = {"ordered": [run(9, p50_ms=1)], "old-ordered": [run(10, p50_ms=2)]}
+        self.assertEqual(verdicts("small-10", **rounds), [(0.9, False)])
+        self.assertEqual(verdicts("latency", **rounds), [(2, True)])
+
     def test_latency_and_shares_have_upper_bounds(self):
         self.assertEqual(verdicts("latency", nats=[run()], ordered=[run(p99_ms=2)]),
                          [(1, True), (2, False)])

@@ -1,7 +1,8 @@
 """Combines the rounds of scripts/bench-fanout, checks the targets and formats the result."""
 
 from harness.bench.fanout.rows import (BURST_RATIO_MAX, CANOPY, COMPETITORS, IN_TURN,
-                                       LATENCY_RATIO_MAX, LIBNATS, SHARE_SPREAD_MAX, TLS, Row)
+                                       LATENCY_RATIO_MAX, LIBNATS, OLD, OLD_RATIO_MIN,
+                                       SHARE_SPREAD_MAX, TLS, Row)
 from harness.bench.rounds import Figures, medians, target
 
 MEDIANS = ("deliveries_per_s", "cpu_ns_per_delivery", "memory_max_mib", "memory_total_mib",
@@ -26,6 +27,9 @@ def check_targets(row: Row, system: str, measured: dict[str, Figures]) -> list[F
     def add(name: str, value: float, relation: str, bound: float) -> None:
         targets.append(target(name, value, relation, bound, not any(own[key] for key in FAULTS)))
 
+    if old := measured.get(OLD + system):
+        add("speed/old", old["p50_ms"] / own["p50_ms"] if row.rate
+            else own["deliveries_per_s"] / old["deliveries_per_s"], ">=", OLD_RATIO_MIN)
     if system == TLS:
         if row.tls_ratio_min and "best-effort" in measured:
             plain = measured["best-effort"]["deliveries_per_s"]
@@ -77,14 +81,14 @@ def format_memory(rounds: list[Figures]) -> str:
 
 
 def format_summary(summary: Figures, memory: bool = False) -> str:
-    columns = "  {:<12}{:>13}{:>7}{:>7}{:>9}{:>7}{:>9}{:>11}{:>8}  {}".format
+    columns = "  {:<15}{:>13}{:>7}{:>7}{:>9}{:>7}{:>9}{:>11}{:>8}  {}".format
     baseline = f" (ratios to {summary['baseline']})" if summary["baseline"] else ""
     lines = [f"{summary['row']}: {summary['title']}{baseline}",
              columns("", "deliveries/s", "range", "ratio", "CPU ns", "cores", "max MiB", "lost",
                      "dup.", "")]
     for system, result in summary["systems"].items():
         if "error" in result:
-            lines.append(f"  {system:<12} error: {result['error']}")
+            lines.append(f"  {system:<15} error: {result['error']}")
             continue
         rates = [run["deliveries_per_s"] for run in result["rounds"]]
         lines.append(columns(
@@ -96,5 +100,5 @@ def format_summary(summary: Figures, memory: bool = False) -> str:
             f"{result['lost']:,}", f"{result['duplicates']:,}", "; ".join(notes(result))))
         if memory:
             lines.append(format_memory(result["rounds"]))
-    lines += [f"  {system:<12} skipped: {reason}" for system, reason in summary["skipped"].items()]
+    lines += [f"  {system:<15} skipped: {reason}" for system, reason in summary["skipped"].items()]
     return "".join(line.rstrip() + "\n" for line in lines)

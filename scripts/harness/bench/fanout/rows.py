@@ -11,7 +11,10 @@ IN_TURN = "in-turn"  # best-effort with one request at a time
 LIBNATS = "libnats"  # the workers of the system nats, spread over daemons with --nats
 FAN_OUT_SYSTEMS = (*COMPETITORS, *CANOPY, TLS, "tcp")
 SYSTEMS = (*FAN_OUT_SYSTEMS, IN_TURN, LIBNATS)
+OLD = "old-"  # before the name of a system that runs the programs of --baseline
 
+# Lower bound for the speed, as a multiple of that of --baseline.
+OLD_RATIO_MIN = 0.95
 # Upper bounds for Canopy's latency, as multiples of NATS's.
 LATENCY_RATIO_MAX = {"p50_ms": 1.25, "p99_ms": 1.5}
 # Upper bound for the largest publisher's share of a group divided by the smallest.
