@@ -11,7 +11,7 @@ namespace canopy::pastry {
 
 namespace {
 
-constexpr std::size_t records_growth = 16;
+constexpr std::size_t records_growth = 8;
 constexpr int variations_of_tcp = 4;
 constexpr std::int64_t no_share = std::numeric_limits<std::int64_t>::max();
 constexpr int tight_variations = 2;
