@@ -12,6 +12,7 @@ namespace {
 
 constexpr unsigned send_attempts = 6;  // enough to outlast the failure of the table group's root
 constexpr std::size_t unconfirmed_max = 64;
+constexpr std::size_t ended_filters_max = 64;
 constexpr std::size_t unannounced_growth_min = 10'000;
 constexpr unsigned reminders_after_doubt = 4;
 // In heartbeats.
@@ -62,7 +63,14 @@ void Advertiser::activate(std::uint64_t id) {
 }
 
 void Advertiser::remove_filter(std::uint64_t id) {
-  if (filters_.erase(id) != 0) open_update(false, sizeof(id)).add_removed(id);
+  const auto entry = filters_.extract(id);
+  if (!entry) return;
+  open_update(false, sizeof(id)).add_removed(id);
+  const Filter& filter = entry.mapped().first;
+  if (!filter.active || is_inbox(filter.name.name) || !scribe::valid_name(filter.name)) return;
+  std::erase_if(ended_, [&](const auto& ended) { return ended.first == filter.name; });
+  if (ended_.size() == ended_filters_max) ended_.pop_front();
+  ended_.emplace_back(filter.name, host_.env.now());
 }
 
 // --- Logs ---
@@ -111,6 +119,7 @@ bool Advertiser::add_member(const Id& id, const wire::GroupName& name) {
   Group& group = groups_[id];
   group.name = name;
   group.member = true;
+  group.member_since = host_.env.now();
   return !review(id);
 }
 
@@ -216,6 +225,20 @@ void Advertiser::cover(const std::vector<Filter>& texts) {
       if (std::ranges::any_of(matches_, &Targets::active)) on_missed_(id);
     }
   });
+}
+
+// An entry outlives its filter, so a member without one has never seen that filter.
+void Advertiser::cover_ended(const interest::Filter& ended) {
+  const MonoTime ended_at = host_.env.now() - std::chrono::milliseconds(ended.age_ms());
+  std::vector<Id> matched;
+  find_unannounced({ended.text(), ended.creator()}, matched);
+  for (const Id& id : matched) {
+    const auto group = review(id) ? groups_.end() : groups_.find(id);
+    if (group == groups_.end() || !group->second.member || group->second.member_since >= ended_at)
+      continue;
+    group->second.member_since = host_.env.now();
+    on_missed_(id);
+  }
 }
 
 std::vector<Id> Advertiser::groups_named(const std::set<std::uint64_t>& hashes) const {
@@ -336,7 +359,8 @@ void Advertiser::run_waiters() {
   }
 }
 
-void Advertiser::remind() {
+void Advertiser::remind(bool after_loss) {
+  tells_ended_ |= after_loss;
   if (version_ == 0) return;
   remind_at_ = std::min(remind_at_, std::max(host_.env.now(), reminded_at_ + host_.heartbeat()));
   host_.env.wake_at(remind_at_);
@@ -387,6 +411,13 @@ void Advertiser::tick() {
 
   if (now >= remind_at_) {
     interest::Update reminder = heading();
+    if (std::exchange(tells_ended_, false) || quick_reminders_ != 0) {
+      for (const auto& [name, at] : ended_) {
+        interest::Filter& entry = *reminder.add_ended();
+        write_filter({name}, entry);
+        entry.set_age_ms(age_ms(at, now));
+      }
+    }
     if (quick_reminders_ != 0) {
       reminder.set_unconfirmed(doubted_.first);
       reminder.set_unconfirmed_age_ms(age_ms(doubted_.second, now));

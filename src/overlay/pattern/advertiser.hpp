@@ -54,9 +54,12 @@ class Advertiser {
   bool is_loss(const interest::Doubt& doubt) const;
   // Announces the groups that these filters match.
   void cover(const std::vector<Filter>& texts);
+  // Reports a loss to the groups that another owner's filter has matched without this peer's
+  // knowing.
+  void cover_ended(const interest::Filter& ended);
   void set_sees_older_peer(bool sees);
-  // Sends this peer's version soon, if it has entries.
-  void remind();
+  // Sends this peer's version soon, if it has entries. After a loss, it adds its ended filters.
+  void remind(bool after_loss = false);
   // Asks every owner to remind().
   void ask_owners();
 
@@ -73,6 +76,7 @@ class Advertiser {
     std::uint32_t defined = 0;    // the flags of add_definition()
     std::uint32_t announced = 0;  // the flags in the table
     MonoTime defined_until = {};
+    MonoTime member_since = {};
   };
   struct Change {
     interest::Update update;
@@ -107,6 +111,8 @@ class Advertiser {
   Matches matches_;
 
   std::map<std::uint64_t, std::pair<Filter, Done>> filters_;
+  std::deque<std::pair<wire::GroupName, MonoTime>> ended_;
+  bool tells_ended_ = false;
   std::uint64_t last_filter_ = 0;
   std::multimap<MonoTime, std::uint64_t> postponed_;  // filters, by when they are announced
   std::map<Id, Group> groups_;

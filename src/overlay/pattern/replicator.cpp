@@ -96,6 +96,7 @@ void Replicator::apply(const interest::Update& update, PeerRef from) {
   if (!owner || owner == host_.self()) return;
   const Table::News news = table_.apply(owner, update, host_.env.now());
   advertiser_.cover(news.texts);
+  for (const interest::Filter& ended : update.ended()) advertiser_.cover_ended(ended);
   on_news_(news, !from || from == owner);
   // A change that was overtaken arrives in a moment.
   if (!table_.behind().empty() && repair_at_ == never)
@@ -107,7 +108,7 @@ void Replicator::apply(const interest::Update& update, PeerRef from) {
 // the owners do.
 void Replicator::on_lost(const Id& group) {
   if (group != group_ || departed_) return;
-  advertiser_.remind();
+  advertiser_.remind(true);
   if (fetch_at_ != never) return;
   fetches_ = 0;
   fetch_table();

@@ -456,6 +456,11 @@ wire::StreamState Scribe::stream(const Id& id) const {
   return group ? LossReports::state(*group) : wire::StreamState{};
 }
 
+bool Scribe::has_unreported_loss(const Id& id) const {
+  const Group* group = parts_->table.find(id);
+  return group && group->losses && group->losses->oldest() != never;
+}
+
 std::uint64_t Scribe::access_version(const Id& id) const {
   const Group* group = parts_->table.find(id);
   const wire::AccessRef list = group ? group->list() : nullptr;

@@ -117,6 +117,8 @@ class Scribe final : public pastry::Application {
   // The latest position of an ordered group; in a best-effort one, epoch 0 and a loss number.
   wire::Position position(const Id& group) const;
   wire::StreamState stream(const Id& group) const;
+  // Whether a best-effort group has a hole or a change of root that is still to be reported.
+  bool has_unreported_loss(const Id& group) const;
   // Identifies the access list that this peer has for the group; 0 if it has none.
   std::uint64_t access_version(const Id& group) const;
   // Asks upstream for the items between `after` and history(). They come by Events::replayed.

@@ -30,6 +30,9 @@ constexpr Planted bugs[] = {
     {.name = "right-not-checked", .in_scribe = scribe::PlantedBug::right_not_checked},
     {.name = "anycast-retaken", .in_scribe = scribe::PlantedBug::anycast_retaken},
     {.name = "moves-forgotten", .in_scribe = scribe::PlantedBug::moves_forgotten},
+    {.name = "drop-not-told", .in_scribe = scribe::PlantedBug::drop_not_told},
+    {.name = "refusal-ignored", .in_scribe = scribe::PlantedBug::refusal_ignored},
+    {.name = "share-not-queued", .in_scribe = scribe::PlantedBug::share_not_queued},
 };
 
 const Planted& chosen() {

@@ -39,7 +39,12 @@ void Follower::multicast(const wire::Multicast& multicast, const Message& messag
     position_ = position;
     ends_in_loss_ = false;
   } else {
-    catch_up(history, translate);
+    // The history lacks the handle for a reply, so a request must come from its own call.
+    catch_up_to(position, history, [&](const wire::Multicast& kept, Message& into) {
+      if (!message.request || kept.id != multicast.id) return translate(kept, into);
+      into = message;
+      return true;
+    });
   }
 }
 
@@ -50,6 +55,11 @@ void Follower::gap(const scribe::Missed& missed, const scribe::OrderHistory* his
 }
 
 void Follower::catch_up(const scribe::OrderHistory* history, const Translate& translate) {
+  catch_up_to({UINT64_MAX, 0}, history, translate);
+}
+
+void Follower::catch_up_to(const wire::Position& end, const scribe::OrderHistory* history,
+                           const Translate& translate) {
   if (is_over(history)) return tell_rest();
   if (!position_ || held_) return;
   behind_ = true;
@@ -61,7 +71,8 @@ void Follower::catch_up(const scribe::OrderHistory* history, const Translate& tr
     subscription_->miss(to_gap(*missed, LossCause::slow_subscriber));
     position_ = history->base();
   }
-  while (const scribe::OrderItem* item = history->next_after(position_)) {
+  while (const scribe::OrderItem* item =
+             position_ < end ? history->next_after(position_) : nullptr) {
     if (!subscription_->has_room()) return;
     report_unissued(*item);
     if (const auto missed = scribe::missed_by(*item, position_)) report(to_gap(*missed));

@@ -79,6 +79,8 @@ class Follower {
   };
 
   bool is_over(const scribe::OrderHistory* history) const;
+  void catch_up_to(const wire::Position& end, const scribe::OrderHistory* history,
+                   const Translate& translate);
   void tell_rest();
   void report(const Gap& gap);
   void report_unissued(const scribe::OrderItem& next);

@@ -6,6 +6,7 @@
 #include "overlay/durable/calls.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
+#include "overlay/scribe/common/planted_bug.hpp"
 #include "overlay/wire/named_batch.hpp"
 
 namespace canopy::node {
@@ -336,7 +337,9 @@ bool LogReader::deliver(Run& run) {
   if (known != 0) take_from_run(run.message, run.count, static_cast<std::uint32_t>(known), nullptr);
   run.count -= static_cast<std::uint32_t>(known);
   run.message.last = next == marked_last_;
-  if (!subscription_->offer(run.message, run.count)) return false;
+  if (!subscription_->offer(run.message, run.count) &&
+      scribe::planted_bug != scribe::PlantedBug::refusal_ignored)
+    return false;
   progress_->advance_to(next + run.count);
   skipped_ = false;
   return true;

@@ -238,9 +238,17 @@ void Memberships::resume(const Id& id, Group& group, Follower& follower,
       verify_position(id, group, follower, position);
     if (follower.claim_last()) begin_last(id, follower);
   } else if (const auto missed = sent_since(after.sequence, scribe_.stream(id)); missed != 0U) {
-    follower.subscription().push(Lost{missed.value_or(0), true, LossCause::not_subscribed});
-    // Everything that the present root has sent was certainly missed.
-    const std::uint64_t certain = missed ? 0 : scribe::count_of(scribe_.stream(id).latest);
+    // A subscriber that leaves before it has read the report must get it again.
+    const StreamPosition reached = follower.subscription().position();
+    follower.subscription().set_position(after);
+    follower.subscription().push(Lost{missed.value_or(0), true, LossCause::not_subscribed},
+                                 reached);
+    // Everything that the present root has sent since was certainly missed.
+    const wire::StreamState stream = scribe_.stream(id);
+    const std::uint64_t certain = missed
+                                      ? 0
+                                      : sent_since(after.sequence | scribe::accounted_bit, stream)
+                                            .value_or(scribe::count_of(stream.latest));
     if (certain != 0) follower.subscription().push(Lost{certain, true, LossCause::not_subscribed});
     if (wants_last) begin_last(id, follower);
   }
@@ -464,9 +472,12 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   const wire::Asking& asking = multicast.asking;
   const bool asks = asking.asker && asking.within_ms != 0 && multicast.count == 1;
   std::size_t repliers = 0;
+  std::optional<wire::Multicast> doubtful;
+  if (multicast.epoch == 0 && scribe_.has_unreported_loss(multicast.group))
+    doubtful.emplace(multicast).sequence &= ~scribe::accounted_bit;
   const auto pass_on = [&](Follower& follower, const Message& run) {
     if (follower.reader) return follower.reader->on_multicast(multicast, run);
-    follower.multicast(multicast, run, history, translate);
+    follower.multicast(doubtful ? *doubtful : multicast, run, history, translate);
   };
   for (Follower& follower : group.subscriptions) {
     if (asks && follower.subscription().replies()) {

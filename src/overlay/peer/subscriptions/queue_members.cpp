@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "overlay/scribe/common/planted_bug.hpp"
+
 namespace canopy::node {
 
 class QueueMembers::Member final : public pattern::Inlets::Member {
@@ -32,6 +34,8 @@ class QueueMembers::Member final : public pattern::Inlets::Member {
     if (const auto& all = delivery.keys();
         count == batch.count && std::cmp_less_equal(count, all.size()))
       keys = std::make_shared<std::vector<std::uint64_t>>(all.begin(), all.begin() + count);
+    if (scribe::planted_bug == scribe::PlantedBug::share_not_queued && delivery.handed_back())
+      return true;
     return count == 0 ||
            state.take_share(std::move(run), count, std::move(keys), delivery.handed_back());
   }

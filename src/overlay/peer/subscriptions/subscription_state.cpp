@@ -7,6 +7,7 @@
 #include "overlay/peer/subscriptions/message_run.hpp"
 #include "overlay/peer/subscriptions/open_request.hpp"
 #include "overlay/peer/subscriptions/presence_merge.hpp"
+#include "overlay/scribe/common/planted_bug.hpp"
 #include "overlay/wire/batch.hpp"
 
 namespace canopy::detail {
@@ -34,6 +35,13 @@ void hand_out(Event& event) {
   if (!message || !message->request) return;
   message->request->handle->hand_out();
   if (message->request->handle->over() && !message->anycast) message->request.reset();
+}
+
+// The cause, if the event reports a loss of unknown size.
+std::optional<LossCause> unknown_loss(const Event& event) {
+  if (const auto* lost = std::get_if<Lost>(&event); lost && lost->count == 0) return lost->cause;
+  if (const auto* gap = std::get_if<Gap>(&event); gap && gap->last == 0) return gap->cause;
+  return std::nullopt;
 }
 
 // One at least: a subscriber is to learn that there was something.
@@ -530,6 +538,9 @@ void SubscriptionState::shed() {
   while (!queue_.empty() && !accepts(0, 0)) {
     const Queued& oldest = queue_.front();
     std::uint64_t lost = messages_in(oldest.event);
+    if (const auto cause = unknown_loss(oldest.event);
+        cause && std::exchange(dropped_report_, cause))
+      lost = 0;
     const bool is_message = std::holds_alternative<Message>(oldest.event);
     if (oldest.count > 1) {
       const std::size_t by_count = size() - std::min(size(), options_.queue_messages_max);
@@ -537,6 +548,7 @@ void SubscriptionState::shed() {
           (bytes_ - std::min(bytes_, options_.queue_bytes_max)) * oldest.count / oldest.bytes;
       lost = std::clamp<std::size_t>(std::max(by_count, by_bytes), 1, oldest.count);
       take_part(queue_, static_cast<std::uint32_t>(lost), nullptr);
+      if (scribe::planted_bug == scribe::PlantedBug::drop_not_told) continue;
     } else {
       dequeue(queue_);
     }
@@ -549,6 +561,11 @@ void SubscriptionState::shed() {
 
 // The first event of a receive is not skipped, because a receive yields at least one.
 std::optional<SubscriptionState::Delivery> SubscriptionState::take_next(bool first) {
+  if (dropped_report_) {
+    --lost_here_;
+    return Delivery{Lost{0, true, *std::exchange(dropped_report_, std::nullopt)}};
+  }
+  if (position_.epoch == 0 && position_.sequence != 0) position_.sequence += lost_here_;
   if (lost_here_ != 0)
     return Delivery{Lost{std::exchange(lost_here_, 0), false, LossCause::slow_subscriber}};
   if (presence_) {

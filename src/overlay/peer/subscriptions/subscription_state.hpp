@@ -286,6 +286,8 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   std::unique_ptr<Presence> presence_;
   bool presence_told_ = false;  // before that, the number alone
   bool over_ = false;           // nothing comes any more
+  // Of the reports of unknown size that were dropped. Together they count as one in lost_here_.
+  std::optional<LossCause> dropped_report_;
   std::shared_ptr<Receive> waiting_;
   std::size_t waiting_max_ = 0;
 };

@@ -17,6 +17,10 @@ enum class PlantedBug {
   right_not_checked = 6,  // access lists keep nobody out
   anycast_retaken = 7,    // a member does not know what it has taken
   moves_forgotten = 8,    // numbers of members are complete while some are on the move
+  drop_not_told = 9,     // a subscription's queue does not report the part of a batch that it drops
+  refusal_ignored = 10,  // a log reader moves past what a full queue has refused
+  share_not_queued =
+      11,  // a queue member confirms messages that another has handed back, and drops them
 };
 
 #ifdef CANOPY_PLANTED_BUGS

@@ -128,11 +128,17 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
   publish.labels = terms.labels;
   const bool is_captured = terms.labels && !terms.labels->names.empty();
   if (is_storable(publish) && (is_captured || core_.events.stores(group))) {
+    // Earlier ones may still wait for the root's refusal. The log takes ids only in their order.
+    const auto lane = lanes_.find(group);
+    if (lane != lanes_.end() && std::exchange(lane->second.may_be_storable, false))
+      store_all(group);
     store(std::move(publish));
     return id;
   }
   queued_bytes_ += memory_of(publish);
-  lanes_[group].queued.push_back(std::move(publish));
+  Lane& lane = lanes_[group];
+  lane.may_be_storable = true;
+  lane.queued.push_back(std::move(publish));
   send_queued(group);
   return id;
 }

@@ -83,6 +83,7 @@ class Publisher {
     MonoTime progress_at{};
     std::uint64_t progress_from = 0;
     LinkTransit transit;
+    bool may_be_storable = false;  // it has taken a publish that is in no log
     bool waits_for_host = false;
     bool waits_for_room = false;  // it is in lanes_without_room_
   };

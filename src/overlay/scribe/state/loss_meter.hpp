@@ -26,6 +26,9 @@ std::uint64_t count_of(std::uint64_t number) noexcept;
 
 bool same_reign(std::uint64_t a, std::uint64_t b) noexcept;
 
+// Set in every number. A subscriber's position lacks it while a loss before it is unreported.
+inline constexpr std::uint64_t accounted_bit = std::uint64_t{1} << 40;
+
 class LossMeter {
  public:
   // The `count` multicasts up to `last` arrived, perhaps a second time. `cause` explains any that
