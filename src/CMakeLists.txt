@@ -18,6 +18,13 @@ canopy_library(clients FOLDERS clients/session clients/control DEPENDS node)
 canopy_library(daemon FOLDERS daemon DEPENDS clients)
 canopy_library(sim FOLDERS sim/* DEPENDS scribe)
 
+# The simulator compiles the logic of durable logs itself, so that it needs no storage library and
+# is the same in a build for groups only. No program may link it together with the gateway.
+canopy_sources(log_logic src FOLDERS gateway/durable PATTERNS *.cpp)
+list(FILTER log_logic EXCLUDE REGEX "/shelf.cpp$")
+target_sources(canopy_sim PRIVATE ${log_logic} storage/queue/api/actions.cpp
+  storage/queue/api/error.cpp)
+
 # The canopy command needs these files, and would link all of the daemon with their unity unit.
 set_source_files_properties(clients/control/control_path.cpp clients/control/control_values.cpp
   clients/session/rights.cpp overlay/pattern/syntax.cpp overlay/node/convert/replay_text.cpp

@@ -22,7 +22,7 @@ add_subdirectory(sim)
 add_subdirectory(gateway)
 canopy_existing(tools_common canopy_tools_common)
 canopy_tests(tools SERIAL SERIAL_SCRIPTS canopy_bench_test canopy_flow_test
-  DEPENDS web sim LIBS ${tools_common})
+  DEPENDS web LIBS ${tools_common})
 canopy_tests(system SERIAL_SCRIPTS chaos_test procedures_test DEPENDS web PROGRAMS canopyd canopy)
 canopy_tests(compat SERIAL_SCRIPTS mixed_gateways_test mixed_ring_test mixed_stream_test
   package_upgrade_test DEPENDS web)

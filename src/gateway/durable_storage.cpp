@@ -164,18 +164,6 @@ class DurableExtension final : public Extension {
   const std::shared_ptr<const durable::LogShelf> shelf_;
 };
 
-durable::Answer to_log_answer(const queue::Outcome& outcome) {
-  if (routing::failed_with(outcome, queue::ErrorCode::queue_does_not_exist))
-    return durable::failure(errc::no_such_group);
-  if (routing::failed_with(outcome, queue::ErrorCode::over_limit))
-    return durable::failure(errc::limit);
-  const auto* result = outcome ? std::get_if<queue::ExtensionResult>(&*outcome) : nullptr;
-  durable::Answer answer;
-  if (!result || result->bodies.size() != 1 || !durable::parse(result->bodies[0].view(), answer))
-    return durable::failure(errc::unavailable);
-  return answer;
-}
-
 // Skips an embedded log that cannot be read now. Its maintenance restores the definition later.
 std::map<std::string, std::string> stored_definitions(const QueueBackend& queues) {
   std::map<std::string, std::string> all;
@@ -231,7 +219,7 @@ void DurableStorage::announce() {
                                     {durable::region, durable::account, group.to_hex()},
                                     durable::to_buffer(call),
                                     call.kind() == durable::Call::CREATE},
-               [done](queue::Outcome&& outcome) { done(to_log_answer(outcome)); });
+               [done](queue::Outcome&& outcome) { done(durable::to_answer(outcome)); });
   };
   link_->post([storage, store = store_identity(node_, queues_),
                definitions = stored_definitions(queues_)](durable::Peer& peer) {

@@ -48,16 +48,14 @@ class Fuzz(unittest.TestCase):
             result = fuzz("--plans", *options)
             self.assertEqual(result.returncode, 0, result.stderr)
 
-    def test_patterns_and_queue_groups_keep_their_guarantees(self):
-        result = fuzz("--patterns", "--encode", "--seeds", "1..2000" if FULL else "1..64")
+    def test_whole_peers_deliver_or_tell(self):
+        seeds = "1..2000" if FULL and not SANITIZED else "1..40"
+        result = fuzz("--patterns", "--encode", "--json", "--seeds", seeds)
         self.assertEqual(result.returncode, 0, result.stderr)
-        for seed in ("125",  # a partition hid the subscribers
-                     "1028",  # a root that woke confirmed a join that its stand-in's peers lacked
-                     "1435",  # a departing root confirmed what a pattern had not yet joined for
-                     "35371252",  # a change and its reminders waited at a stopped peer
-                     "71117"):  # a subscriber that joined during a partition was not told
-            result = fuzz("--patterns", "--seeds", seed)
-            self.assertEqual(result.returncode, 0, result.stderr)
+        totals = json.loads(result.stdout)
+        self.assertGreater(min(totals["owed_counted"], totals["owed_told"]), 0)
+        self.assertLess(totals["owed_exempt"] + totals["owed_not_judged"],
+                        totals["owed_delivered"] / 20)
 
     def test_seeds_that_once_failed_with_plans(self):
         for seed, fault in [(88, "a slow former parent was left before its messages had arrived"),
@@ -150,8 +148,9 @@ class Fuzz(unittest.TestCase):
     def check_planted(self, name, *options):
         if not FULL and (SANITIZED or name in SLOW_TO_FIND):
             self.skipTest("the search takes long; it needs a full run")
-        result = fuzz(*options, "--seeds", PLANTED_SEEDS, "--json", planted_bug=name)
-        self.assertEqual(result.returncode, 1, f"{name}: not found in seeds {PLANTED_SEEDS}")
+        seeds = "1..200" if "--whole" in options else PLANTED_SEEDS
+        result = fuzz(*options, "--seeds", seeds, "--json", planted_bug=name)
+        self.assertEqual(result.returncode, 1, f"{name}: not found in seeds {seeds}")
         seed = json.loads(result.stdout)["failed_seed"]
         self.assertIn(f"canopy-sim fuzz --seeds {seed}..{seed}", result.stderr)
         again = fuzz(*options, "--seeds", f"{seed}..{seed}", planted_bug=name)
@@ -163,6 +162,7 @@ PLANTED = {bug: () for bug in (
     "leave-not-pruned", "lost-forgotten", "right-not-checked", "word-not-repeated",
     "last-not-fetched", "anycast-retaken", "moves-forgotten")}
 PLANTED["gap-not-told"] = ("--hard",)  # there are few gaps where all keeps within its bounds
+PLANTED |= {bug: ("--whole",) for bug in ("drop-not-told", "refusal-ignored", "share-not-queued")}
 for bug, options in PLANTED.items():
     setattr(Fuzz, "test_the_planted_bug_is_found_" + bug.replace("-", "_"),
             lambda self, bug=bug, options=options: self.check_planted(bug, *options))

@@ -41,7 +41,7 @@ bool parse_seeds(const std::string& text, SeedRange& range) {
 std::string command_line(const FuzzCommand& command, std::uint64_t seed) {
   return fmt::format("canopy-sim fuzz --seeds {0}..{0}{1}{2}{3}{4}", seed,
                      command.hard ? " --hard" : "", command.encode ? " --encode" : "",
-                     command.patterns   ? " --patterns"
+                     command.patterns   ? " --whole"
                      : command.overload ? " --overload"
                                         : "",
                      command.plans ? " --plans" : "");
@@ -83,6 +83,7 @@ struct Totals {
   std::uint64_t replies = 0;
   std::uint64_t overload_deliveries = 0;
   std::uint64_t pattern_deliveries = 0;
+  sim::DeliveryTally guarantees;
 
   void add(const sim::FuzzOutcome& outcome) {
     ++seeds;
@@ -96,20 +97,26 @@ struct Totals {
     replies += outcome.replies;
     overload_deliveries += outcome.overload_deliveries;
     pattern_deliveries += outcome.pattern_deliveries;
+    guarantees += outcome.guarantees;
   }
 };
 
 void print_summary(const FuzzCommand& command, const Totals& totals, const std::uint64_t* failed) {
+  const sim::DeliveryTally& owed = totals.guarantees;
   if (!command.json) {
     if (failed == nullptr) {
       fmt::print(
           "{} seeds without a finding: {:.1f} virtual hours, {} events, {} messages and {} "
           "gaps in ordered groups, {} of {} tracked publishes complete, {} anycasts taken, {} "
-          "replies to requests, {} deliveries under overload, {} by the interest table\n",
+          "replies to requests, {} deliveries under overload, {} by whole peers\n",
           totals.seeds, totals.virtual_seconds / 3600, totals.events, totals.ordered_deliveries,
           totals.ordered_gaps, totals.tracked_complete, totals.tracked_answers,
           totals.anycasts_taken, totals.replies, totals.overload_deliveries,
           totals.pattern_deliveries);
+      fmt::print(
+          "acknowledged messages owed to subscribers: {} delivered, {} counted as lost, {} under a "
+          "report of unknown size, {} exempt, {} not judged\n",
+          owed.delivered, owed.counted, owed.told, owed.exempt, owed.not_judged);
     }
     return;
   }
@@ -124,7 +131,12 @@ void print_summary(const FuzzCommand& command, const Totals& totals, const std::
       .add("anycasts_taken", totals.anycasts_taken)
       .add("replies", totals.replies)
       .add("overload_deliveries", totals.overload_deliveries)
-      .add("pattern_deliveries", totals.pattern_deliveries);
+      .add("pattern_deliveries", totals.pattern_deliveries)
+      .add("owed_delivered", owed.delivered)
+      .add("owed_counted", owed.counted)
+      .add("owed_told", owed.told)
+      .add("owed_exempt", owed.exempt)
+      .add("owed_not_judged", owed.not_judged);
   if (failed != nullptr) line.add("failed_seed", *failed);
   std::puts(line.text().c_str());
 }

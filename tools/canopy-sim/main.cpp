@@ -334,8 +334,8 @@ void add_fuzz_command(cli::Command program, int& status) {
   parser.option("--seeds", command->seeds, "Inclusive range of seeds, A..B; each is one schedule")
       .required();
   parser.flag("--overload", command->overload, "Run only the overload part of each seed");
-  parser.flag("--patterns", command->patterns,
-              "Run only the part of each seed with patterns and queue groups");
+  parser.flag("--whole,--patterns", command->patterns,
+              "Run only the part of each seed with whole peers and their subscribers");
   parser.flag("--plans", command->plans, "Use relay plans for all traffic, however little");
   parser.flag("--hard", command->hard,
               "Add long partitions and hangs, repeated root failures, message streams, slow\n"

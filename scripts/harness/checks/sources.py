@@ -30,7 +30,7 @@ SUBFOLDERS = {
     "overlay/pattern": ["directory"],
     "overlay/links": ["tls"],
     "overlay/node": ["disk", "bootstrap", "diagnostics", "convert"],
-    "sim": ["topology", "engine", "model", "check", "scenario", "fuzz", "experiments"],
+    "sim": ["topology", "engine", "model", "check", "cluster", "scenario", "fuzz", "experiments"],
 }
 
 # Layers that never touch a clock, a socket, a thread or a global random source.

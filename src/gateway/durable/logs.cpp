@@ -41,6 +41,17 @@ queue::Outcome to_outcome(const durable::Answer& answer) {
 
 }  // namespace
 
+Answer to_answer(const queue::Outcome& outcome) {
+  if (!outcome && outcome.error().code == queue::ErrorCode::queue_does_not_exist)
+    return failure(errc::no_such_group);
+  if (!outcome && outcome.error().code == queue::ErrorCode::over_limit) return failure(errc::limit);
+  const auto* result = outcome ? std::get_if<queue::ExtensionResult>(&*outcome) : nullptr;
+  Answer answer;
+  if (!result || result->bodies.size() != 1 || !parse(result->bodies[0].view(), answer))
+    return failure(errc::unavailable);
+  return answer;
+}
+
 void Logs::call(const queue::ExtensionCall& request, const OnOutcome& done) {
   durable::Call call;
   if (!durable::parse(request.body.view(), call))

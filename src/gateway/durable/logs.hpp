@@ -26,6 +26,9 @@ struct Partition {
   std::shared_ptr<IdBudget> id_budget = std::make_shared<IdBudget>();
 };
 
+// The answer in the outcome of Logs::call().
+Answer to_answer(const queue::Outcome& outcome);
+
 class Logs : public std::enable_shared_from_this<Logs> {
  public:
   explicit Logs(Partition partition) : partition_(std::move(partition)) {}

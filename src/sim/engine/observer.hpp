@@ -30,19 +30,9 @@ class Observer {
   // Of a multicast that asks for replies: how many will come from this node.
   virtual std::size_t asked(NodeIndex /*node*/, const wire::Multicast& /*message*/) { return 0; }
   virtual void request_over(NodeIndex /*node*/, const wire::MessageId& /*id*/) {}
-  virtual scribe::AnycastRoom anycast_room(NodeIndex /*node*/, bool /*wants_reply*/) { return {}; }
   virtual bool anycast(NodeIndex /*node*/, const wire::Anycast& /*message*/) { return true; }
   virtual void detached(NodeIndex /*node*/, const Id& /*group*/,
                         boost::system::error_code /*reason*/) {}
-  // For an observer that runs a protocol on top of a node's Scribe, and so may call that node.
-  virtual void tick(NodeIndex /*node*/) {}
-  virtual void unreachable(NodeIndex /*node*/, PeerRef /*peer*/) {}
-  virtual bool consumes(NodeIndex /*node*/, const wire::Multicast& /*message*/) { return false; }
-  virtual bool ready_to_publish(NodeIndex /*node*/, const Id& /*group*/, const wire::GroupName&) {
-    return true;
-  }
-  virtual void root_state_changed(NodeIndex /*node*/, const Id& /*group*/) {}
-  virtual void interest_data(NodeIndex /*node*/, PeerRef /*from*/, const wire::InterestData&) {}
 
  protected:
   ~Observer() = default;

@@ -52,7 +52,9 @@ NodeIndex Simulation::add_node(std::string name, const Id& id, std::string zone)
 
 void Simulation::start_process(VirtualNode& node) {
   node.state_ = NodeState::running;
-  node.peer_ = std::make_unique<scribe::OverlayPeer>(config_.overlay, node.self_, node, node);
+  node.peer_ = config_.make_process
+                   ? config_.make_process(node)
+                   : std::make_unique<PlainProcess>(config_.overlay, node.self_, node, node);
   for (const auto& [group, state] : node.disk_) node.peer_->scribe().restore(state);
 }
 
@@ -77,7 +79,7 @@ void Simulation::add_contact(NodeIndex joiner, NodeIndex contact) {
 void Simulation::depart(NodeIndex node) {
   trace_node(node, depart_event);
   nodes_[node].departing_ = true;
-  peer(node).depart();
+  nodes_[node].peer_->depart();
   after(nodes_[node]);
 }
 
@@ -156,12 +158,12 @@ bool Simulation::active(NodeIndex node) const {
 
 scribe::OverlayPeer& Simulation::peer(NodeIndex node) {
   CANOPY_ASSERT(nodes_[node].peer_ != nullptr);
-  return *nodes_[node].peer_;
+  return nodes_[node].peer_->overlay();
 }
 
 const scribe::OverlayPeer& Simulation::peer(NodeIndex node) const {
   CANOPY_ASSERT(nodes_[node].peer_ != nullptr);
-  return *nodes_[node].peer_;
+  return nodes_[node].peer_->overlay();
 }
 
 // What its process has come to by an event.
@@ -325,7 +327,6 @@ void Simulation::tick(VirtualNode& node) {
   if (node.state_ != NodeState::running) return;
   node.wake_requested_ = never;
   node.peer_->tick();
-  for (Observer* observer : observers_) observer->tick(node.index_);
   after(node);
 }
 
@@ -379,7 +380,6 @@ void Simulation::handle(const Event& event) {
       const Flight flight = flights_.take(event.detail);
       if (node.state_ != NodeState::running || node.self_ != flight.from) return;
       node.peer_->unreachable(flight.to);
-      for (Observer* observer : observers_) observer->unreachable(node.index_, flight.to);
       const VirtualNode& target = nodes_[node_of(flight.to)];
       if (target.state_ == NodeState::running && target.self_ != flight.to) {
         node.peer_->pastry().met(target.self_);

@@ -11,6 +11,7 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -42,6 +43,8 @@ struct SimulationConfig {
   // refused connection does; otherwise it vanishes, as if the machine were off. One that
   // has started anew says so in any case.
   bool refusals = true;
+  // Makes the process of a node that starts. By default it is a PlainProcess.
+  std::function<std::unique_ptr<Process>(VirtualNode&)> make_process = {};
 };
 
 struct TrafficCounter {

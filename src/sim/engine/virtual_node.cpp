@@ -49,8 +49,6 @@ wire::LinkProgress VirtualNode::link_progress(PeerRef to) {
 void VirtualNode::wake_at(MonoTime deadline) { simulation_.request_wake(*this, deadline); }
 
 void VirtualNode::multicast(const wire::Multicast& message) {
-  for (Observer* observer : simulation_.observers_)
-    if (observer->consumes(index_, message)) return;
   for (Observer* observer : simulation_.observers_) observer->multicast(index_, message);
   if (!message.asking.asker) return;
   std::size_t replies = 0;
@@ -70,15 +68,6 @@ void VirtualNode::presence(const Id& group, const scribe::Presence& presence) {
   for (Observer* observer : simulation_.observers_) observer->presence(index_, group, presence);
 }
 
-scribe::AnycastRoom VirtualNode::anycast_room(const Id&, bool wants_reply, bool) {
-  scribe::AnycastRoom least;
-  for (Observer* observer : simulation_.observers_) {
-    const scribe::AnycastRoom room = observer->anycast_room(index_, wants_reply);
-    if (room.messages < least.messages) least = room;
-  }
-  return least;
-}
-
 bool VirtualNode::anycast(const wire::Anycast& message) {
   bool taken = true;
   for (Observer* observer : simulation_.observers_) {
@@ -93,21 +82,6 @@ void VirtualNode::request_over(const wire::MessageId& id, boost::system::error_c
 
 void VirtualNode::detached(const Id& group, boost::system::error_code reason) {
   for (Observer* observer : simulation_.observers_) observer->detached(index_, group, reason);
-}
-
-bool VirtualNode::ready_to_publish(const Id& group, const wire::GroupName& name) {
-  bool ready = true;
-  for (Observer* observer : simulation_.observers_)
-    ready &= observer->ready_to_publish(index_, group, name);
-  return ready;
-}
-
-void VirtualNode::root_state_changed(const Id& group) {
-  for (Observer* observer : simulation_.observers_) observer->root_state_changed(index_, group);
-}
-
-void VirtualNode::interest_data(PeerRef from, const wire::InterestData& data) {
-  for (Observer* observer : simulation_.observers_) observer->interest_data(index_, from, data);
 }
 
 void VirtualNode::keep_state(const wire::GroupState& state) {

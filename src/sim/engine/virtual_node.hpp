@@ -11,6 +11,7 @@
 #include "overlay/scribe/overlay_peer.hpp"
 #include "overlay/wire/env.hpp"
 #include "sim/engine/network.hpp"
+#include "sim/engine/process.hpp"
 #include "sim/engine/virtual_clock.hpp"
 
 namespace canopy::sim {
@@ -29,6 +30,8 @@ class VirtualNode final : public wire::Env, public scribe::Events {
   VirtualNode(const VirtualNode&) = delete;
   VirtualNode& operator=(const VirtualNode&) = delete;
 
+  NodeIndex index() const { return index_; }
+
   // wire::Env
   MonoTime now() const override;
   Random& random() override { return random_; }
@@ -45,13 +48,9 @@ class VirtualNode final : public wire::Env, public scribe::Events {
   void gap(const Id& group, const scribe::Missed& missed) override;
   void lost(const Id& group, std::uint64_t count, LossCause cause) override;
   void presence(const Id& group, const scribe::Presence& presence) override;
-  scribe::AnycastRoom anycast_room(const Id& group, bool wants_reply, bool notify) override;
   bool anycast(const wire::Anycast& message) override;
   void request_over(const wire::MessageId& id, boost::system::error_code reason) override;
   void detached(const Id& group, boost::system::error_code reason) override;
-  bool ready_to_publish(const Id& group, const wire::GroupName& name) override;
-  void root_state_changed(const Id& group) override;
-  void interest_data(PeerRef from, const wire::InterestData& data) override;
   // At once; what is on the disk is there after a crash.
   void keep_state(const wire::GroupState& state) override;
   void forget_state(const Id& group) override { disk_.erase(group); }
@@ -73,7 +72,7 @@ class VirtualNode final : public wire::Env, public scribe::Events {
   Random random_;
   VirtualClock clock_;
   std::map<Id, wire::GroupState> disk_;  // SimulationConfig::disks
-  std::unique_ptr<scribe::OverlayPeer> peer_;
+  std::unique_ptr<Process> peer_;
   std::unique_ptr<std::deque<std::uint32_t>> inbox_;  // flights that came while hung
 };
 

@@ -14,8 +14,8 @@
 #include <canopy/error.hpp>
 
 #include "sim/fuzz/fuzz_overload.hpp"
-#include "sim/fuzz/fuzz_patterns.hpp"
 #include "sim/fuzz/fuzz_runner.hpp"
+#include "sim/fuzz/fuzz_whole.hpp"
 #include "sim/fuzz/fuzz_work.hpp"
 #include "sim/topology/plane.hpp"
 #include "sim/topology/transit_stub.hpp"
@@ -598,7 +598,7 @@ void FuzzRunner::end_faults() {
 FuzzOutcome run_fuzz(const FuzzOptions& options) {
   if (options.patterns_only) {
     FuzzOutcome outcome;
-    run_patterns(options, outcome);
+    run_whole_peers(options, outcome);
     return outcome;
   }
   FuzzOutcome outcome = options.overload_only ? FuzzOutcome{} : FuzzRunner(options).run();
@@ -607,7 +607,7 @@ FuzzOutcome run_fuzz(const FuzzOptions& options) {
   if (outcome.findings.empty() && !options.plans) run_overload(options, outcome);
   if (outcome.findings.empty()) run_overload(planned, outcome);
   if (outcome.findings.empty()) run_shared_work(options, outcome);
-  if (outcome.findings.empty() && !options.overload_only) run_patterns(options, outcome);
+  if (outcome.findings.empty() && !options.overload_only) run_whole_peers(options, outcome);
   return outcome;
 }
 

@@ -15,6 +15,7 @@
 #include <cstdint>
 
 #include "sim/check/checkers.hpp"
+#include "sim/check/guarantee_checker.hpp"
 #include "sim/engine/simulation.hpp"
 
 namespace canopy::sim {
@@ -26,7 +27,7 @@ struct FuzzOptions {
   std::ostream* trace = nullptr;  // must outlive the run
   bool overload_only = false;     // skip the schedule of faults; see fuzz_overload.hpp
   bool plans = false;             // relay plans for all traffic; the overload part has them anyway
-  bool patterns_only = false;     // see fuzz_patterns.hpp
+  bool patterns_only = false;     // see fuzz_whole.hpp
 };
 
 struct FuzzOutcome {
@@ -42,6 +43,7 @@ struct FuzzOutcome {
   std::uint64_t replies = 0;
   std::uint64_t overload_deliveries = 0;
   std::uint64_t pattern_deliveries = 0;
+  DeliveryTally guarantees;
 };
 
 FuzzOutcome run_fuzz(const FuzzOptions& options);

@@ -1,62 +1,44 @@
 #include "sim/fuzz/fuzz_work.hpp"
 
+#include <algorithm>
 #include <array>
-#include <deque>
-#include <map>
 
 #include <fmt/format.h>
 
-#include "overlay/scribe/common/group_name.hpp"
-#include "overlay/wire/batch.hpp"
-#include "sim/engine/simulation.hpp"
-#include "sim/topology/plane.hpp"
+#include "sim/cluster/peer_cluster.hpp"
+#include "sim/cluster/virtual_subscriber.hpp"
 
 namespace canopy::sim {
+
 namespace {
 
 using namespace std::chrono_literals;
 
-class SharedWorkRun final : public Observer {
+class SharedWorkRun {
  public:
   SharedWorkRun(const FuzzOptions& options, FuzzOutcome& outcome)
       : outcome_(outcome),
         random_(options.seed ^ 0x776f726b),
-        fault_(static_cast<Fault>(options.seed % fault_names.size())) {
-    const auto nodes = static_cast<NodeIndex>(4 + random_.below(12));
+        fault_(static_cast<Fault>(options.seed % fault_names.size())),
+        cluster_(make_config(options)) {
     const double extent = random_.chance(0.5) ? 20 : 200;
-    for (NodeIndex node = 0; node < nodes; ++node)
-      plane_.attach({random_.unit() * extent, random_.unit() * extent});
-    SimulationConfig config;
-    config.seed = options.seed;
-    config.encode = options.encode;
-    config.refusals = random_.chance(0.5);
-    config.overlay.pastry.b = 1;
-    config.overlay.pastry.leaf_set_size = 8;
-    if (fault_ == Fault::rate_limit) config.overlay.scribe.publish_messages_max = 40;
-    simulation_ = std::make_unique<Simulation>(config, plane_);
-    simulation_->observe(*this);
-    for (NodeIndex node = 0; node < nodes; ++node) {
-      const std::string name = fmt::format("worker-{}@{}", node, options.seed);
-      simulation_->add_node(name, Id::hash_of(name));
-      node == 0 ? simulation_->found(node) : simulation_->join(node, {0});
-      simulation_->run_for(500ms);
+    for (std::uint64_t nodes = 4 + random_.below(12); nodes > 0; --nodes) {
+      cluster_.add_peer({{random_.unit() * extent, random_.unit() * extent}});
+      cluster_.run_for(500ms);
     }
   }
 
   void run() {
-    simulation_->run_for(5s);
+    cluster_.run_for(5s);
     for (std::uint64_t i = random_.below(5); i < 5; ++i) add_worker();
     for (std::uint64_t i = random_.below(4); i < 4; ++i) senders_.push_back(any_node());
-    simulation_->run_for(3s);
-    work_for(1s, true);
+    cluster_.run_for(3s);
+    send_for(1s);
     strike();
-    work_for(3s, true);
-    if (simulation_->state(victim_) == NodeState::hung) simulation_->resume(victim_);
-    simulation_->network().set_faults({});
-    for (const MonoTime end = simulation_->now() + patience + 1s;
-         open_ != 0 && simulation_->now() < end;)
-      work_for(100ms, false);
-    work_for(2s, false);
+    send_for(fault_time);
+    for (const MonoTime end = cluster_.now() + patience + 1s; open() != 0 && cluster_.now() < end;)
+      cluster_.run_for(100ms);
+    cluster_.run_for(5s);
     judge();
   }
 
@@ -66,34 +48,26 @@ class SharedWorkRun final : public Observer {
       "no failure",    "a rate limit",   "workers that come and go", "delayed messages",
       "lost messages", "a crashed peer", "a stopped peer",           "a peer that leaves"};
   static constexpr Duration step = 10ms;
-  static constexpr Duration patience = 90s;
+  static constexpr Duration fault_time = 3s;
+  static constexpr std::chrono::milliseconds patience = 90s;
   static constexpr Duration idle_max = 1500ms;
-  static constexpr std::size_t open_max = 150;
+  static constexpr std::ptrdiff_t open_max = 150;
 
-  struct Worker {
-    std::uint32_t capacity = 1;
-    double speed = 1;  // the chance to finish each of its messages in a step
-    bool joined = true;
-    std::uint32_t unread = 0;
-    std::deque<wire::MessageId> requests = {};
-    std::array<Duration, 2> idle = {};                // while anycasts, or requests, waited
-    std::map<Id, std::uint64_t> latest_request = {};  // by sender
-  };
-
-  struct Job {
-    NodeIndex sender = 0;
-    bool wants_reply = false;
-    bool waits = true;
-    bool ended = false;
-    std::vector<NodeIndex> takers = {};
-  };
+  SimulationConfig make_config(const FuzzOptions& options) {
+    SimulationConfig config;
+    config.seed = options.seed;
+    config.encode = options.encode;
+    config.refusals = random_.chance(0.5);
+    config.overlay.pastry.b = 1;
+    config.overlay.pastry.leaf_set_size = 8;
+    if (fault_ == Fault::rate_limit) config.overlay.scribe.publish_messages_max = 40;
+    return config;
+  }
 
   bool is_calm() const { return fault_ <= Fault::turnover; }
-  bool runs(NodeIndex node) const {
-    return simulation_->state(node) == NodeState::running && node != gone_;
-  }
-  NodeIndex any_node() { return static_cast<NodeIndex>(random_.below(simulation_->size())); }
-  scribe::Scribe& scribe_of(NodeIndex node) { return simulation_->peer(node).scribe(); }
+  NodeIndex any_node() { return static_cast<NodeIndex>(random_.below(cluster_.size())); }
+  const std::vector<SentRecord>& sent() const { return cluster_.history().sent; }
+  std::ptrdiff_t open() const { return std::ranges::count(sent(), 0U, &SentRecord::completions); }
 
   void find(const std::string& finding) {
     if (outcome_.findings.size() >= 10) return;
@@ -103,181 +77,128 @@ class SharedWorkRun final : public Observer {
 
   void add_worker() {
     const NodeIndex node = any_node();
-    const auto capacity =
-        static_cast<std::uint32_t>(random_.chance(0.5) ? 1 : 1 + random_.below(40));
-    if (workers_.try_emplace(node, Worker{capacity, 0.1 + random_.unit()}).second)
-      scribe_of(node).join(name_, [](boost::system::error_code) {});
+    const std::size_t capacity = random_.chance(0.5) ? 1 : 1 + random_.below(40);
+    if (workers_.contains(node)) return;
+    workers_[node] = &cluster_.subscribe(node, "jobs",
+                                         {.queue_messages_max = capacity,
+                                          .flow = FlowPolicy::wait,
+                                          .requests = capacity,
+                                          .batch = 1 + capacity / 4,
+                                          .pause = step + Duration(random_.below(50'000))});
   }
 
   // One worker always stays.
   void replace_worker() {
     const auto worker = workers_.find(any_node());
     if (worker == workers_.end()) return add_worker();
-    const auto is_joined = [](const auto& entry) { return entry.second.joined; };
-    if (std::ranges::count_if(workers_, is_joined) > 1 &&
-        std::exchange(worker->second.joined, false))
-      scribe_of(worker->first).leave(group_);
+    const auto is_joined = [](const auto& entry) { return entry.second->is_reading(); };
+    if (std::ranges::count_if(workers_, is_joined) > 1 && is_joined(*worker))
+      worker->second->drain();
   }
 
   void strike() {
-    victim_ = random_.chance(0.7) ? workers_.begin()->first : any_node();
-    if (fault_ == Fault::delays) simulation_->network().set_faults({.tail = 0.02});
-    if (fault_ == Fault::losses) simulation_->network().set_faults({.loss = 0.03});
-    if (fault_ == Fault::crash) simulation_->crash(gone_ = victim_);
-    if (fault_ == Fault::hang) simulation_->hang(victim_);
-    if (fault_ == Fault::departure) simulation_->depart(gone_ = victim_);
+    const NodeIndex victim = random_.chance(0.7) ? workers_.begin()->first : any_node();
+    if (fault_ == Fault::delays) cluster_.degrade_links({.tail = 0.02}, fault_time);
+    if (fault_ == Fault::losses) cluster_.degrade_links({.loss = 0.03}, fault_time);
+    if (fault_ == Fault::crash) cluster_.kill(victim);
+    if (fault_ == Fault::hang) cluster_.pause(victim, fault_time);
+    if (fault_ == Fault::departure) cluster_.stop(victim);
   }
 
-  void work_for(Duration span, bool sending) {
-    for (const MonoTime end = simulation_->now() + span; simulation_->now() < end;
-         simulation_->run_for(step)) {
-      for (auto& [node, worker] : workers_) {
-        if (runs(node)) work(node, worker);
-      }
-      if (!sending) continue;
+  void send_for(Duration span) {
+    for (const MonoTime end = cluster_.now() + span; cluster_.now() < end; cluster_.run_for(step)) {
       if (fault_ == Fault::turnover && random_.chance(0.02)) replace_worker();
-      for (const NodeIndex sender : senders_) {
-        if (!runs(sender) || open_ >= open_max || !random_.chance(0.05)) continue;
-        const auto count = static_cast<std::uint32_t>(1 + random_.below(30));
-        random_.chance(0.5) ? send_anycasts(sender, count) : send_requests(sender, count);
-      }
+      for (const NodeIndex sender : senders_)
+        if (cluster_.serves(sender) && random_.chance(0.05) && open() < open_max)
+          send_burst(sender);
     }
   }
 
-  void work(NodeIndex node, Worker& worker) {
-    for (const bool wants_reply : {false, true}) {
-      const bool idle = worker.joined && untaken_.at(wants_reply) != 0 &&
-                        (wants_reply ? worker.requests.empty() : worker.unread == 0);
-      Duration& time = worker.idle.at(wants_reply);
-      time = idle ? time + step : Duration::zero();
-      if (time == idle_max && is_calm() && fault_ != Fault::rate_limit)
-        find(fmt::format("node {} stayed idle while messages waited", node));
+  void send_burst(NodeIndex sender) {
+    const std::vector<std::string> names(1 + random_.below(30), "jobs");
+    if (random_.chance(0.5)) {
+      return cluster_.send(
+          sender, names,
+          {.kind = SendKind::to_one, .waits = random_.chance(0.8), .within = patience});
     }
-    if (!random_.chance(worker.speed)) return;
-    worker.unread -= std::min(worker.unread, 1 + worker.capacity / 4);
-    for (std::uint32_t i = 0; i <= worker.capacity / 4 && !worker.requests.empty(); ++i) {
-      scribe_of(node).reply(worker.requests.front(), 0, {}, [](boost::system::error_code) {});
-      worker.requests.pop_front();
+    for (const std::string& name : names) {
+      cluster_.send(
+          sender, {name},
+          {.kind = SendKind::request, .within = patience, .cancels = random_.chance(0.03)});
     }
-    scribe_of(node).resume_anycasts(group_);
-  }
-
-  // The payload is the job's number.
-  wire::Batch new_jobs(const Job& job, std::uint32_t count) {
-    wire::BatchWriter writer;
-    for (std::uint32_t i = 0; i < count; ++i) {
-      std::string payload(sizeof(std::uint32_t), '\0');
-      wire::store_big_endian(payload.data(), static_cast<std::uint32_t>(jobs_.size()));
-      writer.append({}, payload, *wire::encoded_size({}, payload, payload.size()));
-      jobs_.push_back(job);
-    }
-    open_ += count;
-    if (job.waits) untaken_.at(job.wants_reply) += count;
-    return writer.finish();
-  }
-
-  void send_anycasts(NodeIndex sender, std::uint32_t count) {
-    const std::size_t first = jobs_.size();
-    const bool waits = random_.chance(0.8);
-    scribe_of(sender).anycast(
-        name_, new_jobs({sender, false, waits}, count).body,
-        [this, first](const scribe::AnycastOutcome& outcome) {
-          for (std::uint32_t i = 0; i < outcome.count; ++i)
-            ended(first + outcome.offset + i, outcome.error, outcome.member);
-        },
-        {patience, waits ? scribe::Patience::until_deadline : scribe::Patience::none, nullptr,
-         count});
-  }
-
-  void send_requests(NodeIndex sender, std::uint32_t count) {
-    for (std::uint32_t i = 0; i < count; ++i) {
-      const std::size_t number = jobs_.size();
-      const wire::MessageId id = scribe_of(sender).request(
-          name_, new_jobs({sender, true}, 1).body,
-          {.within = patience, .patience = scribe::Patience::until_deadline},
-          [this, number](const scribe::RequestOutcome& outcome) {
-            ended(number, outcome.error, outcome.error ? PeerRef{} : outcome.replies.at(0).from);
-          });
-      if (!random_.chance(0.03)) continue;
-      scribe_of(sender).cancel_request(id);
-      ended(number, errc::cancelled, {});
-    }
-  }
-
-  void ended(std::size_t number, boost::system::error_code error, PeerRef member) {
-    Job& job = jobs_.at(number);
-    if (std::exchange(job.ended, true)) return find(fmt::format("job {} ended twice", number));
-    --open_;
-    if (job.waits && job.takers.empty()) --untaken_.at(job.wants_reply);
-    if (!error) {
-      ++outcome_.anycasts_taken;
-      if (std::ranges::count(job.takers, simulation_->node_of(member)) == 0)
-        find(fmt::format("job {} was acknowledged by a worker that does not have it", number));
-    } else if (is_calm() && error != errc::cancelled &&
-               (job.waits || error != errc::no_member || !job.takers.empty())) {
-      find(fmt::format("job {} failed: {}", number, error.message()));
-    }
-  }
-
-  scribe::AnycastRoom anycast_room(NodeIndex node, bool wants_reply) override {
-    const Worker& worker = workers_.at(node);
-    if (wants_reply) return {worker.capacity - static_cast<std::uint32_t>(worker.requests.size())};
-    return {worker.capacity - worker.unread, worker.unread, worker.unread};
-  }
-
-  bool anycast(NodeIndex node, const wire::Anycast& message) override {
-    if (anycast_room(node, message.wants_reply).messages == 0) return false;
-    const auto number =
-        wire::load_big_endian<std::uint32_t>(wire::plain_payload(message.body.view())->data());
-    Job& job = jobs_.at(number);
-    if (std::ranges::count(job.takers, node) != 0)
-      find(fmt::format("node {} took job {} twice", node, number));
-    if (job.waits && job.takers.empty() && !job.ended) --untaken_.at(job.wants_reply);
-    job.takers.push_back(node);
-    Worker& worker = workers_.at(node);
-    worker.idle.at(message.wants_reply) = Duration::zero();
-    if (!message.wants_reply) {
-      ++worker.unread;
-      return true;
-    }
-    worker.requests.push_back(message.id);
-    if (job.ended) return true;  // cancelled
-    const std::uint64_t before =
-        std::exchange(worker.latest_request[message.id.publisher], message.id.sequence);
-    if (fault_ == Fault::none && workers_.size() == 1 && message.id.sequence < before)
-      find(fmt::format("job {} was overtaken by a later request", number));
-    return true;
   }
 
   void judge() {
-    bool moved = false;
-    for (NodeIndex node = 0; node < simulation_->size(); ++node) {
-      if (!runs(node)) continue;
-      moved |= simulation_->peer(node).pastry().counters().evictions != 0 ||
-               scribe_of(node).counters().requests_moved != 0;
+    for (const std::string& finding : check_guarantees(cluster_.history(), outcome_.guarantees))
+      find(finding);
+    std::vector<std::multiset<NodeIndex>> takers(sent().size());
+    for (const SubscriberRecord& worker : cluster_.history().subscribers) {
+      for (const ReceivedRecord& job : worker.received) {
+        if (takers[job.number].contains(worker.node) && fault_ != Fault::departure)
+          find(fmt::format("node {} took job {} twice", worker.node, job.number));
+        takers[job.number].insert(worker.node);
+      }
+      for (const std::size_t number : worker.died_with) takers[number].insert(worker.node);
+      if (is_calm() && fault_ != Fault::rate_limit) judge_idleness(worker);
+      if (fault_ == Fault::none && workers_.size() == 1) judge_order(worker);
     }
-    for (std::size_t number = 0; number < jobs_.size(); ++number) {
-      const Job& job = jobs_[number];
-      if (!job.ended && job.sender != gone_) find(fmt::format("job {} never ended", number));
-      if (job.takers.size() > 1 && (is_calm() || (!moved && gone_ == no_node)))
+    const bool may_repeat = !is_calm() && has_given_up_a_peer();
+    for (std::size_t number = 0; number < sent().size(); ++number) {
+      const SentRecord& job = sent()[number];
+      if (takers[number].size() > 1 && !may_repeat)
         find(fmt::format("job {} was taken by two workers", number));
+      if (job.acknowledged()) {
+        ++outcome_.anycasts_taken;
+        // A peer that leaves hands its jobs back.
+        if (!takers[number].contains(job.answered_by.at(0)) && fault_ != Fault::departure)
+          find(fmt::format("job {} was acknowledged by a worker that does not have it", number));
+      } else if (is_calm() && job.error != errc::cancelled &&
+                 (job.waits || job.error != errc::no_member || !takers[number].empty())) {
+        find(fmt::format("job {} failed: {}", number, job.error.message()));
+      }
+    }
+  }
+
+  bool has_given_up_a_peer() {
+    for (NodeIndex node = 0; node < cluster_.size(); ++node) {
+      if (!cluster_.serves(node)) return true;
+      const scribe::OverlayPeer& peer = cluster_.simulation().peer(node);
+      if (peer.pastry().counters().evictions != 0 || peer.scribe().counters().requests_moved != 0)
+        return true;
+    }
+    return false;
+  }
+
+  void judge_idleness(const SubscriberRecord& worker) {
+    MonoTime from = worker.joined_at;
+    for (std::size_t next = 0; next <= worker.received.size(); ++next) {
+      const MonoTime until = std::min(
+          worker.ended_at, next < worker.received.size() ? worker.received[next].at : never);
+      const auto waited = [&](const SentRecord& job) {
+        return std::min(until, job.completed_at) - std::max(from, job.sent_at) > idle_max;
+      };
+      if (until - from > idle_max && std::ranges::any_of(sent(), waited))
+        return find(fmt::format("node {} stayed idle while messages waited", worker.node));
+      from = until;
+    }
+  }
+
+  void judge_order(const SubscriberRecord& worker) {
+    std::map<NodeIndex, std::size_t> latest;
+    for (const ReceivedRecord& received : worker.received) {
+      const SentRecord& job = sent()[received.number];
+      if (job.kind == SendKind::request && job.acknowledged() &&
+          std::exchange(latest[job.node], received.number) > received.number)
+        find(fmt::format("job {} was overtaken by a later request", received.number));
     }
   }
 
   FuzzOutcome& outcome_;
   Random random_;
   const Fault fault_;
-  const wire::GroupName name_{"jobs", "work"};
-  const Id group_ = scribe::group_id(name_, Id::bits);
-  Plane plane_;
-  std::map<NodeIndex, Worker> workers_;
+  PeerCluster cluster_;
+  std::map<NodeIndex, VirtualSubscriber*> workers_;
   std::vector<NodeIndex> senders_;
-  std::vector<Job> jobs_;
-  std::size_t open_ = 0;
-  std::array<std::size_t, 2> untaken_ = {};  // anycasts and requests that wait
-  std::unique_ptr<Simulation> simulation_;
-  NodeIndex victim_ = 0;
-  NodeIndex gone_ = no_node;
 };
 
 }  // namespace

@@ -1,0 +1,99 @@
+// What the clients of a simulated cluster did and saw, and which faults there were. Plain values:
+// PeerCluster writes them, and guarantee_checker.hpp judges them. Times are the simulation's.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <canopy/error.hpp>
+#include <canopy/message.hpp>
+
+#include "base/time.hpp"
+#include "sim/engine/network.hpp"
+
+namespace canopy::sim {
+
+struct GroupRecord {
+  GroupMode mode = GroupMode::best_effort;
+  std::set<NodeIndex> admitted = {};  // the join list; empty if everybody may join
+  std::string subjects = {};          // a pattern whose messages the log stores too
+  std::uint64_t bytes_max = 0;        // the log's retention
+};
+
+enum class SendKind : std::uint8_t { publish, to_one, request, request_to_all };
+
+// One message. Its number is its index in ClientHistory::sent, and starts its payload.
+struct SentRecord {
+  SendKind kind = SendKind::publish;
+  NodeIndex node = 0;
+  std::string name;
+  MonoTime sent_at = {};
+  bool waits = true;  // for a member that has room
+  MonoTime completed_at = never;
+  unsigned completions = 0;
+  boost::system::error_code error = {};
+  std::uint64_t stored_at = 0;              // its position in a log
+  std::vector<NodeIndex> answered_by = {};  // the root, the member that took it, or the responders
+
+  bool acknowledged() const { return completions != 0 && !error; }
+};
+
+struct ReceivedRecord {
+  std::size_t number = 0;
+  MonoTime at = {};
+  StreamPosition position = {};
+};
+
+// A Lost or a Gap event.
+struct LossRecord {
+  std::uint64_t count = 0;  // 0 if it is unknown
+  MonoTime at = {};
+  LossCause cause = LossCause::unknown;
+  std::uint64_t first = 0;  // of a Gap
+};
+
+// One subscriber, including the subscriptions with which it has resumed.
+struct SubscriberRecord {
+  NodeIndex node = 0;
+  std::string name;  // or pattern
+  std::string queue_group = {};
+  bool replays = false;  // it reads a log from the earliest message
+  bool responds = false;
+  bool takes_to_one = true;
+  bool may_drop = false;  // its queue and flow policy allow it to lose messages
+  bool is_slow = false;   // it may read a message seconds after its peer has got it
+  bool has_resumed = false;
+  MonoTime asked_at = {};
+  MonoTime joined_at = never;
+  MonoTime ended_at = never;
+  boost::system::error_code error = {};  // that failed the join or ended the subscription
+  std::vector<ReceivedRecord> received = {};
+  std::vector<LossRecord> losses = {};
+  std::set<std::size_t> died_with = {};  // the messages in its queue when its peer was killed
+};
+
+enum class FaultKind : std::uint8_t { start, stop, kill, pause, cut, bad_links };
+
+struct FaultRecord {
+  FaultKind kind = FaultKind::kill;
+  std::vector<NodeIndex> nodes;  // of a cut, one side
+  MonoTime from = {};
+  MonoTime until = {};
+
+  bool is_failure() const { return kind > FaultKind::stop; }
+};
+
+struct ClientHistory {
+  std::map<std::string, GroupRecord> groups;  // those that were created
+  std::set<NodeIndex> gateways;
+  bool trees_keep_shape = false;  // without path collapse and relay plans
+  std::vector<SentRecord> sent;
+  std::deque<SubscriberRecord> subscribers;
+  std::vector<FaultRecord> faults;
+  std::uint64_t work_counted_lost = 0;  // work.discarded and work.unassigned of all processes
+};
+
+}  // namespace canopy::sim

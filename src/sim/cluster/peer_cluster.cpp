@@ -1,0 +1,302 @@
+#include "sim/cluster/peer_cluster.hpp"
+
+#include <fmt/format.h>
+
+#include "overlay/wire/named_batch.hpp"
+#include "sim/cluster/memory_logs.hpp"
+#include "sim/cluster/peer_process.hpp"
+#include "sim/cluster/virtual_subscriber.hpp"
+
+namespace canopy::sim {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+std::string numbered_payload(std::size_t number, std::size_t bytes) {
+  std::string payload = std::to_string(number);
+  payload.resize(std::max(bytes, payload.size()), ' ');
+  return payload;
+}
+
+// A peer is named after its node.
+NodeIndex node_named(const PeerInfo& peer) { return static_cast<NodeIndex>(std::stoul(peer.name)); }
+
+std::uint64_t work_lost_by(PeerProcess& process) {
+  const pattern::Peer::Counters counters = process.peer().interest().counters();
+  return counters.discarded + counters.unassigned;
+}
+
+}  // namespace
+
+PeerCluster::PeerCluster(const SimulationConfig& config)
+    : seed_(config.seed), simulation_(with_whole_peers(config), plane_) {
+  const scribe::Config& trees = config.overlay.scribe;
+  history_.trees_keep_shape = !trees.path_collapse && trees.relay != RelayPolicy::always;
+  mend_ring();
+}
+
+// Subscribers record their end, which needs the simulation whole but is no part of its trace.
+PeerCluster::~PeerCluster() {
+  simulation_.trace() = Trace(Id::bits);
+  for (NodeIndex node = 0; node < size(); ++node)
+    if (processes_[node]) kill(node);
+}
+
+// --- Peers and faults ---
+
+SimulationConfig PeerCluster::with_whole_peers(SimulationConfig config) {
+  config.make_process = [this](VirtualNode& host) -> std::unique_ptr<Process> {
+    const NodeIndex node = host.index();
+    NodeOptions options{.name = std::to_string(node)};
+    options.cluster = full_name({}).creator;
+    options.flow = simulation_.overlay_config().scribe.flow;
+    auto process =
+        std::make_unique<PeerProcess>(host, simulation_.ref(node), simulation_.overlay_config(),
+                                      options, [this, node] { process_ended(node); });
+    processes_[node] = process.get();
+    return process;
+  };
+  return config;
+}
+
+void PeerCluster::process_ended(NodeIndex node) {
+  work_lost_before_ += work_lost_by(*std::exchange(processes_[node], nullptr));
+  for (FaultRecord& fault : history_.faults)
+    if (fault.until == never && fault.nodes.front() == node) fault.until = now();
+}
+
+NodeIndex PeerCluster::add_peer(const PeerSetup& setup) {
+  const NodeIndex node = plane_.attach(setup.place);
+  processes_.emplace_back();
+  if (setup.gateway) {
+    logs_[node] = std::make_unique<MemoryLogs>();
+    history_.gateways.insert(node);
+  }
+  const Id id = setup.id.value_or(Id::hash_of(fmt::format("{}@{}", node, seed_)));
+  simulation_.add_node(std::to_string(node), id, setup.zone);
+  enter_ring(node, setup.seed);
+  return node;
+}
+
+void PeerCluster::enter_ring(NodeIndex node, NodeIndex seed) {
+  trace(node, "start", node);
+  if (!subscribers_.empty()) note_fault(FaultKind::start, {node});
+  if (logs_.contains(node)) processes_[node]->store_logs(*logs_[node]);
+  size() == 1 ? simulation_.found(node) : simulation_.join(node, {seed_for(node, seed)});
+  processes_[node]->peer().after_input();
+}
+
+bool PeerCluster::reaches(NodeIndex from, NodeIndex to) {
+  return from != to && serves(to) && !simulation_.network().cut(from, to, now());
+}
+
+NodeIndex PeerCluster::seed_for(NodeIndex node, NodeIndex first) {
+  for (NodeIndex step = 0; step < size(); ++step)
+    if (reaches(node, (first + step) % size())) return (first + step) % size();
+  return (node + 1) % size();
+}
+
+void PeerCluster::mend_ring() {
+  for (NodeIndex node = 0; node < size(); ++node) {
+    if (simulation_.state(node) != NodeState::running) continue;
+    peer::Peer& peer = processes_[node]->peer();
+    if (peer.state() == canopy::NodeState::joining)
+      simulation_.add_contact(node, seed_for(node, 0));
+    const pastry::LeafSet& leaves = peer.pastry().leaf_set();
+    for (const pastry::Leaf& leaf : leaves.all())
+      neighbours_[node].insert(simulation_.node_of(leaf.peer));
+    for (const NodeIndex other : neighbours_[node]) {
+      if (!leaves.contains(simulation_.ref(other)) && leaves.would_take(simulation_.id(other)) &&
+          serves(node) && reaches(node, other))
+        peer.pastry().meet(simulation_.ref(other));
+    }
+    peer.after_input();
+  }
+  after(1s, [this] { mend_ring(); });
+}
+
+void PeerCluster::note_fault(FaultKind kind, const std::vector<NodeIndex>& nodes, Duration span) {
+  history_.faults.push_back({kind, nodes, now(), kind == FaultKind::stop ? never : now() + span});
+  if (kind != FaultKind::kill && kind != FaultKind::stop) return;
+  for (const auto& subscriber : subscribers_)
+    if (subscriber->record().node == nodes.front()) subscriber->lose_peer(kind == FaultKind::kill);
+}
+
+void PeerCluster::kill(NodeIndex node) {
+  note_fault(FaultKind::kill, {node});
+  simulation_.crash(node);
+}
+
+void PeerCluster::stop(NodeIndex node) {
+  note_fault(FaultKind::stop, {node});
+  simulation_.depart(node);
+}
+
+void PeerCluster::restart(NodeIndex node) {
+  simulation_.restart(node);
+  enter_ring(node, 0);
+}
+
+void PeerCluster::pause(NodeIndex node, Duration span) {
+  note_fault(FaultKind::pause, {node}, span);
+  simulation_.hang(node);
+  after(span, [this, node] {
+    if (simulation_.state(node) == NodeState::hung) simulation_.resume(node);
+  });
+}
+
+void PeerCluster::cut(const std::vector<NodeIndex>& side, Duration span) {
+  note_fault(FaultKind::cut, side, span);
+  Network& network = simulation_.network();
+  network.heal(network.partition(side, Cut::both_ways, now(), span), now());
+}
+
+void PeerCluster::stall_links_to(NodeIndex node, Duration span) {
+  note_fault(FaultKind::bad_links, {node}, span);
+  simulation_.network().clog(no_node, node, now() + span);
+}
+
+void PeerCluster::degrade_links(const LinkFaults& faults, Duration span) {
+  note_fault(FaultKind::bad_links, {}, span);
+  simulation_.network().set_faults(faults);
+  after(span, [this] { simulation_.network().set_faults({}); });
+}
+
+bool PeerCluster::serves(NodeIndex node) const {
+  return simulation_.state(node) == NodeState::running &&
+         processes_[node]->peer().state() == canopy::NodeState::active;
+}
+
+bool PeerCluster::uses_interest_table(NodeIndex node) const {
+  return processes_[node]->peer().interest().is_table_usable();
+}
+
+Id PeerCluster::id_of(const std::string& name) {
+  return scribe::group_id(full_name(name), Id::bits);
+}
+
+NodeIndex PeerCluster::root_of(const Id& group) const {
+  NodeIndex best = 0;
+  for (NodeIndex node = 0; node < size(); ++node) {
+    if (serves(node) &&
+        (!serves(best) || closer_to(group, simulation_.id(node), simulation_.id(best))))
+      best = node;
+  }
+  return best;
+}
+
+// --- Clients ---
+
+boost::system::error_code PeerCluster::create(NodeIndex node, const std::string& name,
+                                              const GroupRecord& group) {
+  CreateOptions options{.mode = group.mode, .retention = {.bytes = group.bytes_max}};
+  options.access.join.everybody = group.admitted.empty();
+  for (const NodeIndex admitted : group.admitted)
+    options.access.join.peers.push_back(node::to_key(simulation_.id(admitted)));
+  if (!group.subjects.empty()) options.subjects = {group.subjects};
+  std::optional<boost::system::error_code> result;
+  processes_[node]->peer().admin().create(
+      {name, {}}, options,
+      promise_to<CreateResult>([&](auto error, const CreateResult&) { result = error; }));
+  for (const MonoTime end = now() + 5min; !result; run_for(10ms)) CANOPY_ASSERT(now() < end);
+  if (!*result) history_.groups[name] = group;
+  return *result;
+}
+
+VirtualSubscriber& PeerCluster::subscribe(NodeIndex node, const std::string& name,
+                                          const SubscriberSetup& setup) {
+  history_.subscribers.push_back({node, name});
+  return *subscribers_.emplace_back(std::make_unique<VirtualSubscriber>(*this, setup));
+}
+
+void PeerCluster::send(NodeIndex node, const std::vector<std::string>& names,
+                       const SendSetup& setup) {
+  const std::size_t first = history_.sent.size();
+  const bool named = std::ranges::count(names, names.front()) != std::ssize(names);
+  wire::BatchWriter writer;
+  for (const std::string& name : names) {
+    const std::size_t number = history_.sent.size();
+    history_.sent.push_back({setup.kind, node, name, now(), setup.waits});
+    trace(node, "client:sends:" + name, number);
+    if (setup.kind >= SendKind::request) {
+      request(number, setup);
+      continue;
+    }
+    const std::string payload = numbered_payload(number, setup.bytes);
+    const std::size_t bytes = wire::encoded_size({}, payload, payload.size()).value();
+    const wire::NamedEntry entry{pattern::hash_key(setup.key), name, {}};
+    CANOPY_ASSERT(writer.has_room_for(entry.size() + bytes));
+    wire::write_content(named ? entry.append_to(writer, bytes) : writer.append(bytes), {}, payload);
+  }
+  if (writer.count() == 0) return;
+  const auto done = [this, first](const node::BatchOutcome& outcome) {
+    for (std::uint32_t index = 0; index < outcome.count; ++index) {
+      SentRecord& sent = complete(first + outcome.offset + index, outcome.error);
+      if (outcome.first.persisted) sent.stored_at = outcome.first.position + index;
+      if (outcome.first.root) sent.answered_by = {node_named(*outcome.first.root)};
+    }
+  };
+  const GroupName group{named ? "" : names.front(), {}};
+  const PublishOptions options{.ack = setup.ack, .members_time = setup.within, .key = setup.key};
+  node::Messaging& messaging = processes_[node]->peer().messaging();
+  if (setup.kind == SendKind::to_one)
+    return messaging.anycast(group, writer.finish(), 0, options, setup.waits, done);
+  messaging.publish(group, writer.finish(), 0, options, done, named, nullptr);
+}
+
+void PeerCluster::request(std::size_t number, const SendSetup& setup) {
+  const std::string payload = numbered_payload(number, setup.bytes);
+  const auto done = promise_to<RequestResult>([=, this](auto error, const RequestResult& result) {
+    SentRecord& sent = complete(number, error);
+    for (const Reply& reply : result.replies) {
+      CANOPY_ASSERT(reply.payload.view() == payload);
+      sent.answered_by.push_back(node_named(reply.peer));
+    }
+  });
+  const auto id = std::make_shared<wire::MessageId>();
+  const Audience to = setup.kind == SendKind::request ? Audience::one : Audience::all;
+  node::Messaging& messaging = processes_[history_.sent[number].node]->peer().messaging();
+  messaging.request({history_.sent[number].name, {}}, Payload(payload),
+                    {.to = to, .within = setup.within, .wait_for_member = setup.waits}, id, done);
+  if (!setup.cancels) return;
+  done->fail(errc::cancelled);
+  messaging.cancel_request(*id);
+}
+
+SentRecord& PeerCluster::complete(std::size_t number, boost::system::error_code error) {
+  SentRecord& sent = history_.sent.at(number);
+  ++sent.completions;
+  sent.completed_at = now();
+  sent.error = error;
+  trace(sent.node, error ? "client:failed:" + std::to_string(error.value()) : "client:acknowledged",
+        number);
+  return sent;
+}
+
+// --- Time and results ---
+
+void PeerCluster::trace(NodeIndex node, const std::string& event, std::size_t number) {
+  const Id& id = simulation_.id(node);
+  simulation_.trace().add(now(), id, id, EventType(event), number);
+}
+
+void PeerCluster::after(Duration delay, std::function<void()> task) {
+  tasks_.emplace(now() + delay, std::move(task));
+}
+
+// There is always a task, because mend_ring() renews its own.
+void PeerCluster::run_for(Duration span) {
+  for (const MonoTime end = now() + span;;) {
+    const MonoTime next = std::min(end, tasks_.begin()->first);
+    if (simulation_.step(next)) continue;
+    simulation_.run_until(next);
+    if (tasks_.begin()->first > end) break;
+    tasks_.extract(tasks_.begin()).mapped()();
+  }
+  history_.work_counted_lost = work_lost_before_;
+  for (PeerProcess* process : processes_)
+    if (process) history_.work_counted_lost += work_lost_by(*process);
+}
+
+}  // namespace canopy::sim

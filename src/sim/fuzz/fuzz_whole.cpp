@@ -1,0 +1,269 @@
+#include "sim/fuzz/fuzz_whole.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "overlay/pattern/peer.hpp"
+#include "sim/cluster/peer_cluster.hpp"
+#include "sim/cluster/virtual_subscriber.hpp"
+
+namespace canopy::sim {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+class WholeRun {
+ public:
+  WholeRun(const FuzzOptions& options, FuzzOutcome& outcome)
+      : outcome_(outcome), random_(options.seed * 3 + 1), cluster_(make_config(options)) {
+    if (options.patterns_only && options.trace)
+      cluster_.simulation().trace().write_to(*options.trace);
+  }
+
+  void run() {
+    for (std::uint64_t peers = 4 + random_.below(9); peers > 0; --peers) {
+      add_peer();
+      cluster_.run_for(500ms + 10 * delay_max_);
+    }
+    cluster_.run_for(2s);
+    create_groups();
+    for (int count = 0; count < 12; ++count) subscribe(any_node());
+    use_for(3s, 40);
+    cluster_.run_for(4s);
+    for (std::uint64_t faults = random_.below(4); faults > 0; --faults) {
+      use_for(200ms, 5);
+      const Duration span = strike();
+      use_for(1s, 15);
+      use_for(up_to(2 * span), 25);
+    }
+    use_for(std::max(healed_at_ - cluster_.now(), Duration(1s)), 15);
+    use_for(4s, 25);
+    for (VirtualSubscriber* subscriber : subscribers_) subscriber->hurry();
+    cluster_.run_for(healed_at_ == MonoTime{} ? 1s : failure_aftermath);
+    is_ending_ = true;
+    use_for(1s, 20);
+    cluster_.run_for(request_time + 1s);
+    judge();
+  }
+
+ private:
+  // Those from "a.ordered" on are created, and the log also stores "b.y.x".
+  static constexpr std::array names{"a.x", "a.y",       "a.z.x",    "b.x",     "b.y.x",
+                                    "c",   "a.ordered", "a.secret", "b.plain", "a.log"};
+  static constexpr std::array patterns{"a.>", "a.*", "*.x", ">", "b.*.x"};
+  static constexpr std::array services{"a.x", "c", "a.ordered"};
+  static constexpr NodeIndex gateway = 1;
+  static constexpr std::chrono::seconds request_time{12};
+
+  template <class Choices>
+  typename Choices::value_type pick(const Choices& choices) {
+    return choices.at(random_.below(choices.size()));
+  }
+  Duration up_to(Duration span) {
+    return Duration(1 + random_.below(static_cast<std::uint64_t>(span.count())));
+  }
+  NodeIndex any_node() { return static_cast<NodeIndex>(random_.below(cluster_.size())); }
+
+  SimulationConfig make_config(const FuzzOptions& options) {
+    SimulationConfig config;
+    config.seed = options.seed;
+    config.encode = options.encode;
+    config.refusals = random_.chance(0.5);
+    config.disks = random_.chance(0.5);
+    config.overlay.pastry.b = 1;  // deep trees
+    config.overlay.pastry.leaf_set_size = 8;
+    config.overlay.scribe.path_collapse = random_.chance(0.5);
+    if (random_.chance(0.3)) config.overlay.scribe.history_bytes_max = 64 << 10;
+    if (options.plans) {
+      config.overlay.scribe.relay = RelayPolicy::always;
+      config.overlay.scribe.plan_burst_bytes = 0;
+    }
+    return config;
+  }
+
+  void add_peer() {
+    const double extent = static_cast<double>(delay_max_.count()) / 141;
+    const NodeIndex node = cluster_.add_peer(
+        {{random_.unit() * extent, random_.unit() * extent}, cluster_.size() == gateway});
+    // Peers take a link with a rate for one to another machine.
+    if (has_rates_) cluster_.simulation().links().set_rates(node, {12'500'000, 12'500'000});
+  }
+
+  void create_groups() {
+    std::set<NodeIndex> even;
+    for (NodeIndex node = 0; node < cluster_.size(); node += 2) even.insert(node);
+    const std::uint64_t retention = random_.chance(0.3) ? 20 * (payload_bytes_ + 10) : 0;
+    const std::map<std::string, GroupRecord> groups{
+        {"a.ordered", {GroupMode::ordered}},
+        {"a.secret", {GroupMode::ordered, even}},
+        {"b.plain", {GroupMode::best_effort}},
+        {"a.log", {GroupMode::durable, {}, "b.y.*", retention}}};
+    for (const auto& [name, group] : groups) {
+      if (const auto error = cluster_.create(any_node(), name, group))
+        outcome_.findings.push_back(fmt::format("cannot create '{}': {}", name, error.message()));
+    }
+  }
+
+  // --- Faults ---
+
+  NodeIndex choose_victim() {
+    switch (random_.below(5)) {
+      case 0: return cluster_.root_of(scribe::group_id(pattern::table_group(), Id::bits));
+      case 1: return cluster_.root_of(PeerCluster::id_of(pick(names)));
+      case 2: return gateway;
+      default: return any_node();
+    }
+  }
+
+  // Returns how long the fault lasts.
+  Duration strike() {
+    const NodeIndex victim = choose_victim();
+    const Duration span = up_to(pick(std::array<Duration, 4>{2s, 8s, 15s, 45s}));
+    healed_at_ = std::max(healed_at_, cluster_.now() + span);
+    const auto note = [&](const std::string& what) {
+      story_.push_back(fmt::format("{} at {} ms for {} ms", what,
+                                   cluster_.now().time_since_epoch() / 1ms, span / 1ms));
+    };
+    const std::uint64_t kind = cluster_.serves(victim) ? random_.below(11) : 10;
+    if (kind < 4) {
+      kind < 2 ? cluster_.kill(victim) : cluster_.stop(victim);
+      const bool returns = victim == gateway || random_.chance(0.6);
+      if (returns) cluster_.after(span, [this, victim] { restart(victim); });
+      note(fmt::format("node {} {}{}", victim, kind < 2 ? "killed" : "stopped",
+                       returns ? " and restarted" : ""));
+    } else if (kind < 6) {
+      cluster_.pause(victim, span);
+      note(fmt::format("node {} paused", victim));
+    } else if (kind < 8) {
+      std::set<NodeIndex> side{victim};
+      for (std::uint64_t more = random_.below(3); more > 0; --more) side.insert(any_node());
+      cluster_.cut({side.begin(), side.end()}, span);
+      note(fmt::format("nodes {} cut off", fmt::join(side, "+")));
+    } else if (kind == 8) {
+      cluster_.degrade_links({.loss = 0.02, .duplication = 0.02}, span);
+      note("lossy links");
+    } else if (kind == 9) {
+      cluster_.stall_links_to(victim, std::min<Duration>(span, 2s));
+      note(fmt::format("links to node {} stalled", victim));
+    } else {
+      add_peer();
+      note("a new peer");
+    }
+    return span;
+  }
+
+  void restart(NodeIndex node) {
+    if (cluster_.simulation().stopped(node)) return cluster_.restart(node);
+    cluster_.after(100ms, [this, node] { restart(node); });
+  }
+
+  // --- Clients ---
+
+  void use_for(Duration span, int steps) {
+    for (int step = 0; step < steps; ++step) {
+      if (random_.chance(0.1)) subscribe(any_node());
+      if (random_.chance(0.1) && !is_ending_) disturb(*pick(subscribers_));
+      for (VirtualSubscriber* subscriber : subscribers_) {
+        if (!subscriber->can_resume() || !random_.chance(0.2)) continue;
+        if (const NodeIndex node = any_node(); cluster_.serves(node)) subscriber->resume(node);
+      }
+      send(any_node());
+      cluster_.run_for(span / steps);
+    }
+  }
+
+  void subscribe(NodeIndex node) {
+    if (!cluster_.serves(node)) return;
+    SubscriberSetup setup;
+    if (random_.chance(0.4) && !is_ending_) {
+      setup.queue_messages_max = 1 + random_.below(20);
+      setup.flow = pick(std::array{FlowPolicy::automatic, FlowPolicy::wait, FlowPolicy::drop});
+      setup.batch = 1 + random_.below(8);
+      setup.pause = up_to(300ms);
+    }
+    std::string name = pick(names);
+    switch (random_.below(6)) {
+      case 0: name = pick(patterns); break;
+      case 1: name = pick(patterns); [[fallthrough]];
+      case 2: setup.queue_group = random_.chance(0.8) ? "q" : "r"; break;
+      case 3:
+        name = pick(services);
+        setup.requests = random_.below(4);
+        break;
+      case 4:
+        name = random_.chance(0.6) ? "a.log" : "a.ordered";
+        setup.replays = name == "a.log" && random_.chance(0.5);
+        [[fallthrough]];
+      default: setup.resumes = name != "a.secret" && random_.chance(0.7);
+    }
+    subscribers_.push_back(&cluster_.subscribe(node, name, setup));
+  }
+
+  void disturb(VirtualSubscriber& subscriber) {
+    if (!subscriber.is_reading() || !cluster_.serves(subscriber.record().node)) return;
+    switch (random_.below(4)) {
+      case 0: return subscriber.stall(up_to(5s));
+      case 1: return subscriber.drain();
+      default: return subscriber.leave();
+    }
+  }
+
+  void send(NodeIndex node) {
+    if (!cluster_.serves(node)) return;
+    SendSetup setup{.bytes = payload_bytes_};
+    std::vector<std::string> batch(1 + random_.below(12));
+    if (random_.chance(0.2)) {
+      setup.kind = pick(std::array{SendKind::to_one, SendKind::request, SendKind::request_to_all});
+      setup.within = request_time;
+      batch.assign(1 + batch.size() / 4, pick(services));
+    } else {
+      if (random_.chance(0.2)) setup.ack = Ack::members;
+      if (random_.chance(0.3)) setup.key = std::to_string(random_.below(5));
+      for (std::string& name : batch) name = pick(names);
+      if (random_.chance(0.6)) std::ranges::fill(batch, pick(names));
+    }
+    cluster_.send(node, batch, setup);
+  }
+
+  void judge() {
+    Findings findings = check_guarantees(cluster_.history(), outcome_.guarantees);
+    for (NodeIndex node = 0; node < cluster_.size(); ++node) {
+      if (!cluster_.simulation().stopped(node) && !cluster_.uses_interest_table(node))
+        findings.push_back(fmt::format("node {} does not use the interest table", node));
+    }
+    if (!findings.empty()) {
+      outcome_.findings.push_back(fmt::format("{} whole peers, up to {} ms apart; faults: [{}]",
+                                              cluster_.size(), delay_max_ / 1ms,
+                                              fmt::join(story_, "; ")));
+    }
+    outcome_.findings.insert(outcome_.findings.end(), findings.begin(), findings.end());
+    for (const SubscriberRecord& subscriber : cluster_.history().subscribers)
+      outcome_.pattern_deliveries += subscriber.received.size();
+    outcome_.trace_hash ^= cluster_.simulation().trace().hash();
+    outcome_.events += cluster_.simulation().events();
+    outcome_.virtual_time += cluster_.now().time_since_epoch();
+  }
+
+  FuzzOutcome& outcome_;
+  Random random_;
+  const Duration delay_max_ = pick(std::array<Duration, 4>{1ms, 14ms, 14ms, 80ms});
+  const bool has_rates_ = random_.chance(0.3);
+  const std::size_t payload_bytes_ = random_.chance(0.2) ? 5000 : 0;
+  PeerCluster cluster_;
+  std::vector<VirtualSubscriber*> subscribers_;
+  std::vector<std::string> story_;
+  MonoTime healed_at_ = {};
+  bool is_ending_ = false;
+};
+
+}  // namespace
+
+void run_whole_peers(const FuzzOptions& options, FuzzOutcome& outcome) {
+  WholeRun(options, outcome).run();
+}
+
+}  // namespace canopy::sim

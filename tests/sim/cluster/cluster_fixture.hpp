@@ -1,0 +1,75 @@
+// Whole peers in virtual time. Every test ends with the checker of the delivery guarantees.
+#pragma once
+
+#include <gtest/gtest.h>
+
+#include "sim/check/guarantee_checker.hpp"
+#include "sim/cluster/peer_cluster.hpp"
+#include "sim/cluster/virtual_subscriber.hpp"
+
+namespace canopy::sim {
+
+using namespace std::chrono_literals;
+
+class ClusterFixture : public testing::Test {
+ protected:
+  void TearDown() override {
+    cluster->run_for(5s);
+    DeliveryTally tally;
+    EXPECT_EQ(check_guarantees(cluster->history(), tally), Findings{});
+    EXPECT_EQ(tally.exempt, 0U);
+  }
+
+  // The first peer is a gateway.
+  void start(NodeIndex peers) {
+    cluster.emplace(config);
+    while (cluster->size() < peers) add({.gateway = cluster->size() == 0});
+    cluster->run_for(2s);
+  }
+
+  NodeIndex add(PeerSetup setup) {
+    setup.place.y += cluster->size();
+    const NodeIndex node = cluster->add_peer(setup);
+    run_until([&] { return cluster->serves(node); });
+    cluster->run_for(200ms);
+    return node;
+  }
+
+  // A peer that becomes the group's root.
+  NodeIndex add_root(const Id& group) { return add({.id = group}); }
+
+  void run_until(const std::function<bool()>& holds, Duration limit = 30s) {
+    for (const MonoTime end = cluster->now() + limit; !holds(); cluster->run_for(10ms))
+      ASSERT_LT(cluster->now(), end);
+  }
+
+  VirtualSubscriber& join(NodeIndex node, const std::string& name,
+                          const SubscriberSetup& setup = {}) {
+    VirtualSubscriber& subscriber = cluster->subscribe(node, name, setup);
+    run_until(
+        [&] { return subscriber.is_reading() && subscriber.record().joined_at < cluster->now(); });
+    return subscriber;
+  }
+
+  // Ten batches a second.
+  void publish_for(Duration span, NodeIndex node, const std::string& name, std::size_t batch = 1,
+                   const SendSetup& setup = {}) {
+    for (const MonoTime end = cluster->now() + span; cluster->now() < end; cluster->run_for(100ms))
+      cluster->send(node, std::vector(batch, name), setup);
+  }
+
+  const std::vector<SentRecord>& sent() const { return cluster->history().sent; }
+  bool all_acknowledged() const { return std::ranges::all_of(sent(), &SentRecord::acknowledged); }
+  scribe::GroupView view(NodeIndex node, const std::string& name) {
+    return cluster->simulation()
+        .peer(node)
+        .scribe()
+        .view(PeerCluster::id_of(name))
+        .value_or(scribe::GroupView{});
+  }
+
+  SimulationConfig config;
+  std::optional<PeerCluster> cluster;
+};
+
+}  // namespace canopy::sim
