@@ -1,6 +1,4 @@
-// What a failure costs: forwarders and roots that die or hang under steady
-// publishing. Small digits and leaf sets, as otherwise so small a ring has no
-// forwarders at all.
+// What the death of a root costs under steady publishing. tests/sim/cluster has the other faults.
 #include <algorithm>
 #include <chrono>
 #include <iostream>
@@ -54,20 +52,6 @@ class FaultTest : public testing::Test {
     return best;
   }
 
-  std::size_t index_of(const std::string& name) {
-    for (std::size_t i = 0; i < cluster_.size(); ++i)
-      if (cluster_[i].name() == name) return i;
-    return 0;
-  }
-
-  // Nodes of the tree that are neither its root nor members.
-  std::vector<std::size_t> forwarders() {
-    std::vector<std::size_t> found;
-    for (const control::TreeNode& node : cluster_[0].tree(group_))
-      if (node.has_parent() && !node.member()) found.push_back(index_of(node.peer().name()));
-    return found;
-  }
-
   void publish_one() {
     sent_.push_back(Clock::now());
     publish(cluster_[0], group_, std::to_string(sent_.size() - 1));
@@ -107,26 +91,11 @@ class FaultTest : public testing::Test {
     cluster_[victim].client().close();
   }
 
-  void expect_repair_after_each_forwarder(int number, const std::string& what) {
-    for (std::size_t victim = member_count; victim < member_count + forwarder_count; ++victim) {
-      ASSERT_EQ(std::ranges::count(forwarders(), victim), 1) << cluster_[victim].name();
-      expect_repair_after(victim, number, what);
-    }
-  }
-
   Cluster cluster_;
   const std::string group_ = "orders";
   std::optional<Members> members_;
   std::vector<Clock::time_point> sent_;
 };
-
-TEST_F(FaultTest, MembersGetMessagesAgainAfterForwardersAreKilled) {
-  expect_repair_after_each_forwarder(SIGKILL, "killed forwarder");
-}
-
-TEST_F(FaultTest, MembersGetMessagesAgainAfterForwardersHang) {
-  expect_repair_after_each_forwarder(SIGSTOP, "stopped forwarder");
-}
 
 TEST_F(FaultTest, MembersGetMessagesAgainAfterTheRootIsKilled) {
   const std::size_t root = root_of(group_);
@@ -134,10 +103,6 @@ TEST_F(FaultTest, MembersGetMessagesAgainAfterTheRootIsKilled) {
   const auto nodes = cluster_[0].tree(group_);
   ASSERT_FALSE(nodes.empty());
   EXPECT_NE(nodes[0].peer().name(), cluster_[root].name());
-}
-
-TEST_F(FaultTest, MembersGetMessagesAgainAfterTheRootHangs) {
-  expect_repair_after(root_of(group_), SIGSTOP, "stopped root");
 }
 
 }  // namespace

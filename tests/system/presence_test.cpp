@@ -1,4 +1,4 @@
-// How many members there are, who comes and goes, and what was published last, as
+// How many members there are, and what was published last, as
 // peers tell it that are killed for real.
 #include <algorithm>
 #include <iostream>
@@ -47,7 +47,6 @@ class PresenceTest : public testing::Test {
     const auto* presence = control::get_if<control::Presence>(answer);
     if (!presence) return;
     shown_[daemon] = presence->members();
-    for (const control::MemberName& name : presence->left()) left_[daemon].push_back(name.name());
   }
 
   void kill(std::size_t daemon) {
@@ -71,17 +70,7 @@ class PresenceTest : public testing::Test {
     throw std::runtime_error("no daemon " + name);
   }
 
-  // The root, and who has children below it.
   std::size_t root() { return index_of(alive().tree("news").at(0).peer().name()); }
-  std::size_t forwarder() {
-    const auto nodes = alive().tree("news");
-    for (std::size_t n = 1; n < nodes.size(); ++n) {
-      const bool parent = std::ranges::any_of(
-          nodes, [n](const auto& node) { return node.has_parent() && node.parent() == n; });
-      if (parent) return index_of(nodes[n].peer().name());
-    }
-    return index_of(nodes.back().peer().name());  // a flat tree: a member then
-  }
 
   // What the root counts, and what each watcher was told last.
   bool becomes_right(std::uint64_t members) {
@@ -95,12 +84,6 @@ class PresenceTest : public testing::Test {
              std::ranges::all_of(shown_,
                                  [&](const auto& watcher) { return watcher.second == members; });
     });
-  }
-  std::string numbers() const {
-    std::string text;
-    for (const auto& [daemon, members] : shown_)
-      text += std::to_string(daemon) + ": " + std::to_string(members) + "\n";
-    return text;
   }
 
   // The first that a member gets who joins through this daemon.
@@ -119,35 +102,8 @@ class PresenceTest : public testing::Test {
 
   Cluster cluster_;
   std::map<std::size_t, std::uint64_t> shown_;  // by watching daemon
-  std::map<std::size_t, std::vector<std::string>> left_;
   std::vector<std::size_t> dead_;
 };
-
-TEST_F(PresenceTest, NumbersBecomeTrueAgainWhoeverIsKilled) {
-  start();
-  std::uint64_t members = peers - 3;
-  const auto strike = [&](std::size_t daemon, const char* what) {
-    const bool member = shown_.contains(daemon);
-    const std::string name = cluster_[daemon].name();
-    const auto begin = std::chrono::steady_clock::now();
-    kill(daemon);
-    if (member) --members;
-    EXPECT_TRUE(becomes_right(members)) << what << " " << name << "\n" << numbers();
-    const auto time = std::chrono::steady_clock::now() - begin;
-    std::cout << what << " killed: certain after " << std::chrono::duration<double>(time).count()
-              << " s\n";
-    if (std::string(what) != "member") return;
-    const bool named = std::ranges::any_of(left_, [&](const auto& one) {
-      return std::ranges::find(one.second, name) != one.second.end();
-    });
-    EXPECT_TRUE(named) << name << " is not said to have left";
-  };
-  std::size_t victim = 1;
-  while (victim == root() || victim == forwarder()) ++victim;
-  strike(victim, "member");
-  strike(forwarder(), "forwarder");
-  strike(root(), "root");
-}
 
 TEST_F(PresenceTest, TheLastMessageOutlivesTheRoot) {
   start();

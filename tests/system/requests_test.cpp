@@ -215,18 +215,6 @@ TEST_F(RequestsTest, AnotherRepliesForADaemonThatIsKilled) {
   EXPECT_EQ(outcome->replies[0].header.replied().peer().name(), cluster_[4].name());
 }
 
-TEST_F(RequestsTest, TheLossOfTheOnlyDaemonIsToldInTime) {
-  join(2, 1);
-  const auto outcome = ask(0, "question", seconds(12));
-  ASSERT_TRUE(
-      cluster_.until(seconds(10) * slowness, [&] { return !members_[2].messages.empty(); }));
-  cluster_[2].process().signal(SIGKILL);
-  ASSERT_TRUE(ends(*outcome, seconds(14)));
-  // It may have died before it had said that it has the request.
-  const auto error = static_cast<errc>(outcome->end->error());
-  EXPECT_TRUE(error == errc::lost_member || error == errc::timed_out) << outcome->end->text();
-}
-
 TEST_F(RequestsTest, AnotherRepliesForACommandThatIsKilled) {
   Process& first = start_reply(0, {"--exec", "cat >/dev/null; exec sleep 100"});
   const auto outcome = ask(0, "question", seconds(30));

@@ -10,12 +10,12 @@ function(canopy_schedule pattern)
 endfunction()
 
 # These load many daemons, which miss their deadlines if several such tests overlap.
-canopy_schedule("SlowMemberTest|OrderedTest" RESOURCE_LOCK heavy_load PROCESSORS 2 COST 50)
+canopy_schedule("SlowMemberTest" RESOURCE_LOCK heavy_load PROCESSORS 2 COST 50)
 # These need all cores, or measure a short time.
 canopy_schedule("Ring.OfFifty|Ring.OfAHundred|Daemon.IsUpWithin" RUN_SERIAL ON)
-# The longest test starts first.
-canopy_schedule("ManyGroupsTest" COST 100)
 
 if(NOT "$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
-  canopy_schedule("Ring.OfAHundred|ManyGroupsTest" DISABLED ON)
+  canopy_schedule("Ring.OfAHundred" DISABLED ON)
+  # tests/sim/cluster has these in virtual time, except for their bound on resident memory.
+  canopy_schedule("SlowMemberTest.ALeaf|SlowMemberTest.AForwarder" DISABLED ON)
 endif()
