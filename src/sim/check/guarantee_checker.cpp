@@ -418,6 +418,14 @@ class GuaranteeChecker {
     if (!sent.error || sent.error == errc::cancelled || !is_calm(sent)) return;
     if (is_for_log(sent) && lacks_storage(sent.sent_at, sent.completed_at)) return;
     if (!sent.waits && sent.error == errc::no_member) return;
+    // Nobody can tell whether a queue member took the message just before its peer stopped.
+    const auto stopped_meanwhile = [&](const SubscriberRecord& one) {
+      return !one.queue_group.empty() && matches(one, sent) &&
+             has(FaultKind::stop, sent.sent_at - transit_max, sent.completed_at, one.node);
+    };
+    if (sent.error == errc::timed_out &&
+        std::ranges::any_of(history_.subscribers, stopped_meanwhile))
+      return;
     const bool is_wanted = std::ranges::any_of(history_.subscribers, [&](const auto& one) {
       return wants(one, sent) && one.ended_at > sent.completed_at && !one.has_resumed &&
              (sent.kind < SendKind::request || (one.responds && !one.may_drop));
