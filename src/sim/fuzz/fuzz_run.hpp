@@ -43,7 +43,7 @@ struct FuzzOutcome {
   std::uint64_t replies = 0;
   std::uint64_t overload_deliveries = 0;
   std::uint64_t pattern_deliveries = 0;
-  DeliveryTally guarantees;
+  DeliveryTally guarantees = {};
 };
 
 FuzzOutcome run_fuzz(const FuzzOptions& options);
