@@ -58,6 +58,17 @@ void PeerProcess::depart() {
   peer_.depart([] {});
 }
 
+// Like the daemon, it flushes its links before it ends.
+bool PeerProcess::departed() {
+  if (!overlay().departed()) return false;
+  for (std::uint32_t other = 0; other < peers().size(); ++other) {
+    if (backlog(PeerRef(other)) == 0) continue;
+    node_.wake_after(1ms);
+    return false;
+  }
+  return true;
+}
+
 WallTime PeerProcess::wall_now() const {
   return WallTime(1'800'000'000s + std::chrono::milliseconds(now().time_since_epoch() / 1ms));
 }

@@ -42,7 +42,7 @@ class PeerProcess final : public Process, public peer::Host {
   void tick() override;
   void unreachable(PeerRef other) override { peer_.unreachable(other); }
   void depart() override;
-  bool departed() override { return overlay().departed(); }
+  bool departed() override;
 
   // peer::Host
   MonoTime now() const override { return node_.now(); }
