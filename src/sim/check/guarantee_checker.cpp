@@ -373,7 +373,11 @@ class GuaranteeChecker {
     for (const ReceivedRecord& received : one.received) {
       const SentRecord& sent = history_.sent[received.number];
       if (!keeps_order(one, sent)) continue;
-      if (std::exchange(latest[{sent.node, &group(sent.name)}], received.number) > received.number)
+      const std::size_t before =
+          std::exchange(latest[{sent.node, &group(sent.name)}], received.number);
+      // A publish that failed with its process may still wait at the root after a restart.
+      if (before > received.number &&
+          !(sent.error && goes_down(sent.node, sent.sent_at, history_.sent[before].sent_at)))
         find(one, "got a later message before " + describe(sent));
       if (group(one.name).mode != GroupMode::ordered) continue;
       const std::pair position(received.position.epoch, received.position.sequence);

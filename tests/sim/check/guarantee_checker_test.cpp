@@ -77,5 +77,15 @@ TEST_F(GuaranteeCheck, APatternKeepsThePublishersOrder) {
   EXPECT_FALSE(passes());
 }
 
+TEST_F(GuaranteeCheck, OnlyAFailedPublishMayArriveAfterThoseOfTheNextProcess) {
+  one.name = "*";
+  one.received = {{0, at(100)}, {2, at(105)}, {1, at(105)}};
+  history.sent[2].sent_at = history.sent[2].completed_at = at(105);
+  history.faults = {{FaultKind::stop, {0}, at(100), at(102)}};
+  EXPECT_FALSE(passes());
+  history.sent[1].error = errc::shutting_down;
+  EXPECT_TRUE(passes());
+}
+
 }  // namespace
 }  // namespace canopy::sim
