@@ -128,6 +128,15 @@ void Advertiser::remove_member(const Id& id) {
   if (found != groups_.end() && std::exchange(found->second.member, false)) review(id);
 }
 
+void Advertiser::resume_member(const Id& id) { mark(id, name_flag::resumed); }
+
+void Advertiser::mark(const Id& id, std::uint32_t flag) {
+  const auto found = groups_.find(id);
+  if (found == groups_.end() || (found->second.announced & name_flag::created) != 0) return;
+  found->second.marks |= flag;
+  review(id, true);
+}
+
 bool Advertiser::add_definition(const wire::GroupName& name, bool restricted) {
   const Id id = scribe::group_id(name, Id::bits);
   Group& group = groups_[id];
@@ -145,7 +154,7 @@ void Advertiser::root_state_changed(const Id& id) {
 
 // Brings the group's entry up to date, and returns whether it has one. An entry outlives the
 // filter that it was made for.
-bool Advertiser::review(const Id& id) {
+bool Advertiser::review(const Id& id, bool repeat) {
   auto found = groups_.find(id);
   const wire::GroupState* state = host_.scribe.root_state(id);
   if (found == groups_.end() && (!state || scribe::is_internal(state->name))) return false;
@@ -167,7 +176,9 @@ bool Advertiser::review(const Id& id) {
   if (state) flags |= name_flag::known;
   if (state && (state->created || state->deleted())) flags |= name_flag::created;
   if (state && scribe::restricts_joining(state->access)) flags |= name_flag::restricted;
-  if (std::exchange(group.announced, flags) != flags) {
+  if (!group.member) group.marks &= ~name_flag::resumed;
+  if (flags != 0) flags |= group.marks;
+  if (std::exchange(group.announced, flags) != flags || repeat) {
     interest::Name& entry = *open_update(false, 16).add_names();
     entry.set_hash(hash_name(group.name.creator, group.name.name));
     entry.set_flags(flags);
@@ -208,21 +219,25 @@ void Advertiser::cover(const std::vector<Filter>& texts) {
       find_unannounced(filter.name, matched);
     }
   }
-  std::vector<Id> joined;
+  std::vector<std::pair<Id, bool>> added;  // and whether this peer was a member
   for (const Id& id : matched) {
     const auto group = groups_.find(id);
-    if (group != groups_.end() && group->second.member && group->second.announced == 0)
-      joined.push_back(id);
-    review(id);
+    const bool is_new = group == groups_.end() || group->second.announced == 0;
+    if (!review(id) || !is_new) continue;
+    // A peer that is starting has its groups from roots that had announced them.
+    const bool member = groups_.at(id).member;
+    if (member || index_.state() == Index::State::current) added.emplace_back(id, member);
   }
-  if (joined.empty()) return;
+  if (added.empty()) return;
   // A filter that is active by then has not waited for this peer.
-  when_confirmed([this, joined = std::move(joined)] {
-    for (const Id& id : joined) {
+  when_confirmed([this, added = std::move(added)] {
+    for (const auto& [id, member] : added) {
       const auto group = groups_.find(id);
       if (group == groups_.end()) continue;
       index_.match(group->second.name.creator, group->second.name.name, matches_);
-      if (std::ranges::any_of(matches_, &Targets::active)) on_missed_(id);
+      if (std::ranges::none_of(matches_, &Targets::active)) continue;
+      mark(id, name_flag::overtaken);
+      if (member) on_missed_(id);
     }
   });
 }

@@ -38,6 +38,8 @@ class Advertiser {
   // when_confirmed() then tells when they do.
   bool add_member(const Id& group, const wire::GroupName& name);
   void remove_member(const Id& group);
+  // Tells publishers that a subscription continues an earlier one, whose reports it inherits.
+  void resume_member(const Id& group);
   // This peer has just created the group or changed its access list. It says so for a while,
   // because it cannot tell when the root's own entry has arrived. Returns as add_member() does.
   bool add_definition(const wire::GroupName& name, bool restricted);
@@ -77,6 +79,7 @@ class Advertiser {
     std::uint32_t announced = 0;  // the flags in the table
     MonoTime defined_until = {};
     MonoTime member_since = {};
+    std::uint32_t marks = 0;  // name_flag::resumed and overtaken
   };
   struct Change {
     interest::Update update;
@@ -92,7 +95,8 @@ class Advertiser {
   std::vector<std::uint64_t> add_subjects(const wire::GroupName& log, const Buffer& subjects,
                                           const Done& done);
   void review_log(const Id& id);
-  bool review(const Id& id);
+  bool review(const Id& id, bool repeat = false);
+  void mark(const Id& id, std::uint32_t flag);
   void find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found);
   interest::Update& open_update(bool is_request, std::size_t bytes);
   void announce(std::uint64_t id);

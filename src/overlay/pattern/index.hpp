@@ -78,6 +78,8 @@ inline constexpr std::uint32_t known = 1;       // its root has a group of this 
 inline constexpr std::uint32_t member = 2;      // the owner has a subscription to it
 inline constexpr std::uint32_t created = 4;     // or deleted
 inline constexpr std::uint32_t restricted = 8;  // not everybody may join
+inline constexpr std::uint32_t resumed = 16;    // a subscription continues an earlier one
+inline constexpr std::uint32_t overtaken = 32;  // a matching filter was active before this entry
 }  // namespace name_flag
 
 // How many owners have announced a name, and with which flags.

@@ -9,6 +9,7 @@ namespace {
 
 constexpr std::size_t recent_max = table_filters_max;  // a daemon may bring all of them at once
 constexpr int recent_lifetime = 6;  // in heartbeats; it outlasts an owner's quick reminders
+constexpr Duration skipped_lifetime = std::chrono::minutes(10);  // as long as an empty group lasts
 
 // Sends a report in as many frames as it needs.
 class MissedFrames {
@@ -71,6 +72,26 @@ void MissedEntries::remember(const Table::News& news) {
     recent_.pop_front();
 }
 
+// Its subscribers may have moved to another peer before a report could reach them, or be about to.
+void MissedEntries::note_late_group(std::uint64_t name_hash, MonoTime since) {
+  const MonoTime now = host_.env.now();
+  if (skipped_group_at_ < now - skipped_lifetime) return;
+  // An older entry has kept publishes on the group's path, or has been noted itself.
+  if (since != MonoTime::min() &&
+      !table_.members_of(name_hash, since - host_.heartbeat(), UINT32_MAX).empty())
+    return;
+  skipped_until_[static_cast<std::uint16_t>(name_hash)] = now + skipped_lifetime;
+  for (const PeerRef member : table_.members_of(name_hash, never, name_flag::resumed)) {
+    reports_[member].names[name_hash] = never;
+    if (member == host_.self()) own_skipped_.insert(name_hash);
+  }
+}
+
+bool MissedEntries::may_have_skipped(std::uint64_t name_hash) const {
+  const auto until = skipped_until_.find(static_cast<std::uint16_t>(name_hash));
+  return until != skipped_until_.end() && host_.env.now() < until->second;
+}
+
 template <class Predicate>
 void MissedEntries::report_recent(const Predicate& was_late) {
   std::erase_if(recent_, [&](const Recent& entry) {
@@ -79,6 +100,7 @@ void MissedEntries::report_recent(const Predicate& was_late) {
       reports_[entry.owner].filters.insert(entry.id);
     } else {
       reports_[entry.owner].names[entry.id] = never;
+      note_late_group(entry.id, entry.arrived_at);
     }
     return true;
   });
@@ -98,6 +120,7 @@ void MissedEntries::ask_owner(PeerRef owner, std::uint64_t version) {
   for (Recent& entry : recent_) {
     if (entry.owner != owner || entry.version > version || std::exchange(entry.asked, true))
       continue;
+    if (!entry.is_filter) note_late_group(entry.id, entry.arrived_at);
     interest::Doubt& doubt = *frames.next().add_doubts();
     doubt.set_version(entry.version);
     doubt.set_is_filter(entry.is_filter);
@@ -120,6 +143,10 @@ void MissedEntries::on_news(const Table::News& news, bool heard) {
     if (published_at(filter) >= filter.since) skipped(filter);
   for (const auto& [hash, since] : news.late_members)
     if (skipped_group_at_ >= since) reports_[news.owner].names[hash] = never;
+  for (const auto& [hash, since] : news.late_groups) note_late_group(hash, since);
+  for (const std::uint64_t hash : news.resumed)
+    if (may_have_skipped(hash)) reports_[news.owner].names[hash] = never;
+  if (!own_skipped_.empty()) tell_self_(std::exchange(own_skipped_, {}));
 
   // An owner that has expired comes back with late entries.
   std::erase_if(reports_, [this](const auto& report) {

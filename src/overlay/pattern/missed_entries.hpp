@@ -13,7 +13,10 @@ namespace canopy::pattern {
 
 class MissedEntries {
  public:
-  MissedEntries(const Host& host, const Table& table) : host_(host), table_(table) {}
+  using TellSelf = std::function<void(const std::set<std::uint64_t>& name_hashes)>;
+
+  MissedEntries(const Host& host, const Table& table, TellSelf tell_self)
+      : host_(host), table_(table), tell_self_(std::move(tell_self)) {}
 
   void note_publish(std::string_view name, MonoTime now, bool skips_group);
   // A message has not reached this filter's subscriber, or the members that a group had then.
@@ -24,6 +27,8 @@ class MissedEntries {
   // The table's group may have had two roots, of which one confirmed a change for the other's
   // peers.
   void on_table_lost();
+  // Whether a subscriber that resumes this group must be told of a possible loss.
+  bool may_have_skipped(std::uint64_t name_hash) const;
 
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
@@ -50,12 +55,17 @@ class MissedEntries {
 
   std::optional<MonoTime> published_at(const Filter& filter) const;
   void remember(const Table::News& news);
+  void note_late_group(std::uint64_t name_hash, MonoTime since);
   void ask_owner(PeerRef owner, std::uint64_t version);
   template <class Predicate>
   void report_recent(const Predicate& was_late);
 
   const Host& host_;
   const Table& table_;
+  const TellSelf tell_self_;
+  // Until when may_have_skipped() holds, by the low bits of the hash, which bounds the size.
+  std::map<std::uint16_t, MonoTime> skipped_until_;
+  std::set<std::uint64_t> own_skipped_;  // for tell_self_
   std::map<PeerRef, Report> reports_;
   std::deque<Recent> recent_;
   // When this peer last published, by the first two bytes of the name; and past a name's group.

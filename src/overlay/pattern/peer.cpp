@@ -242,7 +242,11 @@ void Peer::on_missed(const interest::Missed& missed) {
     if (own && !scribe::is_housekeeping(own->name)) ++missed_reports_;
     on_missed_.filter(filter);
   }
-  for (const Id& group : advertiser_.groups_named(names)) report_missed(group);
+  report_missed_names(names);
+}
+
+void Peer::report_missed_names(const std::set<std::uint64_t>& hashes) {
+  for (const Id& group : advertiser_.groups_named(hashes)) report_missed(group);
 }
 
 void Peer::report_missed(const Id& group) {

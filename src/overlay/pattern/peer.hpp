@@ -51,6 +51,12 @@ class Peer {
   // already. Otherwise `done` is called when they do.
   bool add_member(const Id& group, const wire::GroupName& name, Advertiser::Done done);
   void remove_member(const Id& group) { advertiser_.remove_member(group); }
+  // A subscription continues an earlier one. Returns true if this peer may have published past it;
+  // other publishers report that themselves.
+  bool resume_member(const Id& group, const wire::GroupName& name) {
+    advertiser_.resume_member(group);
+    return missed_.may_have_skipped(hash_name(name.creator, name.name));
+  }
   // Calls `done` when publishers and patterns know of a new group or access list.
   void group_changed(const wire::GroupName& name, bool restricted, Advertiser::Done done);
   void introduce_log(const wire::GroupName& name, const Buffer& subjects, Advertiser::Done done) {
@@ -108,6 +114,7 @@ class Peer {
   void flush();
   void on_missed(const interest::Missed& missed);
   void report_missed(const Id& group);
+  void report_missed_names(const std::set<std::uint64_t>& hashes);
 
   const Host host_;
   const std::shared_ptr<Index> index_;
@@ -116,7 +123,7 @@ class Peer {
   Table table_{host_.env.peers(), host_.self(), *index_,
                std::bind_front(&KnownLogs::keep_subject, &known_logs_)};
   Advertiser advertiser_{host_, table_, *index_, [this](const Id& id) { report_missed(id); }};
-  MissedEntries missed_{host_, table_};
+  MissedEntries missed_{host_, table_, std::bind_front(&Peer::report_missed_names, this)};
   Distributor distributor_{host_, table_, *index_, missed_, sender(), [this] { flush(); }};
   Replicator replicator_{
       host_, table_, *index_, advertiser_,

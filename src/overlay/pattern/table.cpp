@@ -210,6 +210,12 @@ void Table::set_name(Owner& owner, const interest::Name& entry, MonoTime now, Ne
       news.late_members.emplace_back(entry.hash(), since);
     }
   }
+  const std::uint32_t added = entry.flags() & ~old_flags;
+  if ((added & name_flag::overtaken) != 0)
+    news.late_groups.emplace_back(entry.hash(), MonoTime::min());
+  if (old_flags == 0 && entry.age_ms() != 0) news.late_groups.emplace_back(entry.hash(), since);
+  if (((entry.age_ms() == 0 ? entry.flags() : added) & name_flag::resumed) != 0)
+    news.resumed.push_back(entry.hash());
   index_.change_name(entry.hash(), old_flags, entry.flags(), since);
   if (entry.flags() == 0) {
     names_ -= owner.names.erase(entry.hash());
@@ -304,11 +310,12 @@ bool Table::contains(PeerRef ref, std::uint64_t filter) const {
   return found != owners_.end() && found->second.filters.contains(filter);
 }
 
-std::vector<PeerRef> Table::members_of(std::uint64_t name_hash, MonoTime since) const {
+std::vector<PeerRef> Table::members_of(std::uint64_t name_hash, MonoTime since,
+                                       std::uint32_t flags) const {
   std::vector<PeerRef> members;
   for (const auto& [ref, owner] : owners_) {
     const auto name = owner.names.find(name_hash);
-    if (name != owner.names.end() && (name->second.flags & name_flag::member) != 0 &&
+    if (name != owner.names.end() && (name->second.flags & flags) != 0 &&
         name->second.since <= since)
       members.push_back(ref);
   }

@@ -45,6 +45,9 @@ class Table {
     std::vector<std::pair<std::uint64_t, MonoTime>> late_members = {};  // name hash, and since when
     // The owner has stopped waiting for this version, which it sent at that time.
     std::optional<std::pair<std::uint64_t, MonoTime>> unconfirmed = {};
+    // Groups that publishers may have passed by from that time on; MonoTime::min() if unknown.
+    std::vector<std::pair<std::uint64_t, MonoTime>> late_groups = {};
+    std::vector<std::uint64_t> resumed = {};  // name hashes
   };
 
   // `subject_ends` is called before a subject of a log leaves the index.
@@ -71,8 +74,9 @@ class Table {
   bool is_usable() const noexcept { return unusable_ == 0; }
   bool has_entries(PeerRef owner) const;
   bool contains(PeerRef owner, std::uint64_t filter) const;
-  // The peers that have been members of the group since that time or longer.
-  std::vector<PeerRef> members_of(std::uint64_t name_hash, MonoTime since = never) const;
+  // The peers that have had an entry with one of these flags since that time or longer.
+  std::vector<PeerRef> members_of(std::uint64_t name_hash, MonoTime since = never,
+                                  std::uint32_t flags = name_flag::member) const;
   std::size_t names() const noexcept { return names_; }
   void collect_peers(std::vector<PeerRef>& in_use) const;
 

@@ -144,6 +144,41 @@ TEST_F(DeliverOrTell, SubscribersJoinDuringAPartition) {
   expect_loss_told(pattern);
 }
 
+// The peer at which the subscriber resumes, and whether the partition has healed by then.
+class HiddenGroup : public DeliverOrTell,
+                    public testing::WithParamInterface<std::tuple<NodeIndex, bool>> {};
+INSTANTIATE_TEST_SUITE_P(Resumes, HiddenGroup,
+                         testing::Values(std::tuple(0, false), std::tuple(4, false),
+                                         std::tuple(1, true), std::tuple(3, true)));
+
+TEST_P(HiddenGroup, ASubscriberThatLeftBeforeTheReportIsTold) {
+  const auto [node, healed] = GetParam();
+  add_root(PeerCluster::id_of("a.x"));
+  join(2, "a.*");
+  cluster->cut({2, 3}, 20s);
+  cluster->run_for(8s);
+  VirtualSubscriber& subscriber = join(1, "a.x", {.resumes = true});
+  publish_for(1s, 3, "a.x");
+  subscriber.leave();
+  cluster->run_for(healed ? 120s : 2s);
+  subscriber.resume(node);
+  expect_loss_told(subscriber);
+}
+
+TEST_F(DeliverOrTell, AGroupThatEveryPublisherKnewResumesWithoutAnAlarm) {
+  add_root(PeerCluster::id_of("a.x"));
+  join(2, "a.*");
+  VirtualSubscriber& subscriber = join(1, "a.x", {.resumes = true});
+  publish_for(3s, 3, "a.y");
+  cluster->cut({3}, 3s);
+  join(0, "a.x");
+  cluster->run_for(60s);
+  subscriber.leave();
+  subscriber.resume(2);
+  cluster->run_for(20s);
+  EXPECT_TRUE(subscriber.record().losses.empty());
+}
+
 TEST_F(DeliverOrTell, APatternComesAndGoesDuringAPartition) {
   add_root(PeerCluster::id_of("a.x"));
   cluster->cut({2, 3}, 20s);

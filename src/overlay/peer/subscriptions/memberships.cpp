@@ -237,7 +237,11 @@ void Memberships::resume(const Id& id, Group& group, Follower& follower,
     if (history && position.epoch == history->end().epoch && position > history->end())
       verify_position(id, group, follower, position);
     if (follower.claim_last()) begin_last(id, follower);
-  } else if (const auto missed = sent_since(after.sequence, scribe_.stream(id)); missed != 0U) {
+    return;
+  }
+  std::optional<std::uint64_t> missed = sent_since(after.sequence, scribe_.stream(id));
+  if (interest_.resume_member(id, {group.name.name, group.name.creator})) missed.reset();
+  if (missed != 0U) {
     // A subscriber that leaves before it has read the report must get it again.
     const StreamPosition reached = follower.subscription().position();
     follower.subscription().set_position(after);
