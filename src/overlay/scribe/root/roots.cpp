@@ -125,7 +125,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Pos
     ++core_.counters.takeovers;
   }
   record.own = true;
-  record.doubted = record.rootless = false;
+  record.doubted = record.rootless = record.rivalled = false;
   record.touched = core_.now();
   record.successor = record.given_to = {};
   record.holders.clear();
@@ -340,6 +340,8 @@ void Roots::finish_search(const Id& id) {
 void Roots::abdicate(const Id& id, RootRecord& record) {
   rare<"roots: one in doubt finds another">();
   record.own = record.doubted = false;
+  // A node that has given up peers may have been on one side of a partition before its pause.
+  record.rivalled = core_.pastry.counters().evictions != 0;
   Group* group = table_.find(id);
   ordering_.resign(*group);
   group->become_searching();

@@ -198,7 +198,9 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
     losses_.begin_reign(*group, state.group);
     states_.replicate(state.group, record);
   } else {
-    serve(state.group, record, Start::takeover, state.closed, state.last_number);
+    // Without the other root's end, its members are told that they may have missed messages.
+    record.rivalled ? serve(state.group, record, Start::takeover)
+                    : serve(state.group, record, Start::takeover, state.closed, state.last_number);
     group = table_.find(state.group);
     if (!group) return false;
   }
