@@ -89,7 +89,8 @@ class LayersTest(CheckTest):
         self.plant("src/overlay/pastry/node.cpp", "#include <canopy/error.hpp>\n")
         self.assert_clean("check-layers")
         self.plant("src/overlay/scribe/world.cpp", "#include <canopy/node.hpp>\n")
-        self.assert_caught("check-layers", "src/overlay/scribe/world.cpp:1:", "below the public interface")
+        self.assert_caught("check-layers", "src/overlay/scribe/world.cpp:1:",
+                           "below the public interface")
 
     def test_orders_the_subfolders_of_a_layer(self):
         self.plant("src/overlay/scribe/root/roots.cpp", '#include "overlay/scribe/tree/tree.hpp"\n')
