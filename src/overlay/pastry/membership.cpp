@@ -207,6 +207,7 @@ void Membership::probe_all_leaves() {
 
 // It may have been in another ring meanwhile, where somebody else is next to it now.
 void Membership::came_back(PeerRef from) {
+  application_.peer_returned(from);
   if (state_.active && !state_.leaves.would_take(state_.id(from))) meeting_.start(from);
 }
 

@@ -201,7 +201,11 @@ void Receiver::on(PeerRef from, const wire::LeafProbe& probe) {
   parts_.membership.note_vouched_for(from, probe.leaves);
   parts_.membership.consider_leaves(probe.leaves);
   if (!probe.reply) {
-    state_.relays.answer(from, state_.leaf_probe(probe.nonce, true));
+    wire::LeafProbe reply = state_.leaf_probe(probe.nonce, true);
+    // A peer that said goodbye holds no lease for a newcomer to wait for.
+    if (!probe.active)
+      std::erase_if(reply.failed, [&](PeerRef peer) { return !state_.departed.fell_silent(peer); });
+    state_.relays.answer(from, std::move(reply));
   } else if (answer && state_.maintains()) {
     parts_.membership.compare_with(from, probe.leaves);
   }

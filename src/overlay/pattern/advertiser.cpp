@@ -256,11 +256,12 @@ void Advertiser::cover_ended(const interest::Filter& ended) {
   }
 }
 
-std::vector<Id> Advertiser::groups_named(const std::set<std::uint64_t>& hashes) const {
+std::vector<Id> Advertiser::groups_named(const std::set<std::uint64_t>& hashes, bool member) const {
   std::vector<Id> named;
   if (hashes.empty()) return named;
   for (const auto& [id, group] : groups_) {
-    if (group.member && hashes.contains(hash_name(group.name.creator, group.name.name)))
+    if ((group.member || !member) &&
+        hashes.contains(hash_name(group.name.creator, group.name.name)))
       named.push_back(id);
   }
   return named;

@@ -50,8 +50,8 @@ class Advertiser {
   // Calls `done` when all peers have the changes made so far, or have had their time.
   void when_confirmed(Done done);
 
-  // The groups with these name hashes that this peer is a member of.
-  std::vector<Id> groups_named(const std::set<std::uint64_t>& hashes) const;
+  // The groups with these name hashes that this peer is a member of, or else has an entry for.
+  std::vector<Id> groups_named(const std::set<std::uint64_t>& hashes, bool member) const;
   // Whether this peer had stopped waiting for the change when the publisher was still without it.
   bool is_loss(const interest::Doubt& doubt) const;
   // Announces the groups that these filters match.

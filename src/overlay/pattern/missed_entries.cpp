@@ -76,14 +76,18 @@ void MissedEntries::remember(const Table::News& news) {
 void MissedEntries::note_late_group(std::uint64_t name_hash, MonoTime since) {
   const MonoTime now = host_.env.now();
   if (skipped_group_at_ < now - skipped_lifetime) return;
-  // An older entry has kept publishes on the group's path, or has been noted itself.
-  if (since != MonoTime::min() &&
+  // An older entry has kept publishes on the group's path, unless it came late too.
+  if (since != MonoTime::min() && !may_have_skipped(name_hash) &&
       !table_.members_of(name_hash, since - host_.heartbeat(), UINT32_MAX).empty())
     return;
   skipped_until_[static_cast<std::uint16_t>(name_hash)] = now + skipped_lifetime;
   for (const PeerRef member : table_.members_of(name_hash, never, name_flag::resumed)) {
     reports_[member].names[name_hash] = never;
-    if (member == host_.self()) own_skipped_.insert(name_hash);
+    if (member == host_.self()) own_report_.add_names(name_hash);
+  }
+  for (const PeerRef root : table_.members_of(name_hash, never, name_flag::known)) {
+    reports_[root].bypassed_roots.insert(name_hash);
+    if (root == host_.self()) own_report_.add_bypassed_roots(name_hash);
   }
 }
 
@@ -146,7 +150,7 @@ void MissedEntries::on_news(const Table::News& news, bool heard) {
   for (const auto& [hash, since] : news.late_groups) note_late_group(hash, since);
   for (const std::uint64_t hash : news.resumed)
     if (may_have_skipped(hash)) reports_[news.owner].names[hash] = never;
-  if (!own_skipped_.empty()) tell_self_(std::exchange(own_skipped_, {}));
+  if (own_report_.ByteSizeLong() != 0) tell_self_(std::exchange(own_report_, {}));
 
   // An owner that has expired comes back with late entries.
   std::erase_if(reports_, [this](const auto& report) {
@@ -157,6 +161,7 @@ void MissedEntries::on_news(const Table::News& news, bool heard) {
   if (!report) return;
   MissedFrames frames(host_, news.owner);
   for (const std::uint64_t filter : report.mapped().filters) frames.next().add_filters(filter);
+  for (const auto hash : report.mapped().bypassed_roots) frames.next().add_bypassed_roots(hash);
   for (const auto& [hash, joined_by] : report.mapped().names) {
     if (std::ranges::count(table_.members_of(hash, joined_by), news.owner) != 0)
       frames.next().add_names(hash);

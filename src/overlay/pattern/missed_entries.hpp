@@ -13,7 +13,7 @@ namespace canopy::pattern {
 
 class MissedEntries {
  public:
-  using TellSelf = std::function<void(const std::set<std::uint64_t>& name_hashes)>;
+  using TellSelf = std::function<void(const interest::Missed&)>;
 
   MissedEntries(const Host& host, const Table& table, TellSelf tell_self)
       : host_(host), table_(table), tell_self_(std::move(tell_self)) {}
@@ -38,6 +38,7 @@ class MissedEntries {
 
   struct Report {
     std::set<std::uint64_t> filters;
+    std::set<std::uint64_t> bypassed_roots;
     std::map<std::uint64_t, MonoTime> names;  // for a member that had joined by then
   };
 
@@ -65,7 +66,7 @@ class MissedEntries {
   const TellSelf tell_self_;
   // Until when may_have_skipped() holds, by the low bits of the hash, which bounds the size.
   std::map<std::uint16_t, MonoTime> skipped_until_;
-  std::set<std::uint64_t> own_skipped_;  // for tell_self_
+  interest::Missed own_report_;  // for tell_self_
   std::map<PeerRef, Report> reports_;
   std::deque<Recent> recent_;
   // When this peer last published, by the first two bytes of the name; and past a name's group.

@@ -242,11 +242,9 @@ void Peer::on_missed(const interest::Missed& missed) {
     if (own && !scribe::is_housekeeping(own->name)) ++missed_reports_;
     on_missed_.filter(filter);
   }
-  report_missed_names(names);
-}
-
-void Peer::report_missed_names(const std::set<std::uint64_t>& hashes) {
-  for (const Id& group : advertiser_.groups_named(hashes)) report_missed(group);
+  for (const Id& group : advertiser_.groups_named(names, true)) report_missed(group);
+  names = {missed.bypassed_roots().begin(), missed.bypassed_roots().end()};
+  for (const Id& id : advertiser_.groups_named(names, false)) host_.scribe.expire_positions(id);
 }
 
 void Peer::report_missed(const Id& group) {

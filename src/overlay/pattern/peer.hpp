@@ -114,7 +114,6 @@ class Peer {
   void flush();
   void on_missed(const interest::Missed& missed);
   void report_missed(const Id& group);
-  void report_missed_names(const std::set<std::uint64_t>& hashes);
 
   const Host host_;
   const std::shared_ptr<Index> index_;
@@ -123,7 +122,7 @@ class Peer {
   Table table_{host_.env.peers(), host_.self(), *index_,
                std::bind_front(&KnownLogs::keep_subject, &known_logs_)};
   Advertiser advertiser_{host_, table_, *index_, [this](const Id& id) { report_missed(id); }};
-  MissedEntries missed_{host_, table_, std::bind_front(&Peer::report_missed_names, this)};
+  MissedEntries missed_{host_, table_, std::bind_front(&Peer::on_missed, this)};
   Distributor distributor_{host_, table_, *index_, missed_, sender(), [this] { flush(); }};
   Replicator replicator_{
       host_, table_, *index_, advertiser_,

@@ -9,9 +9,9 @@ constexpr std::size_t askers_max = 1024;
 constexpr std::size_t repairs_max = 64;  // owners asked at once
 // Neighbours are asked in turn. Then all owners are asked for their versions, and have as long.
 constexpr unsigned fetch_attempts = 8;
-// In heartbeats. An owner expires after three to four intervals of silence.
-constexpr int age_interval = 10;
-constexpr unsigned silent_rounds_max = 3;
+// In heartbeats. An owner expires after six to seven intervals of silence.
+constexpr int age_interval = 5;
+constexpr unsigned silent_rounds_max = 6;
 constexpr int older_peer_memory = 10;
 
 }  // namespace

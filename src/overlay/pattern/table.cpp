@@ -83,10 +83,11 @@ Table::News Table::apply(PeerRef ref, const interest::Update& update, MonoTime n
     news.unconfirmed.emplace(update.unconfirmed(),
                              now - std::chrono::milliseconds(update.unconfirmed_age_ms()));
   }
-  Owner& owner = owners_[ref];
+  const auto [entry, is_new] = owners_.try_emplace(ref);
+  Owner& owner = entry->second;
   const std::uint64_t before = owner.version;
   owner.latest = std::max(owner.latest, update.version());
-  if (update.pages() == 0) owner.silent_rounds = 0;
+  if (update.pages() == 0 || is_new) owner.silent_rounds = update.silent_rounds();
 
   if (update.version() <= owner.version) {
     // It is known already.
@@ -259,7 +260,7 @@ std::vector<interest::Update> Table::pages_for(const interest::Fetch& fetch, Mon
   std::vector<interest::Update> pages;
   for (const auto& [ref, owner] : owners_) {
     // An owner that is about to expire is not passed on, or peers could keep it alive in turn.
-    if (ref != self_ && (fetch.own_only() || owner.silent_rounds > 2)) continue;
+    if (ref != self_ && (fetch.own_only() || owner.silent_rounds > 4)) continue;
     if (owner.version > known[{id_text(peers_[ref].id), peers_[ref].incarnation}])
       write_pages(ref, owner, now, pages);
   }
@@ -293,6 +294,7 @@ void Table::write_pages(PeerRef ref, const Owner& owner, MonoTime now,
     interest::Update& page = pages[index];
     write_owner(peers_[ref], *page.mutable_owner());
     page.set_version(owner.version);
+    page.set_silent_rounds(owner.silent_rounds);
     page.set_sees_older_peer(owner.sees_older_peer || owner.truncated);
     page.set_page(static_cast<std::uint32_t>(index - first));
     page.set_pages(static_cast<std::uint32_t>(pages.size() - first));

@@ -451,6 +451,13 @@ wire::Position Scribe::position(const Id& id) const {
   return group && group->order ? group->position() : wire::Position{0, stream(id).latest};
 }
 
+// Members follow any number of announced changes of reign, but a position outlasts only one.
+void Scribe::expire_positions(const Id& id) {
+  Group* group = parts_->table.find(id);
+  for (int change = 0; change < 2 && group && group->standing() == Standing::root; ++change)
+    parts_->losses.begin_reign(*group, id, group->last_number);
+}
+
 wire::StreamState Scribe::stream(const Id& id) const {
   const Group* group = parts_->table.find(id);
   return group ? LossReports::state(*group) : wire::StreamState{};
@@ -666,6 +673,7 @@ void Scribe::deliver(PeerRef from, const wire::Routed& message) {
 void Scribe::leaf_set_changed() { parts_->roots.ring_changed(); }
 
 void Scribe::leaf_failed(PeerRef peer) { parts_->roots.leaf_failed(peer); }
+void Scribe::peer_returned(PeerRef peer) { parts_->roots.peer_returned(peer); }
 
 void Scribe::peer_failed(PeerRef peer) {
   Parts& parts = *parts_;

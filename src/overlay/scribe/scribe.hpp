@@ -117,6 +117,8 @@ class Scribe final : public pastry::Application {
   // The latest position of an ordered group; in a best-effort one, epoch 0 and a loss number.
   wire::Position position(const Id& group) const;
   wire::StreamState stream(const Id& group) const;
+  // At the root of a best-effort group: resuming from any position so far gives an unknown loss.
+  void expire_positions(const Id& group);
   // Whether a best-effort group has a hole or a change of root that is still to be reported.
   bool has_unreported_loss(const Id& group) const;
   // Identifies the access list that this peer has for the group; 0 if it has none.
@@ -197,6 +199,7 @@ class Scribe final : public pastry::Application {
   void deliver(PeerRef from, const wire::Routed& message) override;
   void leaf_set_changed() override;
   void leaf_failed(PeerRef peer) override;
+  void peer_returned(PeerRef peer) override;
   void peer_failed(PeerRef peer) override;
   void measured(PeerRef peer, Duration round_trip) override;
   void activated() override;

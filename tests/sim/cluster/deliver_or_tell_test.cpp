@@ -165,6 +165,71 @@ TEST_P(HiddenGroup, ASubscriberThatLeftBeforeTheReportIsTold) {
   expect_loss_told(subscriber);
 }
 
+TEST_F(DeliverOrTell, ASubscriberThatResumesAHiddenGroupMuchLaterIsTold) {
+  add_root(PeerCluster::id_of("a.x"));
+  join(2, "a.*");
+  cluster->cut({2, 3}, 20s);
+  cluster->run_for(8s);
+  join(0, "a.x");
+  VirtualSubscriber& subscriber = join(1, "a.x", {.resumes = true});
+  publish_for(1s, 3, "a.x");
+  subscriber.leave();
+  cluster->run_for(15min);
+  subscriber.resume(1);
+  expect_loss_told(subscriber);
+}
+
+// The group's mode, and whether the root that is lost is the temporary one.
+class LostRival : public DeliverOrTell,
+                  public testing::WithParamInterface<std::tuple<GroupMode, bool>> {};
+INSTANTIATE_TEST_SUITE_P(
+    Sides, LostRival,
+    testing::Combine(testing::Values(GroupMode::best_effort, GroupMode::ordered), testing::Bool()));
+
+TEST_P(LostRival, ARootThatIsKilledAsItsPartitionHealsIsReported) {
+  const auto [mode, is_temporary] = GetParam();
+  const Id id = PeerCluster::id_of("g");
+  const NodeIndex first = add_root(id);
+  const NodeIndex second = add_root(id - *Id::from_hex(std::string(Id::bits / 4 - 1, '0') + "1"));
+  const NodeIndex rival = is_temporary ? second : first;
+  ASSERT_FALSE(cluster->create(0, "g", {mode}));
+  const VirtualSubscriber& subscriber = join(1, "g");
+  cluster->cut({2, rival}, 12s);
+  cluster->run_for(10s);
+  publish_for(1900ms, 2, "g");
+  cluster->kill(rival);
+  expect_loss_told(subscriber);
+}
+
+TEST_F(DeliverOrTell, ARootThatFailsWithoutAPartitionIsReportedOnce) {
+  const NodeIndex root = add_root(PeerCluster::id_of("g"));
+  const VirtualSubscriber& subscriber = join(1, "g");
+  cluster->kill(root);
+  publish_for(failure_aftermath, 2, "g");
+  EXPECT_EQ(subscriber.record().losses.size(), 1U);
+}
+
+TEST_F(DeliverOrTell, ANewPeerDoesNotWaitForTheLeaseOfOneThatSaidGoodbye) {
+  const Id id = PeerCluster::id_of("g");
+  join(1, "g");
+  cluster->stop(add_root(id - *Id::from_hex(std::string(Id::bits / 4 - 1, '0') + "1")));
+  cluster->run_for(1s);
+  add_root(id);
+  publish_for(100ms, 2, "g");
+  EXPECT_TRUE(all_acknowledged());
+}
+
+TEST_F(DeliverOrTell, ANewPeerForgetsACrashedQueueMemberInTime) {
+  join(1, "jobs");
+  join(2, "jobs", {.queue_group = "q"});
+  cluster->kill(2);
+  cluster->run_for(14s);
+  const NodeIndex newcomer = add({});
+  cluster->run_for(26s);
+  publish_for(100ms, newcomer, "jobs");
+  EXPECT_TRUE(all_acknowledged());
+}
+
 TEST_F(DeliverOrTell, AGroupThatEveryPublisherKnewResumesWithoutAnAlarm) {
   add_root(PeerCluster::id_of("a.x"));
   join(2, "a.*");

@@ -45,13 +45,15 @@ struct RootRecord {
   MonoTime touched{};          // a replica: last confirmed by a root; own: last in use
   MonoTime forget_at = never;  // a deleted group
   PeerRef root;                // a replica: who sent it, and takes this node to keep it
+  PeerRef former_root;         // the one before that; only compared
   PeerRef predecessor;         // own: who handed it over; it may be closer for a while yet
   MonoTime predecessor_until{};
-  PeerRef given_by;   // the same, also when that has gone or the group has been passed on
-  ReignEnd taken;     // where that peer had ended
-  PeerRef successor;  // own: to whom it is being handed over
-  ReignEnd given;     // what the latest successor has been sent; empty while that is still queued
-  PeerRef given_to;   // not own: the successor that has confirmed it
+  MonoTime rival_told_until{};  // own: so long, reports of a lost rival are repeats
+  PeerRef given_by;             // the same, also when that has gone or the group has been passed on
+  ReignEnd taken;               // where that peer had ended
+  PeerRef successor;            // own: to whom it is being handed over
+  ReignEnd given;    // what the latest successor has been sent; empty while that is still queued
+  PeerRef given_to;  // not own: the successor that has confirmed it
   MonoTime given_until{};  // so long, searches of others are told about that
   struct Holder {
     PeerRef peer;

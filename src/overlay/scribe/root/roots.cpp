@@ -279,6 +279,7 @@ void Roots::review_own(const Id& id, RootRecord& record) {
 void Roots::leaf_failed(PeerRef peer) {
   const Id& id = core_.env.peers().id(peer);
   if (states_.among_closest(id, core_.config.root_replicas + 1)) search_.suspect_lost_states();
+  if (!registry_.records().empty()) failed_leaves_[peer] = core_.now();
 }
 
 void Roots::peer_failed(PeerRef peer) {
@@ -356,9 +357,7 @@ void Roots::end_doubt(const Id& id, RootRecord& record, const Search& search) {
   if (record.successor && record.given) return;
   if (!keep(*search.best) || !record.own) return;
   rare<"roots: one in doubt had a stand-in meanwhile">();
-  tracking_.root_lost(*table_.find(id), {});  // whom the other had below it, nobody knows here
-  renew_epoch(id);
-  losses_.begin_reign(*table_.find(id), id);
+  tell_of_rival(id, record);
 }
 
 // Another peer is the root, and closer: this node's view of the ring is behind.
@@ -471,7 +470,7 @@ bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {
   // A group that nobody has created can do without its replica, and must not hold up the others.
   if (!keep(state)) return !state.created;
   RootRecord& record = *registry_.find(state.group);
-  record.root = from;
+  if (record.root != from) record.former_root = std::exchange(record.root, from);
   record.rootless = false;
   // It may be stricter than the root knows, or deleted.
   const bool newer =
@@ -581,6 +580,8 @@ void Roots::adopt(const wire::GroupState& state) {
   RootRecord& record = *registry_.find(state.group);
   record.offered = true;
   if (removes_log) states_.send_to_closest(state.group);
+  if (state.closed && record.own && !record.successor && core_.now() >= record.rival_told_until)
+    tell_of_rival(state.group, record);
   if (!record.own && core_.pastry.is_root(state.group)) {
     serve(state.group, record, Start::takeover);
   }
@@ -643,6 +644,7 @@ void Roots::tick() {
                      ? never
                      : core_.due_at(now + intervals * core_.config.heartbeat_interval);
     review_from_ = Id{};
+    report_lost_rivals();
   }
   if (review_from_ && review_resumes_at_ <= now) review();
   if (refresh_at_ <= now) {

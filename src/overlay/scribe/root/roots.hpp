@@ -88,6 +88,7 @@ class Roots {
   // This process was stopped: others may have taken over from it.
   void doubt();
   void leaf_failed(PeerRef peer);
+  void peer_returned(PeerRef peer);
   void peer_failed(PeerRef peer);
   void depart();
   // A message waits for this group's handover, so its state does not wait for those of others.
@@ -138,6 +139,8 @@ class Roots {
   void settle_mode(const Id& id, const RootRecord& record);
   bool keep_replica(PeerRef from, const wire::GroupState& state);
   void handed_over_to(PeerRef peer, const Id& id);
+  void report_lost_rivals();
+  void tell_of_rival(const Id& id, RootRecord& record);
   void plan_refresh();
   void refresh();
   void refresh_own(const Id& id);
@@ -155,6 +158,8 @@ class Roots {
   RootRegistry& registry_;     // of states_
   StateTransfers& transfers_;  // of states_
   Replay replay_;
+  std::map<PeerRef, MonoTime> failed_leaves_;  // recent ones; only compared
+  MonoTime peer_returned_at_ = MonoTime::min();
   MonoTime review_at_ = never;
   std::optional<Id> review_from_;  // where a review that is under way continues
   MonoTime review_resumes_at_{};

@@ -213,4 +213,40 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
   return true;
 }
 
+// --- A second root that cannot hand over ---
+
+void Roots::peer_returned(PeerRef peer) {
+  failed_leaves_.erase(peer);
+  peer_returned_at_ = core_.now();
+}
+
+// A root that failed near the end of a partition has no successor on its side, so only its replicas
+// can tell the other root. Their offers name an end, which releases up to ae117b8c ignore.
+void Roots::report_lost_rivals() {
+  const Duration window = core_.answer_time(10 * core_.config.heartbeat_interval);
+  std::erase_if(failed_leaves_, [&](const auto& failed) {
+    if (core_.now() < failed.second + window) return false;
+    if (peer_returned_at_ < failed.second - window) return true;
+    std::vector<Id> ids;
+    for (const auto& [id, record] : registry_.records())
+      if (record.root == failed.first || record.former_root == failed.first) ids.push_back(id);
+    core_.in_slices(std::move(ids), [this](const Id& id) {
+      const RootRecord* record = registry_.find(id);
+      if (!record) return;
+      wire::GroupState state = RootRegistry::told(*record, core_.now());
+      state.closed = every_round;
+      record->own ? adopt(state) : states_.offer(state);
+    });
+    return true;
+  });
+}
+
+// Tells the members that they may have missed the messages of another root.
+void Roots::tell_of_rival(const Id& id, RootRecord& record) {
+  record.rival_told_until = core_.now() + 5 * core_.config.heartbeat_interval;
+  tracking_.root_lost(*table_.find(id), {});  // whom the other had below it, nobody knows here
+  renew_epoch(id);
+  losses_.begin_reign(*table_.find(id), id);
+}
+
 }  // namespace canopy::scribe
