@@ -5,8 +5,6 @@
 // storage each time, so a takeover or a migration leaves nothing stale.
 #pragma once
 
-#include <map>
-
 #include "overlay/durable/host.hpp"
 #include "overlay/wire/durable_messages.hpp"
 

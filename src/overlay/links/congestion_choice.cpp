@@ -1,6 +1,5 @@
 #include "overlay/links/congestion_choice.hpp"
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
 

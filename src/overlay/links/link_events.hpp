@@ -24,8 +24,6 @@ enum class Disconnect : std::uint8_t {
   restarted,  // the peer has started anew and has another PeerRef
 };
 
-std::string_view to_string(Disconnect reason) noexcept;
-
 // A handshake that ended in a refusal by either side.
 struct Rejection {
   Endpoint remote;

@@ -57,19 +57,6 @@ Disconnect reason_of(StreamEnd::Kind kind) {
 
 }  // namespace
 
-std::string_view to_string(Disconnect reason) noexcept {
-  switch (reason) {
-    case Disconnect::closed: return "closed by the other side";
-    case Disconnect::idle: return "idle";
-    case Disconnect::broken: return "broken";
-    case Disconnect::stalled: return "the other side has stopped reading";
-    case Disconnect::malformed: return "malformed frame";
-    case Disconnect::refused: return "refused by the other side";
-    case Disconnect::restarted: return "the other side has restarted";
-  }
-  return "unknown";
-}
-
 Links::Links(asio::io_context& io, PeerTable& peers, LinkEvents& events, wire::Hello self,
              const LinkOptions& options, std::uint64_t seed)
     : io_(io),

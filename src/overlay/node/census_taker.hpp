@@ -2,7 +2,6 @@
 // thread.
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <string>
 

@@ -228,6 +228,11 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   void tell_later() {
     if (!core.upcalls.empty()) core.wake_at(core.now());
   }
+  // Access to the parts for one expression, after which tell_later() is called.
+  auto operation() {
+    const auto end = [](Parts* parts) { parts->tell_later(); };
+    return std::unique_ptr<Parts, decltype(end)>(this, end);
+  }
 
   // Calls `visit` with every part, in the order in which their timers run. A part gets
   // tick(), next_deadline(), collect_peers(), peer_failed() and shut_down() by declaring them.
@@ -290,35 +295,30 @@ void Scribe::create(const wire::GroupName& name, wire::GroupMode mode, Completio
 void Scribe::create(const wire::GroupName& name, wire::GroupMode mode, wire::AccessRef access,
                     const TokenKey& key, CreateCompletion done, bool ignore_subscribers,
                     const LogDefinition& log) {
-  parts_->requests.create(name, mode, std::move(access), key, std::move(done), ignore_subscribers,
-                          log);
-  parts_->tell_later();
+  parts_->operation()->requests.create(name, mode, std::move(access), key, std::move(done),
+                                       ignore_subscribers, log);
 }
 
 void Scribe::join(const wire::GroupName& name, Completion done, const TokenKey& key) {
-  parts_->tree.join(name, key, std::move(done));
-  parts_->tell_later();
+  parts_->operation()->tree.join(name, key, std::move(done));
 }
 
 void Scribe::look(const wire::GroupName& name, StateCompletion done) {
-  parts_->administration.look(name, std::move(done));
-  parts_->tell_later();
+  parts_->operation()->administration.look(name, std::move(done));
 }
 
 void Scribe::offer(const wire::GroupState& kept, StateCompletion done) {
-  parts_->administration.offer(kept, std::move(done));
-  parts_->tell_later();
+  parts_->operation()->administration.offer(kept, std::move(done));
 }
 
 void Scribe::set_access(const wire::GroupName& name, std::uint64_t expected, wire::AccessRef rights,
                         const TokenKey& key, StateCompletion done) {
-  parts_->administration.set_access(name, expected, std::move(rights), key, std::move(done));
-  parts_->tell_later();
+  parts_->operation()->administration.set_access(name, expected, std::move(rights), key,
+                                                 std::move(done));
 }
 
 void Scribe::remove(const wire::GroupName& name, const TokenKey& key, StateCompletion done) {
-  parts_->administration.remove(name, key, std::move(done));
-  parts_->tell_later();
+  parts_->operation()->administration.remove(name, key, std::move(done));
 }
 
 void Scribe::restore(const wire::GroupState& state) { parts_->roots.restore(state); }
@@ -326,22 +326,15 @@ void Scribe::restore(const wire::GroupState& state) { parts_->roots.restore(stat
 void Scribe::returned() { parts_->search.suspect_lost_states(); }
 
 void Scribe::written(const Id& group, std::uint64_t epoch, std::uint64_t version) {
-  parts_->keeping.on_written(group, epoch, version);
-  parts_->tell_later();
+  parts_->operation()->keeping.on_written(group, epoch, version);
 }
 
-void Scribe::leave(const Id& group) {
-  parts_->tree.leave(group);
-  parts_->tell_later();
-}
+void Scribe::leave(const Id& group) { parts_->operation()->tree.leave(group); }
 
 wire::MessageId Scribe::publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
                                 PublishCompletion done, const PublishTerms& terms) {
   parts_->core.pastry.look_at_clock();
-  const wire::MessageId id =
-      parts_->publisher.publish(name, ack, std::move(body), std::move(done), terms);
-  parts_->tell_later();
-  return id;
+  return parts_->operation()->publisher.publish(name, ack, std::move(body), std::move(done), terms);
 }
 
 wire::MessageId Scribe::reserve_ids(std::uint32_t count) {
@@ -367,9 +360,7 @@ bool Scribe::keep_body(const Id& group, const wire::MessageId& last, Buffer body
 
 wire::MessageId Scribe::anycast(const wire::GroupName& name, Buffer body, AnycastCompletion done,
                                 const AnycastTerms& terms) {
-  const wire::MessageId id = parts_->anycasts.start(name, std::move(body), terms, std::move(done));
-  parts_->tell_later();
-  return id;
+  return parts_->operation()->anycasts.start(name, std::move(body), terms, std::move(done));
 }
 
 void Scribe::abandon_anycasts() {
@@ -378,49 +369,35 @@ void Scribe::abandon_anycasts() {
   parts_->tell_later();
 }
 
-void Scribe::resume_anycasts(const Id& group) {
-  parts_->taker.resume(group);
-  parts_->tell_later();
-}
+void Scribe::resume_anycasts(const Id& group) { parts_->operation()->taker.resume(group); }
 
 wire::MessageId Scribe::request(const wire::GroupName& name, Buffer body, const RequestTerms& terms,
                                 RequestCompletion done) {
   parts_->core.pastry.look_at_clock();
-  const wire::MessageId id = parts_->asker.start(name, std::move(body), terms, std::move(done));
-  parts_->tell_later();
-  return id;
+  return parts_->operation()->asker.start(name, std::move(body), terms, std::move(done));
 }
 
-void Scribe::cancel_request(const wire::MessageId& id) {
-  parts_->asker.cancel(id);
-  parts_->tell_later();
-}
+void Scribe::cancel_request(const wire::MessageId& id) { parts_->operation()->asker.cancel(id); }
 
 void Scribe::expect_replies(const wire::Multicast& request, std::size_t replies) {
-  parts_->replier.open(request, replies);
-  parts_->tell_later();
+  parts_->operation()->replier.open(request, replies);
 }
 
 bool Scribe::reply(const wire::MessageId& request, std::uint32_t status, Buffer body,
                    Completion done) {
-  const bool sent = parts_->replier.reply(request, status, std::move(body), std::move(done));
-  parts_->tell_later();
-  return sent;
+  return parts_->operation()->replier.reply(request, status, std::move(body), std::move(done));
 }
 
 void Scribe::decline(const wire::MessageId& request, bool leaving) {
-  parts_->replier.decline(request, leaving);
-  parts_->tell_later();
+  parts_->operation()->replier.decline(request, leaving);
 }
 
 void Scribe::tree(const Id& group, PeerRef peer, const TokenKey& key, TreeCompletion done) {
-  parts_->requests.tree(group, peer, key, std::move(done));
-  parts_->tell_later();
+  parts_->operation()->requests.tree(group, peer, key, std::move(done));
 }
 
 void Scribe::members(const wire::GroupName& name, MemberCountCompletion done, const TokenKey& key) {
-  parts_->requests.members(name, key, std::move(done));
-  parts_->tell_later();
+  parts_->operation()->requests.members(name, key, std::move(done));
 }
 
 void Scribe::watch(const Id& group, bool wanted) {
@@ -433,8 +410,7 @@ std::optional<Presence> Scribe::presence(const Id& group) const {
 }
 
 void Scribe::last(const Id& group, LastCompletion done) {
-  parts_->last.ask(group, std::move(done));
-  parts_->tell_later();
+  parts_->operation()->last.ask(group, std::move(done));
 }
 
 void Scribe::set_subscribers_full(const Id& group, bool full) {
@@ -475,8 +451,7 @@ std::uint64_t Scribe::access_version(const Id& id) const {
 }
 
 void Scribe::replay(const Id& group, const wire::Position& after) {
-  parts_->ordering.replay(group, after);
-  parts_->tell_later();
+  parts_->operation()->ordering.replay(group, after);
 }
 
 void Scribe::depart() {

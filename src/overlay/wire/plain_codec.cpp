@@ -4,7 +4,6 @@
 #include <array>
 #include <concepts>
 #include <cstring>
-#include <limits>
 #include <type_traits>
 #include <utility>
 

@@ -2,7 +2,6 @@
 // whether the daemon is ready. Every report of health derives from this one function. No I/O.
 #pragma once
 
-#include <array>
 #include <chrono>
 #include <filesystem>
 #include <optional>

@@ -1,7 +1,5 @@
 #include "overlay/scribe/plan/signalling.hpp"
 
-#include <algorithm>
-
 #include "overlay/scribe/plan/sites.hpp"
 
 namespace canopy::scribe {
