@@ -91,7 +91,8 @@ class GuaranteeChecker {
   // A gateway that has stopped in an orderly way takes its logs along.
   bool lacks_storage(MonoTime from, MonoTime until) const {
     return std::ranges::any_of(history_.gateways, [&](NodeIndex gateway) {
-      return goes_down(gateway, from - failure_aftermath, until);
+      return goes_down(gateway, from - failure_aftermath, until) ||
+             has(FaultKind::start, from - transit_max, until, gateway);
     });
   }
 
@@ -202,8 +203,9 @@ class GuaranteeChecker {
 
   bool is_exempt(const SubscriberRecord& one, const SentRecord& sent) const {
     if (is_calm(sent)) return false;
-    // durable-groups.md, Limits: a publisher that has just started may not know of the log.
-    if (reads_log(one)) return sent.stored_at == 0 && has_just_started(sent);
+    // durable-groups.md, Limits: a publisher may not know of the log, and then gets no position.
+    if (reads_log(one))
+      return sent.stored_at == 0 && (has_just_started(sent) || is_first_use_in_cut(sent));
     // patterns.md, Limits: a publisher has missed a pattern, and stops before it learns of it.
     if ((one.name != sent.name || !one.queue_group.empty()) &&
         goes_down(sent.node, sent.sent_at, repaired_at(sent)))
@@ -219,6 +221,15 @@ class GuaranteeChecker {
 
   bool has_just_started(const SentRecord& sent) const {
     return has(FaultKind::start, sent.sent_at - failure_aftermath, sent.sent_at, sent.node);
+  }
+
+  bool is_first_use_in_cut(const SentRecord& sent) const {
+    const auto was_stored_before = [&](const SentRecord& other) {
+      return other.node == sent.node && other.stored_at != 0 && other.completed_at < sent.sent_at;
+    };
+    return group(sent.name).mode == GroupMode::durable &&
+           has(FaultKind::cut, sent.sent_at, sent.completed_at, sent.node) &&
+           std::ranges::none_of(history_.sent, was_stored_before);
   }
 
   // --- Shared work ---

@@ -18,8 +18,8 @@ std::size_t number_in(const Message& message) {
 struct VirtualSubscriber::Session {
   detail::SubscriptionState& queue() const { return detail::SubscriptionState::of(subscription); }
 
-  Subscription subscription;
-  std::vector<canopy::Event> events = {};  // that it is working on
+  std::vector<canopy::Event> events;  // that it is working on
+  Subscription subscription;          // ends first, so that open requests do not count as declined
 };
 
 VirtualSubscriber::VirtualSubscriber(PeerCluster& cluster, SubscriberSetup setup)
@@ -52,7 +52,7 @@ void VirtualSubscriber::join() {
     if (error) return end(error);
     cluster_.trace(record_.node, label_ + "joined", 0);
     record_.joined_at = std::min(record_.joined_at, cluster_.now());
-    session_ = std::make_shared<Session>(Session{std::move(subscription)});
+    session_ = std::make_shared<Session>(Session{{}, std::move(subscription)});
     receive_after({});
   };
   cluster_.trace(record_.node, label_ + "joins:" + record_.name + ":" + setup_.queue_group,

@@ -201,6 +201,39 @@ TEST_P(LostRival, ARootThatIsKilledAsItsPartitionHealsIsReported) {
   expect_loss_told(subscriber);
 }
 
+// The parameter says whether the side that lacks the definition provides the root after the merge.
+class UnorderedSide : public DeliverOrTell, public testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(Roots, UnorderedSide, testing::Bool());
+
+TEST_P(UnorderedSide, ItsSubscribersAreToldOfTheOrderedMessagesOfTheOtherSide) {
+  const NodeIndex root = add_root(PeerCluster::id_of("g"));
+  cluster->cut(GetParam() ? std::vector<NodeIndex>{2, 3, root} : std::vector<NodeIndex>{2, 3}, 20s);
+  cluster->run_for(12s);
+  ASSERT_FALSE(cluster->create(0, "g", {GroupMode::ordered}));
+  const VirtualSubscriber& one = join(2, "g");
+  const VirtualSubscriber& other = join(3, "g");
+  publish_for(1s, 1, "g");
+  expect_loss_told(one);
+  expect_loss_told(other);
+}
+
+TEST_F(DeliverOrTell, RejoiningAtOnceReportsNothingFromBeforeTheJoin) {
+  const NodeIndex root = add({.place = {100, 0}, .id = PeerCluster::id_of("g")});
+  join(root, "g");
+  VirtualSubscriber& before = join(1, "g");
+  const auto stream_for = [&](int steps) {
+    for (; steps > 0; --steps, cluster->run_for(1ms)) cluster->send(root, {"g"});
+  };
+  stream_for(100);
+  before.leave();
+  stream_for(3);
+  const SubscriberRecord& after = cluster->subscribe(1, "g").record();
+  stream_for(300);
+  cluster->run_for(5s);
+  EXPECT_FALSE(after.received.empty());
+  EXPECT_TRUE(after.losses.empty());
+}
+
 TEST_F(DeliverOrTell, ARootThatFailsWithoutAPartitionIsReportedOnce) {
   const NodeIndex root = add_root(PeerCluster::id_of("g"));
   const VirtualSubscriber& subscriber = join(1, "g");

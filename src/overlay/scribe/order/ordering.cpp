@@ -63,6 +63,16 @@ GroupOrder& Ordering::ensure(Group& group, const Id& id) {
   return order;
 }
 
+// `create` turns a best-effort tree into the first epoch without a loss. A later epoch means that
+// another root has served the group, as beyond a partition. Children must learn that at once.
+void Ordering::start(Group& group, const Id& id, const wire::Position& position) {
+  ensure(group, id).stream.start(position);
+  if (!group.losses || position.epoch >> epoch_count_shift <= 1) return;
+  if (group.member)
+    core_.upcalls.call([this, id] { core_.events.lost(id, 0, LossCause::root_change); });
+  forward(group, wire::LostUpTo{id, position}, {});
+}
+
 void Ordering::drop(Group& group, const Id& id) {
   if (!group.order) return;
   GroupOrder& order = *group.order;
@@ -134,7 +144,7 @@ void Ordering::attached(Group& group, const Id& id, const wire::Position& positi
       order.ask_at = core_.now() + ask_again_after(core_, group);
     }
   } else {
-    order.stream.start(position);
+    start(group, id, position);
   }
   tell_highest(group, id, position);
   review(group, id);
@@ -181,7 +191,7 @@ void Ordering::on_item(PeerRef from, OrderItem item) {
       return;
     }
     const wire::Position base = before(item);
-    ensure(*group, id).stream.start(base ? base : position_of(item));
+    start(*group, id, base ? base : position_of(item));
     tell_highest(*group, id, group->position());
   }
   GroupOrder& order = *group->order;

@@ -110,6 +110,7 @@ class Ordering {
 
   void advance(Group& group, const std::vector<OrderStream::Step>& steps, PeerRef from);
   void deliver(GroupOrder& order, const Id& id, const OrderStream::Step& step, bool member);
+  void start(Group& group, const Id& id, const wire::Position& position);
   void miss(const Id& id, const Missed& missed, bool member);
   void forward(Group& group, const OrderItem& item, PeerRef except);
   bool relay(Group& group, const OrderItem& item);

@@ -46,11 +46,11 @@ std::uint64_t Ordering::begin_epoch(Group& group, const Id& id, std::uint64_t kn
   order.sequencer = std::make_unique<RootSequencer>(epoch);
   order.frozen = false;
   ++core_.counters.epochs_begun;
-  if (!stream.started()) stream.start(handed ? closed : wire::Position{epoch, 0});
+  if (!stream.started()) start(group, id, handed ? closed : wire::Position{epoch, 0});
   if (stream.position().epoch < epoch) {
-    const wire::EpochStart start{id, epoch, handed ? closed : stream.position(),
+    const wire::EpochStart first{id, epoch, handed ? closed : stream.position(),
                                  handed.has_value()};
-    offer_own(stream, start, core_.now(), steps);
+    offer_own(stream, first, core_.now(), steps);
   }
   advance(group, steps, {});
   review(group, id);

@@ -279,7 +279,10 @@ void Roots::review_own(const Id& id, RootRecord& record) {
 void Roots::leaf_failed(PeerRef peer) {
   const Id& id = core_.env.peers().id(peer);
   if (states_.among_closest(id, core_.config.root_replicas + 1)) search_.suspect_lost_states();
-  if (!registry_.records().empty()) failed_leaves_[peer] = core_.now();
+  std::vector<Id> groups;
+  for (const auto& [group, record] : registry_.records())
+    if (record.root == peer || record.former_root == peer) groups.push_back(group);
+  if (!groups.empty()) failed_roots_[peer] = {core_.now(), std::move(groups)};
 }
 
 void Roots::peer_failed(PeerRef peer) {
@@ -470,7 +473,8 @@ bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {
   // A group that nobody has created can do without its replica, and must not hold up the others.
   if (!keep(state)) return !state.created;
   RootRecord& record = *registry_.find(state.group);
-  if (record.root != from) record.former_root = std::exchange(record.root, from);
+  if (record.root && record.root != from) record.former_root = record.root;
+  record.root = from;
   record.rootless = false;
   // It may be stricter than the root knows, or deleted.
   const bool newer =

@@ -216,7 +216,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
 // --- A second root that cannot hand over ---
 
 void Roots::peer_returned(PeerRef peer) {
-  failed_leaves_.erase(peer);
+  failed_roots_.erase(peer);
   peer_returned_at_ = core_.now();
 }
 
@@ -224,13 +224,11 @@ void Roots::peer_returned(PeerRef peer) {
 // can tell the other root. Their offers name an end, which releases up to ae117b8c ignore.
 void Roots::report_lost_rivals() {
   const Duration window = core_.answer_time(10 * core_.config.heartbeat_interval);
-  std::erase_if(failed_leaves_, [&](const auto& failed) {
-    if (core_.now() < failed.second + window) return false;
-    if (peer_returned_at_ < failed.second - window) return true;
-    std::vector<Id> ids;
-    for (const auto& [id, record] : registry_.records())
-      if (record.root == failed.first || record.former_root == failed.first) ids.push_back(id);
-    core_.in_slices(std::move(ids), [this](const Id& id) {
+  std::erase_if(failed_roots_, [&](const auto& failed) {
+    const auto& [failed_at, groups] = failed.second;
+    if (core_.now() < failed_at + window) return false;
+    if (peer_returned_at_ < failed_at - window) return true;
+    core_.in_slices(groups, [this](const Id& id) {
       const RootRecord* record = registry_.find(id);
       if (!record) return;
       wire::GroupState state = RootRegistry::told(*record, core_.now());

@@ -88,6 +88,7 @@ class Group {
   bool subscribers_full = false;      // a local subscriber wants publishers to wait
   bool ignore_subscribers = false;    // the group's setting, as last heard from the root
   bool durable = false;
+  bool entering = false;   // the member's first join has not completed yet
   bool draining = false;   // the root admits no publishes, because it is about to delete the group
   bool has_plans = false;  // PlanTable has an entry for this stay in the tree
 

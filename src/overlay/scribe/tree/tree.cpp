@@ -77,6 +77,7 @@ void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion don
   if (proof || group->access) group->ensure_access().proof = proof;
   if (!group->member) {
     listener_.membership_begins(*group, id);
+    group->entering = !group->in_tree();
     group->subscribers_full = false;
   }
   group->member = true;
@@ -457,6 +458,8 @@ void Tree::settled(const Id& id, bool path_changed) {
     if (access_.admit(*group, id, peer)) acknowledge(*group, id, child);
   }
   if (!group->member) return;
+  // A message that was on its way to an earlier membership may have opened a hole since.
+  if (std::exchange(group->entering, false)) listener_.membership_begins(*group, id);
   if (access_.may_be_member(*group, id)) {
     access_.send_claim(*group, id);  // its JOIN may have been sent before it was a member
     complete(id, {});
