@@ -57,6 +57,14 @@ class Fuzz(unittest.TestCase):
         self.assertLess(totals["owed_exempt"] + totals["owed_not_judged"],
                         totals["owed_delivered"] / 20)
 
+    def test_seeds_that_once_failed_with_whole_peers(self):
+        for seed, fault in [(630675, "a replica forgot the root that had failed"),
+                            (710153, "a stopping peer completed a join without a position"),
+                            (711479, "a stopping peer kept its loss reports"),
+                            (711954, "a stored message's multicast failed unreported")]:
+            result = fuzz("--whole", "--seeds", str(seed))
+            self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")
+
     def test_seeds_that_once_failed_with_plans(self):
         for seed, fault in [(88, "a slow former parent was left before its messages had arrived"),
                             (345, "a new parent's barrier skipped the former parent's chunks"),

@@ -17,11 +17,9 @@ namespace canopy::pattern {
 
 class Dispatcher {
  public:
-  using Send = std::function<void(PeerRef to, const interest::Frame& frame, Buffer body)>;
-
   // Jobs with newly completed items are added to `touched`. `send` must not call back.
   Dispatcher(const Host& host, const Table& table, const Index& index, std::vector<Job*>& touched,
-             Send send)
+             SendFrame send)
       : host_(host), table_(table), index_(index), touched_(touched), send_(std::move(send)) {}
 
   // Adds a copy of the item for each queue and direct filter among the matches, as far as the
@@ -105,7 +103,7 @@ class Dispatcher {
   const Table& table_;
   const Index& index_;
   std::vector<Job*>& touched_;
-  const Send send_;
+  const SendFrame send_;
 
   std::map<LaneKey, MemberLane> lanes_;
   std::map<std::string, Queue, std::less<>> queues_;

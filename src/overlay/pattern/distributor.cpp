@@ -299,18 +299,19 @@ void Distributor::completed(Job& job, const Part& part, const scribe::PublishOut
     job.finish(index, hidden ? errc::no_such_group : error, error == errc{} && !outcome.no_members);
   }
   job.touch(touched_);
-  if (error == errc::no_such_group || outcome.no_members) note_absent_subscribers(job, part);
+  if (error == errc::no_such_group || outcome.no_members || outcome.only_stored)
+    note_absent_subscribers(job, part, outcome.only_stored);
   if (passes_gate) pass_gate(job, items, part.path);
   after_completion_();
 }
 
 // The table lists subscribers that the root does not have, as on one side of a partition.
-void Distributor::note_absent_subscribers(const Job& job, const Part& part) {
+void Distributor::note_absent_subscribers(const Job& job, const Part& part, bool every_pattern) {
   const std::string_view name = job.items[part.items.front()].entry.name;
   if (part.path == Path::both) missed_.skipped_members(hash_name(job.creator, name), job.started);
   index_.match(job.creator, name, matches_);
   for (const Targets* targets : matches_) {
-    if (targets->tree.name != part.tree) continue;
+    if (targets->tree.name != part.tree && !every_pattern) continue;
     for (const Filter* filter : targets->subscribers)
       if (filter->since <= job.started) missed_.skipped(*filter);
   }

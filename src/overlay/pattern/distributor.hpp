@@ -11,7 +11,7 @@ namespace canopy::pattern {
 class Distributor {
  public:
   Distributor(const Host& host, const Table& table, const Index& index, MissedEntries& missed,
-              Dispatcher::Send send, std::function<void()> after_completion)
+              SendFrame send, std::function<void()> after_completion)
       : host_(host),
         table_(table),
         index_(index),
@@ -61,7 +61,7 @@ class Distributor {
   void send_to_group(Job& job, std::string_view name, const Part& part);
   void send_to_tree(Job& job, const wire::GroupName& tree, const Indices& items);
   void completed(Job& job, const Part& part, const scribe::PublishOutcome& outcome, bool is_group);
-  void note_absent_subscribers(const Job& job, const Part& part);
+  void note_absent_subscribers(const Job& job, const Part& part, bool every_pattern);
   void pass_gate(Job& job, const Indices& items, Path path);
   void open_gate(const wire::GroupName& name);
   void watch_progress(const Job& job);

@@ -24,4 +24,6 @@ struct Host {
 // Every peer is a member of this group, which carries the changes to the table.
 inline wire::GroupName table_group() { return scribe::internal_group("interest-table"); }
 
+using SendFrame = std::function<void(PeerRef to, const interest::Frame& frame, Buffer body)>;
+
 }  // namespace canopy::pattern

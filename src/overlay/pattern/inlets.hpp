@@ -11,8 +11,6 @@ namespace canopy::pattern {
 
 class Inlets {
  public:
-  using Send = std::function<void(PeerRef to, const interest::Frame& frame, Buffer body)>;
-
   struct Room {
     std::uint32_t messages = 0;
     bool lagging = false;  // it takes messages only by dropping others
@@ -33,7 +31,7 @@ class Inlets {
   };
 
   // `send` must not call back.
-  Inlets(const Host& host, Send send) : host_(host), send_(std::move(send)) {}
+  Inlets(const Host& host, SendFrame send) : host_(host), send_(std::move(send)) {}
 
   void add(std::uint64_t id, Member& member) { members_[id] = &member; }
   void remove(std::uint64_t id);
@@ -64,7 +62,7 @@ class Inlets {
   void answer(const StreamKey& key, Stream& stream, const Room& room);
 
   const Host& host_;
-  const Send send_;
+  const SendFrame send_;
   std::map<std::uint64_t, Member*> members_;
   std::map<StreamKey, Stream> streams_;  // they outlive their member, to say how far it got
   MonoTime sweep_at_ = never;

@@ -14,7 +14,7 @@ constexpr Duration skipped_lifetime = std::chrono::minutes(10);  // as long as a
 // Sends a report in as many frames as it needs.
 class MissedFrames {
  public:
-  MissedFrames(const Host& host, PeerRef to) : host_(host), to_(to) {}
+  MissedFrames(const SendFrame& send, PeerRef to) : send_(send), to_(to) {}
 
   // The report to which the caller adds one entry.
   interest::Missed& next() {
@@ -23,11 +23,11 @@ class MissedFrames {
     return *frame_.mutable_missed();
   }
   void send() {
-    if (frame_.has_missed()) host_.send(to_, std::exchange(frame_, {}));
+    if (frame_.has_missed()) send_(to_, std::exchange(frame_, {}), {});
   }
 
  private:
-  const Host& host_;
+  const SendFrame& send_;
   const PeerRef to_;
   interest::Frame frame_;
   std::size_t entries_ = 0;
@@ -81,14 +81,10 @@ void MissedEntries::note_late_group(std::uint64_t name_hash, MonoTime since) {
       !table_.members_of(name_hash, since - host_.heartbeat(), UINT32_MAX).empty())
     return;
   skipped_until_[static_cast<std::uint16_t>(name_hash)] = now + skipped_lifetime;
-  for (const PeerRef member : table_.members_of(name_hash, never, name_flag::resumed)) {
+  for (const PeerRef member : table_.members_of(name_hash, never, name_flag::resumed))
     reports_[member].names[name_hash] = never;
-    if (member == host_.self()) own_report_.add_names(name_hash);
-  }
-  for (const PeerRef root : table_.members_of(name_hash, never, name_flag::known)) {
+  for (const PeerRef root : table_.members_of(name_hash, never, name_flag::known))
     reports_[root].bypassed_roots.insert(name_hash);
-    if (root == host_.self()) own_report_.add_bypassed_roots(name_hash);
-  }
 }
 
 bool MissedEntries::may_have_skipped(std::uint64_t name_hash) const {
@@ -120,7 +116,7 @@ void MissedEntries::on_table_lost() {
 // The owner's ages leave out the time in transit, which hides a loss if its reminders are as late
 // as the change. An age in the other direction errs on the safe side.
 void MissedEntries::ask_owner(PeerRef owner, std::uint64_t version) {
-  MissedFrames frames(host_, owner);
+  MissedFrames frames(send_, owner);
   for (Recent& entry : recent_) {
     if (entry.owner != owner || entry.version > version || std::exchange(entry.asked, true))
       continue;
@@ -150,20 +146,25 @@ void MissedEntries::on_news(const Table::News& news, bool heard) {
   for (const auto& [hash, since] : news.late_groups) note_late_group(hash, since);
   for (const std::uint64_t hash : news.resumed)
     if (may_have_skipped(hash)) reports_[news.owner].names[hash] = never;
-  if (own_report_.ByteSizeLong() != 0) tell_self_(std::exchange(own_report_, {}));
 
   // An owner that has expired comes back with late entries.
-  std::erase_if(reports_, [this](const auto& report) {
-    return report.first == host_.self() || !table_.has_entries(report.first);
-  });
-  if (!heard) return;
-  const auto report = reports_.extract(news.owner);
+  std::erase_if(reports_, [this](const auto& report) { return !table_.has_entries(report.first); });
+  send_report(host_.self());
+  if (heard) send_report(news.owner);
+}
+
+void MissedEntries::depart() {
+  while (!reports_.empty()) send_report(reports_.begin()->first);
+}
+
+void MissedEntries::send_report(PeerRef owner) {
+  const auto report = reports_.extract(owner);
   if (!report) return;
-  MissedFrames frames(host_, news.owner);
+  MissedFrames frames(send_, owner);
   for (const std::uint64_t filter : report.mapped().filters) frames.next().add_filters(filter);
   for (const auto hash : report.mapped().bypassed_roots) frames.next().add_bypassed_roots(hash);
   for (const auto& [hash, joined_by] : report.mapped().names) {
-    if (std::ranges::count(table_.members_of(hash, joined_by), news.owner) != 0)
+    if (std::ranges::count(table_.members_of(hash, joined_by), owner) != 0)
       frames.next().add_names(hash);
   }
   frames.send();

@@ -13,10 +13,9 @@ namespace canopy::pattern {
 
 class MissedEntries {
  public:
-  using TellSelf = std::function<void(const interest::Missed&)>;
-
-  MissedEntries(const Host& host, const Table& table, TellSelf tell_self)
-      : host_(host), table_(table), tell_self_(std::move(tell_self)) {}
+  // `send` must also reach this peer itself.
+  MissedEntries(const Host& host, const Table& table, SendFrame send)
+      : host_(host), table_(table), send_(std::move(send)) {}
 
   void note_publish(std::string_view name, MonoTime now, bool skips_group);
   // A message has not reached this filter's subscriber, or the members that a group had then.
@@ -27,6 +26,8 @@ class MissedEntries {
   // The table's group may have had two roots, of which one confirmed a change for the other's
   // peers.
   void on_table_lost();
+  // Sends the reports without waiting for their owners.
+  void depart();
   // Whether a subscriber that resumes this group must be told of a possible loss.
   bool may_have_skipped(std::uint64_t name_hash) const;
 
@@ -57,16 +58,16 @@ class MissedEntries {
   std::optional<MonoTime> published_at(const Filter& filter) const;
   void remember(const Table::News& news);
   void note_late_group(std::uint64_t name_hash, MonoTime since);
+  void send_report(PeerRef owner);
   void ask_owner(PeerRef owner, std::uint64_t version);
   template <class Predicate>
   void report_recent(const Predicate& was_late);
 
   const Host& host_;
   const Table& table_;
-  const TellSelf tell_self_;
+  const SendFrame send_;
   // Until when may_have_skipped() holds, by the low bits of the hash, which bounds the size.
   std::map<std::uint16_t, MonoTime> skipped_until_;
-  interest::Missed own_report_;  // for tell_self_
   std::map<PeerRef, Report> reports_;
   std::deque<Recent> recent_;
   // When this peer last published, by the first two bytes of the name; and past a name's group.

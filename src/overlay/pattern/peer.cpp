@@ -12,6 +12,7 @@ Peer::Peer(const Host& host, std::shared_ptr<Index> index, OnMissed on_missed)
     : host_(host), index_(std::move(index)), on_missed_(std::move(on_missed)) {}
 
 void Peer::depart() {
+  missed_.depart();
   replicator_.depart();
   advertiser_.depart();
   inlets_.remove_all();
@@ -19,7 +20,7 @@ void Peer::depart() {
   flush();
 }
 
-Dispatcher::Send Peer::sender() {
+SendFrame Peer::sender() {
   return [this](PeerRef to, const interest::Frame& frame, Buffer body) {
     if (to != host_.self()) return host_.send(to, frame, std::move(body));
     to_self_.emplace_back(frame, std::move(body));
@@ -191,7 +192,9 @@ bool Peer::ready_to_publish(const Id& group, const wire::GroupName& name) {
 }
 
 bool Peer::on_multicast(const wire::Multicast& message) {
-  return replicator_.on_multicast(message) || directories_.on_multicast(message);
+  if (!replicator_.on_multicast(message)) return directories_.on_multicast(message);
+  flush();  // reports to this peer's own subscribers
+  return true;
 }
 
 void Peer::on_lost(const Id& group, LossCause cause) {

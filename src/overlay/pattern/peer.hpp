@@ -108,7 +108,7 @@ class Peer {
     std::function<void(const std::optional<wire::Multicast>&)> done;
   };
 
-  Dispatcher::Send sender();
+  SendFrame sender();
   Handbacks::Hooks handback_hooks();
   void handle(PeerRef from, const interest::Frame& frame, const Buffer& body);
   void flush();
@@ -122,7 +122,7 @@ class Peer {
   Table table_{host_.env.peers(), host_.self(), *index_,
                std::bind_front(&KnownLogs::keep_subject, &known_logs_)};
   Advertiser advertiser_{host_, table_, *index_, [this](const Id& id) { report_missed(id); }};
-  MissedEntries missed_{host_, table_, std::bind_front(&Peer::on_missed, this)};
+  MissedEntries missed_{host_, table_, sender()};
   Distributor distributor_{host_, table_, *index_, missed_, sender(), [this] { flush(); }};
   Replicator replicator_{
       host_, table_, *index_, advertiser_,

@@ -50,43 +50,7 @@ Duration departure_time(const Environment& core, std::size_t groups) {
 // callbacks and interfaces that are connected here.
 struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   Parts(const Config& config, pastry::Pastry& pastry, wire::Env& env, Events& events)
-      : core{config, pastry, env, events, [this] { table.unsettle_all(); }},
-        table(core),
-        flow(core, table),
-        losses(core, table, flow),
-        plans(core, table, flow, [this](PeerRef from, wire::Message& m) { handle(from, m); }),
-        tracking(core, table, [this](const TrackedRound& round) { dissemination.report(round); }),
-        tree(core, table, *this, tracking),
-        ordering(core, table, tree, *this, tracking, flow,
-                 [this](const wire::Publish& publish, const wire::Position& position) {
-                   dissemination.placed(publish, position);
-                 }),
-        search(core),
-        states(core, table, ordering),
-        keeping(core, states),
-        roots(core, table, tree, ordering, tracking, losses, search, states, keeping,
-              [this](const wire::RoutedBody& body, bool known) { answer(body, known); }),
-        changes(core, table, roots, states, keeping),
-        publisher(core, table,
-                  [this](const wire::Publish& publish) {
-                    dissemination.serve(publish, Dissemination::Way::direct);
-                  }),
-        dissemination(core, table, roots, tree, ordering, tracking, publisher, flow, losses),
-        replier(core,
-                [this](const Replier::ToAsker& message) {
-                  std::visit([this](const auto& m) { asker.on(core.self, m); }, message);
-                }),
-        taker(core, table, replier, [this](wire::Message m) { handle(core.self, m); }),
-        visits(core, table, taker),
-        anycasts(core, table, visits, taker),
-        asker(core, anycasts, publisher, replier),
-        requests(core, table, roots, changes, keeping, flow),
-        administration(core, table, roots, changes, keeping, flow),
-        counts(core, table),
-        repair(core, table, tree, counts),
-        last(core, table),
-        relocations(core, table, tree),
-        collapse(core, table) {}
+      : core{config, pastry, env, events, [this] { table.unsettle_all(); }} {}
 
   // --- Tree::Listener ---
   void membership_begins(Group& group, const Id& id) override {
@@ -247,33 +211,51 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   }
 
   Environment core;
-  GroupTable table;
-  FlowControl flow;
-  LossReports losses;
-  Plans plans;
-  Tracking tracking;
-  Tree tree;
-  Ordering ordering;
-  RootSearch search;
-  RootStates states;
-  Keeping keeping;
-  Roots roots;
-  RootAdministration changes;
-  Publisher publisher;
-  Dissemination dissemination;
-  Replier replier;
-  AnycastTaker taker;
-  AnycastVisits visits;
-  Anycasts anycasts;
-  Asker asker;
-  Requests requests;
-  Administration administration;
-  MemberCounts counts;
-  Repair repair;
-  LastMessages last;
-  Relocations relocations;
+  GroupTable table{core};
+  FlowControl flow{core, table};
+  LossReports losses{core, table, flow};
+  Plans plans{core, table, flow, [this](PeerRef from, wire::Message& m) { handle(from, m); }};
+  Tracking tracking{core, table,
+                    [this](const TrackedRound& round) { dissemination.report(round); }};
+  Tree tree{core, table, *this, tracking};
+  Ordering ordering{core,
+                    table,
+                    tree,
+                    *this,
+                    tracking,
+                    flow,
+                    [this](const wire::Publish& publish, const wire::Position& position) {
+                      dissemination.placed(publish, position);
+                    }};
+  RootSearch search{core};
+  RootStates states{core, table, ordering};
+  Keeping keeping{core, states};
+  Roots roots{core,     table,
+              tree,     ordering,
+              tracking, losses,
+              search,   states,
+              keeping,  [this](const wire::RoutedBody& body, bool known) { answer(body, known); }};
+  RootAdministration changes{core, table, roots, states, keeping};
+  Publisher publisher{core, table, [this](const wire::Publish& publish) {
+                        dissemination.serve(publish, Dissemination::Way::direct);
+                      }};
+  Dissemination dissemination{core,     table,     roots, tree,  ordering,
+                              tracking, publisher, flow,  losses};
+  Replier replier{core, [this](const Replier::ToAsker& message) {
+                    std::visit([this](const auto& m) { asker.on(core.self, m); }, message);
+                  }};
+  AnycastTaker taker{core, table, replier, [this](wire::Message m) { handle(core.self, m); }};
+  AnycastVisits visits{core, table, taker};
+  Anycasts anycasts{core, table, visits, taker};
+  Asker asker{core, anycasts, publisher, replier};
+  Requests requests{core, table, roots, changes, keeping, flow};
+  Administration administration{core, table, roots, changes, keeping, flow};
+  MemberCounts counts{core, table};
+  Repair repair{core, table, tree, counts};
+  LastMessages last{core, table};
+  Relocations relocations{core, table, tree};
   std::unique_ptr<BottleneckRemover> remover;  // from the first child on, to keep idle nodes small
-  PathCollapse collapse;
+  PathCollapse collapse{core, table};
   MonoTime departure_deadline = never;
   std::size_t left_behind = 0;  // at that deadline
 };

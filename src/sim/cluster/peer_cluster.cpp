@@ -148,6 +148,10 @@ void PeerCluster::pause(NodeIndex node, Duration span) {
 
 void PeerCluster::cut(const std::vector<NodeIndex>& side, Duration span) {
   note_fault(FaultKind::cut, side, span);
+  std::vector<NodeIndex> others;
+  for (NodeIndex node = 0; node < size(); ++node)
+    if (std::ranges::count(side, node) == 0 && !simulation_.stopped(node)) others.push_back(node);
+  note_fault(FaultKind::cut, others, span);
   Network& network = simulation_.network();
   network.heal(network.partition(side, Cut::both_ways, now(), span), now());
 }

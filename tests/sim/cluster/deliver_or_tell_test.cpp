@@ -234,6 +234,18 @@ TEST_F(DeliverOrTell, RejoiningAtOnceReportsNothingFromBeforeTheJoin) {
   EXPECT_TRUE(after.losses.empty());
 }
 
+TEST_F(DeliverOrTell, PatternsAreToldOfAStoredMessageWhoseMulticastFails) {
+  const NodeIndex root = add({.place = {200, 0}, .id = PeerCluster::id_of("a.log")});
+  ASSERT_FALSE(cluster->create(0, "a.log", {GroupMode::durable}));
+  const VirtualSubscriber& pattern = join(1, "a.*");
+  publish_for(1s, 2, "a.log");
+  cluster->cut({root}, 50ms);
+  cluster->send(2, {"a.log"});
+  cluster->run_for(10ms);
+  cluster->pause(2, 30s);
+  expect_loss_told(pattern);
+}
+
 TEST_F(DeliverOrTell, ARootThatFailsWithoutAPartitionIsReportedOnce) {
   const NodeIndex root = add_root(PeerCluster::id_of("g"));
   const VirtualSubscriber& subscriber = join(1, "g");

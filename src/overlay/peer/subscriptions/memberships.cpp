@@ -166,7 +166,7 @@ void Memberships::advertised(const Id& id, std::uint64_t number) {
   const auto position = groups_.find(id);
   if (position == groups_.end() || position->second.advertisement != number) return;
   position->second.advertised = true;
-  joined(id, {});
+  if (scribe_.view(id)) joined(id, {});  // otherwise detached() or end() fails the joins
 }
 
 Follower Memberships::make_follower(const wire::GroupName& name, JoinOptions options) {

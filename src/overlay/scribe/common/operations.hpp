@@ -35,6 +35,7 @@ struct PublishOutcome {
   bool without_group = false;
   bool duplicate = false;      // the log had these publish ids already
   std::string stored_in = {};  // as in PublishResult
+  bool only_stored = false;    // the multicast has failed
 };
 
 struct PublishTerms {

@@ -631,7 +631,7 @@ void Publisher::tell(PendingPublish& pending, const wire::PublishAck& ack,
   }
   // Subscribers read a stored message from the log if its multicast fails.
   if (const wire::Position& last = pending.message.stored) {
-    outcome.error = {};
+    outcome.only_stored = std::exchange(outcome.error, {}).failed();
     outcome.persisted = true;
     outcome.duplicate = pending.duplicate;
     outcome.epoch = last.epoch;
