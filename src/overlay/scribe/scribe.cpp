@@ -804,11 +804,7 @@ void Scribe::Parts::answer(const wire::RoutedBody& body, bool known) {
       dissemination.refuse_unknown(*publish);
     }
   } else if (const auto* anycast = std::get_if<wire::Anycast>(&body)) {
-    if (known) {
-      visits.visit(*anycast);
-    } else {
-      visits.refuse_unknown(*anycast);
-    }
+    known ? visits.visit(*anycast) : visits.refuse_unknown(*anycast);
   } else if (const auto* create = std::get_if<wire::GroupCreate>(&body)) {
     requests.on_create(*create);
   } else if (const auto* request = std::get_if<wire::TreeRequest>(&body)) {

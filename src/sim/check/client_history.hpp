@@ -21,6 +21,7 @@ struct GroupRecord {
   std::set<NodeIndex> admitted = {};  // the join list; empty if everybody may join
   std::string subjects = {};          // a pattern whose messages the log stores too
   std::uint64_t bytes_max = 0;        // the log's retention
+  MonoTime created_at = {};
 };
 
 enum class SendKind : std::uint8_t { publish, to_one, request, request_to_all };
@@ -63,8 +64,9 @@ struct SubscriberRecord {
   bool replays = false;  // it reads a log from the earliest message
   bool responds = false;
   bool takes_to_one = true;
-  bool may_drop = false;  // its queue and flow policy allow it to lose messages
-  bool is_slow = false;   // it may read a message seconds after its peer has got it
+  bool may_drop = false;      // its queue and flow policy allow it to lose messages
+  bool is_slow = false;       // it may read a message seconds after its peer has got it
+  bool is_live_only = false;  // its subscription has had another mode than durable
   bool has_resumed = false;
   MonoTime asked_at = {};
   MonoTime joined_at = never;

@@ -104,7 +104,8 @@ class GuaranteeChecker {
   }
 
   bool reads_log(const SubscriberRecord& one) const {
-    return one.queue_group.empty() && group(one.name).mode == GroupMode::durable;
+    return one.queue_group.empty() && group(one.name).mode == GroupMode::durable &&
+           !one.is_live_only;
   }
 
   bool is_for_log(const SentRecord& sent) const {
@@ -325,6 +326,10 @@ class GuaranteeChecker {
   // --- What a subscriber may see ---
 
   void check_life(const SubscriberRecord& one) {
+    // durable-groups.md, Limits: one side of a partition may not know that the group is durable.
+    if (one.is_live_only && one.queue_group.empty() && group(one.name).mode == GroupMode::durable &&
+        one.asked_at > group(one.name).created_at && !has_failure(one.asked_at, one.joined_at))
+      find(one, "does not read the log");
     if (one.joined_at == never && one.ended_at == never) find(one, "never finished joining");
     if (one.error && !has_failure(one.asked_at, one.ended_at) && is_admitted(one, one.name) &&
         !goes_down(one.node, one.asked_at, one.ended_at) &&

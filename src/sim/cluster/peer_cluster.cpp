@@ -204,7 +204,7 @@ boost::system::error_code PeerCluster::create(NodeIndex node, const std::string&
       {name, {}}, options,
       promise_to<CreateResult>([&](auto error, const CreateResult&) { result = error; }));
   for (const MonoTime end = now() + 5min; !result; run_for(10ms)) CANOPY_ASSERT(now() < end);
-  if (!*result) history_.groups[name] = group;
+  if (!*result) (history_.groups[name] = group).created_at = now();
   return *result;
 }
 

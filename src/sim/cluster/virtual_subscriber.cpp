@@ -52,6 +52,7 @@ void VirtualSubscriber::join() {
     if (error) return end(error);
     cluster_.trace(record_.node, label_ + "joined", 0);
     record_.joined_at = std::min(record_.joined_at, cluster_.now());
+    record_.is_live_only |= subscription.mode() != GroupMode::durable;
     session_ = std::make_shared<Session>(Session{{}, std::move(subscription)});
     receive_after({});
   };

@@ -31,6 +31,15 @@ TEST_F(DeliverOrTell, APeersFirstPublishToALogKeepsItsPlaceBeforeACapturedOne) {
   EXPECT_TRUE(std::ranges::is_sorted(reader.received, {}, &ReceivedRecord::number));
 }
 
+TEST_F(DeliverOrTell, ASubscriberFromBeforeTheLogGetsNoSubjectUnderTheLogsName) {
+  const SubscriberRecord& early = join(1, "log").record();
+  ASSERT_FALSE(cluster->create(0, "log", {GroupMode::durable, {}, "a.*"}));
+  cluster->send(2, {"a.x", "log"});
+  cluster->run_for(1s);
+  EXPECT_TRUE(all_acknowledged());
+  EXPECT_EQ(early.received.size(), 1U);
+}
+
 TEST_F(DeliverOrTell, AFullQueueKeepsAReportOfUnknownSize) {
   const NodeIndex root = add_root(PeerCluster::id_of("g"));
   VirtualSubscriber& slow = join(1, "g", {.queue_messages_max = 2, .flow = FlowPolicy::drop});

@@ -481,6 +481,7 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
     doubtful.emplace(multicast).sequence &= ~scribe::accounted_bit;
   const auto pass_on = [&](Follower& follower, const Message& run) {
     if (follower.reader) return follower.reader->on_multicast(multicast, run);
+    if (multicast.stored && multicast.in_filters) return;  // a subject of the log, not this name
     follower.multicast(doubtful ? *doubtful : multicast, run, history, translate);
   };
   for (Follower& follower : group.subscriptions) {

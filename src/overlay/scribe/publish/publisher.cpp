@@ -32,6 +32,7 @@ constexpr std::size_t bytes_per_microsecond = 125;
 std::size_t memory_of(const PendingPublish& publish) { return publish.message.body.size() + 512; }
 
 bool is_request(const PendingPublish& publish) { return publish.replies_until != MonoTime{}; }
+bool is_captured(const PendingPublish& copy) { return copy.labels && !copy.labels->names.empty(); }
 
 bool is_storable(const PendingPublish& publish) {
   return !publish.message.stored && !is_request(publish);
@@ -126,8 +127,7 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
   publish.chain = terms.chain;
   publish.on_wait = terms.on_wait;
   publish.labels = terms.labels;
-  const bool is_captured = terms.labels && !terms.labels->names.empty();
-  if (is_storable(publish) && (is_captured || core_.events.stores(group))) {
+  if (is_storable(publish) && (is_captured(publish) || core_.events.stores(group))) {
     // Earlier ones may still wait for the root's refusal. The log takes ids only in their order.
     const auto lane = lanes_.find(group);
     if (lane != lanes_.end() && std::exchange(lane->second.may_be_storable, false))
@@ -177,6 +177,7 @@ void Publisher::stored(PendingPublish& publish, boost::system::error_code error,
   if (!error) {
     publish.message.stored = run.last;
     publish.message.holder = run.holder;
+    publish.message.in_filters = is_captured(publish);
     publish.stored_at = core_.now();
     publish.chain = 0;  // it can no longer fail
   }
@@ -185,6 +186,7 @@ void Publisher::stored(PendingPublish& publish, boost::system::error_code error,
     publish.duplicate = true;
     return tell(publish, {});
   }
+  if (error == errc::unsupported && is_captured(publish)) error = errc::no_such_group;
   const bool proceeds = !error || error == errc::unsupported;
   if (!proceeds || core_.departing) {
     queued_bytes_ -= memory_of(publish);
