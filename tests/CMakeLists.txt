@@ -100,6 +100,11 @@ canopy_test_headers(canopy_test_asio_headers
   TESTS io_test links_test node_test storage_test gateway_test clients_test tools_test system_test
     compat_test web_test)
 
+# These compute for minutes.
+canopy_link_first(scribe_test base proto wire pastry scribe)
+canopy_link_first(sim_test base proto wire pastry scribe sim)
+canopy_link_first(queue_test base io store queue)
+
 if(CANOPY_STYLE_CHECKS)
   add_subdirectory(style)
 endif()

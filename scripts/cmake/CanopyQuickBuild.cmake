@@ -20,7 +20,7 @@ endfunction()
 # The linker keeps the first copy of an inline function or template. This puts all of these
 # libraries ahead of the program's own objects, so that they never call a less optimised copy.
 function(canopy_link_first program)
-  if(NOT CANOPY_QUICK_BUILD)
+  if(NOT CANOPY_QUICK_BUILD OR NOT TARGET ${program})
     return()
   endif()
   list(TRANSFORM ARGN PREPEND canopy_ OUTPUT_VARIABLE libraries)
