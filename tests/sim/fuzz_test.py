@@ -61,7 +61,8 @@ class Fuzz(unittest.TestCase):
         for seed, fault in [(630675, "a replica forgot the root that had failed"),
                             (710153, "a stopping peer completed a join without a position"),
                             (711479, "a stopping peer kept its loss reports"),
-                            (711954, "a stored message's multicast failed unreported")]:
+                            (711954, "a stored message's multicast failed unreported"),
+                            (730653, "a loss report was itself lost")]:
             result = fuzz("--whole", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")
 

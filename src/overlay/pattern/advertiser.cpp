@@ -128,8 +128,6 @@ void Advertiser::remove_member(const Id& id) {
   if (found != groups_.end() && std::exchange(found->second.member, false)) review(id);
 }
 
-void Advertiser::resume_member(const Id& id) { mark(id, name_flag::resumed); }
-
 void Advertiser::mark(const Id& id, std::uint32_t flag) {
   const auto found = groups_.find(id);
   if (found == groups_.end() || (found->second.announced & name_flag::created) != 0) return;

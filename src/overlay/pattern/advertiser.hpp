@@ -39,7 +39,7 @@ class Advertiser {
   bool add_member(const Id& group, const wire::GroupName& name);
   void remove_member(const Id& group);
   // Tells publishers that a subscription continues an earlier one, whose reports it inherits.
-  void resume_member(const Id& group);
+  void resume_member(const Id& group) { mark(group, name_flag::resumed); }
   // This peer has just created the group or changed its access list. It says so for a while,
   // because it cannot tell when the root's own entry has arrived. Returns as add_member() does.
   bool add_definition(const wire::GroupName& name, bool restricted);

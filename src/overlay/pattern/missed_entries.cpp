@@ -10,28 +10,8 @@ namespace {
 constexpr std::size_t recent_max = table_filters_max;  // a daemon may bring all of them at once
 constexpr int recent_lifetime = 6;  // in heartbeats; it outlasts an owner's quick reminders
 constexpr Duration skipped_lifetime = std::chrono::minutes(10);  // as long as an empty group lasts
-
-// Sends a report in as many frames as it needs.
-class MissedFrames {
- public:
-  MissedFrames(const SendFrame& send, PeerRef to) : send_(send), to_(to) {}
-
-  // The report to which the caller adds one entry.
-  interest::Missed& next() {
-    constexpr std::size_t entries_max = 1024;
-    if (++entries_ % entries_max == 0) send();
-    return *frame_.mutable_missed();
-  }
-  void send() {
-    if (frame_.has_missed()) send_(to_, std::exchange(frame_, {}), {});
-  }
-
- private:
-  const SendFrame& send_;
-  const PeerRef to_;
-  interest::Frame frame_;
-  std::size_t entries_ = 0;
-};
+constexpr std::size_t frame_entries_max = 1024;
+constexpr unsigned sends_max = 3;
 
 }  // namespace
 
@@ -116,18 +96,16 @@ void MissedEntries::on_table_lost() {
 // The owner's ages leave out the time in transit, which hides a loss if its reminders are as late
 // as the change. An age in the other direction errs on the safe side.
 void MissedEntries::ask_owner(PeerRef owner, std::uint64_t version) {
-  MissedFrames frames(send_, owner);
   for (Recent& entry : recent_) {
     if (entry.owner != owner || entry.version > version || std::exchange(entry.asked, true))
       continue;
     if (!entry.is_filter) note_late_group(entry.id, entry.arrived_at);
-    interest::Doubt& doubt = *frames.next().add_doubts();
+    interest::Doubt& doubt = *next_entry(owner).add_doubts();
     doubt.set_version(entry.version);
     doubt.set_is_filter(entry.is_filter);
     doubt.set_id(entry.id);
     doubt.set_age_ms(age_ms(entry.published_at, host_.env.now()));
   }
-  frames.send();
 }
 
 void MissedEntries::on_news(const Table::News& news, bool heard) {
@@ -154,20 +132,35 @@ void MissedEntries::on_news(const Table::News& news, bool heard) {
 }
 
 void MissedEntries::depart() {
-  while (!reports_.empty()) send_report(reports_.begin()->first);
+  for (const auto& [owner, report] : reports_) send_report(owner);
 }
 
 void MissedEntries::send_report(PeerRef owner) {
-  const auto report = reports_.extract(owner);
-  if (!report) return;
-  MissedFrames frames(send_, owner);
-  for (const std::uint64_t filter : report.mapped().filters) frames.next().add_filters(filter);
-  for (const auto hash : report.mapped().bypassed_roots) frames.next().add_bypassed_roots(hash);
-  for (const auto& [hash, joined_by] : report.mapped().names) {
+  const auto found = reports_.find(owner);
+  if (found == reports_.end()) return;
+  Report& report = found->second;
+  for (const std::uint64_t filter : std::exchange(report.filters, {}))
+    next_entry(owner).add_filters(filter);
+  for (const auto hash : std::exchange(report.bypassed_roots, {}))
+    next_entry(owner).add_bypassed_roots(hash);
+  for (const auto& [hash, joined_by] : std::exchange(report.names, {})) {
     if (std::ranges::count(table_.members_of(hash, joined_by), owner) != 0)
-      frames.next().add_names(hash);
+      next_entry(owner).add_names(hash);
   }
-  frames.send();
+  for (auto& [number, pending] : report.frames) {
+    if (host_.env.now() < pending.due) continue;
+    pending.frame.mutable_missed()->set_number(number);
+    send_(owner, pending.frame, {});
+    pending.due = host_.env.now() + host_.heartbeat() * ++pending.sends;
+  }
+  std::erase_if(report.frames, [](const auto& sent) { return sent.second.sends == sends_max; });
+}
+
+interest::Missed& MissedEntries::next_entry(PeerRef owner) {
+  auto& frames = reports_[owner].frames;
+  if (++entries_ % frame_entries_max == 0 || frames.empty() || frames.rbegin()->second.sends != 0)
+    frames.try_emplace(entries_);
+  return *frames.rbegin()->second.frame.mutable_missed();
 }
 
 void MissedEntries::collect_peers(std::vector<PeerRef>& in_use) const {

@@ -1,5 +1,5 @@
 // Tells owners that this peer may have published past their subscribers. A report waits until the
-// owner is heard from, because it was usually out of reach.
+// owner is heard from, because it was usually out of reach. Without a receipt it is repeated twice.
 #pragma once
 
 #include <array>
@@ -26,6 +26,7 @@ class MissedEntries {
   // The table's group may have had two roots, of which one confirmed a change for the other's
   // peers.
   void on_table_lost();
+  void on_receipt(PeerRef owner, std::uint64_t number) { reports_[owner].frames.erase(number); }
   // Sends the reports without waiting for their owners.
   void depart();
   // Whether a subscriber that resumes this group must be told of a possible loss.
@@ -37,10 +38,16 @@ class MissedEntries {
   static constexpr std::size_t buckets = 64;
   static std::size_t bucket_of(std::string_view name) noexcept;
 
+  struct PendingFrame {
+    interest::Frame frame;
+    unsigned sends = 0;
+    MonoTime due = {};
+  };
   struct Report {
     std::set<std::uint64_t> filters;
     std::set<std::uint64_t> bypassed_roots;
     std::map<std::uint64_t, MonoTime> names;  // for a member that had joined by then
+    std::map<std::uint64_t, PendingFrame> frames;
   };
 
   // An entry that came as a change after this peer had published a similar name. That is a loss
@@ -58,6 +65,7 @@ class MissedEntries {
   std::optional<MonoTime> published_at(const Filter& filter) const;
   void remember(const Table::News& news);
   void note_late_group(std::uint64_t name_hash, MonoTime since);
+  interest::Missed& next_entry(PeerRef owner);
   void send_report(PeerRef owner);
   void ask_owner(PeerRef owner, std::uint64_t version);
   template <class Predicate>
@@ -69,6 +77,7 @@ class MissedEntries {
   // Until when may_have_skipped() holds, by the low bits of the hash, which bounds the size.
   std::map<std::uint16_t, MonoTime> skipped_until_;
   std::map<PeerRef, Report> reports_;
+  std::uint64_t entries_ = 0;
   std::deque<Recent> recent_;
   // When this peer last published, by the first two bytes of the name; and past a name's group.
   std::array<std::optional<MonoTime>, buckets> published_at_{};

@@ -218,7 +218,8 @@ void Peer::on_data(PeerRef from, const wire::InterestData& data) {
 void Peer::handle(PeerRef from, const interest::Frame& frame, const Buffer& body) {
   if (frame.has_delivery()) return inlets_.on_delivery(from, frame.delivery(), body);
   if (frame.has_receipt()) return distributor_.dispatcher().on_receipt(from, frame.receipt());
-  if (frame.has_missed()) return on_missed(frame.missed());
+  if (frame.has_missed()) return on_missed(from, frame.missed());
+  if (frame.has_missed_receipt()) return missed_.on_receipt(from, frame.missed_receipt());
   if (frame.has_transfer()) return handbacks_.on_transfer(from, frame.transfer(), body);
   if (frame.has_transfer_answer()) return handbacks_.on_answer(from, frame.transfer_answer());
   if (frame.has_last_request()) {
@@ -235,7 +236,10 @@ void Peer::handle(PeerRef from, const interest::Frame& frame, const Buffer& body
   }
 }
 
-void Peer::on_missed(const interest::Missed& missed) {
+void Peer::on_missed(PeerRef from, const interest::Missed& missed) {
+  interest::Frame receipt;
+  receipt.set_missed_receipt(missed.number());
+  if (missed.number() != 0) sender()(from, receipt, {});
   std::set<std::uint64_t> filters(missed.filters().begin(), missed.filters().end());
   std::set<std::uint64_t> names(missed.names().begin(), missed.names().end());
   for (const interest::Doubt& doubt : missed.doubts())

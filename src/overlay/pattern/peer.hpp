@@ -112,7 +112,7 @@ class Peer {
   Handbacks::Hooks handback_hooks();
   void handle(PeerRef from, const interest::Frame& frame, const Buffer& body);
   void flush();
-  void on_missed(const interest::Missed& missed);
+  void on_missed(PeerRef from, const interest::Missed& missed);
   void report_missed(const Id& group);
 
   const Host host_;

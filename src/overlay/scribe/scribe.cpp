@@ -798,11 +798,8 @@ void Scribe::Parts::deliver_join(const wire::GroupJoin& join) {
 // As the group's root, which serves it (`known`) or has found that nobody does.
 void Scribe::Parts::answer(const wire::RoutedBody& body, bool known) {
   if (const auto* publish = std::get_if<wire::Publish>(&body)) {
-    if (known) {
-      dissemination.serve(*publish, Dissemination::Way::routed);
-    } else {
-      dissemination.refuse_unknown(*publish);
-    }
+    if (!known) return dissemination.refuse_unknown(*publish);
+    dissemination.serve(*publish, Dissemination::Way::routed);
   } else if (const auto* anycast = std::get_if<wire::Anycast>(&body)) {
     known ? visits.visit(*anycast) : visits.refuse_unknown(*anycast);
   } else if (const auto* create = std::get_if<wire::GroupCreate>(&body)) {

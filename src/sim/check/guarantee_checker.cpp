@@ -431,6 +431,14 @@ class GuaranteeChecker {
 
   // --- What a sender may see ---
 
+  // Whether it had a backlog of seconds when the sender stopped waiting for room.
+  bool was_behind(const SubscriberRecord& one, const SentRecord& sent) const {
+    return one.is_slow && std::ranges::any_of(one.received, [&](const ReceivedRecord& got) {
+             return got.at > sent.completed_at &&
+                    history_.sent[got.number].sent_at < sent.completed_at - transit_max;
+           });
+  }
+
   void check_completion(const SentRecord& sent) {
     if (sent.completions > 1) find(describe(sent) + " completed twice");
     if (goes_down(sent.node, sent.sent_at, sent.completed_at)) return;
@@ -448,6 +456,7 @@ class GuaranteeChecker {
       return;
     const bool is_wanted = std::ranges::any_of(history_.subscribers, [&](const auto& one) {
       return wants(one, sent) && one.ended_at > sent.completed_at && !one.has_resumed &&
+             (sent.kind == SendKind::publish || !was_behind(one, sent)) &&
              (sent.kind < SendKind::request || (one.responds && !one.may_drop));
     });
     if (is_wanted || (sent.kind == SendKind::publish && sent.error != errc::no_such_group))

@@ -282,7 +282,7 @@ void Roots::leaf_failed(PeerRef peer) {
   std::vector<Id> groups;
   for (const auto& [group, record] : registry_.records())
     if (record.root == peer || record.former_root == peer) groups.push_back(group);
-  if (!groups.empty()) failed_roots_[peer] = {core_.now(), std::move(groups)};
+  if (!groups.empty()) failed_roots_.emplace_back(peer, core_.now(), std::move(groups));
 }
 
 void Roots::peer_failed(PeerRef peer) {

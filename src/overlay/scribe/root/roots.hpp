@@ -159,7 +159,7 @@ class Roots {
   StateTransfers& transfers_;  // of states_
   Replay replay_;
   // Neighbours that have just failed, and the groups whose root they were. Only compared.
-  std::map<PeerRef, std::pair<MonoTime, std::vector<Id>>> failed_roots_;
+  std::vector<std::tuple<PeerRef, MonoTime, std::vector<Id>>> failed_roots_;
   MonoTime peer_returned_at_ = MonoTime::min();
   MonoTime review_at_ = never;
   std::optional<Id> review_from_;  // where a review that is under way continues

@@ -216,7 +216,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
 // --- A second root that cannot hand over ---
 
 void Roots::peer_returned(PeerRef peer) {
-  failed_roots_.erase(peer);
+  std::erase_if(failed_roots_, [peer](const auto& failed) { return std::get<0>(failed) == peer; });
   peer_returned_at_ = core_.now();
 }
 
@@ -225,7 +225,7 @@ void Roots::peer_returned(PeerRef peer) {
 void Roots::report_lost_rivals() {
   const Duration window = core_.answer_time(10 * core_.config.heartbeat_interval);
   std::erase_if(failed_roots_, [&](const auto& failed) {
-    const auto& [failed_at, groups] = failed.second;
+    const auto& [root, failed_at, groups] = failed;
     if (core_.now() < failed_at + window) return false;
     if (peer_returned_at_ < failed_at - window) return true;
     core_.in_slices(groups, [this](const Id& id) {
