@@ -166,6 +166,8 @@ int run(const FuzzCommand& command) {
     std::fprintf(stderr, "canopy-sim: --trace is for one seed: give --seeds N..N\n");
     return 2;
   }
+  if (command.patterns && (command.hard || command.overload))
+    fmt::print(stderr, "canopy-sim: --hard and --overload have no effect with --whole\n");
   TraceFile trace(command.trace);
   if (!trace.open()) return 2;
   std::signal(SIGABRT, say_seed_and_abort);

@@ -9,18 +9,13 @@
 namespace canopy::node {
 namespace {
 
-wire::ProofRef proof_to_join(const OperationContext& node, const wire::GroupName& name,
-                             const std::string& secret) {
-  return node.scribe().access_control().prove(scribe::group_id(name, Id::bits), wire::Right::join,
-                                              token_key(secret));
-}
-
-// The caller sets the kind.
-durable::Call call_to_manage(const OperationContext& node, const wire::GroupName& name,
-                             const std::string& secret) {
-  const wire::ProofRef proof = node.scribe().access_control().prove(
-      scribe::group_id(name, Id::bits), wire::Right::manage, token_key(secret));
-  return durable::make_call(durable::Call::PROBE, name, proof);
+// The functions that trim a log replace the kind.
+durable::Call call_with(wire::Right right, const OperationContext& node,
+                        const wire::GroupName& name, const std::string& secret,
+                        durable::Call::Kind kind = durable::Call::PROBE) {
+  const Id id = scribe::group_id(name, Id::bits);
+  const wire::ProofRef proof = node.scribe().access_control().prove(id, right, token_key(secret));
+  return durable::make_call(kind, name, proof);
 }
 
 }  // namespace
@@ -32,8 +27,8 @@ void perform(Overlay& overlay, const detail::CommitQuery& query,
   const wire::GroupName name = node.full_name(group);
   if (node.refuse(done, &name) || !done->commit()) return;
   if (!is_valid_name(consumer)) return done->fail(errc::bad_name);
-  durable::Call call = durable::make_call(position ? durable::Call::COMMIT : durable::Call::FORGET,
-                                          name, proof_to_join(node, name, secret));
+  durable::Call call = call_with(wire::Right::join, node, name, secret,
+                                 position ? durable::Call::COMMIT : durable::Call::FORGET);
   call.set_consumer(consumer);
   if (position) {
     call.set_epoch(position->epoch);
@@ -64,8 +59,7 @@ void perform(Overlay& overlay, const detail::HistoryQuery& query,
     done->complete({}, std::move(found));
   };
   overlay.durable_peer().client.call(
-      durable::make_call(durable::Call::DESCRIBE, name, proof_to_join(node, name, secret)),
-      described);
+      call_with(wire::Right::join, node, name, secret, durable::Call::DESCRIBE), described);
   node.after_input();
 }
 
@@ -75,8 +69,9 @@ void perform(Overlay& overlay, const detail::RetentionQuery& query,
   const wire::GroupName name = node.full_name(query.group);
   if (node.refuse(done, &name) || !done->commit()) return;
   if (query.change.age && query.change.age->count() < 0) return done->fail(errc::limit);
-  set_retention(overlay.durable_peer().client, call_to_manage(node, name, query.secret),
-                query.change, std::bind_front(&Operation<Retention>::complete, done));
+  set_retention(overlay.durable_peer().client,
+                call_with(wire::Right::manage, node, name, query.secret), query.change,
+                std::bind_front(&Operation<Retention>::complete, done));
   node.after_input();
 }
 
@@ -85,8 +80,8 @@ void perform(Overlay& overlay, const detail::PurgeQuery& query,
   const OperationContext& node = overlay.context();
   const wire::GroupName name = node.full_name(query.group);
   if (node.refuse(done, &name) || !done->commit()) return;
-  purge_log(overlay.durable_peer().client, call_to_manage(node, name, query.secret), query.before,
-            std::bind_front(&Operation<PurgeResult>::complete, done));
+  purge_log(overlay.durable_peer().client, call_with(wire::Right::manage, node, name, query.secret),
+            query.before, std::bind_front(&Operation<PurgeResult>::complete, done));
   node.after_input();
 }
 

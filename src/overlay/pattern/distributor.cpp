@@ -54,10 +54,7 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
   if (host_.scribe.is_broken(terms.chain)) refusal = errc::chain_broken;
   if (refusal != errc{}) {
     host_.scribe.break_chain(terms.chain);
-    scribe::PublishOutcome outcome;
-    outcome.error = refusal;
-    outcome.count = terms.count;
-    return done(outcome);
+    return done({.error = refusal, .count = terms.count});
   }
 
   Job& job = jobs_[++last_job_];
@@ -299,14 +296,28 @@ void Distributor::completed(Job& job, const Part& part, const scribe::PublishOut
     job.finish(index, hidden ? errc::no_such_group : error, error == errc{} && !outcome.no_members);
   }
   job.touch(touched_);
-  if (error == errc::no_such_group || outcome.no_members || outcome.only_stored)
-    note_absent_subscribers(job, part, outcome.only_stored);
+  const bool in_doubt =
+      outcome.persisted && job.terms.labels &&
+      is_unknown_repeat(hash_name(job.creator, job.items[*first].entry.name), outcome);
+  if (error == errc::no_such_group || outcome.no_members || outcome.only_stored || in_doubt)
+    note_absent_subscribers(job, part, outcome.only_stored || in_doubt, in_doubt);
   if (passes_gate) pass_gate(job, items, part.path);
   after_completion_();
 }
 
+// Unless this process stored the original, its publisher may have failed before distributing it.
+bool Distributor::is_unknown_repeat(std::uint64_t name, const scribe::PublishOutcome& outcome) {
+  bool unknown = false;
+  for (std::uint32_t offset = 0; offset < outcome.count; ++offset) {
+    const std::uint64_t key = name * (2 * outcome.epoch + 1) + outcome.sequence + offset;
+    unknown |= std::exchange(stored_[static_cast<std::uint16_t>(key)], key) != key;
+  }
+  return unknown && outcome.duplicate;
+}
+
 // The table lists subscribers that the root does not have, as on one side of a partition.
-void Distributor::note_absent_subscribers(const Job& job, const Part& part, bool every_pattern) {
+void Distributor::note_absent_subscribers(const Job& job, const Part& part, bool every_pattern,
+                                          bool every_member) {
   const std::string_view name = job.items[part.items.front()].entry.name;
   if (part.path == Path::both) missed_.skipped_members(hash_name(job.creator, name), job.started);
   index_.match(job.creator, name, matches_);
@@ -314,6 +325,9 @@ void Distributor::note_absent_subscribers(const Job& job, const Part& part, bool
     if (targets->tree.name != part.tree && !every_pattern) continue;
     for (const Filter* filter : targets->subscribers)
       if (filter->since <= job.started) missed_.skipped(*filter);
+    for (const auto& queue : targets->queues)
+      for (const Filter* member : queue.members)
+        if (every_member) missed_.skipped(*member);
   }
 }
 

@@ -61,7 +61,9 @@ class Distributor {
   void send_to_group(Job& job, std::string_view name, const Part& part);
   void send_to_tree(Job& job, const wire::GroupName& tree, const Indices& items);
   void completed(Job& job, const Part& part, const scribe::PublishOutcome& outcome, bool is_group);
-  void note_absent_subscribers(const Job& job, const Part& part, bool every_pattern);
+  void note_absent_subscribers(const Job& job, const Part& part, bool every_pattern,
+                               bool every_member);
+  bool is_unknown_repeat(std::uint64_t name, const scribe::PublishOutcome& outcome);
   void pass_gate(Job& job, const Indices& items, Path path);
   void open_gate(const wire::GroupName& name);
   void watch_progress(const Job& job);
@@ -82,6 +84,7 @@ class Distributor {
   std::size_t bytes_ = 0;
   std::deque<std::pair<MonoTime, std::uint64_t>> partial_;
   std::map<std::pair<std::string, std::string>, Gate> gates_;
+  boost::unordered_flat_map<std::uint16_t, std::uint64_t> stored_;  // hashes of recent positions
   MonoTime sweep_at_ = never;
   MonoTime notify_at_ = never;
   Matches matches_;

@@ -57,10 +57,7 @@ void Peer::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode
   }
   if (held_bytes_ >= host_.config.pending_bytes_max) {
     host_.scribe.break_chain(terms.chain);
-    scribe::PublishOutcome outcome;
-    outcome.error = errc::queue_full;
-    outcome.count = terms.count;
-    return done(outcome);
+    return done({.error = errc::queue_full, .count = terms.count});
   }
   held_bytes_ += body.size() + 512;
   replicator_.when_loaded([=, this] { publish(name, key, ack, body, done, terms); });

@@ -396,6 +396,7 @@ class GuaranteeChecker {
           !(sent.error && goes_down(sent.node, sent.sent_at, history_.sent[before].sent_at)))
         find(one, "got a later message before " + describe(sent));
       if (group(one.name).mode != GroupMode::ordered) continue;
+      if (received.position.epoch == 0 && sent.sent_at < group(one.name).created_at) continue;
       const std::pair position(received.position.epoch, received.position.sequence);
       if (std::exchange(reached, position) >= position || !agrees(one.name, received))
         find(one, "has a wrong position for " + describe(sent));

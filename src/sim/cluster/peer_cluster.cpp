@@ -246,7 +246,9 @@ void PeerCluster::send(NodeIndex node, const std::vector<std::string>& names,
   node::Messaging& messaging = processes_[node]->peer().messaging();
   if (setup.kind == SendKind::to_one)
     return messaging.anycast(group, writer.finish(), 0, options, setup.waits, done);
-  messaging.publish(group, writer.finish(), 0, options, done, named, nullptr);
+  const auto labels = setup.id.empty() ? nullptr : std::make_shared<wire::LogLabels>();
+  if (labels) labels->set_id(0, wire::hash_publish_id(setup.id));
+  messaging.publish(group, writer.finish(), 0, options, done, named, labels);
 }
 
 void PeerCluster::request(std::size_t number, const SendSetup& setup) {

@@ -51,6 +51,7 @@ struct SendSetup {
   bool waits = true;  // for a member that has room
   std::chrono::milliseconds within{0};
   bool cancels = false;  // a request, right after sending it
+  std::string id = {};   // the publish id of the first message
 };
 
 class PeerCluster {

@@ -34,6 +34,9 @@ class Follower {
 
   LagDetector lag;
   std::shared_ptr<LogReader> reader;  // in a durable group, it delivers the messages instead
+  // For a subscription that is older than its group's log: from when it is owed stored messages,
+  // and until when unstored ones, or reports of their loss, may still arrive.
+  MonoTime owed_since{}, live_until = never;
 
   // It waits for other peers, while the history that it will need fills up.
   bool is_starting() const noexcept { return replaying_ || (held_ && position_); }

@@ -15,6 +15,7 @@ namespace {
 constexpr std::uint32_t idle_check_bytes = 16U << 10;
 // A hole before a multicast of this size is in a busy stream, which probably fills it by itself.
 constexpr std::size_t busy_run_bytes = std::size_t{4} << 10;
+constexpr Duration tick_interval = std::chrono::seconds(1);
 constexpr int patient_ticks_max = 2;
 constexpr std::size_t early_run_overhead = 1024;
 }  // namespace
@@ -52,7 +53,8 @@ void LogReader::ask(durable::Call call, Step then) {
     if (error == errc{}) return (*self.*then)(answer);
     if (error == errc::bad_position && self->from_future_)
       return self->fail(explained(error, ErrorCause::future_time));
-    if (fatal) self->fail(durable::error_code_of(answer));
+    if (fatal) return self->fail(durable::error_code_of(answer));
+    if (!self->progress_) self->later(tick_interval, &LogReader::open);
   });
 }
 
@@ -61,7 +63,18 @@ void LogReader::start(std::shared_ptr<Promise<Subscription>> join) {
   subscription_->set_mode(GroupMode::durable);
   if (options_.resume_after || options_.from || !options_.consumer.empty()) options_.last = false;
   if (options_.resume_after) options_.from.reset();
-  options_.from&& options_.from->kind == ReplayStart::Kind::time ? seek() : open();
+  open();
+}
+
+void LogReader::take_over(Duration age, std::uint64_t heard) {
+  taken_over_at_ = heard;
+  const auto age_ms = static_cast<std::uint64_t>(age / std::chrono::milliseconds(1));
+  options_.from = ReplayStart{ReplayStart::Kind::time, std::max(now_ms(), age_ms) - age_ms};
+  open();
+}
+
+std::uint64_t LogReader::now_ms() const {
+  return static_cast<std::uint64_t>(client_.host().env.wall_now().time_since_epoch().count());
 }
 
 void LogReader::seek() {
@@ -72,22 +85,20 @@ void LogReader::seek() {
 
 void LogReader::on_time_found(const durable::Answer& answer) {
   const std::uint64_t wanted = options_.from->value;
-  const auto here =
-      static_cast<std::uint64_t>(client_.host().env.wall_now().time_since_epoch().count());
+  const auto here = now_ms();
   const std::uint64_t now = answer.time() != 0 ? answer.time() : here;  // an earlier gateway
   const bool ahead = wanted > now && answer.position() > answer.head().last();
   if (ahead && wanted - now <= durable::clock_skew_ms_max)
-    return client_.host().env.after(std::chrono::milliseconds(wanted - now),
-                                    [weak = weak_from_this()] {
-                                      if (const auto self = weak.lock()) self->seek();
-                                    });
+    return later(std::chrono::milliseconds(wanted - now), &LogReader::seek);
   // The log refuses position 0, unless the consumer has a position of its own.
   from_future_ = ahead && wanted > here;
-  options_.from = ReplayStart{ReplayStart::Kind::position, from_future_ ? 0 : answer.position()};
+  const std::uint64_t first = std::min(answer.position(), taken_over_at_.value_or(UINT64_MAX));
+  options_.from = ReplayStart{ReplayStart::Kind::position, from_future_ ? 0 : first};
   open();
 }
 
 void LogReader::open() {
+  if (options_.from && options_.from->kind == ReplayStart::Kind::time) return seek();
   durable::Call call = durable::make_call(durable::Call::OPEN, name_, proof_);
   if (!options_.resume_after) call.set_consumer(options_.consumer);
   if (options_.last) call.set_start(durable::Call::LAST);
@@ -109,7 +120,7 @@ void LogReader::on_opened(const durable::Answer& answer) {
         if (const auto self = weak.lock()) self->on_drained();
       });
   ahead_->resume(answer);
-  subscription_->set_has_subjects(answer.has_subjects());
+  if (join_) subscription_->set_has_subjects(answer.has_subjects());
   if (answer.new_consumer()) subscription_->set_new_consumer_at(next);
   if (options_.until_end) end_ = head.last();
   first_at_open_ = head.first();
@@ -118,12 +129,12 @@ void LogReader::on_opened(const durable::Answer& answer) {
   if (options_.last && marked_last_ == 0) subscription_->push(NoLast{});
   // A client that is cut off before it has been told of a loss must be told when it resumes.
   const bool rewinds = after && durable::is_of_log(head, after->epoch) && after->sequence >= next;
-  subscription_->set_position(
-      rewinds ? *after : durable::position_in(head, std::max(next - 1, marked_last_)));
+  const StreamPosition start = durable::position_in(head, std::max(next - 1, marked_last_));
+  if (join_) subscription_->set_position(rewinds ? *after : start);
   access_version_ = client_.host().scribe.access_version(group_);
-  std::exchange(join_, nullptr)->complete({}, Subscription(subscription_));
+  if (join_) std::exchange(join_, nullptr)->complete({}, Subscription(subscription_));
   read();
-  tick_later();
+  later(tick_interval, &LogReader::tick);
 }
 
 // Returns the next position.
@@ -261,6 +272,7 @@ bool LogReader::add_page(const durable::Answer& answer) {
 }
 
 bool LogReader::skips(std::string_view name) const {
+  if (taken_over_at_) return name != name_.name;
   return !options_.filter.empty() && !pattern_matches(options_.filter, name);
 }
 
@@ -345,9 +357,9 @@ bool LogReader::deliver(Run& run) {
   return true;
 }
 
-void LogReader::tick_later() {
-  client_.host().env.after(std::chrono::seconds(1), [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->tick();
+void LogReader::later(Duration delay, void (LogReader::*step)()) {
+  client_.host().env.after(delay, [weak = weak_from_this(), step] {
+    if (const auto self = weak.lock()) (*self.*step)();
   });
 }
 
@@ -382,7 +394,7 @@ void LogReader::tick() {
   }
   ahead_->tick();
   read();
-  tick_later();
+  later(tick_interval, &LogReader::tick);
 }
 
 void LogReader::report_unread() {
@@ -397,6 +409,8 @@ void LogReader::report_unread() {
 
 void LogReader::stop(boost::system::error_code reason) {
   if (join_) join_->fail(reason);
+  if (!progress_ && taken_over_at_ && reason == errc::no_such_group)
+    subscription_->push(Lost{0, true, LossCause::expired});
   if (progress_ && reason == errc::no_such_group) report_unread();
   subscription_->detach(reason);
 }

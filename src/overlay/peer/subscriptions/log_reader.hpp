@@ -30,6 +30,9 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
 
   // Completes `join` once the starting position is known.
   void start(std::shared_ptr<Promise<Subscription>> join);
+  // Instead of start(), for a live subscription: delivers what was stored under the group's own
+  // name within `age`, and in any case from position `heard`.
+  void take_over(Duration age, std::uint64_t heard);
   void on_multicast(const wire::Multicast& multicast, Message run);
   void on_drained();
   // Multicasts were lost. That matters only if the log is deleted before they have been read.
@@ -45,6 +48,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   using Step = void (LogReader::*)(const durable::Answer&);
 
   void ask(durable::Call call, Step then);
+  std::uint64_t now_ms() const;
   void seek();
   void on_time_found(const durable::Answer& answer);
   void open();
@@ -62,7 +66,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   bool deliver(Run& run);
   bool at_end() const;
   void report_unread();
-  void tick_later();
+  void later(Duration delay, void (LogReader::*step)());
   void tick();
   void fail(boost::system::error_code error);
 
@@ -79,6 +83,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   std::uint64_t marked_last_ = 0;                    // the position that JoinOptions::last asks for
   std::optional<std::uint64_t> end_;                 // with JoinOptions::until_end
   std::uint64_t first_at_open_ = 0;                  // the log's oldest position at that time
+  std::optional<std::uint64_t> taken_over_at_;
   EarlyRuns early_;
   bool kept_any_ = false;  // since the last tick
   int patient_ticks_ = 0;  // that have been skipped since a multicast was last used

@@ -139,11 +139,7 @@ void Memberships::joined(const Id& id, boost::system::error_code error) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;  // the node has stopped meanwhile
   if (error == errc::denied && try_other_token(id, position->second)) return;
-  if (error) {
-    end_group(id, position->second, error);
-    groups_.erase(position);
-    return;
-  }
+  if (error) return detached(id, error);
   Group& group = position->second;
   group.joined = true;
   waiting_ -= group.waiting.size();
@@ -214,10 +210,12 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) 
     scribe_.flush();
   }));
   ++subscriptions_;
+  follower.owed_since = host_.now();
   scribe_.resume_anycasts(id);
   if (reads_log) {
     follower.reader = std::make_shared<LogReader>(logs_, group.name, options, subscription, remove);
     follower.reader->start(waiting.join);
+    follower.live_until = MonoTime::min();
   } else if (options.resume_after) {
     resume(id, group, follower, *options.resume_after, options.last);
   } else if (options.last) {
@@ -391,11 +389,8 @@ void Memberships::last(const Id& id, const std::shared_ptr<State>& subscription,
   if (!follower) return;
   if (error) return follower->no_last_known(scribe_.history(id), translation(*group));
   std::optional<Message> message;
-  if (found && to_message(*group, *found, message.emplace())) {
-    message->last = true;
-  } else {
-    message.reset();
-  }
+  if (found && !to_message(*group, *found, message.emplace())) message.reset();
+  if (message) message->last = true;
   follower->last(message, scribe_.history(id), translation(*group));
 }
 
@@ -480,8 +475,9 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   if (multicast.epoch == 0 && scribe_.has_unreported_loss(multicast.group))
     doubtful.emplace(multicast).sequence &= ~scribe::accounted_bit;
   const auto pass_on = [&](Follower& follower, const Message& run) {
-    if (follower.reader) return follower.reader->on_multicast(multicast, run);
-    if (multicast.stored && multicast.in_filters) return;  // a subject of the log, not this name
+    if (multicast.stored && !follower.reader) switch_to_log(group, follower, run.position);
+    if (multicast.stored || (follower.reader && host_.now() > follower.live_until))
+      return follower.reader->on_multicast(multicast, run);
     follower.multicast(doubtful ? *doubtful : multicast, run, history, translate);
   };
   for (Follower& follower : group.subscriptions) {
@@ -499,6 +495,19 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
     tell_observers(multicast.group, group, message, multicast.count);
   review_flow(multicast.group);
   return repliers;
+}
+
+// Stored messages are multicast in any order, so only a reader of the log can resume exactly.
+void Memberships::switch_to_log(const Group& group, Follower& follower, std::uint64_t heard) {
+  const auto remove =
+      host_.posting([this, id = scribe::group_id(group.name, Id::bits),
+                     weak = std::weak_ptr(follower.handle())] { ended(id, weak.lock()); });
+  follower.lag = LagDetector(FlowPolicy::drop);
+  follower.subscription().set_paced(false);
+  follower.live_until = host_.now() + scribe_.config().child_expiry;
+  follower.reader = std::make_shared<LogReader>(
+      logs_, group.name, JoinOptions{.token = group.token}, follower.handle(), remove);
+  follower.reader->take_over(host_.now() - follower.owed_since, heard);
 }
 
 // This may erase the group, if the access list has changed and no longer admits its observers.
@@ -529,11 +538,9 @@ void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;
   for (const Follower& follower : position->second.subscriptions) {
-    if (follower.reader) {
-      follower.reader->on_lost();
-    } else {
-      follower.subscription().push(Lost{count, true, cause});
-    }
+    if (follower.reader) follower.reader->on_lost();
+    if (host_.now() > follower.live_until) continue;
+    follower.subscription().push(Lost{follower.reader ? 0 : count, true, cause});
   }
   for (GroupObserver* observer : position->second.observers) observer->lost({count, true, cause});
 }

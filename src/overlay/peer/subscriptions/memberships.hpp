@@ -116,6 +116,7 @@ class Memberships {
 
   boost::system::error_code refuse();
   void enter(const wire::GroupName& name, Waiting waiting);
+  void switch_to_log(const Group& group, Follower& follower, std::uint64_t heard);
   void tell_observers(const Id& id, Group& group, const Message& message, std::uint32_t count);
   void start_join(const Id& id, Group& group);
   void joined(const Id& id, boost::system::error_code error);

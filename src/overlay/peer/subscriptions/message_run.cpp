@@ -81,13 +81,12 @@ Run run_of_named(Message common, const wire::Batch& batch, std::size_t payload_b
   Run run{std::move(common), valid};
   if (valid == 1) {
     fill(run.message, first, to_payload(batch.body));
-  } else if (uniform && valid == batch.count) {
-    // Clients' encoders share the work for a run with one name.
-    run.message.payload = to_payload(batch.body);
-    split_mixed_run(Message(run.message), valid,
-                    [&](const Message& whole, std::uint32_t) { run.message = whole; });
   } else if (valid == batch.count) {
     run.message.payload = to_payload(batch.body);
+    if (!uniform) return run;
+    // Clients' encoders share the work for a run with one name.
+    split_mixed_run(Message(run.message), valid,
+                    [&](const Message& whole, std::uint32_t) { run.message = whole; });
   } else {
     wire::BatchWriter kept;
     for (wire::BatchReader reader(batch.body.view(), batch.count); !reader.done();) {

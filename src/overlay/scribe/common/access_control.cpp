@@ -5,6 +5,7 @@
 #include <map>
 
 #include "base/find.hpp"
+#include "base/lazy.hpp"
 #include "overlay/scribe/common/access.hpp"
 #include "overlay/scribe/common/duplicate_window.hpp"
 #include "overlay/scribe/common/publish_rate.hpp"
@@ -70,10 +71,7 @@ AccessControl::AccessControl(const Config& config, wire::Env& env, PeerRef self)
 
 AccessControl::~AccessControl() = default;
 
-AccessControl::State& AccessControl::state() {
-  if (!state_) state_ = std::make_unique<State>(config_);
-  return *state_;
-}
+AccessControl::State& AccessControl::state() { return get_or_make(state_, config_); }
 
 wire::ProofRef AccessControl::prove(const Id& group, wire::Right right, const TokenKey& key) {
   if (!key) return nullptr;

@@ -20,11 +20,11 @@ namespace canopy::scribe {
 
 struct PublishOutcome {
   boost::system::error_code error;
-  wire::MessageId id;  // zero if the message never left for want of room or size
-  PeerRef root;        // empty if not known (ack none)
+  wire::MessageId id = {};  // zero if the message never left for want of room or size
+  PeerRef root = {};        // empty if not known (ack none)
   std::uint64_t epoch = 0;
   std::uint64_t sequence = 0;
-  wire::Reach reach;                        // ack members
+  wire::Reach reach = {};                   // ack members
   Duration retry_after = Duration::zero();  // errc::limit: then there is room at the root
   // The outcome covers `count` messages of the batch from index `offset`. `id` and `sequence` are
   // those of the first.

@@ -85,9 +85,12 @@ wire::Message to_message(const OrderItem& item, Duration age) {
   return std::visit([](auto& any) -> wire::Message { return std::move(any); }, aged);
 }
 
-wire::Asking asking_of(const wire::Publish& publish) noexcept {
-  if (publish.reply_within_ms == 0) return {};
-  return {publish.origin, publish.reply_within_ms};
+wire::Multicast multicast_of(const wire::Publish& publish) {
+  wire::Multicast message{.group = publish.group, .id = publish.id, .body = publish.body};
+  message.count = publish.count;
+  message.in_filters = publish.in_filters;
+  if (publish.reply_within_ms != 0) message.asking = {publish.origin, publish.reply_within_ms};
+  return message;
 }
 
 }  // namespace canopy::scribe

@@ -53,7 +53,7 @@ void age(OrderItem& item, Duration by) noexcept;
 // As it is sent after it has been kept for so long: what is told of times ages.
 wire::Message to_message(const OrderItem& item, Duration age = Duration::zero());
 
-// Who waits for replies to what is published here.
-wire::Asking asking_of(const wire::Publish& publish) noexcept;
+// What a root sends down its tree, before it is numbered.
+wire::Multicast multicast_of(const wire::Publish& publish);
 
 }  // namespace canopy::scribe

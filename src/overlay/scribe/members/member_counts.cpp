@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/lazy.hpp"
 #include "overlay/scribe/common/planted_bug.hpp"
 #include "overlay/scribe/members/member_changes.hpp"
 #include "overlay/scribe/state/membership.hpp"
@@ -30,10 +31,7 @@ std::size_t names_of(const wire::MemberChanges& changes) {
 
 }  // namespace
 
-MemberCounts::State& MemberCounts::state() {
-  if (!state_) state_ = std::make_unique<State>();
-  return *state_;
-}
+MemberCounts::State& MemberCounts::state() { return get_or_make(state_); }
 
 MemberCounts::Change& MemberCounts::change_of(const Id& id) {
   const auto [entry, fresh] = state().changes.try_emplace(id);

@@ -131,14 +131,9 @@ void Ordering::place(const Id& id, const wire::Publish& publish, const wire::Pos
   Group* group = table_.find(id);
   CANOPY_ASSERT(group && group->order);
   OrderStream& stream = group->order->stream;
-  wire::Multicast message;
-  message.group = id;
-  message.id = publish.id;
+  wire::Multicast message = multicast_of(publish);
   message.epoch = position.epoch;
   message.sequence = position.sequence;
-  message.body = publish.body;
-  message.count = publish.count;
-  message.asking = asking_of(publish);
   if (publish.ack == wire::AckMode::members)
     message.tracking.within_ms = time_at_root(core_, publish.within_ms);
   table_.plans->send_chunks(*group, message, publish);

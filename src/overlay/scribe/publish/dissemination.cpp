@@ -221,15 +221,9 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
   const bool fresh = group->first_sight(publish.id, window_of(*group), publish.count);
   if (!fresh) core_.counters.duplicates_dropped += publish.count;
   if (fresh || tracked) {
-    wire::Multicast message;
-    message.group = publish.group;
-    message.id = publish.id;
+    wire::Multicast message = multicast_of(publish);
     message.reign = roots_.record(publish.group)->state.epoch;
-    message.body = publish.body;
-    message.count = publish.count;
-    message.in_filters = publish.in_filters;
     if (group->durable) message.stored = publish.stored;
-    message.asking = asking_of(publish);
     losses_.number(*group, message);
     if (tracked) {
       message.tracking = {time_at_root(core_, publish.within_ms), Tracking::next_round(*group)};
@@ -249,10 +243,7 @@ void Dissemination::placed(const wire::Publish& publish, const wire::Position& p
 void Dissemination::acknowledge(const wire::Publish& publish, boost::system::error_code error,
                                 Way way, const wire::Position& position, Duration retry_after) {
   if (publish.ack != wire::AckMode::none) {
-    wire::PublishAck ack;
-    ack.id = publish.id;
-    ack.error = static_cast<std::uint16_t>(error.value());
-    ack.root = core_.self;
+    wire::PublishAck ack{publish.id, static_cast<std::uint16_t>(error.value()), core_.self};
     const Group* group = table_.find(publish.group);
     ack.ordered = group && Ordering::serves(*group);
     ack.no_members = group && !group->member && group->children.empty();

@@ -5,6 +5,7 @@
 
 #include <canopy/error.hpp>
 
+#include "base/lazy.hpp"
 #include "overlay/scribe/common/planted_bug.hpp"
 #include "overlay/scribe/root/root_registry.hpp"
 
@@ -63,10 +64,7 @@ bool LastMessages::sure(const Id& id) const {
   return table_.last.find(id) && !(state_ && state_->fetches.contains(id));
 }
 
-LastMessages::State& LastMessages::state() {
-  if (!state_) state_ = std::make_unique<State>();
-  return *state_;
-}
+LastMessages::State& LastMessages::state() { return get_or_make(state_); }
 
 LastMessages::Search& LastMessages::search(const Group& group, const Id& id) {
   const auto [entry, fresh] = state().searches.try_emplace(id);

@@ -95,9 +95,7 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
   const errc error = chains_.is_broken(terms.chain) ? errc::chain_broken : refusal(name, body);
   if (error != errc{}) {
     chains_.break_at(terms.chain);
-    PublishOutcome outcome;
-    outcome.error = error;
-    outcome.count = terms.count;
+    PublishOutcome outcome{.error = error, .count = terms.count};
     core_.upcalls.call([done = std::move(done), outcome] { done(outcome); });
     return {};
   }
@@ -177,7 +175,6 @@ void Publisher::stored(PendingPublish& publish, boost::system::error_code error,
   if (!error) {
     publish.message.stored = run.last;
     publish.message.holder = run.holder;
-    publish.message.in_filters = is_captured(publish);
     publish.stored_at = core_.now();
     publish.chain = 0;  // it can no longer fail
   }

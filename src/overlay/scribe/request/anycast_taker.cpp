@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/lazy.hpp"
 #include "base/rare.hpp"
 #include "overlay/scribe/common/planted_bug.hpp"
 #include "overlay/wire/batch.hpp"
@@ -20,10 +21,7 @@ wire::MessageId id_at(const wire::AnycastOffer& offer, std::uint32_t index) {
 
 }  // namespace
 
-AnycastTaker::State& AnycastTaker::ensure() {
-  if (!state_) state_ = std::make_unique<State>();
-  return *state_;
-}
+AnycastTaker::State& AnycastTaker::ensure() { return get_or_make(state_); }
 
 Group* AnycastTaker::served_group(const Id& id) {
   Group* group = table_.find(id);

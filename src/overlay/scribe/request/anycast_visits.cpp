@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/lazy.hpp"
 #include "overlay/scribe/request/anycast_search.hpp"
 
 namespace canopy::scribe {
@@ -13,10 +14,7 @@ constexpr std::size_t told_every = 8;  // nodes that a search has seen
 
 }  // namespace
 
-AnycastBalancer& AnycastVisits::balancer() {
-  if (!balancer_) balancer_ = std::make_unique<AnycastBalancer>(core_);
-  return *balancer_;
-}
+AnycastBalancer& AnycastVisits::balancer() { return get_or_make(balancer_, core_); }
 
 bool AnycastVisits::is_late(const wire::Anycast& message) const {
   return message.within_ms != 0 && message.origin != core_.self &&
@@ -104,10 +102,7 @@ bool AnycastVisits::deliver(const wire::Anycast& message) {
 void AnycastVisits::tell_progress(const wire::Anycast& message) {
   const bool due = message.visited.size() % told_every == 0;
   if (!due || message.within_ms == 0 || message.origin == core_.self) return;
-  wire::AnycastReply progress;
-  progress.id = message.id;
-  progress.searching = true;
-  core_.send(message.origin, progress);
+  core_.send(message.origin, wire::AnycastReply{.id = message.id, .searching = true});
 }
 
 // Children of unknown distance last; ties in the order of adoption.

@@ -7,6 +7,7 @@
 
 #include "base/assert.hpp"
 #include "base/find.hpp"
+#include "base/lazy.hpp"
 #include "base/rare.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/publish/publisher.hpp"
@@ -31,10 +32,7 @@ void add_peer(wire::Peers& peers, PeerRef peer) {
 
 Asker::State::State(const Config& config) : room(config.requests_max, config.requests_bytes_max) {}
 
-Asker::State& Asker::ensure() {
-  if (!state_) state_ = std::make_unique<State>(core_.config);
-  return *state_;
-}
+Asker::State& Asker::ensure() { return get_or_make(state_, core_.config); }
 
 Asker::Asked* Asker::find(const wire::MessageId& id) {
   const PeerDescriptor& self = core_.env.peers()[core_.self];

@@ -7,6 +7,7 @@
 #include <canopy/error.hpp>
 
 #include "base/find.hpp"
+#include "base/lazy.hpp"
 
 namespace canopy::scribe {
 
@@ -20,10 +21,7 @@ constexpr int longest_check_pause = 8;  // heartbeat intervals
 Replier::State::State(const Config& config)
     : room(config.requests_max, config.requests_bytes_max) {}
 
-Replier::State& Replier::ensure() {
-  if (!state_) state_ = std::make_unique<State>(core_.config);
-  return *state_;
-}
+Replier::State& Replier::ensure() { return get_or_make(state_, core_.config); }
 
 Replier::Open* Replier::find(const wire::MessageId& id) {
   return state_ ? find_mapped(state_->open, id) : nullptr;
@@ -95,11 +93,7 @@ bool Replier::reply(const wire::MessageId& id, std::uint32_t status, Buffer body
     core_.upcalls.call([done = std::move(done), error] { done(error); });
     return false;
   }
-  wire::Reply reply;
-  reply.id = id;
-  reply.status = status;
-  reply.body = std::move(body);
-  send(*open, std::move(reply), std::move(done));
+  send(*open, {.id = id, .status = status, .body = std::move(body)}, std::move(done));
   return true;
 }
 

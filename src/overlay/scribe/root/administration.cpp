@@ -7,6 +7,7 @@
 #include <canopy/error.hpp>
 
 #include "base/error_cause.hpp"
+#include "base/lazy.hpp"
 #include "overlay/scribe/common/answers.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/common/pending_calls.hpp"
@@ -50,10 +51,7 @@ Administration::Administration(Environment& core, GroupTable& table, Roots& root
       flow_(flow) {}
 Administration::~Administration() = default;
 
-Administration::State& Administration::state() {
-  if (!state_) state_ = std::make_unique<State>();
-  return *state_;
-}
+Administration::State& Administration::state() { return get_or_make(state_); }
 
 // --- Asking ---
 

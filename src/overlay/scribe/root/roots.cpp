@@ -407,7 +407,9 @@ void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
 // --- States from other nodes and from disk ---
 
 bool Roots::valid(const wire::GroupState& state) const {
-  return names(state.name, state.group, core_.pastry.config().id_bits);
+  const bool fits = names(state.name, state.group, core_.pastry.config().id_bits);
+  if (!fits) ++core_.counters.malformed;
+  return fits;
 }
 
 bool Roots::keep(const wire::GroupState& state) {
@@ -494,10 +496,7 @@ void Roots::on_states(PeerRef from, const wire::RootStates& message) {
   forget_replicas(from, message.forgotten);
   bool all_kept = true;
   for (const wire::GroupState& state : message.states) {
-    if (!valid(state)) {
-      ++core_.counters.malformed;
-      continue;
-    }
+    if (!valid(state)) continue;
     const bool handed = message.handover && !state.deleted();
     all_kept &= handed ? take_over(from, state) : keep_replica(from, state);
   }
@@ -557,10 +556,7 @@ void Roots::forget(const Id& id) {
 }
 
 void Roots::restore(const wire::GroupState& state) {
-  if (!valid(state)) {
-    ++core_.counters.malformed;
-    return;
-  }
+  if (!valid(state)) return;
   if (const RootRecord* in_use = registry_.find(state.group); in_use && in_use->offered) {
     if (keep(state)) states_.offer(*in_use);
     return;
@@ -574,10 +570,7 @@ void Roots::restore(const wire::GroupState& state) {
 }
 
 void Roots::adopt(const wire::GroupState& state) {
-  if (!valid(state)) {
-    ++core_.counters.malformed;
-    return;
-  }
+  if (!valid(state)) return;
   const RootRecord* before = registry_.find(state.group);
   const bool removes_log = before && before->state.log_removed < state.log_removed;
   if (!keep(state)) return;

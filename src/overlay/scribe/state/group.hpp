@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/lazy.hpp"
 #include "base/peer.hpp"
 #include "base/time.hpp"
 #include "overlay/scribe/common/access.hpp"
@@ -97,10 +98,7 @@ class Group {
   std::uint32_t life() const { return access ? access->life : 0; }
   // Of a member: whoever has left has to show one anew.
   wire::ProofRef proof() const { return access && member ? access->proof : nullptr; }
-  GroupAccess& ensure_access() {
-    if (!access) access = std::make_unique<GroupAccess>();
-    return *access;
-  }
+  GroupAccess& ensure_access() { return get_or_make(access); }
 
   // Of tracked multicasts (tracking.hpp).
   std::unique_ptr<LostSubtrees> lost;

@@ -5,6 +5,7 @@
 #include <list>
 #include <utility>
 
+#include "base/lazy.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/state/loss_meter.hpp"
 #include "overlay/wire/batch.hpp"
@@ -91,10 +92,7 @@ LastStore::LastStore() noexcept = default;
 
 LastStore::~LastStore() = default;
 
-LastStore::State& LastStore::state() {
-  if (!state_) state_ = std::make_unique<State>();
-  return *state_;
-}
+LastStore::State& LastStore::state() { return get_or_make(state_); }
 
 void LastStore::passed(const wire::Multicast& message, const Config& config, MonoTime now,
                        Counters& counters) {
