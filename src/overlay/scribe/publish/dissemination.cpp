@@ -173,6 +173,10 @@ bool Dissemination::may_publish(const wire::Publish& publish, Way way) {
     acknowledge(publish, errc::unsupported, way);  // tells the publisher to store it first
     return false;
   }
+  if (!group->durable && publish.stored && publish.in_filters) {
+    acknowledge(publish, errc::no_such_group, way);  // a log's subject is not for this group
+    return false;
+  }
   const wire::AccessRef list = group->list();
   const bool open = grant_of(list, wire::Right::publish).everybody;
   if (open && (!core_.access.limits_rates() || !is_rate_limited(publish.name))) return true;
