@@ -120,7 +120,9 @@ bool Advertiser::add_member(const Id& id, const wire::GroupName& name) {
   group.name = name;
   group.member = true;
   group.member_since = host_.env.now();
-  return !review(id);
+  // A publisher that has missed the end of a filter still passes groups without an entry by.
+  const MonoTime recently = host_.env.now() - doubt_lifetime * host_.heartbeat();
+  return !review(id, false, table_.had_filter(name, recently));
 }
 
 void Advertiser::remove_member(const Id& id) {
@@ -152,14 +154,14 @@ void Advertiser::root_state_changed(const Id& id) {
 
 // Brings the group's entry up to date, and returns whether it has one. An entry outlives the
 // filter that it was made for.
-bool Advertiser::review(const Id& id, bool repeat) {
+bool Advertiser::review(const Id& id, bool repeat, bool needed) {
   auto found = groups_.find(id);
   const wire::GroupState* state = host_.scribe.root_state(id);
   if (found == groups_.end() && (!state || scribe::is_internal(state->name))) return false;
   if (found == groups_.end() || found->second.announced == 0) {
     const wire::GroupName& name = found == groups_.end() ? state->name : found->second.name;
     index_.match(name.creator, name.name, matches_);
-    if (matches_.empty() && !is_inbox(name.name)) {
+    if (matches_.empty() && !is_inbox(name.name) && !needed) {
       if (unannounced_ && unannounced_->size() >= unannounced_max_) unannounced_.reset();
       if (unannounced_) unannounced_->emplace(std::pair(name.creator, name.name), id);
       if (found != groups_.end() && !found->second.member && found->second.defined == 0)

@@ -95,7 +95,7 @@ class Advertiser {
   std::vector<std::uint64_t> add_subjects(const wire::GroupName& log, const Buffer& subjects,
                                           const Done& done);
   void review_log(const Id& id);
-  bool review(const Id& id, bool repeat = false);
+  bool review(const Id& id, bool repeat = false, bool needed = false);
   void mark(const Id& id, std::uint32_t flag);
   void find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found);
   interest::Update& open_update(bool is_request, std::size_t bytes);

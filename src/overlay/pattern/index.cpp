@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/codec/big_endian.hpp"
+#include "base/lazy.hpp"
 #include "base/mix.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 
@@ -63,14 +64,10 @@ void Index::summarize(Targets& targets) {
 
 bool Index::add(const Filter& filter) {
   const Change changing(*this);
-  auto& space = spaces_[filter.name.creator];
-  if (!space) space = std::make_unique<Space>();
+  Space* space = &get_or_make(spaces_[filter.name.creator]);
   Node* node = filter.literal ? &space->literals : &space->patterns;
   for (const std::string_view segment : path_of(filter)) {
-    auto& child = node->children[std::string(segment)];
-    if (!child) child = std::make_unique<Node>();
-    link_wildcards(*node);
-    node = child.get();
+    link_wildcards(*std::exchange(node, &get_or_make(node->children[std::string(segment)])));
   }
   node->targets.filters.push_back(&filter);
   summarize(node->targets);

@@ -20,6 +20,8 @@ std::string id_text(const Id& id) {
   return {bytes.begin(), bytes.end()};
 }
 
+std::string_view first_segment(std::string_view name) { return name.substr(0, name.find('.')); }
+
 }  // namespace
 
 std::uint32_t age_ms(MonoTime since, MonoTime now) {
@@ -79,6 +81,7 @@ PeerRef Table::owner_of(const interest::Update& update) {
 
 Table::News Table::apply(PeerRef ref, const interest::Update& update, MonoTime now) {
   News news{ref, update.version()};
+  applied_at_ = now;
   if (update.unconfirmed() != 0) {
     news.unconfirmed.emplace(update.unconfirmed(),
                              now - std::chrono::milliseconds(update.unconfirmed_age_ms()));
@@ -188,11 +191,22 @@ void Table::set_filter(Owner& owner, const interest::Filter& entry, MonoTime now
 }
 
 void Table::remove_filter(Owner& owner, std::uint64_t id) {
-  const auto found = owner.filters.find(id);
-  if (found == owner.filters.end()) return;
-  if (subject_ends_ && !found->second.log.empty()) subject_ends_(found->second);
-  index_.remove(found->second);
-  owner.filters.erase(found);
+  const auto entry = owner.filters.extract(id);
+  if (!entry) return;
+  const Filter& filter = entry.mapped();
+  if (subject_ends_ && !filter.log.empty()) subject_ends_(filter);
+  index_.remove(filter);
+  if (!filter.active || is_inbox(filter.name.name)) return;
+  const std::string_view key = filter.literal ? filter.name.name : first_segment(filter.name.name);
+  ended_at_[static_cast<std::uint16_t>(hash_name(filter.name.creator, key))] = applied_at_;
+}
+
+bool Table::had_filter(const wire::GroupName& name, MonoTime since) const {
+  const auto ended = [&](std::string_view key) {
+    const auto found = ended_at_.find(static_cast<std::uint16_t>(hash_name(name.creator, key)));
+    return found != ended_at_.end() && found->second >= since;
+  };
+  return ended(name.name) || ended(first_segment(name.name)) || ended("*") || ended(">");
 }
 
 void Table::set_name(Owner& owner, const interest::Name& entry, MonoTime now, News& news) {

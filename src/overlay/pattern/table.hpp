@@ -74,6 +74,8 @@ class Table {
   bool is_usable() const noexcept { return unusable_ == 0; }
   bool has_entries(PeerRef owner) const;
   bool contains(PeerRef owner, std::uint64_t filter) const;
+  // Whether a filter that may match the name has ended since then.
+  bool had_filter(const wire::GroupName& name, MonoTime since) const;
   // The peers that have had an entry with one of these flags since that time or longer.
   std::vector<PeerRef> members_of(std::uint64_t name_hash, MonoTime since = never,
                                   std::uint32_t flags = name_flag::member) const;
@@ -113,6 +115,9 @@ class Table {
   const std::function<void(const Filter&)> subject_ends_;
   std::map<PeerRef, Owner> owners_;
   std::vector<PeerRef> behind_;
+  // When filters have ended, by a hash of a literal name or of a pattern's first segment.
+  std::map<std::uint16_t, MonoTime> ended_at_;
+  MonoTime applied_at_ = {};
   std::size_t names_ = 0;
   std::size_t unusable_ = 0;  // the owners' flags that are set
 };

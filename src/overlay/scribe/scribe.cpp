@@ -347,8 +347,7 @@ wire::MessageId Scribe::anycast(const wire::GroupName& name, Buffer body, Anycas
 
 void Scribe::abandon_anycasts() {
   parts_->asker.shut_down();
-  parts_->anycasts.shut_down();
-  parts_->tell_later();
+  parts_->operation()->anycasts.shut_down();
 }
 
 void Scribe::resume_anycasts(const Id& group) { parts_->operation()->taker.resume(group); }
@@ -521,8 +520,7 @@ void Scribe::flush() {
   parts_->watch();
   parts_->keeping.write_changes();
   if (parts_->core.upcalls.empty()) return;
-  parts_->core.upcalls.run(parts_->core.events);
-  parts_->tell_later();
+  parts_->operation()->core.upcalls.run(parts_->core.events);
 }
 
 void Scribe::parent_failed(PeerRef peer, const Id& group) {
@@ -817,9 +815,8 @@ void Scribe::Parts::on(PeerRef from, wire::Publish& message) {
   message.reply_within_ms = core.left_of(message.reply_within_ms);
   if (!dissemination.acceptable(message.body)) {
     ++core.counters.limits_met;
-  } else if (message.omitted != 0) {
-    if (!outlived(message, 0)) dissemination.pass_to_root(from, std::move(message));
   } else if (!outlived(message, 0)) {
+    if (message.omitted != 0) return dissemination.pass_to_root(from, std::move(message));
     dissemination.on_direct_publish(from, message);
   }
 }

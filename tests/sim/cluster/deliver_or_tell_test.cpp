@@ -313,6 +313,21 @@ TEST_F(DeliverOrTell, APatternComesAndGoesDuringAPartition) {
       std::ranges::count(later.record().losses, LossCause::not_subscribed, &LossRecord::cause), 0);
 }
 
+TEST_F(DeliverOrTell, APublisherMissesTheEndOfAPatternBeforeAJoin) {
+  add_root(PeerCluster::id_of("a.x"));
+  add_root(table_id());
+  const NodeIndex publisher =
+      add_root(scribe::group_id(scribe::filter_group(PeerCluster::full_name("a.*")), Id::bits));
+  VirtualSubscriber& pattern = join(2, "a.*");
+  cluster->run_for(2s);
+  cluster->cut({publisher}, 20s);
+  pattern.leave();
+  cluster->run_for(500ms);
+  const VirtualSubscriber& plain = join(1, "a.x");
+  publish_for(500ms, publisher, "a.x");
+  expect_loss_told(plain);
+}
+
 TEST_F(DeliverOrTell, TheTablesRootTakesAJoinAsItWakes) {
   const NodeIndex root = add_root(table_id());
   join(2, "a.>");

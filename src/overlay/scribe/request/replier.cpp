@@ -46,10 +46,7 @@ void Replier::open(const wire::Multicast& request, std::size_t replies) {
     return add(request.id, asker, request.asking.within_ms, replies, true);
   }
   if (replies != 0) ++core_.counters.requests_refused;
-  wire::Reply nothing;
-  nothing.id = request.id;
-  nothing.number = 1;
-  nothing.kind = wire::ReplyKind::declined;
+  wire::Reply nothing{.id = request.id, .number = 1, .kind = wire::ReplyKind::declined};
   nothing.last = true;
   ++core_.counters.replies_sent;
   tell(asker, nothing);
@@ -100,9 +97,7 @@ bool Replier::reply(const wire::MessageId& id, std::uint32_t status, Buffer body
 void Replier::decline(const wire::MessageId& id, bool leaving) {
   Open* open = find(id);
   if (!open || open->outstanding == 0) return;
-  wire::Reply reply;
-  reply.id = id;
-  reply.kind = wire::ReplyKind::declined;
+  wire::Reply reply{.id = id, .kind = wire::ReplyKind::declined};
   reply.status = leaving ? 1 : 0;  // releases up to ae117b8c ignore it
   send(*open, std::move(reply), {});
 }

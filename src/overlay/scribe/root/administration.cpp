@@ -228,9 +228,7 @@ void Administration::carry_out(const wire::GroupChange& change) {
 }
 
 void Administration::answer(const wire::GroupChange& change, boost::system::error_code error) {
-  wire::GroupChangeReply reply;
-  reply.nonce = change.nonce;
-  reply.group = change.group;
+  wire::GroupChangeReply reply{.nonce = change.nonce, .group = change.group};
   reply.error = static_cast<std::uint16_t>(error.value());
   if (change.kind == wire::ChangeKind::offer) {
     if (const RootRecord* record = roots_.record(change.group)) {

@@ -187,9 +187,7 @@ bool Requests::may_look(const Group& group, const wire::TreeRequest& request) {
 }
 
 wire::TreeReply Requests::place_in(const wire::TreeRequest& request) {
-  wire::TreeReply reply;
-  reply.nonce = request.nonce;
-  reply.group = request.group;
+  wire::TreeReply reply{.nonce = request.nonce, .group = request.group};
   if (const Group* group = table_.find(request.group)) {
     if (!may_look(*group, request)) {
       reply.error = static_cast<std::uint16_t>(errc::denied);

@@ -30,9 +30,7 @@ Duration predecessor_grace(const Config& config) {
 void Roots::on_state_request(PeerRef from, const wire::RootStateRequest& request) {
   const Group* group = table_.find(request.group);
   RootRecord* record = registry_.find(request.group);
-  wire::RootStateReply reply;
-  reply.nonce = request.nonce;
-  reply.group = request.group;
+  wire::RootStateReply reply{.nonce = request.nonce, .group = request.group};
   reply.root = record && group && group->serves_as_root() && !core_.departing;
   if (record) reply.states.push_back(RootRegistry::told(*record, core_.now()));
   const Duration bereft = std::max(search_.bereft_until() - core_.now(), Duration::zero());
