@@ -128,7 +128,7 @@ void FlowControl::watch_link(const Group& group, const Id& id, PeerRef child) {
   if (own < quiet_bytes_max && backlog < config.window_budget) return;
   if (backlog - own < crowded_backlog(config) || !core_.pastry.link_status(child).flow_control)
     return;
-  crowded_.insert(child);
+  if (std::ranges::count(crowded_, child) == 0) crowded_.push_back(child);
   const bool overrun = backlog >= config.window_budget / 2 && own < backlog / 16;
   if (overrun || !streams_.contains(id)) offer_window(group, id, activate(group, id));
 }
@@ -290,7 +290,8 @@ void FlowControl::return_marks(const Id& id, Stream& stream, std::size_t count) 
 bool FlowControl::is_paced(const Id& id, PeerRef child) const {
   const ChildCredit* credit = find(id, child);
   // On a crowded link, a group gets its first mark soon.
-  return (credit ? !credit->lagging : crowded_.contains(child)) && !is_congested(child, true);
+  return (credit ? !credit->lagging : std::ranges::count(crowded_, child) != 0) &&
+         !is_congested(child, true);
 }
 
 bool FlowControl::is_lagging(const Id& id, PeerRef child) const {
@@ -395,7 +396,7 @@ void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, C
       set_lagging(group, peer, child, true);
     // On a crowded link, the latest request may not have left yet.
     if (child.sent != 0 && now >= child.asked_at + flow.period / 5 &&
-        (!crowded_.contains(peer) || core_.pastry.group_backlog(peer, id) == 0)) {
+        (std::ranges::count(crowded_, peer) == 0 || core_.pastry.group_backlog(peer, id) == 0)) {
       child.asked_at = now;
       table_.send_in_order(
           group, peer,

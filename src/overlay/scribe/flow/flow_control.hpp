@@ -21,7 +21,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "overlay/scribe/flow/credit_window.hpp"
@@ -160,7 +159,7 @@ class FlowControl {
   GroupTable& table_;
   std::map<Id, Stream> streams_;
   std::map<PeerRef, LinkProgress> links_;
-  std::set<PeerRef> crowded_;  // children on whose links several groups have queued much
+  std::vector<PeerRef> crowded_;  // children on whose links several groups have queued much
   std::unique_ptr<IntakeMeter> intake_;
   std::uint64_t last_mark_ = 0;
   MonoTime review_at_ = never;

@@ -49,7 +49,7 @@ struct RootRecord {
   PeerRef predecessor;         // own: who handed it over; it may be closer for a while yet
   MonoTime predecessor_until{};
   MonoTime rival_told_until{};  // own: so long, reports of a lost rival are repeats
-  PeerRef given_by;             // the same, also when that has gone or the group has been passed on
+  PeerRef given_by;             // the predecessor, also after it has gone or the group has moved
   ReignEnd taken;               // where that peer had ended
   PeerRef successor;            // own: to whom it is being handed over
   ReignEnd given;    // what the latest successor has been sent; empty while that is still queued

@@ -3,7 +3,7 @@
 // node's role in a tree; Roots does. Not thread-safe.
 #pragma once
 
-#include <set>
+#include <boost/container/flat_set.hpp>
 
 #include "overlay/scribe/order/ordering.hpp"
 #include "overlay/scribe/root/root_registry.hpp"
@@ -72,8 +72,8 @@ class RootStates {
   const Ordering& ordering_;
   RootRegistry registry_;
   StateTransfers transfers_;
-  wire::Peers leaving_;          // of those that were sent states: leave the ring, are not gone yet
-  std::set<PeerRef> undecided_;  // holders that have not answered their digest
+  wire::Peers leaving_;  // of those that were sent states: leave the ring, are not gone yet
+  boost::container::flat_set<PeerRef> undecided_;  // holders that have not answered their digest
 };
 
 }  // namespace canopy::scribe
