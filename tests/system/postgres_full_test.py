@@ -40,25 +40,30 @@ class FullDatabase(PostgresCase):
 
     def fill(self, gateway, *queues):
         """Sends until that has failed for three seconds. Returns the acknowledged bodies."""
-        sent = []
+        sent, refusals = [], []
 
         def send():
-            body = random_body()
-            try:
-                gateway.send(queues[len(sent) % len(queues)], body)
-            except Failed as failure:
-                self.assertEqual(failure.code, "ServiceUnavailable")
-                return False
-            sent.append(body)
-            return True
+            for body in random_body(), "x":
+                try:
+                    gateway.send(queues[len(sent) % len(queues)], body)
+                except Failed as failure:
+                    self.assertEqual(failure.code, "ServiceUnavailable")
+                    refusal = str(failure)
+                else:
+                    sent.append(body)
+                    refusals.clear()
+                    return True
+            refusals.append((refusal, gateway.is_ready()))
+            return False
 
         # After a purge, sends resume while the rest of the space is still being reclaimed.
         while eventually(send, 3 if len(sent) > 50 else RESUME_S):
             pass
         self.assertGreater(len(sent), 50)
-        with self.assertRaisesRegex(Failed, "disk is full"):
-            gateway.send(queues[0], "x")
-        self.assertFalse(gateway.is_ready())
+        # A compaction can free space at any time, so this looks at a moment between two refusals.
+        refusal, was_ready = refusals[-2]
+        self.assertIn("disk is full", refusal)
+        self.assertFalse(was_ready)
         return sent
 
     def assert_sends_resume(self, gateway, queue):
