@@ -97,6 +97,18 @@ struct TreeNode {
   std::vector<std::optional<std::size_t>> sources = {};
   // How many copies of the stream it sends to peers that answered. A stripe is a fraction of one.
   double copies = 0;
+  bool routed = false;  // publishers send straight to it
+};
+
+// Whether a group's messages take routes (docs/routes.md), or why they do not.
+enum class RouteState : std::uint8_t {
+  unknown,
+  direct,
+  mixed,
+  needs_positions,
+  created,
+  disabled,
+  too_many_members
 };
 
 struct Tree {
@@ -106,6 +118,7 @@ struct Tree {
   std::vector<TreeNode> nodes;  // the root first, then level by level
   bool complete = false;        // every node answered and the limit was not met
   std::size_t stripes = 0;      // of a busy group's relay plan; 0 if the data follows the tree
+  RouteState routes = RouteState::unknown;
 };
 
 // As the group's root knows it; members are daemons, however many subscriptions each

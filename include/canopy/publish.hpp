@@ -51,6 +51,11 @@ struct PublishOptions {
   // Fail with no_storage (ErrorCause::not_stored) instead of succeeding with a message that no
   // durable group has stored. Live subscribers may still get it. Ack::none counts as Ack::root.
   bool require_storage = false;
+  // Not 0: on routes, this node's messages with the same number keep their order across names
+  // (docs/routes.md). A full subscriber then also holds up the later ones for its peer.
+  std::uint64_t sender = 0;
+  // Queue members within a round trip of 8 ms are preferred, as those in this node's zone are.
+  bool expects_reply = false;
 };
 
 // A part of the tree that did not confirm in time, or was lost within the time
@@ -87,6 +92,9 @@ struct PublishResult {
   bool duplicate = false;
   // Set if the position is in another group than the one published to (CreateOptions::subjects).
   std::string stored_in = {};
+  // The message went straight to the group's members. With PublishOptions::sender, `root` is then
+  // this node.
+  bool bypassed_root = false;
 };
 
 }  // namespace canopy

@@ -26,6 +26,7 @@
 namespace canopy {
 
 namespace detail {
+class ArrivalOrder;
 class SubscriptionState;
 struct ClientProgress;
 }  // namespace detail
@@ -41,6 +42,7 @@ class QueueRoom {
   const std::size_t bytes_max_;
   std::atomic<std::size_t> bytes_ = 0;
   std::shared_ptr<detail::ClientProgress> client_;  // of a daemon's client that reports progress
+  std::shared_ptr<detail::ArrivalOrder> order_;     // of one that reads its subscriptions in order
 };
 
 // The queue between the tree and the subscriber. While it is full, publishers wait (see `flow`),
@@ -104,6 +106,11 @@ struct JoinOptions {
   // For a member of a queue group: it gets the same keys whenever it joins under this identity, on
   // any node. Members that have one identity at the same time divide its keys.
   std::string identity = {};
+  // With false, publishers send straight to this node where they can (docs/routes.md). In a
+  // best-effort group, position() is then empty, and losses on the way are not counted. It has no
+  // effect together with `requests`, `last` or a position in `resume_after`.
+  bool positions = true;
+  std::uint64_t tag = 0;  // reserved for the daemon
 };
 
 class Subscription {

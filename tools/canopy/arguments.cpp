@@ -343,6 +343,8 @@ class Parser {
                 "Share the messages with the other subscribers that give this name")
         .check(subscriber_name)
         .value_name("NAME");
+    command.flag("--no-positions", join_.no_positions,
+                 "Get messages straight from their publishers; losses are then not counted");
     command.option("--count", join_.count, "Exit after this many messages")
         .check(counting_number)
         .value_name("N");
@@ -611,6 +613,8 @@ class Parser {
       if (group.find_first_of(",;") != std::string::npos)
         warn_about("join", name_warning(group, "name", "give several as separate arguments"));
     }
+    if (join_.no_positions && (join_.last || join_.from || !join_.consumer.empty()))
+      throw UsageError("join: --last, --from and --consumer cannot be used with --no-positions");
     const bool shares = !join_.queue_group.empty();
     if (shares && (join_.last || join_.presence || join_.from || !join_.consumer.empty()))
       throw UsageError(

@@ -65,6 +65,7 @@ struct JoinCommand {
   std::optional<ReplayStart> from;
   std::string consumer;
   std::string queue_group;
+  bool no_positions = false;
   std::string filter;
   bool until_end = false;
   std::optional<std::string> exec;

@@ -384,6 +384,7 @@ class Joining {
     control::Join& join = *request.header.mutable_join();
     join.set_pattern(command_.pattern);
     join.set_queue_group(command_.queue_group);
+    join.set_no_positions(command_.no_positions);
     join.set_presence(command_.presence);
     join.set_last(command_.last);
     if (command_.last && !member.has_last) member.position.reset();

@@ -9,6 +9,7 @@
 #include <boost/json/array.hpp>
 #include <fmt/format.h>
 
+#include "base/text/route_state.hpp"
 #include "canopy/commands.hpp"
 #include "canopy/output.hpp"
 #include "canopy/relay_plan_view.hpp"
@@ -73,12 +74,27 @@ class TreeView {
     return out;
   }
 
+  RouteStateText routes() const { return describe_routes(static_cast<RouteState>(tree_.routes())); }
+
+  // Empty for a group in which nobody has asked for a route.
+  std::string route_drawing() const {
+    const auto state = static_cast<RouteState>(tree_.routes());
+    if (state == RouteState::unknown || state == RouteState::needs_positions ||
+        control::mode_of(tree_.mode()) != GroupMode::best_effort)
+      return {};
+    std::string out = fmt::format("\nroutes: {}\n", routes().explanation);
+    for (const control::TreeNode& node : tree_.nodes())
+      if (node.routed()) out += fmt::format("publisher ──▶ {}\n", node.peer().name());
+    return out;
+  }
+
   std::string dot(const RelayPlanView& plan) const {
     std::string out = "digraph tree {\n  rankdir=TB;\n  node [shape=box];\n";
     for (std::size_t i = 0; i < size(); ++i) {
       const control::TreeNode& node = node_at(i);
       out += fmt::format("  n{} [label=\"{}\\n{}\"{}];\n", i, dot_escaped(node.peer().name()),
                          short_id(node.peer().id()), node.member() ? " style=bold" : "");
+      if (node.routed()) out += fmt::format("  publishers -> n{} [style=bold];\n", i);
     }
     out += plan.dot_edges();
     if (tree_.stripes() != 0) out += "  edge [style=dotted color=gray constraint=false];\n";
@@ -97,6 +113,7 @@ class TreeView {
       object["forwarder"] = is_forwarder(i);
       object["answered"] = node.answered();
       object["denied"] = node.denied();
+      object["routed"] = node.routed();
       json::array& slow = object["slow_consumers"].emplace_array();
       for (const control::SlowConsumer& consumer : node.slow_consumers())
         slow.push_back(json::object{{"name", consumer.name()},
@@ -122,6 +139,7 @@ class TreeView {
     object["mode"] = text_of(control::mode_of(tree_.mode()));
     object["complete"] = tree_.complete();
     object["stripes"] = tree_.stripes();
+    object["routes"] = routes().name;
     object["nodes"] = std::move(nodes);
     return object;
   }
@@ -258,6 +276,7 @@ int run(Context& context, const TreeCommand& command) {
                            view.summary()));
     print(view.drawing());
     print(plan.text());
+    print(view.route_drawing());
   }
   if (tree.complete()) return 0;
   for (const std::string& line : what_is_missing(tree)) complain(line);

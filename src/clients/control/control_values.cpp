@@ -83,6 +83,7 @@ control::TreeNode to_answer(const TreeNode& node) {
   for (const auto& source : node.sources)
     out.add_sources(source ? static_cast<std::int32_t>(*source) : -1);
   out.set_copies(node.copies);
+  out.set_routed(node.routed);
   return out;
 }
 
@@ -300,6 +301,7 @@ std::vector<control::AnswerEnvelope> to_answers(const Tree& tree) {
   out.set_complete(tree.complete);
   out.set_mode(static_cast<std::uint32_t>(tree.mode));
   out.set_stripes(static_cast<std::uint32_t>(tree.stripes));
+  out.set_routes(static_cast<std::uint32_t>(tree.routes));
   return paged(tree.nodes, out, &control::Tree::add_nodes);
 }
 

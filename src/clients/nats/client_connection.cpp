@@ -54,10 +54,10 @@ ClientConnection::ClientConnection(Context& context, std::shared_ptr<net::Connec
       id_(++context.hub.last_client_id),
       started_(net::mono_now()),
       session_(context.hub, context.tokens.identify(""),
-               {.subscriptions_max = SIZE_MAX, .freshness = Freshness::recent},
+               {.subscriptions_max = SIZE_MAX, .freshness = Freshness::recent, .in_order = true},
                ClientProtocol::nats),
       subscribers_(context, *connection_, session_, options_, *this, id_),
-      batcher_(context.hub, options_.token),
+      batcher_(context.hub, options_.token, id_),
       next_ping_(started_ + context.settings.ping_interval) {
   context_.clients.emplace(id_, this);
 }
@@ -108,6 +108,7 @@ void ClientConnection::process() {
       waiting_ = pings_due_ != 0;
       break;
     }
+    command_text_ = input.substr(used, parsed.size);
     if (parsed.status != ParseStatus::complete) {
       reject(parsed.status);
     } else if (execute(parsed.command)) {
@@ -169,6 +170,7 @@ bool ClientConnection::execute(const Command& command) {
       acknowledge();
       break;
     case Operation::connect:
+      if (!parked_.empty()) return false;
       batcher_.flush();  // with the present token
       connect(command.payload);
       break;
@@ -227,7 +229,8 @@ bool ClientConnection::ping() {
 }
 
 bool ClientConnection::send_pong() {
-  if (unacknowledged_bytes_ != 0 || !subscribers_.is_settled()) return false;
+  if (unacknowledged_bytes_ != 0 || unannounced_inboxes_ != 0 || !subscribers_.is_settled())
+    return false;
   write("PONG\r\n");
   ponged_ = true;
   if (info_changed_) send_info();
@@ -238,7 +241,7 @@ bool ClientConnection::subscribe(const Command& command) {
   if (!connection_->is_open()) return true;
   if (subscribers_.joining() + subscribers_.draining() >= transitions_max ||
       subscribers_.is_draining(command.sid) ||
-      (unacknowledged_bytes_ != 0 && !command.subject.starts_with(inbox_prefix)))
+      (unacknowledged_bytes_ != 0 && !pattern::is_any_inbox(command.subject)))
     return false;
   if (!is_filter(command.subject)) {
     send_error(invalid_subject);
@@ -293,6 +296,13 @@ void ClientConnection::on_refused(std::string_view filter, std::string_view queu
                    error.message()));
 }
 
+void ClientConnection::on_inbox_started() {
+  ++unannounced_inboxes_;
+  node::PublishIntake::of(context_.hub.node).when_announced([weak = weak_from_this()] {
+    if (const auto self = weak.lock(); self && --self->unannounced_inboxes_ == 0) self->wake();
+  });
+}
+
 void ClientConnection::on_too_slow() {
   ++context_.counts.slow_clients;
   shed("it reads too slowly, and has lost messages");
@@ -307,24 +317,47 @@ bool ClientConnection::publish(const Command& command) {
       (offered_bytes_ >= offered_bytes_max && !command.reply.empty()) ||
       !is_admitted(command.subject))
     return false;
-  if (refusal_ == errc::denied) {
-    deny("Publish", command.subject);
-    return true;
+  admission_ == Admission::parked ? park() : finish_publish(command);
+  return true;
+}
+
+void ClientConnection::park() {
+  Parked& parked = parked_.at(subject_.name);
+  const std::size_t cost = wire::flow_bytes(command_text_.size(), 1);
+  parked.commands.append(command_text_);
+  parked.cost += cost;
+  unacknowledged_bytes_ += cost;
+  context_.unacknowledged_bytes += cost;
+}
+
+void ClientConnection::unpark(const std::string& subject, error_code refusal) {
+  const Parked parked = std::move(parked_.extract(subject).mapped());
+  const auto waiting = std::tuple(subject_, admission_, refusal_, route_);
+  subject_.name = subject;
+  refusal_ = refusal;
+  route_ = batcher_.route_of(subject_);
+  for (std::string_view rest = parked.commands; !rest.empty();) {
+    const Parsed parsed = parse_command(rest, context_.hub.payload_bytes_max);
+    finish_publish(parsed.command);
+    rest.remove_prefix(parsed.size);
   }
+  std::tie(subject_, admission_, refusal_, route_) = waiting;
+  batcher_.flush();
+  on_completed(parked.cost);
+}
+
+void ClientConnection::finish_publish(const Command& command) {
+  if (refusal_ == errc::denied) return deny("Publish", command.subject);
   if (options_.pedantic && (!is_filter(command.subject) || looks_like_pattern(command.subject)))
     send_error("Invalid Publish Subject");  // nats-server publishes it all the same
   acknowledge();
   if (session_.permissions().note_publish(command.subject)) admission_ = Admission::unknown;
   ++published_;
   ++context_.counts.published;
-  if (!refusal_) {
-    send(command);
-    return true;
-  }
+  if (!refusal_) return send(command);
   note_failure(refusal_);
   if (Request request{subject_, std::string(command.reply)}; !request.reply.empty())
     answer_request(request, refusal_, {});
-  return true;
 }
 
 bool ClientConnection::has_room() {
@@ -342,24 +375,38 @@ bool ClientConnection::has_room() {
   return false;
 }
 
-// Later commands wait for a check too, which keeps the client's order across subjects.
 bool ClientConnection::is_admitted(std::string_view subject) {
   if (admission_ == Admission::checking) return false;
   if (admission_ == Admission::decided && subject_.name == subject) return true;
   subject_.name = subject;
   route_ = batcher_.route_of(subject_);
+  admission_ = Admission::unknown;
+  // Only the subscribers of a named subject are sure to know a new inbox already.
+  if (unannounced_inboxes_ != 0 && route_ != PublishBatcher::Route::named) return false;
+  if (parked_.contains(subject)) {
+    admission_ = Admission::parked;
+    return true;
+  }
   if (route_ == PublishBatcher::Route::named || route_ == PublishBatcher::Route::open_group) {
     admission_ = Admission::decided;
     refusal_ = session_.permissions().may_publish(subject_) ? error_code() : errc::denied;
     return true;
   }
   admission_ = Admission::checking;
-  session_.check_sender(subject_, options_.token, [self = shared_from_this()](error_code error) {
-    self->admission_ = Admission::decided;
-    self->refusal_ = error;
-    self->wake();
-  });
-  return admission_ == Admission::decided;
+  session_.check_sender(subject_, options_.token,
+                        [self = shared_from_this(), name = subject_.name](error_code error) {
+                          if (self->parked_.contains(name)) return self->unpark(name, error);
+                          self->admission_ = Admission::decided;
+                          self->refusal_ = error;
+                          self->wake();
+                        });
+  // A verbose client matches the answers to its commands by their order.
+  if (admission_ == Admission::checking && route_ == PublishBatcher::Route::group &&
+      !options_.verbose) {
+    parked_.try_emplace(subject_.name);
+    admission_ = Admission::parked;
+  }
+  return admission_ != Admission::checking;
 }
 
 void ClientConnection::send(const Command& command) {
@@ -385,7 +432,9 @@ void ClientConnection::send(const Command& command) {
                          .token = options_.token,
                          .long_name = true,
                          .origin = avoids_echo ? id_ : 0,
-                         .id = id};
+                         .id = id,
+                         .sender = id_,
+                         .expects_reply = is_request};
   const Payload borrowed(nullptr, payload);  // the node copies it within the call
   const auto publish_alone = [&](detail::Completion<PublishResult> done) {
     node::PublishIntake::of(context_.hub.node)
@@ -473,7 +522,7 @@ void ClientConnection::answer_request(Request& request, error_code error,
   } else if (error == errc::no_such_group || (!error && result.no_subscribers)) {
     ++context_.counts.no_responders;
     if (options_.no_responders) subscribers_.answer(reply, {.header_block = no_responders_block});
-  } else if (!error && !result.without_group && request.content) {
+  } else if (!error && !result.without_group && !result.bypassed_root && request.content) {
     offer_to_native_responders(request);
   }
 }

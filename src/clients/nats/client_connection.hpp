@@ -3,10 +3,14 @@
 // A command that depends on earlier ones stays in the input buffer until they are complete, and the
 // socket is not read meanwhile. That gives a flush its meaning, and passes flow control on:
 //
-//   PUB     waits for earlier subscriptions, for its access check, and for room in the window
+//   PUB     waits for earlier subscriptions, and for room in the window
 //   SUB     waits for earlier publishes, unless it is for an inbox
 //   UNSUB   waits for the client's own messages to that subscription
 //   PING    waits for all of these
+//
+// A publish also needs its subject's access list. It waits for that in the buffer if its order
+// among other subjects matters. Otherwise it is parked, so that a silent root delays no other
+// subject.
 #pragma once
 
 #include "clients/nats/parser.hpp"
@@ -36,7 +40,7 @@ class ClientConnection final : public net::Protocol,
   json::object describe() const;
 
  private:
-  enum class Admission : std::uint8_t { unknown, checking, decided };
+  enum class Admission : std::uint8_t { unknown, checking, decided, parked };
 
   // A publish with a reply subject.
   struct Request {
@@ -56,6 +60,7 @@ class ClientConnection final : public net::Protocol,
   void on_closed() override;
   void on_refused(std::string_view filter, std::string_view queue, error_code error) override;
   void on_too_slow() override;
+  void on_inbox_started() override;
   void on_outcome(std::string_view subject, Content content, error_code error,
                   const PublishResult& result) override;
   void on_completed(std::size_t cost) override;
@@ -71,6 +76,9 @@ class ClientConnection final : public net::Protocol,
   bool has_room();
   bool is_admitted(std::string_view subject);
 
+  void finish_publish(const Command& command);
+  void park();
+  void unpark(const std::string& subject, error_code refusal);
   void connect(std::string_view text);
   void look_ahead();
   void send(const Command& command);
@@ -103,6 +111,13 @@ class ClientConnection final : public net::Protocol,
   error_code refusal_;                                         // of subject_, once it is decided
   PublishBatcher::Route route_ = PublishBatcher::Route::none;  // of subject_
 
+  struct Parked {
+    std::string commands;
+    std::size_t cost = 0;
+  };
+  std::map<std::string, Parked, std::less<>> parked_;  // by subject
+  std::string_view command_text_;                      // of the command that is being executed
+  std::size_t unannounced_inboxes_ = 0;
   std::size_t unacknowledged_bytes_ = 0;
   std::size_t offered_bytes_ = 0;  // of requests that native responders have
   std::size_t scanned_bytes_ = 0;  // of the input, by look_ahead()

@@ -32,7 +32,8 @@ struct PublishBatcher::Flight {
     const PublishResult& first = outcome.first;
     if (outcome.error == errc::no_such_group
             ? has_requests
-            : outcome.error || (has_requests && (first.no_subscribers || !first.without_group ||
+            : outcome.error || (has_requests && (first.no_subscribers ||
+                                                 !(first.without_group || first.bypassed_root) ||
                                                  first.persisted))) {
       has_reported = true;
       boost::asio::post(executor, [to = owner, name = group, all = batch, outcome] {
@@ -126,7 +127,8 @@ void PublishBatcher::send(OpenBatch& batch) {
       Flight{hub_.node.get_executor(), owner_, unreported_, batch.group, batch.writer.finish(),
              std::exchange(batch.cost, 0), std::exchange(batch.has_requests, false)});
   node::PublishIntake::of(hub_.node).publish(
-      {batch.group, {}}, flight->batch, {.token = token_},
+      {batch.group, {}}, flight->batch,
+      {.token = token_, .sender = sender_, .expects_reply = flight->has_requests},
       [flight](const node::BatchOutcome& outcome) { flight->completed(outcome); },
       batch.group.empty() ? node::Recipients::by_name : node::Recipients::all,
       std::exchange(batch.labels, nullptr));

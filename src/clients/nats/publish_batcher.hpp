@@ -1,5 +1,5 @@
 // Publishes what one client has sent in batches: one for each group, and one named batch for all
-// that goes to patterns, queue groups and inboxes.
+// that goes to routes, patterns, queue groups and inboxes.
 //
 // Compared with Node::async_publish, that saves a handler for each message. It also saves waking
 // this thread for an acknowledgement that nobody waits for, which matters to a lone request. Used
@@ -35,7 +35,8 @@ class PublishBatcher {
   };
 
   // The token must outlive it.
-  PublishBatcher(Hub& hub, const std::string& token) : hub_(hub), token_(token) {}
+  PublishBatcher(Hub& hub, const std::string& token, std::uint64_t sender)
+      : hub_(hub), token_(token), sender_(sender) {}
   void set_owner(std::weak_ptr<Owner> owner) { owner_ = std::move(owner); }
 
   Route route_of(const GroupName& subject) const;
@@ -68,6 +69,7 @@ class PublishBatcher {
 
   Hub& hub_;
   const std::string& token_;
+  const std::uint64_t sender_;
   std::weak_ptr<Owner> owner_;
   const std::shared_ptr<Unreported> unreported_ = std::make_shared<Unreported>();
   OpenBatch named_;

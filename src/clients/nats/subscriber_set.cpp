@@ -6,6 +6,9 @@
 #include "base/text/excerpt.hpp"
 #include "clients/nats/parser.hpp"
 #include "io/log.hpp"
+#include "overlay/node/publish_intake.hpp"
+#include "overlay/peer/common/values.hpp"
+#include "overlay/wire/named_batch.hpp"
 
 namespace canopy::clients::nats {
 namespace {
@@ -17,6 +20,7 @@ JoinOptions join_options(std::string_view filter, std::string_view queue) {
   JoinOptions options;
   options.flow = FlowPolicy::automatic;
   options.accept_anycast = false;
+  options.positions = false;
   options.queue_bytes_max = SessionLimits().queue_bytes_max;
   options.pattern = looks_like_pattern(filter);
   options.queue_group = queue;
@@ -62,12 +66,23 @@ class SubscriberSet::Subscriber final : public Sink {
     if (error) return end(error);
     joining = false;
     --set_.joining_;
+    if (pattern::is_any_inbox(filter_)) set_.owner_.on_inbox_started();
     set_.owner_.wake();
   }
 
   void on_messages(const Message& run, std::uint32_t count,
                    const StreamPosition& /*position*/) override {
     set_.deliver(*this, run, count);
+  }
+
+  bool on_mixed_run(const Message& run, std::uint32_t count,
+                    const StreamPosition& /*position*/) override {
+    set_.deliver(*this, run.payload, count);
+    return true;
+  }
+
+  void on_named_batch(const wire::Batch& batch) override {
+    set_.deliver(*this, node::to_payload(batch.body), batch.count);
   }
 
   void on_notice(const Event& event, const StreamPosition& /*position*/) override {
@@ -119,6 +134,9 @@ void SubscriberSet::add(std::string_view filter, std::string_view queue, std::st
   index_.add(*subscriber);
   ++joining_;
   JoinOptions options = join_options(filter, queue);
+  options.direct |=
+      pattern::is_any_inbox(filter) && node::PublishIntake::of(context_.hub.node).uses_routes();
+  if (context_.settings.drops_slow_clients) options.flow = FlowPolicy::drop;
   options.token = options_.token;
   options.origin = client_id_;
   options.name = "NATS client " + format_endpoint(connection_.client());
@@ -201,48 +219,83 @@ bool SubscriberSet::answer(std::string_view subject, const Envelope& envelope) {
 }
 
 void SubscriberSet::deliver(Subscriber& subscriber, const Message& run, std::uint32_t count) {
-  // A pattern can match the name of a group that has spaces in it.
-  if (!is_argument(run.group.name) && !subscriber.is_exhausted())
-    return lose(subscriber, count, LossCause::unknown);
-  std::string& address = context_.address;
-  address.assign(run.group.name).append(1, ' ').append(subscriber.sid).push_back(' ');
-  std::string& out = context_.output;
-  out.clear();
-  const std::uint64_t before = subscriber.messages;
-  wire::BatchReader reader(run.payload.view(), count);
-  for (std::uint32_t i = 0; i < count; ++i) {
-    Envelope envelope{.payload =
-                          count == 1 ? run.payload.view() : reader.next_payload(context_.headers)};
-    const Headers& headers = count == 1 ? run.headers : context_.headers;
-    if (subscriber.is_exhausted()) {
-      // A queue member can have taken more than its maximum, which the node does not know.
-      subscriber.refused += count - i;
-      break;
-    }
-    if (!headers.empty()) {
-      envelope = unpack(headers, envelope.payload, context_.header_block);
-      if (!options_.headers) envelope.header_block = {};
-      if (envelope.sender == sender_ && !options_.echo) continue;
-      if (!envelope.reply.empty()) session_.permissions().note_request(run.group, envelope.reply);
-      if (envelope.sender == sender_ && subscriber.echoes != 0) {
-        --echoes_;
-        if (--subscriber.echoes == 0) owner_.wake();
-      }
-    }
-    append_message_head(out, address, envelope);
-    if (envelope.payload.size() < copied_payload_max) {
-      out.append(envelope.payload);
-    } else {
-      connection_.write(std::string_view(out));
-      connection_.write(Payload(run.payload.owner(), envelope.payload));
-      out.clear();
-    }
-    out.append("\r\n");
-    ++subscriber.messages;
+  const std::string& subject = run.group.name;
+  if (!address(subscriber, subject)) return lose(subscriber, count, LossCause::unknown);
+  if (count == 1) {
+    append(subscriber, subject, run.headers, run.payload.view(), run.payload);
+  } else {
+    for (wire::BatchReader reader(run.payload.view(), count); !reader.done();)
+      append(subscriber, subject, context_.headers, reader.next_payload(context_.headers),
+             run.payload);
   }
-  if (!out.empty()) connection_.write(std::string_view(out));
-  delivered_ += subscriber.messages - before;
-  context_.counts.delivered += subscriber.messages - before;
+  finish_delivery(subscriber);
+}
+
+void SubscriberSet::deliver(Subscriber& subscriber, const Payload& named, std::uint32_t count) {
+  const std::size_t payload_max = context_.hub.payload_bytes_max;
+  std::string_view subject;
+  bool is_addressed = false;
+  for (wire::BatchReader reader(named.view(), count); !reader.done();) {
+    const wire::NamedEntry entry = wire::NamedEntry::parse(reader.next());
+    if (std::exchange(subject, entry.name) != entry.name)
+      is_addressed = address(subscriber, subject);
+    context_.headers.clear();
+    std::optional<std::string_view> payload = wire::plain_payload(entry.content);
+    if (!payload) {
+      if (const auto parsed = wire::parse_content(entry.content, context_.headers, payload_max))
+        payload = *parsed;
+    }
+    if (is_addressed && payload && payload->size() <= payload_max)
+      append(subscriber, subject, context_.headers, *payload, named);
+    else
+      lose(subscriber, 1, LossCause::unknown);
+  }
+  finish_delivery(subscriber);
+}
+
+// A pattern can match the name of a group that has spaces in it.
+bool SubscriberSet::address(const Subscriber& subscriber, std::string_view subject) {
+  std::string& text = context_.address;
+  text.resize(subject.size() + subscriber.sid.size() + 2);
+  char* const space = std::ranges::copy(subject, text.data()).out;
+  *space = *std::ranges::copy(subscriber.sid, space + 1).out = ' ';
+  return is_argument(subject) || subscriber.is_exhausted();
+}
+
+void SubscriberSet::append(Subscriber& subscriber, std::string_view subject, const Headers& headers,
+                           std::string_view payload, const Payload& holder) {
+  // A queue member can have taken more than its maximum, which the node does not know.
+  if (subscriber.is_exhausted()) return static_cast<void>(++subscriber.refused);
+  Envelope envelope{.payload = payload};
+  if (!headers.empty()) {
+    envelope = unpack(headers, payload, context_.header_block);
+    if (!options_.headers) envelope.header_block = {};
+    if (envelope.sender == sender_ && !options_.echo) return;
+    if (!envelope.reply.empty())
+      session_.permissions().note_request({std::string(subject), {}}, envelope.reply);
+    if (envelope.sender == sender_ && subscriber.echoes != 0) {
+      --echoes_;
+      if (--subscriber.echoes == 0) owner_.wake();
+    }
+  }
+  std::string& out = context_.output;
+  append_message_head(out, context_.address, envelope);
+  if (envelope.payload.size() < copied_payload_max) {
+    out.append(envelope.payload);
+  } else {
+    connection_.write(std::string_view(out));
+    connection_.write(Payload(holder.owner(), envelope.payload));
+    out.clear();
+  }
+  out.append("\r\n");
+  ++subscriber.messages;
+  ++delivered_;
+  ++context_.counts.delivered;
+}
+
+void SubscriberSet::finish_delivery(Subscriber& subscriber) {
+  if (!context_.output.empty()) connection_.write(std::string_view(context_.output));
+  context_.output.clear();
   if (subscriber.is_exhausted()) drain(subscriber);
 }
 

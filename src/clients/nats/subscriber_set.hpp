@@ -25,6 +25,8 @@ class SubscriberSet {
     // A subscription could not start, or has ended without an UNSUB.
     virtual void on_refused(std::string_view filter, std::string_view queue, error_code error) = 0;
     virtual void on_too_slow() = 0;
+    // An inbox has started, which only the peers with entries in the table are sure to know.
+    virtual void on_inbox_started() = 0;
   };
 
   // All references must outlive it.
@@ -68,6 +70,12 @@ class SubscriberSet {
   void drain(Subscriber& subscriber);
   void forget(Subscriber& subscriber);
   void deliver(Subscriber& subscriber, const Message& run, std::uint32_t count);
+  void deliver(Subscriber& subscriber, const Payload& named, std::uint32_t count);
+  // The steps of both. address() returns false if the subject cannot be sent.
+  bool address(const Subscriber& subscriber, std::string_view subject);
+  void append(Subscriber& subscriber, std::string_view subject, const Headers& headers,
+              std::string_view payload, const Payload& holder);
+  void finish_delivery(Subscriber& subscriber);
   void lose(const Subscriber& subscriber, std::uint64_t count, LossCause cause);
 
   Context& context_;

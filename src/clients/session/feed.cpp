@@ -5,6 +5,7 @@
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/post.hpp>
 
+#include "clients/session/feed_merger.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
 
 namespace canopy::clients {
@@ -16,6 +17,7 @@ Feed::Feed(Session& session, std::string id, GroupName group, JoinOptions option
       group_(std::move(group)),
       options_(std::move(options)),
       sink_(std::move(sink)) {
+  if (session.merger_) options_.tag = session.merger_->add(*this);
   if (!(options_.pattern || options_.direct || !options_.queue_group.empty()) ||
       session.client().is_local)
     return;
@@ -46,6 +48,7 @@ void Feed::joined(error_code error, Subscription subscription) {
   position_ = subscription_.position();
   if (!std::exchange(started_, true)) sink_->on_started({}, subscription_);
   if (resumes_pattern_) sink_->on_notice(Lost{0, true, LossCause::not_subscribed}, position_);
+  if (options_.tag != 0) session_.merger_->on_started(options_.tag);
   if (draining_) drain();
   pump();
 }
@@ -74,6 +77,7 @@ std::function<void()> Feed::pump_poster() {
 
 // The second turn usually finds nothing. Otherwise the other subscriptions come first.
 void Feed::pump() {
+  if (options_.tag != 0) return pass_until(due_until_);
   for (int turn = 0; subscription_ && sink_->is_open(); ++turn) {
     if (turn == 2) return pump_poster()();
     if (sink_->congested()) return sink_->when_writable(while_open([this] { pump(); }));
@@ -81,22 +85,38 @@ void Feed::pump() {
     if (awaits_confirmation_) return;
     State& state = State::of(subscription_);
     if (taken_.empty()) taken_ = state.take_runs(session_.limits_.turn_bytes, pump_poster());
-    if (taken_.empty()) return;
-    const std::uint64_t version = state.access_version();
-    if (version != checked_version_ && !session_.client().is_local &&
-        !std::holds_alternative<Detached>(taken_.front().event))
-      return check_again(version);
-    const auto alive = state.shared_from_this();  // a delivery may end the subscription
-    for (State::Delivery& delivery : std::exchange(taken_, {})) {
-      const bool is_work = state.is_work(delivery.event);
-      if (is_work && (closed_ || !sink_->is_open())) {
-        state.hand_back({{std::move(delivery)}});
-        continue;
-      }
-      deliver(delivery);
-      if (is_work) track_work(state, std::move(delivery));
-    }
+    if (!pass_taken(state)) return;
   }
+}
+
+void Feed::pass_until(std::uint64_t number) {
+  due_until_ = number;
+  if (!subscription_ || checking_ || check_failed_) return;
+  if (!taken_.empty() && (!pass_taken(State::of(subscription_)) || !subscription_)) return;
+  taken_ = State::of(subscription_).take_runs(SIZE_MAX, nullptr, number);
+  pass_taken(State::of(subscription_));
+}
+
+// Returns false if there is nothing, or if it has to wait for an access check.
+bool Feed::pass_taken(State& state) {
+  if (taken_.empty()) return false;
+  const std::uint64_t version = state.access_version();
+  if (version != checked_version_ && !session_.client().is_local &&
+      !std::holds_alternative<Detached>(taken_.front().event)) {
+    check_again(version);
+    return false;
+  }
+  const auto alive = state.shared_from_this();  // a delivery may end the subscription
+  for (State::Delivery& delivery : std::exchange(taken_, {})) {
+    const bool is_work = state.is_work(delivery.event);
+    if (is_work && (closed_ || !sink_->is_open())) {
+      state.hand_back({{std::move(delivery)}});
+      continue;
+    }
+    deliver(delivery);
+    if (is_work) track_work(state, std::move(delivery));
+  }
+  return true;
 }
 
 void Feed::track_work(State& state, State::Delivery&& run) {
@@ -156,8 +176,10 @@ bool Feed::recall_work(bool overdue) {
 }
 
 void Feed::check_again(std::uint64_t version) {
+  checking_ = true;
   session_.check(group_, GroupRight::join, options_.token, Freshness::current,
                  while_open([this, version](error_code error) {
+                   checking_ = false;
                    if (error == errc::denied) return end(error);
                    check_failed_ = error.failed();
                    if (check_failed_) return;
@@ -189,6 +211,7 @@ void Feed::deliver(const State::Delivery& delivery) {
   if (detached->reason != errc::denied || session_.client().is_local) return end(detached->reason);
   // The daemon may have joined with another client's token, which has now been revoked.
   options_.resume_after = position_;
+  due_until_ = 0;
   subscription_ = {};
   start();
 }
@@ -217,6 +240,7 @@ void Feed::close() {
   if (subscription_) State::of(subscription_).hand_back({take_work()});
   subscription_ = {};
   cancel_->emit(boost::asio::cancellation_type::terminal);
+  if (options_.tag != 0) session_.merger_->remove(options_.tag);
   session_.feeds_.erase(id_);
 }
 

@@ -30,6 +30,12 @@ class Feed : public std::enable_shared_from_this<Feed> {
   bool cancel();
   void close();
 
+  // For FeedMerger.
+  bool has_started() const noexcept { return started_; }
+  Sink& sink() const noexcept { return *sink_; }
+  void pass(const wire::Batch& batch) { sink_->on_named_batch(batch); }
+  void pass_until(std::uint64_t number);
+
   // Those that await the client's reply, without their payloads. Dropping one declines it.
   std::map<MessageId, Message> requests;
 
@@ -39,6 +45,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void join();
   void joined(error_code error, Subscription subscription);
   void pump();
+  bool pass_taken(State& state);
   std::function<void()> pump_poster();
   void check_again(std::uint64_t version);
   void deliver(const State::Delivery& delivery);
@@ -79,6 +86,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
   bool draining_ = false;
   bool closed_ = false;
   bool check_failed_ = false;
+  bool checking_ = false;
+  std::uint64_t due_until_ = 0;  // the latest event that has had its turn in the merger
 };
 
 }  // namespace canopy::clients

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/text/excerpt.hpp"
+#include "base/text/route_state.hpp"
 #include "clients/session/cluster_verbs.hpp"
 #include "clients/session/health.hpp"
 #include "clients/session/ring_probe.hpp"
@@ -115,10 +116,13 @@ json::object describe_tree(const Tree& tree, const std::string& cluster) {
     for (const auto& source : node.sources)
       sources.push_back(source ? json::value(*source) : json::value());
     item["copies"] = node.copies;
+    item["routed"] = node.routed;
   }
   return {{"group", tree.group.to_string(cluster)},
           {"mode", to_string(tree.mode)},
           {"stripes", tree.stripes},
+          {"routes", describe_routes(tree.routes).name},
+          {"routes_text", describe_routes(tree.routes).explanation},
           {"nodes", std::move(nodes)},
           {"complete", tree.complete}};
 }

@@ -8,6 +8,7 @@
 
 #include "base/text/excerpt.hpp"
 #include "clients/session/feed.hpp"
+#include "clients/session/feed_merger.hpp"
 #include "clients/session/verbs.hpp"
 #include "io/clock.hpp"
 #include "overlay/node/publish_intake.hpp"
@@ -176,6 +177,11 @@ bool Session::subscribe(const std::string& id, GroupName group, JoinOptions opti
                         std::shared_ptr<Sink> sink) {
   if (feeds_.size() >= limits_.subscriptions_max) return false;
   if (!room_) room_ = std::make_shared<QueueRoom>(limits_.queue_bytes_max);
+  if (limits_.in_order && !merger_) {
+    merger_ = std::make_shared<FeedMerger>(hub_.node.get_executor(), limits_.queue_bytes_max,
+                                           limits_.turn_bytes);
+    detail::SubscriptionState::attach(*room_, merger_);
+  }
   options.shared_room = room_;
   const auto feed = feeds_[id] =
       std::make_shared<Feed>(*this, id, std::move(group), std::move(options), std::move(sink));

@@ -22,6 +22,7 @@
 namespace canopy::clients {
 
 class Feed;
+class FeedMerger;
 struct Verb;
 
 struct Content {
@@ -57,6 +58,8 @@ class Sink {
                             const StreamPosition& /*position*/) {
     return false;
   }
+  // With SessionLimits::in_order: a named batch from a route. Its contents are unchecked.
+  virtual void on_named_batch(const wire::Batch& /*batch*/) {}
   // Any other event. Detached is the last.
   virtual void on_notice(const Event& event, const StreamPosition& position) = 0;
 
@@ -76,6 +79,7 @@ struct SessionLimits {
   std::size_t queue_bytes_max = std::size_t{32} << 20;  // of all subscriptions together
   std::size_t turn_bytes = std::size_t{64} << 10;       // passed to a sink at a time
   Freshness freshness = Freshness::current;             // of the access lists for sending
+  bool in_order = false;                                // across subscriptions (feed_merger.hpp)
 };
 
 // What a group's access list must allow.
@@ -191,6 +195,7 @@ class Session {
   };
   const std::shared_ptr<std::deque<Sender>> senders_ = std::make_shared<std::deque<Sender>>();
   std::shared_ptr<QueueRoom> room_;
+  std::shared_ptr<FeedMerger> merger_;
   std::map<std::string, std::shared_ptr<Feed>> feeds_;
   std::optional<Listing> listing_;
   std::uint64_t published_ = 0;  // messages and requests, whether or not they were accepted

@@ -18,6 +18,7 @@ class NatsModule final : public Module {
   }
 
   std::string start(const Host& host) override {
+    settings_.drops_slow_clients = host.settings.overlay.scribe.flow.policy == FlowPolicy::drop;
     server_.emplace(host.io, effective_settings(), host.hub);
     return "NATS clients at " + server_->url() + '\n';
   }

@@ -50,9 +50,10 @@ void Inspector::tree(const GroupName& group, const std::string& secret,
   node_.peer.pastry().trace(
       scribe::group_id(name, Id::bits),
       limits_.trace_time_max + node_.peer.pastry().round_trips().for_operation(),
-      [this, walk, done](const boost::system::result<wire::Peers>& hops) {
+      [this, walk, name, done](const boost::system::result<wire::Peers>& hops) {
         if (!hops) return done->fail(hops.error());
-        walk->start(hops->empty() ? node_.peer.pastry().self() : hops->back());
+        walk->start(hops->empty() ? node_.peer.pastry().self() : hops->back(),
+                    {memberships_.interest_index(), env_.peers(), name, env_.now()});
       });
   node_.after_input();
 }

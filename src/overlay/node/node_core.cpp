@@ -20,7 +20,7 @@ wire::Hello hello_of(const node::Identity& identity, const NodeOptions& options)
   hello.cluster_name = identity.cluster;
   hello.features = wire::feature::flow_control;
   hello.features |= wire::feature::checks | wire::feature::fragments | wire::feature::relay_plans;
-  hello.features |= wire::feature::interest_table;
+  hello.features |= wire::feature::interest_table | wire::feature::routes;
   hello.peer.id = identity.id;
   hello.peer.incarnation = identity.incarnation;
   hello.peer.name = identity.name;

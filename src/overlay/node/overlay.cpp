@@ -263,14 +263,13 @@ void Overlay::connected(PeerRef peer, const wire::Hello& hello) {
   name_guard_.connected(hello.peer);
   bootstrap_.connected(peer, hello);
   doctor_.verify_advertised(hello);
-  if ((hello.features & wire::feature::interest_table) == 0)
-    peer_.interest().on_older_peer(peer, true);
+  peer_.interest().on_link(peer, hello.features);
   after_input();
 }
 
 void Overlay::disconnected(PeerRef peer, net::Disconnect reason) {
   bootstrap_.disconnected(peer);
-  peer_.interest().on_older_peer(peer, false);
+  peer_.interest().on_link(peer, std::nullopt);
   if (reason != net::Disconnect::idle) return unreachable(peer, {});
   after_input();
 }

@@ -22,7 +22,8 @@ std::size_t hash_of(const GroupName& group) { return std::hash<std::string>{}(gr
 bool same_terms(const PublishOptions& a, const PublishOptions& b) {
   return a.ack == b.ack && a.members_time == b.members_time && a.token == b.token &&
          a.chain == b.chain && a.origin == b.origin && a.only_queue_group == b.only_queue_group &&
-         a.require_storage == b.require_storage;
+         a.require_storage == b.require_storage && a.sender == b.sender &&
+         a.expects_reply == b.expects_reply;
 }
 
 wire::Batch part_of(const wire::Batch& batch, std::uint32_t first, std::uint32_t end) {
@@ -162,6 +163,13 @@ bool PublishIntake::goes_by_name(const GroupName& group, const PublishOptions& o
 bool PublishIntake::is_open(const GroupName& group) const {
   return group.name.size() > max_name_size ||
          index_->is_open(group.creator.empty() ? cluster_ : group.creator, group.name);
+}
+
+void PublishIntake::when_announced(std::function<void()> done) {
+  mailbox_->post_always([this, done = std::move(done)] {
+    overlay_.messaging().when_announced(
+        [executor = executor_, done] { boost::asio::post(executor, done); });
+  });
 }
 
 bool PublishIntake::is_wanted(const GroupName& group) const {

@@ -52,6 +52,9 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   bool is_open(const GroupName& group) const;
   // Whether a pattern, queue group or log may want the name, and so its order among other names.
   bool is_wanted(const GroupName& group) const;
+  bool uses_routes() const noexcept { return index_->uses_routes(); }
+  // Calls `done` on the node's executor once every publisher knows the subscriptions so far.
+  void when_announced(std::function<void()> done);
 
   // Call before posting any other operation, so that it keeps its place among the publishes.
   void seal();

@@ -21,7 +21,8 @@ TreeWalk::TreeWalk(scribe::Scribe& scribe, wire::Env& env, const wire::GroupName
   tree_.complete = true;
 }
 
-void TreeWalk::start(PeerRef root) {
+void TreeWalk::start(PeerRef root, RouteReport routes) {
+  routes_ = std::move(routes);
   add(root, 0);
   ask_more();
 }
@@ -52,6 +53,7 @@ void TreeWalk::ask_more() {
   }
   if (asked_ != 0) return;
   set_data_paths(tree_, sources_);
+  routes_->add_to(tree_);
   done_->complete({}, std::move(tree_));
 }
 

@@ -14,6 +14,7 @@
 
 #include "io/operation.hpp"
 #include "overlay/node/data_paths.hpp"
+#include "overlay/node/route_report.hpp"
 #include "overlay/scribe/scribe.hpp"
 #include "overlay/wire/env.hpp"
 
@@ -26,7 +27,7 @@ class TreeWalk : public std::enable_shared_from_this<TreeWalk> {
   // `key`: of a token that lets it look; null: this node may, or is a member.
   TreeWalk(scribe::Scribe& scribe, wire::Env& env, const wire::GroupName& group,
            scribe::TokenKey key, std::size_t nodes_max, std::shared_ptr<Done> done);
-  void start(PeerRef root);
+  void start(PeerRef root, RouteReport routes);
 
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
@@ -45,6 +46,7 @@ class TreeWalk : public std::enable_shared_from_this<TreeWalk> {
   const std::size_t nodes_max_;
   const std::shared_ptr<Done> done_;
   Tree tree_;
+  std::optional<RouteReport> routes_;
   std::vector<PeerRef> peers_;  // of tree_.nodes
   std::set<Id> seen_;
   std::uint64_t plan_stream_ = 0;  // of the root's relay plan, or 0

@@ -12,6 +12,8 @@ namespace {
 
 constexpr unsigned send_attempts = 6;  // enough to outlast the failure of the table group's root
 constexpr std::size_t unconfirmed_max = 64;
+constexpr std::size_t hastened_unconfirmed_max = 4096;
+constexpr std::size_t hastened_owners_max = 32;
 constexpr std::size_t ended_filters_max = 64;
 constexpr std::size_t unannounced_growth_min = 10'000;
 constexpr unsigned reminders_after_doubt = 4;
@@ -26,6 +28,7 @@ constexpr int definition_lifetime = 30;
 std::uint64_t Advertiser::add_filter(Filter filter, Done done, MonoTime not_before) {
   if (filter.id == 0) filter.id = ++last_filter_;
   const std::uint64_t id = filter.id;
+  if (filter.route && filter.literal) ++literal_routes_;
   filters_.emplace(id, std::pair(std::move(filter), std::move(done)));
   if (not_before <= host_.env.now()) {
     announce(id);
@@ -45,7 +48,8 @@ void Advertiser::announce(std::uint64_t id) {
       std::ranges::count(unsent_.back().update.removed(), id) != 0)
     unsent_.back().bytes = update_bytes_max;
   const Targets* same = index_.find(filter);
-  const bool is_covered = is_inbox(filter.name.name) || (same && same->active());
+  const bool is_covered = is_inbox(filter.name.name) || (same && same->active()) ||
+                          (is_any_inbox(filter.name.name) && index_.uses_routes());
   if (is_covered) return activate(id);
   write_filter(filter, *open_update(true, filter.name.name.size() + 512).add_filters());
 }
@@ -62,11 +66,22 @@ void Advertiser::activate(std::uint64_t id) {
   });
 }
 
+// The changes that follow take the same way, or receivers would find gaps between the versions.
+void Advertiser::hasten(std::uint64_t id, Done sent) {
+  const Filter& filter = filters_.at(id).first;
+  if (!filter.active || !filter.queue.empty() || !is_any_inbox(filter.name.name) ||
+      !index_.uses_routes() || table_.owners().size() > hastened_owners_max)
+    return;
+  hastens_until_ = host_.env.now() + host_.heartbeat();
+  unsent_.back().on_sent.push_back(std::move(sent));
+}
+
 void Advertiser::remove_filter(std::uint64_t id) {
   const auto entry = filters_.extract(id);
   if (!entry) return;
   open_update(false, sizeof(id)).add_removed(id);
   const Filter& filter = entry.mapped().first;
+  if (filter.route && filter.literal) --literal_routes_;
   if (!filter.active || is_inbox(filter.name.name) || !scribe::valid_name(filter.name)) return;
   std::erase_if(ended_, [&](const auto& ended) { return ended.first == filter.name; });
   if (ended_.size() == ended_filters_max) ended_.pop_front();
@@ -115,14 +130,17 @@ void Advertiser::introduce_log(const wire::GroupName& name, const Buffer& subjec
 
 // --- Groups ---
 
-bool Advertiser::add_member(const Id& id, const wire::GroupName& name) {
+bool Advertiser::add_member(const Id& id, const wire::GroupName& name, bool counted) {
   Group& group = groups_[id];
   group.name = name;
-  group.member = true;
-  group.member_since = host_.env.now();
+  group.counted = counted;
+  if (!std::exchange(group.member, true)) group.member_since = host_.env.now();
   // A publisher that has missed the end of a filter still passes groups without an entry by.
   const MonoTime recently = host_.env.now() - doubt_lifetime * host_.heartbeat();
-  return !review(id, false, table_.had_filter(name, recently));
+  // A root must learn that it is to count again, also while the group has no route.
+  const NameCounts* counts = index_.find_name(hash_name(name.creator, name.name));
+  return !review(id, false,
+                 !counted || (counts && counts->waived != 0) || table_.had_filter(name, recently));
 }
 
 void Advertiser::remove_member(const Id& id) {
@@ -161,7 +179,7 @@ bool Advertiser::review(const Id& id, bool repeat, bool needed) {
   if (found == groups_.end() || found->second.announced == 0) {
     const wire::GroupName& name = found == groups_.end() ? state->name : found->second.name;
     index_.match(name.creator, name.name, matches_);
-    if (matches_.empty() && !is_inbox(name.name) && !needed) {
+    if (matches_.empty() && !is_any_inbox(name.name) && !needed) {
       if (unannounced_ && unannounced_->size() >= unannounced_max_) unannounced_.reset();
       if (unannounced_) unannounced_->emplace(std::pair(name.creator, name.name), id);
       if (found != groups_.end() && !found->second.member && found->second.defined == 0)
@@ -176,15 +194,51 @@ bool Advertiser::review(const Id& id, bool repeat, bool needed) {
   if (state) flags |= name_flag::known;
   if (state && (state->created || state->deleted())) flags |= name_flag::created;
   if (state && scribe::restricts_joining(state->access)) flags |= name_flag::restricted;
+  if (group.member && !group.counted) flags |= name_flag::uncounted;
+  const std::uint64_t hash = hash_name(group.name.creator, group.name.name);
+  if (state && (flags & name_flag::created) == 0) {
+    rooted_[hash] = id;
+    flags |= root_flags(id, group);
+  } else {
+    rooted_.erase(hash);
+  }
   if (!group.member) group.marks &= ~name_flag::resumed;
   if (flags != 0) flags |= group.marks;
   if (std::exchange(group.announced, flags) != flags || repeat) {
     interest::Name& entry = *open_update(false, 16).add_names();
-    entry.set_hash(hash_name(group.name.creator, group.name.name));
+    entry.set_hash(hash);
     entry.set_flags(flags);
   }
   if (flags == 0) groups_.erase(found);
   return flags != 0;
+}
+
+// Publishers bypass a root only after it has made sure that nobody resumes with a wrong count.
+std::uint32_t Advertiser::root_flags(const Id& id, const Group& group) {
+  const MonoTime now = host_.env.now();
+  const NameCounts* counts = index_.find_name(hash_name(group.name.creator, group.name.name));
+  if (!counts) return 0;
+  const bool counts_on = counts->needs_count(now) || (group.member && group.counted);
+  if (!counts_on && (group.announced & name_flag::waived) != 0) return name_flag::waived;
+  const Targets* targets = index_.find({.name = group.name, .literal = true});
+  if (!targets || targets->routes.empty()) return 0;
+  if (!counts_on && index_.uses_routes() && host_.scribe.retire_positions(id))
+    return name_flag::waived;
+  waivers_due_.insert(id);
+  if (waivers_at_ == never) waivers_at_ = host_.env.wake_after(2 * host_.heartbeat());
+  return counts->counted == 0 && now < counts->counted_until ? name_flag::counting : 0;
+}
+
+void Advertiser::on_news(const Table::News& news) {
+  cover(news.texts);
+  const auto review_root = [this](std::uint64_t hash) {
+    if (const auto found = rooted_.find(hash); found != rooted_.end()) review(Id(found->second));
+  };
+  std::ranges::for_each(news.changed_names, review_root);
+  for (const auto* filters : {&news.new_filters, &news.late_filters}) {
+    for (const Filter& filter : *filters)
+      if (filter.route) review_root(hash_name(filter.name.creator, filter.name.name));
+  }
 }
 
 void Advertiser::find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found) {
@@ -267,8 +321,24 @@ std::vector<Id> Advertiser::groups_named(const std::set<std::uint64_t>& hashes, 
   return named;
 }
 
-void Advertiser::set_sees_older_peer(bool sees) {
-  if (std::exchange(sees_older_peer_, sees) != sees) open_update(false, 0);
+void Advertiser::set_restrictions(bool sees_older_peer, bool forbids_routes) {
+  if (sees_older_peer_ != sees_older_peer || forbids_routes_ != forbids_routes)
+    open_update(false, 0);
+  sees_older_peer_ = sees_older_peer;
+  forbids_routes_ = forbids_routes;
+}
+
+// A peer that misses this report learns that from the group, even if this peer has died by then.
+void Advertiser::report_skipped(const std::set<Id>& peers) {
+  skipped_.insert(peers.begin(), peers.end());
+  if (skipped_.empty()) return;
+  if (host_.env.now() < skips_told_at_ + host_.heartbeat())
+    return host_.env.wake_at(skips_told_at_ + host_.heartbeat());
+  skips_told_at_ = host_.env.now();
+  interest::Update update = heading();
+  for (const Id& peer : std::exchange(skipped_, {}))
+    update.add_skipped(peer.to_bytes().data(), Id::byte_count);
+  broadcast(update);
 }
 
 // --- Sending ---
@@ -294,11 +364,14 @@ interest::Update Advertiser::heading() const {
   update.set_version(version_);
   update.set_from_empty(!table_.has_entries(host_.self()));
   update.set_sees_older_peer(sees_older_peer_);
+  update.set_forbids_routes(forbids_routes_);
   return update;
 }
 
 void Advertiser::flush() {
-  while (started_ && !unsent_.empty() && unconfirmed_.size() < unconfirmed_max) {
+  const bool hastens = host_.env.now() < hastens_until_;
+  while (started_ && !unsent_.empty() &&
+         unconfirmed_.size() < (hastens ? hastened_unconfirmed_max : unconfirmed_max)) {
     Change change = std::move(unsent_.front());
     unsent_.pop_front();
     interest::Update& update = change.update;
@@ -316,7 +389,13 @@ void Advertiser::flush() {
       });
       send_change(body, version_, restricts, send_attempts);
     }
-    cover(table_.apply(host_.self(), update, host_.env.now()).texts);
+    on_news(table_.apply(host_.self(), update, host_.env.now()));
+    if (hastens) {
+      interest::Frame frame;
+      *frame.mutable_change() = update;
+      for (const PeerRef owner : table_.owners()) host_.send(owner, frame);
+      for (const Done& sent : change.on_sent) sent();
+    }
     remind_at_ = std::min(remind_at_, host_.env.now() + reminder_interval * host_.heartbeat());
   }
 }
@@ -385,6 +464,10 @@ void Advertiser::remind(bool after_loss) {
 void Advertiser::ask_owners() {
   interest::Update update = heading();
   update.set_asks_owners(true);
+  broadcast(update);
+}
+
+void Advertiser::broadcast(const interest::Update& update) {
   host_.scribe.publish(table_group(), wire::AckMode::root,
                        Buffer::copy_of(update.SerializeAsString()), [](const auto&) {});
 }
@@ -400,6 +483,8 @@ void Advertiser::start() {
 }
 
 void Advertiser::depart() {
+  skips_told_at_ = {};
+  report_skipped({});
   while (!filters_.empty()) remove_filter(filters_.begin()->first);
   flush();
   started_ = false;
@@ -413,6 +498,10 @@ void Advertiser::tick() {
   for (const Id& id : std::exchange(changed_states_, {})) {
     review(id);
     review_log(id);
+  }
+  if (now >= waivers_at_) {
+    waivers_at_ = never;
+    for (const Id& id : std::exchange(waivers_due_, {})) review(id);
   }
   for (; !definitions_.empty() && definitions_.front().first <= now; definitions_.pop_front()) {
     const auto group = groups_.find(definitions_.front().second);
@@ -438,15 +527,15 @@ void Advertiser::tick() {
       reminder.set_unconfirmed(doubted_.first);
       reminder.set_unconfirmed_age_ms(age_ms(doubted_.second, now));
     }
-    host_.scribe.publish(table_group(), wire::AckMode::root,
-                         Buffer::copy_of(reminder.SerializeAsString()), [](const auto&) {});
+    broadcast(reminder);
     reminded_at_ = now;
     remind_at_ =
         table_.has_entries(host_.self()) ? now + reminder_interval * host_.heartbeat() : never;
     if (quick_reminders_ != 0 && --quick_reminders_ != 0) remind();
   }
-  host_.env.wake_at(std::min({remind_at_, definitions_.empty() ? never : definitions_.front().first,
-                              delayed_.empty() ? never : delayed_.front().first}));
+  host_.env.wake_at(
+      std::min({remind_at_, waivers_at_, definitions_.empty() ? never : definitions_.front().first,
+                delayed_.empty() ? never : delayed_.front().first}));
 }
 
 }  // namespace canopy::pattern

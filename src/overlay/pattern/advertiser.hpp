@@ -27,8 +27,12 @@ class Advertiser {
   // `done` is called once publishers use the filter, unless it is removed first, and never within
   // the call. Returns its id, which is a new one unless the filter has one.
   std::uint64_t add_filter(Filter filter, Done done, MonoTime not_before = {});
+  // For a filter that was just added. If it is an inbox and the table has few owners, they also get
+  // it straight from this peer, and `sent` is called once it is ahead of any message to them.
+  void hasten(std::uint64_t id, Done sent);
   void remove_filter(std::uint64_t id);
-  std::size_t filters() const noexcept { return filters_.size(); }
+  std::size_t filters() const noexcept { return filters_.size() - literal_routes_; }
+  std::size_t literal_routes() const noexcept { return literal_routes_; }
   const Filter* find_filter(std::uint64_t id) const {
     const auto found = filters_.find(id);
     return found == filters_.end() ? nullptr : &found->second.first;
@@ -36,7 +40,8 @@ class Advertiser {
 
   // This peer has a subscription to the group. Returns false if publishers do not know that yet;
   // when_confirmed() then tells when they do.
-  bool add_member(const Id& group, const wire::GroupName& name);
+  // Call it again when `counted` changes, which says whether a subscription needs positions.
+  bool add_member(const Id& group, const wire::GroupName& name, bool counted);
   void remove_member(const Id& group);
   // Tells publishers that a subscription continues an earlier one, whose reports it inherits.
   void resume_member(const Id& group) { mark(group, name_flag::resumed); }
@@ -54,12 +59,14 @@ class Advertiser {
   std::vector<Id> groups_named(const std::set<std::uint64_t>& hashes, bool member) const;
   // Whether this peer had stopped waiting for the change when the publisher was still without it.
   bool is_loss(const interest::Doubt& doubt) const;
-  // Announces the groups that these filters match.
-  void cover(const std::vector<Filter>& texts);
+  // Brings this peer's entries in line with an update.
+  void on_news(const Table::News& news);
   // Reports a loss to the groups that another owner's filter has matched without this peer's
   // knowing.
   void cover_ended(const interest::Filter& ended);
-  void set_sees_older_peer(bool sees);
+  void set_restrictions(bool sees_older_peer, bool forbids_routes);
+  // Tells these peers through the table's group that their routes have missed messages.
+  void report_skipped(const std::set<Id>& peers);
   // Sends this peer's version soon, if it has entries. After a loss, it adds its ended filters.
   void remind(bool after_loss = false);
   // Asks every owner to remind().
@@ -80,11 +87,13 @@ class Advertiser {
     MonoTime defined_until = {};
     MonoTime member_since = {};
     std::uint32_t marks = 0;  // name_flag::resumed and overtaken
+    bool counted = true;
   };
   struct Change {
     interest::Update update;
     std::size_t bytes = 0;
     bool is_request = false;
+    std::vector<Done> on_sent = {};
   };
 
   struct Log {
@@ -96,6 +105,10 @@ class Advertiser {
                                           const Done& done);
   void review_log(const Id& id);
   bool review(const Id& id, bool repeat = false, bool needed = false);
+  // Announces the groups that these filters match.
+  void cover(const std::vector<Filter>& texts);
+  std::uint32_t root_flags(const Id& id, const Group& group);
+  void broadcast(const interest::Update& update);
   void mark(const Id& id, std::uint32_t flag);
   void find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found);
   interest::Update& open_update(bool is_request, std::size_t bytes);
@@ -128,6 +141,14 @@ class Advertiser {
   std::map<Id, Log> logs_;  // those with subjects, of which this peer is the root or a replica
   std::deque<std::pair<MonoTime, Id>> definitions_;
   bool sees_older_peer_ = false;
+  bool forbids_routes_ = false;
+  std::size_t literal_routes_ = 0;
+  std::map<std::uint64_t, Id> rooted_;  // the announced groups that are only joined, by name hash
+  std::set<Id> waivers_due_;            // those that have routes, and are not waived
+  MonoTime waivers_at_ = never;
+  std::set<Id> skipped_;
+  MonoTime skips_told_at_ = {};
+  MonoTime hastens_until_ = {};
 
   std::uint64_t version_ = 0;  // of the latest change that was sent
   std::deque<Change> unsent_;

@@ -84,58 +84,85 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
 }
 
 // `matches_` must be those of the name.
-Distributor::Path Distributor::path_of(const Job& job, std::string_view name) const {
-  if (name.size() > max_name_size) return Path::filters;
+Distributor::Way Distributor::way_of(const Job& job, std::string_view name) {
+  if (name.size() > max_name_size) return {};
+  const Targets* literal =
+      !matches_.empty() && matches_.back()->literal ? matches_.back() : nullptr;
   const NameCounts* counts =
-      index_.has_names() ? index_.find_name(hash_name(job.creator, name)) : nullptr;
-  if (counts && counts->created != 0) return Path::created_group;
-  if (index_.state() != Index::State::current) return Path::group;
-  if (counts) return Path::both;
-  return is_inbox(name) || std::ranges::any_of(matches_, &Targets::active) ? Path::filters
-                                                                           : Path::group;
+      index_.has_names() ? index_.find_name(literal ? literal->hash : hash_name(job.creator, name))
+                         : nullptr;
+  if (counts && counts->created != 0) return {Path::created_group, literal};
+  if (index_.state() != Index::State::current) return {Path::group, literal};
+  if (literal && !literal->routes.empty()) {
+    // Only the tree can tell which members have not confirmed.
+    const bool bypasses = counts && job.tallies.empty() && counts->may_bypass_root(job.started);
+    const bool routed = routes_.takes_routes(*literal, !bypasses, job.started);
+    if (!routed || !bypasses) return {Path::both, literal, routed};
+    return {Path::filters, literal, true, job.terms.sender == 0 ? counts->root : host_.self()};
+  }
+  if (counts) return {Path::both};
+  return {is_inbox(name) || std::ranges::any_of(matches_, &Targets::active) ? Path::filters
+                                                                            : Path::group};
 }
 
 void Distributor::route(Job& job) {
   std::vector<std::pair<std::string_view, Part>> groups;
   boost::unordered_flat_map<std::string_view, std::size_t> group_places;
-  std::vector<std::pair<const Targets*, Indices>> trees;
+  std::vector<Part> trees;
   boost::unordered_flat_map<const Targets*, std::size_t> tree_places;
-  std::size_t tree_place = 0;
-  Indices direct;
+  stretches_.clear();
+  direct_.clear();
+  taken_.clear();
 
-  Path path = Path::filters;
-  for (std::uint32_t index = 0; index < job.items.size(); ++index) {
-    const std::string_view name = job.items[index].entry.name;
-    if (index == 0 || name != job.items[index - 1].entry.name) {
-      index_.match(job.creator, name, matches_);
-      path = path_of(job, name);
-      missed_.note_publish(name, job.started, path == Path::filters);
+  for (std::uint32_t first = 0, end = 0; first < job.items.size(); first = end) {
+    const std::string_view name = job.items[end++].entry.name;
+    while (end < job.items.size() && job.items[end].entry.name == name) ++end;
+    const auto add_to = [&](Part& part) {
+      for (std::uint32_t index = first; index < end; ++index) part.items.push_back(index);
+    };
+    index_.match(job.creator, name, matches_);
+    const Way way = way_of(job, name);
+    missed_.note_publish(name, job.started, way.path == Path::filters);
+    const bool to_filters = way.path == Path::filters || way.path == Path::both;
+    const bool gated = !to_filters && std::ranges::any_of(matches_, has_queues_or_logs);
+    for (std::uint32_t index = first; index < end; ++index) {
+      if (gated) job.items[index].verdict = Job::Verdict::awaited;
+      job.items[index].bypassed_root = way.bypassed_root;
+      logs_.add(job, index, matches_);
+      if (!job.tallies.empty()) expect_members(job, index);
     }
-    const bool has_members = std::ranges::any_of(matches_, has_queues);
-    const bool gated = path != Path::filters && path != Path::both &&
-                       std::ranges::any_of(matches_, has_queues_or_logs);
-    if (gated) job.items[index].verdict = Job::Verdict::awaited;
-    logs_.add(job, index, matches_);
-    if (path != Path::filters) {
+    if (way.path != Path::filters) {
       const auto [place, added] = group_places.try_emplace(name, groups.size());
-      if (added) groups.emplace_back(name, Part{{}, path, gated});
-      groups[place->second].second.items.push_back(index);
+      if (added)
+        groups.emplace_back(name, Part{{}, way.path, gated, {}, way.group_routed, way.literal});
+      add_to(groups[place->second].second);
     }
-    if (!job.tallies.empty()) expect_members(job, index);
-    if (path != Path::filters && path != Path::both) continue;
-    if (has_members) direct.push_back(index);
+    if (way.group_routed) taken_.push_back(way.literal);
     for (const Targets* targets : matches_) {
+      if (!to_filters) break;
+      if (has_queues(targets)) direct_.push_back(targets);
       if (targets->subscribers.empty()) continue;
-      if (trees.empty() || trees[tree_place].first != targets) {
-        tree_place = tree_places.try_emplace(targets, trees.size()).first->second;
-        if (tree_place == trees.size()) trees.emplace_back(targets, Indices());
-      }
-      trees[tree_place].second.push_back(index);
+      const bool with_tree =
+          targets->subscribers.size() > targets->routes.size() || !job.tallies.empty();
+      const bool routed = routes_.takes_routes(*targets, with_tree, job.started);
+      if (routed) taken_.push_back(targets);
+      if (routed && !with_tree) continue;
+      const auto [place, added] = tree_places.try_emplace(targets, trees.size());
+      if (added) trees.push_back({.items = {}, .in_routes = routed, .targets = targets});
+      add_to(trees[place->second]);
     }
+    stretches_.push_back({end, direct_.size(), taken_.size()});
   }
 
-  // A group's publisher assigns the ids, and all copies of a message have the same one.
   for (const auto& [name, part] : groups) send_to_group(job, name, part);
+  assign_ids(job);
+  logs_.flush();
+  for (const Part& part : trees) send_to_tree(job, part);
+  send_direct_copies(job);
+}
+
+// A group's publisher has assigned some of them. All copies of a message have the same one.
+void Distributor::assign_ids(Job& job) {
   if (const auto count =
           static_cast<std::uint32_t>(std::ranges::count(job.items, false, &Job::Item::in_group))) {
     std::uint64_t sequence = host_.scribe.reserve_ids(count).sequence - count;
@@ -144,15 +171,23 @@ void Distributor::route(Job& job) {
   }
   for (Job::Item& item : job.items)
     if (item.sequence == 0) item.verdict = Job::Verdict::refused;  // by its group's publisher
-  logs_.flush();
-  for (const auto& [targets, items] : trees) send_to_tree(job, targets->tree, items);
-  std::string_view matched;
-  for (const std::uint32_t index : direct) {
-    const Job::Item& item = job.items[index];
-    if (item.sequence == 0) continue;
-    if (std::exchange(matched, item.entry.name) != item.entry.name)
-      index_.match(job.creator, matched, matches_);
-    dispatcher_.dispatch(job, index, matches_, nullptr);
+}
+
+void Distributor::send_direct_copies(Job& job) {
+  Stretch start;
+  for (const Stretch& stretch : stretches_) {
+    const auto direct = std::span(direct_).first(stretch.direct_end).subspan(start.direct_end);
+    const auto taken = std::span(taken_).first(stretch.taken_end).subspan(start.taken_end);
+    for (std::uint32_t index = start.end; index < stretch.end; ++index) {
+      if (job.items[index].sequence == 0) continue;
+      if (!direct.empty()) dispatcher_.dispatch(job, index, direct);
+      if (taken.empty()) continue;
+      ++routed_;
+      job.items[index].accepted = true;  // as by a root, even if every subscriber has gone
+      for (const Targets* targets : taken)
+        for (const Filter* route : targets->routes) dispatcher_.send_copy(job, index, *route);
+    }
+    start = stretch;
   }
 }
 
@@ -169,7 +204,7 @@ void Distributor::route_to_one_queue(Job& job) {
         index_.state() == Index::State::current && (!counts || counts->restricted == 0);
     if (name.name.size() > max_name_size || (job.terms.handed_back && is_open)) {
       index_.match(job.creator, name.name, matches_);
-      dispatcher_.dispatch(job, index, matches_, nullptr);
+      dispatcher_.dispatch(job, index, matches_);
       continue;
     }
     ++item.copies;
@@ -196,6 +231,7 @@ void Distributor::send_to_group(Job& job, std::string_view name, const Part& par
   const wire::GroupName group{std::string(name), job.creator};
   scribe::PublishTerms terms = job.terms;
   terms.in_filters = part.path == Path::both;
+  terms.in_routes = part.in_routes;
   // That the name has no group is no failure if a queue member takes the message.
   if (part.gated && part.path == Path::group) terms.chain = 0;
   // The queue members' copies need the root's verdict.
@@ -212,9 +248,10 @@ void Distributor::send_to_group(Job& job, std::string_view name, const Part& par
     }
     terms.count = static_cast<std::uint32_t>(sent.items.size());
     terms.labels = labels_of(job, sent.items);
+    const Buffer body = is_whole_body ? job.body : writer.finish().body;
+    if (part.targets && !part.in_routes) routes_.divert(*part.targets, group, body.size(), terms);
     const wire::MessageId last = host_.scribe.publish(
-        group, needs_ack ? wire::AckMode::root : job.ack,
-        is_whole_body ? job.body : writer.finish().body,
+        group, needs_ack ? wire::AckMode::root : job.ack, body,
         [this, &job, sent](const auto& outcome) { completed(job, sent, outcome, true); }, terms);
     std::uint64_t sequence = last.sequence - terms.count;
     for (const std::uint32_t index : sent.items) {
@@ -226,11 +263,14 @@ void Distributor::send_to_group(Job& job, std::string_view name, const Part& par
   }
 }
 
-void Distributor::send_to_tree(Job& job, const wire::GroupName& tree, const Indices& items) {
+void Distributor::send_to_tree(Job& job, const Part& part) {
+  const wire::GroupName& tree = part.targets->tree;
+  const Indices& items = part.items;
   scribe::PublishTerms terms = job.terms;
   terms.key = nullptr;
   terms.labels = nullptr;
   terms.in_filters = true;
+  terms.in_routes = part.in_routes;
   for (auto next = items.begin(); next != items.end();) {
     Part sent{.items = {}, .tree = tree.name};
     sent.items.reserve(static_cast<std::size_t>(items.end() - next));
@@ -247,8 +287,10 @@ void Distributor::send_to_tree(Job& job, const wire::GroupName& tree, const Indi
     }
     terms.count = writer.count();
     if (terms.count == 0) return;
+    const Buffer body = writer.finish().body;
+    if (!part.in_routes) routes_.divert(*part.targets, tree, body.size(), terms);
     host_.scribe.publish(
-        tree, job.ack, writer.finish().body,
+        tree, job.ack, body,
         [this, &job, sent = std::move(sent)](const auto& outcome) {
           completed(job, sent, outcome, false);
         },
@@ -343,7 +385,7 @@ void Distributor::pass_gate(Job& job, const Indices& items, Path path) {
   }
   index_.match(name.creator, name.name, matches_);
   for (const std::uint32_t item : items) {
-    dispatcher_.dispatch(job, item, matches_, nullptr);
+    dispatcher_.dispatch(job, item, matches_);
     job.items[item].verdict = Job::Verdict::allowed;
     job.finish(item, errc::no_such_group, false);
   }
@@ -378,7 +420,7 @@ void Distributor::open_gate(const wire::GroupName& name) {
             }
             job->items[item].verdict = open ? Job::Verdict::allowed : Job::Verdict::refused;
             if (scribe::restricts_joining(state.access)) job->lists[item] = state.access;
-            if (open) dispatcher_.dispatch(*job, item, matches_, state.access);
+            if (open) dispatcher_.dispatch(*job, item, matches_);
             job->finish(item, open ? errc::no_such_group : static_cast<errc>(error.value()), false);
           }
           job->touch(touched_);
@@ -396,6 +438,7 @@ void Distributor::open_gate(const wire::GroupName& name) {
 
 void Distributor::flush() {
   dispatcher_.flush();
+  routes_.release();
   logs_.flush();
   for (Job* job : std::exchange(touched_, {})) {
     job->touched = false;
@@ -440,6 +483,14 @@ void Distributor::tick() {
   }
   host_.env.wake_at(
       std::min({notify_at_, sweep_at_, partial_.empty() ? never : partial_.front().first}));
+}
+
+void Distributor::collect_peers(std::vector<PeerRef>& in_use) const {
+  dispatcher_.channels().collect_peers(in_use);
+  for (const auto& [number, job] : jobs_) {
+    for (const Job::Item& item : job.items)
+      if (item.bypassed_root) in_use.push_back(item.bypassed_root);
+  }
 }
 
 }  // namespace canopy::pattern

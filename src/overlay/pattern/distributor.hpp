@@ -1,10 +1,11 @@
 // Publishes by the table: to the name's group, into the trees of the matching patterns, and to the
-// matching queue groups and logs. README.md has the rules.
+// matching routes, queue groups and logs. README.md has the rules.
 #pragma once
 
 #include "overlay/pattern/dispatcher.hpp"
 #include "overlay/pattern/log_copies.hpp"
 #include "overlay/pattern/missed_entries.hpp"
+#include "overlay/pattern/route_choice.hpp"
 
 namespace canopy::pattern {
 
@@ -32,6 +33,10 @@ class Distributor {
   void tick();
   // Messages that succeeded for their publisher, although a queue group has missed them.
   std::uint64_t unassigned() const noexcept { return unassigned_; }
+  // Messages that took routes, and those that went through a tree instead.
+  std::uint64_t routed() const noexcept { return routed_; }
+  std::uint64_t diverted() const noexcept { return routes_.diverted(); }
+  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   using Indices = std::vector<std::uint32_t>;
@@ -46,6 +51,21 @@ class Distributor {
     Path path = Path::filters;
     bool gated = false;     // queue members and logs wait for the group's verdict
     std::string tree = {};  // its name, unless the part is for a group
+    bool in_routes = false;
+    const Targets* targets = nullptr;  // of its text; valid until it is sent
+  };
+  // Where the messages of one name go.
+  struct Way {
+    Path path = Path::filters;
+    const Targets* literal = nullptr;
+    bool group_routed = false;
+    PeerRef bypassed_root = {};
+  };
+  // Consecutive messages with one name, and where their entries in `direct_` and `taken_` end.
+  struct Stretch {
+    std::uint32_t end = 0;
+    std::size_t direct_end = 0;
+    std::size_t taken_end = 0;
   };
   // Copies for queue members that wait for their group's access list.
   struct Gate {
@@ -56,10 +76,12 @@ class Distributor {
 
   void route(Job& job);
   void route_to_one_queue(Job& job);
-  Path path_of(const Job& job, std::string_view name) const;
+  Way way_of(const Job& job, std::string_view name);
+  void assign_ids(Job& job);
+  void send_direct_copies(Job& job);
   void expect_members(Job& job, std::uint32_t item) const;
   void send_to_group(Job& job, std::string_view name, const Part& part);
-  void send_to_tree(Job& job, const wire::GroupName& tree, const Indices& items);
+  void send_to_tree(Job& job, const Part& part);
   void completed(Job& job, const Part& part, const scribe::PublishOutcome& outcome, bool is_group);
   void note_absent_subscribers(const Job& job, const Part& part, bool every_pattern,
                                bool every_member);
@@ -77,10 +99,12 @@ class Distributor {
   Dispatcher dispatcher_;
   const std::function<void()> after_completion_;
   LogCopies logs_;
+  RouteChoice routes_{host_, index_, dispatcher_.channels()};
 
   std::map<std::uint64_t, Job> jobs_;
   std::uint64_t last_job_ = 0;
   std::uint64_t unassigned_ = 0;
+  std::uint64_t routed_ = 0;
   std::size_t bytes_ = 0;
   std::deque<std::pair<MonoTime, std::uint64_t>> partial_;
   std::map<std::pair<std::string, std::string>, Gate> gates_;
@@ -88,6 +112,11 @@ class Distributor {
   MonoTime sweep_at_ = never;
   MonoTime notify_at_ = never;
   Matches matches_;
+  // Of the job that is being routed: the texts with direct filters, and those whose routes it
+  // takes.
+  std::vector<Stretch> stretches_;
+  Matches direct_;
+  Matches taken_;
 };
 
 }  // namespace canopy::pattern

@@ -2,6 +2,7 @@
 // Scribe must not run completions after they are destroyed.
 #pragma once
 
+#include "base/codec/big_endian.hpp"
 #include "overlay/scribe/overlay_peer.hpp"
 #include "overlay/wire/interest_messages.hpp"
 
@@ -16,8 +17,14 @@ struct Host {
   PeerRef self() const noexcept { return pastry.self(); }
   Duration heartbeat() const noexcept { return config.heartbeat_interval; }
   void send(PeerRef to, const interest::Frame& frame, Buffer body = {}) const {
-    pastry.send(to,
-                wire::InterestData{Buffer::copy_of(frame.SerializeAsString()), std::move(body)});
+    wire::InterestData data{Buffer::copy_of(frame.SerializeAsString()), std::move(body)};
+    if (frame.has_delivery()) {
+      Id::Bytes lane{1, frame.delivery().shared()};
+      wire::store_big_endian(reinterpret_cast<char*>(&lane[2]), frame.delivery().member());
+      data.key = Id::from_bytes(lane);
+    }
+    data.urgent = frame.has_change();
+    pastry.send(to, std::move(data));
   }
 };
 

@@ -40,6 +40,7 @@ void Index::link_wildcards(Node& node) {
 void Index::summarize(Targets& targets) {
   targets.subscribers.clear();
   targets.queues.clear();
+  targets.routes.clear();
   targets.logs.clear();
   targets.has_active_log = false;
   for (const Filter* filter : targets.filters) {
@@ -50,6 +51,8 @@ void Index::summarize(Targets& targets) {
       continue;
     }
     if (!filter->active) continue;
+    if (filter->route) targets.routes.push_back(filter);
+    if (filter->route && filter->literal) continue;
     if (!filter->direct) {
       targets.subscribers.push_back(filter);
       continue;
@@ -70,8 +73,11 @@ bool Index::add(const Filter& filter) {
     link_wildcards(*std::exchange(node, &get_or_make(node->children[std::string(segment)])));
   }
   node->targets.filters.push_back(&filter);
+  node->targets.literal = filter.literal;
+  node->targets.hash = hash_name(filter.name.creator, filter.name.name) + (filter.literal ? 0 : 1);
   summarize(node->targets);
   ++filters_;
+  if (filter.route && filter.literal) ++literal_routes_;
   ++generation_;
   return node->targets.filters.size() == 1;
 }
@@ -95,6 +101,7 @@ void Index::remove(const Filter& filter) {
   if (space.literals.children.empty() && space.patterns.children.empty())
     spaces_.erase(filter.name.creator);
   --filters_;
+  if (filter.route && filter.literal) --literal_routes_;
   ++generation_;
 }
 
@@ -112,7 +119,17 @@ void Index::change_name(std::uint64_t hash, std::uint32_t old_flags, std::uint32
   counts.created += change(name_flag::created);
   counts.restricted += change(name_flag::restricted);
   restricted_ += counts.restricted;
+  counts.roots += change(name_flag::known);
+  counts.waived += change(name_flag::waived);
+  if (name_flag::needs_positions(flags)) ++counts.counted;
+  if (name_flag::needs_positions(old_flags)) --counts.counted;
+  if (name_flag::needs_positions(old_flags) || (flags & ~old_flags & name_flag::counting) != 0)
+    counts.counted_until = std::max(counts.counted_until, now + counting_time);
   if (counts.all == 0) names_.erase(hash);
+}
+
+void Index::set_root(std::uint64_t hash, PeerRef root) {
+  if (const auto found = names_.find(hash); found != names_.end()) found->second.root = root;
 }
 
 void Index::set_state(State state) {

@@ -2,7 +2,7 @@
 // groups.
 //
 // Only the overlay's thread changes it. A subclass may lock it during changes for other readers.
-// state(), filters() and generation() need no lock.
+// state(), uses_routes(), filters() and generation() need no lock.
 #pragma once
 
 #include <atomic>
@@ -31,6 +31,13 @@ inline std::uint64_t hash_key(std::string_view key) noexcept {
 
 // Groups with such names are always in the table, so a new inbox needs no search for them.
 inline bool is_inbox(std::string_view name) noexcept { return name.starts_with("_INBOX."); }
+// Peers with routes do the same for inboxes with a prefix such as "_INBOX_shop".
+inline bool is_any_inbox(std::string_view name) noexcept { return name.starts_with("_INBOX"); }
+
+// A direct subscription with room for this many messages rarely refuses one, so it shares channels.
+inline constexpr std::size_t ample_room = 65'536;
+// How long a root counts messages for a subscriber that has left, and may resume.
+inline constexpr Duration counting_time = std::chrono::minutes(10);
 
 // A pattern that a peer subscribes to, or a member of a queue group. See interest.proto.
 struct Filter {
@@ -48,6 +55,8 @@ struct Filter {
   MonoTime since = {};
   std::string log = {};        // the durable group that has this filter among its subjects
   std::uint64_t identity = 0;  // of a queue member that has one (member_rank.hpp)
+  bool route = false;
+  bool shares_channel = false;
 };
 
 using Filters = std::vector<const Filter*>;
@@ -62,13 +71,18 @@ struct Targets {
   Filters filters;
   Filters subscribers;  // of the tree
   wire::GroupName tree;
+  Filters routes;          // those of a pattern are among its subscribers
+  std::uint64_t hash = 0;  // of the text
+  bool literal = false;
   std::vector<Queue> queues;
   // One filter of each log. It need not be active, because a log must miss nothing: until then,
   // publishers ask the root of each name.
   Filters logs;
   bool has_active_log = false;
 
-  bool active() const noexcept { return !subscribers.empty() || !queues.empty() || has_active_log; }
+  bool active() const noexcept {
+    return !subscribers.empty() || !queues.empty() || !routes.empty() || has_active_log;
+  }
 };
 
 using Matches = std::vector<const Targets*>;
@@ -80,6 +94,13 @@ inline constexpr std::uint32_t created = 4;     // or deleted
 inline constexpr std::uint32_t restricted = 8;  // not everybody may join
 inline constexpr std::uint32_t resumed = 16;    // a subscription continues an earlier one
 inline constexpr std::uint32_t overtaken = 32;  // a matching filter was active before this entry
+inline constexpr std::uint32_t uncounted = 64;  // the member's subscriptions need no positions
+inline constexpr std::uint32_t waived = 128;    // the root has retired all positions
+inline constexpr std::uint32_t counting = 256;  // the root counts for a subscriber that has left
+
+constexpr bool needs_positions(std::uint32_t flags) noexcept {
+  return (flags & (member | uncounted)) == member;
+}
 }  // namespace name_flag
 
 // How many owners have announced a name, and with which flags.
@@ -88,6 +109,17 @@ struct NameCounts {
   std::uint32_t created = 0;
   std::uint32_t restricted = 0;
   MonoTime restricted_since = {};
+  std::uint32_t counted = 0;  // members that need positions
+  std::uint32_t roots = 0;
+  std::uint32_t waived = 0;
+  PeerRef root = {};  // the latest
+  MonoTime counted_until = {};
+
+  bool needs_count(MonoTime now) const noexcept { return counted != 0 || now < counted_until; }
+  // Whether the routes reach all of the group's subscribers, and nobody needs its numbers.
+  bool may_bypass_root(MonoTime now) const noexcept {
+    return root && waived == roots && created == 0 && !needs_count(now);
+  }
 };
 
 class Index {
@@ -98,6 +130,7 @@ class Index {
   bool add(const Filter& filter);
   void remove(const Filter& filter);
   void change_name(std::uint64_t hash, std::uint32_t old_flags, std::uint32_t flags, MonoTime now);
+  void set_root(std::uint64_t hash, PeerRef root);
 
   enum class State : std::uint8_t {
     loading,   // publishes wait
@@ -106,6 +139,8 @@ class Index {
   };
   void set_state(State state);
   State state() const noexcept { return state_; }
+  void set_uses_routes(bool uses) noexcept { uses_routes_ = uses; }
+  bool uses_routes() const noexcept { return uses_routes_; }
 
   // No filter matches this name. Call it before another thread uses the index.
   void hide(wire::GroupName name) { hidden_ = std::move(name); }
@@ -121,6 +156,7 @@ class Index {
   bool has_names() const noexcept { return !names_.empty(); }
   bool has_restricted_names() const noexcept { return restricted_ != 0; }
   std::size_t filters() const noexcept { return filters_; }
+  std::size_t literal_routes() const noexcept { return literal_routes_; }
   // Changes with the filters and the state.
   std::uint64_t generation() const noexcept { return generation_; }
 
@@ -164,6 +200,8 @@ class Index {
   boost::unordered_flat_map<std::uint64_t, NameCounts> names_;
   wire::GroupName hidden_;
   std::size_t restricted_ = 0;
+  std::size_t literal_routes_ = 0;
+  std::atomic<bool> uses_routes_ = false;
   std::atomic<std::size_t> filters_ = 0;
   std::atomic<State> state_ = State::loading;
   std::atomic<std::uint64_t> generation_ = 0;

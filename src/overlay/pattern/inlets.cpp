@@ -2,103 +2,225 @@
 
 #include <algorithm>
 
+#include "overlay/pattern/delivery_runs.hpp"
+
 namespace canopy::pattern {
 namespace {
 
 // In heartbeats. By then a publisher has given up on an unanswered batch.
 constexpr int stream_memory = 40;
+constexpr Duration route_poll_interval = std::chrono::milliseconds(20);
+
+bool is_valid(const interest::Delivery& delivery, const Buffer& body) {
+  const std::uint32_t count = delivery.count();
+  if (count != 0 && !wire::is_batch(body.view(), count)) return false;
+  for (wire::BatchReader reader(body.view(), count); !reader.done();)
+    if (!wire::NamedEntry::is_valid(reader.next())) return false;
+  return (delivery.keys().empty() || std::cmp_equal(delivery.keys_size(), count)) &&
+         for_each_run(delivery, [](auto, auto) { return true; });
+}
+
+bool is_worker(const interest::Delivery& delivery, std::uint64_t id) {
+  return !delivery.shared() || std::ranges::count(delivery.workers(), id) != 0;
+}
+
+wire::Batch next_part(wire::BatchReader& reader, const Buffer& body, std::uint32_t count) {
+  std::string_view last = reader.next();
+  const char* const begin = last.data() - (count > 1 ? wire::batch_prefix_size : 0);
+  for (std::uint32_t index = 1; index < count; ++index) last = reader.next();
+  return {body.slice(static_cast<std::size_t>(begin - body.data()),
+                     static_cast<std::size_t>(last.data() - begin) + last.size()),
+          count};
+}
 
 }  // namespace
 
 void Inlets::remove(std::uint64_t id) {
   members_.erase(id);
+  if (const auto told = gone_at_.find(id); told != gone_at_.end()) told->second = host_.env.now();
   room_changed(id);
 }
 
-MonoTime Inlets::reusable_at(std::uint64_t id) const {
-  MonoTime time = {};
-  for (auto stream = streams_.lower_bound({id, PeerRef(0)});
-       stream != streams_.end() && stream->first.first == id; ++stream) {
-    if (const auto gone_at = stream->second.gone_at)
-      time = std::max(time, *gone_at + host_.heartbeat());
-  }
-  return time;
+void Inlets::remove_all() {
+  for (const auto& [id, inlet] : std::exchange(members_, {})) room_changed(id);
 }
 
-void Inlets::remove_all() {
-  while (!members_.empty()) remove(members_.begin()->first);
+MonoTime Inlets::reusable_at(std::uint64_t id) const {
+  const auto told = gone_at_.find(id);
+  return told == gone_at_.end() ? MonoTime{} : told->second + host_.heartbeat();
 }
 
 Inlets::Room Inlets::room_of(std::uint64_t id) const {
-  const auto member = members_.find(id);
-  return member == members_.end() ? Room{.gone = true} : member->second->room();
+  const auto found = members_.find(id);
+  return found == members_.end() ? Room{.gone = true} : found->second.member->room();
 }
 
 void Inlets::room_changed(std::uint64_t id) {
   const Room room = room_of(id);
   if (!room.gone && room.messages == 0) return;
-  for (auto stream = streams_.lower_bound({id, PeerRef(0)});
-       stream != streams_.end() && stream->first.first == id; ++stream) {
-    if (room.gone && stream->second.gone_at) stream->second.gone_at = host_.env.now();
-    if (stream->second.waits) answer(stream->first, stream->second, room);
+  for (auto next = waiting_.lower_bound({id}); next != waiting_.end() && next->id == id;) {
+    const Address member = waiting_.extract(next++).value();
+    interest::Frame frame = member.shared ? interest::Frame() : receipt_for(member);
+    describe(member, room, frame);
+    send_(member.publisher, frame, {});
   }
 }
 
+void Inlets::report_missed(std::uint64_t id) {
+  if (const auto found = members_.find(id); found != members_.end()) found->second.member->missed();
+}
+
+void Inlets::report_missed_to_routes() {
+  std::set<std::uint64_t> routes;  // in the same order on every machine
+  for (const auto& [id, inlet] : members_)
+    if (inlet.is_route) routes.insert(id);
+  for (const std::uint64_t id : routes) report_missed(id);
+}
+
+// --- Deliveries ---
+
 void Inlets::on_delivery(PeerRef from, const interest::Delivery& delivery, const Buffer& body) {
-  const std::uint32_t count = delivery.count();
-  if (count != 0 && !wire::is_batch(body.view(), count)) return;
-  const StreamKey key{delivery.member(), from};
-  Stream& stream = streams_[key];
+  if (!is_valid(delivery, body)) return;
+  const Address channel{delivery.member(), from, delivery.shared()};
+  Stream& stream = streams_[channel];
   if (delivery.attempt() < stream.attempt) return;
   if (delivery.attempt() > stream.attempt) stream = {delivery.attempt(), delivery.oldest()};
   stream.used = true;
   if (sweep_at_ == never) sweep_at_ = host_.env.wake_after(stream_memory * host_.heartbeat());
 
-  Room room = room_of(delivery.member());
+  touched_.clear();
+  absent_.clear();
   stream.refused |= delivery.first() > stream.next;
-  if (!stream.refused && count != 0 && delivery.first() == stream.next) {
-    std::uint32_t taken = room.gone ? 0 : std::min(count, room.messages);
-    if (taken != 0) {
-      const PeerDescriptor& publisher = host_.env.peers()[from];
-      const wire::Batch part{wire::slice_batch(body, count, 0, taken), taken};
-      if (!members_.at(delivery.member())
-               ->take({publisher.id, publisher.incarnation, 0}, part, delivery))
-        taken = 0;
-      room = room_of(delivery.member());
-    }
-    stream.next += taken;
-    stream.refused = taken < count;
+  if (!stream.refused && delivery.first() == stream.next) take(from, stream, delivery, body);
+
+  interest::Frame frame = receipt_for(channel);
+  if (!channel.shared) {
+    describe(channel, room_of(channel.id), frame);
+    return send_(from, frame, {});
   }
-  answer(key, stream, room);
+  // A route that a receipt does not name has room.
+  for (const auto& [id, inlet] : touched_) {
+    const Room room = inlet->member->room();
+    if (!inlet->is_route || room.messages == 0) describe({id, from, true}, room, frame);
+  }
+  for (const std::uint64_t id : absent_)
+    describe({id, from, true}, {.gone = true}, frame).set_discarded(!is_worker(delivery, id));
+  for (const std::uint64_t id : delivery.asked()) describe({id, from, true}, room_of(id), frame);
+  send_(from, frame, {});
 }
 
-void Inlets::answer(const StreamKey& key, Stream& stream, const Room& room) {
-  stream.waits = room.messages == 0 && !room.gone;
-  stream.gone_at = room.gone ? std::optional(host_.env.now()) : std::nullopt;
+// Work for a member that has left is refused. Other messages for one are discarded.
+std::uint32_t Inlets::room_in(const interest::Delivery& delivery, std::uint64_t id) {
+  if (const auto found = members_.find(id); found != members_.end()) {
+    Inlet& inlet = found->second;
+    if (inlet.touched) return inlet.left;
+    if (const Room room = inlet.member->room(); !room.gone) {
+      inlet.touched = true;
+      touched_.emplace_back(id, &inlet);
+      return inlet.left = room.overshoots ? UINT32_MAX : room.messages;
+    }
+  }
+  absent_.insert(id);
+  return is_worker(delivery, id) ? 0 : UINT32_MAX;
+}
+
+void Inlets::take(PeerRef from, Stream& stream, const interest::Delivery& delivery,
+                  const Buffer& body) {
+  const PeerDescriptor& publisher = host_.env.peers()[from];
+  Share share{.publisher = {publisher.id, publisher.incarnation, 0},
+              .handed_back = delivery.handed_back(),
+              .refusable = !delivery.shared() || delivery.runs_size() == 3};
+  wire::BatchReader reader(body.view(), delivery.count());
+  const std::uint64_t* keys = delivery.keys().empty() ? nullptr : delivery.keys().data();
+  stream.refused =
+      !for_each_run(delivery, [&](std::uint32_t count, std::span<const std::uint64_t> ids) {
+        std::uint32_t taken = count;
+        for (const std::uint64_t id : ids) taken = std::min(taken, room_in(delivery, id));
+        // Several members may serve one client, which must not get a later message first.
+        const std::uint32_t step = ids.size() == 1 ? taken : 1;
+        for (std::uint32_t done = 0; done < taken; done += step) {
+          share.batch = next_part(reader, body, step);
+          if (keys) share.keys = {std::exchange(keys, keys + step), step};
+          for (const std::uint64_t id : ids) {
+            const auto found = members_.find(id);
+            if (found == members_.end() || !found->second.touched) continue;
+            found->second.left -= std::min(step, found->second.left);
+            found->second.member->add(share);
+          }
+        }
+        stream.next += taken * ids.size();
+        return taken == count;
+      });
+  for (const auto& [id, inlet] : touched_) {
+    inlet->touched = false;
+    if (inlet->member->commit()) continue;
+    stream.next = delivery.first();
+    stream.refused = true;
+  }
+}
+
+// --- Receipts ---
+
+interest::Frame Inlets::receipt_for(const Address& channel) {
+  const Stream& stream = streams_[channel];
   interest::Frame frame;
   interest::Receipt& receipt = *frame.mutable_receipt();
-  receipt.set_member(key.first);
+  receipt.set_member(channel.id);
+  receipt.set_shared(channel.shared);
   receipt.set_attempt(stream.attempt);
   receipt.set_next(stream.next);
-  receipt.set_room(room.messages);
   receipt.set_refused(stream.refused);
-  receipt.set_gone(room.gone);
-  receipt.set_lagging(room.lagging);
-  send_(key.second, frame, {});
+  return frame;
+}
+
+interest::Receipt& Inlets::describe(const Address& member, const Room& room,
+                                    interest::Frame& frame) {
+  if (room.gone) {
+    gone_at_[member.id] = host_.env.now();
+  } else if (room.messages == 0) {
+    waiting_.insert(member);
+    if (poll_at_ == never && members_.at(member.id).is_route)
+      poll_at_ = host_.env.wake_after(route_poll_interval);
+  }
+  interest::Receipt& receipt = *frame.mutable_receipt();
+  receipt.set_shared(member.shared);
+  interest::Receipt& state = member.shared ? *receipt.add_members() : receipt;
+  state.set_member(member.id);
+  state.set_room(room.messages);
+  state.set_gone(room.gone);
+  state.set_lagging(room.lagging);
+  return state;
 }
 
 void Inlets::tick() {
-  if (host_.env.now() >= sweep_at_) {
+  const MonoTime now = host_.env.now();
+  // A route also gets room when a subscriber leaves or starts lagging.
+  if (now >= poll_at_) {
+    std::set<std::uint64_t> routes;
+    for (const Address& member : waiting_)
+      if (members_.at(member.id).is_route) routes.insert(member.id);
+    for (const std::uint64_t id : routes) room_changed(id);
+    poll_at_ = routes.empty() ? never : now + route_poll_interval;
+  }
+  if (now >= sweep_at_) {
     for (auto stream = streams_.begin(); stream != streams_.end();)
       stream =
           std::exchange(stream->second.used, false) ? std::next(stream) : streams_.erase(stream);
-    sweep_at_ = streams_.empty() ? never : host_.env.now() + stream_memory * host_.heartbeat();
+    std::erase_if(gone_at_, [&](const auto& told) {
+      return told.second + host_.heartbeat() < now && !contains(told.first);
+    });
+    // A publisher that still waits keeps asking.
+    std::erase_if(waiting_, [this](const Address& member) {
+      return !streams_.contains({member.shared ? 0 : member.id, member.publisher, member.shared});
+    });
+    sweep_at_ = streams_.empty() ? never : now + stream_memory * host_.heartbeat();
   }
-  host_.env.wake_at(sweep_at_);
+  host_.env.wake_at(std::min(sweep_at_, poll_at_));
 }
 
 void Inlets::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [key, stream] : streams_) in_use.push_back(key.second);
+  for (const auto& [channel, stream] : streams_) in_use.push_back(channel.publisher);
+  for (const Address& member : waiting_) in_use.push_back(member.publisher);
 }
 
 }  // namespace canopy::pattern

@@ -61,7 +61,7 @@ bool Job::continues(std::uint32_t index) const {
   const Item& previous = items[index - 1];
   return item.copies == 0 && !item.reported && item.sequence == previous.sequence + 1 &&
          item.outcome == previous.outcome && item.wanted == previous.wanted &&
-         item.in_group == previous.in_group &&
+         item.in_group == previous.in_group && item.bypassed_root == previous.bypassed_root &&
          (item.outcome == no_outcome || item.offset == previous.offset + 1) &&
          error_of(item) == error_of(previous) &&
          (tallies.empty() || (members_reached(index) == members_reached(index - 1) &&
@@ -85,7 +85,9 @@ void Job::report(PeerRef self, const wire::MessageId& publisher) {
     if (item.sequence != 0)
       outcome.id = {publisher.publisher, publisher.incarnation, item.sequence};
     outcome.no_members = !item.wanted && !outcome.error;
-    outcome.without_group = !item.in_group;
+    outcome.without_group = !item.in_group && !item.bypassed_root;
+    outcome.bypassed_root = static_cast<bool>(item.bypassed_root);
+    if (item.bypassed_root) outcome.root = item.bypassed_root;
     if (!tallies.empty()) {
       outcome.reach = tallies[first].complete ? wire::Reach{} : missed;
       outcome.reach.members = members_reached(first);

@@ -36,6 +36,7 @@ struct Job {
     // The outcome that gives its root and position, and its place among that outcome's messages.
     std::uint32_t outcome = no_outcome;
     std::uint32_t offset = 0;
+    PeerRef bypassed_root = {};  // its group's, if only routes carry it
   };
 
   // For AckMode::members. The trees count their members separately, and may have peers in common.

@@ -1,5 +1,5 @@
-// The latest message of each name that has arrived through a pattern's tree. Such a name has no
-// group to remember it, so JoinOptions::last asks a peer that subscribes to the pattern.
+// The latest message of each name that has arrived through a pattern's tree or a route. No root
+// remembers it, so JoinOptions::last asks a peer that has the subscription.
 //
 // There are two generations. When the newer one is full, the older one is dropped.
 #pragma once
@@ -16,6 +16,10 @@ class LastNames {
   explicit LastNames(std::size_t bytes_max) : generation_bytes_max_(bytes_max / 2) {}
 
   void record(std::uint64_t name_hash, const wire::MessageId& id, std::string_view content);
+  void forget(std::uint64_t name_hash) {
+    newer_.slots.erase(name_hash);
+    older_.slots.erase(name_hash);
+  }
   // The message's id and content, for decode().
   std::string_view find(std::uint64_t name_hash) const;
   static std::optional<wire::Multicast> decode(const Buffer& record);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/error_cause.hpp"
+#include "overlay/pastry/self_tuning.hpp"
 #include "overlay/pattern/member_rank.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
 
@@ -46,6 +47,7 @@ void Peer::flush() {
       handle(host_.self(), to_self_.front().first, to_self_.front().second);
     distributor_.flush();
   }
+  advertiser_.report_skipped(distributor_.dispatcher().take_skipped());
   flushing_ = false;
 }
 
@@ -66,14 +68,28 @@ void Peer::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode
 // --- Subscriptions ---
 
 boost::system::error_code Peer::admit_filter(std::string_view text) {
-  if (has_room_for_filter(index_->filters(), advertiser_.filters(), is_inbox(text))) return {};
+  if (has_room_for_filter(index_->filters() - index_->literal_routes(), advertiser_.filters(),
+                          is_inbox(text)))
+    return {};
   ++filters_refused_;
   return explained(errc::limit, ErrorCause::table_full,
                    "the cluster has 200,000 patterns and queue members: use fewer, wider patterns");
 }
 
+// Every peer learns of each route, which a large ring cannot afford for every name.
+bool Peer::admits_route() {
+  constexpr double ring_peers_max = 512;
+  const bool admits =
+      std::max(index_->literal_routes(), advertiser_.literal_routes()) < literal_routes_max &&
+      pastry::estimated_nodes(host_.pastry.leaf_set(), host_.env.peers().id(host_.self())) <=
+          ring_peers_max;
+  if (!admits) ++routes_refused_;
+  return admits && !host_.config.creators;
+}
+
 std::uint64_t Peer::add_filter(Filter filter, Inlets::Member* member, Advertiser::Done done) {
-  filter.direct = member != nullptr;
+  filter.direct = member != nullptr && !filter.route;
+  const bool is_route = filter.route;
   filter.id = 0;
   if (filter.identity != 0) {
     filter.id = id_with_rank(host_.env.peers()[host_.self()], filter.identity);
@@ -82,11 +98,13 @@ std::uint64_t Peer::add_filter(Filter filter, Inlets::Member* member, Advertiser
   }
   const MonoTime not_before = inlets_.reusable_at(filter.id);
   const std::uint64_t id = advertiser_.add_filter(std::move(filter), std::move(done), not_before);
-  if (member) inlets_.add(id, *member);
+  if (member) inlets_.add(id, *member, is_route);
   return id;
 }
 
 void Peer::remove_filter(std::uint64_t id) {
+  if (const Filter* own = advertiser_.find_filter(id); own && own->route && own->literal)
+    leave_last_to_root(own->name);
   advertiser_.remove_filter(id);
   inlets_.remove(id);
   set_origin(id, 0);
@@ -98,8 +116,10 @@ void Peer::room_changed(std::uint64_t member) {
   flush();
 }
 
-bool Peer::add_member(const Id& group, const wire::GroupName& name, Advertiser::Done done) {
-  if (advertiser_.add_member(group, name) && index_->state() != Index::State::loading) return true;
+bool Peer::add_member(const Id& group, const wire::GroupName& name, bool counted,
+                      Advertiser::Done done) {
+  if (advertiser_.add_member(group, name, counted) && index_->state() != Index::State::loading)
+    return true;
   replicator_.when_loaded([this, done = std::move(done)] { advertiser_.when_confirmed(done); });
   return false;
 }
@@ -115,21 +135,21 @@ void Peer::group_changed(const wire::GroupName& name, bool restricted, Advertise
   });
 }
 
-wire::Batch Peer::receive(const wire::Multicast& message, const std::string& creator) {
-  const std::uint64_t seed = hash_text(creator);
-  const MonoTime known_since = host_.env.now() - host_.heartbeat();
+wire::Batch Peer::receive(const wire::MessageId& publisher, const wire::Batch& batch,
+                          std::uint64_t creator_hash) {
   // A publisher that was cut off when the access list was made has not heard of it.
   const auto is_restricted = [&](std::uint64_t hash) {
     const NameCounts* counts = index_->has_restricted_names() ? index_->find_name(hash) : nullptr;
-    return counts && counts->restricted != 0 && counts->restricted_since <= known_since;
+    return counts && counts->restricted != 0 &&
+           counts->restricted_since <= host_.env.now() - host_.heartbeat();
   };
-  wire::MessageId id = message.id;
+  wire::MessageId id = publisher;
   bool whole = true;
-  for (wire::BatchReader reader(message.body.view(), message.count); !reader.done();) {
+  for (wire::BatchReader reader(batch.body.view(), batch.count); !reader.done();) {
     const std::string_view bytes = reader.next();
     if (!wire::NamedEntry::is_valid(bytes)) return {};
     const wire::NamedEntry entry = wire::NamedEntry::parse(bytes);
-    const std::uint64_t hash = hash_text(entry.name, seed);
+    const std::uint64_t hash = hash_text(entry.name, creator_hash);
     id.sequence = entry.number;
     if (is_restricted(hash)) {
       whole = false;
@@ -137,23 +157,51 @@ wire::Batch Peer::receive(const wire::Multicast& message, const std::string& cre
       last_names_.record(hash, id, entry.content);
     }
   }
-  if (whole) return {message.body, message.count};
+  if (whole) return batch;
   ++missed_reports_;
   wire::BatchWriter allowed;
-  for (wire::BatchReader reader(message.body.view(), message.count); !reader.done();) {
+  for (wire::BatchReader reader(batch.body.view(), batch.count); !reader.done();) {
     const wire::NamedEntry entry = wire::NamedEntry::parse(reader.next());
-    if (!is_restricted(hash_text(entry.name, seed))) entry.append_to(allowed);
+    if (!is_restricted(hash_text(entry.name, creator_hash))) entry.append_to(allowed);
   }
   return allowed.count() == 0 ? wire::Batch{} : allowed.finish();
 }
 
-void Peer::last(const wire::GroupName& name,
+void Peer::leave_last_to_root(const wire::GroupName& name) {
+  const std::uint64_t hash = hash_name(name.creator, name.name);
+  const NameCounts* counts = index_->find_name(hash);
+  const std::string_view record = last_names_.find(hash);
+  if (!record.empty() && counts && counts->root) {
+    interest::Frame frame;
+    frame.set_last_of_route(scribe::group_id(name, Id::bits).to_bytes().data(), Id::byte_count);
+    sender()(counts->root, frame, Buffer::copy_of(record));
+  }
+  last_names_.forget(hash);
+}
+
+// A root that counts the messages again may have a later one.
+void Peer::keep_last(std::string_view group, const Buffer& record) {
+  std::optional<wire::Multicast> message = LastNames::decode(record);
+  Id::Bytes bytes{};
+  if (!message || group.size() != bytes.size()) return;
+  std::ranges::copy(group, bytes.begin());
+  message->group = Id::from_bytes(bytes);
+  const wire::GroupState* state = host_.scribe.root_state(message->group);
+  if (!state || state->created) return;
+  const NameCounts* counts = index_->find_name(hash_name(state->name.creator, state->name.name));
+  if ((counts && counts->waived != 0) ||
+      !host_.scribe.view(message->group).value_or(scribe::GroupView{}).last)
+    host_.scribe.keep_last(std::move(*message));
+}
+
+void Peer::last(const wire::GroupName& name, bool from_routes,
                 std::function<void(const std::optional<wire::Multicast>&)> done) {
   const NameCounts* counts = index_->find_name(hash_name(name.creator, name.name));
   index_->match(name.creator, name.name, matches_);
   const Filter* oldest = nullptr;
   for (const Targets* targets : matches_) {
-    for (const Filter* filter : targets->subscribers)
+    if (from_routes && !targets->literal) continue;
+    for (const Filter* filter : from_routes ? targets->routes : targets->subscribers)
       if (!oldest || filter->since < oldest->since) oldest = filter;
   }
   if (!oldest || (counts && counts->created != 0)) return done(std::nullopt);
@@ -196,7 +244,10 @@ bool Peer::on_multicast(const wire::Multicast& message) {
 
 void Peer::on_lost(const Id& group, LossCause cause) {
   replicator_.on_lost(group);
-  if (group == replicator_.group()) missed_.on_table_lost();
+  if (group == replicator_.group()) {
+    missed_.on_table_lost();
+    inlets_.report_missed_to_routes();  // see Advertiser::report_skipped()
+  }
   directories_.on_lost(group, cause);
 }
 
@@ -219,6 +270,7 @@ void Peer::handle(PeerRef from, const interest::Frame& frame, const Buffer& body
   if (frame.has_missed_receipt()) return missed_.on_receipt(from, frame.missed_receipt());
   if (frame.has_transfer()) return handbacks_.on_transfer(from, frame.transfer(), body);
   if (frame.has_transfer_answer()) return handbacks_.on_answer(from, frame.transfer_answer());
+  if (frame.has_last_of_route()) return keep_last(frame.last_of_route(), body);
   if (frame.has_last_request()) {
     const interest::LastRequest& request = frame.last_request();
     interest::Frame reply;
@@ -245,6 +297,7 @@ void Peer::on_missed(PeerRef from, const interest::Missed& missed) {
     const Filter* own = advertiser_.find_filter(filter);
     if (own && !scribe::is_housekeeping(own->name)) ++missed_reports_;
     on_missed_.filter(filter);
+    inlets_.report_missed(filter);
   }
   for (const Id& group : advertiser_.groups_named(names, true)) report_missed(group);
   names = {missed.bypassed_roots().begin(), missed.bypassed_roots().end()};
@@ -281,14 +334,17 @@ Peer::Counters Peer::counters() const {
           distributor_.dispatcher().reassigned(),
           handbacks_.handed_back(),
           handbacks_.discarded(),
-          distributor_.unassigned()};
+          distributor_.unassigned(),
+          distributor_.routed(),
+          distributor_.diverted(),
+          routes_refused_};
 }
 
 void Peer::collect_peers(std::vector<PeerRef>& in_use) const {
   table_.collect_peers(in_use);
   missed_.collect_peers(in_use);
   replicator_.collect_peers(in_use);
-  distributor_.dispatcher().collect_peers(in_use);
+  distributor_.collect_peers(in_use);
   inlets_.collect_peers(in_use);
   handbacks_.collect_peers(in_use);
 }

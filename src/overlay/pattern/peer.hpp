@@ -35,9 +35,13 @@ class Peer {
 
   // --- Subscriptions ---
 
-  // For a pattern, join its scribe::filter_group() first. For a direct filter, give its member.
-  // `done` is called as by Advertiser::add_filter.
+  // For a pattern, join its scribe::filter_group() first. For a direct filter or a route, give its
+  // member. `done` is called as by Advertiser::add_filter.
   std::uint64_t add_filter(Filter filter, Inlets::Member* member, Advertiser::Done done);
+  void hasten(std::uint64_t id, Advertiser::Done sent) { advertiser_.hasten(id, std::move(sent)); }
+  void when_confirmed(Advertiser::Done done) { advertiser_.when_confirmed(std::move(done)); }
+  // Whether the ring is small enough, and the table has room, for a route to another group.
+  bool admits_route();
   void remove_filter(std::uint64_t id);
   // Fails, and counts that, if the table has no room for a filter with this text.
   boost::system::error_code admit_filter(std::string_view text);
@@ -48,8 +52,9 @@ class Peer {
   }
   void room_changed(std::uint64_t member);
   // This peer has joined the group for a subscription. Returns true if publishers send to it
-  // already. Otherwise `done` is called when they do.
-  bool add_member(const Id& group, const wire::GroupName& name, Advertiser::Done done);
+  // already. Otherwise `done` is called when they do. `counted` is as in Advertiser.
+  bool add_member(const Id& group, const wire::GroupName& name, bool counted,
+                  Advertiser::Done done);
   void remove_member(const Id& group) { advertiser_.remove_member(group); }
   // A subscription continues an earlier one. Returns true if this peer may have published past it;
   // other publishers report that themselves.
@@ -62,11 +67,18 @@ class Peer {
   void introduce_log(const wire::GroupName& name, const Buffer& subjects, Advertiser::Done done) {
     advertiser_.introduce_log(name, subjects, std::move(done));
   }
-  // Checks and notes a multicast of a pattern's tree. Returns the messages to deliver.
-  wire::Batch receive(const wire::Multicast& message, const std::string& creator);
-  // The latest message of a name that had no group. `done` may be called within the call.
-  void last(const wire::GroupName& name,
+  // Checks and notes a named batch of a pattern's tree or a route. Returns the messages to deliver.
+  wire::Batch receive(const wire::MessageId& publisher, const wire::Batch& batch,
+                      std::uint64_t creator_hash);
+  // The latest message of a name that its root has not seen, from the group's routes or else from
+  // patterns. `done` may be called within the call.
+  void last(const wire::GroupName& name, bool from_routes,
             std::function<void(const std::optional<wire::Multicast>&)> done);
+  // A later message has come through the group's tree.
+  void forget_last(const wire::GroupName& name) {
+    last_names_.forget(hash_name(name.creator, name.name));
+  }
+  const Index& index() const noexcept { return *index_; }
   Matcher& matcher() noexcept { return directories_.matcher(); }
   Handbacks& handbacks() noexcept { return handbacks_; }
   KnownLogs& known_logs() noexcept { return known_logs_; }
@@ -82,8 +94,10 @@ class Peer {
   void on_detached(const Id& group, boost::system::error_code reason);
   void on_data(PeerRef from, const wire::InterestData& data);
   void root_state_changed(const Id& group) { advertiser_.root_state_changed(group); }
-  void on_older_peer(PeerRef peer, bool linked) { replicator_.on_older_peer(peer, linked); }
-  void unreachable(PeerRef peer) { distributor_.dispatcher().unreachable(peer); }
+  void on_link(PeerRef peer, std::optional<std::uint64_t> features) {
+    replicator_.on_link(peer, features);
+  }
+  void unreachable(PeerRef peer) { distributor_.dispatcher().channels().unreachable(peer); }
   void tick();
 
   struct Counters {
@@ -98,6 +112,9 @@ class Peer {
     std::uint64_t handed_back = 0;
     std::uint64_t discarded = 0;
     std::uint64_t unassigned = 0;
+    std::uint64_t routed = 0;
+    std::uint64_t diverted = 0;
+    std::uint64_t routes_refused = 0;
   };
   Counters counters() const;
   void collect_peers(std::vector<PeerRef>& in_use) const;
@@ -114,6 +131,8 @@ class Peer {
   void flush();
   void on_missed(PeerRef from, const interest::Missed& missed);
   void report_missed(const Id& group);
+  void leave_last_to_root(const wire::GroupName& name);
+  void keep_last(std::string_view group, const Buffer& record);
 
   const Host host_;
   const std::shared_ptr<Index> index_;
@@ -124,9 +143,11 @@ class Peer {
   Advertiser advertiser_{host_, table_, *index_, [this](const Id& id) { report_missed(id); }};
   MissedEntries missed_{host_, table_, sender()};
   Distributor distributor_{host_, table_, *index_, missed_, sender(), [this] { flush(); }};
-  Replicator replicator_{
-      host_, table_, *index_, advertiser_,
-      [this](const Table::News& news, bool heard) { missed_.on_news(news, heard); }};
+  Replicator replicator_{host_, table_, *index_, advertiser_,
+                         [this](const Table::News& news, bool heard) {
+                           missed_.on_news(news, heard);
+                           if (news.skipped_routes) inlets_.report_missed_to_routes();
+                         }};
   Inlets inlets_{host_, sender()};
   Handbacks handbacks_{host_, handback_hooks()};
   LastNames last_names_{host_.config.last_bytes_max / 2};
@@ -138,6 +159,7 @@ class Peer {
   std::uint64_t namesakes_ = 0;
   std::size_t held_bytes_ = 0;  // of publishes that wait for the table
   std::uint64_t filters_refused_ = 0;
+  std::uint64_t routes_refused_ = 0;
   std::uint64_t missed_reports_ = 0;
   bool flushing_ = false;
   bool flush_again_ = false;

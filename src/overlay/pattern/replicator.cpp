@@ -51,7 +51,10 @@ void Replicator::when_loaded(std::function<void()> task) {
 
 void Replicator::update_state() {
   using State = Index::State;
-  const bool sees_older_peer = !older_peers_.empty() || older_peer_until_ != never;
+  const bool sees_older_peer = without_table_.any();
+  // Only a root can apply its limits on publish rates.
+  const bool forbids_routes = without_routes_.any() || host_.scribe.access_control().limits_rates();
+  advertiser_.set_restrictions(sees_older_peer, forbids_routes);
   if (!loaded_ && !departed_ && host_.env.now() < hold_until_ &&
       !(sees_older_peer && hold_until_ != never))
     return;
@@ -59,17 +62,19 @@ void Replicator::update_state() {
   // With a limit on creators, only the root can say whether a name may be used.
   const bool usable = loaded_ && table_.is_usable() && !sees_older_peer && !host_.config.creators;
   index_.set_state(usable ? State::current : State::bypassed);
+  index_.set_uses_routes(usable && table_.allows_routes() && !forbids_routes);
   for (const auto& task : std::exchange(held_, {})) task();
 }
 
-void Replicator::on_older_peer(PeerRef peer, bool linked) {
-  if (linked) {
-    older_peers_.insert(peer);
-    older_peer_until_ = never;
-    advertiser_.set_sees_older_peer(true);
-    update_state();
-  } else if (older_peers_.erase(peer) != 0 && older_peers_.empty()) {
-    older_peer_until_ = host_.env.wake_after(older_peer_memory * host_.heartbeat());
+void Replicator::on_link(PeerRef peer, std::optional<std::uint64_t> features) {
+  for (OlderPeers* older : {&without_table_, &without_routes_}) {
+    if (features && (*features & older->feature) == 0) {
+      older->linked.insert(peer);
+      older->until = never;
+      update_state();
+    } else if (older->linked.erase(peer) != 0 && older->linked.empty()) {
+      older->until = host_.env.wake_after(older_peer_memory * host_.heartbeat());
+    }
   }
 }
 
@@ -94,8 +99,9 @@ void Replicator::apply(const interest::Update& update, PeerRef from) {
   const PeerRef owner = table_.owner_of(update);
   // An earlier process with this peer's name is an owner like any other.
   if (!owner || owner == host_.self()) return;
-  const Table::News news = table_.apply(owner, update, host_.env.now());
-  advertiser_.cover(news.texts);
+  const bool is_partial = update.pages() != 0 && !update.has_routes() && from != owner;
+  const Table::News news = table_.apply(owner, update, host_.env.now(), is_partial);
+  advertiser_.on_news(news);
   for (const interest::Filter& ended : update.ended()) advertiser_.cover_ended(ended);
   on_news_(news, !from || from == owner);
   // A change that was overtaken arrives in a moment.
@@ -126,7 +132,7 @@ void Replicator::fetch_table() {
   for (const PeerRef leaf : host_.pastry.closest(group_, fetch_attempts))
     if (leaf != host_.self()) candidates.push_back(leaf);
   if (candidates.empty()) return set_loaded();
-  std::erase_if(candidates, [this](PeerRef peer) { return older_peers_.contains(peer); });
+  std::erase_if(candidates, [this](PeerRef peer) { return without_table_.linked.contains(peer); });
 
   if (candidates.empty()) fetches_ = std::max(fetches_, fetch_attempts);
   if (fetches_ >= 2 * fetch_attempts && table_.behind().empty()) return set_loaded();
@@ -150,6 +156,8 @@ void Replicator::on_frame(PeerRef from, const interest::Frame& frame) {
       fetch_at_ = host_.env.wake_after(host_.heartbeat());  // a large table takes its time
     }
     apply(frame.page(), from);
+  } else if (frame.has_change()) {
+    apply(frame.change(), from);
   } else if (frame.has_fetched() && source != sources_.end()) {
     if (std::exchange(source->second, 0) >= frame.fetched()) set_loaded();
   } else if (frame.has_fetch()) {
@@ -196,17 +204,16 @@ void Replicator::tick() {
     table_.age(silent_rounds_max);
     age_at_ = now + age_interval * host_.heartbeat();
   }
-  if (now >= older_peer_until_) {
-    older_peer_until_ = never;
-    advertiser_.set_sees_older_peer(false);
-  }
+  for (OlderPeers* older : {&without_table_, &without_routes_})
+    if (now >= older->until) older->until = never;
   update_state();
-  host_.env.wake_at(std::min({join_at_, fetch_at_, repair_at_, age_at_, older_peer_until_,
-                              hold_until_ > now ? hold_until_ : never}));
+  host_.env.wake_at(std::min({join_at_, fetch_at_, repair_at_, age_at_, without_table_.until,
+                              without_routes_.until, hold_until_ > now ? hold_until_ : never}));
 }
 
 void Replicator::collect_peers(std::vector<PeerRef>& in_use) const {
-  in_use.insert(in_use.end(), older_peers_.begin(), older_peers_.end());
+  for (const OlderPeers* older : {&without_table_, &without_routes_})
+    in_use.insert(in_use.end(), older->linked.begin(), older->linked.end());
   for (const auto& [peer, fetch] : askers_) in_use.push_back(peer);
   for (const auto& [peer, pages] : sources_) in_use.push_back(peer);
 }

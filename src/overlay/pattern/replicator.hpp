@@ -4,6 +4,7 @@
 #pragma once
 
 #include "overlay/pattern/advertiser.hpp"
+#include "overlay/wire/hello.hpp"
 
 namespace canopy::pattern {
 
@@ -26,8 +27,8 @@ class Replicator {
   void depart();
   const Id& group() const noexcept { return group_; }
 
-  // A link to a peer without the table was opened or closed.
-  void on_older_peer(PeerRef peer, bool linked);
+  // A link to a peer with these features was opened, or a link was closed.
+  void on_link(PeerRef peer, std::optional<std::uint64_t> features);
 
   // Events of any group. on_multicast returns whether the message was for this class.
   bool on_multicast(const wire::Multicast& message);
@@ -62,8 +63,16 @@ class Replicator {
   unsigned fetches_ = 0;                      // since the last one that was answered
   std::map<PeerRef, std::uint32_t> sources_;  // the peers asked, and their pages so far
 
-  std::set<PeerRef> older_peers_;
-  MonoTime older_peer_until_ = never;
+  // The linked peers that lack a feature. They are remembered for a while after the last has gone.
+  struct OlderPeers {
+    std::uint64_t feature = 0;
+    std::set<PeerRef> linked = {};
+    MonoTime until = never;
+
+    bool any() const noexcept { return !linked.empty() || until != never; }
+  };
+  OlderPeers without_table_{wire::feature::interest_table};
+  OlderPeers without_routes_{wire::feature::routes};
 
   MonoTime join_at_ = never;
   MonoTime fetch_at_ = never;

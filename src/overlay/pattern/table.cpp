@@ -49,7 +49,9 @@ void write_filter(const Filter& filter, interest::Filter& to) {
   to.set_literal(filter.literal);
   to.set_direct(filter.direct);
   to.set_queue(filter.queue);
-  to.set_active(filter.active);
+  filter.route&& filter.literal ? to.set_route_active(filter.active) : to.set_active(filter.active);
+  to.set_route(filter.route);
+  to.set_shares_channel(filter.shares_channel);
   to.set_token_key(filter.token_key);
   to.set_token_only(filter.token_only);
   to.set_log(filter.log);
@@ -79,9 +81,12 @@ PeerRef Table::owner_of(const interest::Update& update) {
   return peers_.intern(std::move(peer));
 }
 
-Table::News Table::apply(PeerRef ref, const interest::Update& update, MonoTime now) {
+Table::News Table::apply(PeerRef ref, const interest::Update& update, MonoTime now,
+                         bool is_partial) {
   News news{ref, update.version()};
   applied_at_ = now;
+  for (const std::string& id : update.skipped())
+    news.skipped_routes |= id == id_text(peers_[self_].id);
   if (update.unconfirmed() != 0) {
     news.unconfirmed.emplace(update.unconfirmed(),
                              now - std::chrono::milliseconds(update.unconfirmed_age_ms()));
@@ -89,6 +94,8 @@ Table::News Table::apply(PeerRef ref, const interest::Update& update, MonoTime n
   const auto [entry, is_new] = owners_.try_emplace(ref);
   Owner& owner = entry->second;
   const std::uint64_t before = owner.version;
+  if (update.version() >= owner.latest && !is_partial)
+    forbid_routes(owner, update.forbids_routes());
   owner.latest = std::max(owner.latest, update.version());
   if (update.pages() == 0 || is_new) owner.silent_rounds = update.silent_rounds();
 
@@ -96,6 +103,7 @@ Table::News Table::apply(PeerRef ref, const interest::Update& update, MonoTime n
     // It is known already.
   } else if (update.pages() != 0) {
     take_page(owner, update, now, news);
+    if (is_partial && owner.version != before && !owner.filters.empty()) --owner.version;
   } else if (update.from_empty() || update.previous() == owner.version) {
     if (update.previous() != owner.version) keep_only(owner, {});
     change(owner, update, now, news);
@@ -141,11 +149,14 @@ void Table::keep_only(Owner& owner, const std::vector<interest::Update>& pages) 
   for (auto next = owner.filters.begin(); next != owner.filters.end();) {
     if (const std::uint64_t id = (next++)->first; !filters.contains(id)) remove_filter(owner, id);
   }
+  std::vector<std::uint64_t> rooted;
   names_ -= boost::unordered::erase_if(owner.names, [&](const auto& name) {
     if (names.contains(name.first)) return false;
-    index_.change_name(name.first, name.second.flags, 0, {});
+    index_.change_name(name.first, name.second.flags, 0, applied_at_);
+    if ((name.second.flags & name_flag::known) != 0) rooted.push_back(name.first);
     return true;
   });
+  for (const std::uint64_t hash : rooted) replace_root(hash);
   mark(owner.truncated, false);
   mark(owner.sees_older_peer, false);
 }
@@ -161,13 +172,15 @@ void Table::set_filter(Owner& owner, const interest::Filter& entry, MonoTime now
   if (entry.text().empty() || entry.text().size() > wire::long_name_bytes_max) return;
   const auto known = owner.filters.find(entry.id());
   const bool is_new = known == owner.filters.end();
+  const bool active = entry.active() || entry.route_active();
   // A member with an identity returns under the same id, possibly with another token.
-  if (!is_new && (known->second.active || !entry.active()) &&
+  if (!is_new && (known->second.active || !active) && (known->second.route || !entry.route()) &&
       known->second.token_key == entry.token_key() &&
       known->second.token_only == entry.token_only())
     return;
   // Bypassing the table finds patterns, but not the subjects of logs, so those get further room.
-  if (is_new && index_.filters() >= (entry.log().empty() ? 1 : 2) * table_filters_max)
+  if (is_new && index_.filters() - std::min(index_.literal_routes(), 2 * literal_routes_max) >=
+                    (entry.log().empty() ? 1 : 2) * table_filters_max)
     return mark(owner.truncated, true);
   remove_filter(owner, entry.id());
   const PeerDescriptor& peer = peers_[news.owner];
@@ -178,14 +191,16 @@ void Table::set_filter(Owner& owner, const interest::Filter& entry, MonoTime now
                                    entry.queue(),
                                    entry.token_key(),
                                    entry.token_only(),
-                                   entry.active(),
+                                   active,
                                    news.owner,
                                    entry.id(),
                                    rank_of(peer, entry.id()),
                                    peer.zone == peers_[self_].zone,
                                    now - std::chrono::milliseconds(entry.age_ms()),
                                    entry.log(),
-                                   entry.identity()};
+                                   entry.identity(),
+                                   entry.route(),
+                                   entry.shares_channel()};
   if (index_.add(filter) && is_new) news.texts.push_back(filter);
   if (filter.active) (entry.age_ms() == 0 ? news.new_filters : news.late_filters).push_back(filter);
 }
@@ -216,8 +231,9 @@ void Table::set_name(Owner& owner, const interest::Name& entry, MonoTime now, Ne
   if (old_flags == 0 && names_ >= table_names_max) return mark(owner.truncated, true);
   const MonoTime since = now - std::chrono::milliseconds(entry.age_ms());
   // An update after a gap may have made an old membership look new.
-  const bool begins =
-      (old_flags & name_flag::member) == 0 || since + age_error_max < known->second.since;
+  const bool begins = (old_flags & name_flag::member) == 0 ||
+                      (old_flags & ~entry.flags() & name_flag::uncounted) != 0 ||
+                      since + age_error_max < known->second.since;
   if (begins && (entry.flags() & name_flag::member) != 0) {
     if (entry.age_ms() == 0) {
       news.new_members.push_back(entry.hash());
@@ -232,14 +248,29 @@ void Table::set_name(Owner& owner, const interest::Name& entry, MonoTime now, Ne
   if (((entry.age_ms() == 0 ? entry.flags() : added) & name_flag::resumed) != 0)
     news.resumed.push_back(entry.hash());
   index_.change_name(entry.hash(), old_flags, entry.flags(), since);
+  news.changed_names.push_back(entry.hash());
   if (entry.flags() == 0) {
     names_ -= owner.names.erase(entry.hash());
-    return;
+  } else {
+    if (old_flags == 0) ++names_;
+    Name& name = owner.names[entry.hash()];
+    if (begins) name.since = since;
+    name.flags = entry.flags();
   }
-  if (old_flags == 0) ++names_;
-  Name& name = owner.names[entry.hash()];
-  if (begins) name.since = since;
-  name.flags = entry.flags();
+  if ((added & name_flag::known) != 0) index_.set_root(entry.hash(), news.owner);
+  if ((old_flags & ~entry.flags() & name_flag::known) != 0) replace_root(entry.hash());
+}
+
+void Table::replace_root(std::uint64_t name_hash) {
+  const NameCounts* counts = index_.find_name(name_hash);
+  const bool has_root = counts && counts->roots != 0;
+  index_.set_root(name_hash,
+                  has_root ? members_of(name_hash, never, name_flag::known).front() : PeerRef{});
+}
+
+void Table::forbid_routes(Owner& owner, bool forbids) noexcept {
+  if (std::exchange(owner.forbids_routes, forbids) != forbids)
+    forbids ? ++forbidding_ : --forbidding_;
 }
 
 void Table::mark(bool& flag, bool value) noexcept {
@@ -251,6 +282,7 @@ void Table::age(unsigned rounds) {
     const auto owner = next++;
     if (owner->first == self_ || ++owner->second.silent_rounds <= rounds) continue;
     keep_only(owner->second, {});
+    forbid_routes(owner->second, false);
     std::erase(behind_, owner->first);
     owners_.erase(owner);
   }
@@ -310,6 +342,8 @@ void Table::write_pages(PeerRef ref, const Owner& owner, MonoTime now,
     page.set_version(owner.version);
     page.set_silent_rounds(owner.silent_rounds);
     page.set_sees_older_peer(owner.sees_older_peer || owner.truncated);
+    page.set_forbids_routes(owner.forbids_routes);
+    page.set_has_routes(true);
     page.set_page(static_cast<std::uint32_t>(index - first));
     page.set_pages(static_cast<std::uint32_t>(pages.size() - first));
   }
@@ -317,8 +351,16 @@ void Table::write_pages(PeerRef ref, const Owner& owner, MonoTime now,
 
 bool Table::has_entries(PeerRef ref) const {
   const auto found = owners_.find(ref);
-  return found != owners_.end() && (!found->second.filters.empty() ||
-                                    !found->second.names.empty() || found->second.sees_older_peer);
+  return found != owners_.end() &&
+         (!found->second.filters.empty() || !found->second.names.empty() ||
+          found->second.sees_older_peer || found->second.forbids_routes);
+}
+
+std::vector<PeerRef> Table::owners() const {
+  std::vector<PeerRef> all;
+  for (const auto& [ref, owner] : owners_)
+    if (ref != self_ && has_entries(ref)) all.push_back(ref);
+  return all;
 }
 
 bool Table::contains(PeerRef ref, std::uint64_t filter) const {

@@ -13,6 +13,8 @@ namespace canopy::pattern {
 // Beyond either, the table is bypassed.
 inline constexpr std::size_t table_filters_max = 400'000;
 inline constexpr std::size_t table_names_max = 2'000'000;
+// Routes of single names have room of their own. Further subscriptions use their groups' trees.
+inline constexpr std::size_t literal_routes_max = 100'000;
 inline constexpr std::size_t update_bytes_max = std::size_t{48} << 10;
 
 // Half of the table is for anybody. Most of the rest is a reserve for inboxes and for peers with
@@ -48,6 +50,8 @@ class Table {
     // Groups that publishers may have passed by from that time on; MonoTime::min() if unknown.
     std::vector<std::pair<std::uint64_t, MonoTime>> late_groups = {};
     std::vector<std::uint64_t> resumed = {};  // name hashes
+    std::vector<std::uint64_t> changed_names = {};
+    bool skipped_routes = false;  // the owner has passed over routes of this peer
   };
 
   // `subject_ends` is called before a subject of a log leaves the index.
@@ -61,7 +65,8 @@ class Table {
   // Returns an empty ref if the update is malformed.
   PeerRef owner_of(const interest::Update& update);
   // A change, a sign of life, or a page. Pages take effect with the last one.
-  News apply(PeerRef owner, const interest::Update& update, MonoTime now);
+  // With `is_partial`, they lack the routes, so the table stays behind with their owner.
+  News apply(PeerRef owner, const interest::Update& update, MonoTime now, bool is_partial = false);
   // Forgets other owners that have been silent for more than `rounds` calls.
   void age(unsigned rounds);
 
@@ -72,6 +77,9 @@ class Table {
   const std::vector<PeerRef>& behind() const noexcept { return behind_; }
   // False while an older peer is in the ring, or entries were dropped for lack of room.
   bool is_usable() const noexcept { return unusable_ == 0; }
+  bool allows_routes() const noexcept { return forbidding_ == 0; }
+  // The other peers that have entries.
+  std::vector<PeerRef> owners() const;
   bool has_entries(PeerRef owner) const;
   bool contains(PeerRef owner, std::uint64_t filter) const;
   // Whether a filter that may match the name has ended since then.
@@ -94,6 +102,7 @@ class Table {
     boost::unordered_flat_map<std::uint64_t, Name> names;
     bool sees_older_peer = false;
     bool truncated = false;
+    bool forbids_routes = false;
     unsigned silent_rounds = 0;
     std::map<std::uint64_t, interest::Update> early;  // applied, but after a gap
     std::vector<interest::Update> pages;
@@ -106,6 +115,8 @@ class Table {
   void set_name(Owner& owner, const interest::Name& entry, MonoTime now, News& news);
   void keep_only(Owner& owner, const std::vector<interest::Update>& pages);
   void mark(bool& flag, bool value) noexcept;
+  void forbid_routes(Owner& owner, bool forbids) noexcept;
+  void replace_root(std::uint64_t name_hash);
   void write_pages(PeerRef ref, const Owner& owner, MonoTime now,
                    std::vector<interest::Update>& pages) const;
 
@@ -119,6 +130,7 @@ class Table {
   std::map<std::uint16_t, MonoTime> ended_at_;
   MonoTime applied_at_ = {};
   std::size_t names_ = 0;
+  std::size_t forbidding_ = 0;
   std::size_t unusable_ = 0;  // the owners' flags that are set
 };
 

@@ -43,6 +43,8 @@ void Messaging::join(const GroupName& group, JoinOptions options,
   if (node_.refuse(done, &checked)) return;
   const auto kind = peer::classify_join(name, options);
   if (!kind) return done->fail(kind.error());
+  options.positions |= options.requests != 0 || options.last ||
+                       options.resume_after.value_or(StreamPosition{}) != StreamPosition{};
   // Patterns take no anycasts. The room of a direct subscription is measured as for anycasts.
   if (options.pattern) options.accept_anycast = false;
   if (const auto* direct = std::get_if<peer::DirectJoin>(&*kind)) {
@@ -86,7 +88,9 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
                      .on_wait = on_wait,
                      .origin = options.origin,
                      .only_queue = options.only_queue_group,
-                     .labels = std::move(labels)});
+                     .labels = std::move(labels),
+                     .sender = options.sender,
+                     .expects_reply = options.expects_reply});
   node_.after_input();
 }
 
@@ -100,6 +104,7 @@ PublishResult Messaging::result_of(const scribe::PublishOutcome& outcome, Ack ac
   result.duplicate = outcome.duplicate;
   result.stored_in = outcome.stored_in;
   result.without_group = outcome.without_group;
+  result.bypassed_root = outcome.bypassed_root;
   result.no_subscribers = outcome.no_members && ack != Ack::none;
   result.epoch = outcome.epoch;
   result.position = outcome.sequence;

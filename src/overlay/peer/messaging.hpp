@@ -31,6 +31,7 @@ class Messaging {
                const PublishOptions& options, const BatchCompletion& done, bool named,
                wire::LabelsRef labels);
   // One of its publishes has failed before it came here.
+  void when_announced(std::function<void()> done) { interest_.when_confirmed(std::move(done)); }
   void break_chain(std::uint64_t chain);
   // As publish(). `options.members_time` is the time within which a member has to take them, and
   // the root of a result is that member.

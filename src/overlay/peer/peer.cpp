@@ -89,6 +89,9 @@ void Peer::add_counters(std::vector<Counter>& all) const {
   all.push_back({"pattern.table_names", table.names});
   all.push_back({"pattern.table_bypassed", table.bypassed});
   all.push_back({"pattern.messages_reassigned", table.reassigned});
+  all.push_back({"route.messages_direct", table.routed});
+  all.push_back({"route.messages_diverted", table.diverted});
+  all.push_back({"route.entries_refused", table.routes_refused});
   all.push_back({"work.handed_back", table.handed_back});
   all.push_back({"work.discarded", table.discarded});
   all.push_back({"work.unassigned", table.unassigned});
@@ -100,10 +103,7 @@ void Peer::collect_peers(std::vector<PeerRef>& in_use) const {
 }
 
 pattern::Peer::OnMissed Peer::on_missed() {
-  return {[this](std::uint64_t filter) {
-            patterns_.missed(filter);
-            queue_members_.missed(filter);
-          },
+  return {[this](std::uint64_t filter) { patterns_.missed(filter); },
           [this](const Id& group) {
             // Messages of a created group never take another path.
             if (!scribe().history(group)) memberships_.lost(group, 0, LossCause::not_subscribed);

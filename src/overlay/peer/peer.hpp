@@ -82,6 +82,9 @@ class Peer final : private scribe::Events {
   std::vector<SlowConsumer> slow_subscribers(const Id& group) override {
     return memberships_.slow_subscribers(group);
   }
+  std::uint64_t routed_messages(const Id& group) override {
+    return memberships_.routed_messages(group);
+  }
   scribe::AnycastRoom anycast_room(const Id& group, bool wants_reply, bool notify) override {
     return memberships_.anycast_room(group, wants_reply, notify);
   }

@@ -415,6 +415,25 @@ void Scribe::expire_positions(const Id& id) {
     parts_->losses.begin_reign(*group, id, group->last_number);
 }
 
+bool Scribe::retire_positions(const Id& id) {
+  Group* group = parts_->table.find(id);
+  if (!group || group->standing() != Standing::root) return false;
+  for (int change = 0; change < 2; ++change) {
+    parts_->losses.begin_reign(*group, id, group->last_number);
+    parts_->losses.announce_reign(id);
+  }
+  return true;
+}
+
+void Scribe::keep_last(wire::Multicast message) {
+  const Group* group = parts_->table.find(message.group);
+  if (!group || group->standing() != Standing::root || group->order) return;
+  message.reign = parts_->roots.record(message.group)->state.epoch;
+  message.sequence = group->last_number;
+  parts_->table.last.forget(message.group);
+  parts_->table.passed(message);
+}
+
 wire::StreamState Scribe::stream(const Id& id) const {
   const Group* group = parts_->table.find(id);
   return group ? LossReports::state(*group) : wire::StreamState{};

@@ -119,6 +119,10 @@ class Scribe final : public pastry::Application {
   wire::StreamState stream(const Id& group) const;
   // At the root of a best-effort group: resuming from any position so far gives an unknown loss.
   void expire_positions(const Id& group);
+  // The same without a loss report to the members. Returns false unless this node serves as root.
+  bool retire_positions(const Id& group);
+  // At the root: this message has bypassed the tree, and is the group's last one.
+  void keep_last(wire::Multicast message);
   // Whether a best-effort group has a hole or a change of root that is still to be reported.
   bool has_unreported_loss(const Id& group) const;
   // Identifies the access list that this peer has for the group; 0 if it has none.

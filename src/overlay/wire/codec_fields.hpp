@@ -416,7 +416,7 @@ FIELDS_OF(Publish) {
   codec.expect_batch(value.count, value.id.sequence);
   SCALARS(waits_for_credit, within_ms);
   OPTIONAL(proof);
-  SCALARS(reply_within_ms, in_filters);
+  SCALARS(reply_within_ms, in_filters, in_routes);
   SCALARS(holder, omitted);
   OPTIONAL(root);
   OPTIONAL(stored);
@@ -439,7 +439,7 @@ FIELDS_OF(Multicast) {
   PART(id);
   SCALARS(epoch, sequence, stripe);
   count_field(codec, value, proto);
-  SCALARS(after_congestion, key, in_filters);
+  SCALARS(after_congestion, key, in_filters, in_routes);
   codec.limit_size(value.key.size(), limit::key, "key");
   SCALAR_AS(ack_within_ms, tracking.within_ms);
   OPTIONAL_AS(round, tracking.round);

@@ -249,6 +249,8 @@ bool for_pastry(const Message& message) noexcept {
 TrafficClass traffic_class(const Message& message) noexcept {
   const auto* relay = std::get_if<Relay>(&message);
   if (relay != nullptr && relay->message) return traffic_class(*relay->message);
+  if (const auto* data = std::get_if<InterestData>(&message); data && data->urgent)
+    return TrafficClass::control;
   return info_of(message).traffic;
 }
 

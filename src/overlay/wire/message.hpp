@@ -64,6 +64,9 @@ struct GatewayData {
 struct InterestData {
   Buffer header = {};  // a Frame of interest.proto
   Buffer body = {};
+  // Only for the sender's outbox, where channels take turns like groups.
+  Id key = {};
+  bool urgent = false;  // it counts as control traffic
 };
 
 struct Message;

@@ -52,7 +52,7 @@ void walk(Cursor& cursor, T& value) {
 template <class Cursor, Is<Publish> T>
 void walk(Cursor& cursor, T& value) {
   auto& [group, name, id, origin, ack, after, body, within_ms, proof, reply_within_ms, count,
-         waits_for_credit, stored, in_filters, holder, omitted, root] = value;
+         waits_for_credit, stored, in_filters, holder, omitted, root, in_routes] = value;
   cursor.require(!proof && stored == Position{} && holder == 0 && omitted == 0 && !root);
   cursor.part(3, name);
   cursor.part(4, id);
@@ -64,6 +64,7 @@ void walk(Cursor& cursor, T& value) {
   cursor.count(50, count);
   cursor.number(51, waits_for_credit);
   cursor.number(120, in_filters);
+  cursor.number(121, in_routes);
   cursor.require(origin && ack <= AckMode::members);
   cursor.batch(body, count, id.sequence);
   cursor.group(group);
@@ -72,7 +73,7 @@ void walk(Cursor& cursor, T& value) {
 template <class Cursor, Is<Multicast> T>
 void walk(Cursor& cursor, T& value) {
   auto& [group, id, epoch, sequence, stripe, key, body, tracking, reign, asking, count,
-         after_congestion, stored, chunks, in_filters, omitted] = value;
+         after_congestion, stored, chunks, in_filters, omitted, in_routes] = value;
   cursor.require(key.empty() && tracking.round == Position{} && !asking.asker &&
                  stored == Position{} && !chunks && omitted == 0);
   cursor.part(3, id);
@@ -85,6 +86,7 @@ void walk(Cursor& cursor, T& value) {
   cursor.count(50, count);
   cursor.number(51, after_congestion);
   cursor.number(120, in_filters);
+  cursor.number(121, in_routes);
   cursor.batch(body, count, std::min(id.sequence, sequence));
   cursor.group(group);
 }

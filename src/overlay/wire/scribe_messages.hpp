@@ -181,6 +181,7 @@ struct Publish {
   std::uint64_t holder = 0;       // boot_mark() of a gateway that has kept the body
   std::uint32_t omitted = 0;      // only to the holder: replaces `count` and `body`
   PeerRef root = {};              // with `omitted`: where the holder sends it
+  bool in_routes = false;         // subscribers with routes get it from the publisher
 };
 
 // How an anycast is shared among equally near members
@@ -391,6 +392,7 @@ struct Multicast {
   ChunkRange chunks = {};
   bool in_filters = false;    // as in Publish
   std::uint32_t omitted = 0;  // as in Publish
+  bool in_routes = false;     // as in Publish
 };
 
 enum class TrackState : std::uint8_t {

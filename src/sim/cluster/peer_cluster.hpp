@@ -41,6 +41,7 @@ struct SubscriberSetup {
   bool presence = false;
   std::size_t batch = 1024;  // events for each receive
   Duration pause = {};       // after each receive
+  bool positions = true;
 };
 
 struct SendSetup {
@@ -52,6 +53,7 @@ struct SendSetup {
   std::chrono::milliseconds within{0};
   bool cancels = false;  // a request, right after sending it
   std::string id = {};   // the publish id of the first message
+  std::uint64_t sender = 0;
 };
 
 class PeerCluster {

@@ -46,7 +46,8 @@ void VirtualSubscriber::join() {
                       .flow = setup_.flow,
                       .resume_after = position_,
                       .pattern = looks_like_pattern(record_.name),
-                      .queue_group = setup_.queue_group};
+                      .queue_group = setup_.queue_group,
+                      .positions = setup_.positions};
   if (setup_.replays) options.from = ReplayStart{};
   const auto joined = [this](boost::system::error_code error, Subscription subscription) {
     if (error) return end(error);

@@ -19,7 +19,10 @@ using namespace std::chrono_literals;
 class WholeRun {
  public:
   WholeRun(const FuzzOptions& options, FuzzOutcome& outcome)
-      : outcome_(outcome), random_(options.seed * 3 + 1), cluster_(make_config(options)) {
+      : outcome_(outcome),
+        random_(options.seed * 3 + 1),
+        route_random_(options.seed * 3 + 2),
+        cluster_(make_config(options)) {
     if (options.patterns_only && options.trace)
       cluster_.simulation().trace().write_to(*options.trace);
   }
@@ -54,6 +57,7 @@ class WholeRun {
   // Those from "a.ordered" on are created, and the log also stores "b.y.x".
   static constexpr std::array names{"a.x", "a.y",       "a.z.x",    "b.x",     "b.y.x",
                                     "c",   "a.ordered", "a.secret", "b.plain", "a.log"};
+  static constexpr std::size_t joined_names = 6;
   static constexpr std::array patterns{"a.>", "a.*", "*.x", ">", "b.*.x"};
   static constexpr std::array services{"a.x", "c", "a.ordered"};
   static constexpr NodeIndex gateway = 1;
@@ -200,6 +204,12 @@ class WholeRun {
         [[fallthrough]];
       default: setup.resumes = name != "a.secret" && random_.chance(0.7);
     }
+    setup.positions = setup.resumes || !route_random_.chance(route_share_);
+    if (!setup.positions && setup.queue_group.empty() && !setup.replays &&
+        route_random_.chance(0.4)) {
+      name = names.at(route_random_.below(joined_names));
+      setup.requests = 0;
+    }
     subscribers_.push_back(&cluster_.subscribe(node, name, setup));
   }
 
@@ -214,7 +224,7 @@ class WholeRun {
 
   void send(NodeIndex node) {
     if (!cluster_.serves(node)) return;
-    SendSetup setup{.bytes = payload_bytes_};
+    SendSetup setup{.bytes = payload_bytes_, .sender = node % 2};
     std::vector<std::string> batch(1 + random_.below(12));
     if (random_.chance(0.2)) {
       setup.kind = pick(std::array{SendKind::to_one, SendKind::request, SendKind::request_to_all});
@@ -250,6 +260,8 @@ class WholeRun {
 
   FuzzOutcome& outcome_;
   Random random_;
+  Random route_random_;
+  const double route_share_ = 0.5 * static_cast<double>(route_random_.below(3));
   const Duration delay_max_ = pick(std::array<Duration, 4>{1ms, 14ms, 14ms, 80ms});
   const bool has_rates_ = random_.chance(0.3);
   const std::size_t payload_bytes_ = random_.chance(0.2) ? 5000 : 0;

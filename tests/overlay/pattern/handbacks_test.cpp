@@ -34,13 +34,11 @@ struct WorkPeer final : scribe::test::UpperLayer {
 
 struct CountingWorker final : Inlets::Member {
   Inlets::Room room() override { return {.messages = free, .gone = gone}; }
-  bool take(const wire::MessageId&, const wire::Batch& batch,
-            const interest::Delivery& delivery) override {
-    free -= batch.count;
-    for (std::uint32_t index = 0; index < batch.count; ++index)
-      keys.insert(delivery.keys(static_cast<int>(index)));
-    return true;
+  void add(const Inlets::Share& share) override {
+    free -= share.batch.count;
+    keys.insert(share.keys.begin(), share.keys.end());
   }
+  bool commit() override { return true; }
 
   std::uint64_t id = 0;
   std::uint32_t free = UINT32_MAX;

@@ -40,7 +40,7 @@ std::size_t lane_mib_with_budget(std::size_t budget_mib) {
   job.creator = "ann";
   job.items.resize(job.incomplete = 400, {{0, "jobs", quarter_mib}});
   for (std::uint32_t item = 0; item < job.items.size(); ++item)
-    dispatcher.dispatch(job, item, matches, nullptr);
+    dispatcher.dispatch(job, item, matches);
   dispatcher.flush();
   EXPECT_EQ(sent.size(), 4U);
 

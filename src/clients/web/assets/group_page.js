@@ -105,14 +105,16 @@ export function groupPage({ name, status, signal }) {
     const rateOf = treeMeter(
       nodes.filter((node) => node.answered).map((node) => [key(node), node.messages]));
     for (const node of nodes) node.rate = rateOf(key(node));
+    // Messages that take routes do not pass the root.
+    const published = (nodes.find((node) => node.routed && node.answered) ?? nodes[0]).rate;
     const members = nodes.filter((node) => node.member).length;
     const slow = nodes.flatMap((node) => (
       node.slow_consumers.map((consumer) => ({ ...consumer, peer: node.name }))));
     update(summary, !isDurable && stats(
       ['Slow consumers', count(slow.length), slow.length && 'warn'],
-      ['Messages', rate(nodes[0].rate)], ['Member peers', count(members)],
+      ['Messages', rate(published)], ['Member peers', count(members)],
       ['Forwarding only', count(nodes.length - members)]));
-    if (!isDurable) chart.add({ published: nodes[0].rate });
+    if (!isDurable) chart.add({ published: published });
     drawing.showTree(tree);
     slowCard.show(slow);
   }

@@ -119,6 +119,7 @@ paths:
           schema: {type: boolean}
         - {name: flow, in: query, schema: {type: string, enum: [drop, auto, wait], default: drop}}
         - {name: pattern, in: query, description: The name has wildcards., schema: {type: boolean}}
+        - {name: no_positions, in: query, description: Use routes., schema: {type: boolean}}
         - {name: queue_group, in: query, description: Share the messages., schema: {type: string}}
         - {name: last, in: query, description: Get the last message first., schema: {type: boolean}}
         - {name: presence, in: query, description: Get presence events., schema: {type: boolean}}
@@ -869,6 +870,10 @@ components:
         stripes:
           type: integer
           description: The stripes of a busy group's relay plan, or 0 if the data follows the tree.
+        routes:
+          type: string
+          enum: [direct, mixed, needs_positions, created, disabled, too_many_members]
+        routes_text: {type: string, description: Explains `routes`.}
         complete: {type: boolean}
         nodes:
           type: array
@@ -879,6 +884,7 @@ components:
                   parent: {type: integer, nullable: true, description: An index into `nodes`.}
                   member: {type: boolean}
                   answered: {type: boolean}
+                  routed: {type: boolean, description: Publishers send straight to it.}
                   messages: {type: integer, format: int64, description: The latest message number.}
                   round_trip_us: {type: integer}
                   slow_consumers:

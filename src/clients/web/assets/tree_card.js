@@ -21,6 +21,12 @@ function caption({ nodes, stripes }, view) {
     view === 'all' && 'Point at a peer to trace its paths.'].filter(Boolean).join(' ');
 }
 
+function routeNote({ nodes, routes_text: text }) {
+  const names = nodes.filter((node) => node.routed).map((node) => node.name);
+  return text && html('p', { id: 'routes', class: 'muted padded' },
+    `Routes: ${text}${names.length > 0 ? ` (→ ${names.join(', ')})` : ''}.`);
+}
+
 function pathLegend(tree, view) {
   const stripes = view === 'all' ? stripeNumbers(tree) : [view];
   return div('legend padded',
@@ -64,6 +70,7 @@ export function treeCard() {
       html('p', { class: 'muted' }, caption(tree, view))));
     const fill = (width) => update(drawing, picture(view, width - 1),
       view !== 'tree' && pathLegend(tree, view),
+      routeNote(tree),
       !tree.complete && div('padded', notice('Part of the tree did not answer.', 'warn')));
     const width = drawing.clientWidth;
     fill(width);

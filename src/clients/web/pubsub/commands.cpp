@@ -171,6 +171,7 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Endp
       fields.refuse("filter", fmt::format("is invalid: {}", problem));
     options.filter = *filter;
   }
+  options.positions = !fields.flag("no_positions");
   options.until_end = fields.flag("until_end");
   if (const auto after = fields.text("after")) {
     options.resume_after = parse_position(*after);

@@ -92,6 +92,7 @@ void Follower::catch_up_to(const wire::Position& end, const scribe::OrderHistory
 // Offers the messages after position_. A malformed one is skipped alone.
 bool Follower::offer(const wire::Multicast& multicast, const Translate& translate) {
   ends_in_loss_ = false;
+  if (multicast.in_routes && takes_route) return true;
   const wire::Multicast rest = scribe::rest_after(multicast, position_);
   if (Message message; translate(rest, message))
     return subscription_->offer(std::move(message), rest.count);

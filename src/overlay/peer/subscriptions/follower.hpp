@@ -30,8 +30,15 @@ class Follower {
   using Translate = std::function<bool(const wire::Multicast& multicast, Message& message)>;
 
   explicit Follower(std::shared_ptr<State> subscription, FlowPolicy policy = FlowPolicy::drop)
-      : lag(policy), subscription_(std::move(subscription)) {}
+      : order(subscription->order()),
+        tag(subscription->options().tag),
+        lag(policy),
+        subscription_(std::move(subscription)) {}
 
+  // Copies of the subscription's, so that a route need not touch it.
+  detail::ArrivalOrder* order;
+  std::uint64_t tag;
+  bool takes_route = false;  // it ignores the multicasts that also took the routes
   LagDetector lag;
   std::shared_ptr<LogReader> reader;  // in a durable group, it delivers the messages instead
   // For a subscription that is older than its group's log: from when it is owed stored messages,

@@ -16,6 +16,7 @@ struct QueueSample {
   bool half_empty = true;
   bool overflowed = false;     // it has dropped or refused messages since the previous sample
   std::uint64_t consumed = 0;  // in all, by wire::flow_bytes()
+  std::size_t excess = 0;      // bytes beyond its bounds
 };
 
 class LagDetector {

@@ -148,14 +148,41 @@ void Memberships::joined(const Id& id, boost::system::error_code error) {
 }
 
 void Memberships::admit(const Id& id, Group& group, Waiting waiting) {
-  if (!waiting.observer && group.advertisement == 0) {
-    const std::uint64_t number = group.advertisement = ++advertisements_;
-    group.advertised =
-        interest_.add_member(id, group.name, [this, id, number] { advertised(id, number); });
+  if (waiting.observer) return subscribe(id, group, waiting);
+  bool& counted = waiting.options.positions;
+  counted = counted || scribe_.history(id) || LogReader::is_needed(logs_, id, waiting.kind) ||
+            (!group.route && !interest_.admits_route());
+  if (group.advertisement == 0 || (counted && !group.counted)) advertise(id, group, counted);
+  if (!counted && !group.route) {
+    group.route = std::make_unique<RouteInlet>(*this, interest_, group.subscriptions, group.name,
+                                               true, [this, id] {
+                                                 if (scribe_.view(id)) joined(id, {});
+                                               });
   }
-  if (waiting.observer || group.advertised) return subscribe(id, group, waiting);
+  if (group.advertised && (counted || group.route->is_active()))
+    return subscribe(id, group, waiting);
   group.waiting.push_back(std::move(waiting));
   ++waiting_;
+}
+
+void Memberships::advertise(const Id& id, Group& group, bool counted) {
+  const std::uint64_t number = group.advertisement = ++advertisements_;
+  group.counted = counted;
+  group.advertised =
+      interest_.add_member(id, group.name, counted, [this, id, number] { advertised(id, number); });
+}
+
+// Tells publishers when the last subscription with a route, or the last without one, has ended.
+void Memberships::review_route(const Id& id, Group& group) {
+  const auto has = [&](bool routed) {
+    return std::ranges::any_of(group.subscriptions,
+                               [=](const Follower& one) { return one.takes_route == routed; }) ||
+           std::ranges::any_of(group.waiting,
+                               [=](const Waiting& one) { return one.options.positions != routed; });
+  };
+  if (!group.route) return;
+  if (!has(true)) return std::exchange(group.route, nullptr)->withdraw();
+  if (group.counted && !has(false)) advertise(id, group, false);
 }
 
 void Memberships::advertised(const Id& id, std::uint64_t number) {
@@ -199,7 +226,8 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) 
   std::shared_ptr<State> subscription = follower.handle();
   subscription->set_access_version(scribe_.access_version(id));
   const wire::Position position = scribe_.position(id);
-  subscription->set_position({position.epoch, position.sequence});
+  follower.takes_route = !options.positions;
+  if (options.positions) subscription->set_position({position.epoch, position.sequence});
   if (scribe_.history(id)) subscription->set_mode(GroupMode::ordered);
   const std::weak_ptr weak = subscription;
   const auto remove = host_.posting([this, id, weak] { ended(id, weak.lock()); });
@@ -251,7 +279,8 @@ void Memberships::resume(const Id& id, Group& group, Follower& follower,
                                       ? 0
                                       : sent_since(after.sequence | scribe::accounted_bit, stream)
                                             .value_or(scribe::count_of(stream.latest));
-    if (certain != 0) follower.subscription().push(Lost{certain, true, LossCause::not_subscribed});
+    if (certain != 0 && !follower.takes_route)
+      follower.subscription().push(Lost{certain, true, LossCause::not_subscribed});
     if (wants_last) begin_last(id, follower);
   }
 }
@@ -370,16 +399,20 @@ void Memberships::begin_presence(const Id& id, State& subscription) {
 
 void Memberships::begin_last(const Id& id, Follower& follower) {
   follower.await_last();
-  scribe_.last(id,
-               [this, id, weak = std::weak_ptr(follower.handle())](
-                   boost::system::error_code error, const std::optional<wire::Multicast>& found) {
-                 const auto group = groups_.find(id);
-                 if (error || found || group == groups_.end())
-                   return last(id, weak.lock(), error, found);
-                 interest_.last(group->second.name, [this, id, weak](const auto& earlier) {
-                   last(id, weak.lock(), {}, earlier);
+  interest_.last(groups_.at(id).name, true,
+                 [this, id, weak = std::weak_ptr(follower.handle())](const auto& routed) {
+                   routed ? last(id, weak.lock(), {}, routed) : ask_tree_for_last(id, weak);
                  });
-               });
+}
+
+void Memberships::ask_tree_for_last(const Id& id, const std::weak_ptr<State>& subscription) {
+  scribe_.last(id, [this, id, weak = subscription](boost::system::error_code error,
+                                                   const std::optional<wire::Multicast>& found) {
+    const auto group = groups_.find(id);
+    if (error || found || group == groups_.end()) return last(id, weak.lock(), error, found);
+    interest_.last(group->second.name, false,
+                   [this, id, weak](const auto& earlier) { last(id, weak.lock(), {}, earlier); });
+  });
 }
 
 void Memberships::last(const Id& id, const std::shared_ptr<State>& subscription,
@@ -421,6 +454,7 @@ void Memberships::drained(const Id& id, const std::shared_ptr<State>& subscripti
     found->reader->on_drained();
   else
     found->catch_up(scribe_.history(id), translation(*group));
+  if (group->route) group->route->room_changed();
   review_flow(id);
   scribe_.flush();
 }
@@ -441,7 +475,8 @@ Follower::Translate Memberships::translation(const Group& group) {
 
 void Memberships::leave_if_unused(const Id& id) {
   auto position = groups_.find(id);
-  const Group& group = position->second;
+  Group& group = position->second;
+  review_route(id, group);
   if (!group.joined || !group.subscriptions.empty() || !group.observers.empty() ||
       !group.waiting.empty())
     return;
@@ -480,7 +515,10 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
       return follower.reader->on_multicast(multicast, run);
     follower.multicast(doubtful ? *doubtful : multicast, run, history, translate);
   };
+  if (group.route && multicast.in_routes) group.route->note_numbered(multicast.count);
+  if (group.route && !multicast.in_routes) interest_.forget_last(group.name);
   for (Follower& follower : group.subscriptions) {
+    if (multicast.in_routes && follower.takes_route) continue;
     if (asks && follower.subscription().replies()) {
       // One that is behind gets it later, as an ordinary message: this one declines.
       Message request = message;
@@ -540,7 +578,8 @@ void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
   for (const Follower& follower : position->second.subscriptions) {
     if (follower.reader) follower.reader->on_lost();
     if (host_.now() > follower.live_until) continue;
-    follower.subscription().push(Lost{follower.reader ? 0 : count, true, cause});
+    follower.subscription().push(
+        Lost{follower.reader || follower.takes_route ? 0 : count, true, cause});
   }
   for (GroupObserver* observer : position->second.observers) observer->lost({count, true, cause});
 }
@@ -678,6 +717,7 @@ void Memberships::end(boost::system::error_code reason) {
 }
 
 void Memberships::end_group(const Id& id, Group& group, boost::system::error_code reason) {
+  if (group.route) std::exchange(group.route, nullptr)->withdraw();
   waiting_ -= group.waiting.size();
   for (const Waiting& waiting : group.waiting) waiting.fail(id, reason);
   for (GroupObserver* observer : group.observers) observer->detached(id);
@@ -686,6 +726,11 @@ void Memberships::end_group(const Id& id, Group& group, boost::system::error_cod
     follower.detach(reason);
   }
   subscriptions_ -= group.subscriptions.size();
+}
+
+std::uint64_t Memberships::routed_messages(const Id& group) const {
+  const auto found = groups_.find(group);
+  return found == groups_.end() || !found->second.route ? 0 : found->second.route->unnumbered();
 }
 
 std::size_t Memberships::subscriptions_of(const Id& group) const {

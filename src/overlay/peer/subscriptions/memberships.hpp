@@ -30,6 +30,7 @@
 #include "overlay/peer/subscriptions/message_run.hpp"
 #include "overlay/peer/subscriptions/replay_gate.hpp"
 #include "overlay/peer/subscriptions/request_book.hpp"
+#include "overlay/peer/subscriptions/route_inlet.hpp"
 #include "overlay/peer/subscriptions/work_returns.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/scribe.hpp"
@@ -84,6 +85,9 @@ class Memberships {
 
   std::size_t subscriptions() const noexcept { return subscriptions_; }
   std::size_t subscriptions_of(const Id& group) const;
+  // Those that have reached this peer without the group's tree.
+  std::uint64_t routed_messages(const Id& group) const;
+  const pattern::Index& interest_index() const noexcept { return interest_.index(); }
   std::uint64_t malformed() const noexcept { return malformed_; }
   std::uint64_t times_lagging() const noexcept { return times_lagging_; }
   // For want of room for another group or subscription.
@@ -107,6 +111,8 @@ class Memberships {
     // Subscriptions begin once publishers that use the interest table know of them.
     std::uint64_t advertisement = 0;  // its number, if it was made
     bool advertised = false;
+    bool counted = false;  // it was advertised as needing positions
+    std::unique_ptr<RouteInlet> route;
     std::vector<Follower> subscriptions;
     std::vector<GroupObserver*> observers;
     std::vector<Waiting> waiting;  // for the tree
@@ -122,6 +128,8 @@ class Memberships {
   void joined(const Id& id, boost::system::error_code error);
   bool try_other_token(const Id& id, Group& group);
   void admit(const Id& id, Group& group, Waiting waiting);
+  void advertise(const Id& id, Group& group, bool counted);
+  void review_route(const Id& id, Group& group);
   void advertised(const Id& id, std::uint64_t number);
   void subscribe(const Id& id, Group& group, const Waiting& waiting);
   void resume(const Id& id, Group& group, Follower& follower, const StreamPosition& after,
@@ -132,6 +140,7 @@ class Memberships {
   void update_access_version(const Id& id, const Group& group) const;
   void begin_presence(const Id& id, State& subscription);
   void begin_last(const Id& id, Follower& follower);
+  void ask_tree_for_last(const Id& id, const std::weak_ptr<State>& subscription);
   void last(const Id& id, const std::shared_ptr<State>& subscription,
             boost::system::error_code error, const std::optional<wire::Multicast>& found);
   void ended(const Id& id, const std::shared_ptr<State>& subscription);

@@ -16,6 +16,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
         name_(std::move(name)),
         token_(options.token),
         token_only_(options.token_only),
+        positions_(options.positions),
         key_(token_key(token_)),
         handle_(owner.interest_.matcher().add(name_, *this)) {}
 
@@ -78,7 +79,9 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     for (const Follower& follower : followers_) follower.subscription().push(message, count);
   }
   void received_named(const wire::Multicast& message) override {
-    const wire::Batch allowed = owner_.interest_.receive(message, name_.creator);
+    if (message.in_routes && !positions_) return;
+    const wire::Batch allowed = owner_.interest_.receive(message.id, {message.body, message.count},
+                                                         pattern::hash_text(name_.creator));
     if (allowed.count != message.count)
       lost({message.count - allowed.count, true, LossCause::not_subscribed});
     const auto [run, count] = owner_.memberships_.to_run(name_.creator, message.id, allowed);
@@ -86,7 +89,8 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     for (const Follower& follower : followers_) follower.subscription().push(run, count);
   }
   void lost(const Lost& event) override {
-    for (const Follower& follower : followers_) follower.subscription().push(event);
+    for (const Follower& follower : followers_)
+      follower.subscription().push(positions_ ? event : Lost{0, true, event.cause});
   }
   void detached(const Id& group) override {
     if (group == tree_) return lose_tree(errc::no_such_group);
@@ -95,6 +99,11 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
 
  private:
   void advertise() {
+    if (!positions_) {
+      route_.emplace(owner_.memberships_, owner_.interest_, followers_, name_, false,
+                     [this] { activated(); });
+      return;
+    }
     filter_ = owner_.interest_.add_filter({name_}, nullptr, [this] { activated(); });
     owner_.by_filter_[filter_] = this;
   }
@@ -110,11 +119,15 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   Subscription subscribe(const JoinOptions& options) {
     const auto state =
         followers_.emplace_back(owner_.memberships_.make_follower(name_, options)).handle();
+    followers_.back().takes_route = !positions_;
     peer::Host& host = owner_.memberships_.host();
     state->on_end(host.posting([self = weak_from_this(), ended = std::weak_ptr(state)] {
       if (const auto entry = self.lock()) entry->remove(ended.lock());
     }));
-    state->on_drained(host.posting([all = &owner_.memberships_] { all->review_full_groups(); }));
+    state->on_drained(host.posting([all = &owner_.memberships_, self = weak_from_this()] {
+      if (const auto entry = self.lock(); entry && entry->route_) entry->route_->room_changed();
+      all->review_full_groups();
+    }));
     return Subscription(state);
   }
 
@@ -131,13 +144,15 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     owner_.interest_.matcher().remove(handle_);
     if (observes_tree_) owner_.memberships_.stop_observing(tree_, *this);
     if (owner_.by_filter_.erase(filter_) != 0) owner_.interest_.remove_filter(filter_);
-    owner_.entries_.erase({name_.name, name_.creator, token_, token_only_});
+    if (route_) route_->withdraw();
+    owner_.entries_.erase({name_.name, name_.creator, token_, token_only_, positions_});
   }
 
   PatternSubscriptions& owner_;
   const wire::GroupName name_;
   const std::string token_;
   const bool token_only_;
+  const bool positions_;
   const scribe::TokenKey key_;
   const pattern::Matcher::Handle handle_;
   const Id tree_ = scribe::group_id(scribe::filter_group(name_), Id::bits);
@@ -146,6 +161,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   int steps_left_ = 2;  // the activations by the Matcher and in the table
   std::vector<std::pair<JoinOptions, std::shared_ptr<Memberships::Join>>> waiting_;
   std::vector<Follower> followers_;
+  std::optional<RouteInlet> route_;
 };
 
 PatternSubscriptions::PatternSubscriptions(scribe::Scribe& scribe, pattern::Peer& interest,
@@ -156,7 +172,8 @@ PatternSubscriptions::~PatternSubscriptions() = default;
 
 void PatternSubscriptions::join(const wire::GroupName& pattern, JoinOptions options,
                                 std::shared_ptr<Memberships::Join> join) {
-  const EntryKey key{pattern.name, pattern.creator, options.token, options.token_only};
+  const EntryKey key{pattern.name, pattern.creator, options.token, options.token_only,
+                     options.positions};
   boost::system::error_code error = memberships_.check_room(size_);
   if (!error && !entries_.contains(key)) error = interest_.admit_filter(pattern.name);
   if (error) return join->fail(error);

@@ -31,8 +31,8 @@ class PatternSubscriptions {
 
  private:
   class Entry;
-  // Name, creator, token and token_only.
-  using EntryKey = std::tuple<std::string, std::string, std::string, bool>;
+  // Name, creator, token, token_only and positions.
+  using EntryKey = std::tuple<std::string, std::string, std::string, bool, bool>;
 
   scribe::Scribe& scribe_;
   pattern::Peer& interest_;

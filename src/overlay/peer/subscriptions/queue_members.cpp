@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "overlay/peer/subscriptions/share_joiner.hpp"
 #include "overlay/scribe/common/planted_bug.hpp"
 
 namespace canopy::node {
 
-class QueueMembers::Member final : public pattern::Inlets::Member {
+class QueueMembers::Member final : public pattern::Inlets::Member,
+                                   private detail::ArrivalOrder::Collector {
  public:
   Member(Memberships& memberships, Follower made, std::shared_ptr<Memberships::Join> pending)
       : follower(std::move(made)), join(std::move(pending)), memberships_(memberships) {}
@@ -26,25 +28,47 @@ class QueueMembers::Member final : public pattern::Inlets::Member {
     return {static_cast<std::uint32_t>(std::min<std::uint64_t>(messages, UINT32_MAX)), drops};
   }
 
-  bool take(const wire::MessageId& publisher, const wire::Batch& batch,
-            const interest::Delivery& delivery) override {
-    Follower::State& state = follower.subscription();
-    auto [run, count] = memberships_.to_run(state.group().creator, publisher, batch);
-    Follower::State::Keys keys;
-    if (const auto& all = delivery.keys();
-        count == batch.count && std::cmp_less_equal(count, all.size()))
-      keys = std::make_shared<std::vector<std::uint64_t>>(all.begin(), all.begin() + count);
-    if (scribe::planted_bug == scribe::PlantedBug::share_not_queued && delivery.handed_back())
-      return true;
-    return count == 0 ||
-           state.take_share(std::move(run), count, std::move(keys), delivery.handed_back());
+  void add(const pattern::Inlets::Share& share) override {
+    if (follower.order) follower.order->switch_to(this);
+    if (joiner_.empty()) first_ = {share.publisher, {}, {}, share.handed_back, share.refusable};
+    joiner_.add(share.batch);
+    keys_.insert(keys_.end(), share.keys.begin(), share.keys.end());
+  }
+
+  bool commit() override {
+    follower.order ? follower.order->switch_to(nullptr) : flush();
+    return !std::exchange(refused_, false);
+  }
+
+  void missed() override {
+    if (!join) follower.subscription().push(Lost{0, true, LossCause::peer_failure});
   }
 
   Follower follower;
   std::shared_ptr<Memberships::Join> join;  // until it has completed
 
  private:
+  void flush() override {
+    if (joiner_.empty()) return;
+    Follower::State& state = follower.subscription();
+    auto [run, count] =
+        memberships_.to_run(state.group().creator, first_.publisher, joiner_.take());
+    Follower::State::Keys keys;
+    if (count == keys_.size()) keys = std::make_shared<std::vector<std::uint64_t>>(keys_);
+    keys_.clear();
+    if (scribe::planted_bug == scribe::PlantedBug::share_not_queued && first_.handed_back) return;
+    if (count == 0 || state.take_share(run, count, keys, first_.handed_back)) return;
+    // It has left since it offered room.
+    refused_ = first_.refusable;
+    if (!refused_ && !state.options().queue_group.empty())
+      state.hand_back({{{std::move(run), count, {}, std::move(keys)}}});
+  }
+
   Memberships& memberships_;
+  ShareJoiner joiner_;
+  std::vector<std::uint64_t> keys_;
+  pattern::Inlets::Share first_;  // of those that are being joined
+  bool refused_ = false;
 };
 
 QueueMembers::QueueMembers(pattern::Peer& interest, Memberships& memberships)
@@ -52,24 +76,29 @@ QueueMembers::QueueMembers(pattern::Peer& interest, Memberships& memberships)
 
 QueueMembers::~QueueMembers() = default;
 
-void QueueMembers::join(const pattern::Filter& filter, const JoinOptions& options,
+void QueueMembers::join(pattern::Filter filter, const JoinOptions& options,
                         std::shared_ptr<Memberships::Join> join) {
   if (const auto error = memberships_.check_room(members_.size())) return join->fail(error);
   if (const auto error = interest_.admit_filter(filter.name.name)) return join->fail(error);
 
   auto member = std::make_unique<Member>(
       memberships_, memberships_.make_follower(filter.name, options), std::move(join));
+  Follower::State& state = member->follower.subscription();
+  filter.shares_channel = state.has_capacity(pattern::ample_room);
   const auto id = std::make_shared<std::uint64_t>();
   *id = interest_.add_filter(filter, member.get(), [this, id] { activated(*id); });
   interest_.set_origin(*id, options.origin);
-  Follower::State& state = member->follower.subscription();
+  // Such a client waits for the other peers itself, where it has to (Messaging::when_announced).
+  if (state.order()) interest_.hasten(*id, [this, id] { activated(*id); });
   state.on_end(memberships_.host().posting([this, id = *id] { remove(id); }));
   state.on_room(memberships_.host().posting([this, id = *id] { interest_.room_changed(id); }));
   members_.emplace(*id, std::move(member));
 }
 
 void QueueMembers::activated(std::uint64_t id) {
-  Member& member = *members_.at(id);
+  const auto found = members_.find(id);
+  if (found == members_.end() || !found->second->join) return;
+  Member& member = *found->second;
   const auto join = std::exchange(member.join, nullptr);
   if (!join->claim()) return remove(id);
   join->finish({}, Subscription(member.follower.handle()));
@@ -78,12 +107,6 @@ void QueueMembers::activated(std::uint64_t id) {
 
 void QueueMembers::remove(std::uint64_t id) {
   if (const auto member = members_.extract(id)) interest_.remove_filter(id);
-}
-
-void QueueMembers::missed(std::uint64_t id) {
-  const auto member = members_.find(id);
-  if (member != members_.end() && !member->second->join)
-    member->second->follower.subscription().push(Lost{0, true, LossCause::peer_failure});
 }
 
 void QueueMembers::end(boost::system::error_code reason) {

@@ -16,10 +16,8 @@ class QueueMembers {
   QueueMembers(pattern::Peer& interest, Memberships& memberships);
   ~QueueMembers();
 
-  void join(const pattern::Filter& filter, const JoinOptions& options,
+  void join(pattern::Filter filter, const JoinOptions& options,
             std::shared_ptr<Memberships::Join> join);
-  // A publisher may have passed over the member with this filter id.
-  void missed(std::uint64_t id);
   // Ends every subscription because the node stops.
   void end(boost::system::error_code reason);
 

@@ -57,7 +57,8 @@ std::uint64_t messages_in(const Event& event) {
 SubscriptionState::SubscriptionState(GroupName group, JoinOptions options)
     : group_(std::move(group)),
       options_(options),
-      client_(options.shared_room ? options.shared_room->client_ : nullptr) {}
+      client_(options.shared_room ? options.shared_room->client_ : nullptr),
+      order_(options.shared_room ? options.shared_room->order_.get() : nullptr) {}
 
 SubscriptionState::~SubscriptionState() {
   release(bytes_);
@@ -199,9 +200,14 @@ void SubscriptionState::allow_overshoot(std::size_t bytes) {
 
 node::QueueSample SubscriptionState::sample() {
   std::lock_guard lock(*this);
-  reported_full_ = paced_ && full();
+  std::size_t excess = order_ ? order_->excess() : 0;
+  reported_full_ = paced_ && (full() || excess != 0);
+  excess = std::max(excess, bytes_ - std::min(bytes_, options_.queue_bytes_max));
+  if (const QueueRoom* room = options_.shared_room.get())
+    excess = std::max(excess, std::max(room->bytes_.load(), room->bytes_max_) - room->bytes_max_);
+  const std::uint64_t consumed = order_ ? order_->consumed.load() : consumed_;
   return {reported_full_, half_empty(), std::exchange(overflowed_, false),
-          client_ ? client_->consumed.load() : consumed_};
+          client_ ? client_->consumed.load() : consumed, excess};
 }
 
 std::optional<std::uint32_t> SubscriptionState::anycast_backlog() {
@@ -305,7 +311,8 @@ std::uint32_t SubscriptionState::take(Message run, std::uint32_t count, std::uin
   return taken;
 }
 
-bool SubscriptionState::take_share(Message run, std::uint32_t count, Keys keys, bool handed_back) {
+bool SubscriptionState::take_share(Message& run, std::uint32_t count, const Keys& keys,
+                                   bool handed_back) {
   std::unique_lock lock(*this);
   if (over_ || sealed_) return false;
   if (give_at_once(lock, run, count, 0)) return true;
@@ -313,11 +320,11 @@ bool SubscriptionState::take_share(Message run, std::uint32_t count, Keys keys, 
   const std::size_t bytes = bytes_of(run);
   if (has_prefetch()) client_->anycasts += count;
   if (handed_back && extra_bytes_ < extra_bytes_max) {
-    enqueue_extra({std::move(run), count, {}, std::move(keys)});
+    enqueue_extra({std::move(run), count, {}, keys});
     hand_over(lock);
     return true;
   }
-  enqueue(queue_, std::move(run), bytes, count, {}, std::move(keys));
+  enqueue(queue_, std::move(run), bytes, count, {}, keys);
   const std::uint64_t lost_before = lost_here_;
   shed();
   if (has_prefetch()) client_->anycasts -= static_cast<std::uint32_t>(lost_here_ - lost_before);
@@ -340,6 +347,21 @@ void SubscriptionState::count_lost(std::uint64_t count) noexcept {
 void SubscriptionState::miss(const Gap& gap) {
   count_lost(messages_in(gap));
   push(gap);
+}
+
+void SubscriptionState::drop(std::uint64_t count) {
+  std::unique_lock lock(*this);
+  next_number();
+  lost_here_ += count;
+  count_lost(count);
+  hand_over(lock);
+}
+
+// After a loss, the notes would outnumber the events. The next one yields the report.
+std::uint64_t SubscriptionState::next_number() {
+  ++arrivals_;
+  if (order_ && lost_here_ == 0) order_->note(options_.tag, arrivals_);
+  return arrivals_;
 }
 
 bool SubscriptionState::full() const noexcept { return !empty() && !fits(0); }
@@ -405,14 +427,15 @@ void SubscriptionState::enqueue(Fifo<Queued>& queue, Event event, std::size_t by
   occupy(bytes);
   events_ += count;
   if (client_ && std::holds_alternative<Message>(event)) client_->messages += count;
-  queue.push({std::move(event), bytes, ++arrivals_, count, position, std::move(keys)});
+  queue.push({std::move(event), bytes, next_number(), count, position, std::move(keys)});
 }
 
 void SubscriptionState::enqueue_extra(Delivery run) {
   const std::size_t bytes = bytes_of(std::get<Message>(run.event));
   extra_bytes_ += bytes;
   if (client_) client_->messages += run.count;
-  kept_.push({std::move(run.event), bytes, ++arrivals_, run.count, {}, std::move(run.keys), true});
+  kept_.push(
+      {std::move(run.event), bytes, next_number(), run.count, {}, std::move(run.keys), true});
 }
 
 void SubscriptionState::vacate(const Queued& queued, std::size_t bytes, std::uint32_t count) {
@@ -451,7 +474,8 @@ void SubscriptionState::advance_position(const Queued& queued, std::uint32_t cou
     if (message->epoch != 0 && !message->last)
       position_ = {message->epoch, message->position + count - 1};
     // A best-effort subscriber whose group has become durable resumes in the log.
-    if (queued.position.sequence != 0 && !durable::is_log_epoch(position_.epoch))
+    if (queued.position.sequence != 0 && options_.positions &&
+        !durable::is_log_epoch(position_.epoch))
       position_ = {0, queued.position.sequence - (queued.count - count)};
   } else if (const auto* gap = std::get_if<Gap>(&queued.event); gap && gap->last != 0) {
     position_ = {gap->epoch, gap->last};
@@ -600,12 +624,16 @@ std::vector<Event> SubscriptionState::take(std::size_t max_events) {
 }
 
 std::vector<SubscriptionState::Delivery> SubscriptionState::take_runs(std::size_t bytes_max,
-                                                                      std::function<void()> ready) {
+                                                                      std::function<void()> ready,
+                                                                      std::uint64_t until) {
   std::lock_guard lock(*this);
   std::vector<Delivery> taken;
-  for (const std::uint64_t before = consumed_; consumed_ - before < bytes_max && deliverable();) {
+  const std::uint64_t before = consumed_;
+  while (consumed_ - before < bytes_max && deliverable() &&
+         (lost_here_ != 0 || empty() || next_queue().front().number <= until)) {
     if (auto next = take_next(false)) taken.emplace_back(std::move(*next)).position = position_;
   }
+  if (order_) order_->consumed += consumed_ - before;
   if (taken.empty()) ready_ = std::move(ready);
   notify_if_drained();
   return taken;

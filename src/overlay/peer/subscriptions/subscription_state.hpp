@@ -29,6 +29,7 @@
 
 #include "base/fifo.hpp"
 #include "base/promise.hpp"
+#include "overlay/peer/subscriptions/arrival_order.hpp"
 #include "overlay/peer/subscriptions/client_progress.hpp"
 #include "overlay/peer/subscriptions/lag_detector.hpp"
 
@@ -74,6 +75,10 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   static void attach(QueueRoom& room, std::shared_ptr<ClientProgress> client) {
     room.client_ = std::move(client);
   }
+  static void attach(QueueRoom& room, std::shared_ptr<ArrivalOrder> order) {
+    room.order_ = std::move(order);
+  }
+  ArrivalOrder* order() const noexcept { return order_; }
 
   const std::string& name() const noexcept { return options_.name; }
   const GroupName& group() const noexcept { return group_; }
@@ -117,7 +122,9 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
 
   // Takes whole runs, about `bytes_max` of them. If there are none, `ready` is called once there
   // are, on any thread. It must not block or call back.
-  std::vector<Delivery> take_runs(std::size_t bytes_max, std::function<void()> ready);
+  // `until` is the number of an ArrivalOrder::Arrival.
+  std::vector<Delivery> take_runs(std::size_t bytes_max, std::function<void()> ready,
+                                  std::uint64_t until = UINT64_MAX);
 
   // --- Work ---
   bool is_work(const Event& event) const noexcept {
@@ -165,6 +172,11 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   // For a member of a queue group: how many messages it still wants in all, and how many of them
   // fit now. If none do, the function given to on_room() is called when that may have changed.
   std::pair<std::uint64_t, std::size_t> member_room();
+  // Whether it could take this many messages at once.
+  bool has_capacity(std::size_t messages) const noexcept {
+    return options_.queue_messages_max >= messages && !has_prefetch() &&
+           (!client_ || client_->messages_max == 0);
+  }
   bool has_prefetch() const noexcept { return client_ && client_->prefetch != 0; }
   // Set once, before the subscriber has it. Must not block or call back.
   void on_room(std::function<void()> notify);
@@ -178,10 +190,11 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   std::uint32_t take(Message run, std::uint32_t count, std::uint32_t wanted);
   // Takes a queue member's run, and makes room for it. Returns false if the subscription is over.
   // What another member has handed back is kept beside the queue's bounds, up to 64 MiB.
-  bool take_share(Message run, std::uint32_t count, Keys keys, bool handed_back);
+  bool take_share(Message& run, std::uint32_t count, const Keys& keys, bool handed_back);
   bool has_room();
   // What it was too slow for.
   void miss(const Gap& gap);
+  void drop(std::uint64_t count);
   // Makes room.
   void push(Message message, std::uint32_t count = 1, std::uint64_t loss_number = 0);
   void push(const Gap& gap) { push_notice(queue_, gap); }
@@ -229,6 +242,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   void release(std::size_t bytes);
 
   void copy_if_it_waits(Message& message) const;
+  std::uint64_t next_number();
   bool deliverable();
   void enqueue(Fifo<Queued>& queue, Event event, std::size_t bytes, std::uint32_t count = 1,
                const StreamPosition& position = {}, Keys keys = {});
@@ -252,6 +266,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   const GroupName group_;
   const JoinOptions options_;
   const std::shared_ptr<ClientProgress> client_;
+  ArrivalOrder* const order_;  // owned by the shared room
   std::shared_ptr<RoomSignal> room_signal_;
   GroupMode mode_ = GroupMode::best_effort;
   bool has_subjects_ = false;

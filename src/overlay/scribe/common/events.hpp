@@ -80,6 +80,8 @@ class Events {
   virtual void child_lagging(const wire::GroupName& /*group*/, PeerRef /*child*/,
                              bool /*lagging*/) {}
   virtual std::vector<SlowConsumer> slow_subscribers(const Id& /*group*/) { return {}; }
+  // How many messages have reached this node without the group's tree.
+  virtual std::uint64_t routed_messages(const Id& /*group*/) { return 0; }
   // With `notify`, the host calls Scribe::resume_anycasts() once there may be more room.
   virtual AnycastRoom anycast_room(const Id& /*group*/, bool /*wants_reply*/, bool /*notify*/) {
     return {};

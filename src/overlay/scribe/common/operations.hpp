@@ -36,6 +36,7 @@ struct PublishOutcome {
   bool duplicate = false;      // the log had these publish ids already
   std::string stored_in = {};  // as in PublishResult
   bool only_stored = false;    // the multicast has failed
+  bool bypassed_root = false;  // as in PublishResult
 };
 
 struct PublishTerms {
@@ -59,6 +60,11 @@ struct PublishTerms {
   wire::LabelsRef labels = nullptr;
   // With `only_queue`: a member has left these messages behind, so they were admitted before.
   bool handed_back = false;
+  std::uint64_t sender = 0;    // as in PublishOptions
+  bool expects_reply = false;  // the same
+  bool in_routes = false;      // as in wire::Publish
+  // While it returns false, the publish waits for Scribe::resume_publishing().
+  std::function<bool()> may_leave = nullptr;
 };
 
 // What the definition of a durable group has beside its mode. See wire::GroupState.

@@ -89,6 +89,7 @@ wire::Multicast multicast_of(const wire::Publish& publish) {
   wire::Multicast message{.group = publish.group, .id = publish.id, .body = publish.body};
   message.count = publish.count;
   message.in_filters = publish.in_filters;
+  message.in_routes = publish.in_routes;
   if (publish.reply_within_ms != 0) message.asking = {publish.origin, publish.reply_within_ms};
   return message;
 }

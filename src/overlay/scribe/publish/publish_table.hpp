@@ -43,8 +43,9 @@ struct PendingPublish {
   bool in_window = false;    // it counts against its group's window
   bool routed = false;
   std::uint32_t retries = 0;
-  std::uint64_t transmission = 0;  // the latest one, as numbered by its lane's LinkTransit
-  std::uint64_t link_seen_at = 0;  // LinkStatus::bytes_sent at its last review
+  std::uint64_t transmission = 0;   // the latest one, as numbered by its lane's LinkTransit
+  std::uint64_t link_seen_at = 0;   // LinkStatus::bytes_sent at its last review
+  std::function<bool()> may_leave;  // as in PublishTerms
   std::function<void()> on_wait = nullptr;
   wire::LabelsRef labels = nullptr;  // of the batch that was submitted
   bool duplicate = false;

@@ -116,7 +116,8 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
                      .proof = core_.access.prove(group, wire::Right::publish, terms.key),
                      .count = terms.count,
                      .waits_for_credit = true,
-                     .in_filters = terms.in_filters};
+                     .in_filters = terms.in_filters,
+                     .in_routes = terms.in_routes};
   publish.done = std::move(done);
   publish.time = ack == wire::AckMode::members ? tracked_time(core_, terms.within)
                                                : core_.operation_time(core_.config.request_timeout);
@@ -124,6 +125,7 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
   publish.replies_until = terms.replies_until;
   publish.chain = terms.chain;
   publish.on_wait = terms.on_wait;
+  publish.may_leave = terms.may_leave;
   publish.labels = terms.labels;
   if (is_storable(publish) && (is_captured(publish) || core_.events.stores(group))) {
     // Earlier ones may still wait for the root's refusal. The log takes ids only in their order.
@@ -299,8 +301,10 @@ void Publisher::send_queued(const Id& group) {
 
 bool Publisher::host_is_ready(const Id& group, Lane& lane) {
   const wire::Publish& next = lane.queued.front().message;
+  const auto& may_leave = lane.queued.front().may_leave;
   lane.waits_for_host =
-      asks_host_ && !next.in_filters && !core_.events.ready_to_publish(group, next.name);
+      asks_host_ && ((may_leave && !may_leave()) ||
+                     (!next.in_filters && !core_.events.ready_to_publish(group, next.name)));
   return !lane.waits_for_host;
 }
 

@@ -204,6 +204,7 @@ wire::TreeReply Requests::place_in(const wire::TreeRequest& request) {
     table_.plans->describe(reply);
     reply.messages =
         reply.position ? reply.position.sequence : count_of(LossReports::state(*group).latest);
+    if (!reply.position) reply.messages += core_.events.routed_messages(request.group);
     reply.root_path = group->root_path();
     reply.children = group->children.peers();
     reply.more_children = reply.children.size() > reply_children_max;

@@ -1,0 +1,34 @@
+// The JSON value and the explanation of each RouteState.
+#pragma once
+
+#include <string_view>
+
+#include <canopy/inspect.hpp>
+
+namespace canopy {
+
+struct RouteStateText {
+  std::string_view name;
+  std::string_view explanation;
+};
+
+constexpr RouteStateText describe_routes(RouteState state) noexcept {
+  switch (state) {
+    case RouteState::direct: return {"direct", "publishers send straight to the members"};
+    case RouteState::mixed:
+      return {"mixed",
+              "publishers send straight to some subscribers, and through the tree for those that "
+              "need positions"};
+    case RouteState::needs_positions:
+      return {"needs_positions", "none, because the subscribers use positions"};
+    case RouteState::created: return {"created", "none, because the group was created"};
+    case RouteState::disabled:
+      return {"disabled", "none, because a peer is of an earlier release or limits publish rates"};
+    case RouteState::too_many_members:
+      return {"too_many_members", "none, because the group has too many members"};
+    case RouteState::unknown: break;
+  }
+  return {"unknown", "unknown"};
+}
+
+}  // namespace canopy

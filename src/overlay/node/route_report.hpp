@@ -1,0 +1,25 @@
+// Says which members of a group have routes, or why there are none, from this peer's table.
+#pragma once
+
+#include <set>
+
+#include <canopy/inspect.hpp>
+
+#include "overlay/pattern/index.hpp"
+#include "overlay/peer/common/values.hpp"
+
+namespace canopy::node {
+
+class RouteReport {
+ public:
+  RouteReport(const pattern::Index& index, const PeerTable& peers, const wire::GroupName& group,
+              MonoTime now);
+
+  void add_to(Tree& tree) const;
+
+ private:
+  RouteState state_ = RouteState::needs_positions;
+  std::set<Key> members_;
+};
+
+}  // namespace canopy::node

@@ -1,0 +1,181 @@
+// The sending side of channels: streams of messages from this peer to entries of another peer.
+// inlets.hpp is the receiving side, and ../README.md explains the protocol.
+//
+// A message stays here until its peer has confirmed it. That peer takes a prefix of the stream: it
+// refuses a message that has no room, and everything after it or after a lost frame. The channel
+// then starts a new attempt, so nothing arrives twice unless a peer stops answering.
+#pragma once
+
+#include <deque>
+
+#include "base/fifo.hpp"
+#include "base/transfer_window.hpp"
+#include "overlay/pattern/host.hpp"
+#include "overlay/pattern/job.hpp"
+#include "overlay/pattern/table.hpp"
+
+namespace canopy::pattern {
+
+class Channels {
+  struct Channel;
+  struct Receiver;
+  static constexpr std::size_t window_min = std::size_t{1} << 20;
+  static constexpr std::size_t window_max = std::size_t{16} << 20;
+
+ public:
+  struct Outlet;
+
+  // One copy of a message.
+  struct Parcel {
+    Job* job = nullptr;
+    std::uint32_t item = 0;
+    bool in_doubt = false;  // it was sent to a peer that has stopped answering
+    bool owed = false;      // its queue group had a member for it
+    Outlet* outlet = nullptr;
+
+    const wire::NamedEntry& entry() const { return job->items[item].entry; }
+  };
+
+  // What this peer knows of one queue member, direct subscription or route.
+  struct Outlet {
+    Receiver& receiver;
+    std::uint64_t member = 0;
+    std::size_t room = 0;
+    bool shared = false;  // otherwise it has a channel of its own
+    bool route = false;
+    bool lagging = false;
+    bool gone = false;      // it has left
+    bool missed = false;    // it is to be told of a loss when its peer answers
+    bool discards = false;  // what the current receipt confirms came after it had left
+    bool has_turn = false;  // it is in Channel::turns
+    unsigned idle_ticks = 0;
+    std::size_t unconfirmed = 0;  // parcels
+    std::size_t bytes = 0;        // of those
+    std::size_t charged = 0;      // those that count against `room`
+    std::string queue = {};
+    Fifo<Parcel> waiting = {};  // for its turn in the common channel
+
+    PeerRef peer() const noexcept { return receiver.peer; }
+    bool is_down() const noexcept { return receiver.down; }
+    bool is_distant() const noexcept { return receiver.distant; }
+    bool has_room() const noexcept { return unconfirmed < room && !receiver.suspected; }
+  };
+
+  // Its functions may call add() and outlet_of().
+  class Owner {
+   public:
+    virtual void on_confirmed(const Parcel& parcel) = 0;
+    // These will not reach their outlets, or might find room sooner elsewhere. They are in order.
+    virtual void on_returned(std::vector<Parcel> parcels) = 0;
+
+   protected:
+    ~Owner() = default;
+  };
+
+  // `send` must not call back.
+  Channels(const Host& host, const Table& table, Owner& owner, SendFrame send)
+      : host_(host), table_(table), owner_(owner), send_(std::move(send)) {}
+
+  // It is valid until the next tick, and for as long as it has parcels.
+  Outlet& outlet_of(const Filter& filter);
+  void add(Outlet& outlet, Parcel parcel);
+  void flush();
+
+  bool is_window_open(const Outlet& outlet) const noexcept {
+    return outlet.bytes < within_budget(outlet.receiver.window);
+  }
+  bool has_parcels(PeerRef peer, std::uint64_t member) const;
+  // The unconfirmed bytes for a peer. Nothing if it is on this machine, or does not answer.
+  std::optional<std::size_t> network_backlog(PeerRef peer) const;
+  std::size_t backlog() const noexcept { return bytes_; }
+  std::size_t outlets() const noexcept { return outlets_.size(); }
+
+  void on_receipt(PeerRef from, const interest::Receipt& receipt);
+  void unreachable(PeerRef peer);
+  // Forgets everything, and returns the parcels without their outlets.
+  std::vector<Parcel> clear();
+  // Returns whether it has reviewed the outlets.
+  bool tick();
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  struct Channel {
+    Receiver& receiver;
+    bool shared = false;
+    std::uint64_t id = 0;  // the sender of a shared channel, or else the member
+    std::uint64_t attempt = 0;
+    std::uint64_t oldest = 0;         // the number of parcels.front()
+    std::deque<Parcel> parcels = {};  // the first `sent` of them are in flight
+    std::size_t sent = 0;
+    std::size_t bytes = 0;
+    std::size_t sent_bytes = 0;
+    TransferWindow window{window_min, window_max};
+    Fifo<std::pair<std::uint64_t, TransferWindow::Mark>> frames = {};  // by where they end
+    Fifo<Outlet*> turns = {};
+    unsigned silent_ticks = 0;
+    unsigned idle_ticks = 0;
+    bool due = false;      // it is in due_
+    bool blocked = false;  // it is in Receiver::blocked
+
+    // It has the publishes without a sender. Its outlets take turns instead of keeping one order.
+    bool is_common() const noexcept { return shared && id == 0; }
+  };
+
+  struct Receiver {
+    PeerRef peer;
+    std::map<std::pair<bool, std::uint64_t>, Channel> channels = {};
+    std::map<std::uint64_t, Outlet> outlets = {};
+    std::vector<Channel*> blocked = {};  // by an outlet without room
+    std::size_t bytes = 0;
+    std::size_t window = window_min;  // of the channel that had the latest receipt
+    std::size_t confirmed_bytes = 0;  // during `congested_ticks`
+    unsigned congested_ticks = 0;
+    unsigned silent_ticks = 0;
+    bool suspected = false;
+    bool down = false;
+    bool distant = false;
+    bool slow = false;  // its link is below the minimum rate
+  };
+  using OutletKey = std::pair<std::uint32_t, std::uint64_t>;
+
+  std::size_t within_budget(std::size_t window) const noexcept {
+    return sent_bytes_ < host_.config.window_budget ? window : window_min;
+  }
+  Channel& channel_of(Receiver& receiver, bool shared, std::uint64_t id);
+  void measure(Receiver& receiver) const;
+  void schedule(Channel& channel);
+  void give_turn(Outlet& outlet);
+  bool may_admit(const Channel& common, const Outlet& outlet) const noexcept;
+  void take_turns(Channel& common);
+  void send(Channel& channel);
+  void send_frame(Channel& channel);
+  static bool may_send(const Channel& channel) noexcept;
+  static interest::Frame frame_of(const Channel& channel);
+  void release(const Parcel& parcel) noexcept;
+  void confirm(Channel& channel, const interest::Receipt& receipt);
+  void update(Outlet& outlet, const interest::Receipt& state);
+  void take_back(Channel& channel);
+
+  // In channel_upkeep.cpp:
+  bool review(Receiver& receiver);
+  bool review_outlets(Receiver& receiver);
+  void note_silence(Receiver& receiver);
+  void review_congestion(Receiver& receiver, bool congested);
+  void start_ticks();
+
+  const Host& host_;
+  const Table& table_;
+  Owner& owner_;
+  const SendFrame send_;
+
+  std::map<PeerRef, Receiver> receivers_;
+  boost::unordered_flat_map<OutletKey, Outlet*> outlets_;
+  std::vector<Channel*> due_;
+  std::size_t bytes_ = 0;
+  std::size_t sent_bytes_ = 0;
+  std::uint64_t last_attempt_ = 0;
+  unsigned ticks_ = 0;
+  MonoTime tick_at_ = never;
+};
+
+}  // namespace canopy::pattern

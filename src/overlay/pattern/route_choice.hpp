@@ -1,0 +1,49 @@
+// Decides whether a publisher sends to the routes of a name or pattern, or leaves them to the tree.
+//
+// Routes cost the publisher's link one copy for each peer, while a tree shares that work. So a text
+// is "crowded", and uses the tree, from when its extra copies queue on the network until it has
+// calmed down. Its first messages for the tree wait until those on the routes have arrived.
+#pragma once
+
+#include "overlay/pattern/channels.hpp"
+
+namespace canopy::pattern {
+
+inline constexpr std::size_t route_peers_max = 64;  // of one text
+
+class RouteChoice {
+ public:
+  RouteChoice(const Host& host, const Index& index, const Channels& channels)
+      : host_(host), index_(index), channels_(channels) {}
+
+  // `with_tree` says that the tree gets a copy in any case. The answer stays the same while `now`
+  // and the channels do.
+  bool takes_routes(const Targets& targets, bool with_tree, MonoTime now);
+  // These bytes go through the tree instead of the routes. Makes `terms` wait, if that is needed.
+  void divert(const Targets& targets, const wire::GroupName& tree, std::size_t bytes,
+              scribe::PublishTerms& terms);
+  // Lets the diverted publishes go whose routes have drained.
+  void release();
+
+  std::uint64_t diverted() const noexcept { return diverted_; }
+
+ private:
+  struct Crowding {
+    MonoTime busy_at = {};
+    MonoTime used_at = {};
+    MonoTime counted_from = {};
+    std::size_t bytes = 0;
+  };
+
+  bool has_calmed(const Crowding& crowding, MonoTime now) const;
+
+  const Host& host_;
+  const Index& index_;
+  const Channels& channels_;
+  std::map<std::uint64_t, Crowding> crowded_;  // by Targets::hash
+  MonoTime swept_at_ = {};
+  std::map<Id, std::vector<std::pair<PeerRef, std::uint64_t>>> draining_;  // routes, by tree
+  std::uint64_t diverted_ = 0;
+};
+
+}  // namespace canopy::pattern

@@ -1,0 +1,75 @@
+#include "overlay/peer/subscriptions/arrival_order.hpp"
+
+#include <mutex>
+#include <utility>
+
+namespace canopy::detail {
+namespace {
+
+// A smaller part of a frame is copied if it has to wait, so that it does not keep the frame alive.
+constexpr std::size_t shared_frame_bytes_min = std::size_t{16} << 10;
+
+std::size_t cost_of(const ArrivalOrder::Arrival& arrival) {
+  return arrival.batch.count == 0 ? 0 : arrival.batch.body.size() + sizeof(arrival);
+}
+
+}  // namespace
+
+void ArrivalOrder::switch_to(Collector* collector) {
+  if (collector_ == collector) return;
+  Collector* const previous = std::exchange(collector_, collector);
+  previous ? previous->flush() : commit();
+}
+
+void ArrivalOrder::commit() {
+  if (staged_.empty()) return;
+  std::size_t bytes = 0;
+  for (const Arrival& arrival : staged_) bytes += cost_of(arrival);
+  if (bytes < shared_frame_bytes_min && bytes_ != 0) {
+    for (Arrival& arrival : staged_)
+      arrival.batch.body = Buffer::copy_of(arrival.batch.body.view());
+  }
+  std::unique_lock lock(*this);
+  bytes_ += bytes;
+  std::ranges::move(staged_, std::back_inserter(arrivals_));
+  const bool wakes = std::exchange(awaited_, false);
+  lock.unlock();
+  staged_.clear();
+  if (wakes) on_ready();
+}
+
+void ArrivalOrder::note(std::uint64_t tag, std::uint64_t number) {
+  std::unique_lock lock(*this);
+  arrivals_.push_back({tag, number});
+  const bool wakes = std::exchange(awaited_, false);
+  lock.unlock();
+  if (wakes) on_ready();
+}
+
+std::uint64_t ArrivalOrder::overflow() {
+  if (std::exchange(overflowed_, true)) return 0;
+  commit();
+  const std::lock_guard lock(*this);
+  std::uint64_t messages = 0;
+  for (const Arrival& arrival : arrivals_) messages += arrival.batch.count;
+  std::erase_if(arrivals_, [](const Arrival& arrival) { return arrival.batch.count != 0; });
+  bytes_ = 0;
+  return messages;
+}
+
+void ArrivalOrder::take(std::size_t bytes_max, std::vector<Arrival>& taken) {
+  const std::lock_guard lock(*this);
+  awaited_ = arrivals_.empty();
+  std::size_t bytes = 0;
+  std::size_t flow_bytes = 0;
+  for (; !arrivals_.empty() && bytes + taken.size() * sizeof(Arrival) < bytes_max;
+       arrivals_.pop_front()) {
+    const Arrival& arrival = taken.emplace_back(std::move(arrivals_.front()));
+    bytes += cost_of(arrival);
+    flow_bytes += wire::flow_bytes(arrival.batch.body.size(), arrival.batch.count);
+  }
+  bytes_ -= bytes;
+  consumed += flow_bytes;
+}
+
+}  // namespace canopy::detail

@@ -1,0 +1,77 @@
+// The events of all subscriptions of one client, in the order in which they have arrived.
+//
+// An event normally waits in its subscription's queue, and is only noted here. The messages of
+// routes wait here themselves, so that thousands of quiet subscriptions cost as much as one busy
+// one. A client that has lost messages by being slow gets no further ones, and must be ended.
+//
+// A subclass adds the lock. The overlay's thread calls stage(), commit() and switch_to().
+#pragma once
+
+#include <atomic>
+#include <deque>
+#include <functional>
+#include <vector>
+
+#include "overlay/wire/batch.hpp"
+
+namespace canopy::detail {
+
+class ArrivalOrder {
+ public:
+  struct Arrival {
+    std::uint64_t tag = 0;     // JoinOptions::tag
+    std::uint64_t number = 0;  // of the event in that subscription's queue, unless there is a batch
+    wire::Batch batch = {};    // a named one
+  };
+  // Collects consecutive messages for a subscription's own queue.
+  class Collector {
+   public:
+    virtual void flush() = 0;
+
+   protected:
+    ~Collector() = default;
+  };
+
+  explicit ArrivalOrder(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+  virtual ~ArrivalOrder() = default;
+  virtual void lock() {}
+  virtual void unlock() {}
+
+  // Queues what was collected or staged before, unless the same collector continues. Null stands
+  // for stage().
+  void switch_to(Collector* collector);
+  void stage(std::uint64_t tag, const wire::Batch& batch) {
+    if (collector_) switch_to(nullptr);
+    staged_.push_back({tag, 0, batch});
+  }
+  void commit();
+  void note(std::uint64_t tag, std::uint64_t number);
+  // Drops the messages, and returns how many they were.
+  std::uint64_t overflow();
+  bool has_overflowed() const noexcept { return overflowed_; }
+  // By how many bytes it exceeds its bound.
+  std::size_t excess() const noexcept {
+    return std::max(bytes_.load(std::memory_order_relaxed), bytes_max_) - bytes_max_;
+  }
+
+  // Appends about `bytes_max` to `taken`. If there is nothing, on_ready() follows the next arrival.
+  void take(std::size_t bytes_max, std::vector<Arrival>& taken);
+  // By wire::flow_bytes(), from here and from the subscriptions' queues.
+  std::atomic<std::uint64_t> consumed = 0;
+
+ private:
+  // Called on any thread. It must not block or call back.
+  virtual void on_ready() = 0;
+
+  const std::size_t bytes_max_;
+  std::vector<Arrival> staged_;
+  Collector* collector_ = nullptr;
+  bool overflowed_ = false;
+  std::atomic<std::size_t> bytes_ = 0;
+
+  // Guarded by lock().
+  std::deque<Arrival> arrivals_;
+  bool awaited_ = true;
+};
+
+}  // namespace canopy::detail

@@ -1,0 +1,84 @@
+#include "overlay/peer/subscriptions/route_inlet.hpp"
+
+#include "overlay/peer/subscriptions/memberships.hpp"
+
+namespace canopy::node {
+namespace {
+
+// What a full queue still takes from windows in flight. Beyond it, publishers must send again.
+constexpr std::size_t route_excess_max = std::size_t{8} << 20;
+
+}  // namespace
+
+RouteInlet::RouteInlet(Memberships& memberships, pattern::Peer& interest,
+                       std::vector<Follower>& followers, const wire::GroupName& name, bool literal,
+                       std::function<void()> active)
+    : memberships_(memberships),
+      interest_(interest),
+      followers_(followers),
+      creator_hash_(pattern::hash_text(name.creator)),
+      creator_(name.creator) {
+  id_ = interest_.add_filter({.name = name, .literal = literal, .route = true}, this,
+                             [this, active = std::move(active)] {
+                               active_ = true;
+                               active();
+                             });
+}
+
+pattern::Inlets::Room RouteInlet::room() {
+  pattern::Inlets::Room room{.messages = UINT32_MAX, .overshoots = true};
+  for (Follower& follower : followers_) {
+    if (!follower.takes_route || follower.reader ||
+        (follower.order && follower.order->excess() == 0 && !follower.lag.limiting()))
+      continue;
+    const QueueSample sample = follower.subscription().sample();
+    memberships_.review_lag(follower, sample, memberships_.host().now());
+    follower.subscription().set_paced(follower.lag.paced());
+    if (!follower.lag.limiting()) continue;
+    room.messages = 0;
+    room.overshoots &= sample.excess < route_excess_max;
+  }
+  return room;
+}
+
+void RouteInlet::add(const pattern::Inlets::Share& share) {
+  const wire::Batch batch = interest_.receive(share.publisher, share.batch, creator_hash_);
+  if (batch.count != share.batch.count)
+    report({share.batch.count - batch.count, true, LossCause::not_subscribed});
+  if (batch.count == 0) return;
+  received_ += batch.count;
+  bool for_queues = false;
+  for (Follower& follower : followers_) {
+    if (!follower.takes_route) continue;
+    detail::ArrivalOrder* const order = follower.order;
+    if (!order) {
+      for_queues = true;
+    } else if (order->has_overflowed() || (!follower.lag.paced() && order->excess() != 0)) {
+      follower.subscription().drop(order->overflow() + batch.count);
+    } else {
+      order->stage(follower.tag, batch);
+    }
+  }
+  if (!for_queues) return;
+  publisher_ = share.publisher;
+  joiner_.add(batch);
+}
+
+bool RouteInlet::commit() {
+  for (const Follower& follower : followers_)
+    if (follower.order) follower.order->commit();
+  if (joiner_.empty()) return true;
+  const auto [run, count] = memberships_.to_run(creator_, publisher_, joiner_.take());
+  for (const Follower& follower : followers_) {
+    if (follower.takes_route && !follower.order && count != 0)
+      follower.subscription().push(run, count);
+  }
+  return true;
+}
+
+void RouteInlet::report(const Lost& lost) {
+  for (const Follower& follower : followers_)
+    if (follower.takes_route) follower.subscription().push(lost);
+}
+
+}  // namespace canopy::node

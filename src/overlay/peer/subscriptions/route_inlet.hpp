@@ -1,0 +1,50 @@
+// Gives what publishers send along a route to the subscriptions of one group or pattern that need
+// no positions. It runs on the overlay's thread.
+#pragma once
+
+#include "overlay/pattern/peer.hpp"
+#include "overlay/peer/subscriptions/follower.hpp"
+#include "overlay/peer/subscriptions/share_joiner.hpp"
+
+namespace canopy::node {
+
+class Memberships;
+
+class RouteInlet final : private pattern::Inlets::Member {
+ public:
+  // Enters the route in the table, and calls `active` once publishers use it. It serves those of
+  // the followers that have `takes_route`. The references must outlive it.
+  RouteInlet(Memberships& memberships, pattern::Peer& interest, std::vector<Follower>& followers,
+             const wire::GroupName& name, bool literal, std::function<void()> active);
+  RouteInlet(const RouteInlet&) = delete;
+  RouteInlet& operator=(const RouteInlet&) = delete;
+
+  bool is_active() const noexcept { return active_; }
+  // Counts the messages of which the tree has brought no copy.
+  void note_numbered(std::uint32_t count) noexcept { numbered_ += count; }
+  std::uint64_t unnumbered() const noexcept { return received_ - std::min(received_, numbered_); }
+  void room_changed() { interest_.room_changed(id_); }
+  // Must precede its destruction, unless the peer is destroyed too.
+  void withdraw() { interest_.remove_filter(id_); }
+
+ private:
+  pattern::Inlets::Room room() override;
+  void add(const pattern::Inlets::Share& share) override;
+  bool commit() override;
+  void missed() override { report({0, true, LossCause::peer_failure}); }
+  void report(const Lost& lost);
+
+  Memberships& memberships_;
+  pattern::Peer& interest_;
+  std::vector<Follower>& followers_;
+  const std::uint64_t creator_hash_;
+  ShareJoiner joiner_;  // for the followers' own queues
+  wire::MessageId publisher_;
+  const std::string creator_;
+  std::uint64_t id_ = 0;
+  std::uint64_t received_ = 0;
+  std::uint64_t numbered_ = 0;
+  bool active_ = false;
+};
+
+}  // namespace canopy::node

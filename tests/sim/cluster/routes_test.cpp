@@ -1,0 +1,216 @@
+// Messages that go straight from their publisher to the subscribers' peers.
+#include "overlay/pattern/host.hpp"
+#include "sim/cluster/cluster_fixture.hpp"
+
+namespace canopy::sim {
+namespace {
+
+class Routes : public ClusterFixture {
+ protected:
+  VirtualSubscriber& join_routed(NodeIndex node, const std::string& name,
+                                 SubscriberSetup setup = {}) {
+    setup.positions = false;
+    return join(node, name, setup);
+  }
+
+  static std::vector<std::size_t> numbers(const VirtualSubscriber& subscriber) {
+    std::vector<std::size_t> all;
+    for (const ReceivedRecord& got : subscriber.record().received) all.push_back(got.number);
+    return all;
+  }
+
+  void expect_all_in_order(const VirtualSubscriber& subscriber) const {
+    EXPECT_EQ(numbers(subscriber).size(), sent().size());
+    EXPECT_TRUE(std::ranges::is_sorted(numbers(subscriber)));
+  }
+
+  Duration longest_delay(const VirtualSubscriber& subscriber) const {
+    Duration longest{};
+    for (const ReceivedRecord& got : subscriber.record().received)
+      longest = std::max(longest, got.at - sent()[got.number].sent_at);
+    return longest;
+  }
+
+  std::uint64_t publishes_to_roots(NodeIndex node) {
+    return cluster->simulation().peer(node).scribe().counters().publishes;
+  }
+
+  void limit_links(std::uint64_t bytes_per_second) {
+    for (NodeIndex node = 0; node < cluster->size(); ++node)
+      cluster->simulation().links().set_rates(node, {bytes_per_second, bytes_per_second});
+  }
+};
+
+TEST_F(Routes, NeighboursDoNotWaitForADistantRoot) {
+  start(3);
+  const NodeIndex root = add({.place = {1000, 0}, .id = PeerCluster::id_of("a.x")});
+  const auto& plain = join_routed(2, "a.x");
+  const auto& wildcard = join_routed(2, "a.*");
+  cluster->run_for(1s);
+  const std::uint64_t before = publishes_to_roots(1);
+  publish_for(2s, 1, "a.x", 3);
+  expect_all_in_order(plain);
+  expect_all_in_order(wildcard);
+  EXPECT_LT(std::max(longest_delay(plain), longest_delay(wildcard)), 1ms);
+  EXPECT_EQ(publishes_to_roots(1), before);
+  EXPECT_EQ(sent().back().answered_by, std::vector{root});
+  EXPECT_TRUE(view(2, "a.x").member);
+}
+
+TEST_F(Routes, FailuresOfBothRootsDelayNothing) {
+  start(3);
+  const std::array roots{add_root(PeerCluster::id_of("a")),
+                         add_root(scribe::group_id(pattern::table_group(), Id::bits))};
+  const auto& subscriber = join_routed(2, "a");
+  for (const NodeIndex root : roots) {
+    cluster->pause(root, 15s);
+    publish_for(20s, 1, "a");
+    cluster->cut({root}, 45s);
+    publish_for(55s, 1, "a");
+    cluster->kill(root);
+    publish_for(2s, 1, "a");
+    cluster->restart(root);
+    publish_for(5s, 1, "a");
+  }
+  expect_all_in_order(subscriber);
+  EXPECT_LT(longest_delay(subscriber), 1ms);
+  EXPECT_TRUE(all_acknowledged());
+}
+
+TEST_F(Routes, ASubscriberThatResumesBesideThemGetsAnExactCount) {
+  start(4);
+  const auto& routed = join_routed(2, "a");
+  publish_for(1s, 1, "a");
+  auto& counted = join(2, "a", {.resumes = true});
+  publish_for(1s, 1, "a");
+  counted.leave();
+  publish_for(3s, 1, "a", 2);
+  counted.resume(3);
+  cluster->run_for(5s);
+  ASSERT_EQ(counted.record().losses.size(), 1U);
+  EXPECT_EQ(counted.record().losses[0].count, 60U);
+  EXPECT_EQ(counted.record().received.size(), 10U);
+  expect_all_in_order(routed);
+}
+
+TEST_F(Routes, ASubscriberThatLeftBeforeTheyBeganGetsAnExactCount) {
+  start(4);
+  auto& counted = join(3, "a", {.resumes = true});
+  publish_for(1s, 1, "a");
+  counted.leave();
+  cluster->run_for(3s);
+  join_routed(2, "a");
+  publish_for(2s, 1, "a");
+  counted.resume(3);
+  cluster->run_for(5s);
+  ASSERT_EQ(counted.record().losses.size(), 1U);
+  EXPECT_EQ(counted.record().losses[0].count, 20U);
+}
+
+TEST_F(Routes, ASubscriberThatResumesAfterTheRootHasStoppedCountingIsTold) {
+  start(4);
+  join_routed(2, "a");
+  auto& counted = join(3, "a", {.resumes = true});
+  publish_for(1s, 1, "a");
+  counted.leave();
+  cluster->run_for(11min);
+  const std::uint64_t before = publishes_to_roots(1);
+  cluster->send(1, {"a"});
+  EXPECT_EQ(publishes_to_roots(1), before);
+  counted.resume(3);
+  cluster->run_for(5s);
+  ASSERT_EQ(counted.record().losses.size(), 1U);
+  EXPECT_EQ(counted.record().losses[0].count, 0U);
+}
+
+TEST_F(Routes, ACreatedGroupTakesOverBehindTheMessagesOnThem) {
+  start(3);
+  add_root(PeerCluster::id_of("a"));
+  const auto& subscriber = join_routed(2, "a");
+  cluster->simulation().links().set_rates(2, {1'000'000, 1'000'000});
+  for (int count = 0; count < 100; ++count) cluster->send(1, {"a"}, {.bytes = 50'000});
+  ASSERT_FALSE(cluster->create(0, "a", {GroupMode::ordered}));
+  ASSERT_LT(subscriber.record().received.size(), 100U);
+  publish_for(8s, 1, "a");
+  expect_all_in_order(subscriber);
+  EXPECT_NE(subscriber.record().received.at(100).position.epoch, 0U);
+}
+
+TEST_F(Routes, ACutOffSubscriberIsToldAlthoughThePublisherHasDied) {
+  start(5);
+  const auto& subscriber = join_routed(2, "a");
+  cluster->cut({2}, 8s);
+  publish_for(5s, 1, "a");
+  cluster->kill(1);
+  cluster->run_for(15s);
+  EXPECT_FALSE(subscriber.record().losses.empty());
+}
+
+TEST_F(Routes, AFullSubscriberHoldsUpOnlyItsOwnName) {
+  start(3);
+  auto& slow = join_routed(2, "slow", {.queue_messages_max = 10, .flow = FlowPolicy::wait});
+  const auto& quick = join_routed(2, "quick");
+  slow.stall(5s);
+  for (int round = 0; round < 40; ++round, cluster->run_for(100ms))
+    cluster->send(1, {"slow", "slow", "quick"});
+  EXPECT_FALSE(all_acknowledged());
+  EXPECT_EQ(quick.record().received.size(), 40U);
+  cluster->run_for(2s);
+  EXPECT_EQ(slow.record().received.size(), 80U);
+}
+
+TEST_F(Routes, AWideStreamRunsAtNearlyTheSpeedOfOneLink) {
+  start(12);
+  std::vector<const VirtualSubscriber*> all;
+  for (NodeIndex node = 1; node < cluster->size(); ++node) all.push_back(&join_routed(node, "a"));
+  limit_links(2'500'000);
+  for (int count = 0; count < 400; ++count, cluster->run_for(10ms))
+    cluster->send(0, std::vector<std::string>(10, "a"), {.bytes = 5000, .sender = 1});
+  cluster->run_for(7s);  // one copy takes eight seconds
+  for (const VirtualSubscriber* subscriber : all) expect_all_in_order(*subscriber);
+}
+
+TEST_F(Routes, ALinkBelowTheMinimumRateDoesNotSetThePace) {
+  start(3);
+  const auto& local = join_routed(1, "a");
+  const auto& remote = join_routed(2, "a");
+  cluster->degrade_links({}, 60s);
+  cluster->simulation().links().set_rates(2, {50'000, 50'000});
+  for (int count = 0; count < 400; ++count) cluster->send(1, {"a"}, {.bytes = 20'000, .sender = 1});
+  cluster->run_for(6s);
+  EXPECT_TRUE(sent().back().acknowledged());
+  cluster->run_for(30s);
+  expect_all_in_order(local);
+  EXPECT_FALSE(remote.record().losses.empty());
+}
+
+using QueueNames = Routes;
+
+TEST_F(QueueNames, NamesWithOneQueueNameHaveTheirOwnTurns) {
+  start(3);
+  std::vector<const VirtualSubscriber*> workers;
+  for (const char* name : {"thumbs", "mails"})
+    for (const NodeIndex node : {1U, 2U})
+      workers.push_back(&join(node, name, {.queue_group = "w"}));
+  for (int round = 0; round < 50; ++round, cluster->run_for(10ms))
+    cluster->send(0, {"thumbs", "mails"});
+  for (const VirtualSubscriber* worker : workers) EXPECT_EQ(worker->record().received.size(), 25U);
+}
+
+TEST_F(QueueNames, AMessageWaitsOnlyForMembersThatCouldTakeIt) {
+  start(3);
+  join(1, "thumbs",
+       {.queue_group = "w",
+        .queue_messages_max = 1,
+        .flow = FlowPolicy::wait,
+        .batch = 1,
+        .pause = 100ms});
+  const auto& idle = join(1, "mails", {.queue_group = "w"});
+  cluster->send(0, std::vector<std::string>(30, "thumbs"));
+  publish_for(1s, 0, "mails");
+  EXPECT_EQ(idle.record().received.size(), 10U);
+  EXPECT_LT(longest_delay(idle), 1ms);
+}
+
+}  // namespace
+}  // namespace canopy::sim
