@@ -70,7 +70,7 @@ class HungDaemon(NatsCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.start_ring(ANONYMOUS, "--heartbeat-interval", "40s")
+        cls.start_ring(ANONYMOUS, "--scribe-heartbeat", "40s", "--pastry-probe-timeout", "40s")
 
     def test_subjects_replies_and_new_inboxes_do_not_wait_for_it(self):
         subjects = [f"s{n}" for n in range(20)]

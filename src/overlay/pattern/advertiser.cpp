@@ -217,7 +217,11 @@ bool Advertiser::review(const Id& id, bool repeat, bool needed) {
 std::uint32_t Advertiser::root_flags(const Id& id, const Group& group) {
   const MonoTime now = host_.env.now();
   const NameCounts* counts = index_.find_name(hash_name(group.name.creator, group.name.name));
-  if (!counts) return 0;
+  // Members that left before the group was in the table may have had positions.
+  if ((group.announced & name_flag::known) == 0 && host_.scribe.was_left(id))
+    return name_flag::counting;
+  // Until its own entry is in the table, that flag is all that remembers them.
+  if (!counts || counts->roots == 0) return group.announced & name_flag::counting;
   const bool counts_on = counts->needs_count(now) || (group.member && group.counted);
   if (!counts_on && (group.announced & name_flag::waived) != 0) return name_flag::waived;
   const Targets* targets = index_.find({.name = group.name, .literal = true});

@@ -22,7 +22,15 @@ void Channels::start_ticks() {
 
 void Channels::measure(Receiver& receiver) const {
   if (receiver.peer == host_.self()) return;
-  Duration round_trip = host_.pastry.link_status(receiver.peer).round_trip;
+  const wire::LinkStatus link = host_.pastry.link_status(receiver.peer);
+  // Until there is a link, the addresses tell.
+  const auto host_of = [this](PeerRef peer) {
+    const auto& addresses = host_.env.peers()[peer].addresses;
+    return addresses.empty() ? std::string() : addresses.front().host;
+  };
+  receiver.remote = link.remote || host_.config.relay == RelayPolicy::always ||
+                    (!receiver.has_answered && host_of(receiver.peer) != host_of(host_.self()));
+  Duration round_trip = link.round_trip;
   if (round_trip == Duration::zero())
     round_trip = host_.pastry.round_trip(receiver.peer).value_or(Duration::zero());
   receiver.distant = round_trip >= wire::distant_round_trip;
@@ -80,7 +88,7 @@ bool Channels::review(Receiver& receiver) {
       continue;
     }
     awaits_answer = true;
-    congested |= channel.sent_bytes >= window_min;
+    congested |= channel.sent_bytes >= window_min / 2;
     if (++channel.silent_ticks == 2 || channel.silent_ticks % ticks_per_heartbeat == 0)
       send_(receiver.peer, frame_of(channel), {});
   }
@@ -113,7 +121,7 @@ void Channels::note_silence(Receiver& receiver) {
 }
 
 // As in a tree, publishers do not wait for a link that is below the minimum rate while others keep
-// up. Its routes lose the unsent messages that another destination has had.
+// up.
 void Channels::review_congestion(Receiver& receiver, bool congested) {
   const FlowOptions& flow = host_.config.flow;
   const Duration elapsed = ++receiver.congested_ticks * host_.heartbeat() / ticks_per_heartbeat;
@@ -123,32 +131,48 @@ void Channels::review_congestion(Receiver& receiver, bool congested) {
       receiver.confirmed_bytes >= std::max<std::size_t>(periods, 1) * flow.min_bytes) {
     receiver.congested_ticks = 0;
     receiver.confirmed_bytes = 0;
-    receiver.slow = receiver.slow && !congested && receiver.bytes != 0;
     return;
   }
   // A large message is confirmed only when all of it has arrived.
   std::size_t largest = 0;
   for (const auto& [key, channel] : receiver.channels)
-    if (channel.sent != 0) largest = std::max(largest, channel.parcels.front().entry().size());
-  receiver.slow |= receiver.confirmed_bytes + largest + flow.min_bytes <= periods * flow.min_bytes;
-  if (!receiver.slow) return;
+    if (channel.sent != 0) largest = std::max(largest, channel.parcels.front().size);
+  if (receiver.confirmed_bytes + largest + flow.min_bytes <= periods * flow.min_bytes)
+    shed(receiver);
+}
 
+// Its routes are told of a loss, and no longer hold up the messages that others have had. If most
+// links are slow together, this peer's own is the limit.
+void Channels::shed(Receiver& receiver) {
+  const auto is_slow = [](const auto& entry) {
+    return entry.second.congested_ticks > ticks_per_heartbeat;
+  };
+  if (2 * std::ranges::count_if(receivers_, is_slow) > std::ssize(receivers_)) return;
   std::vector<Parcel> dropped;
-  const auto drop = [&](const Parcel& parcel) {
-    if (!parcel.outlet->route || !parcel.job->items[parcel.item].wanted) return false;
-    release(dropped.emplace_back(parcel));
+  const auto give_up = [&](const Parcel& parcel) {
+    if (!parcel.job || !parcel.outlet->route || !parcel.job->items[parcel.item].wanted)
+      return false;
+    dropped.push_back(parcel);
     return true;
   };
-  for (auto& [key, channel] : receiver.channels) {
-    if (channel.is_common()) continue;
-    const std::size_t before = receiver.bytes;
+  for (auto& entry : receiver.channels) {
+    Channel& channel = entry.second;
     const auto unsent = channel.parcels.begin() + static_cast<std::ptrdiff_t>(channel.sent);
+    for (auto sent = channel.parcels.begin(); sent != unsent; ++sent)
+      if (give_up(*sent)) sent->job = nullptr;
+    const auto drop = [&](const Parcel& parcel) {
+      if (!give_up(parcel)) return false;
+      release(parcel);
+      channel.bytes -= parcel.cost();
+      if (channel.is_common()) --parcel.outlet->charged;
+      return true;
+    };
     channel.parcels.erase(std::remove_if(unsent, channel.parcels.end(), drop),
                           channel.parcels.end());
-    channel.bytes -= before - receiver.bytes;
   }
   for (auto& [id, outlet] : receiver.outlets)
-    while (!outlet.waiting.empty() && drop(outlet.waiting.front())) outlet.waiting.pop();
+    while (!outlet.waiting.empty() && give_up(outlet.waiting.front()))
+      release(outlet.waiting.pop());
   owner_.on_returned(std::move(dropped));
 }
 
@@ -166,6 +190,7 @@ bool Channels::tick() {
 }
 
 void Channels::collect_peers(std::vector<PeerRef>& in_use) const {
+  carriers_.collect_peers(in_use);
   for (const auto& [peer, receiver] : receivers_) in_use.push_back(peer);
 }
 

@@ -10,6 +10,17 @@ namespace {
 constexpr std::size_t turn_bytes = std::size_t{16} << 10;
 constexpr std::size_t frame_parcels_max = 4096;  // bounds the header
 
+void append(const Channels::Parcel& parcel, wire::BatchWriter& writer,
+            interest::Delivery& delivery) {
+  wire::NamedEntry entry = parcel.entry();
+  if (entry.number != 0 || !delivery.keys().empty()) {
+    delivery.mutable_keys()->Resize(static_cast<int>(writer.count()), 0);
+    delivery.add_keys(entry.number);
+  }
+  entry.number = parcel.job->items[parcel.item].sequence;
+  entry.append_to(writer);
+}
+
 }  // namespace
 
 Channels::Outlet& Channels::outlet_of(const Filter& filter) {
@@ -36,7 +47,7 @@ Channels::Channel& Channels::channel_of(Receiver& receiver, bool shared, std::ui
 }
 
 void Channels::add(Outlet& outlet, Parcel parcel) {
-  const std::size_t size = parcel.entry().size();
+  const std::size_t size = parcel.size = parcel.entry().size();
   parcel.outlet = &outlet;
   outlet.idle_ticks = 0;
   ++outlet.unconfirmed;
@@ -53,12 +64,12 @@ void Channels::add(Outlet& outlet, Parcel parcel) {
     ++outlet.charged;
   }
   channel.parcels.push_back(parcel);
-  channel.bytes += size;
+  channel.bytes += parcel.cost();
   schedule(channel);
 }
 
 void Channels::release(const Parcel& parcel) noexcept {
-  const std::size_t size = parcel.entry().size();
+  const std::size_t size = parcel.size;
   --parcel.outlet->unconfirmed;
   parcel.outlet->bytes -= size;
   parcel.outlet->receiver.bytes -= size;
@@ -72,8 +83,7 @@ bool Channels::has_parcels(PeerRef peer, std::uint64_t member) const {
 
 std::optional<std::size_t> Channels::network_backlog(PeerRef peer) const {
   const auto found = receivers_.find(peer);
-  if (found == receivers_.end() || peer == host_.self() || found->second.suspected ||
-      !host_.pastry.link_status(peer).remote)
+  if (found == receivers_.end() || !found->second.remote || found->second.suspected)
     return std::nullopt;
   return found->second.bytes;
 }
@@ -104,21 +114,24 @@ void Channels::take_turns(Channel& common) {
     for (const std::size_t end = common.bytes + turn_bytes;
          common.bytes < end && !outlet.waiting.empty() && outlet.charged < outlet.room;
          ++outlet.charged)
-      common.bytes += common.parcels.emplace_back(outlet.waiting.pop()).entry().size();
+      common.bytes += common.parcels.emplace_back(outlet.waiting.pop()).cost();
     give_turn(outlet);
   }
 }
 
 void Channels::flush() {
+  if (carriers_.flush())
+    for (auto& [peer, receiver] : receivers_) unblock(receiver);
   // NOLINTNEXTLINE(modernize-loop-convert): parcels that are taken back make other channels due
   for (std::size_t index = 0; index < due_.size(); ++index) send(*due_[index]);
   due_.clear();
 }
 
-bool Channels::may_send(const Channel& channel) noexcept {
+bool Channels::may_send(const Channel& channel) const {
   if (channel.sent == channel.parcels.size()) return false;
-  const Outlet& outlet = *channel.parcels[channel.sent].outlet;
-  return channel.is_common() || outlet.charged < outlet.room;
+  const Parcel& next = channel.parcels[channel.sent];
+  return (channel.is_common() || next.outlet->charged < next.outlet->room) &&
+         (next.place.load == 0 || carriers_.has_left(next.place.load));
 }
 
 void Channels::send(Channel& channel) {
@@ -149,35 +162,36 @@ void Channels::send_frame(Channel& channel) {
   interest::Frame frame = frame_of(channel);
   interest::Delivery& delivery = *frame.mutable_delivery();
   delivery.set_handed_back(channel.parcels[channel.sent].job->terms.handed_back);
+  const Carriers::Place first = channel.parcels[channel.sent].place;
+  delivery.set_load(first.load);
+  delivery.set_load_index(first.index);
   wire::BatchWriter writer;
   RunWriter runs(delivery);
+  std::uint32_t count = 0;
   const Parcel* previous = nullptr;
   for (const std::size_t end = channel.sent + frame_parcels_max;
        channel.sent < end && may_send(channel); ++channel.sent) {
     const Parcel& parcel = channel.parcels[channel.sent];
-    wire::NamedEntry entry = parcel.entry();
+    if (parcel.place.load != first.load) break;
     if (!channel.shared || !previous || previous->job != parcel.job ||
-        previous->item != parcel.item) {
-      if (!writer.has_room_for(entry.size()) ||
-          parcel.job->terms.handed_back != delivery.handed_back())
+        previous->item != parcel.item || previous->place.index != parcel.place.index) {
+      if (first.load == 0 ? !writer.has_room_for(parcel.size)
+                          : parcel.place.index != first.index + count)
         break;
-      if (entry.number != 0 || !delivery.keys().empty()) {
-        delivery.mutable_keys()->Resize(static_cast<int>(writer.count()), 0);
-        delivery.add_keys(entry.number);
-      }
-      entry.number = parcel.job->items[parcel.item].sequence;
-      entry.append_to(writer);
+      if (parcel.job->terms.handed_back != delivery.handed_back()) break;
+      if (first.load == 0) append(parcel, writer, delivery);
+      ++count;
       runs.end_message();
     }
     if (channel.shared) runs.add_member(parcel.outlet->member, !parcel.outlet->queue.empty());
     if (!channel.is_common()) ++parcel.outlet->charged;
-    channel.sent_bytes += entry.size();
-    sent_bytes_ += entry.size();
+    channel.sent_bytes += parcel.cost();
+    sent_bytes_ += parcel.cost();
     previous = &parcel;
   }
   runs.end_message();
-  delivery.set_count(writer.count());
-  send_(channel.receiver.peer, frame, writer.finish().body);
+  delivery.set_count(count);
+  send_(channel.receiver.peer, frame, first.load == 0 ? writer.finish().body : Buffer());
   channel.frames.push({channel.oldest + channel.sent, {host_.env.now(), channel.sent_bytes}});
 }
 
@@ -204,6 +218,7 @@ void Channels::on_receipt(PeerRef from, const interest::Receipt& receipt) {
     std::ranges::for_each(receipt.members(), visit_known);
   };
 
+  if (!std::exchange(receiver.has_answered, true)) measure(receiver);  // the link may be new
   receiver.silent_ticks = 0;
   receiver.suspected = receiver.down = false;
   for_each_state([this](Outlet& outlet, const auto& state) { update(outlet, state); });
@@ -216,6 +231,10 @@ void Channels::on_receipt(PeerRef from, const interest::Receipt& receipt) {
     while (!outlet.waiting.empty()) release(returned.emplace_back(outlet.waiting.pop()));
     owner_.on_returned(std::move(returned));
   });
+  unblock(receiver);
+}
+
+void Channels::unblock(Receiver& receiver) {
   for (Channel* blocked : std::exchange(receiver.blocked, {})) {
     blocked->blocked = false;
     schedule(*blocked);
@@ -239,10 +258,11 @@ void Channels::confirm(Channel& channel, const interest::Receipt& receipt) {
   const std::size_t count = receipt.next() - channel.oldest;
   for (; channel.oldest < receipt.next(); ++channel.oldest, channel.parcels.pop_front()) {
     const Parcel& parcel = channel.parcels.front();
-    bytes += parcel.entry().size();
+    bytes += parcel.cost();
+    channel.receiver.confirmed_bytes += wire::flow_bytes(parcel.size, 1);
     --parcel.outlet->charged;
     release(parcel);
-    owner_.on_confirmed(parcel);
+    if (parcel.job) owner_.on_confirmed(parcel);
   }
   channel.sent -= count;
   channel.bytes -= bytes;
@@ -254,7 +274,6 @@ void Channels::confirm(Channel& channel, const interest::Receipt& receipt) {
     mark = channel.frames.pop().second;
   if (mark && !receipt.refused()) channel.window.acknowledged(*mark, bytes, host_.env.now());
   channel.receiver.window = channel.window.size();
-  channel.receiver.confirmed_bytes += wire::flow_bytes(bytes, count);
   if (channel.sent < channel.parcels.size() || !channel.turns.empty()) schedule(channel);
 }
 
@@ -263,6 +282,10 @@ void Channels::take_back(Channel& channel) {
   std::deque<Parcel> parcels = std::exchange(channel.parcels, {});
   const std::size_t charged = channel.is_common() ? parcels.size() : channel.sent;
   for (std::size_t index = 0; index < charged; ++index) --parcels[index].outlet->charged;
+  bool was_carried = false;
+  for (std::size_t index = 0; index < channel.sent; ++index)
+    was_carried |= std::exchange(parcels[index].place, {}).load != 0;
+  if (was_carried) carriers_.doubt(channel.receiver.peer);
   if (channel.is_common()) {
     channel.turns = {};
     for (auto& [id, outlet] : channel.receiver.outlets) {
@@ -278,6 +301,7 @@ void Channels::take_back(Channel& channel) {
   std::vector<Parcel> returned;
   for (const Parcel& parcel : parcels) {
     release(parcel);
+    if (!parcel.job) continue;
     Outlet& outlet = *parcel.outlet;
     const bool may_move = !outlet.queue.empty() && parcel.entry().number == 0;
     if (outlet.gone || outlet.is_down() || (may_move && (!outlet.shared || outlet.room == 0)))
@@ -296,6 +320,7 @@ std::vector<Channels::Parcel> Channels::clear() {
     for (auto& [id, outlet] : receiver.outlets)
       while (!outlet.waiting.empty()) all.push_back(outlet.waiting.pop());
   }
+  std::erase_if(all, [](const Parcel& parcel) { return !parcel.job; });
   for (Parcel& parcel : all) parcel.outlet = nullptr;
   receivers_.clear();
   outlets_.clear();

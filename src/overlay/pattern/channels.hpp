@@ -10,7 +10,7 @@
 
 #include "base/fifo.hpp"
 #include "base/transfer_window.hpp"
-#include "overlay/pattern/host.hpp"
+#include "overlay/pattern/carriers.hpp"
 #include "overlay/pattern/job.hpp"
 #include "overlay/pattern/table.hpp"
 
@@ -27,13 +27,17 @@ class Channels {
 
   // One copy of a message.
   struct Parcel {
-    Job* job = nullptr;
+    Job* job = nullptr;  // null if it is in flight, but no longer waited for
     std::uint32_t item = 0;
     bool in_doubt = false;  // it was sent to a peer that has stopped answering
     bool owed = false;      // its queue group had a member for it
     Outlet* outlet = nullptr;
+    Carriers::Place place = {};
+    std::size_t size = 0;
 
     const wire::NamedEntry& entry() const { return job->items[item].entry; }
+    // In a window. A relay plan holds more than a link does.
+    std::size_t cost() const noexcept { return place.load == 0 ? size : size / 4; }
   };
 
   // What this peer knows of one queue member, direct subscription or route.
@@ -57,6 +61,7 @@ class Channels {
 
     PeerRef peer() const noexcept { return receiver.peer; }
     bool is_down() const noexcept { return receiver.down; }
+    bool is_remote() const noexcept { return receiver.remote; }
     bool is_distant() const noexcept { return receiver.distant; }
     bool has_room() const noexcept { return unconfirmed < room && !receiver.suspected; }
   };
@@ -80,6 +85,8 @@ class Channels {
   Outlet& outlet_of(const Filter& filter);
   void add(Outlet& outlet, Parcel parcel);
   void flush();
+  Carriers& carriers() noexcept { return carriers_; }
+  const Carriers& carriers() const noexcept { return carriers_; }
 
   bool is_window_open(const Outlet& outlet) const noexcept {
     return outlet.bytes < within_budget(outlet.receiver.window);
@@ -125,16 +132,17 @@ class Channels {
     PeerRef peer;
     std::map<std::pair<bool, std::uint64_t>, Channel> channels = {};
     std::map<std::uint64_t, Outlet> outlets = {};
-    std::vector<Channel*> blocked = {};  // by an outlet without room
+    std::vector<Channel*> blocked = {};  // by an outlet without room, or by a load
     std::size_t bytes = 0;
     std::size_t window = window_min;  // of the channel that had the latest receipt
     std::size_t confirmed_bytes = 0;  // during `congested_ticks`
     unsigned congested_ticks = 0;
     unsigned silent_ticks = 0;
+    bool has_answered = false;
     bool suspected = false;
     bool down = false;
     bool distant = false;
-    bool slow = false;  // its link is below the minimum rate
+    bool remote = false;  // on another machine
   };
   using OutletKey = std::pair<std::uint32_t, std::uint64_t>;
 
@@ -149,7 +157,8 @@ class Channels {
   void take_turns(Channel& common);
   void send(Channel& channel);
   void send_frame(Channel& channel);
-  static bool may_send(const Channel& channel) noexcept;
+  bool may_send(const Channel& channel) const;
+  void unblock(Receiver& receiver);
   static interest::Frame frame_of(const Channel& channel);
   void release(const Parcel& parcel) noexcept;
   void confirm(Channel& channel, const interest::Receipt& receipt);
@@ -161,6 +170,7 @@ class Channels {
   bool review_outlets(Receiver& receiver);
   void note_silence(Receiver& receiver);
   void review_congestion(Receiver& receiver, bool congested);
+  void shed(Receiver& receiver);
   void start_ticks();
 
   const Host& host_;
@@ -168,6 +178,7 @@ class Channels {
   Owner& owner_;
   const SendFrame send_;
 
+  Carriers carriers_{host_};
   std::map<PeerRef, Receiver> receivers_;
   boost::unordered_flat_map<OutletKey, Outlet*> outlets_;
   std::vector<Channel*> due_;

@@ -66,13 +66,14 @@ void Dispatcher::dispatch(Job& job, std::uint32_t item, MatchSpan matches) {
   }
 }
 
-void Dispatcher::send_copy(Job& job, std::uint32_t item, const Filter& filter) {
+void Dispatcher::send_copy(Job& job, std::uint32_t item, const Filter& filter,
+                           Carriers::Place place) {
   Outlet& outlet = channels_.outlet_of(filter);
   if (outlet.gone) return;
   if (outlet.is_down()) return skip({&job, item}, outlet);
   job.has_direct_copies = true;
   ++job.items[item].copies;
-  channels_.add(outlet, {&job, item});
+  channels_.add(outlet, {.job = &job, .item = item, .place = place});
 }
 
 void Dispatcher::skip(const Parcel& parcel, Outlet& outlet) {

@@ -25,7 +25,7 @@ class Dispatcher final : private Channels::Owner {
   // Job::lists lets its members join.
   void dispatch(Job& job, std::uint32_t item, MatchSpan matches);
   // Adds a copy for this direct filter or route.
-  void send_copy(Job& job, std::uint32_t item, const Filter& filter);
+  void send_copy(Job& job, std::uint32_t item, const Filter& filter, Carriers::Place place = {});
   // Sends what has been assigned.
   void flush();
 

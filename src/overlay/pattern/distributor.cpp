@@ -175,19 +175,40 @@ void Distributor::assign_ids(Job& job) {
 
 void Distributor::send_direct_copies(Job& job) {
   Stretch start;
+  std::vector<Carriers::Carrier*> carriers;
   for (const Stretch& stretch : stretches_) {
     const auto direct = std::span(direct_).first(stretch.direct_end).subspan(start.direct_end);
     const auto taken = std::span(taken_).first(stretch.taken_end).subspan(start.taken_end);
+    carriers.clear();
+    for (const Targets* targets : taken)
+      carriers.push_back(routes_.carrier_of(
+          *targets, (stretch.end - start.end) * job.items[start.end].entry.size()));
     for (std::uint32_t index = start.end; index < stretch.end; ++index) {
       if (job.items[index].sequence == 0) continue;
       if (!direct.empty()) dispatcher_.dispatch(job, index, direct);
       if (taken.empty()) continue;
       ++routed_;
       job.items[index].accepted = true;  // as by a root, even if every subscriber has gone
-      for (const Targets* targets : taken)
-        for (const Filter* route : targets->routes) dispatcher_.send_copy(job, index, *route);
+      for (std::size_t place = 0; place < taken.size(); ++place)
+        send_to_routes(job, index, *taken[place], carriers[place]);
     }
     start = stretch;
+  }
+}
+
+void Distributor::send_to_routes(Job& job, std::uint32_t item, const Targets& targets,
+                                 Carriers::Carrier* carrier) {
+  Channels& channels = dispatcher_.channels();
+  Carriers::Place place;
+  if (carrier) {
+    const Job::Item& message = job.items[item];
+    place = channels.carriers().add(*carrier,
+                                    {message.sequence, message.entry.name, message.entry.content});
+  }
+  for (const Filter* route : targets.routes) {
+    const bool is_carried =
+        carrier && channels.outlet_of(*route).is_remote() && carrier->reaches(route->owner);
+    dispatcher_.send_copy(job, item, *route, is_carried ? place : Carriers::Place{});
   }
 }
 

@@ -79,6 +79,8 @@ class Distributor {
   Way way_of(const Job& job, std::string_view name);
   void assign_ids(Job& job);
   void send_direct_copies(Job& job);
+  void send_to_routes(Job& job, std::uint32_t item, const Targets& targets,
+                      Carriers::Carrier* carrier);
   void expect_members(Job& job, std::uint32_t item) const;
   void send_to_group(Job& job, std::string_view name, const Part& part);
   void send_to_tree(Job& job, const Part& part);

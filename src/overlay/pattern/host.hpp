@@ -23,7 +23,7 @@ struct Host {
       wire::store_big_endian(reinterpret_cast<char*>(&lane[2]), frame.delivery().member());
       data.key = Id::from_bytes(lane);
     }
-    data.urgent = frame.has_change();
+    data.urgent = frame.has_change() || frame.has_carry() || frame.has_carrying();
     pastry.send(to, std::move(data));
   }
 };

@@ -237,7 +237,8 @@ bool Peer::ready_to_publish(const Id& group, const wire::GroupName& name) {
 }
 
 bool Peer::on_multicast(const wire::Multicast& message) {
-  if (!replicator_.on_multicast(message)) return directories_.on_multicast(message);
+  if (!replicator_.on_multicast(message))
+    return carried_.on_multicast(message) || directories_.on_multicast(message);
   flush();  // reports to this peer's own subscribers
   return true;
 }
@@ -264,8 +265,11 @@ void Peer::on_data(PeerRef from, const wire::InterestData& data) {
 }
 
 void Peer::handle(PeerRef from, const interest::Frame& frame, const Buffer& body) {
-  if (frame.has_delivery()) return inlets_.on_delivery(from, frame.delivery(), body);
+  if (frame.has_delivery()) return carried_.on_delivery(from, frame.delivery(), body);
   if (frame.has_receipt()) return distributor_.dispatcher().on_receipt(from, frame.receipt());
+  if (frame.has_carry()) return carried_.join(from, frame.carry());
+  if (frame.has_carrying())
+    return distributor_.dispatcher().channels().carriers().on_joined(from, frame.carrying());
   if (frame.has_missed()) return on_missed(from, frame.missed());
   if (frame.has_missed_receipt()) return missed_.on_receipt(from, frame.missed_receipt());
   if (frame.has_transfer()) return handbacks_.on_transfer(from, frame.transfer(), body);
@@ -315,6 +319,7 @@ void Peer::tick() {
   known_logs_.tick();
   directories_.tick();
   inlets_.tick();
+  carried_.tick();
   distributor_.tick();
   while (!last_calls_.empty() && last_calls_.begin()->second.deadline <= host_.env.now())
     last_calls_.extract(last_calls_.begin()).mapped().done(std::nullopt);
@@ -337,7 +342,8 @@ Peer::Counters Peer::counters() const {
           distributor_.unassigned(),
           distributor_.routed(),
           distributor_.diverted(),
-          routes_refused_};
+          routes_refused_,
+          distributor_.dispatcher().channels().carriers().carried()};
 }
 
 void Peer::collect_peers(std::vector<PeerRef>& in_use) const {
@@ -346,6 +352,7 @@ void Peer::collect_peers(std::vector<PeerRef>& in_use) const {
   replicator_.collect_peers(in_use);
   distributor_.collect_peers(in_use);
   inlets_.collect_peers(in_use);
+  carried_.collect_peers(in_use);
   handbacks_.collect_peers(in_use);
 }
 

@@ -2,6 +2,7 @@
 // README.md explains the protocol. No I/O. Not thread-safe.
 #pragma once
 
+#include "overlay/pattern/carried_frames.hpp"
 #include "overlay/pattern/directory/directories.hpp"
 #include "overlay/pattern/distributor.hpp"
 #include "overlay/pattern/handbacks.hpp"
@@ -115,6 +116,7 @@ class Peer {
     std::uint64_t routed = 0;
     std::uint64_t diverted = 0;
     std::uint64_t routes_refused = 0;
+    std::uint64_t carried = 0;
   };
   Counters counters() const;
   void collect_peers(std::vector<PeerRef>& in_use) const;
@@ -149,6 +151,7 @@ class Peer {
                            if (news.skipped_routes) inlets_.report_missed_to_routes();
                          }};
   Inlets inlets_{host_, sender()};
+  CarriedFrames carried_{host_, inlets_};
   Handbacks handbacks_{host_, handback_hooks()};
   LastNames last_names_{host_.config.last_bytes_max / 2};
   Directories directories_{host_.config, host_.scribe, host_.env};

@@ -5,26 +5,25 @@
 namespace canopy::pattern {
 namespace {
 
-constexpr std::size_t extra_backlog_max = std::size_t{1} << 20;
-constexpr std::size_t calm_bytes_max = std::size_t{256} << 10;  // of all copies, in a heartbeat
 constexpr int calm_heartbeats = 5;
 
 }  // namespace
 
-// It also takes a pause in which the tree's last message arrives.
+// Leaving the tree also takes a pause in which its last message arrives.
 bool RouteChoice::has_calmed(const Crowding& crowding, MonoTime now) const {
   return now > crowding.busy_at + calm_heartbeats * host_.heartbeat() &&
-         now > crowding.used_at + host_.heartbeat() / 2 + host_.pastry.round_trips().for_answer();
+         (!crowding.in_tree ||
+          now > crowding.used_at + host_.heartbeat() / 2 + host_.pastry.round_trips().for_answer());
 }
 
 bool RouteChoice::takes_routes(const Targets& targets, bool with_tree, MonoTime now) {
   if (targets.routes.empty() || targets.routes.size() > route_peers_max || !index_.uses_routes())
     return false;
   if (const auto found = crowded_.find(targets.hash); found != crowded_.end()) {
-    if (!has_calmed(found->second, now)) return false;
+    if (!has_calmed(found->second, now)) return !(found->second.in_tree |= with_tree);
     crowded_.erase(found);
   }
-  if (channels_.backlog() < extra_backlog_max) return true;
+  if (channels_.backlog() < backlog_max()) return true;
   // If one peer keeps up, the publisher's own link is not the limit.
   std::size_t least = SIZE_MAX;
   std::size_t copies = with_tree ? 1 : 0;
@@ -34,25 +33,49 @@ bool RouteChoice::takes_routes(const Targets& targets, bool with_tree, MonoTime 
       ++copies;
     }
   }
-  if (copies < 2 || least * (copies - 1) < extra_backlog_max) return true;
+  if (copies < 2 || least == SIZE_MAX || least * (copies - 1) < backlog_max()) return true;
   if (now > swept_at_ + calm_heartbeats * host_.heartbeat()) {
     swept_at_ = now;
     std::erase_if(crowded_, [&](const auto& text) { return has_calmed(text.second, now); });
   }
-  crowded_[targets.hash] = {now, now};
-  return false;
+  const bool in_tree = with_tree || !find_carrier(targets);
+  crowded_[targets.hash] = {.busy_at = now, .used_at = now, .in_tree = in_tree};
+  return !in_tree;
+}
+
+Carriers::Carrier* RouteChoice::find_carrier(const Targets& targets) {
+  wire::Peers peers;
+  for (const Filter* route : targets.routes) {
+    const Channels::Outlet& outlet = channels_.outlet_of(*route);
+    if (outlet.is_remote() && !outlet.is_down()) peers.push_back(route->owner);
+  }
+  std::ranges::sort(peers);
+  peers.erase(std::unique(peers.begin(), peers.end()), peers.end());
+  return peers.size() < 2 ? nullptr : channels_.carriers().find(peers);
+}
+
+RouteChoice::Crowding* RouteChoice::note_use(const Targets& targets, std::size_t bytes) {
+  const auto found = crowded_.find(targets.hash);
+  if (found == crowded_.end()) return nullptr;
+  Crowding& crowding = found->second;
+  const MonoTime now = crowding.used_at = host_.env.now();
+  if (now >= crowding.counted_from + host_.heartbeat()) {
+    crowding.counted_from = now;
+    crowding.bytes = 0;
+  }
+  if ((crowding.bytes += bytes * targets.routes.size()) > backlog_max() / 4) crowding.busy_at = now;
+  return &crowding;
+}
+
+Carriers::Carrier* RouteChoice::carrier_of(const Targets& targets, std::size_t bytes) {
+  return note_use(targets, bytes) ? find_carrier(targets) : nullptr;
 }
 
 void RouteChoice::divert(const Targets& targets, const wire::GroupName& tree, std::size_t bytes,
                          scribe::PublishTerms& terms) {
   if (targets.routes.empty()) return;
   diverted_ += terms.count;
-  if (const auto found = crowded_.find(targets.hash); found != crowded_.end()) {
-    Crowding& crowding = found->second;
-    const MonoTime now = crowding.used_at = host_.env.now();
-    if (now >= crowding.counted_from + host_.heartbeat()) crowding = {crowding.busy_at, now, now};
-    if ((crowding.bytes += bytes * targets.routes.size()) > calm_bytes_max) crowding.busy_at = now;
-  }
+  note_use(targets, bytes);
   if (channels_.backlog() == 0) return;
   for (const Filter* route : targets.routes) {
     if (!channels_.has_parcels(route->owner, route->id)) continue;

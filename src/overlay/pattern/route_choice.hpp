@@ -1,8 +1,8 @@
 // Decides whether a publisher sends to the routes of a name or pattern, or leaves them to the tree.
 //
-// Routes cost the publisher's link one copy for each peer, while a tree shares that work. So a text
-// is "crowded", and uses the tree, from when its extra copies queue on the network until it has
-// calmed down. Its first messages for the tree wait until those on the routes have arrived.
+// Routes cost the publisher's link one copy for each peer. So a text is "crowded" from when its
+// extra copies queue on the network until it has calmed down. It then uses a carrier, or the tree
+// if that gets a copy anyway. The first messages for the tree wait until the routes have drained.
 #pragma once
 
 #include "overlay/pattern/channels.hpp"
@@ -13,12 +13,14 @@ inline constexpr std::size_t route_peers_max = 64;  // of one text
 
 class RouteChoice {
  public:
-  RouteChoice(const Host& host, const Index& index, const Channels& channels)
+  RouteChoice(const Host& host, const Index& index, Channels& channels)
       : host_(host), index_(index), channels_(channels) {}
 
   // `with_tree` says that the tree gets a copy in any case. The answer stays the same while `now`
   // and the channels do.
   bool takes_routes(const Targets& targets, bool with_tree, MonoTime now);
+  // For messages that take the routes: the carrier for the remote ones, if any.
+  Carriers::Carrier* carrier_of(const Targets& targets, std::size_t bytes);
   // These bytes go through the tree instead of the routes. Makes `terms` wait, if that is needed.
   void divert(const Targets& targets, const wire::GroupName& tree, std::size_t bytes,
               scribe::PublishTerms& terms);
@@ -33,13 +35,18 @@ class RouteChoice {
     MonoTime used_at = {};
     MonoTime counted_from = {};
     std::size_t bytes = 0;
+    bool in_tree = false;
   };
 
+  Crowding* note_use(const Targets& targets, std::size_t bytes);
+  Carriers::Carrier* find_carrier(const Targets& targets);
+  // Of the copies beyond the first.
+  std::size_t backlog_max() const noexcept { return 2 * host_.config.plan_burst_bytes; }
   bool has_calmed(const Crowding& crowding, MonoTime now) const;
 
   const Host& host_;
   const Index& index_;
-  const Channels& channels_;
+  Channels& channels_;
   std::map<std::uint64_t, Crowding> crowded_;  // by Targets::hash
   MonoTime swept_at_ = {};
   std::map<Id, std::vector<std::pair<PeerRef, std::uint64_t>>> draining_;  // routes, by tree

@@ -90,6 +90,7 @@ void Peer::add_counters(std::vector<Counter>& all) const {
   all.push_back({"pattern.table_bypassed", table.bypassed});
   all.push_back({"pattern.messages_reassigned", table.reassigned});
   all.push_back({"route.messages_direct", table.routed});
+  all.push_back({"route.messages_carried", table.carried});
   all.push_back({"route.messages_diverted", table.diverted});
   all.push_back({"route.entries_refused", table.routes_refused});
   all.push_back({"work.handed_back", table.handed_back});

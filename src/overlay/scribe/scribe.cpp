@@ -425,6 +425,11 @@ bool Scribe::retire_positions(const Id& id) {
   return true;
 }
 
+bool Scribe::was_left(const Id& id) const {
+  const RootRecord* record = parts_->roots.record(id);
+  return record && record->was_left;
+}
+
 void Scribe::keep_last(wire::Multicast message) {
   const Group* group = parts_->table.find(message.group);
   if (!group || group->standing() != Standing::root || group->order) return;

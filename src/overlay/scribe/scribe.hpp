@@ -121,6 +121,8 @@ class Scribe final : public pastry::Application {
   void expire_positions(const Id& group);
   // The same without a loss report to the members. Returns false unless this node serves as root.
   bool retire_positions(const Id& group);
+  // At the root: whether all members have left the group at some time, and so may resume.
+  bool was_left(const Id& group) const;
   // At the root: this message has bypassed the tree, and is the group's last one.
   void keep_last(wire::Multicast message);
   // Whether a best-effort group has a hole or a change of root that is still to be reported.

@@ -170,6 +170,28 @@ TEST_F(Routes, AWideStreamRunsAtNearlyTheSpeedOfOneLink) {
   for (const VirtualSubscriber* subscriber : all) expect_all_in_order(*subscriber);
 }
 
+TEST_F(Routes, AWideStreamLosesNothingWhenARelayDies) {
+  start(8);
+  std::vector<const VirtualSubscriber*> all;
+  for (NodeIndex node = 1; node < cluster->size(); ++node) all.push_back(&join_routed(node, "a"));
+  limit_links(2'500'000);
+  cluster->after(2s, [this] { cluster->kill(7); });
+  publish_for(8s, 0, "a", 1, {.bytes = 150'000});
+  cluster->run_for(15s);
+  all.pop_back();
+  for (const VirtualSubscriber* subscriber : all) expect_all_in_order(*subscriber);
+}
+
+TEST_F(Routes, AWideStreamSharesTheTreeOfASubscriberWithPositions) {
+  start(6);
+  std::vector<const VirtualSubscriber*> all{&join(1, "a")};
+  for (NodeIndex node = 2; node < cluster->size(); ++node) all.push_back(&join_routed(node, "a"));
+  limit_links(2'500'000);
+  publish_for(6s, 0, "a", 1, {.bytes = 180'000});
+  cluster->run_for(1s);
+  for (const VirtualSubscriber* subscriber : all) expect_all_in_order(*subscriber);
+}
+
 TEST_F(Routes, ALinkBelowTheMinimumRateDoesNotSetThePace) {
   start(3);
   const auto& local = join_routed(1, "a");

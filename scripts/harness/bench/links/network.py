@@ -118,13 +118,20 @@ def device_counters() -> dict[str, list[int]]:
             for name, values in (line.split(":") for line in lines)}
 
 
-def bytes_sent_by(host: int) -> int:
+@contextmanager
+def on_host(host: int) -> Iterator[None]:
+    """Moves this thread into a host's network."""
     with open("/proc/thread-self/ns/net") as own, open(SCRATCH / "netns" / host_name(host)) as its:
         LIBC.setns(its.fileno(), CLONE_NEWNET)
         try:
-            return device_counters()["eth0"][8]
+            yield
         finally:
             LIBC.setns(own.fileno(), CLONE_NEWNET)
+
+
+def bytes_sent_by(host: int) -> int:
+    with on_host(host):
+        return device_counters()["eth0"][8]
 
 
 class ByteCounters:

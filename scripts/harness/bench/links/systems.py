@@ -249,6 +249,12 @@ def start_nats(run: Deployment) -> None:
     """
     zones = list(map(run.row.zone_of, range(run.row.hosts)))
     hosts = [zones.index(zone) for zone in range(run.row.zones if run.row.is_routed() else 1)]
+    urls = start_nats_servers(run, hosts)
+    for stream in run.streams:
+        start_clients(run, stream, *urls)
+
+
+def start_nats_servers(run: Deployment, hosts: Sequence[int]) -> list[str]:
     routes = ", ".join(f"nats://{endpoint(host, NATS_ROUTE_PORT)}" for host in hosts)
     urls = []
     for host in hosts:
@@ -258,8 +264,7 @@ def start_nats(run: Deployment) -> None:
         folder.mkdir(exist_ok=True)
         server = run.add(host, Nats(folder, RAISED_LIMITS + cluster, Network.address(host)))
         urls.append(f"nats://{endpoint(host, server.port())}")
-    for stream in run.streams:
-        start_clients(run, stream, *urls)
+    return urls
 
 
 def start_tcp(run: Deployment) -> None:

@@ -243,6 +243,7 @@ constexpr MetricRow metric_rows[] = {
      "pattern_table_bypassed"},
     {"pattern.messages_reassigned", "Messages that a queue member did not take at first."},
     {"route.messages_direct", "Messages sent straight to their subscribers' peers."},
+    {"route.messages_carried", "Messages on routes that their receivers relayed."},
     {"route.messages_diverted", "Messages sent through a tree although it has routes."},
     {"route.entries_refused",
      "Subscriptions without a route, because of the size of the ring or table."},

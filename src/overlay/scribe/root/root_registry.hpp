@@ -42,6 +42,7 @@ struct RootRecord {
   bool offered = true;         // not own: whoever is the root has what is kept here
   bool rootless = false;       // a replica: its root has gone, and no other has confirmed it
   bool rivalled = false;       // not own: it may have served beside the root that is to hand over
+  bool was_left = false;       // own: its last member has left at some time
   MonoTime touched{};          // a replica: last confirmed by a root; own: last in use
   MonoTime forget_at = never;  // a deleted group
   PeerRef root;                // a replica: who sent it, and takes this node to keep it

@@ -12,7 +12,8 @@
 namespace canopy::scribe {
 
 void Roots::note_empty(const Id& id, bool left) {
-  const RootRecord* record = registry_.find(id);
+  RootRecord* record = registry_.find(id);
+  if (record) record->was_left |= left;
   if (!record || record->state.created || empty_.contains(id)) return;
   empty_.schedule(id, core_.now() + (left ? Duration::zero() : core_.config.child_expiry));
   core_.wake_at(eviction_deadline());
