@@ -8,6 +8,7 @@
 
 #include <boost/json/array.hpp>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include "base/text/route_state.hpp"
 #include "canopy/commands.hpp"
@@ -76,12 +77,11 @@ class TreeView {
 
   RouteStateText routes() const { return describe_routes(static_cast<RouteState>(tree_.routes())); }
 
-  // Empty for a group in which nobody has asked for a route.
+  // Scripts read the lines of a tree, so only a terminal is told why there are no routes.
   std::string route_drawing() const {
     const auto state = static_cast<RouteState>(tree_.routes());
-    if (state == RouteState::unknown || state == RouteState::needs_positions ||
-        control::mode_of(tree_.mode()) != GroupMode::best_effort)
-      return {};
+    const bool has_routes = state == RouteState::direct || state == RouteState::mixed;
+    if (state == RouteState::unknown || (!has_routes && ::isatty(STDOUT_FILENO) == 0)) return {};
     std::string out = fmt::format("\nroutes: {}\n", routes().explanation);
     for (const control::TreeNode& node : tree_.nodes())
       if (node.routed()) out += fmt::format("publisher ──▶ {}\n", node.peer().name());
