@@ -293,7 +293,7 @@ void AnycastLine::on(const wire::AnycastReply& reply) {
   young_max_ = std::min(young_max_ + 1, young_searches_max);
   search.answered = true;
   if (error == errc::busy || error == errc::no_member) {
-    found_nobody(found, error == errc::busy);
+    found_nobody(found, error == errc::busy, reply.retry_after_ms != 0);
   } else if (reply.error == 0) {
     older_peer_until_ = core_.now() + retry;
     look_pause_ = retry / first_look_share;
@@ -318,11 +318,11 @@ bool AnycastLine::back_off(Search& search, const wire::AnycastReply& reply) {
   return true;
 }
 
-void AnycastLine::found_nobody(Searches::iterator found, bool busy) {
+void AnycastLine::found_nobody(Searches::iterator found, bool busy, bool under_repair) {
   Search& search = found->second;
   const MonoTime now = core_.now();
   const Duration pause_max = core_.config.request_retry_interval / longest_look_share;
-  const bool waits = terms_.patience == Patience::until_deadline ||
+  const bool waits = under_repair || terms_.patience == Patience::until_deadline ||
                      (busy && terms_.patience == Patience::while_busy);
   search.run.declined_by.clear();
   searched_ = sharers_;

@@ -139,7 +139,7 @@ class AnycastLine {
   void stop_waiting_for(Search& search);
   Run end_search(Searches::iterator search);
   bool back_off(Search& search, const wire::AnycastReply& reply);
-  void found_nobody(Searches::iterator search, bool busy);
+  void found_nobody(Searches::iterator search, bool busy, bool under_repair);
 
   void offer(Member& member, Run run, std::uint32_t backlog_max);
   void send(Flight& flight);

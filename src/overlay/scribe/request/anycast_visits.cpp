@@ -57,6 +57,7 @@ void AnycastVisits::visit(wire::Anycast message) {
     core_.pastry.route(message.group, message);
     return;
   }
+  const bool is_first_visit = !is_among(message.visited, core_.self);
   const SearchStep step =
       next_step(message, core_.self, group ? group->parent() : PeerRef{},
                 group ? nearest_first(*group) : wire::Peers{}, core_.config.anycast_visits_max);
@@ -67,6 +68,15 @@ void AnycastVisits::visit(wire::Anycast message) {
                                   : core_.send(fallback, std::move(message));
   }
   if (step.cut_short) ++core_.counters.anycasts_cut_short;
+  if (is_under_repair(group) && message.within_ms != 0) {
+    if (!step.next) {
+      wire::AnycastReply retry{message.id, static_cast<std::uint16_t>(errc::busy)};
+      retry.retry_after_ms = 1;  // the origin backs off by itself
+      return taker_.tell(message.origin, retry);
+    }
+    // Only this node knows of the damage, so a fruitless search must end here.
+    if (is_first_visit) message.to_visit.insert(message.to_visit.begin(), core_.self);
+  }
   if (!step.next) {
     // An earlier version does not expect the other error.
     const bool busy = message.met_busy && message.within_ms != 0;
@@ -74,6 +84,19 @@ void AnycastVisits::visit(wire::Anycast message) {
   }
   tell_progress(message);
   core_.send(step.next, std::move(message));
+}
+
+// Whether members that this node cannot reach now may be back in the tree soon.
+bool AnycastVisits::is_under_repair(const Group* group) const {
+  if (!core_.config.maintenance) return false;
+  if (!group || !group->in_tree()) return true;
+  const auto is_suspected = [&](const Child& child) { return core_.pastry.suspected(child.peer); };
+  if (std::ranges::any_of(group->children, is_suspected)) return true;
+  // A lost child that had no members below it leaves the group settled.
+  const MonoTime now = core_.now();
+  if (!group->lost || now >= group->unsettled_until) return false;
+  const MonoTime lost_at = group->lost->missing_until(now) - core_.config.child_expiry;
+  return now < lost_at + table_.settling_time();
 }
 
 // Of a search that has seen nobody yet but its origin. Else that is told when to try

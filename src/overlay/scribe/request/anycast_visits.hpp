@@ -4,6 +4,10 @@
 // depth-first, nearest child first (anycast_search.hpp). Equally near members share the messages
 // that want no reply (anycast_balancer.hpp). Long searches tell their origin that they go on.
 //
+// A search that finds nobody in a tree under repair ends as `busy` with a retry time, and its
+// origin searches again. Releases up to ae117b8c ignore that time, and so only repeat requests that
+// wait.
+//
 // The first node that a search comes to enforces the origin's rate limit, because most searches
 // never reach the root.
 //
@@ -32,6 +36,7 @@ class AnycastVisits {
  private:
   // It came while this process was stopped, and is given up by now.
   bool is_late(const wire::Anycast& message) const;
+  bool is_under_repair(const Group* group) const;
   bool may_enter(const wire::Anycast& message);
   bool deliver(const wire::Anycast& message);
   void tell_progress(const wire::Anycast& message);

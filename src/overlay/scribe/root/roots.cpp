@@ -133,6 +133,8 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Pos
   if (start == Start::takeover || path_changed) {
     tracking_.root_lost(*group, path_changed ? group->root_path().front() : PeerRef{});
   }
+  // Without a handover, the old root's children have yet to rejoin.
+  if (start == Start::takeover && !ReignEnd{closed, last_number}) table_.unsettle(*group, id);
   tree_.release_parent(*group, id);
   group->become_root();
   group->draining = false;
