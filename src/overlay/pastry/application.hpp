@@ -30,7 +30,8 @@ class Application {
   // One of the leaf set has failed, or come back as another process: what it knew is
   // lost. Told before peer_failed.
   virtual void leaf_failed(PeerRef /*peer*/) {}
-  // A peer that this node had evicted is alive, as after a partition.
+  // A peer that this node had evicted is alive, or a new neighbour is active already, as after a
+  // partition.
   virtual void peer_returned(PeerRef /*peer*/) {}
 
   // This node's own probes of the peer failed, its links cannot be restored,

@@ -87,6 +87,14 @@ void Pastry::meet(PeerRef peer) {
   if (parts_.activation.member() && !state_.leaves.contains(peer)) parts_.meeting.start(peer);
 }
 
+bool Pastry::expects_leaves() const {
+  const auto is_candidate = [this](PeerRef peer) {
+    return state_.leaves.would_take(state_.id(peer)) && !state_.leaves.contains(peer);
+  };
+  return parts_.meeting.deadline() != never ||
+         std::ranges::any_of(parts_.prober.asked_for_leaves(), is_candidate);
+}
+
 bool Pastry::active() const noexcept { return state_.active; }
 
 // --- Routing ---

@@ -35,6 +35,8 @@ class Pastry {
   // Of a peer that may be in another ring of the cluster: if it is, the two become
   // one, beginning where this node's place is in the other.
   void meet(PeerRef peer);
+  // Whether the leaf set may be about to grow: a meeting is under way, or candidates are probed.
+  bool expects_leaves() const;
   bool active() const noexcept;
   // Whether an active peer has answered in the current attempt to join.
   bool has_found_ring() {

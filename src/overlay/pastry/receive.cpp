@@ -175,6 +175,11 @@ void Receiver::on(PeerRef from, const wire::LeafProbe& probe) {
   if (round_trip) state_.measured(from, *round_trip);
   // Only members ask, and only who is none answers with an empty leaf set.
   if (!probe.reply || probe.active || !probe.leaves.empty()) {
+    // A new neighbour that is active already has served keys without this node. That also reveals
+    // a partition whose evictions this node has forgotten.
+    if (state_.active && probe.active && !state_.leaves.contains(from) &&
+        state_.leaves.is_next(state_.id(from)))
+      parts_.application.peer_returned(from);
     parts_.membership.admit_leaf(from);
     if (round_trip) parts_.leases.answered(from, state_.now() - *round_trip);
     if (probe.reply) parts_.leases.told_leaves(from, probe.nonce);

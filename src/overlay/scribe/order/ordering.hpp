@@ -80,9 +80,10 @@ class Ordering {
 
   // --- For Roots ---
   // This node, the root, begins an epoch above this and all that it has heard
-  // of. `closed`: the old root's last position, if that has handed over.
+  // of. `closed`: the old root's last position, if that has handed over. `rival_unused`: no message
+  // follows `closed`, even if a higher epoch is known.
   std::uint64_t begin_epoch(Group& group, const Id& id, std::uint64_t known_epoch,
-                            const wire::Position& closed);
+                            const wire::Position& closed, bool rival_unused);
   // No message gets a place any more: the group is being handed over.
   void freeze(Group& group);
   // This node is not the root any more, and gives no positions.

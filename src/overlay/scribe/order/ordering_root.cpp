@@ -28,7 +28,7 @@ void offer_own(OrderStream& stream, const OrderItem& item, MonoTime now,
 // --- Epochs ---
 
 std::uint64_t Ordering::begin_epoch(Group& group, const Id& id, std::uint64_t known_epoch,
-                                    const wire::Position& closed) {
+                                    const wire::Position& closed, bool rival_unused) {
   GroupOrder& order = ensure(group, id);
   OrderStream& stream = order.stream;
   const PeerDescriptor& self = core_.env.peers()[core_.self];
@@ -40,16 +40,16 @@ std::uint64_t Ordering::begin_epoch(Group& group, const Id& id, std::uint64_t kn
                           : std::nullopt;
   const std::uint64_t epoch = handed ? *handed : epoch_above(highest, self.id, self.incarnation);
   std::vector<OrderStream::Step> steps;
-  if (!handed) {
+  const bool exact = handed || (closed && rival_unused);
+  if (!exact) {
     while (stream.hole()) stream.give_up(core_.now(), steps);
   }
   order.sequencer = std::make_unique<RootSequencer>(epoch);
   order.frozen = false;
   ++core_.counters.epochs_begun;
-  if (!stream.started()) start(group, id, handed ? closed : wire::Position{epoch, 0});
+  if (!stream.started()) start(group, id, exact ? closed : wire::Position{epoch, 0});
   if (stream.position().epoch < epoch) {
-    const wire::EpochStart first{id, epoch, handed ? closed : stream.position(),
-                                 handed.has_value()};
+    const wire::EpochStart first{id, epoch, exact ? closed : stream.position(), exact};
     offer_own(stream, first, core_.now(), steps);
   }
   advance(group, steps, {});

@@ -31,23 +31,32 @@ struct ReignEnd {
     state.closed = closed;
     state.last_number = last_number;
   }
+  // A root that replaced an unreachable one, and numbered no message, says so when it gives the
+  // group back: its last number has no reign's mark. Releases up to ae117b8c report a change of
+  // root.
+  void mark_unused() { last_number = 1 + (last_number >> 40); }
+  bool is_unused() const { return last_number != 0 && last_number >> 40 == 0; }
   explicit operator bool() const { return closed || last_number != 0; }
   friend bool operator==(const ReignEnd&, const ReignEnd&) = default;
 };
 
 struct RootRecord {
   wire::GroupState state;
-  bool own = false;            // this node is the root
-  bool doubted = false;        // own: another may be by now; it asks before it serves
-  bool offered = true;         // not own: whoever is the root has what is kept here
-  bool rootless = false;       // a replica: its root has gone, and no other has confirmed it
-  bool rivalled = false;       // not own: it may have served beside the root that is to hand over
-  bool was_left = false;       // own: its last member has left at some time
-  MonoTime touched{};          // a replica: last confirmed by a root; own: last in use
+  bool own = false;        // this node is the root
+  bool doubted = false;    // own: another may be by now; it asks before it serves
+  bool offered = true;     // not own: whoever is the root has what is kept here
+  bool rootless = false;   // a replica: its root has gone, and no other has confirmed it
+  bool rivalled = false;   // not own: it may have served beside the root that is to hand over
+  bool unchecked = false;  // own: a peer has returned, and no search for a rival has ended since
+  bool isolated = false;   // unchecked: this node was alone until then
+  bool tracing = false;    // own: the route to its successor is being traced
+  bool was_left = false;   // own: its last member has left at some time
+  MonoTime touched{};      // a replica: last confirmed by a root; own: last in use
   MonoTime forget_at = never;  // a deleted group
   PeerRef root;                // a replica: who sent it, and takes this node to keep it
   PeerRef former_root;         // the one before that; only compared
   PeerRef predecessor;         // own: who handed it over; it may be closer for a while yet
+  PeerRef replaced_root;       // own: the unreachable root whose reign came just before this one
   MonoTime predecessor_until{};
   MonoTime rival_told_until{};  // own: so long, reports of a lost rival are repeats
   PeerRef given_by;             // the predecessor, also after it has gone or the group has moved

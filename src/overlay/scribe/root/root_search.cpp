@@ -12,7 +12,9 @@ namespace canopy::scribe {
 namespace {
 
 constexpr int search_timeouts_max = 16;
-constexpr int first_pause_share = 20;  // of a search timeout
+constexpr int rival_timeouts_max = 6;      // less than a publisher waits
+constexpr std::uint32_t traces_max = 128;  // half of what Pastry allows
+constexpr int first_pause_share = 20;      // of a search timeout
 
 // A request or anycast must not reach a member after its sender has given it up.
 bool is_awaited(const wire::RoutedBody& body, Duration held_for) {
@@ -36,6 +38,37 @@ void RootSearch::handover_received() {
   arrived();
 }
 
+bool RootSearch::rings_are_merging() const {
+  return core_.config.maintenance && core_.now() < peer_returned_at_ + patience();
+}
+
+bool RootSearch::links_may_lag() const {
+  return core_.config.maintenance && core_.now() < peer_returned_at_ + core_.config.child_expiry;
+}
+
+bool RootSearch::may_trace() const { return traces_ < traces_max; }
+
+void RootSearch::trace(const Id& id, std::function<void(PeerRef)> done) {
+  ++traces_;
+  core_.pastry.trace(id, core_.operation_time(core_.config.request_retry_interval),
+                     [this, done = std::move(done)](const auto& hops) {
+                       --traces_;
+                       const bool found = hops && !hops->empty() && hops->back() != core_.self;
+                       done(found ? hops->back() : PeerRef{});
+                     });
+}
+
+// Whether the other side of a partition seems to have a root that this node has not met yet.
+bool RootSearch::expects_rival(const Id& id, const Search& search, const RootRecord* record) const {
+  const Duration limit =
+      core_.operation_time(rival_timeouts_max * core_.config.root_search_timeout);
+  if (!rings_are_merging() || core_.now() >= search.started + limit) return false;
+  const bool is_root = record && record->own;
+  if (search.early || (is_root && !core_.pastry.is_root(id))) return true;
+  return search.best && !search.best->deleted() &&
+         (!is_root || search.best->epoch > record->state.epoch);
+}
+
 // While handovers keep coming, an answer may be queued behind them on a slow link.
 MonoTime RootSearch::give_up_at(const Search& search) const {
   const MonoTime latest = search.started + std::max(core_.config.child_expiry, patience());
@@ -55,8 +88,9 @@ bool RootSearch::hold(const Id& id, const wire::RoutedBody& body) {
   return true;
 }
 
-bool RootSearch::start(const Id& id) {
+bool RootSearch::start(const Id& id, PeerRef lost_root) {
   Search& search = searches_[id];
+  if (lost_root) search.lost_root = lost_root;
   if (search.nonce != 0) return true;  // under way
   search.started = core_.now();
   search.pause = core_.config.root_search_timeout / first_pause_share;
@@ -70,7 +104,10 @@ bool RootSearch::begin_round(const Id& id, Search& search) {
   search.unanswered = core_.pastry.closest(id, count);
   std::erase(search.unanswered, core_.self);
   search.wait = core_.answer_time(core_.config.root_search_timeout);
-  return !search.unanswered.empty() && ask(id, search);
+  search.early = rings_are_merging() && core_.pastry.expects_leaves();
+  if (!search.unanswered.empty()) return ask(id, search);
+  search.paused = search.early;
+  return search.paused && wait_for(id, search, search.pause);
 }
 
 // Starts the search's timer, and doubles `span` for the next time.
@@ -92,7 +129,8 @@ bool RootSearch::go_on(const Id& id, const RootRecord* record) {
   const bool is_root = record && record->own;
   const bool deleted = search.best && search.best->deleted();
   const bool may_have_root = !is_root && !deleted && (record || search.best || is_newcomer());
-  if (!may_have_root || core_.now() >= give_up_at(search)) return false;
+  const bool has_rival = expects_rival(id, search, record);
+  if (!(may_have_root || has_rival) || core_.now() >= give_up_at(search)) return false;
   if (!search.unanswered.empty()) {
     // Repeated questions would only add to the backlog of a link that is busy with handovers.
     const bool busy =
@@ -100,8 +138,9 @@ bool RootSearch::go_on(const Id& id, const RootRecord* record) {
     return busy ? wait_for(id, search, search.wait) : ask(id, search);
   }
   if (std::exchange(search.paused, false)) return begin_round(id, search);
-  if (std::exchange(search.moving, false)) {
+  if (std::exchange(search.moving, false) || has_rival) {
     search.paused = true;
+    if (has_rival) search.pause = std::min(search.pause, core_.config.root_search_timeout / 2);
     return wait_for(id, search, search.pause);
   }
   // If several peers have arrived together, the root may no longer be among the closest.
@@ -179,6 +218,7 @@ std::vector<Id> RootSearch::peer_failed(PeerRef peer) {
 void RootSearch::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const auto& [id, search] : searches_) {
     in_use.insert(in_use.end(), search.unanswered.begin(), search.unanswered.end());
+    if (search.lost_root) in_use.push_back(search.lost_root);
     for (const wire::RoutedBody& body : search.held) pastry::collect_body_peers(body, in_use);
   }
 }

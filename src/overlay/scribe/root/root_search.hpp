@@ -28,8 +28,10 @@ class RootSearch {
     Duration wait{};      // for the answers; it doubles with each repetition
     Duration pause{};     // between two rounds of questions; the same
     bool moving = false;  // the group may have passed from one peer to another during this round
+    bool early = false;   // the round began before the leaf set of a merged ring was complete
     bool paused = false;
     bool wide = false;  // asks the whole leaf set
+    PeerRef lost_root;  // of the tree that this node was in
   };
 
   // All searches together hold as many messages as this number of groups may hold each.
@@ -43,7 +45,7 @@ class RootSearch {
   bool hold(const Id& id, const wire::RoutedBody& body);
   void drop_held();
   // Returns false if there is nobody to ask, so the search is complete already.
-  bool start(const Id& id);
+  bool start(const Id& id, PeerRef lost_root);
   // All have answered without a root being found, or the search's timer is due. Returns false if
   // the search is over. `record` is this node's record of the group, if any.
   bool go_on(const Id& id, const RootRecord* record);
@@ -64,6 +66,18 @@ class RootSearch {
   void arrived();
   void handover_received();
 
+  // A peer is back from a partition. For a while, any group may have a second root, and the leaf
+  // set may lack peers of the other side.
+  void peer_returned() { peer_returned_at_ = core_.now(); }
+  MonoTime peer_returned_at() const { return peer_returned_at_; }
+  bool rings_are_merging() const;
+  // This lasts longer: a connection that has survived the partition waits for TCP's retransmission.
+  bool links_may_lag() const;
+  // Finds the peer at which the route to the group ends: empty if that is this node, or on failure.
+  // Needs may_trace().
+  void trace(const Id& id, std::function<void(PeerRef)> done);
+  bool may_trace() const;
+
   // This node has restarted or a close neighbour has failed, so states may have been lost.
   void suspect_lost_states() { bereft_until_ = core_.now() + core_.config.child_expiry; }
   MonoTime bereft_until() const { return bereft_until_; }
@@ -73,6 +87,7 @@ class RootSearch {
   bool is_newcomer() const { return core_.now() < newcomer_until_; }
   Duration patience() const;
   MonoTime give_up_at(const Search& search) const;
+  bool expects_rival(const Id& id, const Search& search, const RootRecord* record) const;
   bool begin_round(const Id& id, Search& search);
   bool wait_for(const Id& id, const Search& search, Duration& span);
   bool ask(const Id& id, Search& search);
@@ -85,6 +100,8 @@ class RootSearch {
   MonoTime newcomer_until_{};
   MonoTime handover_at_{};  // the latest that this node got as a newcomer
   std::uint32_t last_search_nonce_ = 0;
+  std::uint32_t traces_ = 0;
+  MonoTime peer_returned_at_ = MonoTime::min();
   // Until then a group that is unknown here may have a tree yet: its root and all that
   // stood in for it may have been lost at once. By what this node has seen itself, and
   // by what others say, which is not passed on lest it go round for ever.

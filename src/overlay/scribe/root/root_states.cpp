@@ -78,7 +78,11 @@ void RootStates::send_ahead(PeerRef successor, const Id& id) {
 
 ReignEnd RootStates::reign_end(const Id& id) const {
   const Group* group = table_.find(id);
-  return {ordering_.last_position(id), group ? group->last_number : 0};
+  ReignEnd end{ordering_.last_position(id), group ? group->last_number : 0};
+  const RootRecord* record = registry_.find(id);
+  const bool goes_back = record && record->successor && record->successor == record->replaced_root;
+  if (goes_back && end.closed.sequence == 0 && count_of(end.last_number) == 0) end.mark_unused();
+  return end;
 }
 
 void RootStates::send(const StateTransfers::Batch& batch) {
@@ -214,6 +218,7 @@ void RootStates::collect_peers(std::vector<PeerRef>& in_use) const {
     for (const RootRecord::Holder& holder : record.holders) in_use.push_back(holder.peer);
     if (record.root) in_use.push_back(record.root);
     if (record.predecessor) in_use.push_back(record.predecessor);
+    if (record.replaced_root) in_use.push_back(record.replaced_root);
     if (record.given_by) in_use.push_back(record.given_by);
     if (record.given_to) in_use.push_back(record.given_to);
     if (record.successor) in_use.push_back(record.successor);

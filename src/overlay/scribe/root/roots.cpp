@@ -23,6 +23,10 @@ constexpr std::size_t states_max = 1024;              // in one message, as the 
 constexpr std::size_t review_searches_max = 2048;     // a review waits while so many are under way
 constexpr Duration review_pause = std::chrono::milliseconds(10);
 
+PeerRef last_known_root(const Group* group) {
+  return group && !group->root_path().empty() ? group->root_path().front() : PeerRef{};
+}
+
 }  // namespace
 
 Roots::Roots(Environment& core, GroupTable& table, Tree& tree, Ordering& ordering,
@@ -48,11 +52,13 @@ void Roots::become_root_of(const Id& id) {
   CANOPY_ASSERT(group && !group->root_role());
   if (RootRecord* record = usable(id)) return serve(id, *record, Start::takeover);
   tree_.release_parent(*group, id);
+  const PeerRef lost_root = last_known_root(group);
   group->become_searching();
-  start_search(id);
+  start_search(id, lost_root);
 }
 
 bool Roots::serve_or_hold(const Id& id, const wire::RoutedBody& body) {
+  meet_stranger(body);
   const Group* group = table_.find(id);
   if (group && group->serves_as_root()) return true;
   if (RootRecord* record = usable(id)) {
@@ -66,8 +72,20 @@ bool Roots::serve_or_hold(const Id& id, const wire::RoutedBody& body) {
 }
 
 bool Roots::hold_in_doubt(const Id& id, const wire::RoutedBody& body) {
+  const bool from_stranger = meet_stranger(body);
   const RootRecord* record = registry_.find(id);
-  if (!record || !record->doubted) return false;
+  if (!record) return false;
+  // A publisher that sends directly is on this side, unless it remembers this root from before the
+  // partition.
+  if (!record->doubted && !(record->unchecked && search_.contains(id)))
+    return (from_stranger || record->isolated) && hold_for_rival(id, body);
+  hold(id, body);
+  return true;
+}
+
+bool Roots::hold_for_rival(const Id& id, const wire::RoutedBody& body) {
+  const RootRecord* record = search_.rings_are_merging() ? registry_.find(id) : nullptr;
+  if (!record || !record->unchecked) return false;
   hold(id, body);
   return true;
 }
@@ -124,8 +142,10 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Pos
   } else {
     ++core_.counters.takeovers;
   }
+  const bool is_failover = start == Start::takeover && !ReignEnd{closed, last_number};
+  const PeerRef replaced_root = is_failover && record.rootless ? record.root : PeerRef{};
   record.own = true;
-  record.doubted = record.rootless = record.rivalled = false;
+  record.unchecked = record.doubted = record.rootless = record.rivalled = false;
   record.touched = core_.now();
   record.successor = record.given_to = {};
   record.holders.clear();
@@ -134,7 +154,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Pos
     tracking_.root_lost(*group, path_changed ? group->root_path().front() : PeerRef{});
   }
   // Without a handover, the old root's children have yet to rejoin.
-  if (start == Start::takeover && !ReignEnd{closed, last_number}) table_.unsettle(*group, id);
+  if (is_failover) table_.unsettle(*group, id);
   tree_.release_parent(*group, id);
   group->become_root();
   group->draining = false;
@@ -145,6 +165,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Pos
     begin_rounds(*group, record);
   }
   losses_.begin_reign(*group, id, last_number);
+  record.replaced_root = replaced_root;
   group->durable = record.state.mode == wire::GroupMode::durable;
   tree_.take_list(*group, id, record.state.access, record.state.life);
   tree_.settled(id, path_changed);
@@ -172,10 +193,13 @@ void Roots::learn_from_tree(wire::GroupState& state, const Group& group) {
 }
 
 // The state goes to the replicas with the next word to them, which is now.
-void Roots::begin_epoch(const Id& id, RootRecord& record, const wire::Position& closed) {
+void Roots::begin_epoch(const Id& id, RootRecord& record, const wire::Position& closed,
+                        bool rival_unused) {
+  record.replaced_root = {};
   Group* group = table_.find(id);
   if (record.state.mode == wire::GroupMode::ordered) {
-    record.state.epoch = ordering_.begin_epoch(*group, id, record.state.epoch, closed);
+    record.state.epoch =
+        ordering_.begin_epoch(*group, id, record.state.epoch, closed, rival_unused);
   } else {
     ordering_.drop(*group, id);
     ++record.state.epoch;
@@ -234,10 +258,15 @@ void Roots::review() {
   auto next = records.lower_bound(from);
   for (; next != records.end() && ids.size() < slice_items_max; ++next) ids.push_back(next->first);
   if (next != records.end()) review_from_ = next->first;
+  const auto pause_at = [this](const Id& id) {
+    review_from_ = id;
+    review_resumes_at_ = core_.now() + review_pause;
+  };
   for (const Id& id : ids) {
     if (!registry_.find(id)) continue;  // it has made room for another
     RootRecord& record = *registry_.find(id);
     if (record.own) {
+      if (!search_.may_trace()) return pause_at(id);
       review_own(id, record);
     } else if (core_.pastry.is_root(id) && core_.pastry.may_act(id)) {
       if (usable(id)) {
@@ -245,9 +274,7 @@ void Roots::review() {
       } else if (search_.size() < review_searches_max) {
         start_search(id);
       } else {
-        review_from_ = id;
-        review_resumes_at_ = core_.now() + review_pause;
-        return;
+        return pause_at(id);
       }
     } else if (record.rootless && !states_.among_closest(id, core_.config.root_replicas)) {
       states_.offer_again(record);
@@ -269,9 +296,13 @@ void Roots::review_own(const Id& id, RootRecord& record) {
     } else {
       states_.replicate(id, record, RootStates::Occasion::review);
     }
-  } else if (states_.is_leaving(closer) ||
-             (closer == record.predecessor && core_.now() < record.predecessor_until)) {
+  } else if (!may_succeed(record, closer)) {
     states_.replicate(id, record, RootStates::Occasion::review);
+  } else if (record.successor && closer_to(id, peers.id(record.successor), peers.id(closer))) {
+    core_.pastry.suspect(
+        record.successor);  // it is no leaf, so nothing else would notice its death
+  } else if (!record.successor && search_.links_may_lag()) {
+    trace_successor(id, record);
   } else if (!transfers_.queued(closer, Purpose::handover, id)) {
     begin_handover(id, record, closer);
   }
@@ -301,8 +332,8 @@ void Roots::hold(const Id& id, const wire::RoutedBody& body) {
   if (search_.hold(id, body)) start_search(id);
 }
 
-void Roots::start_search(const Id& id) {
-  if (!search_.start(id)) finish_search(id);
+void Roots::start_search(const Id& id, PeerRef lost_root) {
+  if (!search_.start(id, lost_root)) finish_search(id);
 }
 
 void Roots::continue_search(const Id& id) {
@@ -314,21 +345,25 @@ void Roots::finish_search(const Id& id) {
   Group* group = table_.find(id);
   const bool wanted = group && (group->member || !group->children.empty());
   if (!group || !group->serves_as_root()) {
+    const PeerRef lost_root = search.lost_root ? search.lost_root : last_known_root(group);
     RootRecord* record = search.best ? store(*search.best) : registry_.find(id);
     if (record) {
       record->offered = true;
       keeping_.note_change(id);
       serve(id, *record, Start::takeover);
+      if (!search.best && record->root == lost_root) record->replaced_root = lost_root;
     } else if (wanted && core_.config.creators && !group->list() && !is_internal(*group->name()) &&
                !core_.events.is_log_subject(*group->name())) {
       ++core_.counters.changes_denied;
       tree_.fail(id, wire::JoinRefusal::no_such_group);
     } else if (wanted) {
       found(state_from_tree(*group, id));
+      if (RootRecord* founded = registry_.find(id)) founded->replaced_root = lost_root;
     }
   }
-  if (RootRecord* record = registry_.find(id); record && record->doubted) {
-    end_doubt(id, *record, search);
+  if (RootRecord* record = registry_.find(id)) {
+    record->unchecked = false;
+    if (record->doubted) end_doubt(id, *record, search);
   }
   group = table_.find(id);
   if (group && group->standing() == Standing::searching) {
@@ -385,7 +420,11 @@ void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
   if (!search) return;
   const PeerTable& peers = core_.env.peers();
   if (reply.root && closer_to(reply.group, peers.id(from), peers.id(core_.self))) {
-    return redirect_search(reply.group, from);
+    RootRecord* record = registry_.find(reply.group);
+    if (!record || !record->own || record->doubted) return redirect_search(reply.group, from);
+    // The held messages must not reach that root before this node's tree is below it.
+    begin_handover(reply.group, *record, from);
+    return finish_search(reply.group);
   }
   const wire::GroupState* state = reply.states.empty() ? nullptr : &reply.states.front();
   if (state && (state->group != reply.group || !valid(*state) || state->deleted())) state = nullptr;

@@ -47,6 +47,9 @@ class Roots {
   // one that may have waited here while another root has had it: whoever still
   // wants it served sends it again.
   bool hold_in_doubt(const Id& id, const wire::RoutedBody& body);
+  // The same for a routed message while rings merge: it may come from the other side, whose members
+  // are still below another root.
+  bool hold_for_rival(const Id& id, const wire::RoutedBody& body);
   // A JOIN is delivered here: a group that is known, by its tree or its state,
   // has this node for its root from now on.
   void prepare_for_join(const Id& id);
@@ -73,7 +76,8 @@ class Roots {
 
   // --- For RootAdministration ---
   void found(wire::GroupState state);
-  void begin_epoch(const Id& id, RootRecord& record, const wire::Position& closed = {});
+  void begin_epoch(const Id& id, RootRecord& record, const wire::Position& closed = {},
+                   bool rival_unused = false);
   void access_changed(const Id& id, RootRecord& record);
   bool withdraw_deleted(const Id& id, RootRecord& record);
 
@@ -101,8 +105,9 @@ class Roots {
 
   bool valid(const wire::GroupState& state) const;
   RootRecord* usable(const Id& id);
+  bool meet_stranger(const wire::RoutedBody& body);
   void hold(const Id& id, const wire::RoutedBody& body);
-  void start_search(const Id& id);
+  void start_search(const Id& id, PeerRef lost_root = {});
   void continue_search(const Id& id);
   void finish_search(const Id& id);
   void abdicate(const Id& id, RootRecord& record);
@@ -127,6 +132,8 @@ class Roots {
 
   void review();
   void review_own(const Id& id, RootRecord& record);
+  bool may_succeed(const RootRecord& record, PeerRef peer) const;
+  void trace_successor(const Id& id, RootRecord& record);
   void begin_handover(const Id& id, RootRecord& record, PeerRef closer);
   void hand_over_or_drop(const Id& id, RootRecord& record);
   void on_leaving(PeerRef peer);
@@ -160,7 +167,6 @@ class Roots {
   Replay replay_;
   // Neighbours that have just failed, and the groups whose root they were. Only compared.
   std::vector<std::tuple<PeerRef, MonoTime, std::vector<Id>>> failed_roots_;
-  MonoTime peer_returned_at_ = MonoTime::min();
   MonoTime review_at_ = never;
   std::optional<Id> review_from_;  // where a review that is under way continues
   MonoTime review_resumes_at_{};

@@ -57,6 +57,26 @@ void Roots::on_state_request(PeerRef from, const wire::RootStateRequest& request
   core_.send(from, reply);
 }
 
+bool Roots::may_succeed(const RootRecord& record, PeerRef peer) const {
+  return !states_.is_leaving(peer) &&
+         (peer != record.predecessor || core_.now() >= record.predecessor_until);
+}
+
+// While rings merge, the next hop may be just the first peer that this node has met. As a root, it
+// would leave its own side's tree, and acknowledge messages that the members there do not get.
+void Roots::trace_successor(const Id& id, RootRecord& record) {
+  if (std::exchange(record.tracing, true)) return;
+  search_.trace(id, [this, id](PeerRef closest) {
+    RootRecord* traced = registry_.find(id);
+    if (!traced) return;
+    traced->tracing = false;
+    const PeerTable& peers = core_.env.peers();
+    if (closest && traced->own && !traced->successor && may_succeed(*traced, closest) &&
+        closer_to(id, peers.id(closest), peers.id(core_.self)))
+      begin_handover(id, *traced, closest);
+  });
+}
+
 void Roots::begin_handover(const Id& id, RootRecord& record, PeerRef closer) {
   Group* group = table_.find(id);
   CANOPY_ASSERT(group && group->serves_as_root());
@@ -104,7 +124,7 @@ void Roots::resume(const Id& id, RootRecord& record) {
   Group& group = *table_.find(id);
   tracking_.root_lost(group, record.successor);
   const bool refused = states_.is_leaving(record.successor);
-  record.successor = {};
+  record.successor = record.replaced_root = {};
   group.become_root();
   // It may have begun one, and have told it to some.
   if (record.state.mode == wire::GroupMode::ordered || Ordering::serves(group)) {
@@ -186,14 +206,17 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
   if (group && group->serves_as_root()) {
     rare<"roots: two roots become one">();
     ++core_.counters.roots_merged;
-    report_other_order(state);
+    // If the other root has numbered nothing, this one's members have missed nothing.
+    const bool unused = record.taken.is_unused() && !record.successor;
+    if (!unused) report_other_order(state);
     // Two trees become one: this node's, and the old root's below it. Neither
     // has what the other was told.
     if (record.successor) transfers_.cancel(record.successor, Purpose::handover, state.group);
     record.successor = {};
     group->become_root();
-    begin_epoch(state.group, record);
-    losses_.begin_reign(*group, state.group);
+    begin_epoch(state.group, record,
+                unused ? ordering_.last_position(state.group) : wire::Position{}, unused);
+    losses_.begin_reign(*group, state.group, unused ? group->last_number : 0);
     states_.replicate(state.group, record);
   } else {
     // Without the other root's end, its members are told that they may have missed messages.
@@ -201,6 +224,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
                     : serve(state.group, record, Start::takeover, state.closed, state.last_number);
     group = table_.find(state.group);
     if (!group) return false;
+    record.replaced_root = {};
   }
   record.predecessor_until = core_.now() + core_.answer_time(predecessor_grace(core_.config));
   if (record.state.name == state.name) {
@@ -215,7 +239,26 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
 
 void Roots::peer_returned(PeerRef peer) {
   std::erase_if(failed_roots_, [peer](const auto& failed) { return std::get<0>(failed) == peer; });
-  peer_returned_at_ = core_.now();
+  search_.peer_returned();
+  for (auto& [id, record] : registry_.records()) {
+    record.isolated = (record.unchecked && record.isolated) || core_.pastry.leaf_set().empty();
+    record.unchecked = record.own;
+  }
+}
+
+// The small side of a partition may first learn of its end from a message, whose origin never
+// noticed the absence. Returns whether the origin is such a peer.
+bool Roots::meet_stranger(const wire::RoutedBody& body) {
+  const pastry::LeafSet& leaves = core_.pastry.leaf_set();
+  if (core_.pastry.counters().evictions == 0 || leaves.size() >= leaves.capacity() / 2)
+    return false;
+  const auto* publish = std::get_if<wire::Publish>(&body);
+  const auto* anycast = std::get_if<wire::Anycast>(&body);
+  const PeerRef origin = publish ? publish->origin : anycast ? anycast->origin : core_.self;
+  if (origin == core_.self || leaves.contains(origin)) return false;
+  if (!search_.rings_are_merging()) peer_returned(origin);
+  core_.pastry.meet(origin);
+  return true;
 }
 
 // A root that failed near the end of a partition has no successor on its side, so only its replicas
@@ -225,7 +268,7 @@ void Roots::report_lost_rivals() {
   std::erase_if(failed_roots_, [&](const auto& failed) {
     const auto& [root, failed_at, groups] = failed;
     if (core_.now() < failed_at + window) return false;
-    if (peer_returned_at_ < failed_at - window) return true;
+    if (search_.peer_returned_at() < failed_at - window) return true;
     core_.in_slices(groups, [this](const Id& id) {
       const RootRecord* record = registry_.find(id);
       if (!record) return;
