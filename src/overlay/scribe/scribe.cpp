@@ -821,8 +821,10 @@ void Scribe::Parts::deliver_join(const wire::GroupJoin& join) {
 void Scribe::Parts::answer(const wire::RoutedBody& body, bool known) {
   if (const auto* publish = std::get_if<wire::Publish>(&body)) {
     if (!known) return dissemination.refuse_unknown(*publish);
+    if (roots.hold_for_rival(publish->group, body)) return;
     dissemination.serve(*publish, Dissemination::Way::routed);
   } else if (const auto* anycast = std::get_if<wire::Anycast>(&body)) {
+    if (known && roots.hold_for_rival(anycast->group, body)) return;
     known ? visits.visit(*anycast) : visits.refuse_unknown(*anycast);
   } else if (const auto* create = std::get_if<wire::GroupCreate>(&body)) {
     requests.on_create(*create);
