@@ -56,6 +56,8 @@ struct PublishOptions {
   std::uint64_t sender = 0;
   // Queue members within a round trip of 8 ms are preferred, as those in this node's zone are.
   bool expects_reply = false;
+  // With `sender`: the completion may come 5 ms later, which saves receipts for small messages.
+  bool unhurried = false;
 };
 
 // A part of the tree that did not confirm in time, or was lost within the time

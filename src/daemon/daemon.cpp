@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <utility>
 
 #include <boost/asio/io_context.hpp>
@@ -71,6 +72,16 @@ ControlLimits control_limits(const DaemonSettings& settings) {
   limits.flow = settings.overlay.scribe.flow.policy;
   if (!settings.control_group.empty()) limits.group = net::find_user_group(settings.control_group);
   return limits;
+}
+
+// With few cores, a second thread adds a wake-up to each message and little capacity.
+NodeOptions node_options(const DaemonSettings& settings, const Modules& modules) {
+  NodeOptions options = to_node_options(settings);
+  const bool wanted =
+      settings.threads == 0 ? std::thread::hardware_concurrency() <= 2 : settings.threads == 1;
+  options.shares_thread = wanted && settings.data.empty() && !modules.empty() &&
+                          std::ranges::all_of(modules, &Module::can_share_thread);
+  return options;
 }
 
 class Daemon {
@@ -233,7 +244,7 @@ class Daemon {
 
   const DaemonSettings& settings_;
   const Modules& modules_;
-  const NodeOptions options_ = to_node_options(settings_);
+  const NodeOptions options_ = node_options(settings_, modules_);
   boost::asio::io_context io_{1};
   boost::asio::signal_set signals_{io_, SIGTERM, SIGINT};
   boost::asio::steady_timer announcement_timer_{io_};

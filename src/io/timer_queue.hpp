@@ -32,6 +32,8 @@ class TimerQueue {
 
   // Nothing happens if it has run, or is none.
   void cancel(const Entry& entry);
+  // As BootTimer::stop().
+  void stop() { timer_.stop(); }
 
  private:
   void expire();

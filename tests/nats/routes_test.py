@@ -45,7 +45,7 @@ class Routes(NatsCase):
             [node["name"] for node in self.tree("shown")["nodes"] if node["routed"]], "bc")
         self.assertIn("publisher ──▶ b", self.canopy(0, "tree", "shown"))
         self.assertEqual(self.daemons[0].query(
-            "publish", "shown", "one", "--ack", "members")["members_reached"], 2)
+            "publish", "shown", "one", "--ack", "members")["members"], 2)
         self.background(0, "join", "shown")
         self.assertEqual(self.tree("shown")["routes"], "mixed")
         self.canopy(0, "create", "shown")
@@ -70,7 +70,8 @@ class HungDaemon(NatsCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.start_ring(ANONYMOUS, "--scribe-heartbeat", "40s", "--pastry-probe-timeout", "40s")
+        cls.start_ring(ANONYMOUS, "--scribe-heartbeat", "40s", "--pastry-probe-timeout", "40s",
+                       "--pastry-lease", "1min")
 
     def test_subjects_replies_and_new_inboxes_do_not_wait_for_it(self):
         subjects = [f"s{n}" for n in range(20)]
@@ -88,7 +89,7 @@ class HungDaemon(NatsCase):
 
 class FlowDrop(NatsCase):
     def test_a_client_that_does_not_read_holds_up_nobody_and_is_disconnected(self):
-        self.start_ring(ANONYMOUS, "--flow", "drop", "--flow-period", "10m", names="ab")
+        self.start_ring(ANONYMOUS, "--flow", "drop", "--flow-period", "10min", names="ab")
         idle, healthy = self.client(1, "SUB > 1"), self.client(1, "SUB cpu 1")
         writer = self.client(0)
         for _ in range(100):

@@ -128,7 +128,7 @@ Parsed parse_command(std::string_view input, std::size_t payload_bytes_max) noex
 
 bool is_argument(std::string_view text) noexcept {
   return !text.empty() && text.size() <= arguments_bytes_max &&
-         std::ranges::none_of(text, is_separator);
+         std::ranges::none_of(text, [](char byte) { return byte <= ' ' && is_separator(byte); });
 }
 
 }  // namespace canopy::clients::nats

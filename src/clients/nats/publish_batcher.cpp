@@ -12,6 +12,8 @@ namespace {
 
 // The completion of a costlier batch is always reported, because it frees much of a window.
 constexpr std::size_t unreported_cost_max = 2048;
+// A client that has sent this many batches without waiting does not need its receipts at once.
+constexpr unsigned unhurried_from = 256;
 
 }  // namespace
 
@@ -128,13 +130,17 @@ void PublishBatcher::send(OpenBatch& batch) {
              std::exchange(batch.cost, 0), std::exchange(batch.has_requests, false)});
   node::PublishIntake::of(hub_.node).publish(
       {batch.group, {}}, flight->batch,
-      {.token = token_, .sender = sender_, .expects_reply = flight->has_requests},
+      {.token = token_,
+       .sender = sender_,
+       .expects_reply = flight->has_requests,
+       .unhurried = ++unawaited_batches_ > unhurried_from},
       [flight](const node::BatchOutcome& outcome) { flight->completed(outcome); },
       batch.group.empty() ? node::Recipients::by_name : node::Recipients::all,
       std::exchange(batch.labels, nullptr));
 }
 
 std::size_t PublishBatcher::collect(bool waiting) {
+  if (waiting) unawaited_batches_ = 0;
   unreported_->awaited = waiting;
   return unreported_->cost.exchange(0);
 }

@@ -72,6 +72,7 @@ class PublishBatcher {
   const std::uint64_t sender_;
   std::weak_ptr<Owner> owner_;
   const std::shared_ptr<Unreported> unreported_ = std::make_shared<Unreported>();
+  unsigned unawaited_batches_ = 0;  // since the owner last waited
   OpenBatch named_;
   std::vector<OpenBatch> groups_;  // in the order of their first messages
   boost::unordered_flat_map<std::string, std::size_t> group_places_;

@@ -257,8 +257,8 @@ void SubscriberSet::deliver(Subscriber& subscriber, const Payload& named, std::u
 bool SubscriberSet::address(const Subscriber& subscriber, std::string_view subject) {
   std::string& text = context_.address;
   text.resize(subject.size() + subscriber.sid.size() + 2);
-  char* const space = std::ranges::copy(subject, text.data()).out;
-  *space = *std::ranges::copy(subscriber.sid, space + 1).out = ' ';
+  char* const space = wire::copy_bytes(subject, text.data());
+  *space = *wire::copy_bytes(subscriber.sid, space + 1) = ' ';
   return is_argument(subject) || subscriber.is_exhausted();
 }
 

@@ -48,7 +48,7 @@ void Feed::joined(error_code error, Subscription subscription) {
   position_ = subscription_.position();
   if (!std::exchange(started_, true)) sink_->on_started({}, subscription_);
   if (resumes_pattern_) sink_->on_notice(Lost{0, true, LossCause::not_subscribed}, position_);
-  if (options_.tag != 0) session_.merger_->on_started(options_.tag);
+  if (options_.tag != 0) session_.merger_->on_started(options_.tag, *sink_);
   if (draining_) drain();
   pump();
 }

@@ -30,10 +30,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   bool cancel();
   void close();
 
-  // For FeedMerger.
-  bool has_started() const noexcept { return started_; }
-  Sink& sink() const noexcept { return *sink_; }
-  void pass(const wire::Batch& batch) { sink_->on_named_batch(batch); }
+  // For FeedMerger: passes on the events up to this one.
   void pass_until(std::uint64_t number);
 
   // Those that await the client's reply, without their payloads. Dropping one declines it.

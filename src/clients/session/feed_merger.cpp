@@ -7,16 +7,21 @@
 namespace canopy::clients {
 
 std::uint64_t FeedMerger::add(Feed& feed) {
-  feeds_[++last_tag_] = &feed;
+  feeds_[++last_tag_] = {&feed, nullptr};
   return last_tag_;
 }
 
 void FeedMerger::remove(std::uint64_t tag) {
   feeds_.erase(tag);
-  on_started(tag);
+  resume(tag);
 }
 
-void FeedMerger::on_started(std::uint64_t tag) {
+void FeedMerger::on_started(std::uint64_t tag, Sink& sink) {
+  feeds_.at(tag).second = &sink;
+  resume(tag);
+}
+
+void FeedMerger::resume(std::uint64_t tag) {
   if (awaited_tag_ != tag) return;
   awaited_tag_ = 0;
   on_ready();
@@ -43,16 +48,17 @@ void FeedMerger::pump() {
       const Arrival& arrival = taken_[next_];
       const auto found = feeds_.find(arrival.tag);
       if (found == feeds_.end()) continue;
-      Feed& feed = *found->second;
-      if (!feed.has_started()) {
+      const auto [feed, sink] = found->second;
+      if (!sink) {
         awaited_tag_ = arrival.tag;
         return;
       }
-      if (checks && !feed.sink().is_open()) return;
-      if (checks && feed.sink().congested()) return feed.sink().when_writable(pump_caller());
+      if (checks && !sink->is_open()) return;
+      if (checks && sink->congested()) return sink->when_writable(pump_caller());
       // The size of an event in a feed's own queue is not known here.
       checks = arrival.batch.count == 0;
-      checks ? feed.shared_from_this()->pass_until(arrival.number) : feed.pass(arrival.batch);
+      checks ? feed->shared_from_this()->pass_until(arrival.number)
+             : sink->on_named_batch(arrival.batch);
     }
   }
   on_ready();

@@ -12,6 +12,7 @@
 namespace canopy::clients {
 
 class Feed;
+class Sink;
 
 class FeedMerger final : public detail::ArrivalOrder,
                          public std::enable_shared_from_this<FeedMerger> {
@@ -22,19 +23,21 @@ class FeedMerger final : public detail::ArrivalOrder,
   // Returns the feed's tag.
   std::uint64_t add(Feed& feed);
   void remove(std::uint64_t tag);
-  void on_started(std::uint64_t tag);
+  void on_started(std::uint64_t tag, Sink& sink);
 
  private:
   void lock() override { mutex_.lock(); }
   void unlock() override { mutex_.unlock(); }
   void on_ready() override;
   std::function<void()> pump_caller();
+  void resume(std::uint64_t tag);
   void pump();
 
   const boost::asio::any_io_executor executor_;
   const std::size_t turn_bytes_;
   std::mutex mutex_;
-  boost::unordered_flat_map<std::uint64_t, Feed*> feeds_;
+  boost::unordered_flat_map<std::uint64_t, std::pair<Feed*, Sink*>>
+      feeds_;  // a sink once it has started
   std::uint64_t last_tag_ = 0;
   std::uint64_t awaited_tag_ = 0;  // its first event has overtaken the completion of its join
   std::vector<Arrival> taken_;

@@ -13,6 +13,7 @@ class NatsModule final : public Module {
     clients::nats::declare_options(table, settings_, web_.token_file);
   }
   Listen listen() const override { return {"--nats", settings_.listen}; }
+  bool can_share_thread() const override { return settings_.certificate_file.empty(); }
   void check(const DaemonSettings& /*settings*/) const override {
     clients::nats::check_files(effective_settings());
   }

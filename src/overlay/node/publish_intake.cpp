@@ -23,7 +23,7 @@ bool same_terms(const PublishOptions& a, const PublishOptions& b) {
   return a.ack == b.ack && a.members_time == b.members_time && a.token == b.token &&
          a.chain == b.chain && a.origin == b.origin && a.only_queue_group == b.only_queue_group &&
          a.require_storage == b.require_storage && a.sender == b.sender &&
-         a.expects_reply == b.expects_reply;
+         a.expects_reply == b.expects_reply && a.unhurried == b.unhurried;
 }
 
 wire::Batch part_of(const wire::Batch& batch, std::uint32_t first, std::uint32_t end) {

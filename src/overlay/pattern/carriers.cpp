@@ -67,7 +67,7 @@ void Carriers::seal(Carrier& carrier) {
   char* const to = carrier.writer.append(load_prefix_size + batch.body.size());
   wire::store_big_endian(to, carrier.open_load);
   wire::store_big_endian(to + sizeof(carrier.open_load), batch.count);
-  std::ranges::copy(batch.body.view(), to + load_prefix_size);
+  wire::copy_bytes(batch.body.view(), to + load_prefix_size);
   carrier.unsent.emplace_back(carrier.open_load, carrier.writer.finish().body);
 }
 

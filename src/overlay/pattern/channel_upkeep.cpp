@@ -20,7 +20,7 @@ void Channels::start_ticks() {
   if (tick_at_ == never) tick_at_ = host_.env.wake_after(host_.heartbeat() / ticks_per_heartbeat);
 }
 
-void Channels::measure(Receiver& receiver) const {
+void Channels::measure(Receiver& receiver) {
   if (receiver.peer == host_.self()) return;
   const wire::LinkStatus link = host_.pastry.link_status(receiver.peer);
   // Until there is a link, the addresses tell.
@@ -30,6 +30,7 @@ void Channels::measure(Receiver& receiver) const {
   };
   receiver.remote = link.remote || host_.config.relay == RelayPolicy::always ||
                     (!receiver.has_answered && host_of(receiver.peer) != host_of(host_.self()));
+  has_used_network_ |= receiver.remote;
   Duration round_trip = link.round_trip;
   if (round_trip == Duration::zero())
     round_trip = host_.pastry.round_trip(receiver.peer).value_or(Duration::zero());

@@ -168,6 +168,7 @@ void Channels::send_frame(Channel& channel) {
   wire::BatchWriter writer;
   RunWriter runs(delivery);
   std::uint32_t count = 0;
+  bool unhurried = channel.shared && !channel.is_common() && channel.receiver.peer != host_.self();
   const Parcel* previous = nullptr;
   for (const std::size_t end = channel.sent + frame_parcels_max;
        channel.sent < end && may_send(channel); ++channel.sent) {
@@ -187,9 +188,11 @@ void Channels::send_frame(Channel& channel) {
     if (!channel.is_common()) ++parcel.outlet->charged;
     channel.sent_bytes += parcel.cost();
     sent_bytes_ += parcel.cost();
+    unhurried = unhurried && parcel.job->terms.unhurried && parcel.outlet->room >= ample_room / 2;
     previous = &parcel;
   }
   runs.end_message();
+  delivery.set_unhurried(unhurried && channel.sent_bytes < window_min / 16);
   delivery.set_count(count);
   send_(channel.receiver.peer, frame, first.load == 0 ? writer.finish().body : Buffer());
   channel.frames.push({channel.oldest + channel.sent, {host_.env.now(), channel.sent_bytes}});

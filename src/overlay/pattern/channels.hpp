@@ -95,6 +95,7 @@ class Channels {
   // The unconfirmed bytes for a peer. Nothing if it is on this machine, or does not answer.
   std::optional<std::size_t> network_backlog(PeerRef peer) const;
   std::size_t backlog() const noexcept { return bytes_; }
+  bool has_used_network() const noexcept { return has_used_network_; }
   std::size_t outlets() const noexcept { return outlets_.size(); }
 
   void on_receipt(PeerRef from, const interest::Receipt& receipt);
@@ -150,7 +151,7 @@ class Channels {
     return sent_bytes_ < host_.config.window_budget ? window : window_min;
   }
   Channel& channel_of(Receiver& receiver, bool shared, std::uint64_t id);
-  void measure(Receiver& receiver) const;
+  void measure(Receiver& receiver);
   void schedule(Channel& channel);
   void give_turn(Outlet& outlet);
   bool may_admit(const Channel& common, const Outlet& outlet) const noexcept;
@@ -185,6 +186,7 @@ class Channels {
   std::size_t bytes_ = 0;
   std::size_t sent_bytes_ = 0;
   std::uint64_t last_attempt_ = 0;
+  bool has_used_network_ = false;
   unsigned ticks_ = 0;
   MonoTime tick_at_ = never;
 };

@@ -264,7 +264,7 @@ void Distributor::send_to_group(Job& job, std::string_view name, const Part& par
     for (; next != part.items.end(); ++next) {
       const std::string_view content = job.items[*next].entry.content;
       if (!is_whole_body && !writer.has_room_for(content.size())) break;
-      if (!is_whole_body) std::ranges::copy(content, writer.append(content.size()));
+      if (!is_whole_body) writer.append_encoded(content);
       sent.items.push_back(*next);
     }
     terms.count = static_cast<std::uint32_t>(sent.items.size());

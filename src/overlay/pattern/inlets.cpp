@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "overlay/pattern/delivery_runs.hpp"
+#include "overlay/pattern/index.hpp"
 
 namespace canopy::pattern {
 namespace {
@@ -10,6 +11,7 @@ namespace {
 // In heartbeats. By then a publisher has given up on an unanswered batch.
 constexpr int stream_memory = 40;
 constexpr Duration route_poll_interval = std::chrono::milliseconds(20);
+constexpr Duration receipt_delay = std::chrono::milliseconds(5);
 
 bool is_valid(const interest::Delivery& delivery, const Buffer& body) {
   const std::uint32_t count = delivery.count();
@@ -42,6 +44,7 @@ void Inlets::remove(std::uint64_t id) {
 }
 
 void Inlets::remove_all() {
+  send_receipts();
   for (const auto& [id, inlet] : std::exchange(members_, {})) room_changed(id);
 }
 
@@ -93,6 +96,23 @@ void Inlets::on_delivery(PeerRef from, const interest::Delivery& delivery, const
   stream.refused |= delivery.first() > stream.next;
   if (!stream.refused && delivery.first() == stream.next) take(from, stream, delivery, body);
 
+  const auto has_ample_room = [](const auto& one) {
+    const Room room = one.second->member->room();
+    return room.messages >= ample_room / 2 && !room.lagging;
+  };
+  if (delivery.unhurried() && !stream.refused && absent_.empty() &&
+      std::ranges::all_of(touched_, has_ample_room)) {
+    if (answer_at_ == never) answer_at_ = host_.env.wake_after(receipt_delay);
+    unanswered_.insert(channel);
+    return;
+  }
+  // What this receipt calls discarded must not include the earlier frames.
+  if (unanswered_.erase(channel) != 0 && !absent_.empty()) {
+    interest::Frame earlier = receipt_for(channel);
+    earlier.mutable_receipt()->set_next(delivery.first());
+    earlier.mutable_receipt()->set_refused(false);
+    send_(from, earlier, {});
+  }
   interest::Frame frame = receipt_for(channel);
   if (!channel.shared) {
     describe(channel, room_of(channel.id), frame);
@@ -161,6 +181,12 @@ void Inlets::take(PeerRef from, Stream& stream, const interest::Delivery& delive
 
 // --- Receipts ---
 
+void Inlets::send_receipts() {
+  answer_at_ = never;
+  for (const Address& channel : std::exchange(unanswered_, {}))
+    send_(channel.publisher, receipt_for(channel), {});
+}
+
 interest::Frame Inlets::receipt_for(const Address& channel) {
   const Stream& stream = streams_[channel];
   interest::Frame frame;
@@ -194,6 +220,7 @@ interest::Receipt& Inlets::describe(const Address& member, const Room& room,
 
 void Inlets::tick() {
   const MonoTime now = host_.env.now();
+  if (now >= answer_at_) send_receipts();
   // A route also gets room when a subscriber leaves or starts lagging.
   if (now >= poll_at_) {
     std::set<std::uint64_t> routes;
@@ -215,7 +242,7 @@ void Inlets::tick() {
     });
     sweep_at_ = streams_.empty() ? never : now + stream_memory * host_.heartbeat();
   }
-  host_.env.wake_at(std::min(sweep_at_, poll_at_));
+  host_.env.wake_at(std::min({sweep_at_, poll_at_, answer_at_}));
 }
 
 void Inlets::collect_peers(std::vector<PeerRef>& in_use) const {

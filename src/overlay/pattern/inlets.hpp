@@ -88,6 +88,7 @@ class Inlets {
   Room room_of(std::uint64_t id) const;
   std::uint32_t room_in(const interest::Delivery& delivery, std::uint64_t id);
   void take(PeerRef from, Stream& stream, const interest::Delivery& delivery, const Buffer& body);
+  void send_receipts();
   interest::Frame receipt_for(const Address& channel);
   interest::Receipt& describe(const Address& member, const Room& room, interest::Frame& frame);
 
@@ -100,6 +101,8 @@ class Inlets {
   // The members that the current delivery names.
   std::vector<std::pair<std::uint64_t, Inlet*>> touched_;
   std::set<std::uint64_t> absent_;
+  std::set<Address> unanswered_;  // channels
+  MonoTime answer_at_ = never;
   MonoTime sweep_at_ = never;
   MonoTime poll_at_ = never;
 };

@@ -36,7 +36,7 @@ void LastNames::record(std::uint64_t name_hash, const wire::MessageId& id,
   char* to = std::ranges::copy(id.publisher.to_bytes(), newer_.bytes.data() + slot->offset).out;
   wire::store_big_endian(to, id.incarnation);
   wire::store_big_endian(to + sizeof(id.incarnation), id.sequence);
-  std::ranges::copy(content, to + sizeof(id.incarnation) + sizeof(id.sequence));
+  wire::copy_bytes(content, to + sizeof(id.incarnation) + sizeof(id.sequence));
 }
 
 std::string_view LastNames::find(std::uint64_t name_hash) const {

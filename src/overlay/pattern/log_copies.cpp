@@ -67,7 +67,7 @@ void LogCopies::send_next(const wire::GroupName& log, const std::string& token_k
     if (is_series && sent.empty()) labels = given->slice(index, 1);
     if (given && !is_series) labels.set_id(writer.count(), wire::id_at(given->ids, index));
     labels.add_name(item.entry.name);
-    std::ranges::copy(item.entry.content, writer.append(item.entry.content.size()));
+    writer.append_encoded(item.entry.content);
     sent.push_back(index);
   }
   if (sent.empty()) return;

@@ -145,10 +145,7 @@ wire::Batch Peer::receive(const wire::MessageId& publisher, const wire::Batch& b
   };
   wire::MessageId id = publisher;
   bool whole = true;
-  for (wire::BatchReader reader(batch.body.view(), batch.count); !reader.done();) {
-    const std::string_view bytes = reader.next();
-    if (!wire::NamedEntry::is_valid(bytes)) return {};
-    const wire::NamedEntry entry = wire::NamedEntry::parse(bytes);
+  const auto note = [&](const wire::NamedEntry& entry) {
     const std::uint64_t hash = hash_text(entry.name, creator_hash);
     id.sequence = entry.number;
     if (is_restricted(hash)) {
@@ -156,7 +153,16 @@ wire::Batch Peer::receive(const wire::MessageId& publisher, const wire::Batch& b
     } else {
       last_names_.record(hash, id, entry.content);
     }
+  };
+  wire::NamedEntry latest;
+  for (wire::BatchReader reader(batch.body.view(), batch.count); !reader.done();) {
+    const std::string_view bytes = reader.next();
+    if (!wire::NamedEntry::is_valid(bytes)) return {};
+    const wire::NamedEntry entry = wire::NamedEntry::parse(bytes);
+    if (!latest.name.empty() && latest.name != entry.name) note(latest);
+    latest = entry;
   }
+  note(latest);
   if (whole) return batch;
   ++missed_reports_;
   wire::BatchWriter allowed;

@@ -23,7 +23,7 @@ bool RouteChoice::takes_routes(const Targets& targets, bool with_tree, MonoTime 
     if (!has_calmed(found->second, now)) return !(found->second.in_tree |= with_tree);
     crowded_.erase(found);
   }
-  if (channels_.backlog() < backlog_max()) return true;
+  if (channels_.backlog() < backlog_max() || !channels_.has_used_network()) return true;
   // If one peer keeps up, the publisher's own link is not the limit.
   std::size_t least = SIZE_MAX;
   std::size_t copies = with_tree ? 1 : 0;

@@ -90,7 +90,8 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
                      .only_queue = options.only_queue_group,
                      .labels = std::move(labels),
                      .sender = options.sender,
-                     .expects_reply = options.expects_reply});
+                     .expects_reply = options.expects_reply,
+                     .unhurried = options.unhurried});
   node_.after_input();
 }
 

@@ -26,6 +26,11 @@ constexpr std::size_t flow_bytes(std::size_t bytes, std::size_t count) noexcept 
   return std::max(bytes, 128 * count);
 }
 
+// Returns the end of the copy. In libstdc++ 12, std::ranges::copy would copy byte by byte.
+inline char* copy_bytes(std::string_view bytes, char* to) noexcept {
+  return std::copy_n(bytes.data(), bytes.size(), to);
+}
+
 struct Batch {
   Buffer body;
   std::uint32_t count = 0;
@@ -93,6 +98,7 @@ class BatchWriter {
   void append(const Headers& headers, std::string_view payload, std::size_t size);
   // Adds a message, and returns the place for its bytes.
   char* append(std::size_t size);
+  void append_encoded(std::string_view message) { copy_bytes(message, append(message.size())); }
 
   // Returns the batch, which must not be empty, and starts a new one.
   Batch finish();

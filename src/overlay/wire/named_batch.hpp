@@ -36,7 +36,7 @@ struct NamedEntry {
     char* to = batch.append(size() + extra);
     store_big_endian(to, number);
     store_big_endian(to + sizeof(number), static_cast<std::uint16_t>(name.size()));
-    return std::ranges::copy(content, std::ranges::copy(name, to + named_prefix_size).out).out;
+    return copy_bytes(content, copy_bytes(name, to + named_prefix_size));
   }
 
  private:

@@ -327,7 +327,7 @@ std::optional<EncodedFrame> write(const T& message, const PeerTable& peers, Send
   }
   EncodedFrame frame = make_frame(static_cast<std::uint8_t>(kind_info<T>.kind),
                                   first.view().size() + fields.view().size(), std::move(body));
-  std::ranges::copy(fields.view(), std::ranges::copy(first.view(), header_of(frame)).out);
+  copy_bytes(fields.view(), copy_bytes(first.view(), header_of(frame)));
   return frame;
 }
 

@@ -242,8 +242,11 @@ void PeerCluster::send(NodeIndex node, const std::vector<std::string>& names,
     }
   };
   const GroupName group{named ? "" : names.front(), {}};
-  const PublishOptions options{
-      .ack = setup.ack, .members_time = setup.within, .key = setup.key, .sender = setup.sender};
+  const PublishOptions options{.ack = setup.ack,
+                               .members_time = setup.within,
+                               .key = setup.key,
+                               .sender = setup.sender,
+                               .unhurried = setup.sender > 1};
   node::Messaging& messaging = processes_[node]->peer().messaging();
   if (setup.kind == SendKind::to_one)
     return messaging.anycast(group, writer.finish(), 0, options, setup.waits, done);

@@ -51,9 +51,9 @@ struct SendSetup {
   std::string key = {};
   bool waits = true;  // for a member that has room
   std::chrono::milliseconds within{0};
-  bool cancels = false;  // a request, right after sending it
-  std::string id = {};   // the publish id of the first message
-  std::uint64_t sender = 0;
+  bool cancels = false;      // a request, right after sending it
+  std::string id = {};       // the publish id of the first message
+  std::uint64_t sender = 0;  // those above 1 are unhurried
 };
 
 class PeerCluster {

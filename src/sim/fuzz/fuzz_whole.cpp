@@ -224,7 +224,7 @@ class WholeRun {
 
   void send(NodeIndex node) {
     if (!cluster_.serves(node)) return;
-    SendSetup setup{.bytes = payload_bytes_, .sender = node % 2};
+    SendSetup setup{.bytes = payload_bytes_, .sender = node % 3};
     std::vector<std::string> batch(1 + random_.below(12));
     if (random_.chance(0.2)) {
       setup.kind = pick(std::array{SendKind::to_one, SendKind::request, SendKind::request_to_all});

@@ -127,7 +127,7 @@ TEST_F(Routes, ACreatedGroupTakesOverBehindTheMessagesOnThem) {
   start(3);
   add_root(PeerCluster::id_of("a"));
   const auto& subscriber = join_routed(2, "a");
-  cluster->simulation().links().set_rates(2, {1'000'000, 1'000'000});
+  limit_links(1'000'000);
   for (int count = 0; count < 100; ++count) cluster->send(1, {"a"}, {.bytes = 50'000});
   ASSERT_FALSE(cluster->create(0, "a", {GroupMode::ordered}));
   ASSERT_LT(subscriber.record().received.size(), 100U);
@@ -197,6 +197,7 @@ TEST_F(Routes, ALinkBelowTheMinimumRateDoesNotSetThePace) {
   const auto& local = join_routed(1, "a");
   const auto& remote = join_routed(2, "a");
   cluster->degrade_links({}, 60s);
+  limit_links(10'000'000);
   cluster->simulation().links().set_rates(2, {50'000, 50'000});
   for (int count = 0; count < 400; ++count) cluster->send(1, {"a"}, {.bytes = 20'000, .sender = 1});
   cluster->run_for(6s);

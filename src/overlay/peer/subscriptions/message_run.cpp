@@ -108,8 +108,8 @@ void split_mixed_run(const Message& run, std::uint32_t count,
     for (; !reader.done(); ++length) {
       const wire::NamedEntry entry = wire::NamedEntry::parse(wire::BatchReader(reader).next());
       if (!follows(entry, first, length)) break;
-      if (length == 1) std::ranges::copy(first.content, writer.append(first.content.size()));
-      std::ranges::copy(entry.content, writer.append(entry.content.size()));
+      if (length == 1) writer.append_encoded(first.content);
+      writer.append_encoded(entry.content);
       reader.next();
     }
     fill(part, first, run.payload);

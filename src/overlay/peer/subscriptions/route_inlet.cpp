@@ -28,8 +28,9 @@ RouteInlet::RouteInlet(Memberships& memberships, pattern::Peer& interest,
 pattern::Inlets::Room RouteInlet::room() {
   pattern::Inlets::Room room{.messages = UINT32_MAX, .overshoots = true};
   for (Follower& follower : followers_) {
-    if (!follower.takes_route || follower.reader ||
-        (follower.order && follower.order->excess() == 0 && !follower.lag.limiting()))
+    if (!follower.takes_route ||
+        (follower.order && follower.order->excess() == 0 && !follower.lag.limiting()) ||
+        follower.reader)
       continue;
     const QueueSample sample = follower.subscription().sample();
     memberships_.review_lag(follower, sample, memberships_.host().now());

@@ -26,7 +26,7 @@ class ShareJoiner {
   void copy(const wire::Batch& part) {
     for (wire::BatchReader reader(part.body.view(), part.count); !reader.done();) {
       const std::string_view entry = reader.next();
-      std::ranges::copy(entry, writer_.append(entry.size()));
+      writer_.append_encoded(entry);
     }
   }
 

@@ -62,6 +62,7 @@ struct PublishTerms {
   bool handed_back = false;
   std::uint64_t sender = 0;    // as in PublishOptions
   bool expects_reply = false;  // the same
+  bool unhurried = false;      // the same
   bool in_routes = false;      // as in wire::Publish
   // While it returns false, the publish waits for Scribe::resume_publishing().
   std::function<bool()> may_leave = nullptr;

@@ -184,9 +184,17 @@ bool AnycastLine::dispatch_next(MonoTime now, std::uint32_t share) {
       now >= look_at_ &&
       (young_ < std::max(young_max_, in_round ? sharers_ : 1) || !core_.config.maintenance);
   if (may_offer && !searches_each(now) && !(in_round && may_search)) {
-    if (Member* member = members_.next()) {
+    const Duration patience = std::max(core_.config.request_retry_interval / 4, 8 * search_time_);
+    const bool overdue = now - oldest.since > patience;
+    if (Member* member = members_.next(overdue)) {
       offer(*member, take_front(std::min(share, members_.credit(*member))),
             members_.backlog_max(*member));
+      return true;
+    }
+    // A member that is faster than its round trip never refuses, which would start a search.
+    if (overdue && may_search && now >= widen_at_ && !members_.saturated().empty()) {
+      widen_at_ = now + patience / 2;
+      begin_search(now, members_.saturated());
       return true;
     }
     if (members_.expects_receipt()) return false;
@@ -215,12 +223,14 @@ AnycastLine::OwnMember AnycastLine::offer_to_own_member() {
 
 // --- Searches ---
 
-void AnycastLine::begin_search(MonoTime now) {
+void AnycastLine::begin_search(MonoTime now, const wire::Peers& saturated) {
   Run run = take_front(1);
   const std::uint64_t sequence = run.first;
   Search& search = searches_.emplace(sequence, Search{std::move(run)}).first->second;
   search.lost_one = search.run.in_doubt;
   if (!searches_each(now)) search.callers = members_.take_callers();
+  search.callers.insert(search.callers.end(), saturated.begin(), saturated.end());
+  search.widens = !saturated.empty();
   search.pause = core_.retry_interval();
   if (!terms_.wants_reply && core_.config.balances_anycasts) {
     // Other groups may share the host's counter, which would make a round skip members.
@@ -321,6 +331,11 @@ bool AnycastLine::back_off(Search& search, const wire::AnycastReply& reply) {
 void AnycastLine::found_nobody(Searches::iterator found, bool busy, bool under_repair) {
   Search& search = found->second;
   const MonoTime now = core_.now();
+  if (search.widens) {
+    widen_at_ =
+        now + std::max(round_interval(search_time_), core_.config.request_retry_interval / 4);
+    return put_back(end_search(found));
+  }
   const Duration pause_max = core_.config.request_retry_interval / longest_look_share;
   const bool waits = under_repair || terms_.patience == Patience::until_deadline ||
                      (busy && terms_.patience == Patience::while_busy);

@@ -104,6 +104,7 @@ class AnycastLine {
     bool young = true;       // later messages wait for its result
     bool answered = false;   // since the last launch
     bool lost_one = false;   // so the tree may be under repair
+    bool widens = false;     // it looks for members beyond those that would take the message
     errc last_refusal = {};  // reported if the deadline passes
   };
   using Searches = std::map<std::uint64_t, Search>;
@@ -134,7 +135,7 @@ class AnycastLine {
   void renew_streams();
   void finish(const Run& run, boost::system::error_code error, PeerRef member);
 
-  void begin_search(MonoTime now);
+  void begin_search(MonoTime now, const wire::Peers& saturated = {});
   void launch(Search& search);
   void stop_waiting_for(Search& search);
   Run end_search(Searches::iterator search);
@@ -176,8 +177,9 @@ class AnycastLine {
   std::uint32_t attempts_ = 0;
   std::uint64_t serial_ = 0;
   bool metered_ = false;
-  Duration search_time_{};                       // of the latest one
-  Duration look_pause_;                          // after the next search that finds nobody
+  Duration search_time_{};  // of the latest one
+  Duration look_pause_;     // after the next search that finds nobody
+  MonoTime widen_at_ = MonoTime::min();
   MonoTime look_at_ = MonoTime::min();           // no search starts before
   MonoTime starved_until_ = MonoTime::min();     // messages from before have found no room
   MonoTime fresh_until_;                         // then the next round begins

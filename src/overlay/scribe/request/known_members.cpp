@@ -168,7 +168,7 @@ KnownMembers::Member* KnownMembers::next_in_rotation(bool in_turn) {
   return nullptr;
 }
 
-KnownMembers::Member* KnownMembers::next() {
+KnownMembers::Member* KnownMembers::next(bool overdue) {
   Member* chosen = nullptr;
   for (Member& member : members_) {
     if (credit(member) == 0) continue;
@@ -178,10 +178,19 @@ KnownMembers::Member* KnownMembers::next() {
   }
   if (wants_reply_ || !chosen) return chosen;
   if (Member* member = next_in_rotation(true)) return member;
-  const bool near_one_answers = std::ranges::any_of(members_, [this](const Member& member) {
-    return is_recent(member.turn_in) && is_answering(member);
+  const bool near_one_answers = std::ranges::any_of(members_, [&](const Member& member) {
+    return is_recent(member.turn_in) && is_answering(member) &&
+           !(overdue && member.in_flight >= member.room);
   });
   return near_one_answers ? nullptr : next_in_rotation(false);
+}
+
+wire::Peers KnownMembers::saturated() const {
+  wire::Peers peers;
+  for (const Member& member : members_)
+    if (is_answering(member) && member.in_flight >= member.room && !member.alone)
+      peers.push_back(member.peer);
+  return peers;
 }
 
 bool KnownMembers::expects_receipt() const { return std::ranges::any_of(members_, is_answering); }

@@ -71,7 +71,10 @@ class KnownMembers {
   wire::Peers take_callers();
 
   // Whose turn it is; null if nobody can be offered anything now.
-  Member* next();
+  // A message that is `overdue` does not wait for the receipt of a nearer member.
+  Member* next(bool overdue = false);
+  // The members whose whole room is in flight. They take one roomful in each round trip.
+  wire::Peers saturated() const;
   // Whether a receipt is due that may let next() succeed.
   bool expects_receipt() const;
   // One member's part of so many messages.
