@@ -156,6 +156,7 @@ TEST_P(ReturningPeer, CausesNoLossAndNoReportInGroupsThatKeptTheirRoot) {
   cut_off({absent});
   expect_complete_stream(-1s);
   for (const SubscriberRecord* subscriber : subscribers) {
+    if (subscriber->name.ends_with('>')) continue;  // the merge of its directory is reported
     const auto& losses = subscriber->losses;
     EXPECT_TRUE(losses.empty() || losses.front().at < returns_at) << subscriber->name;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/rare.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
 
 namespace canopy::scribe {
 
@@ -81,7 +82,10 @@ ReignEnd RootStates::reign_end(const Id& id) const {
   ReignEnd end{ordering_.last_position(id), group ? group->last_number : 0};
   const RootRecord* record = registry_.find(id);
   const bool goes_back = record && record->successor && record->successor == record->replaced_root;
-  if (goes_back && end.closed.sequence == 0 && count_of(end.last_number) == 0) end.mark_unused();
+  // In the daemons' own groups, the report also makes members repeat what the other side has
+  // missed.
+  if (!goes_back || is_housekeeping(record->state.name)) return end;
+  if (end.closed.sequence == 0 && count_of(end.last_number) == 0) end.mark_unused();
   return end;
 }
 
