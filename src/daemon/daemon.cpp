@@ -7,7 +7,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 
 #include <boost/asio/io_context.hpp>
@@ -74,12 +73,9 @@ ControlLimits control_limits(const DaemonSettings& settings) {
   return limits;
 }
 
-// With few cores, a second thread adds a wake-up to each message and little capacity.
 NodeOptions node_options(const DaemonSettings& settings, const Modules& modules) {
   NodeOptions options = to_node_options(settings);
-  const bool wanted =
-      settings.threads == 0 ? std::thread::hardware_concurrency() <= 2 : settings.threads == 1;
-  options.shares_thread = wanted && settings.data.empty() && !modules.empty() &&
+  options.shares_thread = settings.data.empty() && !modules.empty() &&
                           std::ranges::all_of(modules, &Module::can_share_thread);
   return options;
 }

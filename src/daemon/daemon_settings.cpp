@@ -267,11 +267,6 @@ void declare_limits(OptionTable& table, DaemonSettings& settings) {
       .bytes()
       .range(std::size_t{1} << 20, std::size_t{1} << 32);
   table
-      .add("nats.threads", settings.threads,
-           "1 serves NATS clients and peers on one thread, for lower latency; 2 separates them; 0 "
-           "chooses 1 on up to two cores. --data, --gateway, --http and TLS for NATS always use 2")
-      .range(0, 2);
-  table
       .add("limit.clients", settings.clients_max,
            "maximum number of canopy commands that are connected at once")
       .range(1, 10'000);

@@ -161,6 +161,10 @@ bool Advertiser::add_definition(const wire::GroupName& name, bool restricted) {
   group.name = name;
   group.defined = name_flag::created | (restricted ? name_flag::restricted : 0);
   group.defined_until = host_.env.wake_after(definition_lifetime * host_.heartbeat());
+  // Publishers that bypass the root must learn of it, even if their branch of the tree hangs.
+  const Targets* targets = index_.find({.name = name, .literal = true});
+  if (targets && !targets->routes.empty() && table_.owners().size() <= hastened_owners_max)
+    hastens_until_ = host_.env.now() + host_.heartbeat();
   definitions_.emplace_back(group.defined_until, id);
   return !review(id);
 }
@@ -333,15 +337,14 @@ void Advertiser::set_restrictions(bool sees_older_peer, bool forbids_routes) {
 }
 
 // A peer that misses this report learns that from the group, even if this peer has died by then.
-void Advertiser::report_skipped(const std::set<Id>& peers) {
+void Advertiser::report_skipped(const std::set<std::uint64_t>& peers) {
   skipped_.insert(peers.begin(), peers.end());
   if (skipped_.empty()) return;
   if (host_.env.now() < skips_told_at_ + host_.heartbeat())
     return host_.env.wake_at(skips_told_at_ + host_.heartbeat());
   skips_told_at_ = host_.env.now();
   interest::Update update = heading();
-  for (const Id& peer : std::exchange(skipped_, {}))
-    update.add_skipped(peer.to_bytes().data(), Id::byte_count);
+  for (const std::uint64_t peer : std::exchange(skipped_, {})) update.add_skipped(peer);
   broadcast(update);
 }
 

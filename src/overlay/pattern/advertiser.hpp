@@ -66,7 +66,7 @@ class Advertiser {
   void cover_ended(const interest::Filter& ended);
   void set_restrictions(bool sees_older_peer, bool forbids_routes);
   // Tells these peers through the table's group that their routes have missed messages.
-  void report_skipped(const std::set<Id>& peers);
+  void report_skipped(const std::set<std::uint64_t>& peers);
   // Sends this peer's version soon, if it has entries. After a loss, it adds its ended filters.
   void remind(bool after_loss = false);
   // Asks every owner to remind().
@@ -146,7 +146,7 @@ class Advertiser {
   std::map<std::uint64_t, Id> rooted_;  // the announced groups that are only joined, by name hash
   std::set<Id> waivers_due_;            // those that have routes, and are not waived
   MonoTime waivers_at_ = never;
-  std::set<Id> skipped_;
+  std::set<std::uint64_t> skipped_;
   MonoTime skips_told_at_ = {};
   MonoTime hastens_until_ = {};
 

@@ -38,8 +38,10 @@ void Channels::measure(Receiver& receiver) {
 }
 
 void Channels::unreachable(PeerRef peer) {
-  if (const auto found = receivers_.find(peer); found != receivers_.end())
-    found->second.suspected = true;
+  const auto found = receivers_.find(peer);
+  if (found == receivers_.end()) return;
+  found->second.suspected = true;
+  ++found->second.link_failures;
 }
 
 // Asks for the state of the outlets that are not ready. Returns whether an answer is needed.
@@ -112,7 +114,12 @@ void Channels::note_silence(Receiver& receiver) {
   const unsigned limit =
       link.received_at > host_.env.now() - silence_max ? slow_link_ticks_max : silent_ticks_max;
   if (receiver.silent_ticks > ticks_per_heartbeat) receiver.suspected = true;
-  if (receiver.silent_ticks <= limit || std::exchange(receiver.down, true)) return;
+  // Routes need not wait for a peer that refuses connections. Work does, because it might run
+  // twice.
+  const auto has_work = [](const auto& one) { return !one.second.queue.empty(); };
+  const bool has_ended =
+      receiver.link_failures > 2 && std::ranges::none_of(receiver.outlets, has_work);
+  if ((receiver.silent_ticks <= limit && !has_ended) || std::exchange(receiver.down, true)) return;
   channel_of(receiver, true, 0);  // outlets may be waiting for it
   for (auto& [key, channel] : receiver.channels) {
     for (std::size_t index = 0; index < channel.sent; ++index)

@@ -222,7 +222,7 @@ void Channels::on_receipt(PeerRef from, const interest::Receipt& receipt) {
   };
 
   if (!std::exchange(receiver.has_answered, true)) measure(receiver);  // the link may be new
-  receiver.silent_ticks = 0;
+  receiver.silent_ticks = receiver.link_failures = 0;
   receiver.suspected = receiver.down = false;
   for_each_state([this](Outlet& outlet, const auto& state) { update(outlet, state); });
   if (is_current) confirm(*channel, receipt);

@@ -139,6 +139,7 @@ class Channels {
     std::size_t confirmed_bytes = 0;  // during `congested_ticks`
     unsigned congested_ticks = 0;
     unsigned silent_ticks = 0;
+    unsigned link_failures = 0;  // since its last receipt
     bool has_answered = false;
     bool suspected = false;
     bool down = false;

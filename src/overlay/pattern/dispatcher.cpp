@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/boot_mark.hpp"
 #include "overlay/pattern/member_rank.hpp"
 #include "overlay/scribe/common/access.hpp"
 
@@ -80,7 +81,8 @@ void Dispatcher::skip(const Parcel& parcel, Outlet& outlet) {
   outlet.missed = true;
   if (!outlet.route) return parcel.job->mark_unassigned(parcel.item);
   if (!parcel.job->tallies.empty()) parcel.job->tallies[parcel.item].complete = false;
-  skipped_.insert(host_.env.peers().id(outlet.peer()));
+  const PeerDescriptor& peer = host_.env.peers()[outlet.peer()];
+  skipped_.insert(boot_mark(peer.id, peer.incarnation));
 }
 
 // --- Choosing a member ---

@@ -31,8 +31,8 @@ class Dispatcher final : private Channels::Owner {
 
   // Notes JoinOptions::origin for a member of this peer. 0 removes it.
   void set_origin(std::uint64_t member, std::uint64_t origin);
-  // The peers whose routes have missed messages since the last call.
-  std::set<Id> take_skipped() { return std::exchange(skipped_, {}); }
+  // The boot marks of the peers whose routes have missed messages since the last call.
+  std::set<std::uint64_t> take_skipped() { return std::exchange(skipped_, {}); }
 
   void on_receipt(PeerRef from, const interest::Receipt& receipt);
   void shut_down();
@@ -75,7 +75,7 @@ class Dispatcher final : private Channels::Owner {
   std::set<std::uint64_t> waiting_teams_;
   std::uint64_t team_key_ = 0;  // of the latest team_of()
   std::map<std::uint64_t, std::uint64_t> origins_;
-  std::set<Id> skipped_;
+  std::set<std::uint64_t> skipped_;
   bool room_changed_ = false;
   std::uint64_t reassigned_ = 0;
   Matches matches_;

@@ -53,7 +53,8 @@ void Peer::flush() {
 
 void Peer::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack, Buffer body,
                    scribe::PublishCompletion done, const scribe::PublishTerms& terms) {
-  if (index_->state() != Index::State::loading) {
+  if (!replicator_.is_loading()) {
+    held_bytes_ = 0;
     distributor_.publish(name, key, ack, std::move(body), std::move(done), terms);
     return flush();
   }

@@ -45,8 +45,19 @@ void Replicator::depart() {
 }
 
 void Replicator::when_loaded(std::function<void()> task) {
-  if (index_.state() != Index::State::loading && held_.empty()) return task();
+  if (!is_loading() && held_.empty()) return task();
   held_.push_back(std::move(task));
+}
+
+bool Replicator::is_loading() {
+  if (awake_at_ != never && !departed_ && host_.env.now() > awake_at_ + host_.heartbeat() / 2) {
+    awake_at_ = never;
+    refresh_until_ =
+        host_.env.wake_after(host_.heartbeat() + 2 * host_.pastry.round_trips().for_answer());
+    fetches_ = 0;
+    fetch_table();
+  }
+  return index_.state() == Index::State::loading || refresh_until_ != never;
 }
 
 void Replicator::update_state() {
@@ -63,6 +74,10 @@ void Replicator::update_state() {
   const bool usable = loaded_ && table_.is_usable() && !sees_older_peer && !host_.config.creators;
   index_.set_state(usable ? State::current : State::bypassed);
   index_.set_uses_routes(usable && table_.allows_routes() && !forbids_routes);
+  if (awake_at_ == never && index_.literal_routes() != 0)
+    awake_at_ = host_.env.wake_after(host_.heartbeat() / 2);
+  if (refresh_until_ != never && !departed_ && host_.env.now() < refresh_until_) return;
+  refresh_until_ = never;
   for (const auto& task : std::exchange(held_, {})) task();
 }
 
@@ -182,7 +197,7 @@ void Replicator::answer(PeerRef to, const interest::Fetch& fetch) {
 
 void Replicator::set_loaded() {
   loaded_ = true;
-  fetch_at_ = never;
+  fetch_at_ = refresh_until_ = never;
   sources_.clear();
   for (const auto& [peer, fetch] : std::exchange(askers_, {})) answer(peer, fetch);
   update_state();
@@ -190,6 +205,10 @@ void Replicator::set_loaded() {
 
 void Replicator::tick() {
   const MonoTime now = host_.env.now();
+  if (now >= awake_at_) {
+    is_loading();
+    awake_at_ = never;
+  }
   if (now >= join_at_) join();
   if (now >= fetch_at_) fetch_table();
   if (now >= repair_at_) {
@@ -207,8 +226,9 @@ void Replicator::tick() {
   for (OlderPeers* older : {&without_table_, &without_routes_})
     if (now >= older->until) older->until = never;
   update_state();
-  host_.env.wake_at(std::min({join_at_, fetch_at_, repair_at_, age_at_, without_table_.until,
-                              without_routes_.until, hold_until_ > now ? hold_until_ : never}));
+  host_.env.wake_at(std::min({join_at_, fetch_at_, repair_at_, age_at_, awake_at_, refresh_until_,
+                              without_table_.until, without_routes_.until,
+                              hold_until_ > now ? hold_until_ : never}));
 }
 
 void Replicator::collect_peers(std::vector<PeerRef>& in_use) const {

@@ -24,6 +24,9 @@ class Replicator {
   void start();
   // Calls `task` when the table is loaded, or after a heartbeat at most; possibly within the call.
   void when_loaded(std::function<void()> task);
+  // Whether publishes must wait for that. They do again after this process has been paused, because
+  // routes would otherwise bypass a group that was created meanwhile.
+  bool is_loading();
   void depart();
   const Id& group() const noexcept { return group_; }
 
@@ -74,6 +77,8 @@ class Replicator {
   OlderPeers without_table_{wire::feature::interest_table};
   OlderPeers without_routes_{wire::feature::routes};
 
+  MonoTime awake_at_ = never;
+  MonoTime refresh_until_ = never;
   MonoTime join_at_ = never;
   MonoTime fetch_at_ = never;
   MonoTime repair_at_ = never;

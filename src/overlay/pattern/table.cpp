@@ -4,6 +4,7 @@
 
 #include <boost/unordered/unordered_flat_set.hpp>
 
+#include "base/boot_mark.hpp"
 #include "base/text.hpp"
 #include "overlay/pattern/member_rank.hpp"
 #include "overlay/wire/named_batch.hpp"
@@ -85,8 +86,8 @@ Table::News Table::apply(PeerRef ref, const interest::Update& update, MonoTime n
                          bool is_partial) {
   News news{ref, update.version()};
   applied_at_ = now;
-  for (const std::string& id : update.skipped())
-    news.skipped_routes |= id == id_text(peers_[self_].id);
+  for (const std::uint64_t peer : update.skipped())
+    news.skipped_routes |= peer == boot_mark(peers_[self_].id, peers_[self_].incarnation);
   if (update.unconfirmed() != 0) {
     news.unconfirmed.emplace(update.unconfirmed(),
                              now - std::chrono::milliseconds(update.unconfirmed_age_ms()));

@@ -136,6 +136,20 @@ TEST_F(Routes, ACreatedGroupTakesOverBehindTheMessagesOnThem) {
   EXPECT_NE(subscriber.record().received.at(100).position.epoch, 0U);
 }
 
+TEST_F(Routes, APublisherThatWasPausedDoesNotBypassANewLog) {
+  start(4);
+  add_root(PeerCluster::id_of("a"));
+  join_routed(2, "a");
+  publish_for(1s, 1, "a");
+  cluster->pause(1, 20s);
+  cluster->run_for(8s);
+  ASSERT_FALSE(cluster->create(0, "a", {GroupMode::durable}));
+  while (!cluster->serves(1)) cluster->run_for(100us);
+  cluster->send(1, {"a"});
+  cluster->run_for(10s);
+  EXPECT_EQ(sent().back().stored_at, 1U);
+}
+
 TEST_F(Routes, ACutOffSubscriberIsToldAlthoughThePublisherHasDied) {
   start(5);
   const auto& subscriber = join_routed(2, "a");
