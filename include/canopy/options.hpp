@@ -130,9 +130,6 @@ struct NodeOptions {
   // Whether this node is meant to come and go. If it fails, other peers report no split, and forget
   // it after five minutes. By default, a node without a data directory is transient.
   std::optional<bool> transient = {};
-
-  // Reserved for the daemon: the overlay runs on the node's executor instead of its own thread.
-  bool shares_thread = false;
 };
 
 // A node or its gateway cannot start: what() says what is wrong and what to do.

@@ -73,13 +73,6 @@ ControlLimits control_limits(const DaemonSettings& settings) {
   return limits;
 }
 
-NodeOptions node_options(const DaemonSettings& settings, const Modules& modules) {
-  NodeOptions options = to_node_options(settings);
-  options.shares_thread = settings.data.empty() && !modules.empty() &&
-                          std::ranges::all_of(modules, &Module::can_share_thread);
-  return options;
-}
-
 class Daemon {
  public:
   // Throws StartError.
@@ -240,7 +233,7 @@ class Daemon {
 
   const DaemonSettings& settings_;
   const Modules& modules_;
-  const NodeOptions options_ = node_options(settings_, modules_);
+  const NodeOptions options_ = to_node_options(settings_);
   boost::asio::io_context io_{1};
   boost::asio::signal_set signals_{io_, SIGTERM, SIGINT};
   boost::asio::steady_timer announcement_timer_{io_};

@@ -32,8 +32,6 @@ class Module {
   virtual void declare(OptionTable& table) = 0;
   // The other functions are called only if it has an endpoint.
   virtual Listen listen() const = 0;
-  // Whether its handlers are so short that the overlay can run between them.
-  virtual bool can_share_thread() const { return false; }
 
   // Before the process uses OpenSSL or starts a thread. Throws.
   virtual void prepare() const {}

@@ -67,11 +67,6 @@ BootTimer::~BootTimer() {
   state_->descriptor.close(ignored);
 }
 
-void BootTimer::stop() {
-  state_->stopped = true;
-  state_->descriptor.cancel();
-}
-
 void BootTimer::set(MonoTime deadline) {
   itimerspec when{};
   // All zero would stop it.

@@ -23,8 +23,6 @@ class BootTimer {
   // Expires at this time, at the earliest in the next turn of the loop; replaces
   // what was set before. `never` stops it.
   void set(MonoTime deadline);
-  // It never expires again, and no longer keeps the loop running.
-  void stop();
 
  private:
   struct State;

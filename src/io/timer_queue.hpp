@@ -32,8 +32,6 @@ class TimerQueue {
 
   // Nothing happens if it has run, or is none.
   void cancel(const Entry& entry);
-  // As BootTimer::stop().
-  void stop() { timer_.stop(); }
 
  private:
   void expire();

@@ -164,6 +164,19 @@ def kill_and_restart(run: Deployment, seconds: float) -> None:
     time.sleep(2 * seconds + 1)  # a process ends with the thread that has started it
 
 
+def send_all(client: RawNats, commands: list[bytes]) -> None:
+    for first in range(0, len(commands), 100):
+        client.send(*commands[first:first + 100])
+
+
+def count_messages(client: RawNats, wanted: int) -> int:
+    """Parsing them would be the bottleneck. Only the verb MSG has an M."""
+    count = 0
+    while count < wanted and (block := client.input.read1(1 << 20)):
+        count += block.count(b"M")
+    return count
+
+
 def pairs(cluster: Cluster, seconds: float) -> Figures:
     row = cluster.run.row
     count = int(row.stream_bytes() * seconds / row.seconds / row.message_bytes)
@@ -171,12 +184,12 @@ def pairs(cluster: Cluster, seconds: float) -> Figures:
     readers = [cluster.connect(2 * n + 1, f"SUB pair.{n} 1") for n in numbers]
     writers = [cluster.connect(2 * n) for n in numbers]
     time.sleep(1)
+    streams = [[pub(f"pair.{n}", bytes(row.message_bytes))] * count for n in numbers]
     counters, start = ByteCounters(row), time.monotonic()
     with ThreadPoolExecutor(row.hosts) as pool:
         for n in numbers:
-            pool.submit(writers[n].send, *[pub(f"pair.{n}", bytes(row.message_bytes))] * count)
-        got = sum(pool.map(lambda each: sum(1 for _ in zip(range(count), messages_of(each))),
-                           readers))
+            pool.submit(send_all, writers[n], streams[n])
+        got = sum(pool.map(lambda reader: count_messages(reader, count), readers))
     size = count * row.message_bytes
     return {"share": round(size / (time.monotonic() - start) / row.link_bytes_per_s(), 3),
             "copies": round(sum(counters.sent_by_hosts()) / size / len(numbers), 3),

@@ -70,12 +70,6 @@ void declare_options(OptionTable& table, Settings& settings, const std::string& 
       .add("limit.nats-subscriptions", settings.subscriptions_max,
            "maximum number of subscriptions of one NATS client")
       .range(1, 1'000'000);
-  table
-      .add("nats.threads", settings.threads,
-           "1 serves clients and peers on one thread, for lower latency; 2 separates them; 0 "
-           "chooses 1 on up to two cores. With --data, --gateway, --http or --nats-certificate it "
-           "is always 2")
-      .range(0, 2);
   table.check(
       [&settings, &http_token_file] { return check_combination(settings, http_token_file); });
 }

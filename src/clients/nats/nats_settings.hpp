@@ -24,8 +24,7 @@ struct Settings {
   Duration shutdown_spread = {};
   std::size_t connections_max = 16'384;
   std::size_t subscriptions_max = 65'536;  // of one connection
-  std::size_t threads = 0;
-  bool drops_slow_clients = false;  // the daemon has --flow drop
+  bool drops_slow_clients = false;         // the daemon has --flow drop
 };
 
 // `http_token_file` is the default for the tokens. Both it and the settings must outlive the table.

@@ -32,23 +32,25 @@ JoinOptions join_options(std::string_view filter, std::string_view queue) {
 }  // namespace
 
 class SubscriberSet::Subscriber final : public Sink {
+  SubscriberSet& set_;  // what a delivery needs comes first
+
  public:
   Subscriber(SubscriberSet& set, std::string_view filter, std::string_view queue_name,
              std::string_view sid_text)
-      : queue(queue_name),
+      : set_(set),
         sid(sid_text),
+        queue(queue_name),
         feed(std::to_string(++set.made_)),
-        set_(set),
         filter_(filter) {}
 
   const std::string& filter() const noexcept { return filter_; }
   bool is_exhausted() const noexcept { return messages_max != 0 && messages >= messages_max; }
 
-  const std::string queue;
-  const std::string sid;
-  const std::string feed;  // its id in the session
   std::uint64_t messages = 0;
   std::uint64_t messages_max = 0;
+  const std::string sid;
+  const std::string queue;
+  const std::string feed;  // its id in the session
   std::size_t echoes = 0;  // the client's own messages that are on their way to it
   std::uint32_t refused = 0;
   bool joining = true;
@@ -101,7 +103,6 @@ class SubscriberSet::Subscriber final : public Sink {
     set_.owner_.wake();
   }
 
-  SubscriberSet& set_;
   const std::string filter_;
 };
 

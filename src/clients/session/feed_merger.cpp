@@ -35,6 +35,15 @@ std::function<void()> FeedMerger::pump_caller() {
 
 void FeedMerger::on_ready() { boost::asio::post(executor_, pump_caller()); }
 
+// With thousands of subscriptions, neither they nor their messages are in the cache.
+void FeedMerger::prefetch() const {
+  for (const Arrival& arrival : taken_) {
+    __builtin_prefetch(arrival.batch.body.data());
+    if (const auto found = feeds_.find(arrival.tag); found != feeds_.end())
+      __builtin_prefetch(found->second.second);
+  }
+}
+
 // The second turn usually finds nothing. Otherwise the other clients come first.
 void FeedMerger::pump() {
   for (int turn = 0; turn < 2; ++turn) {
@@ -43,6 +52,7 @@ void FeedMerger::pump() {
       next_ = 0;
       take(turn_bytes_, taken_);
       if (taken_.empty()) return;
+      prefetch();
     }
     for (bool checks = true; next_ < taken_.size(); ++next_) {
       const Arrival& arrival = taken_[next_];

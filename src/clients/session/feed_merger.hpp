@@ -31,6 +31,7 @@ class FeedMerger final : public detail::ArrivalOrder,
   void on_ready() override;
   std::function<void()> pump_caller();
   void resume(std::uint64_t tag);
+  void prefetch() const;
   void pump();
 
   const boost::asio::any_io_executor executor_;

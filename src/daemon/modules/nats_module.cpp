@@ -1,5 +1,3 @@
-#include <thread>
-
 #include "clients/nats/nats_server.hpp"
 #include "daemon/modules/modules.hpp"
 
@@ -15,12 +13,6 @@ class NatsModule final : public Module {
     clients::nats::declare_options(table, settings_, web_.token_file);
   }
   Listen listen() const override { return {"--nats", settings_.listen}; }
-  // With few cores, a second thread adds a wake-up to each message and little capacity.
-  bool can_share_thread() const override {
-    return settings_.certificate_file.empty() &&
-           (settings_.threads == 0 ? std::thread::hardware_concurrency() <= 2
-                                   : settings_.threads == 1);
-  }
   void check(const DaemonSettings& /*settings*/) const override {
     clients::nats::check_files(effective_settings());
   }

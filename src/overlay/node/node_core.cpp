@@ -64,16 +64,12 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options) {
   }
   data_directory_ = options.data_directory;
   identity_ = identity;
-  if (options.shares_thread) {
-    overlay_context_ = &static_cast<boost::asio::io_context&>(
-        boost::asio::query(executor, boost::asio::execution::context));
-  }
   mailbox_ = std::make_shared<node::Mailbox>(
-      *overlay_context_,
+      overlay_loop_.context(),
       node::Mailbox::Limits{options.mailbox_calls_max, options.mailbox_bytes_max});
   try {
     overlay_ = std::make_unique<node::Overlay>(
-        *overlay_context_, options, hello_of(identity, options), mailbox_, executor, hooks());
+        overlay_loop_.context(), options, hello_of(identity, options), mailbox_, executor, hooks());
   } catch (const net::ListenError& error) {
     throw StartError(error.what());
   }
@@ -86,7 +82,7 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options) {
   self_ = node::to_peer_info(overlay_->self());
   beginning_ = to_beginning(overlay_->first_step());
   if (disk_loop_) disk_loop_->start();
-  if (!options.shares_thread) overlay_loop_.start();
+  overlay_loop_.start();
 }
 
 void NodeCore::close() {
@@ -148,7 +144,7 @@ node::OverlayHooks NodeCore::hooks() {
 
 // At once without a data directory.
 void NodeCore::keep(std::function<boost::system::error_code()> write, Kept kept) {
-  auto& overlay = *overlay_context_;
+  auto& overlay = overlay_loop_.context();
   if (!disk_loop_) return boost::asio::post(overlay, [kept = std::move(kept)] { kept({}); });
   boost::asio::post(disk_loop_->context(),
                     [write = std::move(write), &overlay, kept = std::move(kept)] {

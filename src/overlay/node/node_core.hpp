@@ -62,7 +62,6 @@ class NodeCore {
 
   // The overlay's thread never waits for the disk.
   node::EventLoop overlay_loop_{"canopy-overlay"};
-  boost::asio::io_context* overlay_context_ = &overlay_loop_.context();
   std::optional<node::EventLoop> disk_loop_;
   std::shared_ptr<node::Mailbox> mailbox_;
   std::unique_ptr<node::Overlay> overlay_;

@@ -334,7 +334,6 @@ void Overlay::stopped(boost::system::error_code error) {
   peer_.stop();
   monitor_.stop();
   timers_.cancel(wake_timer_);
-  if (options_.shares_thread) timers_.stop();
   for (const auto& done : std::exchange(wait_done_, {})) done->complete(error);
 }
 

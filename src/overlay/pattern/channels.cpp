@@ -9,6 +9,7 @@ namespace {
 
 constexpr std::size_t turn_bytes = std::size_t{16} << 10;
 constexpr std::size_t frame_parcels_max = 4096;  // bounds the header
+constexpr std::size_t lookahead = 8;  // with thousands of outlets, they are not in the cache
 
 void append(const Channels::Parcel& parcel, wire::BatchWriter& writer,
             interest::Delivery& delivery) {
@@ -34,6 +35,7 @@ Channels::Outlet& Channels::outlet_of(const Filter& filter) {
   outlet->shared = filter.route || filter.shares_channel;
   outlet->room = filter.route ? UINT32_MAX : outlet->shared ? ample_room : wire::batch_count_max;
   outlet->queue = filter.queue;
+  outlet->worker = !filter.queue.empty();
   start_ticks();
   return *outlet;
 }
@@ -81,11 +83,10 @@ bool Channels::has_parcels(PeerRef peer, std::uint64_t member) const {
   return found != outlets_.end() && found->second->unconfirmed != 0;
 }
 
-std::optional<std::size_t> Channels::network_backlog(PeerRef peer) const {
-  const auto found = receivers_.find(peer);
-  if (found == receivers_.end() || !found->second.remote || found->second.suspected)
-    return std::nullopt;
-  return found->second.bytes;
+std::size_t Channels::backlog(const Outlet& outlet, std::uint64_t sender) {
+  if (sender == 0) return outlet.bytes;
+  const auto found = outlet.receiver.channels.find({true, sender});
+  return found == outlet.receiver.channels.end() ? 0 : found->second.bytes;
 }
 
 // --- Sending ---
@@ -173,6 +174,8 @@ void Channels::send_frame(Channel& channel) {
   for (const std::size_t end = channel.sent + frame_parcels_max;
        channel.sent < end && may_send(channel); ++channel.sent) {
     const Parcel& parcel = channel.parcels[channel.sent];
+    if (channel.parcels.size() > channel.sent + lookahead)
+      __builtin_prefetch(channel.parcels[channel.sent + lookahead].outlet);
     if (parcel.place.load != first.load) break;
     if (!channel.shared || !previous || previous->job != parcel.job ||
         previous->item != parcel.item || previous->place.index != parcel.place.index) {
@@ -184,7 +187,7 @@ void Channels::send_frame(Channel& channel) {
       ++count;
       runs.end_message();
     }
-    if (channel.shared) runs.add_member(parcel.outlet->member, !parcel.outlet->queue.empty());
+    if (channel.shared) runs.add_member(parcel.outlet->member, parcel.outlet->worker);
     if (!channel.is_common()) ++parcel.outlet->charged;
     channel.sent_bytes += parcel.cost();
     sent_bytes_ += parcel.cost();
@@ -261,6 +264,7 @@ void Channels::confirm(Channel& channel, const interest::Receipt& receipt) {
   const std::size_t count = receipt.next() - channel.oldest;
   for (; channel.oldest < receipt.next(); ++channel.oldest, channel.parcels.pop_front()) {
     const Parcel& parcel = channel.parcels.front();
+    if (channel.parcels.size() > lookahead) __builtin_prefetch(channel.parcels[lookahead].outlet);
     bytes += parcel.cost();
     channel.receiver.confirmed_bytes += wire::flow_bytes(parcel.size, 1);
     --parcel.outlet->charged;

@@ -41,12 +41,13 @@ class Channels {
   };
 
   // What this peer knows of one queue member, direct subscription or route.
-  struct Outlet {
+  struct alignas(64) Outlet {
     Receiver& receiver;
     std::uint64_t member = 0;
     std::size_t room = 0;
     bool shared = false;  // otherwise it has a channel of its own
     bool route = false;
+    bool worker = false;  // it has a queue
     bool lagging = false;
     bool gone = false;      // it has left
     bool missed = false;    // it is to be told of a loss when its peer answers
@@ -60,6 +61,7 @@ class Channels {
     Fifo<Parcel> waiting = {};  // for its turn in the common channel
 
     PeerRef peer() const noexcept { return receiver.peer; }
+    bool is_suspected() const noexcept { return receiver.suspected; }
     bool is_down() const noexcept { return receiver.down; }
     bool is_remote() const noexcept { return receiver.remote; }
     bool is_distant() const noexcept { return receiver.distant; }
@@ -92,10 +94,10 @@ class Channels {
     return outlet.bytes < within_budget(outlet.receiver.window);
   }
   bool has_parcels(PeerRef peer, std::uint64_t member) const;
-  // The unconfirmed bytes for a peer. Nothing if it is on this machine, or does not answer.
-  std::optional<std::size_t> network_backlog(PeerRef peer) const;
+  // The unconfirmed bytes of a sender for the outlet's peer. Without a sender, those of the outlet.
+  static std::size_t backlog(const Outlet& outlet, std::uint64_t sender);
   std::size_t backlog() const noexcept { return bytes_; }
-  bool has_used_network() const noexcept { return has_used_network_; }
+  bool is_machine_local() const noexcept { return !has_used_network_ && !receivers_.empty(); }
   std::size_t outlets() const noexcept { return outlets_.size(); }
 
   void on_receipt(PeerRef from, const interest::Receipt& receipt);

@@ -48,7 +48,7 @@ void Dispatcher::dispatch(Job& job, std::uint32_t item, MatchSpan matches) {
       Parcel parcel{&job, item};
       if (name.empty()) {
         for (const Filter* member : members)
-          if (admits(parcel, *member)) send_copy(job, item, *member);
+          if (admits(parcel, *member)) send_copy(channels_.outlet_of(*member), parcel);
         continue;
       }
       const auto has_queue = [&queue = name](const Targets* earlier) {
@@ -67,14 +67,26 @@ void Dispatcher::dispatch(Job& job, std::uint32_t item, MatchSpan matches) {
   }
 }
 
-void Dispatcher::send_copy(Job& job, std::uint32_t item, const Filter& filter,
-                           Carriers::Place place) {
-  Outlet& outlet = channels_.outlet_of(filter);
+void Dispatcher::fan_out(Job& job, std::uint32_t item, const Fan& fan) {
+  const Parcel whole{&job, item};
+  Parcel carried = whole;
+  if (fan.carrier) {
+    carried.place = channels_.carriers().add(
+        *fan.carrier, {job.items[item].sequence, whole.entry().name, whole.entry().content});
+  }
+  for (Outlet* outlet : fan.outlets) {
+    const bool is_carried =
+        fan.carrier && outlet->is_remote() && fan.carrier->reaches(outlet->peer());
+    send_copy(*outlet, is_carried ? carried : whole);
+  }
+}
+
+void Dispatcher::send_copy(Outlet& outlet, const Parcel& parcel) {
   if (outlet.gone) return;
-  if (outlet.is_down()) return skip({&job, item}, outlet);
-  job.has_direct_copies = true;
-  ++job.items[item].copies;
-  channels_.add(outlet, {.job = &job, .item = item, .place = place});
+  if (outlet.is_down()) return skip(parcel, outlet);
+  parcel.job->has_direct_copies = true;
+  ++parcel.job->items[parcel.item].copies;
+  channels_.add(outlet, parcel);
 }
 
 void Dispatcher::skip(const Parcel& parcel, Outlet& outlet) {

@@ -24,8 +24,12 @@ class Dispatcher final : private Channels::Owner {
   // Adds a copy of the item for each queue and direct filter among the matches, as far as
   // Job::lists lets its members join.
   void dispatch(Job& job, std::uint32_t item, MatchSpan matches);
-  // Adds a copy for this direct filter or route.
-  void send_copy(Job& job, std::uint32_t item, const Filter& filter, Carriers::Place place = {});
+  // The routes of one text.
+  struct Fan {
+    std::span<Channels::Outlet* const> outlets;
+    Carriers::Carrier* carrier = nullptr;
+  };
+  void fan_out(Job& job, std::uint32_t item, const Fan& fan);
   // Sends what has been assigned.
   void flush();
 
@@ -63,6 +67,7 @@ class Dispatcher final : private Channels::Owner {
   std::uint64_t turn_score(const Job& job, const Filter& member, const Outlet& outlet) const;
   // Returns false if the parcel has to wait.
   bool assign(Parcel& parcel, Team& team);
+  void send_copy(Outlet& outlet, const Parcel& parcel);
   void skip(const Parcel& parcel, Outlet& outlet);
   void finish(const Parcel& parcel, errc error);
 

@@ -96,7 +96,7 @@ Distributor::Way Distributor::way_of(const Job& job, std::string_view name) {
   if (literal && !literal->routes.empty()) {
     // Only the tree can tell which members have not confirmed.
     const bool bypasses = counts && job.tallies.empty() && counts->may_bypass_root(job.started);
-    const bool routed = routes_.takes_routes(*literal, !bypasses, job.started);
+    const bool routed = routes_.takes_routes(*literal, !bypasses, job);
     if (!routed || !bypasses) return {Path::both, literal, routed};
     return {Path::filters, literal, true, job.terms.sender == 0 ? counts->root : host_.self()};
   }
@@ -144,7 +144,7 @@ void Distributor::route(Job& job) {
       if (targets->subscribers.empty()) continue;
       const bool with_tree =
           targets->subscribers.size() > targets->routes.size() || !job.tallies.empty();
-      const bool routed = routes_.takes_routes(*targets, with_tree, job.started);
+      const bool routed = routes_.takes_routes(*targets, with_tree, job);
       if (routed) taken_.push_back(targets);
       if (routed && !with_tree) continue;
       const auto [place, added] = tree_places.try_emplace(targets, trees.size());
@@ -173,42 +173,39 @@ void Distributor::assign_ids(Job& job) {
     if (item.sequence == 0) item.verdict = Job::Verdict::refused;  // by its group's publisher
 }
 
-void Distributor::send_direct_copies(Job& job) {
-  Stretch start;
-  std::vector<Carriers::Carrier*> carriers;
-  for (const Stretch& stretch : stretches_) {
-    const auto direct = std::span(direct_).first(stretch.direct_end).subspan(start.direct_end);
-    const auto taken = std::span(taken_).first(stretch.taken_end).subspan(start.taken_end);
-    carriers.clear();
-    for (const Targets* targets : taken)
-      carriers.push_back(routes_.carrier_of(
-          *targets, (stretch.end - start.end) * job.items[start.end].entry.size()));
-    for (std::uint32_t index = start.end; index < stretch.end; ++index) {
-      if (job.items[index].sequence == 0) continue;
-      if (!direct.empty()) dispatcher_.dispatch(job, index, direct);
-      if (taken.empty()) continue;
-      ++routed_;
-      job.items[index].accepted = true;  // as by a root, even if every subscriber has gone
-      for (std::size_t place = 0; place < taken.size(); ++place)
-        send_to_routes(job, index, *taken[place], carriers[place]);
-    }
-    start = stretch;
+// Short loops let the cache misses of many names overlap.
+void Distributor::find_outlets() {
+  for (const Targets* targets : taken_)
+    for (const Filter* route : targets->routes) __builtin_prefetch(&route->id);
+  outlets_.clear();
+  for (const Targets* targets : taken_) {
+    for (const Filter* route : targets->routes)
+      __builtin_prefetch(outlets_.emplace_back(&dispatcher_.channels().outlet_of(*route)));
   }
 }
 
-void Distributor::send_to_routes(Job& job, std::uint32_t item, const Targets& targets,
-                                 Carriers::Carrier* carrier) {
-  Channels& channels = dispatcher_.channels();
-  Carriers::Place place;
-  if (carrier) {
-    const Job::Item& message = job.items[item];
-    place = channels.carriers().add(*carrier,
-                                    {message.sequence, message.entry.name, message.entry.content});
-  }
-  for (const Filter* route : targets.routes) {
-    const bool is_carried =
-        carrier && channels.outlet_of(*route).is_remote() && carrier->reaches(route->owner);
-    dispatcher_.send_copy(job, item, *route, is_carried ? place : Carriers::Place{});
+void Distributor::send_direct_copies(Job& job) {
+  find_outlets();
+  std::span<Channels::Outlet* const> outlets(outlets_);
+  Stretch start;
+  for (const Stretch& stretch : stretches_) {
+    const auto direct = std::span(direct_).first(stretch.direct_end).subspan(start.direct_end);
+    const std::size_t bytes = (stretch.end - start.end) * job.items[start.end].entry.size();
+    fans_.clear();
+    for (std::size_t text = start.taken_end; text < stretch.taken_end; ++text) {
+      fans_.push_back(
+          {outlets.first(taken_[text]->routes.size()), routes_.carrier_of(*taken_[text], bytes)});
+      outlets = outlets.subspan(fans_.back().outlets.size());
+    }
+    for (std::uint32_t index = start.end; index < stretch.end; ++index) {
+      if (job.items[index].sequence == 0) continue;
+      if (!direct.empty()) dispatcher_.dispatch(job, index, direct);
+      if (fans_.empty()) continue;
+      ++routed_;
+      job.items[index].accepted = true;  // as by a root, even if every subscriber has gone
+      for (const Dispatcher::Fan& fan : fans_) dispatcher_.fan_out(job, index, fan);
+    }
+    start = stretch;
   }
 }
 
@@ -467,7 +464,9 @@ void Distributor::flush() {
     if (job->incomplete == 0) {
       retire(*job);
     } else if (!std::exchange(job->partial, true)) {
-      partial_.emplace_back(host_.env.wake_after(report_delay_max), job->number);
+      // A sender's busy channels drift apart, and reporting each message singly would be costly.
+      const int patience = job->terms.sender != 0 && !job->terms.expects_reply ? 20 : 1;
+      partial_.emplace(host_.env.wake_after(patience * report_delay_max), job->number);
     }
   }
 }
@@ -483,8 +482,8 @@ void Distributor::retire(Job& job) {
 void Distributor::tick() {
   const MonoTime now = host_.env.now();
   dispatcher_.tick();
-  for (; !partial_.empty() && partial_.front().first <= now; partial_.pop_front()) {
-    const auto found = jobs_.find(partial_.front().second);
+  for (; !partial_.empty() && partial_.begin()->first <= now; partial_.erase(partial_.begin())) {
+    const auto found = jobs_.find(partial_.begin()->second);
     if (found != jobs_.end() && std::exchange(found->second.partial, false))
       found->second.report(host_.self(), host_.scribe.reserve_ids(0));
   }
@@ -503,7 +502,7 @@ void Distributor::tick() {
     sweep_at_ = gates_.empty() ? never : now + host_.heartbeat();
   }
   host_.env.wake_at(
-      std::min({notify_at_, sweep_at_, partial_.empty() ? never : partial_.front().first}));
+      std::min({notify_at_, sweep_at_, partial_.empty() ? never : partial_.begin()->first}));
 }
 
 void Distributor::collect_peers(std::vector<PeerRef>& in_use) const {

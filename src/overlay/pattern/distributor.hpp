@@ -79,8 +79,7 @@ class Distributor {
   Way way_of(const Job& job, std::string_view name);
   void assign_ids(Job& job);
   void send_direct_copies(Job& job);
-  void send_to_routes(Job& job, std::uint32_t item, const Targets& targets,
-                      Carriers::Carrier* carrier);
+  void find_outlets();
   void expect_members(Job& job, std::uint32_t item) const;
   void send_to_group(Job& job, std::string_view name, const Part& part);
   void send_to_tree(Job& job, const Part& part);
@@ -108,7 +107,7 @@ class Distributor {
   std::uint64_t unassigned_ = 0;
   std::uint64_t routed_ = 0;
   std::size_t bytes_ = 0;
-  std::deque<std::pair<MonoTime, std::uint64_t>> partial_;
+  std::multimap<MonoTime, std::uint64_t> partial_;
   std::map<std::pair<std::string, std::string>, Gate> gates_;
   boost::unordered_flat_map<std::uint16_t, std::uint64_t> stored_;  // hashes of recent positions
   MonoTime sweep_at_ = never;
@@ -119,6 +118,8 @@ class Distributor {
   std::vector<Stretch> stretches_;
   Matches direct_;
   Matches taken_;
+  std::vector<Channels::Outlet*> outlets_;  // of those routes
+  std::vector<Dispatcher::Fan> fans_;
 };
 
 }  // namespace canopy::pattern

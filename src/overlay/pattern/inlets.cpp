@@ -152,6 +152,14 @@ void Inlets::take(PeerRef from, Stream& stream, const interest::Delivery& delive
               .refusable = !delivery.shared() || delivery.runs_size() == 3};
   wire::BatchReader reader(body.view(), delivery.count());
   const std::uint64_t* keys = delivery.keys().empty() ? nullptr : delivery.keys().data();
+  // With thousands of members, they are not in the cache.
+  for_each_run(delivery, [this](auto, std::span<const std::uint64_t> ids) {
+    if (const auto found = members_.find(ids[0]); found != members_.end()) {
+      __builtin_prefetch(found->second.member);
+      __builtin_prefetch(reinterpret_cast<const char*>(found->second.member) + 64);
+    }
+    return true;
+  });
   stream.refused =
       !for_each_run(delivery, [&](std::uint32_t count, std::span<const std::uint64_t> ids) {
         std::uint32_t taken = count;

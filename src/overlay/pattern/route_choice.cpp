@@ -16,31 +16,36 @@ bool RouteChoice::has_calmed(const Crowding& crowding, MonoTime now) const {
           now > crowding.used_at + host_.heartbeat() / 2 + host_.pastry.round_trips().for_answer());
 }
 
-bool RouteChoice::takes_routes(const Targets& targets, bool with_tree, MonoTime now) {
+bool RouteChoice::takes_routes(const Targets& targets, bool with_tree, const Job& job) {
+  const MonoTime now = job.started;
   if (targets.routes.empty() || targets.routes.size() > route_peers_max || !index_.uses_routes())
     return false;
   if (const auto found = crowded_.find(targets.hash); found != crowded_.end()) {
     if (!has_calmed(found->second, now)) return !(found->second.in_tree |= with_tree);
     crowded_.erase(found);
   }
-  if (channels_.backlog() < backlog_max() || !channels_.has_used_network()) return true;
+  // Leaving the routes costs the order across names, so it depends on the name's own backlog.
+  const std::uint64_t sender = with_tree ? 0 : job.terms.sender;
+  const std::size_t coming = sender != 0 ? job.body.size() : 0;
+  if (channels_.is_machine_local() ||
+      channels_.backlog() + coming * targets.routes.size() < backlog_max())
+    return true;
   // If one peer keeps up, the publisher's own link is not the limit.
   std::size_t least = SIZE_MAX;
   std::size_t copies = with_tree ? 1 : 0;
   for (const Filter* route : targets.routes) {
-    if (const auto backlog = channels_.network_backlog(route->owner)) {
-      least = std::min(least, *backlog);
-      ++copies;
-    }
+    const Channels::Outlet& outlet = channels_.outlet_of(*route);
+    if (!outlet.is_remote() || outlet.is_suspected()) continue;
+    least = std::min(least, coming + Channels::backlog(outlet, sender));
+    ++copies;
   }
-  if (copies < 2 || least == SIZE_MAX || least * (copies - 1) < backlog_max()) return true;
+  if (copies < 2 || least * (copies - 1) < (with_tree ? 4 : 1) * backlog_max()) return true;
   if (now > swept_at_ + calm_heartbeats * host_.heartbeat()) {
     swept_at_ = now;
     std::erase_if(crowded_, [&](const auto& text) { return has_calmed(text.second, now); });
   }
-  const bool in_tree = with_tree || !find_carrier(targets);
-  crowded_[targets.hash] = {.busy_at = now, .used_at = now, .in_tree = in_tree};
-  return !in_tree;
+  crowded_[targets.hash] = {.busy_at = now, .used_at = now, .in_tree = with_tree};
+  return !with_tree;
 }
 
 Carriers::Carrier* RouteChoice::find_carrier(const Targets& targets) {
@@ -63,7 +68,7 @@ RouteChoice::Crowding* RouteChoice::note_use(const Targets& targets, std::size_t
     crowding.counted_from = now;
     crowding.bytes = 0;
   }
-  if ((crowding.bytes += bytes * targets.routes.size()) > backlog_max() / 4) crowding.busy_at = now;
+  if ((crowding.bytes += bytes * targets.routes.size()) > backlog_max()) crowding.busy_at = now;
   return &crowding;
 }
 

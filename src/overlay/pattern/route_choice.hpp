@@ -16,9 +16,9 @@ class RouteChoice {
   RouteChoice(const Host& host, const Index& index, Channels& channels)
       : host_(host), index_(index), channels_(channels) {}
 
-  // `with_tree` says that the tree gets a copy in any case. The answer stays the same while `now`
+  // `with_tree` says that the tree gets a copy in any case. The answer stays the same while the job
   // and the channels do.
-  bool takes_routes(const Targets& targets, bool with_tree, MonoTime now);
+  bool takes_routes(const Targets& targets, bool with_tree, const Job& job);
   // For messages that take the routes: the carrier for the remote ones, if any.
   Carriers::Carrier* carrier_of(const Targets& targets, std::size_t bytes);
   // These bytes go through the tree instead of the routes. Makes `terms` wait, if that is needed.
@@ -41,7 +41,7 @@ class RouteChoice {
   Crowding* note_use(const Targets& targets, std::size_t bytes);
   Carriers::Carrier* find_carrier(const Targets& targets);
   // Of the copies beyond the first.
-  std::size_t backlog_max() const noexcept { return 2 * host_.config.plan_burst_bytes; }
+  std::size_t backlog_max() const noexcept { return host_.config.plan_burst_bytes; }
   bool has_calmed(const Crowding& crowding, MonoTime now) const;
 
   const Host& host_;

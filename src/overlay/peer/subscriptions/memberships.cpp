@@ -227,6 +227,7 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) 
   subscription->set_access_version(scribe_.access_version(id));
   const wire::Position position = scribe_.position(id);
   follower.takes_route = !options.positions;
+  if (group.route) group.route->followers_changed();
   if (options.positions) subscription->set_position({position.epoch, position.sequence});
   if (scribe_.history(id)) subscription->set_mode(GroupMode::ordered);
   const std::weak_ptr weak = subscription;
@@ -440,6 +441,7 @@ void Memberships::ended(const Id& id, const std::shared_ptr<State>& subscription
   if (!found) return;
   group->subscriptions.erase(group->subscriptions.begin() + (found - group->subscriptions.data()));
   --subscriptions_;
+  if (group->route) group->route->followers_changed();
   const bool watched = std::ranges::any_of(group->subscriptions, [](const Follower& follower) {
     return follower.subscription().wants_presence();
   });

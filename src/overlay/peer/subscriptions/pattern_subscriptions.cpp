@@ -35,6 +35,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     owner_.size_ -= waiting_.size() + followers_.size();
     for (const auto& [options, join] : std::exchange(waiting_, {})) join->fail(reason);
     for (Follower& follower : std::exchange(followers_, {})) follower.detach(reason);
+    if (route_) route_->followers_changed();
   }
 
   // --- Matcher::Subscriber ---
@@ -120,6 +121,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     const auto state =
         followers_.emplace_back(owner_.memberships_.make_follower(name_, options)).handle();
     followers_.back().takes_route = !positions_;
+    if (route_) route_->followers_changed();
     peer::Host& host = owner_.memberships_.host();
     state->on_end(host.posting([self = weak_from_this(), ended = std::weak_ptr(state)] {
       if (const auto entry = self.lock()) entry->remove(ended.lock());
@@ -136,6 +138,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     if (follower == followers_.end()) return;
     --owner_.size_;
     followers_.erase(follower);
+    if (route_) route_->followers_changed();
     destroy_if_unused();
   }
 

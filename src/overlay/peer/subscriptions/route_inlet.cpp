@@ -13,10 +13,10 @@ constexpr std::size_t route_excess_max = std::size_t{8} << 20;
 RouteInlet::RouteInlet(Memberships& memberships, pattern::Peer& interest,
                        std::vector<Follower>& followers, const wire::GroupName& name, bool literal,
                        std::function<void()> active)
-    : memberships_(memberships),
-      interest_(interest),
-      followers_(followers),
+    : interest_(interest),
       creator_hash_(pattern::hash_text(name.creator)),
+      memberships_(memberships),
+      followers_(followers),
       creator_(name.creator) {
   id_ = interest_.add_filter({.name = name, .literal = literal, .route = true}, this,
                              [this, active = std::move(active)] {
@@ -25,8 +25,24 @@ RouteInlet::RouteInlet(Memberships& memberships, pattern::Peer& interest,
                              });
 }
 
+void RouteInlet::followers_changed() {
+  readers_.clear();
+  has_queues_ = false;
+  for (const Follower& follower : followers_) {
+    if (follower.takes_route && follower.order) readers_.emplace_back(follower.order, follower.tag);
+    has_queues_ |= follower.takes_route && !follower.order;
+  }
+}
+
+bool RouteInlet::is_pressed() const {
+  return std::ranges::any_of(readers_, [](const auto& reader) {
+    return reader.first->excess() != 0 || reader.first->has_overflowed();
+  });
+}
+
 pattern::Inlets::Room RouteInlet::room() {
   pattern::Inlets::Room room{.messages = UINT32_MAX, .overshoots = true};
+  if (!has_queues_ && !was_full_ && !is_pressed()) return room;
   for (Follower& follower : followers_) {
     if (!follower.takes_route ||
         (follower.order && follower.order->excess() == 0 && !follower.lag.limiting()) ||
@@ -39,6 +55,7 @@ pattern::Inlets::Room RouteInlet::room() {
     room.messages = 0;
     room.overshoots &= sample.excess < route_excess_max;
   }
+  was_full_ = room.messages == 0;
   return room;
 }
 
@@ -48,27 +65,27 @@ void RouteInlet::add(const pattern::Inlets::Share& share) {
     report({share.batch.count - batch.count, true, LossCause::not_subscribed});
   if (batch.count == 0) return;
   received_ += batch.count;
-  bool for_queues = false;
-  for (Follower& follower : followers_) {
-    if (!follower.takes_route) continue;
-    detail::ArrivalOrder* const order = follower.order;
-    if (!order) {
-      for_queues = true;
-    } else if (order->has_overflowed() || (!follower.lag.paced() && order->excess() != 0)) {
-      follower.subscription().drop(order->overflow() + batch.count);
-    } else {
-      order->stage(follower.tag, batch);
-    }
+  if (has_queues_) {
+    publisher_ = share.publisher;
+    joiner_.add(batch);
   }
-  if (!for_queues) return;
-  publisher_ = share.publisher;
-  joiner_.add(batch);
+  if (!is_pressed()) {
+    for (const auto& [order, tag] : readers_) order->stage(tag, batch);
+    return;
+  }
+  for (Follower& follower : followers_) {
+    detail::ArrivalOrder* const order = follower.order;
+    if (!follower.takes_route || !order) continue;
+    if (order->has_overflowed() || (!follower.lag.paced() && order->excess() != 0))
+      follower.subscription().drop(order->overflow() + batch.count);
+    else
+      order->stage(follower.tag, batch);
+  }
 }
 
 bool RouteInlet::commit() {
-  for (const Follower& follower : followers_)
-    if (follower.order) follower.order->commit();
-  if (joiner_.empty()) return true;
+  for (const auto& [order, tag] : readers_) order->commit();
+  if (!has_queues_ || joiner_.empty()) return true;
   const auto [run, count] = memberships_.to_run(creator_, publisher_, joiner_.take());
   for (const Follower& follower : followers_) {
     if (follower.takes_route && !follower.order && count != 0)

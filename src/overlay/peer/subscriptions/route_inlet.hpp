@@ -2,6 +2,8 @@
 // no positions. It runs on the overlay's thread.
 #pragma once
 
+#include <boost/container/small_vector.hpp>
+
 #include "overlay/pattern/peer.hpp"
 #include "overlay/peer/subscriptions/follower.hpp"
 #include "overlay/peer/subscriptions/share_joiner.hpp"
@@ -23,6 +25,8 @@ class RouteInlet final : private pattern::Inlets::Member {
   // Counts the messages of which the tree has brought no copy.
   void note_numbered(std::uint32_t count) noexcept { numbered_ += count; }
   std::uint64_t unnumbered() const noexcept { return received_ - std::min(received_, numbered_); }
+  // Call it whenever a follower has been added or removed.
+  void followers_changed();
   void room_changed() { interest_.room_changed(id_); }
   // Must precede its destruction, unless the peer is destroyed too.
   void withdraw() { interest_.remove_filter(id_); }
@@ -34,15 +38,22 @@ class RouteInlet final : private pattern::Inlets::Member {
   void missed() override { report({0, true, LossCause::peer_failure}); }
   void report(const Lost& lost);
 
-  Memberships& memberships_;
+  bool is_pressed() const;
+
+  // While every follower is one of these and has room, a delivery touches nothing else.
+  boost::container::small_vector<std::pair<detail::ArrivalOrder*, std::uint64_t>, 2> readers_;
+  bool has_queues_ = false;
+  bool was_full_ = false;
+  std::uint64_t received_ = 0;
   pattern::Peer& interest_;
-  std::vector<Follower>& followers_;
   const std::uint64_t creator_hash_;
+
+  Memberships& memberships_;
+  std::vector<Follower>& followers_;
   ShareJoiner joiner_;  // for the followers' own queues
   wire::MessageId publisher_;
   const std::string creator_;
   std::uint64_t id_ = 0;
-  std::uint64_t received_ = 0;
   std::uint64_t numbered_ = 0;
   bool active_ = false;
 };
