@@ -62,6 +62,16 @@ class RingCases(MixedCase):
                 self.clients[publisher].run("publish", group, "--lines", stdin="\n".join(burst))
                 self.assertCountEqual(lines(len(burst)), [f"{group}\t{line}" for line in burst])
 
+    def test_a_subscription_without_positions_gets_every_message_once(self):
+        group = f"routed-{next(self.numbers)}"
+        with (self.member("new-2", "join", group, "--no-positions") as routed,
+              self.member("old-1", "join", group) as plain):
+            self.assertEqual(self.clients["new-1"].json("tree", group)["routes"], "disabled")
+            for name, client in self.clients.items():
+                client.run("publish", group, name)
+            for lines in routed, plain:
+                self.assertCountEqual(lines(len(self.clients)), self.clients)
+
     def test_requests_get_replies(self):
         for root, mode, replier in itertools.product(ROOTS, MODES, ("old-2", "new-2", "old-cli")):
             group = self.create_group(root, mode)

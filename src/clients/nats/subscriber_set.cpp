@@ -8,6 +8,7 @@
 #include "io/log.hpp"
 #include "overlay/node/publish_intake.hpp"
 #include "overlay/peer/common/values.hpp"
+#include "overlay/peer/subscriptions/arrival_order.hpp"
 #include "overlay/wire/named_batch.hpp"
 
 namespace canopy::clients::nats {
@@ -15,6 +16,7 @@ namespace {
 
 // A larger payload is shared between connections instead of being copied.
 constexpr std::size_t copied_payload_max = 4096;
+static_assert(copied_payload_max >= detail::ArrivalOrder::borrowed_bytes_max);
 
 JoinOptions join_options(std::string_view filter, std::string_view queue) {
   JoinOptions options;

@@ -58,7 +58,7 @@ class Sink {
                             const StreamPosition& /*position*/) {
     return false;
   }
-  // With SessionLimits::in_order: a named batch from a route. Its contents are unchecked.
+  // With SessionLimits::in_order: a batch as in ArrivalOrder::Arrival. Its contents are unchecked.
   virtual void on_named_batch(const wire::Batch& /*batch*/) {}
   // Any other event. Detached is the last.
   virtual void on_notice(const Event& event, const StreamPosition& position) = 0;

@@ -21,6 +21,16 @@ void ArrivalOrder::switch_to(Collector* collector) {
   previous ? previous->flush() : commit();
 }
 
+void ArrivalOrder::stage(std::uint64_t tag, const wire::Batch& batch) {
+  if (collector_) switch_to(nullptr);
+  const Buffer& body = batch.body;
+  if (staged_.empty()) frame_ = body;
+  if (body.size() >= borrowed_bytes_max || body.slab() != frame_.slab())
+    return staged_.push_back({tag, 0, batch});
+  const std::shared_ptr<const char[]> unowned(std::shared_ptr<void>(), body.data());
+  staged_.push_back({tag, 0, {Buffer(unowned, 0, body.size()), batch.count}});
+}
+
 void ArrivalOrder::commit() {
   if (staged_.empty()) return;
   std::size_t bytes = 0;
@@ -28,7 +38,10 @@ void ArrivalOrder::commit() {
   if (bytes < shared_frame_bytes_min && bytes_ != 0) {
     for (Arrival& arrival : staged_)
       arrival.batch.body = Buffer::copy_of(arrival.batch.body.view());
+  } else {
+    staged_.push_back({0, 0, {frame_.slice(0, 0)}});
   }
+  frame_ = {};
   std::unique_lock lock(*this);
   bytes_ += bytes;
   std::ranges::move(staged_, std::back_inserter(arrivals_));

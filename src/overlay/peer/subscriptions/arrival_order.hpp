@@ -18,10 +18,14 @@ namespace canopy::detail {
 
 class ArrivalOrder {
  public:
+  static constexpr std::size_t borrowed_bytes_max = 1024;
+
   struct Arrival {
     std::uint64_t tag = 0;     // JoinOptions::tag
     std::uint64_t number = 0;  // of the event in that subscription's queue, unless there is a batch
-    wire::Batch batch = {};    // a named one
+    // A named batch. Below borrowed_bytes_max, a later arrival with the tag 0 may own its bytes,
+    // which saves counting a reference for each message.
+    wire::Batch batch = {};
   };
   // Collects consecutive messages for a subscription's own queue.
   class Collector {
@@ -40,10 +44,7 @@ class ArrivalOrder {
   // Queues what was collected or staged before, unless the same collector continues. Null stands
   // for stage().
   void switch_to(Collector* collector);
-  void stage(std::uint64_t tag, const wire::Batch& batch) {
-    if (collector_) switch_to(nullptr);
-    staged_.push_back({tag, 0, batch});
-  }
+  void stage(std::uint64_t tag, const wire::Batch& batch);
   void commit();
   void note(std::uint64_t tag, std::uint64_t number);
   // Drops the messages, and returns how many they were.
@@ -65,6 +66,7 @@ class ArrivalOrder {
 
   const std::size_t bytes_max_;
   std::vector<Arrival> staged_;
+  Buffer frame_;  // from which those borrow
   Collector* collector_ = nullptr;
   bool overflowed_ = false;
   std::atomic<std::size_t> bytes_ = 0;
