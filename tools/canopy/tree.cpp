@@ -10,11 +10,11 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "base/text/route_state.hpp"
 #include "canopy/commands.hpp"
 #include "canopy/output.hpp"
 #include "canopy/relay_plan_view.hpp"
 #include "canopy/values.hpp"
+#include "overlay/node/convert/route_text.hpp"
 
 namespace canopy::tools {
 

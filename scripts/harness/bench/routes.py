@@ -88,7 +88,7 @@ class Listener(threading.Thread):
                 self.delays_ms[message.subject].append((time.monotonic() - self.sent_at[-1]) * 1e3)
 
     def worst_median_ms(self) -> float:
-        return round(max(map(statistics.median, self.delays_ms.values())), 1)
+        return round(max(statistics.median(each) for each in self.delays_ms.values()), 1)
 
 
 def listen(cluster: Cluster, host: int, prefix: str = "s") -> Listener:

@@ -27,7 +27,7 @@ constexpr std::size_t offered_request_bytes_min = offered_bytes_max / 1024;
 
 constexpr std::size_t large_reads_bytes_max = std::size_t{16} << 20;  // of all clients
 constexpr std::size_t many_groups = 64;
-constexpr std::size_t transitions_max = 256;  // subscriptions that are starting or ending
+constexpr std::size_t transitions_max = 1024;  // subscriptions that are starting or ending
 constexpr std::size_t unsent_bytes_max = std::size_t{4} << 20;
 constexpr auto connect_timeout = std::chrono::seconds(2);
 constexpr auto early_ping_delay = std::chrono::milliseconds(2);

@@ -2,13 +2,13 @@
 #include <algorithm>
 
 #include "base/text/excerpt.hpp"
-#include "base/text/route_state.hpp"
 #include "clients/session/cluster_verbs.hpp"
 #include "clients/session/health.hpp"
 #include "clients/session/ring_probe.hpp"
 #include "clients/session/session.hpp"
 #include "clients/session/verbs.hpp"
 #include "io/clock.hpp"
+#include "overlay/node/convert/route_text.hpp"
 
 namespace canopy::clients {
 namespace {

@@ -48,7 +48,8 @@ void Advertiser::announce(std::uint64_t id) {
       std::ranges::count(unsent_.back().update.removed(), id) != 0)
     unsent_.back().bytes = update_bytes_max;
   const Targets* same = index_.find(filter);
-  const bool is_covered = is_inbox(filter.name.name) || (same && same->active()) ||
+  const bool is_covered = is_inbox(filter.name.name) || (same && same->skips_groups()) ||
+                          (filter.route && filter.literal) ||
                           (is_any_inbox(filter.name.name) && index_.uses_routes());
   if (is_covered) return activate(id);
   write_filter(filter, *open_update(true, filter.name.name.size() + 512).add_filters());
@@ -227,14 +228,39 @@ std::uint32_t Advertiser::root_flags(const Id& id, const Group& group) {
   // Until its own entry is in the table, that flag is all that remembers them.
   if (!counts || counts->roots == 0) return group.announced & name_flag::counting;
   const bool counts_on = counts->needs_count(now) || (group.member && group.counted);
-  if (!counts_on && (group.announced & name_flag::waived) != 0) return name_flag::waived;
+  // A successor inherits the waiver. Members that are moving to it would mistake new numbers for a
+  // loss.
+  const bool inherits =
+      (group.announced & name_flag::known) == 0 && counts->waived == counts->roots;
+  if (!counts_on && (inherits || (group.announced & name_flag::waived) != 0))
+    return name_flag::waived;
   const Targets* targets = index_.find({.name = group.name, .literal = true});
   if (!targets || targets->routes.empty()) return 0;
-  if (!counts_on && index_.uses_routes() && host_.scribe.retire_positions(id))
-    return name_flag::waived;
+  if (!counts_on && index_.uses_routes()) {
+    if (listed_.contains(id) && host_.scribe.retire_positions(id)) return name_flag::waived;
+    if (!listed_.contains(id) && unlisted_.insert(id).second) host_.env.wake_after({});
+  }
   waivers_due_.insert(id);
   if (waivers_at_ == never) waivers_at_ = host_.env.wake_after(2 * host_.heartbeat());
   return counts->counted == 0 && now < counts->counted_until ? name_flag::counting : 0;
+}
+
+// Each peer has had the routes before this request, and answers once its members are in the table.
+void Advertiser::await_listing() {
+  if (unlisted_.empty() || !started_ || std::exchange(awaits_listing_, true)) return;
+  send_request(
+      Buffer::copy_of(heading().SerializeAsString()),
+      [this, groups = std::exchange(unlisted_, {})] {
+        awaits_listing_ = false;
+        listed_ = groups;
+        for (const Id& id : groups) {
+          unlisted_.erase(id);
+          review(id);
+        }
+        listed_.clear();
+        host_.env.wake_after({});
+      },
+      send_attempts);
 }
 
 void Advertiser::on_news(const Table::News& news) {
@@ -272,6 +298,7 @@ void Advertiser::find_unannounced(const wire::GroupName& pattern, std::vector<Id
 }
 
 void Advertiser::cover(const std::vector<Filter>& texts) {
+  const MonoTime seen_at = host_.env.now();
   std::vector<Id> matched;
   for (const Filter& filter : texts) {
     if (is_inbox(filter.name.name)) continue;
@@ -292,12 +319,21 @@ void Advertiser::cover(const std::vector<Filter>& texts) {
   }
   if (added.empty()) return;
   // A filter that is active by then has not waited for this peer.
-  when_confirmed([this, added = std::move(added)] {
+  when_confirmed([this, seen_at, added = std::move(added)] {
     for (const auto& [id, member] : added) {
       const auto group = groups_.find(id);
       if (group == groups_.end()) continue;
       index_.match(group->second.name.creator, group->second.name.name, matches_);
-      if (std::ranges::none_of(matches_, &Targets::active)) continue;
+      // Nor has a root that has waived its copies, or may have done so unseen.
+      const wire::GroupName& name = group->second.name;
+      const NameCounts* counts = index_.find_name(hash_name(name.creator, name.name));
+      const auto is_old = [&](const Filter* route) {
+        return route->since + age_error_max < seen_at;
+      };
+      const bool is_late =
+          member && ((counts && counts->was_waived) ||
+                     (!matches_.empty() && std::ranges::any_of(matches_.back()->routes, is_old)));
+      if (!is_late && std::ranges::none_of(matches_, &Targets::skips_groups)) continue;
       mark(id, name_flag::overtaken);
       if (member) on_missed_(id);
     }
@@ -388,7 +424,12 @@ void Advertiser::flush() {
     if (change.is_request) {
       std::vector<std::uint64_t> ids;
       for (const interest::Filter& filter : update.filters()) ids.push_back(filter.id());
-      send_request(body, std::move(ids), send_attempts);
+      send_request(
+          body,
+          [this, ids] {
+            for (const std::uint64_t id : ids) activate(id);
+          },
+          send_attempts);
     } else {
       unconfirmed_.insert(version_);
       const bool restricts = std::ranges::any_of(update.names(), [](const interest::Name& name) {
@@ -407,13 +448,11 @@ void Advertiser::flush() {
   }
 }
 
-void Advertiser::send_request(const Buffer& body, std::vector<std::uint64_t> filters,
-                              unsigned attempts) {
-  const auto answered = [=, this,
-                         filters = std::move(filters)](const scribe::RequestOutcome& outcome) {
+void Advertiser::send_request(const Buffer& body, const Done& done, unsigned attempts) {
+  const auto answered = [=, this](const scribe::RequestOutcome& outcome) {
     const bool was_sent = outcome.members.has_value() || outcome.declined != 0;
-    if (!was_sent && attempts > 1) return send_request(body, filters, attempts - 1);
-    for (const std::uint64_t id : filters) activate(id);
+    if (!was_sent && attempts > 1) return send_request(body, done, attempts - 1);
+    done();
   };
   host_.scribe.request(table_group(), body,
                        {.to_all = true, .within = 2 * host_.heartbeat(), .reachable_only = true},
@@ -520,6 +559,7 @@ void Advertiser::tick() {
     unconfirmed_.erase(delayed_.front().second);
   flush();
   run_waiters();
+  await_listing();
 
   if (now >= remind_at_) {
     interest::Update reminder = heading();

@@ -3,7 +3,8 @@
 //
 // A group is in the table only if a filter matches its name. So a filter with a new text takes two
 // steps. It is first sent as a request, which each peer answers once all have its matching groups.
-// Then it is activated.
+// Then it is activated. The route of one name needs no such step, because publishers keep sending
+// to the group until its root has taken it.
 #pragma once
 
 #include <deque>
@@ -108,6 +109,7 @@ class Advertiser {
   // Announces the groups that these filters match.
   void cover(const std::vector<Filter>& texts);
   std::uint32_t root_flags(const Id& id, const Group& group);
+  void await_listing();
   void broadcast(const interest::Update& update);
   void mark(const Id& id, std::uint32_t flag);
   void find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found);
@@ -116,7 +118,7 @@ class Advertiser {
   void activate(std::uint64_t id);
   void flush();
   interest::Update heading() const;
-  void send_request(const Buffer& body, std::vector<std::uint64_t> filters, unsigned attempts);
+  void send_request(const Buffer& body, const Done& done, unsigned attempts);
   void send_change(const Buffer& body, std::uint64_t version, bool restricts, unsigned attempts);
   void confirm(std::uint64_t version);
   void run_waiters();
@@ -145,6 +147,10 @@ class Advertiser {
   std::size_t literal_routes_ = 0;
   std::map<std::uint64_t, Id> rooted_;  // the announced groups that are only joined, by name hash
   std::set<Id> waivers_due_;            // those that have routes, and are not waived
+  // Those whose members may still be missing from the table, and those that have just been checked.
+  std::set<Id> unlisted_;
+  std::set<Id> listed_;
+  bool awaits_listing_ = false;
   MonoTime waivers_at_ = never;
   std::set<std::uint64_t> skipped_;
   MonoTime skips_told_at_ = {};

@@ -96,7 +96,9 @@ Distributor::Way Distributor::way_of(const Job& job, std::string_view name) {
   if (literal && !literal->routes.empty()) {
     // Only the tree can tell which members have not confirmed.
     const bool bypasses = counts && job.tallies.empty() && counts->may_bypass_root(job.started);
-    const bool routed = routes_.takes_routes(*literal, !bypasses, job);
+    // A root that is about to waive its copies is no reason to leave the routes.
+    const bool needs_tree = !job.tallies.empty() || (counts && counts->needs_count(job.started));
+    const bool routed = routes_.takes_routes(*literal, needs_tree, job);
     if (!routed || !bypasses) return {Path::both, literal, routed};
     return {Path::filters, literal, true, job.terms.sender == 0 ? counts->root : host_.self()};
   }

@@ -80,9 +80,11 @@ struct Targets {
   Filters logs;
   bool has_active_log = false;
 
-  bool active() const noexcept {
-    return !subscribers.empty() || !queues.empty() || !routes.empty() || has_active_log;
+  // Whether publishers pass by a matching group that is not in the table.
+  bool skips_groups() const noexcept {
+    return !subscribers.empty() || !queues.empty() || has_active_log;
   }
+  bool active() const noexcept { return !routes.empty() || skips_groups(); }
 };
 
 using Matches = std::vector<const Targets*>;
@@ -112,6 +114,7 @@ struct NameCounts {
   std::uint32_t counted = 0;  // members that need positions
   std::uint32_t roots = 0;
   std::uint32_t waived = 0;
+  bool was_waived = false;
   PeerRef root = {};  // the latest
   MonoTime counted_until = {};
 

@@ -77,6 +77,19 @@ TEST_F(Routes, FailuresOfBothRootsDelayNothing) {
   EXPECT_TRUE(all_acknowledged());
 }
 
+TEST_F(Routes, ARootThatComesAndGoesCausesNoLossReport) {
+  start(4);
+  const NodeIndex far = add({.place = {600, 0}});
+  const auto& subscriber = join_routed(far, "a");
+  publish_for(1s, 1, "a");
+  const NodeIndex root = add_root(PeerCluster::id_of("a"));
+  publish_for(4s, 1, "a");
+  cluster->stop(root);
+  publish_for(8s, 1, "a");
+  expect_all_in_order(subscriber);
+  EXPECT_TRUE(subscriber.record().losses.empty());
+}
+
 TEST_F(Routes, ASubscriberThatResumesBesideThemGetsAnExactCount) {
   start(4);
   const auto& routed = join_routed(2, "a");
@@ -134,6 +147,18 @@ TEST_F(Routes, ACreatedGroupTakesOverBehindTheMessagesOnThem) {
   publish_for(8s, 1, "a");
   expect_all_in_order(subscriber);
   EXPECT_NE(subscriber.record().received.at(100).position.epoch, 0U);
+}
+
+TEST_F(Routes, AMemberWithPositionsThatHasNotHeardOfThemIsTold) {
+  start(5);
+  add_root(PeerCluster::id_of("a"));
+  const auto& counted = join(3, "a");
+  cluster->cut({3}, 12s);
+  join_routed(2, "a");
+  cluster->run_for(6s);
+  publish_for(1s, 1, "a");
+  cluster->run_for(30s);
+  EXPECT_FALSE(counted.record().losses.empty());
 }
 
 TEST_F(Routes, APublisherThatWasPausedDoesNotBypassANewLog) {

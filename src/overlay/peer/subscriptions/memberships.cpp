@@ -150,7 +150,9 @@ void Memberships::joined(const Id& id, boost::system::error_code error) {
 void Memberships::admit(const Id& id, Group& group, Waiting waiting) {
   if (waiting.observer) return subscribe(id, group, waiting);
   bool& counted = waiting.options.positions;
-  counted = counted || scribe_.history(id) || LogReader::is_needed(logs_, id, waiting.kind) ||
+  // A route is in use before publishers know of the group's definition, so it must not matter.
+  counted = counted || scribe_.history(id) || scribe_.access_version(id) != 0 ||
+            LogReader::is_needed(logs_, id, waiting.kind) ||
             (!group.route && !interest_.admits_route());
   if (group.advertisement == 0 || (counted && !group.counted)) advertise(id, group, counted);
   if (!counted && !group.route) {
