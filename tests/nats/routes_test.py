@@ -57,11 +57,11 @@ class Routes(NatsCase):
     def test_a_list_for_publishing_applies_at_once_and_a_listed_group_gets_no_route(self):
         early, writer = self.client(1, "SUB listed 1"), self.client(2)
         until(lambda: self.tree("listed")["routes"] == "direct", "the root to be bypassed")
-        self.canopy(0, "create", "listed", "--allow-publish", "a")
+        self.canopy(0, "create", "listed", "--allow-publish", "peer:a")
         self.assertIn("Permissions Violation", writer.flush(pub("listed", b"denied"))[0])
         self.canopy(0, "publish", "listed", "allowed")
         self.assertEqual(early.next().payload, b"allowed")
-        self.canopy(0, "create", "closed", "--allow-publish", "a")
+        self.canopy(0, "create", "closed", "--allow-publish", "peer:a")
         self.client(1, "SUB closed 1")
         self.assertEqual(self.tree("closed")["routes"], "needs_positions")
 

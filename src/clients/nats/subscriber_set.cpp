@@ -31,6 +31,31 @@ JoinOptions join_options(std::string_view filter, std::string_view queue) {
   return options;
 }
 
+// `out` has the encoding of the named entry `first` from `start` on. Takes the following entries
+// that differ only in their payload's bytes, and reuses that head for them. Returns how many they
+// were.
+std::uint32_t append_alike(std::string& out, std::size_t start, std::string_view first,
+                           std::size_t payload_size, wire::BatchReader& reader) {
+  constexpr std::size_t number_size = sizeof(std::uint64_t);
+  const std::size_t prefix_size = first.size() - payload_size;
+  const std::string_view shared = first.substr(number_size, prefix_size - number_size);
+  const std::size_t head_size = out.size() - start - payload_size - 2;
+  std::uint32_t count = 0;
+  for (wire::BatchReader ahead = reader; !ahead.done(); ++count) {
+    const std::string_view next = ahead.next();
+    if (next.size() != first.size() || next.substr(number_size, shared.size()) != shared) break;
+    __builtin_prefetch(next.data() + std::min<std::size_t>(ahead.rest().size(), 1024));
+  }
+  const std::size_t end = out.size();
+  out.resize(end + count * (end - start));
+  const std::string_view head(out.data() + start, head_size);
+  char* to = out.data() + end;
+  for (std::uint32_t index = 0; index < count; ++index)
+    to = wire::copy_bytes(
+        "\r\n", wire::copy_bytes(reader.next().substr(prefix_size), wire::copy_bytes(head, to)));
+  return count;
+}
+
 }  // namespace
 
 class SubscriberSet::Subscriber final : public Sink {
@@ -239,7 +264,8 @@ void SubscriberSet::deliver(Subscriber& subscriber, const Payload& named, std::u
   std::string_view subject;
   bool is_addressed = false;
   for (wire::BatchReader reader(named.view(), count); !reader.done();) {
-    const wire::NamedEntry entry = wire::NamedEntry::parse(reader.next());
+    const std::string_view bytes = reader.next();
+    const wire::NamedEntry entry = wire::NamedEntry::parse(bytes);
     if (std::exchange(subject, entry.name) != entry.name)
       is_addressed = address(subscriber, subject);
     context_.headers.clear();
@@ -248,10 +274,20 @@ void SubscriberSet::deliver(Subscriber& subscriber, const Payload& named, std::u
       if (const auto parsed = wire::parse_content(entry.content, context_.headers, payload_max))
         payload = *parsed;
     }
-    if (is_addressed && payload && payload->size() <= payload_max)
-      append(subscriber, subject, context_.headers, *payload, named);
-    else
+    if (!is_addressed || !payload || payload->size() > payload_max) {
       lose(subscriber, 1, LossCause::unknown);
+      continue;
+    }
+    const std::size_t start = context_.output.size();
+    append(subscriber, subject, context_.headers, *payload, named);
+    if (!context_.headers.empty() || payload->size() >= copied_payload_max ||
+        subscriber.messages_max != 0)
+      continue;
+    const std::uint32_t alike =
+        append_alike(context_.output, start, bytes, payload->size(), reader);
+    subscriber.messages += alike;
+    delivered_ += alike;
+    context_.counts.delivered += alike;
   }
   finish_delivery(subscriber);
 }

@@ -493,7 +493,7 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   auto position = groups_.find(multicast.group);
   if (position == groups_.end()) return 0;
   Group& group = position->second;
-  if (scribe::is_filter_group(group.name)) {
+  if (group.subscriptions.empty() && scribe::is_filter_group(group.name)) {
     for (GroupObserver* observer : group.observers) observer->received_named(multicast);
     review_flow(multicast.group);
     return 0;
