@@ -108,7 +108,8 @@ enum class RouteState : std::uint8_t {
   needs_positions,
   created,
   disabled,
-  too_many_members
+  too_many_members,
+  sole_publisher
 };
 
 struct Tree {
@@ -119,6 +120,7 @@ struct Tree {
   bool complete = false;        // every node answered and the limit was not met
   std::size_t stripes = 0;      // of a busy group's relay plan; 0 if the data follows the tree
   RouteState routes = RouteState::unknown;
+  std::string sole_publisher = {};  // the name of that peer, in RouteState::sole_publisher
 };
 
 // As the group's root knows it; members are daemons, however many subscriptions each

@@ -130,6 +130,10 @@ struct NodeOptions {
   // Whether this node is meant to come and go. If it fails, other peers report no split, and forget
   // it after five minutes. By default, a node without a data directory is transient.
   std::optional<bool> transient = {};
+
+  // Whether this node sends straight to the members of a best-effort group while no other node
+  // publishes to it (docs/routes.md). Its crash is then reported to them as a possible loss.
+  bool sole_publisher_routes = true;
 };
 
 // A node or its gateway cannot start: what() says what is wrong and what to do.

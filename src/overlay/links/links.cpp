@@ -363,9 +363,12 @@ wire::LinkStatus Links::status(PeerRef peer) {
     return {.round_trip = entry->greeting->socket_round_trip()};
   if (!entry || !entry->link) return {};
   const LinkUse& use = entry->link->use;
-  return {use.supports(wire::feature::flow_control), use.bytes_sent,
-          use.supports(wire::feature::relay_plans), entry->link->leaves_machine(),
-          entry->link->round_trip()};
+  return {use.supports(wire::feature::flow_control),
+          use.bytes_sent,
+          use.supports(wire::feature::relay_plans),
+          entry->link->leaves_machine(),
+          entry->link->round_trip(),
+          use.supports(wire::feature::routes)};
 }
 
 wire::LinkProgress Links::progress(PeerRef peer) {

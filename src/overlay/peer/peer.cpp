@@ -125,6 +125,10 @@ void Peer::lost(const Id& group, std::uint64_t count, LossCause cause) {
   interest_.on_lost(group, cause);
 }
 
+void Peer::request_end_of_turn() {
+  host_.after(Duration::zero(), [this] { scribe().end_turn(); });
+}
+
 void Peer::child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) {
   if (!lagging_log_.allow(host_.now())) return;
   if (lagging) {

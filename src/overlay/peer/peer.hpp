@@ -70,6 +70,8 @@ class Peer final : private scribe::Events {
   void interest_data(PeerRef from, const wire::InterestData& data) override {
     interest_.on_data(from, data);
   }
+  bool allows_loans() override { return interest_.index().uses_routes(); }
+  void request_end_of_turn() override;
   PeerRef log_gateway(const Id& group) override { return durable_.client.gateway_of(group); }
   bool stores(const Id& group) override {
     return durable_.appender.knows(group) || interest_.known_logs().contains(group);

@@ -547,6 +547,8 @@ void Scribe::flush() {
   parts_->operation()->core.upcalls.run(parts_->core.events);
 }
 
+void Scribe::end_turn() {}
+
 void Scribe::parent_failed(PeerRef peer, const Id& group) {
   parts_->tree.give_up_parent(group, peer, Tree::Loss::failed);
   flush();

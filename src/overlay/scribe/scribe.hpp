@@ -169,6 +169,8 @@ class Scribe final : public pastry::Application {
   // Runs completions and events that have come due. receive and tick do so at
   // their end; who calls Pastry directly does it after that.
   void flush();
+  // See Events::request_end_of_turn().
+  void end_turn();
 
   // --- For the runner of worked examples (maintenance off), who tells about a
   // failure in an order of his own: peer_failed does nothing then. ---

@@ -103,6 +103,11 @@ FIELDS_OF(MessageId) { SCALARS(publisher, incarnation, sequence); }
 
 FIELDS_OF(Position) { SCALARS(epoch, sequence); }
 
+FIELDS_OF(LoanRef) {
+  PART(holder);
+  SCALARS(serial);
+}
+
 FIELDS_OF(SlowConsumer) { SCALARS(name, lagging); }
 
 FIELDS_OF(LostSubtree) {
@@ -161,6 +166,7 @@ FIELDS_OF(GroupState) {
   SCALAR_AS(log_removed_life, log_removed.life);
   SCALAR_AS(log_removed_store, log_removed.store);
   SCALARS(ignore_subscribers, last_number);
+  OPTIONAL(loan);
   codec.limit_size(value.subjects.size(), subjects_bytes_max, "subjects");
 }
 
@@ -262,6 +268,7 @@ FIELDS_OF(JoinAck) {
   OPTIONAL(counted);
   SCALAR_AS(stream_latest, stream.latest);
   SCALAR_AS(stream_previous, stream.previous);
+  OPTIONAL(loan);
   OPTIONAL(last);
   life_field(codec, value, proto);
   SCALARS(durable);
@@ -318,6 +325,7 @@ FIELDS_OF(TreeReply) {
   OPTIONAL(position);
   OPTIONAL(below);
   SCALARS(error, durable);
+  OPTIONAL(loan);
 }
 
 FIELDS_OF(Relocation) {
@@ -479,6 +487,20 @@ FIELDS_OF(StreamUpdate) {
   SCALARS(group);
   SCALAR_AS(latest, stream.latest);
   SCALAR_AS(previous, stream.previous);
+  OPTIONAL(loan);
+  OPTIONAL(last);
+}
+
+FIELDS_OF(LoanCall) {
+  SCALARS(group, serial, step, count, number, reign, last_id);
+  PART(origin);
+  LIST(children, limit::peers);
+  codec.frame_body(value.body);
+}
+
+FIELDS_OF(LoanData) {
+  SCALARS(header);
+  codec.frame_body(value.body);
 }
 
 // --- Order and last messages ---

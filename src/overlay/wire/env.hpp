@@ -22,6 +22,7 @@ struct LinkStatus {
   bool relay_plans = true;       // false once the peer is known not to support them
   bool remote = false;           // the link is known to leave this machine
   Duration round_trip{};         // of the path, without its queues; 0 if unknown
+  bool loans = true;             // false once the peer is known not to support them
 };
 
 // What the transport knows below the level of messages. All zero if it knows nothing.

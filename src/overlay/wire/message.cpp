@@ -201,6 +201,10 @@ std::size_t content_size(const CreditRequest&) noexcept { return id_bytes + numb
 std::size_t content_size(const Credit&) noexcept { return id_bytes + 2 * number_bytes; }
 std::size_t content_size(const PublishHeld&) noexcept { return id_bytes + number_bytes; }
 std::size_t content_size(const StreamUpdate&) noexcept { return id_bytes + 4 * number_bytes; }
+std::size_t content_size(const LoanCall& m) noexcept {
+  return id_bytes + peer_bytes + 6 * number_bytes + size_of(m.children) + m.body.size();
+}
+std::size_t content_size(const LoanData& m) noexcept { return m.header.size() + m.body.size(); }
 std::size_t content_size(const PlanUpdate& m) noexcept {
   std::size_t size = id_bytes + 3 * number_bytes;
   for (const PlanPlace& place : m.places)
@@ -251,6 +255,11 @@ TrafficClass traffic_class(const Message& message) noexcept {
   if (relay != nullptr && relay->message) return traffic_class(*relay->message);
   if (const auto* data = std::get_if<InterestData>(&message); data && data->urgent)
     return TrafficClass::control;
+  if (const auto* data = std::get_if<LoanData>(&message); data && data->urgent)
+    return TrafficClass::control;
+  if (const auto* call = std::get_if<LoanCall>(&message);
+      call && (call->step == loan_step::take || !call->body.empty()))
+    return TrafficClass::bulk;
   return info_of(message).traffic;
 }
 

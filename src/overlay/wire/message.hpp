@@ -10,6 +10,7 @@
 
 #include "base/special_members.hpp"
 #include "overlay/wire/anycast_messages.hpp"
+#include "overlay/wire/loan_messages.hpp"
 #include "overlay/wire/pastry_messages.hpp"
 #include "overlay/wire/plan_messages.hpp"
 #include "overlay/wire/scribe_messages.hpp"
@@ -26,7 +27,7 @@ struct OpaqueBody {
 // What can be routed to a key. A variant whose special members are compiled
 // once, in message.cpp: inline they would fill every object file.
 struct RoutedBody : std::variant<JoinRequest, RouteTrace, GroupJoin, GroupCreate, Publish, Anycast,
-                                 TreeRequest, GroupChange, OpaqueBody> {
+                                 TreeRequest, GroupChange, LoanCall, OpaqueBody> {
   using variant::variant;
   CANOPY_DECLARE_SPECIAL_MEMBERS(RoutedBody);
 };
@@ -96,7 +97,9 @@ struct Message
                    CreditRequest, Credit, PublishHeld, StreamUpdate, GatewayData, PlanUpdate,
                    PlanReport, Chunk, ChunkRequest, ChunkBarrier, InterestData,
                    // Anycasts, direct
-                   AnycastInvitation, AnycastOffer, AnycastReceipt, AnycastWithdrawal> {
+                   AnycastInvitation, AnycastOffer, AnycastReceipt, AnycastWithdrawal,
+                   // Loans
+                   LoanCall, LoanData> {
   using variant::variant;
   CANOPY_DECLARE_SPECIAL_MEMBERS(Message);
 };

@@ -60,6 +60,15 @@ struct LogRemoval {
   friend auto operator<=>(const LogRemoval&, const LogRemoval&) = default;
 };
 
+// A loan of a best-effort group's numbering (scribe/loan/README.md).
+struct LoanRef {
+  PeerRef holder = {};
+  std::uint32_t serial = 0;  // among the holder's loans
+
+  explicit operator bool() const noexcept { return static_cast<bool>(holder); }
+  friend bool operator==(const LoanRef&, const LoanRef&) = default;
+};
+
 // What the root knows of a group and its replicas keep. (life, epoch, version) only
 // grows; the larger one wins a merge, access lists apart.
 struct GroupState {
@@ -82,6 +91,7 @@ struct GroupState {
   Buffer subjects = {};              // of a durable group: an encoded durable::Subjects
   std::string created_by = {};       // the name of that peer, for people; it grants nothing
   std::uint64_t log_created_ms = 0;  // Unix time; peers up to ae117b8c leave it out
+  LoanRef loan = {};  // best-effort handover: its holder numbers on from `last_number`
 
   bool deleted() const noexcept { return life % 2 == 1; }
 };
@@ -273,6 +283,7 @@ struct JoinAck {
   std::optional<std::uint32_t> life = {};
   StreamState stream = {};
   bool durable = false;
+  LoanRef loan = {};
 };
 
 // A parent's list is another one now; null: everybody may everything. Answered by an
@@ -662,6 +673,7 @@ struct TreeReply {
   bool durable = false;
   std::uint64_t plan_stream = 0;  // of the relay plan that the peer is in, or 0
   Peers plan_sources = {};        // by stripe; empty at the root
+  LoanRef loan = {};              // at the root
 };
 
 // The sender is to be relieved of the receiver, its child, which looks for the
@@ -678,6 +690,8 @@ struct Relocation {
 struct StreamUpdate {
   Id group = {};
   StreamState stream = {};
+  LoanRef loan = {};
+  Position last = {};  // as in JoinAck; only set at the end of a loan
 };
 
 // --- Flow control (overlay/scribe/flow/flow_control.hpp) ---

@@ -218,7 +218,8 @@ class Sampler {
     constrain(to);
     if constexpr (std::is_same_v<T, GatewayData>) to.key = {};  // it is not transmitted
     // Its other members are for the sender's outbox.
-    if constexpr (std::is_same_v<T, InterestData>) to = {to.header, to.body};
+    if constexpr (std::is_same_v<T, InterestData> || std::is_same_v<T, LoanData>)
+      to = {to.header, to.body};
     if constexpr (std::is_same_v<T, TreeReply>)
       to.slow_consumers.resize(to.slow_consumers.size() / 2);
     if constexpr (std::is_same_v<T, Publish> || std::is_same_v<T, Multicast> ||

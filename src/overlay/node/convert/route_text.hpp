@@ -26,6 +26,8 @@ constexpr RouteStateText describe_routes(RouteState state) noexcept {
       return {"disabled", "none, because a peer is of an earlier release or limits publish rates"};
     case RouteState::too_many_members:
       return {"too_many_members", "none, because the group has too many members"};
+    case RouteState::sole_publisher:
+      return {"sole_publisher", "the only publishing peer sends straight to the members"};
     case RouteState::unknown: break;
   }
   return {"unknown", "unknown"};

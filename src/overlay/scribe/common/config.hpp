@@ -103,6 +103,11 @@ struct Config {
   std::uint32_t planned_groups_max = 256;                 // per node
   std::size_t plan_bytes_max = std::size_t{96} << 20;     // stored chunks of all groups
 
+  // Loans (loan/README.md).
+  bool borrows = true;
+  std::uint32_t loans_max = 65'536;  // that a node holds
+  std::uint32_t loan_members_max = 32;
+
   // Requests.
   Duration reply_timeout = 10s;         // unless the asker says another
   std::uint32_t requests_max = 16'384;  // of this node that wait; the same of others, had here

@@ -112,6 +112,11 @@ struct Counters {
   std::uint64_t chunk_requests_repeated = 0;
   std::uint64_t chunks_fetched = 0;  // by Scribe children, because their sources had not delivered
 
+  // Loans
+  std::uint64_t loans_taken = 0;
+  std::uint64_t loans_revoked = 0;  // by this root, because the holder did not answer
+  std::uint64_t loan_messages = 0;  // that this node has numbered as a holder
+
   // Roots
   std::uint64_t roots_founded = 0;
   std::uint64_t takeovers = 0;

@@ -76,6 +76,11 @@ class Events {
   // The gateway through which store() reaches the log, if it is known. Must not call Scribe.
   virtual PeerRef log_gateway(const Id& /*group*/) { return {}; }
 
+  // Whether every peer of the ring supports loans. Must not call Scribe.
+  virtual bool allows_loans() { return false; }
+  // Asks for a call of Scribe::end_turn() once the work that is ready now has been done.
+  virtual void request_end_of_turn() {}
+
   // A child started or stopped lagging. These three must not call Scribe.
   virtual void child_lagging(const wire::GroupName& /*group*/, PeerRef /*child*/,
                              bool /*lagging*/) {}

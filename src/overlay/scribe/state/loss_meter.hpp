@@ -41,6 +41,7 @@ class LossMeter {
               LossCause cause = LossCause::peer_failure);
   wire::StreamState state() const noexcept;
 
+  bool knows_reign_of(std::uint64_t number) const { return find(number) != nullptr; }
   // All three are false for a number that the meter knows nothing about.
   bool has_received(std::uint64_t number) const;
   bool awaits(std::uint64_t number) const;
