@@ -77,14 +77,17 @@ class TreeView {
 
   RouteStateText routes() const { return describe_routes(static_cast<RouteState>(tree_.routes())); }
 
-  // Scripts read the lines of a tree, so only a terminal is told why there are no routes.
+  // Scripts read the lines of a tree, so only a terminal is told more unless a subscriber has
+  // asked for a route.
   std::string route_drawing() const {
     const auto state = static_cast<RouteState>(tree_.routes());
     const bool has_routes = state == RouteState::direct || state == RouteState::mixed;
     if (state == RouteState::unknown || (!has_routes && ::isatty(STDOUT_FILENO) == 0)) return {};
     std::string out = fmt::format("\nroutes: {}\n", routes().explanation);
+    const std::string source =
+        tree_.sole_publisher().empty() ? "publisher" : tree_.sole_publisher();
     for (const control::TreeNode& node : tree_.nodes())
-      if (node.routed()) out += fmt::format("publisher ──▶ {}\n", node.peer().name());
+      if (node.routed()) out += fmt::format("{} ──▶ {}\n", source, node.peer().name());
     return out;
   }
 
@@ -140,6 +143,7 @@ class TreeView {
     object["complete"] = tree_.complete();
     object["stripes"] = tree_.stripes();
     object["routes"] = routes().name;
+    object["sole_publisher"] = tree_.sole_publisher();
     object["nodes"] = std::move(nodes);
     return object;
   }

@@ -95,21 +95,27 @@ def listen(cluster: Cluster, host: int, prefix: str = "s") -> Listener:
     return Listener(cluster.connect(host, *(f"SUB {prefix}.{n} {n}" for n in range(SUBJECTS))))
 
 
+def paced_steps(seconds: float, midway: Callable[[], None] | None) -> Iterator[int]:
+    """Yields when the next subject's message is due."""
+    steps, start = int(seconds / INTERVAL_S) * SUBJECTS, time.monotonic()
+    for step in range(steps):
+        time.sleep(max(0, start + step * INTERVAL_S / SUBJECTS - time.monotonic()))
+        if midway and step == steps // 5:
+            threading.Thread(target=midway, daemon=True).start()
+        yield step
+    time.sleep(1)
+
+
 def publish_for(client: RawNats, seconds: float, midway: Callable[[], None] | None = None) -> int:
     """Each round also has a request, and a message that nobody wants. Returns the rounds."""
     time.sleep(1)  # a flush does not tell when the other servers of NATS know a subscription
-    rounds, start = int(seconds / INTERVAL_S), time.monotonic()
-    for step in range(rounds * SUBJECTS):
-        time.sleep(max(0, start + step * INTERVAL_S / SUBJECTS - time.monotonic()))
-        if midway and step == rounds * SUBJECTS // 5:
-            threading.Thread(target=midway, daemon=True).start()
+    for step in paced_steps(seconds, midway):
         now = b"%.6f" % time.monotonic()
         client.send(pub(f"s.{step % SUBJECTS}", now))
         if step % SUBJECTS == 0:
             number = step // SUBJECTS % SUBJECTS
             client.send(pub(f"log.{number}"), pub(f"ask.{number}", now, "_INBOX.bench"))
-    time.sleep(1)
-    return rounds
+    return int(seconds / INTERVAL_S)
 
 
 def delays(cluster: Cluster, seconds: float) -> Figures:
@@ -152,15 +158,15 @@ def cut_off_site(run: Deployment, seconds: float) -> None:
 
 
 def pause(run: Deployment, seconds: float) -> None:
-    run.processes[-1].signal(signal.SIGSTOP)
+    run.processes[run.row.hosts - 1].signal(signal.SIGSTOP)
     time.sleep(seconds)
-    run.processes[-1].signal(signal.SIGCONT)
+    run.processes[run.row.hosts - 1].signal(signal.SIGCONT)
 
 
 def kill_and_restart(run: Deployment, seconds: float) -> None:
-    run.processes[-1].kill()
+    run.processes[run.row.hosts - 1].kill()
     time.sleep(seconds)
-    run.processes[-1].start()
+    run.processes[run.row.hosts - 1].start()
     time.sleep(2 * seconds + 1)  # a process ends with the thread that has started it
 
 
@@ -190,10 +196,14 @@ def pairs(cluster: Cluster, seconds: float) -> Figures:
         for n in numbers:
             pool.submit(send_all, writers[n], streams[n])
         got = sum(pool.map(lambda reader: count_messages(reader, count), readers))
-    size = count * row.message_bytes
-    return {"share": round(size / (time.monotonic() - start) / row.link_bytes_per_s(), 3),
-            "copies": round(sum(counters.sent_by_hosts()) / size / len(numbers), 3),
-            "lost": count * len(numbers) - got}
+    return pair_figures(row, count, got, time.monotonic() - start, counters)
+
+
+def pair_figures(row: Row, count: int, got: int, seconds: float, counters: ByteCounters) -> Figures:
+    size, streams = count * row.message_bytes, row.hosts // 2
+    return {"share": round(size / seconds / row.link_bytes_per_s(), 3),
+            "copies": round(sum(counters.sent_by_hosts()) / size / streams, 3),
+            "lost": count * streams - got}
 
 
 WORKLOADS: dict[str, tuple[Row, Callable[[Cluster, float], Figures]]] = {

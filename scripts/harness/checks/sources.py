@@ -22,7 +22,7 @@ SUBFOLDERS = {
     "base": ["", "text", "codec", "options"],
     "overlay/pastry": ["state"],
     "overlay/scribe": ["common", "state", "flow", "plan", "members", "tree", "order", "root",
-                       "publish", "request"],
+                       "loan", "publish", "request"],
     "storage/queue": ["text", "api", "policy", "validation", "format", "state", "handlers"],
     "storage/topic": ["api", "policy", "message", "state", "delivery", "handlers"],
     "clients/web": ["transport", "access", "pubsub", "metrics", "routes"],

@@ -302,6 +302,7 @@ std::vector<control::AnswerEnvelope> to_answers(const Tree& tree) {
   out.set_mode(static_cast<std::uint32_t>(tree.mode));
   out.set_stripes(static_cast<std::uint32_t>(tree.stripes));
   out.set_routes(static_cast<std::uint32_t>(tree.routes));
+  out.set_sole_publisher(tree.sole_publisher);
   return paged(tree.nodes, out, &control::Tree::add_nodes);
 }
 

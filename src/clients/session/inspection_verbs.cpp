@@ -123,6 +123,7 @@ json::object describe_tree(const Tree& tree, const std::string& cluster) {
           {"stripes", tree.stripes},
           {"routes", describe_routes(tree.routes).name},
           {"routes_text", describe_routes(tree.routes).explanation},
+          {"sole_publisher", tree.sole_publisher},
           {"nodes", std::move(nodes)},
           {"complete", tree.complete}};
 }

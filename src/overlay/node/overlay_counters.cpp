@@ -57,6 +57,9 @@ void add_trees(Names& names, const scribe::Counters& trees) {
   names.push_back({"flow.publishes_held", trees.publishes_held});
   names.push_back({"flow.peers_lagging", trees.children_lagging});
   names.push_back({"flow.congestion_drops", trees.congestion_drops});
+  names.push_back({"route.loans_taken", trees.loans_taken});
+  names.push_back({"route.loans_revoked", trees.loans_revoked});
+  names.push_back({"route.messages_numbered", trees.loan_messages});
   names.push_back({"plan.started", trees.plans_started});
   names.push_back({"plan.places_sent", trees.plan_places_sent});
   names.push_back({"plan.peers_lost", trees.plan_peers_lost});

@@ -7,6 +7,7 @@ namespace canopy::node {
 RouteReport::RouteReport(const pattern::Index& index, const PeerTable& peers,
                          const wire::GroupName& group, MonoTime now) {
   const pattern::Targets* targets = index.find({.name = group, .literal = true});
+  if (!index.uses_routes()) state_ = RouteState::disabled;
   if (!targets || targets->routes.empty()) return;
   const pattern::NameCounts* counts = index.find_name(targets->hash);
   if (counts && counts->created != 0) {
@@ -23,6 +24,18 @@ RouteReport::RouteReport(const pattern::Index& index, const PeerTable& peers,
 }
 
 void RouteReport::add_to(Tree& tree) const {
+  if (!tree.sole_publisher.empty()) {
+    tree.routes = RouteState::sole_publisher;
+    std::uint64_t latest = 0;
+    for (TreeNode& node : tree.nodes) {
+      node.routed = node.member;
+      latest = std::max(latest, node.messages);
+    }
+    // Programs read the group's count at its root, which sees none of these messages.
+    for (TreeNode& node : tree.nodes)
+      if (node.answered && !node.member) node.messages = latest;
+    return;
+  }
   tree.routes = tree.mode == GroupMode::best_effort ? state_ : RouteState::created;
   for (TreeNode& node : tree.nodes) node.routed = members_.contains(node.peer.id);
 }

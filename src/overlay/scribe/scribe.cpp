@@ -48,7 +48,7 @@ Duration departure_time(const Environment& core, std::size_t groups) {
 
 // Each part refers only to parts declared before it. Calls in the other direction go through the
 // callbacks and interfaces that are connected here.
-struct Scribe::Parts final : Tree::Listener, Ordering::Root {
+struct Scribe::Parts final : Tree::Listener, Ordering::Root, LossReports::Listener, Loans::Owner {
   Parts(const Config& config, pastry::Pastry& pastry, wire::Env& env, Events& events)
       : core{config, pastry, env, events, [this] { table.unsettle_all(); }} {}
 
@@ -57,6 +57,10 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
     roots.note_in_use(id);
     Ordering::begin_membership(group);
     losses.begin_membership(group);
+  }
+  bool admits_join(const Group& group, const Id& id) override {
+    return !group.loan || !loan::is_lendable(group) ||
+           make_loans().enrolments().admits_join(group, id);
   }
   void child_joins(Group& group, const wire::GroupJoin& join) override {
     roots.note_in_use(join.group);
@@ -69,7 +73,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   void child_removed(Group& group, PeerRef child) override { ordering.child_removed(group, child); }
   void attached(Group& group, const wire::JoinAck& ack) override {
     ordering.attached(group, ack.group, ack.position);
-    losses.expect(group, ack.group, ack.stream);
+    losses.follow(group, ack.group, ack.stream, ack.loan);
   }
   void leaves_parent(const Id& id) override { counts.take_leave(id); }
   void reached_root(const Id& id) override { roots.become_root_of(id); }
@@ -90,6 +94,21 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
     return record && record->own ? record->successor : PeerRef{};
   }
   void renew_epoch(const Id& id) override { roots.renew_epoch(id); }
+
+  // --- Loans ---
+  Loans::Host loan_host() override {
+    return {core, table, flow, dissemination.admission(), losses, tree, roots, publisher};
+  }
+  void loan_announced(Group& group, const Id& id, const wire::LoanRef& before,
+                      std::uint64_t latest) override {
+    make_loans().on_tree_news(group, id, before, latest);
+  }
+  // The group, if this node is a member of it during a loan.
+  const Group* enrolled(const Id& id) const {
+    const Group* group = table.find(id);
+    return group && group->loan && group->member && !group->order ? group : nullptr;
+  }
+  bool postpone_for_loan(const wire::RoutedBody& body);
 
   // --- Routed messages ---
   ForwardAction forward(PeerRef from, wire::Routed& message, PeerRef& next_hop);
@@ -167,6 +186,8 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   void on(PeerRef from, const wire::Credit& m) { flow.on_credit(from, m); }
   void on(PeerRef, const wire::PublishHeld& m) { publisher.on_held(m); }
   void on(PeerRef from, const wire::StreamUpdate& m) { losses.on_update(from, m); }
+  void on(PeerRef from, const wire::LoanCall& m) { make_loans().on(from, m); }
+  void on(PeerRef from, const wire::LoanData& m) { make_loans().on(from, m); }
   void on(PeerRef from, wire::InterestData& m) {
     core.upcalls.call([this, from, data = std::move(m)] { core.events.interest_data(from, data); });
   }
@@ -179,7 +200,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   void watch() {
     do {
       publisher.send_queued();
-    } while (dissemination.admit());
+    } while (dissemination.admit() || (loans && loans->flush()));
     tree.send_waiting_joins();
     if (!remover && table.neighbors.children_entries() != 0)
       remover = std::make_unique<BottleneckRemover>(core, table);
@@ -191,6 +212,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   // Users are told from the next tick on what came of a call of theirs.
   void tell_later() {
     if (!core.upcalls.empty()) core.wake_at(core.now());
+    if (loans && !loans->is_flushed()) core.events.request_end_of_turn();
   }
   // Access to the parts for one expression, after which tell_later() is called.
   auto operation() {
@@ -205,6 +227,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
     const auto each = [&](auto&... part) { (visit(part), ...); };
     each(core.chores, repair, relocations);
     if (remover) each(*remover);
+    if (loans) each(*loans);
     each(collapse, tree, counts, last, table.kept, search, states, keeping, roots, changes,
          ordering, tracking, flow, losses, plans, dissemination, publisher, anycasts, taker, visits,
          asker, replier, requests, administration);
@@ -213,7 +236,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
   Environment core;
   GroupTable table{core};
   FlowControl flow{core, table};
-  LossReports losses{core, table, flow};
+  LossReports losses{core, table, flow, *this};
   Plans plans{core, table, flow, [this](PeerRef from, wire::Message& m) { handle(from, m); }};
   Tracking tracking{core, table,
                     [this](const TrackedRound& round) { dissemination.report(round); }};
@@ -236,11 +259,11 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root {
               search,   states,
               keeping,  [this](const wire::RoutedBody& body, bool known) { answer(body, known); }};
   RootAdministration changes{core, table, roots, states, keeping};
-  Publisher publisher{core, table, [this](const wire::Publish& publish) {
+  Publisher publisher{core, table, *this, [this](const wire::Publish& publish) {
                         dissemination.serve(publish, Dissemination::Way::direct);
                       }};
-  Dissemination dissemination{core,     table,     roots, tree,  ordering,
-                              tracking, publisher, flow,  losses};
+  Dissemination dissemination{core,     table,     roots, tree,   ordering,
+                              tracking, publisher, flow,  losses, *this};
   Replier replier{core, [this](const Replier::ToAsker& message) {
                     std::visit([this](const auto& m) { asker.on(core.self, m); }, message);
                   }};
@@ -311,7 +334,10 @@ void Scribe::written(const Id& group, std::uint64_t epoch, std::uint64_t version
   parts_->operation()->keeping.on_written(group, epoch, version);
 }
 
-void Scribe::leave(const Id& group) { parts_->operation()->tree.leave(group); }
+void Scribe::leave(const Id& group) {
+  if (const Group* lent = parts_->enrolled(group)) parts_->loans->enrolments().leave(*lent);
+  parts_->operation()->tree.leave(group);
+}
 
 wire::MessageId Scribe::publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
                                 PublishCompletion done, const PublishTerms& terms) {
@@ -391,11 +417,17 @@ std::optional<Presence> Scribe::presence(const Id& group) const {
 }
 
 void Scribe::last(const Id& group, LastCompletion done) {
-  parts_->operation()->last.ask(group, std::move(done));
+  const auto parts = parts_->operation();
+  const Group* lent = parts->enrolled(group);
+  if (!lent) return parts->last.ask(group, std::move(done));
+  parts->loans->enrolments().fetch_last(*lent, group, [=, this] { parts_->last.ask(group, done); });
 }
 
 void Scribe::set_subscribers_full(const Id& group, bool full) {
+  const Group* found = parts_->table.find(group);
+  if (!found || found->subscribers_full == full) return;
   parts_->flow.set_subscribers_full(group, full);
+  if (found->loan) parts_->loans->enrolments().room_changed(*found);
 }
 
 bool Scribe::ignores_subscribers(const Id& id) const {
@@ -408,16 +440,18 @@ wire::Position Scribe::position(const Id& id) const {
   return group && group->order ? group->position() : wire::Position{0, stream(id).latest};
 }
 
-// Members follow any number of announced changes of reign, but a position outlasts only one.
 void Scribe::expire_positions(const Id& id) {
   Group* group = parts_->table.find(id);
-  for (int change = 0; change < 2 && group && group->standing() == Standing::root; ++change)
-    parts_->losses.begin_reign(*group, id, group->last_number);
+  if (!group || group->standing() != Standing::root) return;
+  if (group->lent) return parts_->loans->lender().expire_positions_afterwards(*group, id);
+  parts_->losses.expire_positions(*group, id);
 }
 
 bool Scribe::retire_positions(const Id& id) {
   Group* group = parts_->table.find(id);
   if (!group || group->standing() != Standing::root) return false;
+  if (group->loan) parts_->loans->lender().recall(*group, id);
+  if (group->lent) return false;
   for (int change = 0; change < 2; ++change) {
     parts_->losses.begin_reign(*group, id, group->last_number);
     parts_->losses.announce_reign(id);
@@ -441,6 +475,7 @@ void Scribe::keep_last(wire::Multicast message) {
 
 wire::StreamState Scribe::stream(const Id& id) const {
   const Group* group = parts_->table.find(id);
+  if (parts_->enrolled(id) && !parts_->loans->enrolments().is_in_step(*group)) return {};
   return group ? LossReports::state(*group) : wire::StreamState{};
 }
 
@@ -477,6 +512,8 @@ void Scribe::depart() {
 
 bool Scribe::departed() const {
   return parts_->core.departing && parts_->table.groups.empty() && !parts_->tracking.waiting() &&
+         (!parts_->loans ||
+          (parts_->loans->borrower().size() == 0 && parts_->loans->is_flushed())) &&
          (parts_->departure_deadline == never || !parts_->plans.has_backlog());
 }
 
@@ -516,6 +553,7 @@ void Scribe::tick() {
     parts.left_behind = groups_left_behind();
     parts.tree.leave_all();
     parts.tracking.give_up_all();
+    if (parts.loans) parts.loans->borrower().abandon_all();
   }
   flush();
   MonoTime next = parts.departure_deadline;
@@ -531,6 +569,7 @@ void Scribe::unreachable(PeerRef peer) {
   parts_->anycasts.unreachable(peer);
   parts_->taker.peer_failed(peer);
   parts_->plans.unreachable(peer);
+  if (parts_->loans) parts_->loans->unreachable(peer);
   if (is_tree_neighbor(peer)) {
     parts_->losses.link_broken(peer);
     parts_->core.pastry.suspect(peer);
@@ -547,7 +586,10 @@ void Scribe::flush() {
   parts_->operation()->core.upcalls.run(parts_->core.events);
 }
 
-void Scribe::end_turn() {}
+void Scribe::end_turn() {
+  if (parts_->loans) parts_->loans->borrower().end_turn();
+  flush();
+}
 
 void Scribe::parent_failed(PeerRef peer, const Id& group) {
   parts_->tree.give_up_parent(group, peer, Tree::Loss::failed);
@@ -828,13 +870,32 @@ void Scribe::Parts::answer(const wire::RoutedBody& body, bool known) {
   } else if (const auto* anycast = std::get_if<wire::Anycast>(&body)) {
     if (known && roots.hold_for_rival(anycast->group, body)) return;
     known ? visits.visit(*anycast) : visits.refuse_unknown(*anycast);
+  } else if (const auto* call = std::get_if<wire::LoanCall>(&body)) {
+    make_loans().serve(*call, known);
   } else if (const auto* create = std::get_if<wire::GroupCreate>(&body)) {
-    requests.on_create(*create);
+    if (!postpone_for_loan(body)) requests.on_create(*create);
   } else if (const auto* request = std::get_if<wire::TreeRequest>(&body)) {
     requests.on_tree_request(*request);
   } else if (const auto* change = std::get_if<wire::GroupChange>(&body)) {
-    administration.on_change(*change);
+    const bool alters =
+        change->kind != wire::ChangeKind::look && change->kind != wire::ChangeKind::offer;
+    if (!alters || changes.refusal(*change) || !postpone_for_loan(body))
+      administration.on_change(*change);
   }
+}
+
+// A creation, a deletion or a new access list must not be bypassed by the holder of a loan.
+bool Scribe::Parts::postpone_for_loan(const wire::RoutedBody& body) {
+  const Id id = *group_of(body);
+  Group* group = table.find(id);
+  if (!group || !group->serves_as_root()) return false;
+  const RootRecord& record = *roots.record(id);
+  if ((!group->loan && core.now() >= record.claims_until) ||
+      (record.state.created && std::holds_alternative<wire::GroupCreate>(body)))
+    return false;
+  // During a handover, the asker repeats it.
+  if (group->standing() == Standing::root) make_loans().lender().postpone(*group, id, body);
+  return true;
 }
 
 // --- Direct messages ---
@@ -860,6 +921,7 @@ void Scribe::Parts::on(PeerRef from, wire::Multicast& message) {
     ++core.counters.limits_met;
   } else {
     dissemination.on_multicast(from, message);
+    if (loans) loans->enrolments().on_tree_multicast(message.group);
   }
 }
 

@@ -203,8 +203,37 @@ boost::system::error_code PeerCluster::create(NodeIndex node, const std::string&
   processes_[node]->peer().admin().create(
       {name, {}}, options,
       promise_to<CreateResult>([&](auto error, const CreateResult&) { result = error; }));
+  if (!await(result)) (history_.groups[name] = group).created_at = now();
+  return *result;
+}
+
+boost::system::error_code PeerCluster::remove(NodeIndex node, const std::string& name) {
+  std::optional<boost::system::error_code> result;
+  simulation_.peer(node).scribe().remove(full_name(name), nullptr,
+                                         [&](auto error, const auto&) { result = error; });
+  return await(result);
+}
+
+boost::system::error_code PeerCluster::forbid_publishing(NodeIndex node, const std::string& name) {
+  std::optional<boost::system::error_code> result;
+  node::GroupAdmin& admin = processes_[node]->peer().admin();
+  GroupDefinition group;
+  const auto keep = [&](auto error, const GroupDefinition& found) {
+    result = error;
+    group = found;
+  };
+  admin.access({name, {}}, promise_to<GroupDefinition>(keep));
+  if (await(result)) return *result;
+  result.reset();
+  AccessList list = group.access.value_or(AccessList{});
+  list.publish.everybody = false;
+  admin.set_access({name, {}}, group.access_version, list, {}, promise_to<GroupDefinition>(keep));
+  return await(result);
+}
+
+boost::system::error_code PeerCluster::await(
+    const std::optional<boost::system::error_code>& result) {
   for (const MonoTime end = now() + 5min; !result; run_for(10ms)) CANOPY_ASSERT(now() < end);
-  if (!*result) (history_.groups[name] = group).created_at = now();
   return *result;
 }
 

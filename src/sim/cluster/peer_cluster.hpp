@@ -42,6 +42,7 @@ struct SubscriberSetup {
   std::size_t batch = 1024;  // events for each receive
   Duration pause = {};       // after each receive
   bool positions = true;
+  bool last = false;
 };
 
 struct SendSetup {
@@ -85,9 +86,11 @@ class PeerCluster {
 
   // --- Clients. Their node must serve. ---
 
-  // Runs the simulation until the call has completed.
+  // These three run the simulation until the call has completed.
   boost::system::error_code create(NodeIndex node, const std::string& name,
                                    const GroupRecord& group);
+  boost::system::error_code remove(NodeIndex node, const std::string& name);
+  boost::system::error_code forbid_publishing(NodeIndex node, const std::string& name);
   // The name may be a pattern. The subscriber lives as long as the cluster.
   VirtualSubscriber& subscribe(NodeIndex node, const std::string& name,
                                const SubscriberSetup& setup = {});
@@ -114,6 +117,7 @@ class PeerCluster {
   void mend_ring();
   void note_fault(FaultKind kind, const std::vector<NodeIndex>& nodes, Duration span = {});
   void trace(NodeIndex node, const std::string& event, std::size_t number);
+  boost::system::error_code await(const std::optional<boost::system::error_code>& result);
   void request(std::size_t number, const SendSetup& setup);
   SentRecord& complete(std::size_t number, boost::system::error_code error);
 

@@ -48,6 +48,7 @@ void VirtualSubscriber::join() {
                       .pattern = looks_like_pattern(record_.name),
                       .queue_group = setup_.queue_group,
                       .positions = setup_.positions};
+  options.last = setup_.last;
   if (setup_.replays) options.from = ReplayStart{};
   const auto joined = [this](boost::system::error_code error, Subscription subscription) {
     if (error) return end(error);

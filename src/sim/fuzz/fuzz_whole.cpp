@@ -35,6 +35,7 @@ class WholeRun {
     cluster_.run_for(2s);
     create_groups();
     for (int count = 0; count < 12; ++count) subscribe(any_node());
+    for (const char* name : streams) start_stream(name);
     use_for(3s, 40);
     cluster_.run_for(4s);
     for (std::uint64_t faults = random_.below(4); faults > 0; --faults) {
@@ -46,6 +47,7 @@ class WholeRun {
     use_for(std::max(healed_at_ - cluster_.now(), Duration(1s)), 15);
     use_for(4s, 25);
     for (VirtualSubscriber* subscriber : subscribers_) subscriber->hurry();
+    streams_until_ = cluster_.now();
     cluster_.run_for(healed_at_ == MonoTime{} ? 1s : failure_aftermath);
     is_ending_ = true;
     use_for(1s, 20);
@@ -60,6 +62,8 @@ class WholeRun {
   static constexpr std::size_t joined_names = 6;
   static constexpr std::array patterns{"a.>", "a.*", "*.x", ">", "b.*.x"};
   static constexpr std::array services{"a.x", "c", "a.ordered"};
+  // Each has one publisher at a time.
+  static constexpr std::array streams{"s.x", "s.plain"};
   static constexpr NodeIndex gateway = 1;
   static constexpr std::chrono::seconds request_time{12};
 
@@ -105,6 +109,7 @@ class WholeRun {
         {"a.ordered", {GroupMode::ordered}},
         {"a.secret", {GroupMode::ordered, even}},
         {"b.plain", {GroupMode::best_effort}},
+        {"s.plain", {GroupMode::best_effort}},
         {"a.log", {GroupMode::durable, {}, "b.y.*", retention}}};
     for (const auto& [name, group] : groups) {
       if (const auto error = cluster_.create(any_node(), name, group))
@@ -115,10 +120,12 @@ class WholeRun {
   // --- Faults ---
 
   NodeIndex choose_victim() {
-    switch (random_.below(5)) {
+    switch (random_.below(7)) {
       case 0: return cluster_.root_of(scribe::group_id(pattern::table_group(), Id::bits));
       case 1: return cluster_.root_of(PeerCluster::id_of(pick(names)));
       case 2: return gateway;
+      case 3: return cluster_.root_of(PeerCluster::id_of(pick(streams)));
+      case 4: return stream_publisher_;
       default: return any_node();
     }
   }
@@ -213,6 +220,37 @@ class WholeRun {
     subscribers_.push_back(&cluster_.subscribe(node, name, setup));
   }
 
+  void start_stream(const std::string& name) {
+    for (std::uint64_t count = 1 + random_.below(3); count > 0; --count) subscribe_to_stream(name);
+    stream(name, any_node(), pick(std::array<Duration, 3>{100ms, 400ms, 2s}));
+  }
+
+  void subscribe_to_stream(const std::string& name) {
+    const NodeIndex node = any_node();
+    if (!cluster_.serves(node)) return;
+    SubscriberSetup setup{.resumes = random_.chance(0.7)};
+    if (random_.chance(0.2)) {
+      setup.queue_messages_max = 1 + random_.below(20);
+      setup.flow = pick(std::array{FlowPolicy::automatic, FlowPolicy::wait, FlowPolicy::drop});
+      setup.pause = up_to(300ms);
+    }
+    subscribers_.push_back(&cluster_.subscribe(node, name, setup));
+  }
+
+  void stream(const std::string& name, NodeIndex node, Duration pause_max) {
+    if (cluster_.now() >= streams_until_) return;
+    const Duration pause = up_to(pause_max);
+    const auto once_in = [&](Duration span) { return up_to(span) <= pause; };
+    if (once_in(8s)) subscribe_to_stream(name);
+    if (once_in(cluster_.serves(node) ? 60s : 5s)) node = any_node();
+    if (cluster_.serves(node)) {
+      stream_publisher_ = node;
+      cluster_.send(node, std::vector(1 + random_.below(3), name),
+                    {.bytes = payload_bytes_, .ack = once_in(60s) ? Ack::members : Ack::root});
+    }
+    cluster_.after(pause, [=, this] { stream(name, node, pause_max); });
+  }
+
   void disturb(VirtualSubscriber& subscriber) {
     if (!subscriber.is_reading() || !cluster_.serves(subscriber.record().node)) return;
     switch (random_.below(4)) {
@@ -269,6 +307,8 @@ class WholeRun {
   std::vector<VirtualSubscriber*> subscribers_;
   std::vector<std::string> story_;
   MonoTime healed_at_ = {};
+  MonoTime streams_until_ = never;
+  NodeIndex stream_publisher_ = 0;  // the latest one
   bool is_ending_ = false;
 };
 

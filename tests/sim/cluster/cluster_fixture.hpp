@@ -68,6 +68,30 @@ class ClusterFixture : public testing::Test {
         .value_or(scribe::GroupView{});
   }
 
+  static std::vector<std::size_t> numbers(const VirtualSubscriber& subscriber) {
+    std::vector<std::size_t> all;
+    for (const ReceivedRecord& got : subscriber.record().received) all.push_back(got.number);
+    return all;
+  }
+
+  void expect_all_in_order(const VirtualSubscriber& subscriber) const {
+    EXPECT_EQ(numbers(subscriber).size(), sent().size());
+    EXPECT_TRUE(std::ranges::is_sorted(numbers(subscriber)));
+  }
+
+  Duration longest_delay(const VirtualSubscriber& subscriber, MonoTime since = {}) const {
+    Duration longest{};
+    for (const ReceivedRecord& got : subscriber.record().received)
+      if (sent()[got.number].sent_at >= since)
+        longest = std::max(longest, got.at - sent()[got.number].sent_at);
+    return longest;
+  }
+
+  void limit_links(std::uint64_t bytes_per_second) {
+    for (NodeIndex node = 0; node < cluster->size(); ++node)
+      cluster->simulation().links().set_rates(node, {bytes_per_second, bytes_per_second});
+  }
+
   SimulationConfig config;
   std::optional<PeerCluster> cluster;
 };

@@ -13,31 +13,8 @@ class Routes : public ClusterFixture {
     return join(node, name, setup);
   }
 
-  static std::vector<std::size_t> numbers(const VirtualSubscriber& subscriber) {
-    std::vector<std::size_t> all;
-    for (const ReceivedRecord& got : subscriber.record().received) all.push_back(got.number);
-    return all;
-  }
-
-  void expect_all_in_order(const VirtualSubscriber& subscriber) const {
-    EXPECT_EQ(numbers(subscriber).size(), sent().size());
-    EXPECT_TRUE(std::ranges::is_sorted(numbers(subscriber)));
-  }
-
-  Duration longest_delay(const VirtualSubscriber& subscriber) const {
-    Duration longest{};
-    for (const ReceivedRecord& got : subscriber.record().received)
-      longest = std::max(longest, got.at - sent()[got.number].sent_at);
-    return longest;
-  }
-
   std::uint64_t publishes_to_roots(NodeIndex node) {
     return cluster->simulation().peer(node).scribe().counters().publishes;
-  }
-
-  void limit_links(std::uint64_t bytes_per_second) {
-    for (NodeIndex node = 0; node < cluster->size(); ++node)
-      cluster->simulation().links().set_rates(node, {bytes_per_second, bytes_per_second});
   }
 };
 

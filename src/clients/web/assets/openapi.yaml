@@ -872,7 +872,9 @@ components:
           description: The stripes of a busy group's relay plan, or 0 if the data follows the tree.
         routes:
           type: string
-          enum: [direct, mixed, needs_positions, created, disabled, too_many_members]
+          enum: [direct, sole_publisher, mixed, needs_positions, created, disabled,
+                 too_many_members]
+        sole_publisher: {type: string, description: The name of that peer. Empty without one.}
         routes_text: {type: string, description: Explains `routes`.}
         complete: {type: boolean}
         nodes:

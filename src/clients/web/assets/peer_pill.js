@@ -16,6 +16,7 @@ function condition(node, planned) {
 }
 
 function description(nodes, node, planned) {
+  if (node.publisher) return `${node.name}: straight to the members`;
   const role = `${node.name}: ${node.member ? 'member' : 'forwarder'}`;
   if (!planned) return `${role}, round trip to parent ${latency(node.round_trip_us)}`;
   return [`${role}${node.zone && ` in zone ${node.zone}`}, ${rate(node.rate)}`,

@@ -4,7 +4,7 @@ import { isFedByParent, isRelay, stripeNumbers, stripeTone } from './data_paths.
 import { div, html, update } from './dom.js';
 import { copies, count, plural } from './format.js';
 import { planView } from './plan_view.js';
-import { stripeView, treeView } from './tree_view.js';
+import { routeView, stripeView, treeView } from './tree_view.js';
 import { card, legend, loading, notice } from './widgets.js';
 
 // With more peers, all stripes together are too dense to read.
@@ -21,10 +21,9 @@ function caption({ nodes, stripes }, view) {
     view === 'all' && 'Point at a peer to trace its paths.'].filter(Boolean).join(' ');
 }
 
-function routeNote({ nodes, routes_text: text }) {
-  const names = nodes.filter((node) => node.routed).map((node) => node.name);
-  return text && html('p', { id: 'routes', class: 'muted padded' },
-    `Routes: ${text}${names.length > 0 ? ` (→ ${names.join(', ')})` : ''}.`);
+function routeSection(tree, width) {
+  return [tree.routes_text && html('p', { class: 'muted padded' }, `Routes: ${tree.routes_text}.`),
+    tree.nodes.some((node) => node.routed) && routeView(tree, width)];
 }
 
 function pathLegend(tree, view) {
@@ -40,6 +39,7 @@ function pathLegend(tree, view) {
 // Returns the card, with functions that make it show a tree or, in its place, a message.
 export function treeCard() {
   const [controls, drawing] = [html('div', { id: 'views' }), loading('tree')];
+  const routes = html('div', { id: 'routes' });
   let tree = null;
   let chosen = 'all'; // or 'tree', or a stripe; it is kept for the group's next plan
   let traced;
@@ -70,12 +70,12 @@ export function treeCard() {
       html('p', { class: 'muted' }, caption(tree, view))));
     const fill = (width) => update(drawing, picture(view, width - 1),
       view !== 'tree' && pathLegend(tree, view),
-      routeNote(tree),
       !tree.complete && div('padded', notice('Part of the tree did not answer.', 'warn')));
     const width = drawing.clientWidth;
     fill(width);
     // A wide picture changes the page's layout, and with it the available width.
     if (drawing.clientWidth !== width) fill(drawing.clientWidth);
+    update(routes, ...routeSection(tree, drawing.clientWidth - 1));
   }
 
   function trace(element) {
@@ -91,7 +91,7 @@ export function treeCard() {
 
   const key = legend({ root: 'info', member: 'good', forwarder: 'good hollow', slow: 'warn' });
   return {
-    element: card('Multicast tree', [controls, drawing], key),
+    element: card('Multicast tree', [controls, drawing, routes], key),
     showTree(latest) {
       tree = latest;
       draw();
@@ -99,6 +99,7 @@ export function treeCard() {
     showInstead(message) {
       tree = null;
       update(controls);
+      update(routes);
       update(drawing, message);
     },
   };

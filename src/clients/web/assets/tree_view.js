@@ -29,7 +29,7 @@ function layOut(nodes, above) {
 function draw(nodes, availableWidth, { label, above, edge, planned }) {
   const { placed, rows, depth } = layOut(nodes, above);
   const nodeWidth = pillWidth(nodes, planned);
-  const rowHeight = Math.max(24, Math.min(100, 460 / rows));
+  const rowHeight = Math.max(24, Math.min(nodes[0].publisher ? 40 : 100, 460 / rows));
   const needed = 2 * MARGIN + nodeWidth + depth * (nodeWidth + LEVEL_GAP);
   const [width, height] = [Math.max(availableWidth, needed), rows * rowHeight + 2 * MARGIN];
   const step = Math.min(360, (width - 2 * MARGIN - nodeWidth) / depth || 0);
@@ -51,11 +51,25 @@ function draw(nodes, availableWidth, { label, above, edge, planned }) {
 }
 
 // During a relay plan, only the edges to peers outside the plan carry data.
-export function treeView({ nodes }, availableWidth) {
+export function treeView({ nodes, routes }, availableWidth) {
+  const isUsed = routes !== 'direct' && routes !== 'sole_publisher';
   return draw(nodes, availableWidth, {
     label: 'The multicast tree',
     above: (node) => node.parent,
-    edge: (node) => ({ class: node.rate && !node.sources.length ? 'edge busy' : 'edge' }),
+    edge: (node) => ({ class: isUsed && node.rate && !node.sources.length ? 'edge busy' : 'edge' }),
+  });
+}
+
+// The publisher need not be in the tree, so it is drawn as a peer of its own.
+export function routeView({ nodes, sole_publisher: name }, availableWidth) {
+  const members = nodes.filter((node) => node.routed).map((node) => ({ ...node, parent: 0 }));
+  const source = {
+    ...members[0], name: name || 'publishers', parent: null, publisher: true, slow_consumers: [],
+  };
+  return draw([source, ...members], availableWidth, {
+    label: 'The routes',
+    above: (node) => node.parent,
+    edge: (node) => ({ class: node.rate ? 'edge busy' : 'edge' }),
   });
 }
 

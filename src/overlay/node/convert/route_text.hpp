@@ -20,7 +20,8 @@ constexpr RouteStateText describe_routes(RouteState state) noexcept {
               "publishers send straight to some subscribers, and through the tree for those that "
               "need positions"};
     case RouteState::needs_positions:
-      return {"needs_positions", "none, because the subscribers use positions"};
+      return {"needs_positions",
+              "none, because the subscribers use positions and there is no sole publisher"};
     case RouteState::created: return {"created", "none, because the group was created"};
     case RouteState::disabled:
       return {"disabled", "none, because a peer is of an earlier release or limits publish rates"};

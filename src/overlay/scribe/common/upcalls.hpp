@@ -23,6 +23,7 @@ class Upcalls {
 
   void call(Call call) { waiting_.emplace_back(std::move(call)); }
   void multicast(const wire::Multicast& message) { waiting_.emplace_back(message); }
+  void multicast(wire::Multicast&& message) { waiting_.emplace_back(std::move(message)); }
   void gap(const Id& group, const Missed& missed) { waiting_.emplace_back(Gap{group, missed}); }
 
   bool empty() const noexcept { return waiting_.empty(); }

@@ -445,6 +445,13 @@ void FlowControl::tick() {
   review_at_ = streams_.empty() ? never : now + review_interval();
 }
 
+bool FlowControl::has_lagging_child(const Id& id) const {
+  const Stream* stream = find_mapped(streams_, id);
+  return stream && std::ranges::any_of(stream->children, [](const auto& child) {
+           return child.second.lagging || child.second.slow;
+         });
+}
+
 std::vector<SlowConsumer> FlowControl::slow_consumers(const Id& id) const {
   std::vector<SlowConsumer> slow = core_.events.slow_subscribers(id);
   const Group* group = table_.find(id);

@@ -73,6 +73,7 @@ class FlowControl {
   bool is_paced(const Id& id, PeerRef child) const;
   bool is_dropping(const Id& id, PeerRef child) const;
   bool is_lagging(const Id& id, PeerRef child) const;
+  bool has_lagging_child(const Id& id) const;
 
   // Called for each multicast or chunk that arrives.
   void on_data(PeerRef from, const Id& id, std::size_t bytes);

@@ -13,10 +13,41 @@ LossMeter& meter_of(Group& group) {
 }  // namespace
 
 void LossReports::begin_reign(Group& group, const Id& id, std::uint64_t previous) {
-  if (group.order) return;
+  if (group.order) return set_loan(group, id, {});
   const PeerDescriptor& self = core_.env.peers()[core_.self];
   group.last_number = loss_number(self.id, self.incarnation, ++reigns_, 0);
-  expect(group, id, {group.last_number, previous});
+  follow(group, id, {group.last_number, previous}, {});
+}
+
+void LossReports::inherit_loan(Group& group, const Id& id, std::uint64_t number,
+                               const wire::LoanRef& loan) {
+  group.last_number = number;
+  follow(group, id, {number}, loan);
+  group.lent = true;
+}
+
+void LossReports::set_loan(Group& group, const Id& id, const wire::LoanRef& loan) {
+  if (loan != group.loan) follow(group, id, state(group), loan);
+}
+
+// Members follow any number of announced changes of reign, but a position outlasts only one.
+void LossReports::expire_positions(Group& group, const Id& id) {
+  for (int change = 0; change < 2; ++change) begin_reign(group, id, group.last_number);
+}
+
+void LossReports::follow(Group& group, const Id& id, const wire::StreamState& stream,
+                         const wire::LoanRef& loan) {
+  const wire::LoanRef before = std::exchange(group.loan, loan);
+  group.lent = false;
+  // A parent may have the holder's messages long before its child.
+  if (!loan || loan != before || !same_reign(stream.latest, state(group).latest))
+    expect(group, id, stream);
+  if (loan != before) {
+    announcements_.cancel(id);
+    if (announce(id))
+      core_.start_timer(repeats_, id, core_.now() + core_.config.heartbeat_interval);
+  }
+  if (loan || before) listener_.loan_announced(group, id, before, stream.latest);
 }
 
 // A meter explains a reign only by the one just before it, so children must hear of each handover,
@@ -30,7 +61,7 @@ void LossReports::announce_reign(const Id& id) {
 
 void LossReports::number(Group& group, wire::Multicast& message) {
   // A late message from another root also shows that members may have missed something.
-  if (group.last_number == 0 || state(group).latest != group.last_number)
+  if (group.lent || group.last_number == 0 || state(group).latest != group.last_number)
     begin_reign(group, message.group);
   message.sequence = group.last_number += message.count;
   received(group, message);
@@ -53,6 +84,11 @@ void LossReports::received(Group& group, const wire::Multicast& message) {
   schedule_report(group, message.group);
 }
 
+void LossReports::received(Group& group, const Id& id, std::uint64_t last, std::uint32_t count) {
+  meter_of(group).note(last, core_.now(), count);
+  schedule_report(group, id);
+}
+
 void LossReports::expect(Group& group, const Id& id, const wire::StreamState& stream) {
   if (stream.latest == 0) return;
   const wire::StreamState before = state(group);
@@ -69,7 +105,10 @@ void LossReports::expect(Group& group, const Id& id, const wire::StreamState& st
 void LossReports::on_update(PeerRef from, const wire::StreamUpdate& update) {
   Group* group = table_.find(update.group);
   if (!group || group->standing() == Standing::root) return;
-  if (from == group->parent() || !group->parent()) expect(*group, update.group, update.stream);
+  if (from != group->parent() && group->parent()) return;
+  if (group->root_role()) return expect(*group, update.group, update.stream);
+  if (group->loan && !update.loan && !group->order) table_.last.heard_of(update.group, update.last);
+  follow(*group, update.group, update.stream, update.loan);
 }
 
 // An announcement to a child that cannot be reached breaks the link again, so the next one waits.
@@ -84,9 +123,8 @@ void LossReports::link_broken(PeerRef peer) {
 }
 
 void LossReports::schedule_report(const Group& group, const Id& id) {
-  if (reports_.contains(id)) return;
   const MonoTime oldest = group.losses->oldest();
-  if (oldest == never) return;
+  if (oldest == never || reports_.contains(id)) return;
   core_.start_timer(reports_, id, oldest + patience());
 }
 
@@ -136,7 +174,9 @@ bool LossReports::announce(const Id& id) {
   for (const Child& child : group->children) {
     // A child whose messages are being dropped learns the count with its cause later.
     if (!group->may_get(child) || flow_.is_dropping(id, child.peer)) continue;
-    table_.send_in_order(*group, child.peer, wire::StreamUpdate{id, state(*group)});
+    table_.send_in_order(
+        *group, child.peer,
+        wire::StreamUpdate{id, state(*group), group->loan, table_.last.newest(id)});
   }
   return !group->children.empty();
 }

@@ -14,12 +14,28 @@ namespace canopy::scribe {
 
 class LossReports {
  public:
-  LossReports(Environment& core, GroupTable& table, const FlowControl& flow)
-      : core_(core), table_(table), flow_(flow) {}
+  class Listener {
+   public:
+    // The group has a loan, or had the loan `before` until now.
+    virtual void loan_announced(Group& group, const Id& id, const wire::LoanRef& before,
+                                std::uint64_t latest) = 0;
+
+   protected:
+    ~Listener() = default;
+  };
+
+  LossReports(Environment& core, GroupTable& table, const FlowControl& flow, Listener& listener)
+      : core_(core), table_(table), flow_(flow), listener_(listener) {}
 
   // This node, the root, starts numbering. `previous` is the last number of a root that handed
-  // over; with 0, members are told that they may have missed messages.
+  // over; with 0, members are told that they may have missed messages. It ends any loan.
   void begin_reign(Group& group, const Id& id, std::uint64_t previous = 0);
+  // Instead of that, this root goes on with a reign whose numbers are lent.
+  void inherit_loan(Group& group, const Id& id, std::uint64_t number, const wire::LoanRef& loan);
+  // At the root: tells the tree of a loan, or of its end.
+  void set_loan(Group& group, const Id& id, const wire::LoanRef& loan);
+  // At the root: resuming from any position so far gives a loss of unknown size.
+  void expire_positions(Group& group, const Id& id);
   // Tells the children at once if the latest reign began with a handover.
   void announce_reign(const Id& id);
   // Assigns the next numbers to the message.
@@ -29,12 +45,19 @@ class LossReports {
   // Forgets the losses from before this node became a member.
   void begin_membership(Group& group);
   void received(Group& group, const wire::Multicast& message);
+  // With a count of 0, the messages up to `last` have been sent.
+  void received(Group& group, const Id& id, std::uint64_t last, std::uint32_t count);
+  // As expect(), with what the parent knows of a loan.
+  void follow(Group& group, const Id& id, const wire::StreamState& stream,
+              const wire::LoanRef& loan);
   void expect(Group& group, const Id& id, const wire::StreamState& stream);
   void on_update(PeerRef from, const wire::StreamUpdate& update);
   // The group was deleted: reports everything that is still missing.
   void close(Group& group, const wire::JoinRefused& end);
   // Messages to this peer may have been lost with its connection.
   void link_broken(PeerRef peer);
+  void tell(const Group& group, const Id& id, std::uint64_t count, LossCause cause);
+  void schedule_announcement(const Id& id);
 
   void tick();
   MonoTime next_deadline() const {
@@ -45,8 +68,6 @@ class LossReports {
   void schedule_report(const Group& group, const Id& id);
   void report(Group& group, const Id& id);
   void report_due(Group& group, const Id& id, MonoTime due);
-  void tell(const Group& group, const Id& id, std::uint64_t count, LossCause cause);
-  void schedule_announcement(const Id& id);
   bool announce(const Id& id);
   // How long a missing message may still arrive through a former parent.
   Duration patience() const { return 2 * core_.config.heartbeat_interval; }
@@ -54,6 +75,7 @@ class LossReports {
   Environment& core_;
   GroupTable& table_;
   const FlowControl& flow_;
+  Listener& listener_;
   std::uint64_t reigns_ = 0;
   DeadlineSet<Id> reports_;
   DeadlineSet<Id> announcements_;

@@ -39,7 +39,7 @@ bool is_partly_known(const Group& group, const wire::Publish& publish) {
 
 Dissemination::Dissemination(Environment& core, GroupTable& table, Roots& roots, Tree& tree,
                              Ordering& ordering, Tracking& tracking, Publisher& publisher,
-                             FlowControl& flow, LossReports& losses)
+                             FlowControl& flow, LossReports& losses, Loans::Owner& loans)
     : core_(core),
       table_(table),
       roots_(roots),
@@ -49,6 +49,7 @@ Dissemination::Dissemination(Environment& core, GroupTable& table, Roots& roots,
       publisher_(publisher),
       flow_(flow),
       losses_(losses),
+      loans_(loans),
       admission_(core.config) {}
 
 // --- At the root ---
@@ -60,6 +61,7 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
   if (!may_publish(publish, way)) return;
   const bool tracked = publish.ack == wire::AckMode::members;
   const bool is_retry = tracked ? tracking_.is_own(publish.id) : is_known(*group, publish);
+  if (loans_.loans && !is_retry) loans_.loans->lender().on_publish(*group, publish);
   if (is_retry || (!admission_.holds(publish.group) && !admission_.follows_refusal(publish) &&
                    can_admit(*group, publish))) {
     serve_allowed(publish, way);
@@ -71,7 +73,7 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
 
 // A root that hands over has told its successor where its messages end, and sends no more.
 bool Dissemination::can_admit(const Group& group, const wire::Publish& publish) const {
-  return group.standing() == Standing::root && flow_.has_credit(group, publish) &&
+  return group.standing() == Standing::root && !group.lent && flow_.has_credit(group, publish) &&
          (publish.ack != wire::AckMode::members || tracking_.has_room_for(publish.body)) &&
          host_is_ready(publish) && table_.plans->admits(group, publish);
 }

@@ -26,7 +26,8 @@ class Tree;
 class Dissemination {
  public:
   Dissemination(Environment& core, GroupTable& table, Roots& roots, Tree& tree, Ordering& ordering,
-                Tracking& tracking, Publisher& publisher, FlowControl& flow, LossReports& losses);
+                Tracking& tracking, Publisher& publisher, FlowControl& flow, LossReports& losses,
+                Loans::Owner& loans);
 
   // --- At the root ---
   enum class Way { routed, direct };
@@ -42,6 +43,7 @@ class Dissemination {
   void on_direct_publish(PeerRef from, const wire::Publish& publish);
   // Serves the waiting publishes that now have credit. Returns whether there were any.
   bool admit();
+  const Admission& admission() const noexcept { return admission_; }
   // This process was stopped, so another root may have served the waiting publishes.
   void stalled() { admission_.clear(); }
 
@@ -87,6 +89,7 @@ class Dissemination {
   Publisher& publisher_;
   FlowControl& flow_;
   LossReports& losses_;
+  Loans::Owner& loans_;
   Admission admission_;
   MonoTime notify_at_ = never;
   MonoTime admit_from_{};  // admit() pauses until then

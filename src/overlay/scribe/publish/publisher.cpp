@@ -83,9 +83,11 @@ bool is_in_doubt(errc error) {
 
 }  // namespace
 
-Publisher::Publisher(Environment& core, const GroupTable& table, LocalRoot local_root)
+Publisher::Publisher(Environment& core, const GroupTable& table, Loans::Owner& loans,
+                     LocalRoot local_root)
     : core_(core),
       table_(table),
+      loans_(loans),
       local_root_(std::move(local_root)),
       pending_(core.config.pending_publishes_max, core.config.pending_bytes_max),
       roots_known_(core.config.root_cache_max) {}
@@ -101,6 +103,13 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
   }
 
   core_.counters.publishes += terms.count;
+  if (loan::Borrower::Loan* loan = ready_loan(name, ack, body.size(), terms)) {
+    const wire::MessageId id = core_.next_message_id(terms.count);
+    loans_.loans->borrower().send(
+        *loan, {std::move(body), id.sequence, terms.count, 0, loan::flags_of(terms, ack),
+                std::move(done), terms.on_wait});
+    return id;
+  }
   if (!latest_group_) latest_group_ = std::make_unique<std::pair<wire::GroupName, Id>>();
   if (latest_group_->first != name)
     *latest_group_ = {name, group_id(name, core_.pastry.config().id_bits)};
@@ -286,6 +295,8 @@ void Publisher::send_queued(const Id& group) {
       PendingPublish late = dequeue(lane, true);
       tell(late, {});
       send(late.message, {});
+    } else if (const auto way = send_on_loan(group, lane); way != loan::Borrower::Way::tree) {
+      if (way == loan::Borrower::Way::wait) break;
     } else if (has_room(group, lane, window) && host_is_ready(group, lane)) {
       launch(lane, dequeue(lane, window != 0));
     } else {
@@ -393,6 +404,7 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
   CachedRoot* cached = roots_known_.use(message.group);
   const PeerRef root = cached ? cached->root : PeerRef{};
   const PeerRef via = publish.via = holder_of(publish);
+  ask_for_loan(publish, cached);
   message.after = pending_.last_before(message.group, sequence);
   if (is_request(publish)) message.reply_within_ms = scribe::time_left(publish.replies_until, now);
   if (message.ack == wire::AckMode::members) message.within_ms = time_left(publish);
@@ -461,6 +473,7 @@ void Publisher::expire_queued() {
     if (lane.batches_in_flight == 0 && !core_.clock.is_stale(core_.now())) {
       lane.progress_at = core_.now();
       if (lane.waits_for_room && lane.queued.front().on_wait) lane.queued.front().on_wait();
+      if (lane.waits_for_loan && ++lane.loan_reviews % 4 == 0) on_held({group});
     }
     lanes_to_review_.push_back(group);
   }
@@ -668,6 +681,8 @@ void Publisher::on_publish_ack(PeerRef, const wire::PublishAck& ack) {
   pending->via = {};
   if (ack.root && ack.error == 0 && ack.root != core_.self) {
     roots_known_.set(pending->message.group, ack.root, core_.now(), ack.ordered, ack.window);
+    if (CachedRoot* cached = roots_known_.use(pending->message.group))
+      cached->has_members = !ack.no_members;
   }
   if (pending->in_window && ack.retry_after_ms == 0 && !core_.clock.is_stale(core_.now())) {
     Lane& lane = lanes_.at(pending->message.group);

@@ -18,6 +18,8 @@
 // A publish to a durable group is stored first. If the gateway has kept its body, the first
 // transmission goes through that gateway, without the body (state/kept_bodies.hpp).
 //
+// While this node holds a loan, publishes leave their queue for the members (../loan/README.md).
+//
 // A part of a Scribe node. Not thread-safe.
 #pragma once
 
@@ -31,6 +33,7 @@
 #include "base/fifo.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/common/operations.hpp"
+#include "overlay/scribe/loan/loans.hpp"
 #include "overlay/scribe/publish/link_transit.hpp"
 #include "overlay/scribe/publish/publish_chains.hpp"
 #include "overlay/scribe/publish/publish_lines.hpp"
@@ -40,12 +43,12 @@
 
 namespace canopy::scribe {
 
-class Publisher {
+class Publisher final : public loan::TreePublishes {
  public:
   // Takes a publish for a group whose root is this node.
   using LocalRoot = std::function<void(const wire::Publish&)>;
 
-  Publisher(Environment& core, const GroupTable& table, LocalRoot local_root);
+  Publisher(Environment& core, const GroupTable& table, Loans::Owner& loans, LocalRoot local_root);
 
   // Returns the id of the last message; zero if it cannot be sent, which `done` is told.
   wire::MessageId publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
@@ -58,8 +61,10 @@ class Publisher {
   // Sends the queued publishes that acknowledgements have made room for.
   void send_queued();
   // These end a wait for Events::ready_to_publish: of one group, or of all before a departure.
-  void resume(const Id& group);
+  void resume(const Id& group) override;
   void stop_waiting_for_host();
+  std::uint64_t last_in_flight(const Id& group) const override;
+  std::size_t backlog(const Id& group) const override;
 
   void on_publish_ack(PeerRef from, const wire::PublishAck& ack);
   void on_held(const wire::PublishHeld& held);
@@ -85,6 +90,8 @@ class Publisher {
     LinkTransit transit;
     bool may_be_storable = false;  // it has taken a publish that is in no log
     bool waits_for_host = false;
+    bool waits_for_loan = false;
+    std::uint8_t loan_reviews = 0;
     bool waits_for_room = false;  // it is in lanes_without_room_
   };
 
@@ -103,6 +110,12 @@ class Publisher {
   void note_transmission(Lane& lane, PendingPublish& pending);
   bool is_on_working_link(Lane& lane, PendingPublish& pending);
   bool postpone_retry(PendingPublish& pending);
+
+  // In publisher_loans.cpp:
+  void ask_for_loan(const PendingPublish& publish, const CachedRoot* cached);
+  loan::Borrower::Loan* ready_loan(const wire::GroupName& name, wire::AckMode ack,
+                                   std::size_t bytes, const PublishTerms& terms);
+  loan::Borrower::Way send_on_loan(const Id& group, Lane& lane);
 
   void store(PendingPublish publish);
   void stored(PendingPublish& publish, boost::system::error_code error, const StoredRun& run);
@@ -132,6 +145,7 @@ class Publisher {
 
   Environment& core_;
   const GroupTable& table_;
+  Loans::Owner& loans_;
   LocalRoot local_root_;
   // Hashing a group's name would be a large part of a lone publish's latency.
   std::unique_ptr<std::pair<wire::GroupName, Id>> latest_group_;

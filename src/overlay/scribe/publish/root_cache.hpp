@@ -20,6 +20,7 @@ struct CachedRoot {
   std::uint64_t used = 0;       // larger is later
   std::uint32_t window = 0;     // as in PublishAck
   std::size_t unconfirmed = 0;  // bytes sent without asking for an ack since `confirmed`
+  bool has_members = false;
 };
 
 class RootCache {

@@ -202,6 +202,7 @@ wire::TreeReply Requests::place_in(const wire::TreeRequest& request) {
     if (request.brief) return reply;
     reply.slow_consumers = flow_.slow_consumers(request.group);
     table_.plans->describe(reply);
+    if (reply.root && group->lent) reply.loan = group->loan;
     reply.messages =
         reply.position ? reply.position.sequence : count_of(LossReports::state(*group).latest);
     if (!reply.position) reply.messages += core_.events.routed_messages(request.group);

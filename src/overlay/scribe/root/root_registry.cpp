@@ -29,6 +29,7 @@ RootRecord* RootRegistry::merge(const wire::GroupState& state, MonoTime now) {
     record->state = merged(record->state, state);
   }
   record->state.closed = {};  // said of a handover, not of the group
+  record->state.loan = {};
   record->touched = now;
   if (!record->state.deleted()) {
     record->forget_at = never;

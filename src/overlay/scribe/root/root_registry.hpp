@@ -25,11 +25,15 @@ namespace canopy::scribe {
 struct ReignEnd {
   wire::Position closed;
   std::uint64_t last_number = 0;
+  wire::LoanRef loan = {};  // its holder numbers on
 
-  static ReignEnd of(const wire::GroupState& state) { return {state.closed, state.last_number}; }
+  static ReignEnd of(const wire::GroupState& state) {
+    return {state.closed, state.last_number, state.loan};
+  }
   void write_to(wire::GroupState& state) const {
     state.closed = closed;
     state.last_number = last_number;
+    state.loan = loan;
   }
   // A root that replaced an unreachable one, and numbered no message, says so when it gives the
   // group back: its last number has no reign's mark. Releases up to ae117b8c report a change of
@@ -57,6 +61,7 @@ struct RootRecord {
   PeerRef former_root;         // the one before that; only compared
   PeerRef predecessor;         // own: who handed it over; it may be closer for a while yet
   PeerRef replaced_root;       // own: the unreachable root whose reign came just before this one
+  MonoTime claims_until{};     // own: a holder of the failed root's loan may not have called yet
   MonoTime predecessor_until{};
   MonoTime rival_told_until{};  // own: so long, reports of a lost rival are repeats
   PeerRef given_by;             // the predecessor, also after it has gone or the group has moved

@@ -81,6 +81,11 @@ ReignEnd RootStates::reign_end(const Id& id) const {
   const Group* group = table_.find(id);
   ReignEnd end{ordering_.last_position(id), group ? group->last_number : 0};
   const RootRecord* record = registry_.find(id);
+  if (group && group->lent && record && record->successor) {
+    end.loan = group->loan;
+    // An older successor would take the last number for the end.
+    return core_.pastry.link_status(record->successor).loans ? end : ReignEnd{};
+  }
   const bool goes_back = record && record->successor && record->successor == record->replaced_root;
   // In the daemons' own groups, the report also makes members repeat what the other side has
   // missed.

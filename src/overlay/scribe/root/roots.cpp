@@ -128,8 +128,7 @@ void Roots::expect_strays(Group& group) {
   tracking_.root_lost(group, {}, until);
 }
 
-void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Position& closed,
-                  std::uint64_t last_number) {
+void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd& end) {
   const Group* other = table_.find(id);
   const bool conflicts = other && *other->name() != record.state.name;
   if (other && !conflicts) learn_from_tree(record.state, *other);
@@ -142,7 +141,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Pos
   } else {
     ++core_.counters.takeovers;
   }
-  const bool is_failover = start == Start::takeover && !ReignEnd{closed, last_number};
+  const bool is_failover = start == Start::takeover && !end;
   const PeerRef replaced_root = is_failover && record.rootless ? record.root : PeerRef{};
   record.own = true;
   record.unchecked = record.doubted = record.rootless = record.rivalled = false;
@@ -160,11 +159,17 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const wire::Pos
   group->draining = false;
   if (!group->member && group->children.empty()) note_empty(id, false);
   if (start == Start::takeover || record.state.mode == wire::GroupMode::ordered) {
-    begin_epoch(id, record, closed);
+    begin_epoch(id, record, end.closed);
   } else {
     begin_rounds(*group, record);
   }
-  losses_.begin_reign(*group, id, last_number);
+  if (end.loan) {
+    losses_.inherit_loan(*group, id, end.last_number, end.loan);
+  } else {
+    losses_.begin_reign(*group, id, end.last_number);
+  }
+  if (is_failover && !group->order && core_.events.allows_loans())
+    record.claims_until = core_.now() + core_.answer_time(core_.config.heartbeat_interval);
   record.replaced_root = replaced_root;
   group->durable = record.state.mode == wire::GroupMode::durable;
   tree_.take_list(*group, id, record.state.access, record.state.life);

@@ -115,8 +115,7 @@ class Roots {
   void redirect_search(const Id& id, PeerRef root);
 
   enum class Start { founding, takeover };
-  void serve(const Id& id, RootRecord& record, Start start, const wire::Position& closed = {},
-             std::uint64_t last_number = 0);
+  void serve(const Id& id, RootRecord& record, Start start, const ReignEnd& end = {});
   void begin_rounds(Group& group, RootRecord& record);
   void resume(const Id& id, RootRecord& record);
   void expect_strays(Group& group);

@@ -216,12 +216,13 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
     group->become_root();
     begin_epoch(state.group, record,
                 unused ? ordering_.last_position(state.group) : wire::Position{}, unused);
-    losses_.begin_reign(*group, state.group, unused ? group->last_number : 0);
+    if (!unused || !group->lent)
+      losses_.begin_reign(*group, state.group, unused ? group->last_number : 0);
     states_.replicate(state.group, record);
   } else {
     // Without the other root's end, its members are told that they may have missed messages.
     record.rivalled ? serve(state.group, record, Start::takeover)
-                    : serve(state.group, record, Start::takeover, state.closed, state.last_number);
+                    : serve(state.group, record, Start::takeover, ReignEnd::of(state));
     group = table_.find(state.group);
     if (!group) return false;
     record.replaced_root = {};

@@ -56,7 +56,7 @@ void LossMeter::note(std::uint64_t last, MonoTime now, std::uint32_t count, Loss
   const std::uint64_t before = last - count;
   Reign& reign = reign_of(before, now);
   extend(reign, count_of(before), now, cause);
-  fill(reign, count_of(before) + 1, count_of(last), now);
+  if (count != 0) fill(reign, count_of(before) + 1, count_of(last), now);
   reign.highest = std::max(reign.highest, count_of(last));
 }
 

@@ -85,7 +85,7 @@ void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion don
   waiting_joins_[id].push_back(std::move(done));
   if (group->in_tree()) {
     access_.send_claim(*group, id);
-    return complete(id, {});
+    return complete_joins(id);
   }
   if (!user_joins_.contains(id)) {
     core_.start_timer(user_joins_, id,
@@ -113,6 +113,12 @@ void Tree::leave(const Id& id) {
   complete(id, errc::cancelled);
   access_.send_claim(*group, id);
   prune(id, true);
+}
+
+void Tree::complete_joins(const Id& id) {
+  const Group& group = *table_.find(id);
+  if (group.in_tree() && waiting_joins_.contains(id) && listener_.admits_join(group, id))
+    complete(id, {});
 }
 
 void Tree::complete(const Id& id, boost::system::error_code error) {
@@ -155,6 +161,8 @@ Tree::Outcome Tree::on_join(const wire::GroupJoin& join, bool may_pass_on) {
     may_pass_on = may_pass_on && !group->in_tree();
     return decline(wire::JoinRefusal::name_conflict);
   }
+  // The loan is about to end because of this older peer, which repeats its JOIN.
+  if (group->loan && !core_.pastry.link_status(join.child).loans) return Outcome::handled;
   if (group->on_root_path(join.child)) {
     ++core_.counters.loops_refused;
     return decline(wire::JoinRefusal::loop);
@@ -219,7 +227,7 @@ void Tree::acknowledge(Group& group, const Id& id, Child& child) {
   core_.send(child.peer,
              wire::JoinAck{id, child.nonce, path_below(group), group.position(), group.tracked,
                            group.list(), to_wire(child.below), table_.last.newest(id), group.life(),
-                           LossReports::state(group), group.durable});
+                           LossReports::state(group), group.durable, group.loan});
   if (child.below.watched && group.shown.known) core_.send(child.peer, presence_of(group, id));
   listener_.child_acknowledged(group, id, child.peer);
 }
@@ -462,7 +470,7 @@ void Tree::settled(const Id& id, bool path_changed) {
   if (std::exchange(group->entering, false)) listener_.membership_begins(*group, id);
   if (access_.may_be_member(*group, id)) {
     access_.send_claim(*group, id);  // its JOIN may have been sent before it was a member
-    complete(id, {});
+    complete_joins(id);
   } else {
     end_membership(id, errc::denied);
   }

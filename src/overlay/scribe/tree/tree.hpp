@@ -31,6 +31,8 @@ class Tree {
   struct Listener {
     virtual ~Listener() = default;
     virtual void membership_begins(Group& group, const Id& id) = 0;
+    // If it returns false, the join waits for complete_joins().
+    virtual bool admits_join(const Group& group, const Id& id) = 0;
     virtual void child_joins(Group& group, const wire::GroupJoin& join) = 0;
     virtual void child_acknowledged(Group& group, const Id& id, PeerRef child) = 0;
     virtual void child_removed(Group& group, PeerRef child) = 0;
@@ -60,6 +62,8 @@ class Tree {
   // `key`: of a token, to be shown where the group asks for one.
   void join(const wire::GroupName& name, const TokenKey& key, Completion done);
   void leave(const Id& id);
+  // Completes the joins that wait, if this node is in the tree and the listener admits them.
+  void complete_joins(const Id& id);
 
   // --- JOINs of others ---
   enum class Outcome { handled, pass_on };

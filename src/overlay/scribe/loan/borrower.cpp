@@ -1,0 +1,423 @@
+#include "overlay/scribe/loan/borrower.hpp"
+
+namespace canopy::scribe::loan {
+namespace {
+
+constexpr std::size_t starting_max = 1024;
+constexpr std::size_t routed_calls_per_review = 2048;
+constexpr std::size_t tree_peers_max = 256;
+// In heartbeat intervals:
+constexpr int start_heartbeats = 2;
+constexpr int idle_heartbeats = 10;
+constexpr int pause_heartbeats_max = 16;
+
+std::size_t name_hash(const wire::GroupName& name) { return std::hash<std::string>{}(name.name); }
+
+void add_last_message(const Sender::Stream& stream, wire::LoanCall& call) {
+  const wire::Batch& last = stream.last;
+  if (!last.body.empty()) call.body = wire::slice_batch(last.body, last.count, last.count - 1, 1);
+}
+
+}  // namespace
+
+Borrower::Loan* Borrower::find(const Id& group) {
+  const auto found = by_group_.find(group);
+  return found == by_group_.end() ? nullptr : found->second;
+}
+
+Borrower::Loan* Borrower::find(const wire::GroupName& name) {
+  const auto found = by_name_.find(name_hash(name));
+  return found == by_name_.end() || found->second->name != name ? nullptr : found->second;
+}
+
+Borrower::Loan* Borrower::find(std::uint32_t serial) {
+  const auto found = by_serial_.find(serial);
+  return found == by_serial_.end() ? nullptr : found->second;
+}
+
+// `visit` may erase its loan.
+void Borrower::for_each(const std::function<void(Loan&)>& visit) {
+  for (auto next = loans_.begin(); next != loans_.end();) visit((next++)->second);
+}
+
+wire::LoanCall Borrower::call_of(const Loan& loan, std::uint32_t call_step) const {
+  const bool is_unused = call_step == step::give_back && loan.end() == 0;
+  return {.group = loan.group,
+          .origin = core_.self,
+          .serial = loan.serial,
+          .step = call_step,
+          .count = loan.claims,
+          .number = is_unused ? 0 : loan.number,
+          .reign = loan.reign,
+          .last_id = loan.last_id};
+}
+
+void Borrower::enter(Loan& loan, Phase phase) {
+  if (loan.phase < Phase::numbering && phase >= Phase::numbering) --starting_;
+  loan.phase = phase;
+  loan.reviews = 0;
+  loan.awaited.clear();
+  loan.reported.clear();
+  if (std::exchange(loan.waited_for, false)) tree_.resume(loan.group);
+}
+
+// --- The start ---
+
+void Borrower::ask(const Id& group, const wire::GroupName& name, PeerRef root) {
+  const std::size_t most = core_.config.loans_max;
+  if (starting_ >= starting_max || loans_.size() >= most || pauses_.size() >= 4 * most ||
+      by_group_.contains(group))
+    return;
+  if (const Pause* pause = find_mapped(pauses_, group); pause && core_.now() < pause->until) return;
+  if (loans_.empty()) reviewed_at_ = core_.now();
+  while (last_serial_ == 0 || loans_.contains(last_serial_)) ++last_serial_;
+  Loan& loan = loans_[last_serial_];
+  loan.serial = last_serial_++;
+  loan.group = group;
+  loan.name = name;
+  loan.root = root;
+  loan.awaited = {root};
+  by_serial_[loan.serial] = by_name_[name_hash(name)] = by_group_[group] = &loan;
+  ++starting_;
+  post_.send(root, call_of(loan, step::ask));
+}
+
+void Borrower::on_report(Loan& loan, PeerRef from, const wire::LoanCall& call) {
+  if (call.count != 0) sender_.add_member(loan, from);
+  const std::size_t remote = review_audience(loan);
+  if (loan.feeds.size() > core_.config.loan_members_max ||
+      loan.reported.size() + loan.awaited.size() > tree_peers_max)
+    return end(loan);
+  if (loan.phase != Phase::asking) return;
+  loan.reported.insert(from);
+  loan.awaited.erase(from);
+  for (const PeerRef child : call.children)
+    if (!loan.reported.contains(child)) loan.awaited.insert(child);
+  if (!loan.awaited.empty()) return;
+  if (loan.feeds.empty() || (remote > 1 && needs_relays(loan, tree_.backlog(loan.group))))
+    return end(loan);
+  enter(loan, Phase::taking);
+  take(loan);
+}
+
+void Borrower::take(Loan& loan) {
+  wire::LoanCall call = call_of(loan, step::take);
+  call.last_id = tree_.last_in_flight(loan.group);
+  loan.takes_early = call.last_id != 0;
+  post_.send(loan.root, std::move(call));
+}
+
+void Borrower::on_grant(Loan& loan, const wire::LoanCall& call) {
+  // A member that was moving to another parent may not have reported yet.
+  if (call.count > loan.feeds.size()) return end(loan);
+  ++core_.counters.loans_taken;
+  loan.number = call.number;
+  loan.reign = call.reign;
+  loan.flags = call.last_id != 0 ? Batch::ignores_subscribers : 0;
+  enter(loan, Phase::numbering);
+}
+
+// --- Publishing ---
+
+// Returns the number of members on other machines.
+std::size_t Borrower::review_audience(Loan& loan) {
+  const PeerTable& peers = core_.env.peers();
+  GroupLoad::Audience audience;
+  std::set<std::string_view> zones;
+  for (const Sender::Feed& feed : loan.feeds) {
+    if (!feed.contact->remote) continue;
+    ++audience.receivers;
+    const std::string& zone = peers[feed.contact->peer].zone;
+    if (zone != peers[core_.self].zone) audience.share_zones |= !zones.insert(zone).second;
+  }
+  if (audience.receivers < 2) {
+    loan.load.reset();
+  } else {
+    if (!loan.load) loan.load = std::make_unique<GroupLoad>(core_.now());
+    loan.load->set_audience(audience, core_.now());
+  }
+  return audience.receivers;
+}
+
+// Whether the copies cost this node's link too much, also together with those of other groups.
+bool Borrower::needs_relays(Loan& loan, std::size_t bytes) {
+  if (loan.load->is_busy(core_.config, bytes, core_.now())) return true;
+  std::size_t least = SIZE_MAX;
+  std::size_t copies = 0;
+  for (const Sender::Feed& feed : loan.feeds) {
+    if (!feed.contact->remote || feed.contact->overdue) continue;
+    least = std::min(least, core_.pastry.backlog(feed.contact->peer));
+    if (least == 0) return false;
+    ++copies;
+  }
+  return copies > 1 && least * (copies - 1) > core_.config.plan_burst_bytes;
+}
+
+Borrower::Way Borrower::way_of(Loan& loan, std::size_t bytes, bool needs_root) {
+  if (loan.phase == Phase::asking) {
+    if (needs_root) end(loan);
+    return Way::tree;
+  }
+  const bool follows_tree = loan.end() == 0 && tree_.last_in_flight(loan.group) != 0;
+  if (loan.phase == Phase::taking && loan.takes_early && !follows_tree) take(loan);
+  if (loan.phase == Phase::numbering) {
+    // After a pause of this process, the root may have revoked the loan.
+    const bool was_paused =
+        core_.now() > reviewed_at_ + post_.review_interval() + core_.config.heartbeat_interval;
+    if (needs_root || was_paused || !core_.events.allows_loans() ||
+        (loan.load && needs_relays(loan, bytes))) {
+      end(loan);
+    } else if (!follows_tree && sender_.has_room(loan)) {
+      return Way::direct;
+    }
+  }
+  loan.waited_for = loan.phase != Phase::returning;
+  return loan.waited_for ? Way::wait : Way::tree;
+}
+
+void Borrower::send(Loan& loan, Outgoing&& message) {
+  loan.reviews = 0;
+  if (loan.load) loan.load->add(core_.config, message.body.size(), core_.now());
+  sender_.send(loan, std::move(message));
+}
+
+// --- Messages ---
+
+void Borrower::on_call(PeerRef from, const wire::LoanCall& call) {
+  Loan* loan = find(call.serial);
+  if (!loan || loan->group != call.group) return on_unknown(from, call);
+  switch (call.step) {
+    case step::report: return on_report(*loan, from, call);
+    case step::leave: return remove_member(*loan, from);
+    case step::grant:
+      if (loan->phase == Phase::taking && from == loan->root) on_grant(*loan, call);
+      return;
+    case step::adopt:
+      if (!loan->claiming || call.count != loan->claims) return;
+      loan->claiming = false;
+      loan->call_at = never;
+      loan->root = from;
+      if (same_reign(loan->number, call.number)) return;
+      loan->number = call.number;
+      loan->reign = call.reign;
+      return;
+    case step::recall:
+      if (loan->phase >= Phase::numbering) loan->root = from;
+      return end(*loan);
+    case step::settled:
+      if (loan->phase == Phase::returning) erase(*loan);
+      return;
+    case step::want_last:
+      // Otherwise a later message is on its way to that member.
+      if (const Sender::Feed* feed = loan->find(from); feed && feed->confirmed == loan->end()) {
+        wire::LoanCall answer = call_of(*loan, step::last);
+        add_last_message(*loan, answer);
+        post_.send(from, std::move(answer));
+      }
+      return;
+    default: return;
+  }
+}
+
+void Borrower::on_unknown(PeerRef from, const wire::LoanCall& call) {
+  if (call.step == step::report)
+    post_.send(from, loan::call_of(call.group, call.loan(), step::withdraw));
+}
+
+void Borrower::on_receipt(PeerRef from, const Receipt& receipt) {
+  Loan* loan = find(receipt.serial);
+  if (!loan) return;
+  sender_.on_receipt(*loan, from, receipt);
+  proceed(*loan);
+}
+
+void Borrower::on_echo(PeerRef from, const Echo& echo) {
+  for_each_serial(echo.unknown.as_root, [&](std::uint32_t serial) {
+    if (Loan* loan = find(serial); loan && loan->root == from) claim(*loan);
+  });
+  for_each_serial(echo.unknown.as_member, [&](std::uint32_t serial) {
+    if (Loan* loan = find(serial)) remove_member(*loan, from);
+  });
+}
+
+void Borrower::remove_member(Loan& loan, PeerRef peer) {
+  if (!loan.find(peer)) return;
+  sender_.remove_member(loan, peer);
+  review_audience(loan);
+  loan.feeds.empty() ? end(loan) : proceed(loan);
+}
+
+// Publishing goes on while the root is being looked for.
+void Borrower::claim(Loan& loan) {
+  if (loan.phase < Phase::numbering) return end(loan);
+  if (loan.phase == Phase::returning || std::exchange(loan.claiming, true)) return;
+  ++loan.claims;
+  loan.call_at = core_.now();
+  repeat_call(loan);
+}
+
+void Borrower::repeat_call(Loan& loan) {
+  if (core_.now() < loan.call_at || calls_left_ == 0) return;
+  --calls_left_;
+  loan.call_at = core_.now() + core_.retry_interval() / 2;
+  if (loan.claiming) return post_.route(loan.group, call_of(loan, step::claim));
+  // A large last message may be what holds up the first call.
+  wire::LoanCall call = call_of(loan, step::give_back);
+  if (core_.pastry.group_backlog(loan.root, loan.group) == 0) add_last_message(loan, call);
+  post_.route(loan.group, std::move(call));
+}
+
+void Borrower::unreachable(PeerRef peer) {
+  for_each([&](Loan& loan) {
+    if (loan.root != peer) return;
+    if (loan.phase != Phase::returning) return claim(loan);
+    loan.call_at = core_.now();
+  });
+}
+
+void Borrower::peer_failed(PeerRef peer) {
+  for_each([&](Loan& loan) { remove_member(loan, peer); });
+  unreachable(peer);
+}
+
+// --- The end ---
+
+void Borrower::pause(const Id& group) {
+  const Duration heartbeat = core_.config.heartbeat_interval;
+  Pause& pause = pauses_[group];
+  pause.length = std::clamp(2 * pause.length, heartbeat / 2, pause_heartbeats_max * heartbeat);
+  pause.until = core_.now() + pause.length;
+}
+
+// Erases the loan only while it is being asked for.
+void Borrower::end(Loan& loan) {
+  if (loan.phase >= Phase::draining) return proceed(loan);
+  pause(loan.group);
+  if (loan.phase == Phase::asking) {
+    sender_.close(loan, {});
+    post_.send(loan.root, call_of(loan, step::withdraw));
+    return erase(loan);
+  }
+  enter(loan, Phase::draining);
+  sender_.hurry(loan);
+  proceed(loan);
+}
+
+void Borrower::proceed(Loan& loan) {
+  if (loan.phase == Phase::draining && Sender::is_drained(loan)) return give_back(loan, {});
+  if (loan.phase == Phase::numbering && std::exchange(loan.waited_for, false))
+    tree_.resume(loan.group);
+}
+
+void Borrower::give_back(Loan& loan, errc result) {
+  sender_.close(loan, result);
+  wire::LoanCall call = call_of(loan, step::give_back);
+  add_last_message(loan, call);
+  enter(loan, Phase::returning);
+  loan.call_at = core_.now() + core_.retry_interval() / 2;
+  if (std::exchange(loan.claiming, false)) return post_.route(loan.group, std::move(call));
+  post_.send(loan.root, std::move(call));
+}
+
+void Borrower::erase(Loan& loan) {
+  enter(loan, Phase::returning);
+  sender_.release(loan);
+  if (find(loan.name)) by_name_.erase(name_hash(loan.name));
+  by_group_.erase(loan.group);
+  const std::uint32_t serial = loan.serial;
+  by_serial_.erase(serial);
+  loans_.erase(serial);
+}
+
+void Borrower::end_all() {
+  for_each([this](Loan& loan) { end(loan); });
+}
+
+void Borrower::abandon_all() {
+  end_all();
+  for_each([this](Loan& loan) {
+    if (loan.phase == Phase::draining) give_back(loan, errc::shutting_down);
+    erase(loan);
+  });
+  sender_.send_bundles();
+}
+
+// --- Time ---
+
+void Borrower::check_receipts() {
+  if (sender_.check_receipts()) for_each([this](Loan& loan) { sender_.settle(loan); });
+}
+
+bool Borrower::review() {
+  const MonoTime now = core_.now();
+  const Duration heartbeat = core_.config.heartbeat_interval;
+  if (now > std::exchange(reviewed_at_, now) + post_.review_interval() + heartbeat ||
+      !core_.events.allows_loans())
+    end_all();
+  calls_left_ = routed_calls_per_review;
+  const bool has_contacts = sender_.review_contacts();
+  for_each([this](Loan& loan) { review(loan); });
+  if (++reviews_ % 2 == 0) send_beats();
+  if (reviews_ % 16 == 0) {
+    boost::unordered::erase_if(pauses_, [&](const auto& entry) {
+      return now > entry.second.until + idle_heartbeats * heartbeat;
+    });
+  }
+  return has_contacts || !loans_.empty() || !pauses_.empty();
+}
+
+void Borrower::review(Loan& loan) {
+  const Config& config = core_.config;
+  const auto has_lasted = [&](Duration span) { return loan.reviews > post_.reviews_in(span); };
+  ++loan.reviews;
+  if (loan.phase < Phase::numbering) {
+    if (has_lasted(start_heartbeats * config.heartbeat_interval)) return end(loan);
+    if (loan.phase == Phase::taking && loan.reviews > 1) take(loan);
+    return;
+  }
+  repeat_call(loan);
+  if (loan.phase == Phase::returning) {
+    // When a whole cluster stops, no root answers.
+    const bool hurries = core_.departing && core_.pastry.backlog(loan.root) == 0;
+    if (has_lasted(hurries ? post_.review_interval() : config.child_expiry)) erase(loan);
+    return;
+  }
+  if (sender_.contact(loan.root).quiet_reviews > post_.reviews_in(config.heartbeat_interval))
+    claim(loan);
+  const auto gone = std::ranges::find_if(loan.feeds, [&](const Sender::Feed& feed) {
+    return feed.contact->silent &&
+           feed.contact->quiet_reviews > post_.reviews_in(config.child_refresh_interval);
+  });
+  if (gone != loan.feeds.end()) return remove_member(loan, gone->contact->peer);
+  sender_.review(loan);
+  if (loan.waited_for) loan.reviews = 0;
+  // The tree knows how to leave a slow link behind.
+  if (has_lasted(idle_heartbeats * config.heartbeat_interval) || Sender::has_slow_minority(loan))
+    return end(loan);
+  proceed(loan);
+}
+
+void Borrower::send_beats() {
+  std::map<PeerRef, std::pair<Beat, std::size_t>> beats;
+  const auto add = [&](PeerRef peer, Serials Beat::*role, std::uint32_t serial) {
+    auto& [beat, count] = beats[peer];
+    add_serial(beat.*role, serial);
+    if (++count % serials_per_beat_max == 0) post_.add(peer, std::exchange(beat, {}));
+  };
+  for (const auto& [serial, loan] : loans_) {
+    add(loan.root, &Beat::as_root, serial);
+    for (const Sender::Feed& feed : loan.feeds) add(feed.contact->peer, &Beat::as_member, serial);
+  }
+  for (const auto& [peer, beat] : beats) post_.add(peer, beat.first);
+}
+
+void Borrower::collect_peers(std::vector<PeerRef>& in_use) const {
+  sender_.collect_peers(in_use);
+  for (const auto& [serial, loan] : loans_) {
+    in_use.push_back(loan.root);
+    in_use.insert(in_use.end(), loan.awaited.begin(), loan.awaited.end());
+    in_use.insert(in_use.end(), loan.reported.begin(), loan.reported.end());
+  }
+}
+
+}  // namespace canopy::scribe::loan

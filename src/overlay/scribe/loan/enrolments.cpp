@@ -1,0 +1,346 @@
+#include "overlay/scribe/loan/enrolments.hpp"
+
+#include "overlay/wire/codec.hpp"
+
+namespace canopy::scribe::loan {
+namespace {
+
+// Receipts that nobody waits for are collected up to these limits.
+constexpr Duration receipt_delay = std::chrono::milliseconds(20);
+constexpr std::size_t unconfirmed_cost_max = std::size_t{128} << 10;
+// In heartbeat intervals:
+constexpr int tree_heartbeats = 2;
+constexpr int expiry_heartbeats = 6;
+
+std::size_t cost_of(const Batch& batch) { return wire::flow_bytes(batch.size, batch.count) + 384; }
+
+}  // namespace
+
+// --- The tree ---
+
+Enrolments::Enrolment& Enrolments::enrol(const Group& group, const Id& id) {
+  const auto [found, is_new] =
+      enrolments_.try_emplace(key_of(group.loan), Enrolment{id, group.loan});
+  if (is_new) report(group, id, group.loan);
+  return found->second;
+}
+
+void Enrolments::report(const Group& group, const Id& id, const wire::LoanRef& loan) {
+  wire::LoanCall call = call_of(id, loan, step::report);
+  call.count = group.member ? 1 : 0;
+  for (const Child& child : group.children)
+    if (group.may_get(child) && call.children.size() < wire::limit::peers)
+      call.children.push_back(child.peer);
+  post_.send(loan.holder, std::move(call));
+}
+
+void Enrolments::on_tree_news(Group& group, const Id& id, const wire::LoanRef& before,
+                              std::uint64_t latest) {
+  const bool has_changed = before != group.loan;
+  if (Enrolment* ended = has_changed && before ? find(before) : nullptr) {
+    note(group, *ended);
+    ended->lacks_last = false;
+    // After a holder's failure, only the members have the last message.
+    const auto last = table_.last.find(id);
+    if (last && group.parent() && ended->next != 0 && !same_reign(ended->number, latest))
+      core_.send(group.parent(), *last);
+    finish_join(group, *ended);
+    finish_fetches();
+  }
+  if (!group.loan) return;
+  if (!group.member) {
+    if (has_changed) report(group, id, group.loan);
+    return;
+  }
+  if (has_changed && find(group.loan)) report(group, id, group.loan);
+  Enrolment& enrolment = enrol(group, id);
+  enrolment.tree_number = latest - count_of(latest);
+  note(group, enrolment);
+}
+
+void Enrolments::on_tree_multicast(const Id& id) {
+  Group* group = held_bytes_ != 0 ? table_.find(id) : nullptr;
+  Enrolment* enrolment = group && group->loan ? find(group->loan) : nullptr;
+  if (!enrolment || !enrolment->welcomed || !group_of(*enrolment)) return;
+  enrolment->waiting_reviews = 0;
+  deliver_held(*group, *enrolment);
+}
+
+// --- This node's membership ---
+
+bool Enrolments::admits_join(const Group& group, const Id& id) {
+  Enrolment& enrolment = enrol(group, id);
+  if (enrolment.welcomed || enrolment.joining == Joining::late) return true;
+  enrolment.joining = Joining::waiting;
+  return false;
+}
+
+// What the holder sent before it knew of this member is no loss, unless the join did not wait.
+// Invalidates the enrolment.
+void Enrolments::finish_join(Group& group, Enrolment& enrolment) {
+  const Id id = enrolment.group;
+  const Joining joining = std::exchange(enrolment.joining, Joining::no);
+  if (joining == Joining::no) return;
+  losses_.begin_membership(group);
+  if (joining == Joining::late) losses_.tell(group, id, 0, LossCause::peer_failure);
+  tree_.complete_joins(id);
+}
+
+bool Enrolments::is_in_step(const Group& group) {
+  const Enrolment* enrolment = find(group.loan);
+  return enrolment && enrolment->welcomed &&
+         (enrolment->number == 0 ||
+          same_reign(enrolment->number, LossReports::state(group).latest));
+}
+
+void Enrolments::room_changed(const Group& group) {
+  if (Enrolment* enrolment = find(group.loan)) confirm(group, *enrolment);
+}
+
+void Enrolments::fetch_last(const Group& group, const Id& id, std::function<void()> then) {
+  const Enrolment* enrolment = find(group.loan);
+  if (!enrolment || !enrolment->lacks_last) return then();
+  post_.send(group.loan.holder, call_of(id, group.loan, step::want_last));
+  fetches_.push_back(
+      {group.loan, core_.now() + core_.operation_time(core_.config.last_timeout), std::move(then)});
+}
+
+void Enrolments::on_last(const wire::LoanCall& call) {
+  Enrolment* enrolment = find(call.loan());
+  if (!enrolment || enrolment->group != call.group || !std::exchange(enrolment->lacks_last, false))
+    return;
+  const wire::Multicast last = last_message_of(call, table_.peers());
+  if (last.body.empty()) table_.last.heard_of(call.group, stamp_of(last));
+  if (!last.body.empty()) table_.passed(last);
+  finish_fetches();
+}
+
+void Enrolments::finish_fetches() {
+  fetches_.remove_if([this](LastFetch& fetch) {
+    const Enrolment* enrolment = find(fetch.loan);
+    if (enrolment && enrolment->lacks_last && core_.now() < fetch.deadline) return false;
+    fetch.then();
+    return true;
+  });
+}
+
+void Enrolments::leave(const Group& group) {
+  if (Enrolment* enrolment = find(group.loan)) erase(*enrolment);
+}
+
+void Enrolments::leave_all() {
+  for (const wire::LoanRef& loan : all()) erase(*find(loan));
+  finish_fetches();
+}
+
+void Enrolments::erase(Enrolment& enrolment) {
+  if (enrolment.end == UINT64_MAX)
+    post_.send(enrolment.loan.holder, call_of(enrolment.group, enrolment.loan, step::leave));
+  for (const auto& [index, batch] : enrolment.held) held_bytes_ -= cost_of(batch.first);
+  enrolments_.erase(key_of(enrolment.loan));
+}
+
+// Erases the enrolment and returns null if this node no longer takes the holder's messages.
+Group* Enrolments::group_of(Enrolment& enrolment) {
+  const Id id = enrolment.group;
+  Group* group = table_.find(id);
+  if (group && group->member && is_lendable(*group)) return group;
+  const bool was_joining = enrolment.joining == Joining::waiting;
+  erase(enrolment);
+  if (group && group->member && was_joining) tree_.complete_joins(id);
+  return nullptr;
+}
+
+// --- Batches ---
+
+bool Enrolments::is_ahead_of_tree(const Group& group, const Enrolment& enrolment,
+                                  const Batch& batch) {
+  if (!enrolment.follows_tree) return false;
+  const std::uint64_t latest = LossReports::state(group).latest;
+  return same_reign(latest, batch.number) && latest < batch.number - batch.count;
+}
+
+void Enrolments::on_batch(PeerRef from, const Batch& batch, Buffer body) {
+  Enrolment* enrolment = find({from, batch.serial});
+  Group* group = enrolment ? group_of(*enrolment) : nullptr;
+  if (!group || batch.index < enrolment->next || body.size() > core_.config.body_max) return;
+  enrolment->quiet_reviews = 0;
+  if (!enrolment->welcomed || batch.index != enrolment->next ||
+      is_ahead_of_tree(*group, *enrolment, batch)) {
+    if (held_bytes_ < core_.config.held_bytes_max &&
+        enrolment->held.try_emplace(batch.index, batch, std::move(body)).second)
+      held_bytes_ += cost_of(batch);
+    return;
+  }
+  deliver(*group, *enrolment, batch, std::move(body));
+  if (!enrolment->held.empty()) deliver_held(*group, *enrolment);
+  if ((batch.flags & Batch::unhurried) == 0) return confirm(*group, *enrolment);
+  if (!std::exchange(enrolment->unconfirmed, true)) unconfirmed_.push_back(enrolment->loan);
+  if (receipts_at_ == never) receipts_at_ = core_.start_timer(core_.now() + receipt_delay);
+  if ((unconfirmed_cost_ += cost_of(batch)) < unconfirmed_cost_max) return;
+  // The subscribers come first, so that the receipt says whether they are full.
+  unconfirmed_cost_ = 0;
+  core_.upcalls.call([this] { send_receipts(); });
+}
+
+void Enrolments::deliver(Group& group, Enrolment& enrolment, const Batch& batch, Buffer body) {
+  if (enrolment.number != batch.number - batch.count) enrolment.unnoted = 0;
+  const bool is_reported_lost = group.losses && group.losses->has_accounted_for(batch.number);
+  ++enrolment.next;
+  enrolment.follows_tree = false;
+  enrolment.number = batch.number;
+  enrolment.unnoted += batch.count;
+  enrolment.orphaned =
+      group.loan != enrolment.loan && !same_reign(batch.number, LossReports::state(group).latest);
+  note(group, enrolment);
+  if (is_reported_lost) return;
+  const PeerDescriptor& holder = table_.peers()[enrolment.loan.holder];
+  wire::Multicast message{.group = enrolment.group,
+                          .id = {holder.id, holder.incarnation, batch.last_id},
+                          .sequence = batch.number,
+                          .body = std::move(body),
+                          .reign = batch.reign,
+                          .count = batch.count,
+                          .in_filters = (batch.flags & Batch::in_filters) != 0,
+                          .in_routes = (batch.flags & Batch::in_routes) != 0};
+  group.ignore_subscribers = (batch.flags & Batch::ignores_subscribers) != 0;
+  table_.passed(message);
+  core_.counters.multicasts_delivered += batch.count;
+  core_.upcalls.multicast(std::move(message));
+  if (std::exchange(enrolment.lacks_last, false)) finish_fetches();
+}
+
+// The meter would take a reign that it does not know for the latest one.
+void Enrolments::note(Group& group, Enrolment& enrolment) {
+  if (enrolment.unnoted != 0 && group.losses && group.losses->knows_reign_of(enrolment.number))
+    losses_.received(group, enrolment.group, enrolment.number, std::exchange(enrolment.unnoted, 0));
+}
+
+void Enrolments::deliver_held(Group& group, Enrolment& enrolment) {
+  const std::uint64_t before = enrolment.next;
+  auto& held = enrolment.held;
+  for (; !held.empty() && held.begin()->first <= enrolment.next; held.erase(held.begin())) {
+    auto& [batch, body] = held.begin()->second;
+    if (is_ahead_of_tree(group, enrolment, batch)) break;
+    held_bytes_ -= cost_of(batch);
+    if (batch.index == enrolment.next) deliver(group, enrolment, batch, std::move(body));
+  }
+  if (enrolment.next != before) confirm(group, enrolment);
+}
+
+void Enrolments::on_sync(PeerRef from, const Sync& sync) {
+  Enrolment* enrolment = find({from, sync.serial});
+  Group* group = enrolment ? group_of(*enrolment) : nullptr;
+  if (!group) return;
+  enrolment->quiet_reviews = 0;
+  if (sync.closed) enrolment->end = sync.end;
+  const bool was_welcomed = std::exchange(enrolment->welcomed, true);
+  if (sync.first > enrolment->next) {
+    enrolment->next = sync.first;
+    enrolment->number = sync.number;
+    enrolment->unnoted = 0;
+    enrolment->follows_tree = false;
+    enrolment->lacks_last = true;
+    if (group->losses && group->losses->knows_reign_of(sync.number)) {
+      losses_.received(*group, enrolment->group, sync.number, 0);
+    } else if (enrolment->joining == Joining::no) {
+      losses_.tell(*group, enrolment->group, 0, LossCause::peer_failure);
+    }
+  }
+  if (!was_welcomed) enrolment->waiting_reviews = 0;
+  // A new subscription takes its position before it gets a message.
+  if (enrolment->joining != Joining::no) return finish_join(*group, *enrolment);
+  deliver_held(*group, *enrolment);
+  const auto held = std::distance(enrolment->held.begin(), enrolment->held.lower_bound(sync.end));
+  const bool lacks_some = enrolment->next + static_cast<std::uint64_t>(held) < sync.end;
+  if (!sync.closed) confirm(*group, *enrolment, lacks_some ? sync.probe : 0);
+}
+
+void Enrolments::confirm(const Group& group, Enrolment& enrolment, std::uint32_t failed_probe) {
+  enrolment.unconfirmed = false;
+  const bool full = group.subscribers_full && !group.ignore_subscribers;
+  post_.add(enrolment.loan.holder,
+            Receipt{enrolment.loan.serial, enrolment.next, full, failed_probe});
+}
+
+void Enrolments::send_receipts() {
+  if (receipts_at_ <= core_.now()) receipts_at_ = never;
+  unconfirmed_cost_ = 0;
+  for (const wire::LoanRef& loan : unconfirmed_) {
+    Enrolment* enrolment = find(loan);
+    if (const Group* group = enrolment && enrolment->unconfirmed ? group_of(*enrolment) : nullptr)
+      confirm(*group, *enrolment);
+  }
+  unconfirmed_.clear();
+}
+
+// --- Time ---
+
+bool Enrolments::on_beat(const wire::LoanRef& loan) {
+  Enrolment* enrolment = find(loan);
+  if (enrolment) enrolment->quiet_reviews = 0;
+  return enrolment != nullptr;
+}
+
+std::vector<wire::LoanRef> Enrolments::all() const {
+  std::vector<wire::LoanRef> loans;
+  for (const auto& [key, enrolment] : enrolments_) loans.push_back(enrolment.loan);
+  return loans;
+}
+
+bool Enrolments::review() {
+  std::vector<std::uint64_t> due;
+  for (auto& [key, enrolment] : enrolments_) {
+    if (++enrolment.quiet_reviews > 3 || !enrolment.welcomed || !enrolment.held.empty() ||
+        enrolment.tree_number != 0)
+      due.push_back(key);
+  }
+  std::ranges::sort(due);
+  for (const std::uint64_t key : due) review(enrolments_.at(key));
+  finish_fetches();
+  return !enrolments_.empty();
+}
+
+void Enrolments::review(Enrolment& enrolment) {
+  Group* group = group_of(enrolment);
+  if (!group) return;
+  const Id id = enrolment.group;
+  const Duration heartbeat = core_.config.heartbeat_interval;
+  ++enrolment.waiting_reviews;
+  if (enrolment.held.empty() && enrolment.welcomed) enrolment.waiting_reviews = 0;
+  if (enrolment.waiting_reviews > post_.reviews_in(tree_heartbeats * heartbeat))
+    enrolment.follows_tree = false;
+  if (enrolment.welcomed) deliver_held(*group, enrolment);
+
+  if (group->loan != enrolment.loan) {
+    enrolment.tree_number = 0;
+    if (enrolment.next >= enrolment.end && !enrolment.orphaned) return erase(enrolment);
+    if (enrolment.quiet_reviews <= post_.reviews_in(expiry_heartbeats * heartbeat)) return;
+    if (enrolment.orphaned) {
+      // The holder may have failed before it could tell the root of its messages.
+      wire::LoanCall call = call_of(id, {core_.self, 0}, step::give_back);
+      call.number = enrolment.number;
+      post_.route(id, std::move(call));
+    }
+    return erase(enrolment);
+  }
+  // A meter ignores the return of an earlier reign until it has reported the later one.
+  if (same_reign(enrolment.tree_number, LossReports::state(*group).latest))
+    enrolment.tree_number = 0;
+  losses_.expect(*group, id, {enrolment.tree_number});
+  const unsigned unheard = enrolment.welcomed ? enrolment.quiet_reviews : enrolment.waiting_reviews;
+  const bool is_overdue = unheard > post_.reviews_in(heartbeat);
+  if (unheard % 2 == 0 && (is_overdue || !enrolment.welcomed)) report(*group, id, enrolment.loan);
+  if (unheard % 2 == 0 && is_overdue)
+    post_.send(core_.self, call_of(id, enrolment.loan, step::complain));
+  if (is_overdue && enrolment.joining == Joining::waiting) {
+    enrolment.joining = Joining::late;
+    tree_.complete_joins(id);
+  }
+}
+
+void Enrolments::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const wire::LoanRef& loan : all()) in_use.push_back(loan.holder);
+}
+
+}  // namespace canopy::scribe::loan

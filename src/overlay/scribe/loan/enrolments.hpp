@@ -1,0 +1,109 @@
+// A member's side of loans: reports to their holders, and delivers their batches in order. An
+// enrolment outlasts the tree's knowledge of its loan, so that a root's failure delays nothing.
+// Not thread-safe.
+#pragma once
+
+#include <list>
+
+#include "overlay/scribe/flow/loss_reports.hpp"
+#include "overlay/scribe/loan/loan_post.hpp"
+#include "overlay/scribe/tree/tree.hpp"
+
+namespace canopy::scribe::loan {
+
+class Enrolments {
+ public:
+  Enrolments(Environment& core, Post& post, GroupTable& table, LossReports& losses, Tree& tree)
+      : core_(core), post_(post), table_(table), losses_(losses), tree_(tree) {}
+
+  // The tree has given Group::loan, and its latest number. The loan was `before` until now.
+  void on_tree_news(Group& group, const Id& id, const wire::LoanRef& before, std::uint64_t latest);
+  void on_tree_multicast(const Id& id);
+
+  // --- For a member of a group with a loan ---
+
+  // Whether a join may complete. Otherwise Tree::complete_joins() is called later.
+  bool admits_join(const Group& group, const Id& id);
+  // Whether the group's LossMeter follows the holder's numbers.
+  bool is_in_step(const Group& group);
+  void room_changed(const Group& group);
+  // Calls `then` once this node has the last message, or cannot get it.
+  void fetch_last(const Group& group, const Id& id, std::function<void()> then);
+  void leave(const Group& group);
+
+  // --- From holders ---
+
+  void on_batch(PeerRef from, const Batch& batch, Buffer body);
+  void on_sync(PeerRef from, const Sync& sync);
+  void on_last(const wire::LoanCall& call);
+  // Returns whether this node takes part in the loan.
+  bool on_beat(const wire::LoanRef& loan);
+
+  void send_receipts();
+  MonoTime next_receipts() const noexcept { return receipts_at_; }
+  void leave_all();
+  // Returns whether there is more to review.
+  bool review();
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  enum class Joining : std::uint8_t {
+    no,
+    waiting,  // for the holder
+    late      // the join has completed without the holder
+  };
+
+  struct Enrolment {
+    Id group;
+    wire::LoanRef loan;
+    std::uint64_t next = 0;
+    std::uint64_t number = 0;   // of the message before `next`
+    std::uint32_t unnoted = 0;  // messages up to it, of a reign that the tree has yet to announce
+    bool unconfirmed = false;   // it is in `unconfirmed_`
+    Joining joining = Joining::no;
+    bool welcomed = false;
+    bool follows_tree = true;  // the first batch waits for the root's earlier messages
+    bool lacks_last = false;
+    bool orphaned = false;  // the latest batch is unknown to the present root
+    unsigned quiet_reviews = 0;
+    unsigned waiting_reviews = 0;  // for a welcome, or for the tree
+    std::uint64_t end = UINT64_MAX;
+    std::uint64_t tree_number =
+        0;  // of the reign that the tree has announced, until the meter follows
+    std::map<std::uint64_t, std::pair<Batch, Buffer>> held = {};
+  };
+  struct LastFetch {
+    wire::LoanRef loan;
+    MonoTime deadline;
+    std::function<void()> then;
+  };
+
+  Enrolment* find(const wire::LoanRef& loan) { return find_mapped(enrolments_, key_of(loan)); }
+  Enrolment& enrol(const Group& group, const Id& id);
+  void report(const Group& group, const Id& id, const wire::LoanRef& loan);
+  Group* group_of(Enrolment& enrolment);
+  void finish_join(Group& group, Enrolment& enrolment);
+  static bool is_ahead_of_tree(const Group& group, const Enrolment& enrolment, const Batch& batch);
+  void deliver(Group& group, Enrolment& enrolment, const Batch& batch, Buffer body);
+  void deliver_held(Group& group, Enrolment& enrolment);
+  void note(Group& group, Enrolment& enrolment);
+  void confirm(const Group& group, Enrolment& enrolment, std::uint32_t failed_probe = 0);
+  void finish_fetches();
+  void review(Enrolment& enrolment);
+  void erase(Enrolment& enrolment);
+  std::vector<wire::LoanRef> all() const;
+
+  Environment& core_;
+  Post& post_;
+  GroupTable& table_;
+  LossReports& losses_;
+  Tree& tree_;
+  boost::unordered_flat_map<std::uint64_t, Enrolment> enrolments_;  // by key_of()
+  std::size_t held_bytes_ = 0;
+  std::vector<wire::LoanRef> unconfirmed_;
+  std::size_t unconfirmed_cost_ = 0;
+  MonoTime receipts_at_ = never;
+  std::list<LastFetch> fetches_;
+};
+
+}  // namespace canopy::scribe::loan

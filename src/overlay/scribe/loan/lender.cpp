@@ -1,0 +1,247 @@
+#include "overlay/scribe/loan/lender.hpp"
+
+#include "overlay/pastry/body_peers.hpp"
+#include "overlay/scribe/state/membership.hpp"
+
+namespace canopy::scribe::loan {
+namespace {
+
+constexpr std::size_t changes_max = 1024;  // their askers repeat further ones
+constexpr int recalls_counted_max = 5;
+// In heartbeat intervals:
+constexpr int recall_heartbeats = 2;
+constexpr int silence_heartbeats = 5;
+constexpr int complaint_heartbeats = 4;
+constexpr int contest_heartbeats = 20;
+
+// Whether the root's own numbers cover this one.
+bool is_accounted_for(const Group& group, std::uint64_t number) {
+  const auto covers = [&](std::uint64_t last) {
+    return same_reign(number, last) && number <= last;
+  };
+  return number == 0 || covers(group.last_number) || covers(LossReports::state(group).previous);
+}
+
+}  // namespace
+
+Group* Lender::group_of(const Lent& lent) {
+  Group* group = table_.find(lent.group);
+  return group && group->serves_as_root() && group->loan == lent.loan ? group : nullptr;
+}
+
+void Lender::watch(const Group& group, const Id& id) {
+  lent_[key_of(group.loan)] = {id, group.loan};
+}
+
+bool Lender::may_lend(const Group& group, const wire::LoanCall& call) {
+  if (!is_lendable(group) || group.draining || core_.access.limits_rates() ||
+      (group.loan && group.loan != call.loan()) || find_by(changes_, call.group, &Change::group))
+    return false;
+  Contest& contest = contests_.try_emplace(call.group, Contest{call.origin}).first->second;
+  contest.used_at = core_.now();
+  return contest.latest == call.origin &&
+         contest.changed_at + core_.config.heartbeat_interval * (1 << contest.recalls) <
+             core_.now();
+}
+
+void Lender::answer(const Group& group, const wire::LoanCall& call, std::uint32_t call_step) {
+  wire::LoanCall reply = call_of(call.group, call.loan(), call_step);
+  reply.count = call_step == step::grant ? tally_of(group, core_.now()).members : call.count;
+  reply.number = group.last_number;
+  const wire::GroupState& state = roots_.record(call.group)->state;
+  reply.reign = state.epoch;
+  reply.last_id = state.ignore_subscribers ? 1 : 0;
+  post_.send(call.origin, std::move(reply));
+}
+
+void Lender::on_call(Group& group, const wire::LoanCall& call, bool is_busy) {
+  const bool is_current = group.loan == call.loan();
+  switch (call.step) {
+    case step::ask:
+      if ((!group.member && group.children.empty()) || group.has_plans ||
+          flow_.has_lagging_child(call.group) ||
+          tally_of(group, core_.now()).members > core_.config.loan_members_max ||
+          !may_lend(group, call))
+        return answer(group, call, step::recall);
+      return losses_.set_loan(group, call.group, call.loan());
+    case step::take: {
+      const PeerDescriptor& holder = table_.peers()[call.origin];
+      if (!is_current || (!group.lent && LossReports::state(group).latest != group.last_number))
+        return answer(group, call, step::recall);
+      if (is_busy ||
+          (call.last_id != 0 && !group.has_seen({holder.id, holder.incarnation, call.last_id})))
+        return;
+      group.lent = true;
+      return answer(group, call, step::grant);
+    }
+    case step::withdraw:
+      if (is_current && !group.lent) losses_.set_loan(group, call.group, {});
+      return;
+    case step::claim: return on_claim(group, call);
+    case step::give_back: return take_back(group, call);
+    case step::complain:
+      if (is_current) lent_.at(key_of(group.loan)).complained = true;
+      return;
+    default: return;
+  }
+}
+
+void Lender::on_claim(Group& group, const wire::LoanCall& call) {
+  if (group.lent && group.loan == call.loan()) {
+    Lent& lent = lent_.at(key_of(group.loan));
+    lent.quiet_reviews = 0;
+    if (call.count < lent.claim) return;
+    if (std::exchange(lent.claim, call.count) == call.count ||
+        same_reign(call.number, group.last_number))
+      return answer(group, call, step::adopt);
+  }
+  if (is_accounted_for(group, call.number) || !may_lend(group, call))
+    return answer(group, call, step::recall);
+  start_anew(group, call.group);
+  losses_.set_loan(group, call.group, call.loan());
+  group.lent = true;
+  lent_.at(key_of(group.loan)).claim = call.count;
+  answer(group, call, step::adopt);
+}
+
+void Lender::take_back(Group& group, const wire::LoanCall& call) {
+  const Id& id = call.group;
+  const bool is_current = group.loan == call.loan();
+  const bool continues = is_current && group.lent && same_reign(call.number, group.last_number) &&
+                         call.number >= group.last_number;
+  const bool is_new = continues || !is_accounted_for(group, call.number);
+  if (is_new && call.serial != 0 && is_lendable(group)) {
+    const wire::Multicast last = last_message_of(call, table_.peers());
+    if (!last.body.empty() && !later(table_.last.newest(id), stamp_of(last))) table_.passed(last);
+    table_.last.heard_of(id, stamp_of(last));
+  }
+  if (is_new && !continues) {
+    start_anew(group, id);
+  } else if (is_current) {
+    const bool expires = lent_.at(key_of(group.loan)).expires_positions;
+    if (continues) group.last_number = call.number;
+    losses_.follow(group, id, {group.last_number}, {});
+    if (expires) losses_.expire_positions(group, id);
+  }
+  if (call.serial != 0) answer(group, call, step::settled);
+  release_changes();
+}
+
+// Somebody has numbered messages that this root cannot count, so members are told of a loss.
+void Lender::start_anew(Group& group, const Id& id) {
+  roots_.renew_epoch(id);
+  losses_.begin_reign(group, id);
+}
+
+void Lender::on_publish(Group& group, const wire::Publish& publish) {
+  if (Contest* contest = find_mapped(contests_, publish.group)) {
+    if (std::exchange(contest->latest, publish.origin) != publish.origin) {
+      contest->changed_at = contest->used_at = core_.now();
+      if (group.lent && !lent_.at(key_of(group.loan)).recalled)
+        contest->recalls = std::min(contest->recalls + 1, recalls_counted_max);
+    }
+  }
+  if (group.lent || group.loan.holder != publish.origin) recall(group, publish.group);
+}
+
+void Lender::recall(Group& group, const Id& id) {
+  if (!group.loan || std::exchange(lent_.at(key_of(group.loan)).recalled, true)) return;
+  post_.send(group.loan.holder, call_of(id, group.loan, step::recall));
+  if (!group.lent) losses_.set_loan(group, id, {});
+}
+
+void Lender::expire_positions_afterwards(Group& group, const Id& id) {
+  lent_.at(key_of(group.loan)).expires_positions = true;
+  recall(group, id);
+}
+
+void Lender::postpone(Group& group, const Id& id, const wire::RoutedBody& change) {
+  if (changes_.size() < changes_max) changes_.push_back({id, core_.now(), change});
+  recall(group, id);
+  release_changes();
+}
+
+void Lender::release_changes() {
+  const MonoTime now = core_.now();
+  changes_.remove_if([&](Change& change) {
+    Group* group = table_.find(change.group);
+    if (group && group->standing() == Standing::root) {
+      // A holder that still answers has stopped numbering, and only waits for a slow link.
+      if (group->lent && now > change.since + core_.operation_time(core_.config.request_timeout))
+        start_anew(*group, change.group);
+      if (group->lent || now < roots_.record(change.group)->claims_until) return false;
+    }
+    auto* create = std::get_if<wire::GroupCreate>(&change.body);
+    std::uint32_t& within_ms =
+        create ? create->within_ms : std::get<wire::GroupChange>(change.body).within_ms;
+    const bool has_limit = within_ms != 0;
+    within_ms = left_after(within_ms, now - change.since);
+    if (!has_limit || within_ms != 0) post_.route(change.group, std::move(change.body));
+    return true;
+  });
+}
+
+bool Lender::on_beat(const wire::LoanRef& loan) {
+  Lent* lent = find_mapped(lent_, key_of(loan));
+  if (!lent || !group_of(*lent)) return false;
+  lent->quiet_reviews = 0;
+  lent->holder_failed = false;
+  return true;
+}
+
+void Lender::unreachable(PeerRef peer) {
+  const auto first = lent_.lower_bound(key_of({peer, 0}));
+  if (first != lent_.end() && first->second.loan.holder == peer) core_.pastry.suspect(peer);
+}
+
+// The holder may have left, and the loans that it gave back may still be on their way.
+void Lender::peer_failed(PeerRef peer) {
+  for (auto& [key, lent] : lent_) {
+    if (lent.loan.holder == peer && !std::exchange(lent.holder_failed, true))
+      lent.quiet_reviews = 0;
+  }
+}
+
+bool Lender::review() {
+  for (auto next = lent_.begin(); next != lent_.end();)
+    next = review(next->second) ? std::next(next) : lent_.erase(next);
+  release_changes();
+  if (++reviews_ % 16 == 0) {
+    const MonoTime now = core_.now();
+    boost::unordered::erase_if(contests_, [&](auto& entry) {
+      const Group* group = table_.find(entry.first);
+      const int heartbeats = contest_heartbeats + (1 << entry.second.recalls);
+      return (!group || !group->loan) &&
+             now > entry.second.used_at + heartbeats * core_.config.heartbeat_interval;
+    });
+  }
+  return !lent_.empty() || !contests_.empty() || !changes_.empty();
+}
+
+// Returns false once the loan has ended.
+bool Lender::review(Lent& lent) {
+  Group* group = group_of(lent);
+  if (!group || group->standing() != Standing::root) return group != nullptr;
+  const Duration heartbeat = core_.config.heartbeat_interval;
+  Duration patience = (lent.recalled ? recall_heartbeats : silence_heartbeats) * heartbeat;
+  if (lent.holder_failed) patience = post_.review_interval();
+  if (++lent.quiet_reviews > post_.reviews_in(patience)) {
+    if (group->lent) ++core_.counters.loans_revoked;
+    group->lent ? start_anew(*group, lent.group) : losses_.set_loan(*group, lent.group, {});
+    return group_of(lent) != nullptr;
+  }
+  if (lent.recalled && reviews_ % 2 == 0)
+    post_.send(lent.loan.holder, call_of(lent.group, lent.loan, step::recall));
+  if (std::exchange(lent.complained, false)) lent.complaints += 4;
+  lent.complaints -= std::min(lent.complaints, 1U);
+  if (!is_lendable(*group) || lent.complaints > post_.reviews_in(complaint_heartbeats * heartbeat))
+    recall(*group, lent.group);
+  return true;
+}
+
+void Lender::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [key, lent] : lent_) in_use.push_back(lent.loan.holder);
+  for (const Change& change : changes_) pastry::collect_body_peers(change.body, in_use);
+}
+
+}  // namespace canopy::scribe::loan

@@ -1,0 +1,97 @@
+// Sends the messages of loans. One node can be holder, root and member at once, so what it sends to
+// itself waits here until the current step has ended. Not thread-safe.
+#pragma once
+
+#include <map>
+
+#include "overlay/scribe/loan/loan_records.hpp"
+#include "overlay/scribe/state/group_table.hpp"
+
+namespace canopy::scribe::loan {
+
+namespace step {
+using namespace wire::loan_step;  // TMP
+inline constexpr std::uint32_t withdraw = 14;
+}  // namespace step
+
+inline std::uint64_t key_of(const wire::LoanRef& loan) noexcept {
+  return std::uint64_t{loan.holder.index()} << 32 | loan.serial;
+}
+
+inline wire::LoanCall call_of(const Id& group, const wire::LoanRef& loan, std::uint32_t step) {
+  return {group, loan.holder, loan.serial, step};
+}
+
+// Whether nothing needs the root to see each message.
+inline bool is_lendable(const Group& group) {
+  return !group.order && !group.durable &&
+         (!group.access || (grant_of(group.list(), wire::Right::publish).everybody &&
+                            !restricts_joining(group.list())));
+}
+
+// The message in a call.
+inline wire::Multicast last_message_of(const wire::LoanCall& call, const PeerTable& peers) {
+  return {.group = call.group,
+          .id = {peers.id(call.origin), peers[call.origin].incarnation, call.last_id},
+          .sequence = call.number,
+          .body = call.body,
+          .reign = call.reign};
+}
+
+class Post {
+ public:
+  explicit Post(Environment& core) : core_(core) {}
+
+  // Every part reviews its loans this often. Silence is counted in reviews, so that a node does not
+  // blame others for its own pause.
+  Duration review_interval() const { return core_.config.heartbeat_interval / 4; }
+  unsigned reviews_in(Duration span) const {
+    return static_cast<unsigned>(core_.answer_time(span) / review_interval());
+  }
+
+  void send(PeerRef to, wire::Message message) {
+    if (!records_.empty()) flush();  // keeps the order
+    pass_on(to, std::move(message));
+  }
+
+  // Pastry may deliver it to this node within the call, so it waits for send_routed().
+  void route(const Id& group, wire::RoutedBody body) {
+    routed_.emplace_back(group, std::move(body));
+  }
+  void send_routed() {
+    for (auto& [group, body] : std::exchange(routed_, {}))
+      core_.pastry.route(group, std::move(body));
+  }
+
+  // Sends a control record with the next flush().
+  void add(PeerRef to, const Record& record) {
+    RecordWriter& writer = records_[to];
+    writer.add(record);
+    if (writer.size() >= wire::batch_bytes_max / 4) flush();
+  }
+
+  void flush() {
+    for (auto& [peer, writer] : records_) {
+      wire::LoanData data = writer.finish();
+      data.urgent = true;
+      pass_on(peer, std::move(data));
+    }
+    records_.clear();
+  }
+
+  bool is_idle() const noexcept { return records_.empty() && to_self_.empty() && routed_.empty(); }
+  Fifo<wire::Message>& to_self() noexcept { return to_self_; }
+
+ private:
+  void pass_on(PeerRef to, wire::Message&& message) {
+    if (to != core_.self) return core_.send(to, std::move(message));
+    to_self_.push(std::move(message));
+  }
+
+  Environment& core_;
+  std::map<PeerRef, RecordWriter> records_;
+  Fifo<wire::Message> to_self_;
+  std::vector<std::pair<Id, wire::RoutedBody>> routed_;
+};
+
+}  // namespace canopy::scribe::loan

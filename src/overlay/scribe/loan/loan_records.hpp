@@ -1,0 +1,131 @@
+// The contents of a wire::LoanData. Its header is a series of records (base/codec/archive.hpp), and
+// its body has the bodies of the Batch records in their order.
+#pragma once
+
+#include "base/codec/archive.hpp"
+#include "overlay/wire/batch.hpp"
+#include "overlay/wire/loan_messages.hpp"
+
+namespace canopy::scribe::loan {
+
+struct Lists;
+
+// --- From a holder ---
+
+struct Batch {
+  static constexpr std::uint32_t in_filters = 1;  // as in wire::Multicast
+  static constexpr std::uint32_t in_routes = 2;
+  static constexpr std::uint32_t unhurried = 4;            // nobody waits for the receipt
+  static constexpr std::uint32_t ignores_subscribers = 8;  // as in wire::GroupState
+
+  std::uint32_t serial = 0;
+  std::uint64_t index = 0;  // counts the loan's batches from 0
+  std::uint64_t number = 0;
+  std::uint64_t reign = 0;
+  std::uint64_t last_id = 0;
+  std::uint32_t count = 1;
+  std::uint32_t flags = 0;
+  std::size_t size = 0;
+};
+
+// The member is to get the batches from `first` on, and has been sent those before `end`.
+struct Sync {
+  std::uint32_t serial = 0;
+  std::uint64_t first = 0;
+  std::uint64_t end = 0;
+  std::uint64_t number = 0;  // of the message before `first`
+  std::uint32_t probe = 0;   // if set, the member is to name it if it lacks any of them
+  bool closed = false;       // no batch follows
+};
+
+using Serials = std::vector<std::pair<std::uint32_t, std::uint32_t>>;  // first and count
+
+// The loans in which the receiver takes part.
+struct Beat {
+  Serials as_root = {};
+  Serials as_member = {};
+};
+
+// --- To a holder ---
+
+struct Receipt {
+  std::uint32_t serial = 0;
+  std::uint64_t next = 0;
+  bool full = false;
+  std::uint32_t failed_probe = 0;
+};
+
+// Answers a Beat with the loans that the sender does not know in that role.
+struct Echo {
+  Beat unknown = {};
+};
+
+void fields(auto& codec, Batch& r) {
+  codec(r.serial, r.index, r.number, r.reign, r.last_id, r.count, r.flags, r.size);
+}
+void fields(auto& codec, Sync& r) { codec(r.serial, r.first, r.end, r.number, r.probe, r.closed); }
+void fields(auto& codec, Beat& r) { codec(r.as_root, r.as_member); }
+void fields(auto& codec, Receipt& r) { codec(r.serial, r.next, r.full, r.failed_probe); }
+void fields(auto& codec, Echo& r) { codec(r.unknown); }
+
+using Record = std::variant<Batch, Sync, Beat, Receipt, Echo>;
+
+// Keeps a Beat within a frame's header.
+inline constexpr std::size_t serials_per_beat_max = 8192;
+
+inline void add_serial(Serials& serials, std::uint32_t serial) {
+  if (serials.empty() || serials.back().first + serials.back().second != serial)
+    serials.emplace_back(serial, 0);
+  ++serials.back().second;
+}
+
+void for_each_serial(const Serials& serials, const auto& visit) {
+  std::size_t left = serials_per_beat_max;
+  for (const auto& [first, count] : serials)
+    for (std::uint32_t offset = 0; offset < count && left != 0; ++offset, --left)
+      visit(first + offset);
+}
+
+class RecordWriter {
+ public:
+  std::size_t size() const noexcept { return header_.out.size() + body_.size(); }
+
+  void add(const Record& record, std::string_view body = {}) {
+    header_(record);
+    body_.append(body);
+  }
+
+  wire::LoanData finish() {
+    wire::LoanData data{Buffer::copy_of(header_.out.view()), Buffer::copy_of(body_)};
+    header_.out.take();
+    body_.clear();
+    return data;
+  }
+
+ private:
+  queue::Packer<Lists> header_;
+  std::string body_;
+};
+
+// Calls `visit(record, body)` for each record up to the first malformed one. Returns whether there
+// was none.
+bool for_each_record(const wire::LoanData& data, const auto& visit) {
+  queue::Unpacker<Lists> header(data.header);
+  std::size_t offset = 0;
+  for (Record record; !header.finished();) {
+    header(record);
+    if (!header.ok()) return false;
+    Buffer body;
+    if (const auto* batch = std::get_if<Batch>(&record)) {
+      if (batch->size > data.body.size() - offset) return false;
+      body = data.body.slice(std::exchange(offset, offset + batch->size), batch->size);
+      if (batch->count - 1 >= wire::batch_count_max || batch->last_id < batch->count ||
+          !wire::is_batch(body.view(), batch->count))
+        return false;
+    }
+    visit(record, std::move(body));
+  }
+  return true;
+}
+
+}  // namespace canopy::scribe::loan

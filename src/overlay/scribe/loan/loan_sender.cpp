@@ -1,0 +1,374 @@
+#include "overlay/scribe/loan/loan_sender.hpp"
+
+#include "overlay/scribe/flow/flow_control.hpp"
+
+namespace canopy::scribe::loan {
+namespace {
+
+// Small batches share frames while many groups have some on their way.
+constexpr std::size_t bundled_body_max = 4096;
+constexpr std::size_t bundled_from_streams = 16;
+constexpr std::size_t bundle_bytes = std::size_t{48} << 10;
+constexpr std::size_t window_bytes_per_microsecond = 125;  // 1 Gbit/s
+
+// A receipt is overdue after this, two round trips, and the time of the data on a slow link.
+constexpr Duration receipt_time = std::chrono::milliseconds(50);
+constexpr Duration receipt_time_per_byte = std::chrono::microseconds(8);
+
+}  // namespace
+
+Sender::Feed* Sender::Stream::find(PeerRef peer) {
+  return find_by(feeds, peer, [](const Feed& feed) { return feed.contact->peer; });
+}
+
+// --- Members ---
+
+void Sender::add_member(Stream& stream, PeerRef peer) {
+  const Feed* feed = stream.find(peer);
+  if (!feed) {
+    feed = &stream.feeds.emplace_back(Feed{&contact(peer), stream.end(), stream.end()});
+    ++feed->contact->feeds;
+  }
+  sync(stream, *feed, false);
+}
+
+void Sender::remove_member(Stream& stream, PeerRef peer) {
+  Feed* feed = stream.find(peer);
+  if (!feed) return;
+  advance(stream, *feed, stream.end());
+  --feed->contact->feeds;
+  stream.feeds.erase(stream.feeds.begin() + (feed - stream.feeds.data()));
+  settle(stream);
+}
+
+void Sender::sync(const Stream& stream, const Feed& feed, bool probe) {
+  std::uint64_t number = stream.number;
+  if (feed.confirmed != stream.end()) {
+    const Kept& next = stream.kept[feed.confirmed - stream.first];
+    number = next.number - next.message.count;
+  }
+  post_.add(feed.contact->peer, Sync{stream.serial, feed.confirmed, feed.sent, number,
+                                     probe ? feed.probe : 0, stream.closed});
+}
+
+// --- Sending ---
+
+bool Sender::has_room(const Stream& stream) const {
+  const Config& config = core_.config;
+  const auto has_room_for = [&](const Feed& feed) {
+    const Contact& member = *feed.contact;
+    if (member.silent) return true;
+    const std::size_t in_flight = stream.cost_from(feed.confirmed);
+    if (feed.full || in_flight * busy_streams_ >= config.window_budget / 2) return false;
+    if (in_flight < config.window_usual / 2) return true;
+    const auto trip = static_cast<std::size_t>(member.round_trip.count());
+    return in_flight < std::min(trip * window_bytes_per_microsecond, config.window_max) &&
+           core_.pastry.backlog(member.peer) < link_queue_max(config, in_flight);
+  };
+  return kept_cost_ < config.pending_bytes_max && std::ranges::all_of(stream.feeds, has_room_for);
+}
+
+// On one machine, a message that has been written is in its receiver's socket. The receipt of the
+// member that was written to last is then enough, and the others need not wake this node.
+PeerRef Sender::choose_witness(const Stream& stream) const {
+  PeerRef witness;
+  for (const Feed& feed : stream.feeds) {
+    const Contact& member = *feed.contact;
+    if (member.remote || member.peer == core_.self || member.overdue) continue;
+    if (member.bytes > bundle_bytes) return {};
+    witness = member.peer;
+  }
+  return witness;
+}
+
+bool Sender::awaits(const Kept& batch, const Contact& contact) const noexcept {
+  return (batch.message.flags & Batch::unhurried) == 0 && contact.peer != core_.self &&
+         (contact.remote || !batch.witness || batch.witness == contact.peer);
+}
+
+void Sender::send(Stream& stream, Outgoing&& message) {
+  const std::size_t size = message.body.size();
+  const std::size_t cost = credit_cost(message);
+  core_.counters.loan_messages += message.count;
+  last_bytes_ -= stream.last.body.size();
+  stream.last = {last_bytes_ + size <= core_.config.last_bytes_max ? message.body : Buffer(),
+                 message.count};
+  last_bytes_ += stream.last.body.size();
+  stream.last_id = message.last_id;
+  stream.number += message.count;
+
+  if (stream.kept.empty()) ++busy_streams_;
+  if (stream.kept.full()) stream.kept.set_capacity(2 * stream.kept.size() + 1);
+  stream.kept.push_back({std::move(message), stream.number, stream.reign, stream.cost,
+                         size <= bundled_body_max ? choose_witness(stream) : PeerRef{}});
+  stream.cost += cost;
+  kept_cost_ += cost;
+  for (Feed& feed : stream.feeds) {
+    if (feed.contact->batches++ == 0) feed.contact->advanced_at = core_.now();
+    feed.contact->bytes += size;
+    if (!feed.contact->silent) transmit(stream, feed);
+  }
+  if (check_at_ == never) check_at_ = core_.start_timer(core_.now() + receipt_time);
+  settle(stream);
+}
+
+void Sender::transmit(const Stream& stream, Feed& feed) {
+  Contact& member = *feed.contact;
+  for (; feed.sent < stream.end(); ++feed.sent) {
+    const Kept& kept = stream.kept[feed.sent - stream.first];
+    const Outgoing& message = kept.message;
+    const bool is_awaited = awaits(kept, member);
+    const Batch batch{.serial = stream.serial,
+                      .index = feed.sent,
+                      .number = kept.number,
+                      .reign = kept.reign,
+                      .last_id = message.last_id,
+                      .count = message.count,
+                      .flags = stream.flags | message.flags | (is_awaited ? 0 : Batch::unhurried),
+                      .size = message.body.size()};
+    if (member.peer != core_.self) core_.counters.multicasts_sent += message.count;
+    if (batch.size > bundled_body_max ||
+        (bundled_.empty() && busy_streams_ < bundled_from_streams)) {
+      single_.add(batch);
+      post_.send(member.peer, wire::LoanData{single_.finish().header, message.body, stream.group});
+      continue;
+    }
+    member.bundle.add(batch, message.body.view());
+    if (member.bundle.size() >= bundle_bytes) send_bundle(member);
+    if (bundled_.empty()) core_.events.request_end_of_turn();
+    if (!std::exchange(member.bundled, true)) bundled_.push_back(&member);
+  }
+}
+
+void Sender::send_bundle(Contact& contact) {
+  if (contact.bundle.size() != 0) post_.send(contact.peer, contact.bundle.finish());
+}
+
+void Sender::send_bundles() {
+  for (Contact* contact : bundled_) {
+    contact->bundled = false;
+    send_bundle(*contact);
+  }
+  bundled_.clear();
+}
+
+// --- Receipts ---
+
+// Returns the bytes of the batches that it has passed.
+std::size_t Sender::advance(const Stream& stream, Feed& feed, std::uint64_t next) {
+  std::size_t bytes = 0;
+  for (; feed.confirmed < next; ++feed.confirmed, --feed.contact->batches)
+    bytes += stream.kept[feed.confirmed - stream.first].message.body.size();
+  feed.contact->bytes -= bytes;
+  feed.sent = std::max(feed.sent, feed.confirmed);
+  return bytes;
+}
+
+void Sender::on_receipt(Stream& stream, PeerRef from, const Receipt& receipt) {
+  Feed* feed = stream.find(from);
+  if (!feed || receipt.next > stream.end() || receipt.next < feed->confirmed) return;
+  if (receipt.next > feed->confirmed) {
+    feed->contact->confirmed_bytes += advance(stream, *feed, receipt.next);
+    feed->contact->advanced_at = core_.now();
+    feed->contact->overdue = false;
+  }
+  feed->full = receipt.full;
+  feed->skipped = false;
+  if (receipt.failed_probe == feed->probe) {
+    ++core_.counters.publish_retries;
+    ++feed->probe;
+    feed->sent = feed->confirmed;
+  }
+  transmit(stream, *feed);
+  settle(stream);
+}
+
+void Sender::settle(Stream& stream) {
+  for (; stream.completed < stream.end(); ++stream.completed) {
+    Kept& batch = stream.kept[stream.completed - stream.first];
+    const auto is_awaited = [&](const Feed& feed) {
+      return feed.confirmed <= stream.completed && !feed.contact->overdue &&
+             awaits(batch, *feed.contact);
+    };
+    if (std::ranges::any_of(stream.feeds, is_awaited)) break;
+    complete(stream, batch.message, {});
+  }
+  const auto needs_oldest = [&](const Feed& feed) {
+    return feed.confirmed == stream.first &&
+           (!feed.contact->silent ||
+            (stream.cost_from(stream.first) < core_.config.lagging_backlog_max &&
+             kept_cost_ < core_.config.window_budget));
+  };
+  while (stream.first < stream.completed && std::ranges::none_of(stream.feeds, needs_oldest))
+    drop_oldest(stream);
+}
+
+void Sender::drop_oldest(Stream& stream) {
+  const Outgoing& oldest = stream.kept.front().message;
+  for (Feed& feed : stream.feeds) {
+    if (feed.confirmed != stream.first) continue;
+    if (feed.sent == stream.first) core_.counters.congestion_drops += oldest.count;
+    advance(stream, feed, stream.first + 1);
+    feed.skipped = true;
+  }
+  kept_cost_ -= credit_cost(oldest);
+  stream.kept.pop_front();
+  ++stream.first;
+  if (stream.kept.empty()) --busy_streams_;
+}
+
+void Sender::complete(const Stream& stream, Outgoing& message, errc result) {
+  message.on_wait = nullptr;
+  if (finished_.empty()) core_.upcalls.call([this] { report(); });
+  finished_.push_back({std::exchange(message.done, nullptr), message.last_id - message.count + 1,
+                       message.offset, message.count, stream.root, result});
+}
+
+void Sender::report() {
+  PublishOutcome outcome;
+  outcome.id = core_.next_message_id(0);
+  for (const Finished& finished : std::exchange(finished_, {})) {
+    outcome.error.clear();
+    if (finished.result != errc{}) outcome.error = finished.result;
+    outcome.id.sequence = finished.first_id;
+    outcome.root = finished.root;
+    outcome.offset = finished.offset;
+    outcome.count = finished.count;
+    finished.done(outcome);
+  }
+}
+
+// --- The end ---
+
+void Sender::hurry(const Stream& stream) {
+  for (const Feed& feed : stream.feeds)
+    if (feed.confirmed != stream.end()) sync(stream, feed, false);
+}
+
+bool Sender::has_slow_minority(const Stream& stream) {
+  const auto slow = static_cast<std::size_t>(
+      std::ranges::count_if(stream.feeds, [](const Feed& feed) { return feed.contact->slow; }));
+  return slow != 0 && 2 * slow <= stream.feeds.size();
+}
+
+bool Sender::is_drained(const Stream& stream) {
+  const bool passes_slow = has_slow_minority(stream);
+  return std::ranges::all_of(stream.feeds, [&](const Feed& feed) {
+    return feed.confirmed == stream.end() || feed.contact->silent ||
+           (passes_slow && feed.contact->slow);
+  });
+}
+
+void Sender::close(Stream& stream, errc result) {
+  stream.closed = true;
+  for (Feed& feed : stream.feeds) {
+    transmit(stream, feed);
+    sync(stream, feed, false);
+  }
+  for (; stream.completed < stream.end(); ++stream.completed)
+    complete(stream, stream.kept[stream.completed - stream.first].message, result);
+}
+
+void Sender::release(Stream& stream) {
+  while (!stream.feeds.empty()) remove_member(stream, stream.feeds.back().contact->peer);
+  last_bytes_ -= std::exchange(stream.last, {}).body.size();
+}
+
+// --- Time ---
+
+Sender::Contact& Sender::contact(PeerRef peer) {
+  const auto [found, is_new] = contacts_.try_emplace(peer, Contact{peer});
+  if (is_new) measure(found->second);
+  return found->second;
+}
+
+void Sender::measure(Contact& contact) {
+  if (contact.peer == core_.self) return;
+  const wire::LinkStatus link = core_.pastry.link_status(contact.peer);
+  const PeerTable& peers = core_.env.peers();
+  contact.round_trip =
+      std::max(link.round_trip, core_.pastry.round_trip(contact.peer).value_or(Duration::zero()));
+  contact.remote |= link.remote || core_.config.relay == RelayPolicy::always ||
+                    peers[contact.peer].zone != peers[core_.self].zone;
+}
+
+void Sender::heard_from(PeerRef peer) {
+  if (Contact* known = find_mapped(contacts_, peer)) {
+    known->quiet_reviews = 0;
+    known->silent = false;
+  }
+}
+
+bool Sender::check_receipts() {
+  const MonoTime now = core_.now();
+  bool any = false;
+  check_at_ = never;
+  for (auto& [peer, contact] : contacts_) {
+    if (contact.batches == 0 || contact.overdue) continue;
+    const MonoTime due = contact.advanced_at + receipt_time + 2 * contact.round_trip +
+                         receipt_time_per_byte * static_cast<Duration::rep>(contact.bytes);
+    any |= contact.overdue = now >= due;
+    if (!contact.overdue) check_at_ = now + receipt_time / 2;
+  }
+  return any;
+}
+
+bool Sender::review_contacts() {
+  send_bundles();
+  const unsigned silent_after =
+      post_.reviews_in(std::max(core_.config.flow.period, core_.config.heartbeat_interval));
+  for (auto& [peer, contact] : contacts_) {
+    // Answers can queue behind data on a slow link.
+    if (++contact.quiet_reviews > silent_after && !contact.silent &&
+        (contact.quiet_reviews > 4 * silent_after || !core_.pastry.link_is_alive(peer)))
+      contact.silent = contact.overdue = true;
+    if (contact.batches == 0 && !contact.silent) contact.overdue = false;
+    measure(contact);
+    review_rate(contact);
+  }
+  std::erase_if(contacts_, [&](const auto& entry) {
+    return entry.second.feeds == 0 && entry.second.quiet_reviews > silent_after;
+  });
+  return !contacts_.empty();
+}
+
+void Sender::review_rate(Contact& contact) {
+  const FlowOptions& flow = core_.config.flow;
+  if (contact.bytes < flow.min_bytes / 2 || contact.silent) {
+    contact.congested_reviews = 0;
+    contact.slow = false;
+    return;
+  }
+  if (contact.congested_reviews++ % std::max(post_.reviews_in(flow.period), 1U) != 0) return;
+  const std::uint64_t sent = core_.pastry.link_status(contact.peer).bytes_sent;
+  const std::uint64_t moved = std::max(std::exchange(contact.confirmed_bytes, 0),
+                                       sent - std::exchange(contact.sent_before, sent));
+  // A peer that has stopped answering is not slow, but about to be silent.
+  contact.slow = contact.congested_reviews > 1 && moved < flow.min_bytes && moved != 0 &&
+                 contact.quiet_reviews <= post_.reviews_in(3 * core_.config.heartbeat_interval / 2);
+}
+
+void Sender::review(Stream& stream) {
+  for (Feed& feed : stream.feeds) {
+    if (feed.contact->silent) continue;
+    const PeerRef peer = feed.contact->peer;
+    // A probe is control traffic, and must not overtake the batches that it asks about.
+    const bool probes = feed.confirmed < std::exchange(feed.reviewed, feed.sent) &&
+                        !feed.contact->bundled &&
+                        core_.pastry.group_backlog(peer, stream.group) == 0 &&
+                        core_.pastry.group_backlog(peer, {}) == 0;
+    if (probes || feed.full || feed.skipped) sync(stream, feed, probes);
+    transmit(stream, feed);
+  }
+  settle(stream);
+  if (stream.kept.empty() && stream.kept.capacity() > 3) stream.kept.set_capacity(3);
+  for (const Kept& batch : stream.kept)
+    if (batch.message.on_wait) batch.message.on_wait();
+}
+
+void Sender::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [peer, contact] : contacts_) in_use.push_back(peer);
+  for (const Finished& finished : finished_) in_use.push_back(finished.root);
+}
+
+}  // namespace canopy::scribe::loan

@@ -1,0 +1,161 @@
+// A holder's data path: numbers its batches, sends them to the members, and keeps them until those
+// have confirmed them. Not thread-safe.
+#pragma once
+
+#include <boost/circular_buffer.hpp>
+#include <boost/container/small_vector.hpp>
+
+#include "overlay/scribe/common/operations.hpp"
+#include "overlay/scribe/loan/loan_post.hpp"
+
+namespace canopy::scribe::loan {
+
+// A batch that is being published.
+struct Outgoing {
+  Buffer body;
+  std::uint64_t last_id = 0;
+  std::uint32_t count = 0;
+  std::uint32_t offset = 0;  // as in PublishOutcome
+  std::uint32_t flags = 0;   // of Batch; unhurried for AckMode::none
+  PublishCompletion done;
+  std::function<void()> on_wait;
+};
+
+// For a PublishTerms or a wire::Publish.
+std::uint32_t flags_of(const auto& publish, wire::AckMode ack) noexcept {
+  return (publish.in_filters ? Batch::in_filters : 0) | (publish.in_routes ? Batch::in_routes : 0) |
+         (ack == wire::AckMode::none ? Batch::unhurried : 0);
+}
+
+class Sender {
+ public:
+  // A root or member, in all of this node's loans.
+  struct Contact {
+    PeerRef peer;
+    std::size_t feeds = 0;
+    std::size_t batches = 0;  // unconfirmed
+    std::size_t bytes = 0;    // of those
+    MonoTime advanced_at = {};
+    Duration round_trip = {};
+    unsigned quiet_reviews = 0;
+    bool remote = false;
+    bool overdue = false;  // publishes complete without its receipts
+    bool silent = false;   // nor does it hold up the window
+    bool slow = false;     // its link is below the minimum rate
+    bool bundled = false;  // it is in `bundled_`
+    unsigned congested_reviews = 0;
+    std::uint64_t confirmed_bytes = 0;  // during those
+    std::uint64_t sent_before = 0;      // LinkStatus::bytes_sent at their start
+    RecordWriter bundle = {};
+  };
+
+  // One member's progress in one loan, as indexes of batches.
+  struct Feed {
+    Contact* contact = nullptr;
+    std::uint64_t confirmed = 0;
+    std::uint64_t sent = 0;
+    std::uint64_t reviewed = 0;  // `sent` at the last review
+    std::uint32_t probe = 1;
+    bool full = false;
+    bool skipped = false;  // it may not know that the batches before `confirmed` have gone
+  };
+
+  struct Kept {
+    Outgoing message;
+    std::uint64_t number = 0;
+    std::uint64_t reign = 0;
+    std::uint64_t cost_before = 0;
+    // If set, this member's receipt stands for those of all members on this machine.
+    PeerRef witness = {};
+  };
+
+  struct Stream {
+    Id group;
+    std::uint32_t serial = 0;
+    PeerRef root;
+    std::uint64_t number = 0;
+    std::uint64_t reign = 0;
+    std::uint64_t first = 0;      // the index of kept.front()
+    std::uint64_t completed = 0;  // the publishes before it have been reported
+    std::uint64_t cost = 0;       // of all batches so far
+    boost::circular_buffer<Kept> kept;
+    boost::container::small_vector<Feed, 4> feeds;
+    wire::Batch last;
+    std::uint64_t last_id = 0;
+    std::uint32_t flags = 0;  // of every Batch
+    bool closed = false;
+
+    std::uint64_t end() const noexcept { return first + kept.size(); }
+    std::uint64_t cost_from(std::uint64_t index) const {
+      return index == end() ? 0 : cost - kept[index - first].cost_before;
+    }
+    Feed* find(PeerRef peer);
+  };
+
+  Sender(Environment& core, Post& post) : core_(core), post_(post) {}
+
+  // A new member gets what is sent from now on. Either way, it is told where it starts.
+  void add_member(Stream& stream, PeerRef peer);
+  void remove_member(Stream& stream, PeerRef peer);
+
+  bool has_room(const Stream& stream) const;
+  void send(Stream& stream, Outgoing&& message);
+  void send_bundles();
+  void on_receipt(Stream& stream, PeerRef from, const Receipt& receipt);
+  // Reports the publishes that are complete, and forgets the batches that nobody is to get.
+  void settle(Stream& stream);
+
+  // Asks for the receipts that members are holding back.
+  void hurry(const Stream& stream);
+  static bool has_slow_minority(const Stream& stream);
+  static bool is_drained(const Stream& stream);
+  // Sends what is left, and completes all publishes with this result.
+  void close(Stream& stream, errc result);
+  // Before a closed stream is destroyed.
+  void release(Stream& stream);
+
+  Contact& contact(PeerRef peer);
+  void heard_from(PeerRef peer);
+  // Returns whether any are left.
+  bool review_contacts();
+  void review(Stream& stream);
+  // Returns whether a contact has become overdue. The streams must then be settled.
+  bool check_receipts();
+  MonoTime next_check() const noexcept { return check_at_; }
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  struct Finished {
+    PublishCompletion done;
+    std::uint64_t first_id = 0;
+    std::uint32_t offset = 0;
+    std::uint32_t count = 0;
+    PeerRef root;
+    errc result = {};
+  };
+
+  PeerRef choose_witness(const Stream& stream) const;
+  bool awaits(const Kept& batch, const Contact& contact) const noexcept;
+  void transmit(const Stream& stream, Feed& feed);
+  void send_bundle(Contact& contact);
+  void sync(const Stream& stream, const Feed& feed, bool probe);
+  static std::size_t advance(const Stream& stream, Feed& feed, std::uint64_t next);
+  void complete(const Stream& stream, Outgoing& message, errc result);
+  void report();
+  void drop_oldest(Stream& stream);
+  void measure(Contact& contact);
+  void review_rate(Contact& contact);
+
+  Environment& core_;
+  Post& post_;
+  std::map<PeerRef, Contact> contacts_;
+  std::vector<Contact*> bundled_;
+  RecordWriter single_;
+  std::vector<Finished> finished_;
+  std::size_t kept_cost_ = 0;
+  std::size_t last_bytes_ = 0;
+  std::size_t busy_streams_ = 0;  // that keep a batch
+  MonoTime check_at_ = never;
+};
+
+}  // namespace canopy::scribe::loan

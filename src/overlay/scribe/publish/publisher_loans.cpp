@@ -1,0 +1,90 @@
+// The part of Publisher that asks for loans, and hands publishes to them.
+#include "base/text/daemon_groups.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
+#include "overlay/scribe/publish/publisher.hpp"
+
+namespace canopy::scribe {
+namespace {
+
+// A publisher asks for a loan if its previous message is at most so many heartbeats old.
+constexpr int regular_heartbeats = 3;
+// With so many loans, sharing frames pays even where this node is the root.
+constexpr std::size_t many_loans = 32;
+
+bool needs_root(const PendingPublish& publish) {
+  return publish.message.ack == wire::AckMode::members || publish.message.stored ||
+         publish.replies_until != MonoTime{};
+}
+
+}  // namespace
+
+std::uint64_t Publisher::last_in_flight(const Id& group) const {
+  return pending_.last_before(group, UINT64_MAX);
+}
+
+std::size_t Publisher::backlog(const Id& group) const {
+  const Lane* lane = find_mapped(lanes_, group);
+  if (!lane) return 0;
+  return lane->bytes_in_flight +
+         (lane->queued.empty() ? 0 : lane->queued.front().message.body.size());
+}
+
+void Publisher::ask_for_loan(const PendingPublish& publish, const CachedRoot* cached) {
+  const wire::Publish& message = publish.message;
+  if (!core_.config.borrows || !core_.events.allows_loans() || needs_root(publish) ||
+      is_housekeeping(message.name) || message.name.name == placement_group_name)
+    return;
+  PeerRef root = core_.self;
+  if (is_local_root(message.group)) {
+    const Group& group = *table_.find(message.group);
+    const bool has_many = loans_.loans && loans_.loans->borrower().size() >= many_loans;
+    const auto gains = [&](const Child& child) {
+      return has_many || child.below.members > child.below.itself;
+    };
+    if (!loan::is_lendable(group) || std::ranges::none_of(group.children, gains)) return;
+  } else if (cached && !cached->ordered && cached->has_members && cached->window != 0 &&
+             core_.now() <
+                 cached->confirmed + regular_heartbeats * core_.config.heartbeat_interval) {
+    root = cached->root;
+  } else {
+    return;
+  }
+  loans_.make_loans().borrower().ask(message.group, message.name, root);
+}
+
+// The loan that takes this publish at once, without a lane.
+loan::Borrower::Loan* Publisher::ready_loan(const wire::GroupName& name, wire::AckMode ack,
+                                            std::size_t bytes, const PublishTerms& terms) {
+  if (!loans_.loans || ack == wire::AckMode::members || terms.replies_until != MonoTime{} ||
+      terms.labels || terms.may_leave)
+    return nullptr;
+  loan::Borrower& borrower = loans_.loans->borrower();
+  loan::Borrower::Loan* loan = borrower.find(name);
+  const bool is_ready = loan && !lanes_.contains(loan->group) &&
+                        !core_.events.stores(loan->group) &&
+                        borrower.way_of(*loan, bytes, false) == loan::Borrower::Way::direct &&
+                        (terms.in_filters || core_.events.ready_to_publish(loan->group, name));
+  return is_ready ? loan : nullptr;
+}
+
+// Sends the lane's first publish if the way is direct.
+loan::Borrower::Way Publisher::send_on_loan(const Id& group, Lane& lane) {
+  using LoanWay = loan::Borrower::Way;
+  lane.waits_for_loan = false;
+  loan::Borrower::Loan* loan = loans_.loans ? loans_.loans->borrower().find(group) : nullptr;
+  const PendingPublish& next = lane.queued.front();
+  if (!loan || loan->name != next.message.name) return LoanWay::tree;
+  const LoanWay way =
+      loans_.loans->borrower().way_of(*loan, next.message.body.size(), needs_root(next));
+  lane.waits_for_loan = way == LoanWay::wait;
+  if (way != LoanWay::direct) return way;
+  if (!host_is_ready(group, lane)) return LoanWay::wait;
+  PendingPublish publish = dequeue(lane, true);
+  wire::Publish& message = publish.message;
+  loans_.loans->borrower().send(*loan, {std::move(message.body), message.id.sequence, message.count,
+                                        publish.offset, loan::flags_of(message, message.ack),
+                                        std::move(publish.done), std::move(publish.on_wait)});
+  return way;
+}
+
+}  // namespace canopy::scribe
