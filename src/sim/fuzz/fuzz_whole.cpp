@@ -246,7 +246,7 @@ class WholeRun {
     if (cluster_.serves(node)) {
       stream_publisher_ = node;
       cluster_.send(node, std::vector(1 + random_.below(3), name),
-                    {.bytes = payload_bytes_, .ack = once_in(60s) ? Ack::members : Ack::root});
+                    {.bytes = payload_bytes_, .ack = once_in(60s) ? Ack::members : Ack::root, .sender = node % 3});
     }
     cluster_.after(pause, [=, this] { stream(name, node, pause_max); });
   }

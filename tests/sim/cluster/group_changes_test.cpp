@@ -1,8 +1,7 @@
 // Nothing that is published after a completed create, delete or change of access bypasses it,
 // whichever way the group's messages took before, and whoever has just failed.
-#include <cstdlib>
-
 #include "sim/cluster/cluster_fixture.hpp"
+#include "support/full_run.hpp"
 
 namespace canopy::sim {
 namespace {
@@ -67,9 +66,7 @@ class GroupChanges : public ClusterFixture {
 };
 
 TEST_F(GroupChanges, AreNeverBypassed) {
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): the test has one thread
-  const char* full = std::getenv("CANOPY_TEST_FULL");
-  const std::uint64_t runs = full && *full ? 1500 : 45;
+  const std::uint64_t runs = full_run() ? 1500 : 45;
   std::uint64_t completed = 0;
   for (std::uint64_t seed = 1; seed <= runs; ++seed) {
     SCOPED_TRACE(seed);
