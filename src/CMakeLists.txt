@@ -12,7 +12,8 @@ canopy_library(pastry FOLDERS overlay/pastry overlay/pastry/* DEPENDS wire)
 canopy_library(scribe FOLDERS overlay/scribe overlay/scribe/* overlay/pattern overlay/pattern/*
   overlay/calls overlay/durable overlay/peer overlay/peer/* DEPENDS pastry)
 canopy_library(links FOLDERS overlay/links overlay/links/* DEPENDS io wire)
-canopy_library(node FOLDERS overlay/node overlay/node/* DEPENDS scribe links)
+canopy_library(files FOLDERS overlay/files overlay/files/host DEPENDS io wire)
+canopy_library(node FOLDERS overlay/node overlay/node/* DEPENDS scribe links files)
 
 canopy_library(clients FOLDERS clients/session clients/control DEPENDS node)
 canopy_library(daemon FOLDERS daemon DEPENDS clients)
@@ -30,13 +31,17 @@ set_source_files_properties(clients/control/control_path.cpp clients/control/con
   clients/session/rights.cpp overlay/pattern/syntax.cpp overlay/node/convert/replay_text.cpp
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
+# Programs that send no files need not link their code.
+set_source_files_properties(overlay/node/file_jobs.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
 # For programs that embed Canopy with pub-sub alone.
 add_library(canopy::node ALIAS canopy_node)
 
 target_precompile_headers(canopy_base PRIVATE ${CANOPY_STD_HEADERS})
 canopy_reuse_precompiled(canopy_base canopy_wire canopy_pastry canopy_scribe canopy_sim)
 target_precompile_headers(canopy_io PRIVATE ${CANOPY_ASIO_HEADERS})
-canopy_reuse_precompiled(canopy_io canopy_links canopy_node canopy_clients canopy_daemon)
+canopy_reuse_precompiled(canopy_io canopy_links canopy_files canopy_node canopy_clients
+  canopy_daemon)
 
 canopy_optimise_less(-Og canopy_daemon)
 canopy_separate_planted_sources(canopy_pastry canopy_scribe)

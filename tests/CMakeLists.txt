@@ -18,6 +18,9 @@ get_property(libraries GLOBAL PROPERTY CANOPY_LIBRARIES)
 foreach(library IN LISTS libraries)
   canopy_tests(${library} DEPENDS ${library})
 endforeach()
+if(TARGET files_test)
+  target_link_libraries(files_test PRIVATE canopy_node)
+endif()
 add_subdirectory(sim)
 add_subdirectory(gateway)
 canopy_existing(tools_common canopy_tools_common)
@@ -94,7 +97,7 @@ endfunction()
 canopy_test_headers(canopy_test_std_headers
   HEADERS ${CANOPY_STD_HEADERS}
   TESTS base_test wire_test pastry_test scribe_test store_test queue_test aws_test http_test
-    nats_test sim_test)
+    nats_test sim_test files_test)
 canopy_test_headers(canopy_test_asio_headers
   HEADERS ${CANOPY_ASIO_HEADERS}
   TESTS io_test links_test node_test storage_test gateway_test clients_test tools_test system_test

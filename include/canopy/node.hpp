@@ -406,6 +406,9 @@ class Node {
   // The HOST:PORT that this node is bound to. self() has the addresses that it advertises.
   std::string listen_address() const;
 
+  // As in NodeOptions.
+  std::size_t payload_bytes_max() const;
+
   // This peer, with the port that it really listens on.
   PeerInfo self() const;
 

@@ -204,6 +204,8 @@ void Node::decline(const Message& request) noexcept {
 
 void Node::reload_certificates() { core_->reload_certificates(); }
 
+std::size_t Node::payload_bytes_max() const { return core_->payload_bytes_max(); }
+
 std::string Node::listen_address() const { return core_->listen_address(); }
 
 PeerInfo Node::self() const { return core_->self(); }

@@ -48,6 +48,7 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options) {
   if (!problem.empty()) throw StartError(problem);
   node::Identity identity = node::wanted_identity(options);
   tls_ = options.tls;
+  payload_bytes_max_ = options.payload_bytes_max;
   const auto credentials = node::load_credentials(tls_);
   std::vector<wire::GroupState> groups;
   node::KnownPeers known;

@@ -44,6 +44,7 @@ class NodeCore {
   const std::string& data_directory() const noexcept { return data_directory_; }
   std::string failure() const;
   const std::string& listen_address() const noexcept { return listen_address_; }
+  std::size_t payload_bytes_max() const noexcept { return payload_bytes_max_; }
 
   // Both block on the disk.
   void reload_certificates();
@@ -71,6 +72,7 @@ class NodeCore {
   node::Identity identity_;
   PeerInfo self_;
   std::string listen_address_;
+  std::size_t payload_bytes_max_ = 0;
   TlsOptions tls_;
   Beginning beginning_ = Beginning::founds;
   mutable std::mutex mutex_;

@@ -1,0 +1,303 @@
+#include "overlay/files/download.hpp"
+
+#include <fmt/format.h>
+
+#include "overlay/files/catalog.hpp"
+#include "overlay/files/cipher.hpp"
+#include "overlay/files/parcels.hpp"
+
+namespace canopy::files {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::size_t reports_in_flight_max = 3;
+constexpr std::uint64_t report_blocks_max = 16'384;
+// Without a reply for these times, a receiver fetches by itself, and then stops reporting. The
+// sender's next announcement makes it report again.
+constexpr Duration sender_patience = 3s;
+constexpr Duration reporting_time_max = 10s;
+constexpr Duration page_patience = 1s;
+constexpr Duration stream_patience = 15s;
+// After failing to fetch for these times, a receiver says so, and then gives up on a transfer that
+// nobody has completed.
+constexpr Duration stall_time = 5s;
+constexpr Duration abandon_time = 20s;
+
+}  // namespace
+
+Download::Download(const Context& context, Offer offer)
+    : context_(context),
+      env_(context.env),
+      offer_(std::move(offer)),
+      attempt_(env_.random_bytes(8)),
+      assembly_(offer_),
+      fetcher_(env_, offer_, assembly_, std::bind_front(&Download::take, this)),
+      sealed_(is_sealed(offer_)),
+      streamed_at_(env_.now()) {
+  guidance_.set_mode(sealed_ ? Guidance::WAIT : Guidance::STREAM);
+  wake();
+}
+
+bool Download::restore(const Receipt& receipt) {
+  Manifest& manifest = *assembly_.manifest();
+  try {
+    for (const Piece& page : receipt.pages()) manifest.add(page);
+    if (!manifest.complete() ||
+        !context_.destination.holds(manifest.listing(), context_.newer_names(offer_)))
+      return false;
+  } catch (const FileError&) {
+    return false;
+  }
+  serve();
+  return true;
+}
+
+void Download::tick() {
+  if (stream_) stream_->tick();
+  if (repairs_) repairs_->tick();
+  if (phase_ == Phase::collecting || reporting_) wake();
+}
+
+void Download::on_offer(const Offer& offer, bool from_sender) {
+  offer_.set_stage(std::max(offer_.stage(), offer.stage()));
+  sealed_ |= is_sealed(offer_);
+  if (offer_.stage() == Offer::ABORTED) abandon("the sender has stopped: " + offer.problem());
+  reporting_ |= from_sender && sender_lost_;
+  wake();
+}
+
+void Download::wake() {
+  if (std::exchange(awake_, true)) return;
+  env_.post(lifetime_.guard([this] {
+    awake_ = false;
+    try {
+      if (phase_ == Phase::collecting) advance();
+    } catch (const FileError& error) {
+      fail(Phase::refused, error.what());
+    }
+    report();
+  }));
+}
+
+void Download::advance() {
+  if (!staging_ && assembly_.manifest()->has_listing()) prepare();
+  if (assembly_.check_some()) wake();
+  follow_stream();
+  can_install() ? context_.changed() : fetch();
+}
+
+void Download::prepare() {
+  if (const std::uint64_t limit = context_.options.bytes_max; limit != 0 && offer_.bytes() > limit)
+    throw FileError(fmt::format("its {} bytes exceed --max-size {}", offer_.bytes(), limit));
+  staging_ = context_.destination.stage(assembly_.manifest(), context_.newer_names(offer_));
+  streamed_at_ = env_.now();
+  tell({});
+  env_.offload([staging = staging_] { staging->prepare(); },
+               lifetime_.guard([this](const Problem& problem) {
+                 if (problem) fail(Phase::refused, problem.text);
+                 if (phase_ == Phase::collecting) assembly_.attach(staging_);
+                 wake();
+               }));
+}
+
+void Download::follow_stream() {
+  if (guidance_.mode() != Guidance::STREAM || !reporting_) return stream_.reset();
+  if (stream_) return;
+  const auto on_parcel = [this](std::string_view payload) {
+    if (const auto parcel = decrypt_as<Parcel>(offer_, payload)) {
+      sequence_ = std::max(sequence_, parcel->sequence());
+      streamed_at_ = env_.now();
+      take(*parcel);
+      const bool has_gap = assembly_.manifest()->pages() < parcel->pages_streamed();
+      pages_overdue_at_ = has_gap ? env_.now() : never;
+    }
+    return std::nullopt;
+  };
+  streamed_at_ = env_.now();
+  stream_.emplace(env_, Interest{stream_group(env_.here, offer_), on_parcel},
+                  [this](const Problem& problem) {
+                    if (problem.is_final() && answered_ != 0) fail(Phase::refused, problem.text);
+                    wake();
+                  });
+}
+
+void Download::fetch() {
+  const MonoTime now = env_.now();
+  const Manifest& manifest = *assembly_.manifest();
+  const bool alone = sender_lost_ || guidance_.mode() == Guidance::FETCH ||
+                     (stream_ && staging_ && now > streamed_at_ + stream_patience);
+  const bool lacks_seal = sender_lost_ && assembly_.has_all();
+  if (manifest.complete() ? lacks_seal : alone || (stream_ && now >= pages_overdue_at_))
+    fetcher_.request_pages();
+  alone ? fetcher_.request_blocks() : fetcher_.forget_failures();
+
+  if (fetcher_.failing_for() > abandon_time && sender_lost_ && offer_.stage() != Offer::DELIVERED)
+    return abandon("the sender has gone before any host had the files; send them again to resume");
+  if (fetcher_.failing_for() < stall_time) return problem_.clear();
+  if (problem_.empty())
+    tell("no running host has an intact copy of the missing blocks; still trying");
+}
+
+void Download::take(const Parcel& parcel) {
+  if (phase_ != Phase::collecting) return;
+  sealed_ |= parcel.sealed();
+  try {
+    if (const std::string corrupt = assembly_.take(parcel); !corrupt.empty() && problem_.empty())
+      tell(corrupt + " was corrupt, and will be fetched again");
+  } catch (const FileError& error) {
+    fail(Phase::refused, error.what());
+  }
+  wake();
+}
+
+void Download::report() {
+  if (!reporting_ || reports_in_flight_ == reports_in_flight_max) return;
+  const MonoTime now = env_.now();
+  Report next;
+  next.set_state(static_cast<std::uint32_t>(state()));
+  next.set_bytes(phase_ == Phase::installed ? offer_.bytes() : assembly_.bytes());
+  next.set_checked_all(assembly_.checked_all());
+  next.set_in_stream(stream_ && stream_->joined());
+  next.set_round(guidance_.round());
+  next.set_first(std::min(guidance_.covered(), assembly_.checked()));
+  next.set_end(std::min(assembly_.checked(), next.first() + (stream_ ? report_blocks_max : 0)));
+  const auto milestones = [this](const Report& each) {
+    return std::tuple(state_from(each.state()) > TransferState::running, each.in_stream(),
+                      each.checked_all(), each.end() != 0, each.bytes() == offer_.bytes());
+  };
+  Duration interval = std::max<Duration>(200ms, guidance_.interval_ms() * 1ms);
+  if (next.end() > reported_.end()) interval /= 4;
+  // One place stays free for a milestone.
+  const bool is_due =
+      now >= reported_at_ + interval && reports_in_flight_ + 1 < reports_in_flight_max;
+  if (!is_due && milestones(next) == milestones(reported_)) return;
+
+  std::string& missing = *next.mutable_missing();
+  missing.resize((next.end() - next.first() + 7) / 8);
+  for (std::uint64_t bit = 0; next.first() + bit < next.end(); ++bit)
+    if (assembly_.lacks(next.first() + bit)) missing[bit / 8] |= static_cast<char>(1 << bit % 8);
+  next.set_receiver(env_.here.host + '/' + context_.destination.identity());
+  next.set_host(env_.here.host);
+  next.set_attempt(attempt_);
+  next.set_number(reported_.number() + 1);
+  next.set_problem(abridged(problem_));
+  next.set_sequence(sequence_);
+  next.set_round_trip_us(static_cast<std::uint64_t>(round_trip_.count()));
+  reported_ = next;
+  reported_at_ = now;
+  ++reports_in_flight_;
+  const auto done = [this, next, now](const Problem& problem,
+                                      const std::vector<std::string>& replies) {
+    --reports_in_flight_;
+    const auto reply = replies.empty() ? std::nullopt : decrypt_as<Guidance>(offer_, replies[0]);
+    if (reply) round_trip_ = env_.now() - now;
+    reply ? on_guidance(next, *reply) : on_report_failed(problem);
+    if (!reporting_) context_.changed();
+    wake();
+  };
+  env_.request(reports_group(env_.here, offer_), encrypt(env_, offer_, next.SerializeAsString()),
+               false, lifetime_.guard(done));
+}
+
+void Download::on_guidance(const Report& report, const Guidance& guidance) {
+  if (report.number() < answered_) return;
+  answered_ = report.number();
+  answered_at_ = env_.now();
+  sender_lost_ = false;
+  reporting_ = state_from(report.state()) <= TransferState::running;
+  guidance_ = guidance;
+  sealed_ |= guidance.sealed();
+  const bool lacks_pages = assembly_.manifest()->pages() < guidance.pages_streamed();
+  pages_overdue_at_ = lacks_pages ? std::min(pages_overdue_at_, env_.now() + page_patience) : never;
+}
+
+void Download::on_report_failed(const Problem& problem) {
+  if (problem.is_final()) fail(Phase::refused, problem.text);
+  const Duration silence = answered_ == 0 ? Duration::max() : env_.now() - answered_at_;
+  sender_lost_ = silence > sender_patience;
+  if (silence > reporting_time_max) reporting_ = false;
+}
+
+void Download::install(const Env::Task& installed) {
+  phase_ = Phase::installing;
+  stream_.reset();
+  env_.offload(
+      [staging = staging_, manifest = assembly_.manifest(), offer = offer_] {
+        Receipt receipt;
+        *receipt.mutable_offer() = offer;
+        receipt.mutable_offer()->set_stage(Offer::DELIVERED);
+        for (std::uint64_t i = 0; i < manifest->pages(); ++i)
+          *receipt.add_pages() = manifest->page(i);
+        staging->install(receipt);
+      },
+      lifetime_.guard([this, installed](const Problem& problem) {
+        phase_ = Phase::collecting;
+        if (problem) return fail(Phase::refused, problem.text);
+        serve();
+        report();
+        tell({});
+        installed();
+      }));
+}
+
+void Download::serve() {
+  phase_ = Phase::installed;
+  problem_.clear();
+  offer_.set_stage(Offer::DELIVERED);
+  assembly_.detach();
+  staging_.reset();
+  const auto on_fetch = [this](std::string_view payload) -> std::optional<std::string> {
+    const auto wanted = decrypt_as<Fetch>(offer_, payload);
+    if (!wanted) return std::nullopt;
+    const Manifest& manifest = *assembly_.manifest();
+    try {
+      Parcel parcel = answer_fetch(env_.here, *wanted, manifest,
+                                   context_.destination.reader(manifest.listing()));
+      parcel.set_sealed(true);
+      return encrypt(env_, offer_, parcel.SerializeAsString());
+    } catch (const FileError& error) {
+      if (problem_.empty() && !overlap(names(), context_.newer_names(offer_))) tell(error.what());
+      return std::nullopt;
+    }
+  };
+  repairs_.emplace(env_, Interest{repair_group(env_.here, offer_), on_fetch, fetches_per_holder});
+}
+
+void Download::fail(Phase phase, const std::string& reason) {
+  if (phase_ != Phase::collecting) return;
+  phase_ = phase;
+  stream_.reset();
+  assembly_.detach();
+  if (offer_.stage() == Offer::ABORTED) reporting_ = false;
+  if (const auto staging = std::exchange(staging_, nullptr); staging && phase == Phase::refused)
+    env_.offload([staging] { staging->discard(); }, [](const Problem&) {});
+  context_.changed();
+  wake();
+  tell(reason);
+}
+
+void Download::tell(const std::string& problem) {
+  problem_ = problem;
+  FileTransfer transfer = status();
+  if (phase_ == Phase::installed && problem.empty())
+    for (const std::string& name : names()) transfer.names.push_back(name);
+  if (context_.options.on_change) context_.options.on_change(transfer);
+}
+
+TransferState Download::state() const {
+  if (phase_ == Phase::installed) return TransferState::complete;
+  if (phase_ > Phase::installed) return TransferState::failed;
+  return staging_ ? TransferState::running : TransferState::waiting;
+}
+
+FileTransfer Download::status() const {
+  FileTransfer transfer = describe(offer_);
+  transfer.state = state();
+  transfer.done_bytes = phase_ == Phase::installed ? offer_.bytes() : assembly_.bytes();
+  transfer.moved_bytes = assembly_.received_bytes();
+  transfer.problem = problem_;
+  return transfer;
+}
+
+}  // namespace canopy::files

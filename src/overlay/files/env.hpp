@@ -1,0 +1,123 @@
+// What file distribution needs from its surroundings: time, a second thread, and groups. A Node,
+// a connection to a daemon and the tests' simulation implement it.
+//
+// Everything runs on one thread, and no handler runs within the call that it was passed to.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include <canopy/error.hpp>
+#include <canopy/file_transfer.hpp>
+
+#include "base/id.hpp"
+#include "base/time.hpp"
+
+namespace canopy::files {
+
+// A fault of a file, a disk or a manifest, which ends its transfer.
+class FileError : public std::runtime_error {
+ public:
+  using std::runtime_error::runtime_error;
+};
+
+struct Problem {
+  errc code = {};
+  std::string text = {};
+
+  explicit operator bool() const noexcept { return code != errc{}; }
+  // Whether trying again cannot help.
+  bool is_final() const noexcept {
+    return code == errc::denied || code == errc::bad_name || code == errc::too_large ||
+           code == errc::name_conflict;
+  }
+};
+
+struct Locality {
+  std::string group;    // the named group
+  std::string creator;  // of it and all companion groups; not empty
+  std::string host;
+  Id peer;
+  std::size_t payload_bytes_max = 0;
+};
+
+struct Interest {
+  // Returns the reply to a request, or nothing to decline it.
+  using OnMessage = std::function<std::optional<std::string>(std::string_view payload)>;
+
+  std::string group;
+  OnMessage on_message;
+  std::uint32_t requests = 0;  // as in JoinOptions
+  // Starts with the last message, or an empty one if there is none. A loss of messages then counts
+  // as a failure of the membership, so that joining again brings the last one.
+  bool last = false;
+};
+
+class Env {
+ public:
+  using Task = std::function<void()>;
+  using Done = std::function<void(const Problem&)>;
+  using OnPublished = std::function<void(const Problem&, std::uint64_t members)>;
+  using OnReplies = std::function<void(const Problem&, const std::vector<std::string>&)>;
+
+  // The limit for counting members, and for the replies to a request to all.
+  static constexpr std::chrono::milliseconds members_time{3000};
+
+  explicit Env(Locality locality) : here(std::move(locality)) {}
+  virtual ~Env() = default;
+
+  virtual MonoTime now() const = 0;
+  virtual WallTime wall_time() const = 0;
+  virtual std::string random_bytes(std::size_t count) = 0;
+  virtual void post(Task task) = 0;
+  // Runs slow disk work on another thread, in order. `done` gets what the work has thrown.
+  virtual void offload(Task work, Done done) = 0;
+
+  // `on_state` is called without a problem once joined, and with one when the membership fails.
+  // The result leaves the group.
+  virtual Task join(const Interest& interest, Done on_state) = 0;
+  virtual void publish(const std::string& group, std::string payload, bool count_members,
+                       OnPublished done) = 0;
+  virtual void request(const std::string& group, std::string payload, bool to_all,
+                       OnReplies done) = 0;
+  virtual void create(const std::string& group, Done done) = 0;
+  virtual void remove(const std::string& group, Done done) = 0;
+
+  const Locality here;
+};
+
+// Makes handlers that do nothing once this object is gone.
+class Lifetime {
+ public:
+  template <class Handler>
+  auto guard(Handler handler) const {
+    return [alive = std::weak_ptr(token_), handler = std::move(handler)](const auto&... values) {
+      using Result = decltype(handler(values...));
+      return alive.expired() ? Result() : handler(values...);
+    };
+  }
+
+ private:
+  std::shared_ptr<char> token_ = std::make_shared<char>();
+};
+
+// A send, a receive or a status query. Its owner calls tick() until it has an outcome.
+class Job {
+ public:
+  static constexpr std::chrono::milliseconds tick_interval{50};
+
+  virtual ~Job() = default;
+  virtual void tick() = 0;
+  virtual void stop(const Problem& reason) { outcome_ = reason; }
+  virtual std::vector<FileTransfer> transfers() const = 0;
+  const std::optional<Problem>& outcome() const noexcept { return outcome_; }
+
+ protected:
+  std::optional<Problem> outcome_;
+};
+
+}  // namespace canopy::files

@@ -1,0 +1,58 @@
+#include "overlay/files/fetcher.hpp"
+
+#include "overlay/files/catalog.hpp"
+#include "overlay/files/cipher.hpp"
+#include "overlay/files/parcels.hpp"
+
+namespace canopy::files {
+
+void Fetcher::request_pages() {
+  if (env_.now() < paused_until_ || std::exchange(awaits_pages_, true)) return;
+  Fetch fetch;
+  fetch.set_first_page(assembly_.manifest()->pages());
+  send(fetch);
+}
+
+// Blocks whose request has failed wait for the next pass, so they do not hold up the others.
+void Fetcher::request_blocks() {
+  if (in_flight_ == 0 && next_block_ == assembly_.checked()) next_block_ = 0;
+  while (env_.now() >= paused_until_ && in_flight_ < window_.size()) {
+    Fetch fetch;
+    ParcelRoom room(env_.here);
+    for (; next_block_ < assembly_.checked(); ++next_block_) {
+      if (!assembly_.lacks(next_block_)) continue;
+      if (!room.take(assembly_.manifest()->listing().extent(next_block_).size)) break;
+      fetch.add_blocks(next_block_);
+    }
+    if (fetch.blocks().empty()) return;
+    send(fetch);
+  }
+}
+
+void Fetcher::send(const Fetch& fetch) {
+  const TransferWindow::Mark mark{env_.now(), ++in_flight_};
+  const auto done = [this, fetch, mark](const Problem&, const std::vector<std::string>& replies) {
+    --in_flight_;
+    const bool for_pages = fetch.blocks().empty();
+    if (for_pages) awaits_pages_ = false;
+    const auto parcel = replies.empty() ? std::nullopt : decrypt_as<Parcel>(offer_, replies[0]);
+    if (parcel) take_(*parcel);
+    const MonoTime now = env_.now();
+    if (for_pages ? assembly_.manifest()->pages() > fetch.first_page()
+                  : !assembly_.lacks(fetch.blocks(0))) {
+      if (!for_pages) window_.acknowledged(mark, 1, now);
+      backoff_.reset();
+      forget_failures();
+      return;
+    }
+    if (now >= paused_until_) paused_until_ = now + backoff_.next();
+    // A sender that is still hashing may have no further page yet.
+    if (parcel && for_pages && parcel->pages().empty()) return;
+    window_.reset();
+    failing_since_ = std::min(failing_since_, now);
+  };
+  env_.request(repair_group(env_.here, offer_), encrypt(env_, offer_, fetch.SerializeAsString()),
+               false, lifetime_.guard(done));
+}
+
+}  // namespace canopy::files

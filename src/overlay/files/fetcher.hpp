@@ -1,0 +1,43 @@
+// Requests what an assembly lacks from the nearest holders of its transfer. The number of requests
+// in flight follows the path's capacity, and failures lead to growing pauses.
+#pragma once
+
+#include "base/backoff.hpp"
+#include "base/transfer_window.hpp"
+#include "overlay/files/assembly.hpp"
+#include "overlay/files/env.hpp"
+
+namespace canopy::files {
+
+class Fetcher {
+ public:
+  // `take` passes a parcel to the assembly. All references must outlive this object.
+  Fetcher(Env& env, const Offer& offer, const Assembly& assembly,
+          std::function<void(const Parcel&)> take)
+      : env_(env), offer_(offer), assembly_(assembly), take_(std::move(take)) {}
+
+  // The reply also says whether the transfer is sealed.
+  void request_pages();
+  void request_blocks();
+  // For how long no request has had a useful reply, although some have ended.
+  Duration failing_for() const { return env_.now() - std::min(failing_since_, env_.now()); }
+  void forget_failures() { failing_since_ = never; }
+
+ private:
+  void send(const Fetch& fetch);
+
+  Env& env_;
+  const Offer& offer_;
+  const Assembly& assembly_;
+  const std::function<void(const Parcel&)> take_;
+  bool awaits_pages_ = false;
+  std::size_t in_flight_ = 0;
+  std::uint64_t next_block_ = 0;
+  TransferWindow window_{3, 32};
+  store::Backoff backoff_{std::chrono::milliseconds(50), std::chrono::seconds(3)};
+  MonoTime paused_until_{};
+  MonoTime failing_since_ = never;
+  Lifetime lifetime_;
+};
+
+}  // namespace canopy::files

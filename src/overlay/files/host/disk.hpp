@@ -1,0 +1,15 @@
+// The Source and the Destination on a real file system.
+#pragma once
+
+#include "overlay/files/env.hpp"
+#include "overlay/files/storage.hpp"
+
+namespace canopy::files {
+
+// A path that is itself a symbolic link is followed. Links below it are sent as links.
+std::shared_ptr<Source> open_source(std::vector<std::string> paths);
+
+// Creates the directory if necessary, and locks it for this group. Throws FileError.
+std::shared_ptr<Destination> open_destination(const std::string& directory, const Locality& here);
+
+}  // namespace canopy::files

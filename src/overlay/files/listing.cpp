@@ -1,0 +1,122 @@
+#include "overlay/files/listing.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/codec/bytes.hpp"
+#include "base/crypto.hpp"
+#include "overlay/files/env.hpp"
+
+namespace canopy::files {
+namespace {
+
+constexpr std::size_t name_bytes_max = 255;
+constexpr std::size_t target_bytes_max = 4095;
+constexpr std::uint64_t file_bytes_max = std::uint64_t{1} << 42;
+
+// A ".." after a name is refused, because that name could be another link.
+bool stays_inside(std::string_view target, std::size_t depth) {
+  if (target.empty() || target.front() == '/' || target.size() > target_bytes_max ||
+      target.find('\0') != std::string_view::npos)
+    return false;
+  while (!target.empty()) {
+    const std::string_view part = target.substr(0, target.find('/'));
+    target.remove_prefix(std::min(part.size() + 1, target.size()));
+    if (part == state_folder || (part == ".." && depth == 0)) return false;
+    if (!part.empty() && part != ".") depth = part == ".." ? depth - 1 : 0;
+  }
+  return true;
+}
+
+const char* defect_of(const ListedEntry& entry) {
+  const std::string& name = entry.name();
+  if (name.empty() || name == "." || name == ".." || name.size() > name_bytes_max ||
+      name.find_first_of(std::string_view("/\0", 2)) != std::string::npos)
+    return "is not a plain name inside the destination";
+  if (name == state_folder) return "has a name that is reserved for receivers";
+  if (entry.depth() >= depth_max) return "is more than 128 levels deep";
+  if (!ListedEntry::Kind_IsValid(entry.kind())) return "is not a file, a directory or a link";
+  if (entry.mode() > 0777) return "has a set-id or sticky bit";
+  if (entry.size() > (entry.kind() == ListedEntry::REGULAR ? file_bytes_max : 0))
+    return "is too large";
+  if (entry.kind() == ListedEntry::LINK && !stays_inside(entry.target(), entry.depth()))
+    return "is a link that may lead outside the destination";
+  return nullptr;
+}
+
+}  // namespace
+
+bool overlap(const Names& some, const Names& others) {
+  return std::ranges::any_of(some, [&](const std::string& name) { return others.contains(name); });
+}
+
+Listing Listing::parse(std::string_view encoded, std::size_t block_size) {
+  Listing listing;
+  listing.block_bytes = block_size;
+  std::vector<Entry>& all = listing.entries;
+  std::vector<std::size_t> branch;  // the previous entry and its ancestors, by depth
+  queue::ByteReader in(encoded);
+  do {
+    const auto listed = parse_as<ListedEntry>(in.text());
+    if (!in.ok() || !listed || listed->depth() > branch.size() || all.size() == entries_max)
+      throw FileError("the manifest is malformed");
+    const std::size_t depth = listed->depth();
+    const std::size_t parent = depth == 0 ? Entry::top : branch[depth - 1];
+    const std::uint64_t first = listing.blocks;
+    listing.blocks += (listed->size() + block_size - 1) / block_size;
+    all.push_back({listed->name(), listed->target(), listed->kind(), listed->mode(), listed->size(),
+                   parent, 0, first, listing.blocks});
+    const char* defect = defect_of(*listed);
+    if (depth != 0 && !all[parent].is_directory()) defect = "is not inside a directory";
+    if (!defect && depth < branch.size() && all[branch[depth]].name >= listed->name())
+      defect = "is listed twice or out of order";
+    if (defect)
+      throw FileError(fmt::format("'{}' {}", listing.path(all.size() - 1).substr(0, 4096), defect));
+    branch.resize(depth);
+    branch.push_back(all.size() - 1);
+    for (const std::size_t index : branch) all[index].end = all.size();
+    listing.files += all.back().is_file() ? 1 : 0;
+    listing.bytes += listed->size();
+  } while (!in.finished());
+  return listing;
+}
+
+void Listing::append(std::string& encoded, const ListedEntry& entry) {
+  queue::ByteWriter out;
+  out.text(entry.SerializeAsString());
+  encoded += out.view();
+}
+
+std::string Listing::path(std::size_t index) const {
+  const Entry& entry = entries[index];
+  return entry.parent == Entry::top ? entry.name : path(entry.parent) + '/' + entry.name;
+}
+
+std::vector<std::size_t> Listing::children(std::size_t parent) const {
+  const bool is_top = parent == Entry::top;
+  const std::size_t end = is_top ? entries.size() : entries[parent].end;
+  std::vector<std::size_t> found;
+  for (std::size_t i = is_top ? 0 : parent + 1; i < end; i = entries[i].end) found.push_back(i);
+  return found;
+}
+
+Names Listing::names() const {
+  Names found;
+  for (const std::size_t index : children(Entry::top)) found.insert(entries[index].name);
+  return found;
+}
+
+std::string Listing::names_hash() const {
+  return std::string(view_of(sha256(fmt::to_string(fmt::join(names(), "/")))).substr(0, 16));
+}
+
+Extent Listing::extent(std::uint64_t block) const {
+  CANOPY_ASSERT(block < blocks);
+  const auto entry = std::ranges::upper_bound(entries, block, {}, &Entry::end_block);
+  const std::uint64_t offset = (block - entry->first_block) * block_bytes;
+  return {static_cast<std::size_t>(entry - entries.begin()), offset,
+          std::min<std::size_t>(block_bytes, entry->size - offset)};
+}
+
+}  // namespace canopy::files

@@ -1,0 +1,78 @@
+// Sends one transfer: announces it, hashes and streams its blocks, answers fetches, and ends when
+// every receiver has completed or failed. README.md has the protocol.
+#pragma once
+
+#include "base/transfer_window.hpp"
+#include "overlay/files/attachment.hpp"
+#include "overlay/files/schedule.hpp"
+
+namespace canopy::files {
+
+class Sender final : public Job {
+ public:
+  // The source stands for the options' paths.
+  Sender(Env& env, std::shared_ptr<Source> source, SendFilesOptions options);
+
+  void tick() override;
+  // Tells the receivers first, for up to three seconds.
+  void stop(const Problem& reason) override;
+  // Has exactly one element.
+  std::vector<FileTransfer> transfers() const override;
+
+ private:
+  enum class Phase : std::uint8_t {
+    preparing,  // scans the files, reads the catalog and joins the companion groups
+    gathering,  // has announced the transfer, and waits for receivers
+    sending,
+    closing,  // announces the result
+  };
+
+  void scan();
+  void open_companions();
+  void create_companions();
+  void note_attempt(const Problem& problem);
+  void on_announcement(std::string_view payload);
+  std::optional<std::string> on_report(std::string_view payload);
+  std::optional<std::string> on_fetch(std::string_view payload);
+  void announce();
+  void remove_group(const std::string& group);
+  void set_stage(Offer::Stage stage);
+  void wake();
+  void advance();
+  bool has_gathered() const;
+  void hash_some();
+  void stream_one();
+  void seal();
+  void finish_if_settled();
+
+  Env& env_;
+  const std::shared_ptr<Source> source_;
+  const SendFilesOptions options_;
+  const SigningKey key_;
+  Offer offer_;
+  Catalog catalog_;
+  std::shared_ptr<Manifest> manifest_;
+  std::optional<Schedule> schedule_;
+  std::optional<Attachment> named_;
+  std::optional<Attachment> reports_;
+  std::optional<Attachment> repairs_;
+  Phase phase_ = Phase::preparing;
+  Problem result_;
+  bool awake_ = false;
+  bool sealing_ = false;
+  bool creates_groups_ = false;
+  std::size_t unanswered_ = 0;            // announcements, creations and deletions
+  std::optional<std::uint64_t> members_;  // peers that got the first announcement
+  MonoTime phase_ends_at_ = never;        // when the phase stops waiting for others
+  MonoTime announce_at_ = never;
+  MonoTime finish_after_{};
+  MonoTime publish_after_{};
+  MonoTime failing_since_ = never;  // of the calls that the transfer cannot start without
+  std::uint64_t hashed_ = 0;
+  std::uint64_t moved_bytes_ = 0;
+  std::size_t in_flight_ = 0;
+  TransferWindow window_{std::size_t{2} << 20, std::size_t{16} << 20};
+  Lifetime lifetime_;
+};
+
+}  // namespace canopy::files

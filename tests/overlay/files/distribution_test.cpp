@@ -1,0 +1,179 @@
+// Senders and receivers together, in virtual time.
+#include <list>
+
+#include <gtest/gtest.h>
+
+#include "overlay/files/receiver.hpp"
+#include "overlay/files/sender.hpp"
+#include "overlay/files/simulated_ring.hpp"
+#include "support/seeds.hpp"
+
+namespace canopy::files {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct Fleet : SimulatedRing {
+  struct Host {
+    std::shared_ptr<MemoryDestination> disk = std::make_shared<MemoryDestination>();
+    std::optional<SimulatedProcess> process;
+    FileTransfer latest;
+  };
+
+  explicit Fleet(int receivers, std::uint64_t seed = 1) : SimulatedRing(seed) {
+    for (int number = 0; number < receivers; ++number) start(number);
+    run_for(100ms);
+  }
+
+  void start(int number, std::uint64_t count = 0) {
+    Host& host = hosts[number];
+    const auto note = [&host](const FileTransfer& transfer) { host.latest = transfer; };
+    SimulatedProcess& process = host.process.emplace(*this, std::to_string(number));
+    process.job = std::make_unique<Receiver>(process, host.disk,
+                                             ReceiveFilesOptions{"", count, 0, "", note, note});
+  }
+  SimulatedProcess& send(const FileSet& set) {
+    SimulatedProcess& process = senders.emplace_back(*this, "sender");
+    source = std::make_shared<MemorySource>(set);
+    process.job = std::make_unique<Sender>(process, source, SendFilesOptions{});
+    return process;
+  }
+  FileTransfer finish(const SimulatedProcess& sender) {
+    EXPECT_TRUE(run_until([&] { return sender.outcome.has_value(); }));
+    return sender.result.at(0);
+  }
+  bool reach(std::uint64_t bytes) {
+    return run_until([&] { return hosts[0].latest.done_bytes >= bytes; });
+  }
+  bool converge(const FileSet& set) {
+    return run_until([&] {
+      return std::ranges::all_of(hosts,
+                                 [&](auto& each) { return each.second.disk->installed == set; });
+    });
+  }
+
+  std::map<int, Host> hosts;
+  std::list<SimulatedProcess> senders;
+  std::shared_ptr<MemorySource> source;
+  const FileSet large{{"data", noise(random, 400'000)}};
+};
+
+TEST(Distribution, AllReceiversShareOneCopy) {
+  Fleet fleet(100);
+  fleet.one_way = 100ms;
+  const FileSet set{{"a", noise(fleet.random, 20'000)}, {"empty", ""}};
+  const FileTransfer sent = fleet.finish(fleet.send(set));
+  EXPECT_EQ(sent.state, TransferState::complete);
+  EXPECT_EQ(sent.receivers.size(), 100U);
+  EXPECT_EQ(sent.moved_bytes, 20'000U);
+  EXPECT_TRUE(fleet.converge(set));
+  EXPECT_EQ(fleet.finish(fleet.send(set)).moved_bytes, 0U);
+}
+
+TEST(Distribution, AKilledReceiverFetchesOnlyTheRest) {
+  Fleet fleet(3);
+  const auto& sender = fleet.send(fleet.large);
+  ASSERT_TRUE(fleet.reach(320'000));
+  fleet.hosts[0].process.reset();
+  fleet.run_for(8s);
+  fleet.start(0);
+  EXPECT_EQ(fleet.finish(sender).state, TransferState::complete);
+  EXPECT_LE(fleet.hosts[0].latest.moved_bytes, 80'000U);
+}
+
+TEST(Distribution, AReceiverThatStaysAwayIsNamed) {
+  Fleet fleet(2);
+  const auto& sender = fleet.send(fleet.large);
+  ASSERT_TRUE(fleet.reach(1));
+  fleet.hosts[0].process.reset();
+  const FileTransfer sent = fleet.finish(sender);
+  EXPECT_EQ(sender.outcome->code, errc::unconfirmed);
+  EXPECT_EQ(sent.receivers.at(0).state, TransferState::failed);
+  EXPECT_EQ(sent.receivers.at(1).state, TransferState::complete);
+}
+
+TEST(Distribution, ManyLateReceiversShareASecondRound) {
+  Fleet fleet(0);
+  const auto& sender = fleet.send(fleet.large);
+  fleet.run_for(1min);
+  fleet.one_way = 100ms;
+  fleet.start(0, 1);
+  ASSERT_TRUE(fleet.reach(300'000));
+  for (int number = 1; number <= 10; ++number) fleet.start(number, 1);
+  EXPECT_LT(fleet.finish(sender).moved_bytes, 4 * 400'000U);
+  EXPECT_TRUE(fleet.converge(fleet.large));
+}
+
+TEST(Distribution, AKilledSenderLeavesTheEarlierVersionAndItsSuccessorResumes) {
+  Fleet fleet(2);
+  const FileSet earlier{{"data", "earlier"}};
+  fleet.finish(fleet.send(earlier));
+  fleet.send(fleet.large);
+  ASSERT_TRUE(fleet.reach(300'000));
+  fleet.senders.clear();
+  fleet.start(2);
+  fleet.run_for(1min);
+  EXPECT_EQ(fleet.hosts[0].latest.state, TransferState::failed);
+  EXPECT_TRUE(fleet.converge(earlier));
+  fleet.hosts.erase(2);
+  EXPECT_LE(fleet.finish(fleet.send(fleet.large)).moved_bytes, 100'000U);
+  EXPECT_TRUE(fleet.converge(fleet.large));
+}
+
+TEST(Distribution, NothingIsInstalledUnlessTheSenderConfirmsItsFiles) {
+  Fleet fleet(2);
+  const auto& sender = fleet.send({{"data", "x"}});
+  fleet.source->changed = true;
+  EXPECT_EQ(fleet.finish(sender).problem, "changed");
+  fleet.run_for(1min);
+  EXPECT_EQ(fleet.hosts[0].latest.problem, "the sender has stopped: changed");
+  EXPECT_TRUE(fleet.hosts[0].disk->installed.empty());
+}
+
+TEST(Distribution, TheLaterSenderWinsAlthoughItsClockIsBehind) {
+  Fleet fleet(2);
+  const auto& first = fleet.send(fleet.large);
+  ASSERT_TRUE(fleet.reach(1));
+  fleet.send({{"data", "later"}}).skew = -30min;
+  EXPECT_EQ(fleet.finish(first).state, TransferState::failed);
+  EXPECT_TRUE(fleet.converge({{"data", "later"}}));
+}
+
+TEST(Distribution, AReceiverRemembersALimitedNumberOfTransfers) {
+  Fleet fleet(1);
+  for (std::size_t i = 0; i < offers_max + 3; ++i)
+    fleet.finish(fleet.send({{std::to_string(i), "x"}}));
+  EXPECT_EQ(fleet.hosts[0].disk->installed.size(), offers_max + 3);
+  EXPECT_EQ(fleet.hosts[0].disk->stored.size(), offers_max);
+}
+
+TEST(Distribution, AllHostsEndWithTheNewestFilesDespiteLossesAndRestarts) {
+  for (std::uint64_t seed = 1; seed <= seeds_or(300); ++seed) {
+    SCOPED_TRACE(seed);
+    Fleet fleet(3, seed);
+    Random& random = fleet.random;
+    fleet.loss = 0.15 * random.unit();
+    fleet.one_way = Duration(1000 + random.below(150'000));
+    FileSet newest;
+    for (int step = 0; step < 3; ++step) {
+      std::array<FileSet, 2> sets;
+      for (const char* name : {"a", "b", "c", "d"})
+        if (random.chance(0.7))
+          sets.at(random.below(2))[name] = newest[name] = noise(random, random.below(60'000));
+      fleet.senders.clear();
+      for (const FileSet& set : sets)
+        if (!set.empty()) fleet.send(set);
+      for (int restart = 0; restart < 3; ++restart) {
+        fleet.run_for(Duration(random.below(1'500'000)));
+        fleet.start(static_cast<int>(random.below(5)));
+      }
+      for (const SimulatedProcess& sender : fleet.senders)
+        ASSERT_EQ(fleet.finish(sender).problem, "");
+    }
+    fleet.start(9);
+    ASSERT_TRUE(fleet.converge(newest));
+  }
+}
+
+}  // namespace
+}  // namespace canopy::files

@@ -1,0 +1,103 @@
+#include "overlay/files/host/disk.hpp"
+
+#include <filesystem>
+#include <fstream>
+
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include "overlay/files/signed_manifest.hpp"
+
+namespace canopy::files {
+namespace {
+
+namespace fs = std::filesystem;
+
+struct FileDisk : testing::Test {
+  ~FileDisk() override { fs::remove_all(root); }
+
+  void put(const std::string& path, const std::string& data) const {
+    fs::create_directories((root / path).parent_path());
+    std::ofstream(root / path) << data;
+  }
+  std::string get(const std::string& path) const {
+    std::ifstream file(root / path);
+    return {std::istreambuf_iterator<char>(file), {}};
+  }
+  // Stages all of "tree", and returns the number of blocks that had to be written.
+  std::size_t stage() {
+    const auto source = open_source({root / "tree"});
+    const SignedManifest sent(*source);
+    staging = destination->stage(sent.manifest, {});
+    staging->prepare();
+    std::set<std::uint64_t> found;
+    for (std::uint64_t checked = 0; checked < sent.offer.blocks();)
+      staging->check(checked, [&](std::uint64_t block) { found.insert(block); });
+    for (std::uint64_t block = 0; block < sent.offer.blocks(); ++block)
+      if (!found.contains(block))
+        staging->write(block, source->read(sent.manifest->listing(), block));
+    return sent.offer.blocks() - found.size();
+  }
+
+  const fs::path root = fs::temp_directory_path() / ("canopy-files-" + std::to_string(::getpid()));
+  const std::shared_ptr<Destination> destination = open_destination(root / "into", {});
+  std::shared_ptr<Staging> staging;
+};
+
+TEST_F(FileDisk, AnotherVersionReusesPartialFilesAndLeavesNothingOfTheRest) {
+  put("tree/grows", std::string(2048, 'g'));
+  put("tree/shrinks", "long");
+  put("tree/turns/into a file", "x");
+  put("tree/vanishes", "x");
+  EXPECT_EQ(stage(), 5U);
+  EXPECT_FALSE(fs::exists(root / "into/tree"));
+  fs::remove_all(root / "tree");
+  put("tree/grows", std::string(3000, 'g'));
+  put("tree/shrinks", "lo");
+  put("tree/turns", "file");
+  EXPECT_EQ(stage(), 3U);
+  staging->install({});
+  for (const std::string name : {"tree/grows", "tree/shrinks", "tree/turns"})
+    EXPECT_EQ(get("into/" + name), get(name));
+  EXPECT_FALSE(fs::exists(root / "into/tree/vanishes"));
+}
+
+TEST_F(FileDisk, ExistingLinksAreReplacedAndNotWrittenThrough) {
+  put("outside", "old");
+  put("into/tree/own", "stays");
+  fs::create_symlink(root / "outside", root / "into/tree/soft");
+  fs::create_hard_link(root / "outside", root / "into/tree/hard");
+  put("tree/soft", "new");
+  put("tree/hard", "new");
+  stage();
+  staging->install({});
+  EXPECT_EQ(get("outside"), "old");
+  EXPECT_EQ(get("into/tree/soft") + get("into/tree/hard") + get("into/tree/own"), "newnewstays");
+}
+
+TEST_F(FileDisk, ALinkThatAppearsDuringTheTransferIsNotFollowed) {
+  put("tree/file", "new");
+  put("outside/file", "old");
+  stage();
+  fs::create_symlink(root / "outside", root / "into/tree");
+  EXPECT_THROW(staging->install({}), FileError);
+  EXPECT_EQ(get("outside/file"), "old");
+}
+
+TEST_F(FileDisk, ANewLinkMayNotLeaveThroughAnExistingOne) {
+  put("tree/file", "x");
+  fs::create_symlink(root, root / "into/door");
+  fs::create_symlink("../door/x", root / "tree/link");
+  EXPECT_THROW(stage(), FileError);
+}
+
+TEST_F(FileDisk, AnIdenticalFileThatChangesBeforeTheEndIsAnError) {
+  put("tree/file", "same");
+  put("into/tree/file", "same");
+  EXPECT_EQ(stage(), 0U);
+  put("into/tree/file", "edited");
+  EXPECT_THROW(staging->install({}), FileError);
+}
+
+}  // namespace
+}  // namespace canopy::files

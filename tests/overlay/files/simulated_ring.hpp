@@ -1,0 +1,141 @@
+// Groups in virtual time, with random delays and losses, for the jobs of file distribution.
+// A publisher's uplink carries 100 kB/s, and its messages keep their order.
+#pragma once
+
+#include <algorithm>
+
+#include "overlay/files/memory_disk.hpp"
+
+namespace canopy::files {
+
+struct SimulatedRing {
+  explicit SimulatedRing(std::uint64_t seed) : random(seed) {}
+
+  void after(Duration delay, Env::Task task) { tasks.emplace(now + delay, std::move(task)); }
+  Duration latency() { return random.jittered(one_way, 0.9); }
+
+  bool run_until(const std::function<bool()>& done, Duration limit = std::chrono::minutes(3)) {
+    for (const MonoTime end = now + limit; !done() && !tasks.empty() && now < end;) {
+      const auto next = tasks.extract(tasks.begin());
+      now = next.key();
+      next.mapped()();
+    }
+    return done();
+  }
+  void run_for(Duration span) {
+    run_until([] { return false; }, span);
+  }
+
+  std::vector<Interest> members_of(const std::string& group) const {
+    std::vector<Interest> found;
+    for (const auto& [id, interest] : members)
+      if (interest.group == group) found.push_back(interest);
+    return found;
+  }
+
+  Random random;
+  double loss = 0;
+  Duration one_way = std::chrono::milliseconds(5);
+  MonoTime now{std::chrono::hours(1)};
+  std::multimap<MonoTime, Env::Task> tasks;
+  std::map<std::uint64_t, Interest> members;
+  std::map<std::string, std::string> last;
+};
+
+// Destroying it is like killing the process.
+class SimulatedProcess final : public Env {
+ public:
+  SimulatedProcess(SimulatedRing& ring, const std::string& host)
+      : Env({"g", "c", host, Id::hash_of(host), 4096}), ring_(ring) {
+    post([this] { tick(); });
+  }
+
+  MonoTime now() const override { return ring_.now; }
+  WallTime wall_time() const override {
+    return WallTime(
+        std::chrono::duration_cast<WallClock::duration>(now().time_since_epoch() + skew));
+  }
+  std::string random_bytes(std::size_t count) override { return noise(ring_.random, count); }
+  void post(Task task) override { later({}, task); }
+  void offload(Task work, Done done) override {
+    later(std::chrono::milliseconds(30), [work, done] {
+      Problem problem;
+      try {
+        work();
+      } catch (const FileError& error) {
+        problem = {errc::unavailable, error.what()};
+      }
+      done(problem);
+    });
+  }
+
+  Task join(const Interest& interest, Done on_state) override {
+    const std::uint64_t id = ring_.random.next();
+    ring_.members[id] = {};
+    later(2 * ring_.latency(), [=, this] {
+      if (!ring_.members.contains(id)) return;
+      ring_.members[id] = interest;
+      on_state({});
+      if (interest.last) interest.on_message(ring_.last[interest.group]);
+    });
+    return [&ring = ring_, id] { ring.members.erase(id); };
+  }
+
+  void publish(const std::string& group, std::string payload, bool /*count_members*/,
+               OnPublished done) override {
+    CANOPY_ASSERT(payload.size() <= here.payload_bytes_max);
+    MonoTime& free_at = free_at_[group];
+    free_at = std::max(free_at, now()) + Duration(10 * payload.size());
+    later(free_at - now() + ring_.one_way, [=, this] {
+      if (ring_.random.chance(ring_.loss)) return done({errc::lost_root, "lost"}, 0);
+      ring_.last[group] = payload;
+      const std::vector<Interest> members = ring_.members_of(group);
+      for (const Interest& member : members)
+        if (member.last || !ring_.random.chance(ring_.loss)) member.on_message(payload);
+      done({}, members.size());
+    });
+  }
+
+  void request(const std::string& group, std::string payload, bool to_all,
+               OnReplies done) override {
+    CANOPY_ASSERT(payload.size() <= here.payload_bytes_max);
+    later(ring_.latency(), [=, this] {
+      std::vector<std::string> replies;
+      for (const Interest& member : ring_.members_of(group)) {
+        if (!to_all && !replies.empty()) break;
+        const auto reply = member.on_message(payload);
+        CANOPY_ASSERT(!reply || reply->size() <= here.payload_bytes_max);
+        if (reply && !ring_.random.chance(ring_.loss)) replies.push_back(*reply);
+      }
+      later(ring_.latency(), [=] { done({replies.empty() ? errc::no_member : errc{}}, replies); });
+    });
+  }
+
+  // Every group exists here.
+  void create(const std::string& /*group*/, Done done) override {
+    post([done] { done({errc::unsupported}); });
+  }
+  void remove(const std::string& group, Done done) override { create(group, done); }
+
+  std::unique_ptr<Job> job;
+  Duration skew{};
+  // Set when the job ends, which destroys it.
+  std::optional<Problem> outcome;
+  std::vector<FileTransfer> result;
+
+ private:
+  void later(Duration delay, const Task& task) { ring_.after(delay, lifetime_.guard(task)); }
+  void tick() {
+    job->tick();
+    outcome = job->outcome();
+    if (!outcome) return later(Job::tick_interval, [this] { tick(); });
+    result = job->transfers();
+    job.reset();
+  }
+
+  SimulatedRing& ring_;
+  std::map<std::string, MonoTime> free_at_;
+  Lifetime lifetime_;
+};
+
+}  // namespace canopy::files
