@@ -14,6 +14,7 @@ from busy_group import BusyGroup, copies_of, edges_of
 from harness.clients.nats import RawNats
 from harness.cluster.postgres import Cluster
 from harness.paths import SOURCE
+from harness.process import Process
 from web_case import GATEWAY, MARKUP, TOKENS, until
 
 
@@ -57,6 +58,17 @@ class Console(BrowserCase):
             self.assertEqual(client.connect(auth_token=TOKENS["read"], name=MARKUP), [])
             self.see(MARKUP, "#clients table")
         self.see("No clients here")
+
+    def test_file_transfers_are_listed_and_their_names_stay_text(self):
+        self.visit(self.a, "files")
+        self.see("No transfers here")
+        sent = self.folder / "<img src=x>"
+        sent.write_text("data")
+        command = self.b.client("file", "receive", "files", "--into", self.folder / "received")
+        with Process(self.folder / "receiver.log", command):
+            self.a.query("file", "send", "files", sent)
+        for text in (sent.name, "to 1 of 1", "100 %"):
+            self.see(text, "#transfers table")
 
     def test_a_published_message_is_seen_and_markup_stays_text(self):
         events = self.events(self.b, MARKUP)

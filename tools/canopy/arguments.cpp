@@ -15,6 +15,7 @@
 #include "base/text.hpp"
 #include "canopy/durable/retention.hpp"
 #include "canopy/failure.hpp"
+#include "canopy/files/file_commands.hpp"
 #include "canopy/header_arguments.hpp"
 #include "canopy/output.hpp"
 #include "canopy/queues/storage_arguments.hpp"
@@ -46,6 +47,7 @@ constexpr const char* examples =
     "  canopy publish jobs 'resize 17.png' --to-one  deliver to one subscriber\n"
     "  canopy request upper 'hello'            ask a member, and print its reply\n"
     "  tail -f app.log | canopy publish logs - --lines --allow-empty\n"
+    "  canopy file send models ./weights       copy a directory to every receiver\n"
     "  canopy tree prices --dot | dot -Tsvg > prices.svg\n"
     "  canopy create prices --allow-publish peer:a\n"
     "  canopy route --name order-4711          show the route to a key\n"
@@ -174,8 +176,9 @@ class Parser {
   }
 
  private:
-  cli::Command add(const char* name, const char* help, const std::function<void()>& finish) {
-    cli::Command command = line_.command(name, help);
+  cli::Command add(const char* name, const char* help, const std::function<void()>& finish,
+                   std::optional<cli::Command> parent = {}) {
+    cli::Command command = (parent ? *parent : line_).command(name, help);
     command.take_options_of_parent();
     command.footer("");
     command.action(finish);
@@ -263,6 +266,15 @@ class Parser {
                       declare_retention);
     add_group_command("purge", "Remove a durable group's messages, and keep its consumers",
                       declare_purge);
+
+    command = add("file", "Send files and directories to many hosts", [] {});
+    command.require_command();
+    add_group_command("send", "Send files and directories to a group's receivers",
+                      declare_file_send, command);
+    add_group_command("receive", "Receive a group's files into a directory", declare_file_receive,
+                      command);
+    add_group_command("status", "Show which receivers have the latest transfers",
+                      declare_file_status, command);
 
     command =
         add("call", "Run one of the daemon's administrative verbs, and print its JSON", [this] {
@@ -512,13 +524,15 @@ class Parser {
   }
 
   void add_group_command(const char* name, const char* help,
-                         GroupCommand::Run (*declare)(cli::Command)) {
+                         GroupCommand::Run (*declare)(cli::Command),
+                         std::optional<cli::Command> parent = {}) {
     const auto given = std::make_shared<GroupCommand>();
-    const cli::Command command = add(name, help, [this, given] {
+    const auto finish = [this, given] {
       parse_group(given->group);
       given->token = presented_token(token_file_);
       arguments_.command = *given;
-    });
+    };
+    const cli::Command command = add(name, help, finish, parent);
     add_group(command, given->group);
     add_token_option(command, token_file_);
     given->run = declare(command);

@@ -22,14 +22,6 @@ std::uint64_t listed_number(const json::value& row, std::string_view name) {
   return row.at(name).to_number<std::uint64_t>();
 }
 
-std::string rounded_size(std::uint64_t bytes) {
-  if (bytes < 1024) return fmt::format("{} B", bytes);
-  auto size = static_cast<double>(bytes) / 1024;
-  std::string_view units = "KMGTPE";
-  for (; size >= 1024; size /= 1024) units.remove_prefix(1);
-  return fmt::format("{:.1f} {}iB", size, units.front());
-}
-
 std::string uptime_text(std::uint64_t seconds) {
   const std::uint64_t minutes = seconds / 60;
   const std::uint64_t hours = minutes / 60;

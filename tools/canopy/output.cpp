@@ -50,6 +50,14 @@ void complain(const Failure& failure, bool json) {
   print_json(object);
 }
 
+std::string rounded_size(std::uint64_t bytes) {
+  if (bytes < 1024) return fmt::format("{} B", bytes);
+  auto size = static_cast<double>(bytes) / 1024;
+  std::string_view units = "KMGTPE";
+  for (; size >= 1024; size /= 1024) units.remove_prefix(1);
+  return fmt::format("{:.1f} {}iB", size, units.front());
+}
+
 std::string counted(std::size_t count, std::string_view what) {
   return fmt::format("{} {}{}", count, what, count == 1 ? "" : "s");
 }

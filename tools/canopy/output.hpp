@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +34,9 @@ inline void warn_about(const std::string& option, const std::string& warning) {
 // A failure, and with --json an object {"error": {"code": C, "message": TEXT}} on
 // standard output as well; C, a number or AWS's name, only if a daemon gave it.
 void complain(const Failure& failure, bool json);
+
+// Such as "1.5 GiB".
+std::string rounded_size(std::uint64_t bytes);
 
 // "1 peer" or "2 peers".
 std::string counted(std::size_t count, std::string_view what);

@@ -12,6 +12,7 @@
 
 #include "clients/session/group_access.hpp"
 #include "clients/session/queues.hpp"
+#include "clients/session/transfer_board.hpp"
 
 namespace canopy::node {
 class ControlServer;
@@ -44,6 +45,7 @@ struct Hub {
   std::vector<std::string> reload_problems = {};  // of the last SIGHUP
   bool stopping = false;
   GroupAccess access{node};
+  TransferBoard transfers = {};
   std::uint64_t last_client_id = 0;  // of all protocols
   // See Session::list_as(). It is shared, because a session may be destroyed after the hub.
   const std::shared_ptr<ListedSessions> sessions = std::make_shared<ListedSessions>();

@@ -74,6 +74,10 @@ VerbAction groups_verb(Fields& parameters);
 VerbAction clients_verb(Fields& parameters);
 VerbAction tree_verb(Fields& parameters);
 
+// transfer_verbs.cpp
+VerbAction transfers_verb(Fields& parameters);
+VerbAction report_transfer_verb(Fields& parameters);
+
 // health.cpp
 VerbAction health_verb(Fields& parameters);
 VerbAction doctor_verb(Fields& parameters);

@@ -3,6 +3,7 @@ import { abortReads, call, pause, token } from './api.js';
 import { bridgesPage } from './bridges_page.js';
 import { clientsPage } from './clients_page.js';
 import { div, html, update } from './dom.js';
+import { filesPage } from './files_page.js';
 import { form, input, submit, toasts } from './forms.js';
 import { groupPage } from './group_page.js';
 import { groupsPage } from './groups_page.js';
@@ -23,6 +24,7 @@ const SECTIONS = new Map([
   ['queues', { list: queuesPage, item: queuePage, needsGateway: true }],
   ['topics', { list: topicsPage, item: topicPage, needsGateway: true }],
   ['bridges', { list: bridgesPage, needsGateway: true }],
+  ['files', { list: filesPage }],
   ['clients', { list: clientsPage }],
   ['storage', { list: storagePage, needsGateway: true }],
 ]);

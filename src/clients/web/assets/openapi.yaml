@@ -465,6 +465,46 @@ paths:
           description: The oldest 1,000 NATS clients, and then the oldest 1,000 others.
           content: {application/json: {schema: {$ref: "#/components/schemas/Clients"}}}
         default: *error
+  /v1/transfers:
+    get:
+      operationId: listTransfers
+      summary: List the file transfers of this daemon's commands
+      x-right: read
+      responses:
+        "200":
+          description: The 256 most recently reported, each also with its `group` and `idle_ms`.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  transfers:
+                    type: array
+                    items: &transfer
+                      type: object
+                      required: [id]
+                      properties:
+                        id: {type: string}
+                        instance: {type: string, description: Identifies the command.}
+                        role: {type: string, enum: [send, receive]}
+                        state: {type: string, enum: [waiting, running, complete, failed]}
+                        label: {type: string}
+                        sender: {type: string}
+                        problem: {type: string}
+                        files: {type: integer}
+                        bytes: {type: integer}
+                        done_bytes: {type: integer}
+                        moved_bytes: {type: integer}
+                        receivers: {type: integer}
+                        receivers_complete: {type: integer}
+        default: *error
+  /v1/groups/{name}/report-transfer:
+    post:
+      operationId: reportTransfer
+      summary: Record the progress of `canopy file`; the name is GROUP._files.status
+      x-right: publish
+      parameters: [*group, {name: transfer, in: query, explode: true, schema: *transfer}]
+      responses: *stored
   /v1/groups/{name}/tree:
     get:
       operationId: getTree

@@ -4,6 +4,7 @@
 #include <set>
 #include <sys/statvfs.h>
 
+#include "io/clock.hpp"
 #include "io/process_usage.hpp"
 #include "overlay/node/diagnostics/assessment.hpp"
 #include "storage/queue/api/arn.hpp"
@@ -37,6 +38,22 @@ void collect_findings(Exposition& out, const std::vector<Finding>& findings) {
       out.gauge("findings", "The problems that `canopy doctor` reports.", count,
                 {{"check", std::string(check)}, {"severity", to_string(severity)}});
     }
+  }
+}
+
+void collect_transfers(Exposition& out, TransferBoard& board) {
+  for (std::size_t role = 0; role < TransferBoard::roles.size(); ++role) {
+    const TransferBoard::Totals totals = board.totals(role, net::mono_now());
+    const Exposition::Labels labels{{"role", TransferBoard::roles[role]}};
+    out.gauge("file_transfers_active", "Unfinished file transfers.", totals.active, labels);
+    out.gauge("file_remaining_bytes", "Bytes that unfinished file transfers have yet to verify.",
+              totals.remaining_bytes, labels);
+    out.counter("file_transfers_completed_total", "File transfers that succeeded.",
+                totals.completed, labels);
+    out.counter("file_transfers_failed_total", "File transfers that failed.", totals.failed,
+                labels);
+    out.counter("file_moved_bytes_total", "Bytes of file blocks sent or received.",
+                totals.moved_bytes, labels);
   }
 }
 

@@ -23,6 +23,7 @@ using RequestCounts = std::map<std::string_view, RouteCounts>;
 
 void collect_node(Exposition& out, const NodeStatus& status);
 void collect_findings(Exposition& out, const std::vector<Finding>& findings);
+void collect_transfers(Exposition& out, TransferBoard& board);
 void collect_actions(Exposition& out, const gateway::Statistics& statistics);
 void collect_queues(Exposition& out, const queue::Survey& survey);
 void collect_topics(Exposition& out, const topic::TrafficReport& report);

@@ -77,6 +77,7 @@ void get_metrics(Exchange& exchange) {
            if (!error) collect_node(out, health.status);
            if (!error) collect_findings(out, health.assessment.findings);
            collect_process(out, backend.data_directory);
+           collect_transfers(out, backend.hub.transfers);
            collect_http(out, backend.listener->traffic(), backend.counts, backend.requests);
            out.add_all(listener_counters(backend.hub));
            if (const gateway::TlsContext* tls = backend.listener->tls())

@@ -1,0 +1,158 @@
+// file receive: installs a group's transfers in a directory, and runs a command after each.
+#include <deque>
+#include <filesystem>
+
+#include <unistd.h>
+
+#include "base/options/option_value.hpp"
+#include "canopy/files/daemon_env.hpp"
+#include "canopy/files/file_commands.hpp"
+#include "canopy/output.hpp"
+#include "canopy/shell_command.hpp"
+#include "canopy/values.hpp"
+#include "common/progress_bar.hpp"
+#include "common/whole_number.hpp"
+#include "overlay/files/host/disk.hpp"
+#include "overlay/files/receiver.hpp"
+
+namespace canopy::tools {
+namespace {
+
+struct FileReceiveArguments {
+  ReceiveFilesOptions options;
+  std::optional<std::string> exec;
+};
+
+class FileReceiving {
+ public:
+  FileReceiving(Context& context, const GroupCommand& command, const FileReceiveArguments& given)
+      : context_(context), group_(command.group), given_(given), env_(context, command) {}
+
+  int run() {
+    ReceiveFilesOptions options = given_.options;
+    options.on_change = [this](const FileTransfer& transfer) { on_change(transfer); };
+    options.on_progress = [this](const FileTransfer& transfer) {
+      bar_.show("receiving", share_of(transfer.done_bytes, transfer));
+    };
+    files::Receiver receiver(env_, files::open_destination(options.into, env_.here), options);
+    const files::Problem problem = env_.run(receiver, "receive", [&] {
+      if (receiver.joined()) announce_joined();
+      run_commands();
+    });
+    while (run_commands() && !stop_overdue()) context_.reconnector.pause();
+    if (!problem) return command_failed_ ? 1 : 0;
+    const auto code = static_cast<unsigned>(problem.code);
+    if (problem.code != errc::cancelled && problem.code != errc::timed_out)
+      throw Failure(problem.text, code);
+    if (!joined_) throw Failure(fmt::format("could not join {}: {}", group_, problem.text), code);
+    if (receiver.installed_count() >= options.count) return 0;
+    throw Failure(fmt::format("{} of {} transfers were received: {}", receiver.installed_count(),
+                              options.count, problem.text),
+                  code);
+  }
+
+ private:
+  static constexpr std::size_t waiting_commands_max = 1024;
+  static constexpr std::size_t variable_bytes_max = 100'000;
+
+  void print_event(const char* name, const boost::json::object& details) const {
+    boost::json::object object{{"event", name}};
+    put_group(object, {env_.here.group, env_.here.creator});
+    object.insert(details.begin(), details.end());
+    object.erase("receivers");
+    print_json(object);
+  }
+
+  void announce_joined() {
+    if (std::exchange(joined_, true)) return;
+    if (context_.json) return print_event("joined", {});
+    complain(fmt::format("joined {}, receiving into {}", group_, given_.options.into));
+  }
+
+  void on_change(const FileTransfer& transfer) {
+    announce_joined();
+    bar_.clear();
+    const bool received = transfer.state == TransferState::complete && transfer.problem.empty();
+    const bool failed = transfer.state == TransferState::failed;
+    const std::string title = transfer_title(transfer) + " from " + transfer.sender;
+    const char* event = received ? "received" : "started";
+    if (!transfer.problem.empty()) {
+      event = failed ? "failed" : "warning";
+      complain(fmt::format("{} {}: {}", failed ? "did not receive" : "warning:", title,
+                           transfer.problem));
+    }
+    if (context_.json) print_event(event, transfer_json(transfer));
+    if (received && !context_.json) print_line(escaped("received " + title));
+    if (!received || !given_.exec) return;
+    if (waiting_.size() == waiting_commands_max)
+      throw Failure(fmt::format("--exec is {} transfers behind", waiting_.size()));
+    waiting_.push_back(transfer);
+  }
+
+  // Runs one command at a time. Returns whether one is running.
+  bool run_commands() {
+    if (running_ && running_->reap()) running_.reset();
+    if (running_ || waiting_.empty()) return running_.has_value();
+    const FileTransfer transfer = std::move(waiting_.front());
+    waiting_.pop_front();
+    const auto into = std::filesystem::absolute(given_.options.into);
+    ShellCommand::Variables variables{{"CANOPY_GROUP", group_},
+                                      {"CANOPY_TRANSFER", transfer.id},
+                                      {"CANOPY_INTO", into.string()},
+                                      {"CANOPY_PATH", (into / transfer.names.front()).string()},
+                                      {"CANOPY_NAMES", std::nullopt}};
+    const std::string names = fmt::to_string(fmt::join(transfer.names, "\n"));
+    if (names.size() <= variable_bytes_max) variables["CANOPY_NAMES"] = names;
+    const auto done = [this, label = transfer.label](const ShellCommand::Result& result) {
+      if (result.status == 0) return;
+      command_failed_ = true;
+      complain(fmt::format("{}: --exec exited with status {}", label, result.status));
+    };
+    running_.emplace(context_.client.io(), *given_.exec,
+                     fmt::format("CANOPY_RUN={}-{}", ::getpid(), transfer.id), "", std::nullopt,
+                     done, variables);
+    return true;
+  }
+
+  Context& context_;
+  const std::string group_;
+  const FileReceiveArguments& given_;
+  DaemonEnv env_;
+  ProgressBar bar_;
+  std::deque<FileTransfer> waiting_;
+  std::optional<ShellCommand> running_;
+  bool joined_ = false;
+  bool command_failed_ = false;
+};
+
+}  // namespace
+
+GroupCommand::Run declare_file_receive(cli::Command command) {
+  const auto given = std::make_shared<FileReceiveArguments>();
+  command.option("--into", given->options.into, "Where the files arrive; created if necessary")
+      .required()
+      .value_name("DIR");
+  command.option("--count", given->options.count, "Exit after this many transfers")
+      .check(counting_number)
+      .value_name("N");
+  const auto read_size = [given](const std::string& text) {
+    given->options.bytes_max = parse_byte_size(text).value_or(0);
+    return given->options.bytes_max != 0 ? "" : "give a size above 0, such as 500MiB or 20GiB";
+  };
+  command.option_read_by("--max-size", read_size, "Refuse larger transfers").value_name("SIZE");
+  command.option("--exec", given->exec, "Shell command to run after each complete transfer")
+      .value_name("COMMAND");
+  command.footer(
+      "Runs until it is stopped. It first catches up with the group's latest transfers, and "
+      "serves\n"
+      "what it has to other receivers. Files appear only when the whole transfer is verified and\n"
+      "synced. They replace files of the same name; nothing else is deleted. An interrupted\n"
+      "transfer resumes from DIR/.canopy-files.\n\n"
+      "COMMAND gets CANOPY_INTO, CANOPY_NAMES (one name per line), CANOPY_PATH (of the first),\n"
+      "CANOPY_GROUP and CANOPY_TRANSFER in its environment.");
+  return [given](Context& context, const GroupCommand& group) {
+    return FileReceiving(context, group, *given).run();
+  };
+}
+
+}  // namespace canopy::tools
