@@ -1,5 +1,6 @@
 #include "base/id.hpp"
 
+#include "base/codec/big_endian.hpp"
 #include "base/sha1.hpp"
 #include "base/text.hpp"
 
@@ -30,9 +31,8 @@ Id Id::hash_of(std::string_view text, unsigned length) {
 
 Id::Bytes Id::to_bytes() const noexcept {
   Bytes bytes;
-  for (std::size_t i = 0; i < byte_count; ++i) {
-    bytes[i] = static_cast<std::uint8_t>(words_[i / 4] >> (24 - 8 * (i % 4)));
-  }
+  for (std::size_t i = 0; i < words_.size(); ++i)
+    wire::store_big_endian(reinterpret_cast<char*>(&bytes[4 * i]), words_[i]);
   return bytes;
 }
 

@@ -54,6 +54,22 @@ class Routes(NatsCase):
         self.assertEqual(join.process.wait(DEADLINE_S), 0)
         self.assertEqual(join.output().split(), ["one", "two"])
 
+    def test_a_sole_publisher_does_not_need_the_root(self):
+        self.canopy(0, "create", "sole")
+        root = "abc".index(self.tree("sole")["nodes"][0]["name"])
+        source, member = (root + 1) % 3, (root + 2) % 3
+        join = self.background(member, "join", "sole")
+
+        def holder():
+            self.canopy(source, "publish", "sole", "early")
+            return self.tree("sole")["sole_publisher"]
+
+        self.assertEqual(until(holder, "the loan"), "abc"[source])
+        self.daemons[root].signal(signal.SIGSTOP)
+        self.addCleanup(self.daemons[root].signal, signal.SIGCONT)
+        self.assertIn(f"its root {'abc'[root]}", self.canopy(source, "publish", "sole", "late"))
+        until(lambda: "late" in join.output(), "the message")
+
     def test_a_list_for_publishing_applies_at_once_and_a_listed_group_gets_no_route(self):
         early, writer = self.client(1, "SUB listed 1"), self.client(2)
         until(lambda: self.tree("listed")["routes"] == "direct", "the root to be bypassed")

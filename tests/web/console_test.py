@@ -59,6 +59,18 @@ class Console(BrowserCase):
             self.see(MARKUP, "#clients table")
         self.see("No clients here")
 
+    def test_the_routes_of_a_sole_publisher_are_drawn(self):
+        self.events(self.a, "lent")
+        root = self.a.ok("/v1/groups/lent/tree")["nodes"][0]["name"]
+        publisher = self.b if root == self.a.name else self.a
+        self.visit(self.a, "groups", "lent")
+
+        def drawn():
+            publisher.query("publish", "lent", "tick")
+            return self.select("#routes [data-peer]", "e.dataset.peer")
+
+        self.assertEqual(until(drawn), [publisher.name, self.a.name])
+
     def test_file_transfers_are_listed_and_their_names_stay_text(self):
         self.visit(self.a, "files")
         self.see("No transfers here")

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <type_traits>
 #include <utility>
 
 #include <boost/asio/any_completion_handler.hpp>
@@ -14,17 +15,21 @@ namespace canopy::detail {
 template <class... Results>
 using Completion = boost::asio::any_completion_handler<void(boost::system::error_code, Results...)>;
 
+// Passes an rvalue on, and copies an lvalue.
+template <class T>
+using Passed = std::conditional_t<std::is_lvalue_reference_v<T>, std::decay_t<T>, T&&>;
+
 // Calls start(object, arguments..., completion) when the token wants the
 // operation to start: at once, or later (boost::asio::deferred), when whatever
 // `object` refers to may be gone.
 template <class... Results, class Token, class Start, class Object, class... Arguments>
-auto initiate(Token&& token, Start start, Object object, Arguments... arguments) {
+auto initiate(Token&& token, Start start, Object object, Arguments&&... arguments) {
   return boost::asio::async_initiate<Token, void(boost::system::error_code, Results...)>(
-      [start, object = std::move(object)](auto handler, Arguments... values) {
-        std::invoke(start, object, std::move(values)...,
+      [start, object = std::move(object)](auto handler, auto&&... values) {
+        std::invoke(start, object, static_cast<Passed<decltype(values)>>(values)...,
                     Completion<Results...>(std::move(handler)));
       },
-      token, std::move(arguments)...);
+      token, static_cast<Passed<Arguments>>(arguments)...);
 }
 
 }  // namespace canopy::detail

@@ -34,9 +34,9 @@ class NodeRef {
                   Completion<GroupDefinition> done) const;
   void delete_group(GroupName group, std::string secret, Completion<> done) const;
   void join(GroupName group, JoinOptions options, Completion<Subscription> done) const;
-  void publish(GroupName group, Payload payload, PublishOptions options,
+  void publish(GroupName&& group, const Payload& payload, PublishOptions&& options,
                Completion<PublishResult> done) const;
-  void anycast(GroupName group, Payload payload, AnycastOptions options,
+  void anycast(GroupName&& group, const Payload& payload, AnycastOptions&& options,
                Completion<AnycastResult> done) const;
   void request(GroupName group, Payload payload, RequestOptions options,
                Completion<RequestResult> done) const;

@@ -24,7 +24,8 @@ def find_cycle(tree: Tree, layer: str) -> list[Path]:
     A forward declaration counts as a use, because a back pointer needs no include.
     """
     texts = {path: tree.read(path) for path in tree.files([f"src/{layer}"], [".hpp", ".cpp"])}
-    headers = [path for path in texts if path.suffix == ".hpp"]
+    # x_parts.hpp defines the private implementation of x.hpp, so the two are one module.
+    headers = [path for path in texts if path.suffix == ".hpp" and not path.stem.endswith("_parts")]
     defined_in = {name: path for path in headers for name in DEFINITION.findall(texts[path])}
     graph: graphlib.TopologicalSorter[Path] = graphlib.TopologicalSorter()
     for path, text in texts.items():

@@ -438,8 +438,8 @@ void ClientConnection::send(const Command& command) {
   const Payload borrowed(nullptr, payload);  // the node copies it within the call
   const auto publish_alone = [&](detail::Completion<PublishResult> done) {
     node::PublishIntake::of(context_.hub.node)
-        .publish(subject_, borrowed, std::move(options), std::move(done), node::Recipients::all,
-                 condition);
+        .publish(GroupName(subject_), borrowed, std::move(options), std::move(done),
+                 node::Recipients::all, condition);
   };
   if (!is_request)
     return publish_alone(

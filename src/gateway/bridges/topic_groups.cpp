@@ -37,7 +37,8 @@ void publish_chain(const detail::NodeRef& node, const topic::GroupBatch& batch,
     options.headers = {{std::string(topic::trail_header), delivery.trail}};
     for (const auto& [name, attribute] : delivery.content.attributes)
       options.headers.emplace_back(name, attribute.value);
-    node.publish(GroupName::parse(batch.group), Payload(delivery.content.body.view()), options,
+    node.publish(GroupName::parse(batch.group), Payload(delivery.content.body.view()),
+                 PublishOptions(options),
                  [progress, i, done](boost::system::error_code error, const PublishResult&) {
                    progress->attempts[i] = group_attempt(error);
                    if (++progress->completed == progress->attempts.size()) done(progress->attempts);

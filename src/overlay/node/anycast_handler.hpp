@@ -15,7 +15,7 @@ namespace canopy::node {
 struct AnycastHandler {
   detail::Completion<AnycastResult> done;
 
-  void operator()(boost::system::error_code error, PublishResult result) {
+  void operator()(boost::system::error_code error, PublishResult&& result) {
     done(error, AnycastResult{result.id, result.root ? std::move(*result.root) : PeerInfo{}});
   }
 };

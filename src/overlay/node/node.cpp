@@ -86,7 +86,7 @@ void NodeRef::join(GroupName group, JoinOptions options, Completion<Subscription
            calling(&Overlay::messaging, &Messaging::join, std::move(group), std::move(options)));
 }
 
-void NodeRef::publish(GroupName group, Payload payload, PublishOptions options,
+void NodeRef::publish(GroupName&& group, const Payload& payload, PublishOptions&& options,
                       Completion<PublishResult> done) const {
   if (const std::shared_ptr<NodeCore> core = core_.lock()) {
     core->intake().publish(std::move(group), payload, std::move(options), std::move(done));
@@ -95,7 +95,7 @@ void NodeRef::publish(GroupName group, Payload payload, PublishOptions options,
   }
 }
 
-void NodeRef::anycast(GroupName group, Payload payload, AnycastOptions options,
+void NodeRef::anycast(GroupName&& group, const Payload& payload, AnycastOptions&& options,
                       Completion<AnycastResult> done) const {
   const std::shared_ptr<NodeCore> core = core_.lock();
   if (!core)

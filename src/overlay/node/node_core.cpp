@@ -88,6 +88,13 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options) {
 
 void NodeCore::close() {
   overlay_loop_.stop();
+  // Otherwise a publisher that ends without async_stop would be reported to its subscribers as a
+  // loss.
+  if (overlay_ && overlay_->abandon_loans()) {
+    constexpr int handlers_max = 1024;
+    overlay_loop_.context().restart();
+    for (int count = 0; count < handlers_max && overlay_loop_.context().poll_one() != 0;) ++count;
+  }
   if (disk_loop_) disk_loop_->drain();  // what was to be kept is kept
   mailbox_->close();
   intake_->close();

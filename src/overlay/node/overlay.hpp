@@ -97,6 +97,8 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
     if (state_ == NodeState::active) send(peers_.intern(to), wire::GatewayData{std::move(data)});
   }
 
+  bool abandon_loans() { return peer_.scribe().abandon_loans(); }
+
   // Adds a gateway's facts to the assessment. Null removes them.
   void set_gateway_probe(std::shared_ptr<GatewayProbe> probe) {
     monitor_.set_gateway(std::move(probe));

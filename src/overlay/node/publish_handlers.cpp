@@ -46,23 +46,31 @@ PublishHandlers::~PublishHandlers() {
     complete({0, static_cast<std::uint32_t>(handlers_.size()), errc::shutting_down}, nullptr);
 }
 
-void PublishHandlers::add(Handler handler) {
+void PublishHandlers::add(Handler&& handler) {
   if (handlers_.empty()) handlers_.reserve(4);
-  handlers_.push_back(std::move(handler));
+  handlers_.push_back(std::move(handler.plain));
+  if (handler.operation) {
+    operations_.resize(handlers_.size());
+    operations_.back() = std::move(handler.operation);
+  }
   ++incomplete_;
 }
 
 bool PublishHandlers::commit(std::uint32_t index) {
-  return !handlers_[index].operation || handlers_[index].operation->commit();
+  return index >= operations_.size() || !operations_[index] || operations_[index]->commit();
 }
 
-void PublishHandlers::complete(BatchOutcome outcome, std::function<void()> then) {
+void PublishHandlers::complete(BatchOutcome&& outcome, std::function<void()> then) {
   std::vector<detail::Completion<PublishResult>> plain;
-  plain.reserve(outcome.count);
-  for (std::uint32_t i = 0; i < outcome.count; ++i) {
-    Handler& handler = handlers_[outcome.offset + i];
-    if (handler.operation) handler.operation->complete(outcome.error, result_at(outcome.first, i));
-    plain.push_back(std::move(handler.plain));
+  const std::size_t end = outcome.offset + outcome.count;
+  for (std::size_t i = outcome.offset; i < std::min(end, operations_.size()); ++i)
+    if (operations_[i])
+      operations_[i]->complete(outcome.error, result_at(outcome.first, i - outcome.offset));
+  if (outcome.count == handlers_.size()) {
+    plain.swap(handlers_);
+  } else if (end <= handlers_.size()) {
+    const auto first = std::make_move_iterator(handlers_.begin() + outcome.offset);
+    plain.assign(first, first + outcome.count);
   }
   incomplete_ -= std::min<std::size_t>(incomplete_, outcome.count);
   CompletionScope::post(

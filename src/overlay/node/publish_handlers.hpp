@@ -33,17 +33,18 @@ class PublishHandlers {
   PublishHandlers(const PublishHandlers&) = delete;
   PublishHandlers& operator=(const PublishHandlers&) = delete;
 
-  void add(Handler handler);
+  void add(Handler&& handler);
 
   // Returns false if this message's publish was cancelled, and must not be sent.
   bool commit(std::uint32_t index);
 
   // `then` runs on the executor after the plain handlers.
-  void complete(BatchOutcome outcome, std::function<void()> then);
+  void complete(BatchOutcome&& outcome, std::function<void()> then);
 
  private:
   boost::asio::any_io_executor executor_;  // counts as work
-  std::vector<Handler> handlers_;
+  std::vector<detail::Completion<PublishResult>> handlers_;
+  std::vector<std::shared_ptr<Operation<PublishResult>>> operations_;  // up to the last that is set
   std::size_t incomplete_ = 0;
 };
 

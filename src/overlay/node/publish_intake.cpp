@@ -71,16 +71,17 @@ PublishIntake::PublishIntake(Overlay& overlay, std::shared_ptr<Mailbox> mailbox,
 
 PublishIntake& PublishIntake::of(Node& node) { return node.core_->intake(); }
 
-void PublishIntake::publish(GroupName group, const Payload& payload, PublishOptions options,
+void PublishIntake::publish(GroupName&& group, const Payload& payload, PublishOptions&& options,
                             detail::Completion<PublishResult> done, Recipients recipients,
                             std::string_view condition) {
   auto size = wire::encoded_size(options.headers, payload.view(), payload_bytes_max_);
   if (options.id.size() > wire::publish_id_bytes_max) size = errc::too_large;
   const bool has_id = !options.id.empty();
   const wire::IdHash id = has_id ? wire::hash_publish_id(options.id) : wire::IdHash{};
-  const bool plain =
-      !boost::asio::get_associated_cancellation_slot(done).is_connected() &&
-      boost::asio::get_associated_executor(done, handler_executor_) == handler_executor_;
+  const auto own =
+      boost::asio::get_associated_executor(done, boost::asio::any_completion_executor());
+  const bool plain = !boost::asio::get_associated_cancellation_slot(done).is_connected() &&
+                     (!own || own == handler_executor_);
   PublishHandlers::Handler handler{std::move(done), nullptr};
   if (!plain)
     handler.operation = Operation<PublishResult>::start(executor_, std::move(handler.plain));
@@ -108,7 +109,10 @@ void PublishIntake::publish(GroupName group, const Payload& payload, PublishOpti
   }
   options.key.clear();
   const wire::NamedEntry prefix{key, name, {}};
-  if (!round_) round_ = std::make_shared<Round>();
+  if (!round_) {
+    round_ = std::make_shared<Round>();
+    round_->batches.reserve(awaited_batches_ + awaited_batches_ / 8);
+  }
   const Headers headers = std::exchange(options.headers, {});
   OpenBatch* batch = find_batch(group, options, *size + (name.empty() ? 0 : prefix.size()));
   if (!batch || batch->recipients != recipients || !condition.empty() ||
@@ -145,19 +149,24 @@ bool PublishIntake::goes_by_name(const GroupName& group, const PublishOptions& o
   if (round_ && !round_->batches.empty() && generation_ == index_->generation() &&
       round_->batches.back().recipients == Recipients::all && round_->batches.back().group == group)
     return false;
+  if (generation_ == index_->generation() && !group.name.empty() && group == wanted_) return true;
   const std::string& creator = group.creator.empty() ? cluster_ : group.creator;
   const bool is_long = options.long_name && group.name.size() > max_name_size;
   const bool wanted =
       is_long || pattern::is_inbox(group.name) || index_->wants(creator, group.name);
   // Otherwise a name's messages could be in two open batches.
-  if (const std::uint64_t now = index_->generation(); std::exchange(generation_, now) != now)
+  if (const std::uint64_t now = index_->generation(); std::exchange(generation_, now) != now) {
     seal_round();
+    wanted_ = {};
+  }
   const auto is_ascii = [](char byte) { return byte >= ' ' && byte <= '~'; };
-  return wanted && !group.name.empty() &&
-         group.name.size() <= (is_long ? wire::long_name_bytes_max : max_name_size) &&
-         (std::ranges::all_of(group.name, is_ascii) || is_printable(group.name)) &&
-         (group.creator.empty() || is_valid_name(group.creator)) &&
-         !OperationContext::is_reserved(group.name, creator);
+  const bool by_name = wanted && !group.name.empty() &&
+                       group.name.size() <= (is_long ? wire::long_name_bytes_max : max_name_size) &&
+                       (std::ranges::all_of(group.name, is_ascii) || is_printable(group.name)) &&
+                       (group.creator.empty() || is_valid_name(group.creator)) &&
+                       !OperationContext::is_reserved(group.name, creator);
+  if (by_name && !is_long && !round_) wanted_ = group;
+  return by_name;
 }
 
 bool PublishIntake::is_open(const GroupName& group) const {
@@ -336,7 +345,7 @@ void PublishIntake::completed(std::size_t messages, std::uint64_t wide_round) {
   }
   if (incomplete_ < defer_from_messages) deferring_ = false;
   // Sending a large share at once keeps batches from fragmenting.
-  if (!round_ || round_->posted || (deferring_ && round_->messages < incomplete_ / 4)) return;
+  if (!round_ || round_->posted || (deferring_ && round_->messages < incomplete_ / 2)) return;
   round_->posted = true;
   mailbox_->post_always([this, round = round_] { run(*round); });
 }

@@ -38,7 +38,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   static PublishIntake& of(Node& node);
 
   // `condition` is as in wire::LogLabels.
-  void publish(GroupName group, const Payload& payload, PublishOptions options,
+  void publish(GroupName&& group, const Payload& payload, PublishOptions&& options,
                detail::Completion<PublishResult> done, Recipients recipients = Recipients::all,
                std::string_view condition = {});
 
@@ -110,6 +110,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   std::mutex mutex_;
   std::shared_ptr<Round> round_;  // still open
   std::uint64_t generation_ = 0;  // of the index, for the open round
+  GroupName wanted_;              // the latest name that went by name in that generation
   std::size_t queued_messages_ = 0;
   std::size_t queued_bytes_ = 0;
   std::size_t incomplete_ = 0;  // messages that were handed over

@@ -55,6 +55,7 @@ class Peer final : private scribe::Events {
  private:
   // scribe::Events
   void multicast(const wire::Multicast& message) override;
+  void prefetch(std::span<const Id> groups) override { memberships_.prefetch(groups); }
   void gap(const Id& group, const scribe::Missed& missed) override {
     memberships_.gap(group, missed);
   }

@@ -149,6 +149,8 @@ class Scribe final : public pastry::Application {
   // Config::departure_timeout, which many groups extend. Pastry's goodbye comes after that.
   void depart();
   bool departed() const;
+  // For a node that ends without departing. Returns whether it had any loans to give back.
+  bool abandon_loans();
   // The groups whose next root has not confirmed the handover of this departing node.
   std::size_t groups_left_behind() const;
 

@@ -492,7 +492,7 @@ FIELDS_OF(StreamUpdate) {
 }
 
 FIELDS_OF(LoanCall) {
-  SCALARS(group, serial, step, count, number, reign, last_id);
+  SCALARS(group, serial, step, count, number, reign, last_id, ignore_subscribers);
   PART(origin);
   LIST(children, limit::peers);
   codec.frame_body(value.body);

@@ -12,6 +12,7 @@ inline constexpr std::uint32_t ask = 1;
 inline constexpr std::uint32_t take = 2;       // after the publish `last_id`, if that is set
 inline constexpr std::uint32_t claim = 3;      // `count` numbers the claims
 inline constexpr std::uint32_t give_back = 4;  // also sent by a member that has lost the holder
+inline constexpr std::uint32_t withdraw = 14;  // instead of `take`
 // From the root to the holder:
 inline constexpr std::uint32_t grant = 5;  // the group has `count` members
 inline constexpr std::uint32_t adopt = 6;  // answers the claim `count`
@@ -37,7 +38,8 @@ struct LoanCall {
   std::uint64_t number = 0;  // the latest one (scribe/state/loss_meter.hpp)
   std::uint64_t reign = 0;   // as in Multicast
   std::uint64_t last_id = 0;
-  Buffer body = {};  // of the message `last_id`
+  Buffer body = {};                 // of the message `last_id`
+  bool ignore_subscribers = false;  // as in GroupState
   Peers children = {};
 
   LoanRef loan() const noexcept { return {origin, serial}; }

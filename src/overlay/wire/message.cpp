@@ -200,7 +200,9 @@ std::size_t content_size(const RequestCancel&) noexcept { return message_id_byte
 std::size_t content_size(const CreditRequest&) noexcept { return id_bytes + number_bytes; }
 std::size_t content_size(const Credit&) noexcept { return id_bytes + 2 * number_bytes; }
 std::size_t content_size(const PublishHeld&) noexcept { return id_bytes + number_bytes; }
-std::size_t content_size(const StreamUpdate&) noexcept { return id_bytes + 4 * number_bytes; }
+std::size_t content_size(const StreamUpdate& m) noexcept {
+  return id_bytes + 4 * number_bytes + (m.loan ? peer_bytes + 4 * number_bytes : 0);
+}
 std::size_t content_size(const LoanCall& m) noexcept {
   return id_bytes + peer_bytes + 6 * number_bytes + size_of(m.children) + m.body.size();
 }

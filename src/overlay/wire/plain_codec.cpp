@@ -110,6 +110,14 @@ void walk(Cursor& cursor, T& value) {
   cursor.number(120, no_members);
 }
 
+template <class Cursor, class T>
+requires Is<T, LoanData> || Is<T, InterestData>
+void walk(Cursor& cursor, T& value) {
+  auto& [header, body, key, urgent] = value;  // the last two are not transmitted
+  cursor.buffer(1, header);
+  cursor.batch(body, 1, 0);
+}
+
 // Appends fields to a small buffer.
 class Output {
  public:
@@ -143,6 +151,7 @@ class Output {
     std::memcpy(&bytes_[size_], text.data(), text.size());
     size_ += text.size();
   }
+  void buffer(unsigned field, const Buffer& bytes) noexcept { text(field, bytes.view()); }
   void id(unsigned field, const Id& id) noexcept {
     const Id::Bytes bytes = id.to_bytes();
     text(field, {reinterpret_cast<const char*>(bytes.data()), bytes.size()});
@@ -236,6 +245,7 @@ class Input {
     }
   }
   void text(unsigned field, std::string& text) { text = bytes(field).value_or(""); }
+  void buffer(unsigned field, Buffer& to) { to = Buffer::copy_of(bytes(field).value_or("")); }
   void id(unsigned field, Id& id) noexcept { require(optional_id(field, id)); }
   bool optional_id(unsigned field, Id& id) noexcept {
     const auto found = bytes(field);
@@ -371,6 +381,10 @@ std::optional<EncodedFrame> encode_plain(const Message& message, const PeerTable
     return plain::write(*publish, peers, groups, max_frame);
   if (const auto* ack = std::get_if<PublishAck>(&message))
     return plain::write(*ack, peers, groups, max_frame);
+  if (const auto* data = std::get_if<LoanData>(&message))
+    return plain::write(*data, peers, groups, max_frame);
+  if (const auto* data = std::get_if<InterestData>(&message))
+    return plain::write(*data, peers, groups, max_frame);
   return std::nullopt;
 }
 
@@ -380,6 +394,8 @@ std::optional<Message> decode_plain(const Frame& frame, const PeerTable& peers,
   plain::read_if<Multicast>(message, frame, peers, groups);
   plain::read_if<Publish>(message, frame, peers, groups);
   plain::read_if<PublishAck>(message, frame, peers, groups);
+  plain::read_if<LoanData>(message, frame, peers, groups);
+  plain::read_if<InterestData>(message, frame, peers, groups);
   return message;
 }
 

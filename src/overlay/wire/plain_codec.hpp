@@ -1,6 +1,6 @@
-// A shortcut of the codec for the three messages that carry a publish: Publish, PublishAck and
-// Multicast. With many groups, each carries only a few small messages, and building Protobuf
-// objects for it would cost more than everything else on its way.
+// A shortcut of the codec for the messages that carry a publish: Publish, PublishAck, Multicast,
+// LoanData and InterestData. With many groups, each carries only a few small messages, and building
+// Protobuf objects for it would cost more than everything else on its way.
 //
 // It handles only their usual fields, and writes and accepts exactly the bytes that Protobuf would.
 // For anything else, including every error, it returns nothing and has no effect, and the general

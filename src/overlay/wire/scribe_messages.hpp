@@ -691,7 +691,7 @@ struct StreamUpdate {
   Id group = {};
   StreamState stream = {};
   LoanRef loan = {};
-  Position last = {};  // as in JoinAck; only set at the end of a loan
+  Position last = {};  // as in JoinAck
 };
 
 // --- Flow control (overlay/scribe/flow/flow_control.hpp) ---

@@ -120,10 +120,11 @@ class BridgesTest : public testing::Test {
 
   void publish(const std::string& body) {
     bool published = false;
-    node_.publish(prices, Payload(body), {}, [&published](error_code error, const PublishResult&) {
-      EXPECT_FALSE(error) << error.message();
-      published = true;
-    });
+    node_.publish(GroupName(prices), Payload(body), {},
+                  [&published](error_code error, const PublishResult&) {
+                    EXPECT_FALSE(error) << error.message();
+                    published = true;
+                  });
     EXPECT_TRUE(eventually([&published] { return published; }));
   }
 

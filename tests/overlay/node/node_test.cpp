@@ -113,6 +113,24 @@ TEST_F(NodeTest, ABurstKeepsEachMessagesIdPositionAndHeaders) {
   }
 }
 
+TEST_F(NodeTest, ASolePublisherThatIsDestroyedGivesTheNumberingBack) {
+  start("a");
+  start("b");
+  const GroupName name{"g", ""};
+  wait(nodes_[0]->async_create(name, GroupMode::best_effort, use_future));
+  if (wait(nodes_[0]->async_publish(name, Payload("x"), {}, use_future)).root->name != "a")
+    std::swap(nodes_[0], nodes_[1]);
+  Node& root = *nodes_[0];
+  const Subscription group = wait(root.async_join(name, {}, use_future));
+  for (int count = 0; counter(*nodes_[1], "route.messages_numbered") == 0; ++count) {
+    ASSERT_LT(count, 100'000);
+    wait(nodes_[1]->async_publish(name, Payload("x"), {}, use_future));
+  }
+  nodes_.pop_back();
+  wait(root.async_publish(name, Payload("x"), {}, use_future));
+  EXPECT_EQ(counter(root, "route.loans_revoked"), 0U);
+}
+
 TEST_F(NodeTest, ALoopThatPublishesToItsOwnFullSubscriptionGoesOn) {
   NodeOptions impatient = options("a");
   impatient.flow.period = 100ms;

@@ -84,6 +84,30 @@ TEST_F(SolePublisher, FailuresOfTheRootDelayNothing) {
   expect_undisturbed(subscriber);
 }
 
+TEST_F(SolePublisher, TheCrashOfTheRootIsReportedOnce) {
+  const auto& subscriber = start_loan();
+  cluster->kill(root);
+  publish_for(2s, publisher, "a");
+  cluster->run_for(40s);
+  EXPECT_EQ(subscriber.record().losses.size(), 1U);
+}
+
+TEST_F(SolePublisher, AMemberThatItCannotReachIsToldOrServed) {
+  start_loan();
+  for (const NodeIndex node : {NodeIndex{3}, root}) {
+    const auto& subscriber = join(node, "a");
+    publish_for(25s, publisher, "a");
+    cluster->degrade_links({}, 60s);
+    cluster->simulation().network().clog(publisher, node, cluster->now() + 60s);
+    cluster->simulation().network().clog(node, publisher, cluster->now() + 60s);
+    publish_for(12s, publisher, "a");
+    cluster->run_for(1s);
+    EXPECT_TRUE(!subscriber.record().losses.empty() || numbers(subscriber).size() == 370) << node;
+    publish_for(80s, publisher, "a");
+    EXPECT_LT(subscriber.record().losses.size(), 8U);
+  }
+}
+
 TEST_F(SolePublisher, ASiteWithTheRootAndAMemberIsCutOff) {
   const auto& subscriber = start_loan();
   const NodeIndex far = add({.place = {1000, 0}});

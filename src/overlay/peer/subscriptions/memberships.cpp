@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include <boost/container/small_vector.hpp>
 #include <fmt/format.h>
 
 #include "base/error_cause.hpp"
+#include "base/find.hpp"
+#include "base/prefetch.hpp"
 #include "base/text.hpp"
 #include "overlay/peer/common/shared_content.hpp"
 #include "overlay/peer/common/values.hpp"
@@ -487,6 +490,18 @@ void Memberships::leave_if_unused(const Id& id) {
   interest_.remove_member(id);
   groups_.erase(position);
   scribe_.leave(id);
+}
+
+void Memberships::prefetch(std::span<const Id> ids) const {
+  boost::container::small_vector<const Group*, 32> groups;
+  for (const Id& id : ids)
+    if (const Group* group = find_mapped(groups_, id))
+      prefetch_objects(*groups.emplace_back(group));
+  for (const Group* group : groups)
+    if (!group->subscriptions.empty()) prefetch_objects(group->subscriptions.front());
+  for (const Group* group : groups)
+    if (!group->subscriptions.empty())
+      prefetch_objects(group->subscriptions.front().subscription());
 }
 
 std::size_t Memberships::multicast(const wire::Multicast& multicast) {

@@ -68,6 +68,7 @@ class Memberships {
   // --- From the tree ---
   // So many subscriptions owe a reply, if it asks for any.
   std::size_t multicast(const wire::Multicast& message);
+  void prefetch(std::span<const Id> ids) const;
   void gap(const Id& group, const scribe::Missed& missed);
   void lost(const Id& group, std::uint64_t count, LossCause cause);
   void replayed(const scribe::OrderItem& item);

@@ -56,7 +56,11 @@ bool follows(const wire::NamedEntry& entry, const wire::NamedEntry& first, std::
 std::vector<Event> events_of(Message&& run, std::uint32_t count) {
   std::vector<Event> events;
   events.reserve(count);
-  take_from_run(run, count, count, &events);
+  if (count == 1) {
+    events.emplace_back(std::move(run));
+  } else {
+    take_from_run(run, count, count, &events);
+  }
   return events;
 }
 

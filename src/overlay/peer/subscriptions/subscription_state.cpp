@@ -294,6 +294,9 @@ bool SubscriptionState::take(Message& message) {
 std::uint32_t SubscriptionState::take(Message run, std::uint32_t count, std::uint32_t wanted) {
   std::unique_lock lock(*this);
   if (over_ || sealed_) return 0;
+  if (count > 1 && wanted == count && fits(bytes_of(run), count) &&
+      give_at_once(lock, run, count, 0))
+    return count;
   copy_if_it_waits(run);
   const Payload batch = std::exchange(run.payload, {});
   wire::BatchReader reader(batch.view(), count);
@@ -516,13 +519,13 @@ void SubscriptionState::hand_over(Lock& lock) {
 // A waiting receive that has room for a whole run gets it without the queue.
 bool SubscriptionState::give_at_once(Lock& lock, Message& run, std::uint32_t count,
                                      std::uint64_t loss_number) {
-  if (count == 1 || !waiting_ || count > waiting_max_ || ready_ || client_ || deliverable())
+  if (run.request || !waiting_ || count > waiting_max_ || ready_ || client_ || deliverable())
     return false;
   const std::size_t bytes = bytes_of(run);
   if (!accepts(bytes, count) || !waiting_->claim()) return false;
   Queued whole{std::move(run), bytes, 0, count, {0, loss_number}};
   advance_position(whole, count);
-  consumed_ += wire::flow_bytes(bytes, count);
+  consumed_ += wire::flow_bytes(bytes - sizeof(Message), count);
   const auto operation = std::exchange(waiting_, nullptr);
   lock.unlock();
   finish_with_run(*operation, std::get<Message>(std::move(whole.event)), count);

@@ -48,6 +48,8 @@ class Events {
   // A multicast for a group that this node is a member of. If it has an asker, the
   // host then says how many replies there will be, by Scribe::expect_replies().
   virtual void multicast(const wire::Multicast& message) = 0;
+  // Multicasts of these groups follow. It is only a hint for the processor's cache.
+  virtual void prefetch(std::span<const Id> /*groups*/) {}
   // In an ordered group: these would come now, and cannot be got any more.
   virtual void gap(const Id& /*group*/, const Missed& /*missed*/) {}
   // In a best-effort group: messages did not arrive. A count of 0 means that the number is unknown.

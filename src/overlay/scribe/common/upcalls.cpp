@@ -8,6 +8,15 @@ void Upcalls::run(Events& events) {
   if (running_) return;
   running_ = true;
   auto told = std::exchange(waiting_, {});
+  std::size_t multicasts = 0;
+  if (told.size() > 2) {
+    std::array<Id, 32> groups;
+    for (const auto& upcall : told) {
+      const auto* message = std::get_if<wire::Multicast>(&upcall);
+      if (message && multicasts < groups.size()) groups[multicasts++] = message->group;
+    }
+    events.prefetch({groups.data(), multicasts});
+  }
   for (const auto& upcall : told) {
     if (const auto* message = std::get_if<wire::Multicast>(&upcall)) {
       events.multicast(*message);
@@ -20,7 +29,7 @@ void Upcalls::run(Events& events) {
   }
   // A small buffer is kept for the next message.
   told.clear();
-  if (waiting_.empty() && told.capacity() <= 2) waiting_.swap(told);
+  if (waiting_.empty() && told.capacity() <= 2 + 2 * multicasts) waiting_.swap(told);
   running_ = false;
 }
 

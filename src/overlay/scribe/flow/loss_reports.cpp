@@ -43,8 +43,10 @@ void LossReports::follow(Group& group, const Id& id, const wire::StreamState& st
   if (!loan || loan != before || !same_reign(stream.latest, state(group).latest))
     expect(group, id, stream);
   if (loan != before) {
+    // A holder notices a lost announcement by the reports that it lacks.
+    const bool has_other_news = announcements_.contains(id);
     announcements_.cancel(id);
-    if (announce(id))
+    if (announce(id) && (!loan || has_other_news || repeats_.contains(id)))
       core_.start_timer(repeats_, id, core_.now() + core_.config.heartbeat_interval);
   }
   if (loan || before) listener_.loan_announced(group, id, before, stream.latest);
@@ -142,7 +144,10 @@ void LossReports::report_due(Group& group, const Id& id, MonoTime due) {
     if (const std::uint64_t count = group.losses->take_lost(due, cause))
       tell(group, id, count, cause);
   }
-  if (group.losses->take_root_change(due)) tell(group, id, 0, LossCause::root_change);
+  if (!group.losses->take_root_change(due)) return;
+  // A new root that adopts a loan begins two reigns, which need only one report.
+  if (group.loan) group.losses->take_root_change(due + patience() / 2);
+  tell(group, id, 0, LossCause::root_change);
 }
 
 void LossReports::close(Group& group, const wire::JoinRefused& end) {

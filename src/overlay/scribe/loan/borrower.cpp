@@ -1,5 +1,7 @@
 #include "overlay/scribe/loan/borrower.hpp"
 
+#include "base/prefetch.hpp"
+
 namespace canopy::scribe::loan {
 namespace {
 
@@ -9,6 +11,7 @@ constexpr std::size_t tree_peers_max = 256;
 // In heartbeat intervals:
 constexpr int start_heartbeats = 2;
 constexpr int idle_heartbeats = 10;
+constexpr int claim_heartbeats = 10;  // longer than a failed root takes to be replaced
 constexpr int pause_heartbeats_max = 16;
 
 std::size_t name_hash(const wire::GroupName& name) { return std::hash<std::string>{}(name.name); }
@@ -113,7 +116,7 @@ void Borrower::on_grant(Loan& loan, const wire::LoanCall& call) {
   ++core_.counters.loans_taken;
   loan.number = call.number;
   loan.reign = call.reign;
-  loan.flags = call.last_id != 0 ? Batch::ignores_subscribers : 0;
+  loan.flags = call.ignore_subscribers ? Batch::ignores_subscribers : 0;
   enter(loan, Phase::numbering);
 }
 
@@ -231,6 +234,14 @@ void Borrower::on_receipt(PeerRef from, const Receipt& receipt) {
   proceed(*loan);
 }
 
+void Borrower::prefetch(std::span<const std::uint32_t> serials) {
+  boost::container::small_vector<const Sender::Stream*, 32> streams;
+  for (const std::uint32_t serial : serials)
+    if (const Loan* loan = find(serial)) prefetch_objects(*streams.emplace_back(loan), loan->phase);
+  for (const Sender::Stream* stream : streams)
+    if (!stream->kept.empty()) prefetch_objects(stream->kept.front());
+}
+
 void Borrower::on_echo(PeerRef from, const Echo& echo) {
   for_each_serial(echo.unknown.as_root, [&](std::uint32_t serial) {
     if (Loan* loan = find(serial); loan && loan->root == from) claim(*loan);
@@ -252,7 +263,7 @@ void Borrower::claim(Loan& loan) {
   if (loan.phase < Phase::numbering) return end(loan);
   if (loan.phase == Phase::returning || std::exchange(loan.claiming, true)) return;
   ++loan.claims;
-  loan.call_at = core_.now();
+  loan.claimed_at = loan.call_at = core_.now();
   repeat_call(loan);
 }
 
@@ -391,6 +402,10 @@ void Borrower::review(Loan& loan) {
   if (gone != loan.feeds.end()) return remove_member(loan, gone->contact->peer);
   sender_.review(loan);
   if (loan.waited_for) loan.reviews = 0;
+  if (loan.claiming &&
+      core_.now() >
+          loan.claimed_at + core_.operation_time(claim_heartbeats * config.heartbeat_interval))
+    return end(loan);
   // The tree knows how to leave a slow link behind.
   if (has_lasted(idle_heartbeats * config.heartbeat_interval) || Sender::has_slow_minority(loan))
     return end(loan);

@@ -40,6 +40,7 @@ class Borrower {
     bool takes_early = false;  // the latest `take` followed unacknowledged publishes
     std::uint32_t claims = 0;
     unsigned reviews = 0;  // in this phase, or since the latest publish
+    MonoTime claimed_at = {};
     MonoTime call_at = never;
     std::set<PeerRef> awaited;
     std::set<PeerRef> reported;
@@ -63,6 +64,7 @@ class Borrower {
 
   void heard_from(PeerRef peer) { sender_.heard_from(peer); }
   void on_call(PeerRef from, const wire::LoanCall& call);
+  void prefetch(std::span<const std::uint32_t> serials);
   void on_receipt(PeerRef from, const Receipt& receipt);
   void on_echo(PeerRef from, const Echo& echo);
   void unreachable(PeerRef peer);

@@ -1,5 +1,8 @@
 #include "overlay/scribe/loan/enrolments.hpp"
 
+#include <boost/container/small_vector.hpp>
+
+#include "base/prefetch.hpp"
 #include "overlay/wire/codec.hpp"
 
 namespace canopy::scribe::loan {
@@ -54,6 +57,7 @@ void Enrolments::on_tree_news(Group& group, const Id& id, const wire::LoanRef& b
   }
   if (has_changed && find(group.loan)) report(group, id, group.loan);
   Enrolment& enrolment = enrol(group, id);
+  enrolment.orphaned = false;
   enrolment.tree_number = latest - count_of(latest);
   note(group, enrolment);
 }
@@ -160,6 +164,22 @@ bool Enrolments::is_ahead_of_tree(const Group& group, const Enrolment& enrolment
   return same_reign(latest, batch.number) && latest < batch.number - batch.count;
 }
 
+void Enrolments::prefetch(PeerRef from, std::span<const std::uint32_t> serials) {
+  boost::container::small_vector<const Id*, 32> ids;
+  boost::container::small_vector<const Group*, 32> groups;
+  for (const std::uint32_t serial : serials) {
+    if (const Enrolment* enrolment = find({from, serial})) {
+      prefetch_objects(*enrolment);
+      ids.push_back(&enrolment->group);
+    }
+  }
+  for (const Id* id : ids)
+    if (const Group* group = table_.find(*id)) prefetch_objects(*groups.emplace_back(group));
+  for (const Id* id : ids) table_.last.prefetch(*id);
+  for (const Group* group : groups)
+    if (group->losses) prefetch_objects(*group->losses);
+}
+
 void Enrolments::on_batch(PeerRef from, const Batch& batch, Buffer body) {
   Enrolment* enrolment = find({from, batch.serial});
   Group* group = enrolment ? group_of(*enrolment) : nullptr;
@@ -253,7 +273,8 @@ void Enrolments::on_sync(PeerRef from, const Sync& sync) {
   deliver_held(*group, *enrolment);
   const auto held = std::distance(enrolment->held.begin(), enrolment->held.lower_bound(sync.end));
   const bool lacks_some = enrolment->next + static_cast<std::uint64_t>(held) < sync.end;
-  if (!sync.closed) confirm(*group, *enrolment, lacks_some ? sync.probe : 0);
+  if (!sync.closed && (was_welcomed || sync.end != 0 || group->subscribers_full))
+    confirm(*group, *enrolment, lacks_some ? sync.probe : 0);
 }
 
 void Enrolments::confirm(const Group& group, Enrolment& enrolment, std::uint32_t failed_probe) {

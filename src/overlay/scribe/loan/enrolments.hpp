@@ -33,6 +33,7 @@ class Enrolments {
 
   // --- From holders ---
 
+  void prefetch(PeerRef from, std::span<const std::uint32_t> serials);
   void on_batch(PeerRef from, const Batch& batch, Buffer body);
   void on_sync(PeerRef from, const Sync& sync);
   void on_last(const wire::LoanCall& call);

@@ -50,7 +50,7 @@ void Lender::answer(const Group& group, const wire::LoanCall& call, std::uint32_
   reply.number = group.last_number;
   const wire::GroupState& state = roots_.record(call.group)->state;
   reply.reign = state.epoch;
-  reply.last_id = state.ignore_subscribers ? 1 : 0;
+  reply.ignore_subscribers = state.ignore_subscribers;
   post_.send(call.origin, std::move(reply));
 }
 
@@ -89,8 +89,9 @@ void Lender::on_call(Group& group, const wire::LoanCall& call, bool is_busy) {
 void Lender::on_claim(Group& group, const wire::LoanCall& call) {
   if (group.lent && group.loan == call.loan()) {
     Lent& lent = lent_.at(key_of(group.loan));
-    lent.quiet_reviews = 0;
     if (call.count < lent.claim) return;
+    // A repeated claim does not show that the holder can hear this root.
+    if (call.count > lent.claim) lent.quiet_reviews = 0;
     if (std::exchange(lent.claim, call.count) == call.count ||
         same_reign(call.number, group.last_number))
       return answer(group, call, step::adopt);
@@ -109,7 +110,10 @@ void Lender::take_back(Group& group, const wire::LoanCall& call) {
   const bool is_current = group.loan == call.loan();
   const bool continues = is_current && group.lent && same_reign(call.number, group.last_number) &&
                          call.number >= group.last_number;
-  const bool is_new = continues || !is_accounted_for(group, call.number);
+  Contest& contest = contests_.try_emplace(id, Contest{call.origin}).first->second;
+  contest.used_at = core_.now();
+  const bool is_repeat = std::exchange(contest.given_back, call.number) == call.number;
+  const bool is_new = continues || (!is_repeat && !is_accounted_for(group, call.number));
   if (is_new && call.serial != 0 && is_lendable(group)) {
     const wire::Multicast last = last_message_of(call, table_.peers());
     if (!last.body.empty() && !later(table_.last.newest(id), stamp_of(last))) table_.passed(last);

@@ -54,7 +54,8 @@ class Lender {
     PeerRef latest;  // only compared
     MonoTime used_at = {};
     MonoTime changed_at = MonoTime::min();
-    int recalls = 0;  // each doubles the time for which one peer must publish alone
+    std::uint64_t given_back = 0;  // the number in the latest such call
+    int recalls = 0;               // each doubles the time for which one peer must publish alone
   };
   struct Change {
     Id group;

@@ -9,10 +9,7 @@
 
 namespace canopy::scribe::loan {
 
-namespace step {
-using namespace wire::loan_step;  // TMP
-inline constexpr std::uint32_t withdraw = 14;
-}  // namespace step
+namespace step = wire::loan_step;
 
 inline std::uint64_t key_of(const wire::LoanRef& loan) noexcept {
   return std::uint64_t{loan.holder.index()} << 32 | loan.serial;

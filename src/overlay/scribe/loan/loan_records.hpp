@@ -26,6 +26,8 @@ struct Batch {
   std::uint32_t count = 1;
   std::uint32_t flags = 0;
   std::size_t size = 0;
+
+  friend bool operator==(const Batch&, const Batch&) = default;
 };
 
 // The member is to get the batches from `first` on, and has been sent those before `end`.
@@ -86,6 +88,13 @@ void for_each_serial(const Serials& serials, const auto& visit) {
       visit(first + offset);
 }
 
+inline Buffer encode(const Batch& batch) {
+  queue::Packer<Lists> packer;
+  packer.out.reserve(sizeof batch);
+  packer(Record(batch));
+  return Buffer::copy_of(packer.out.view());
+}
+
 class RecordWriter {
  public:
   std::size_t size() const noexcept { return header_.out.size() + body_.size(); }
@@ -95,9 +104,13 @@ class RecordWriter {
     body_.append(body);
   }
 
+  void add_encoded(std::string_view record, std::string_view body) {
+    header_.out.raw(record);
+    body_.append(body);
+  }
+
   wire::LoanData finish() {
-    wire::LoanData data{Buffer::copy_of(header_.out.view()), Buffer::copy_of(body_)};
-    header_.out.take();
+    wire::LoanData data{Buffer::copy_of(header_.out.take()), Buffer::copy_of(body_)};
     body_.clear();
     return data;
   }

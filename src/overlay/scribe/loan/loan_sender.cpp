@@ -99,8 +99,9 @@ void Sender::send(Stream& stream, Outgoing&& message) {
 
   if (stream.kept.empty()) ++busy_streams_;
   if (stream.kept.full()) stream.kept.set_capacity(2 * stream.kept.size() + 1);
-  stream.kept.push_back({std::move(message), stream.number, stream.reign, stream.cost,
-                         size <= bundled_body_max ? choose_witness(stream) : PeerRef{}});
+  stream.kept.push_back(
+      {std::move(message), stream.number, stream.reign, stream.cost,
+       size <= bundled_body_max && bundled_.empty() ? choose_witness(stream) : PeerRef{}});
   stream.cost += cost;
   kept_cost_ += cost;
   for (Feed& feed : stream.feeds) {
@@ -126,14 +127,14 @@ void Sender::transmit(const Stream& stream, Feed& feed) {
                       .count = message.count,
                       .flags = stream.flags | message.flags | (is_awaited ? 0 : Batch::unhurried),
                       .size = message.body.size()};
+    if (batch != encoded_.first) encoded_ = {batch, encode(batch)};
     if (member.peer != core_.self) core_.counters.multicasts_sent += message.count;
     if (batch.size > bundled_body_max ||
         (bundled_.empty() && busy_streams_ < bundled_from_streams)) {
-      single_.add(batch);
-      post_.send(member.peer, wire::LoanData{single_.finish().header, message.body, stream.group});
+      post_.send(member.peer, wire::LoanData{encoded_.second, message.body, stream.group});
       continue;
     }
-    member.bundle.add(batch, message.body.view());
+    member.bundle.add_encoded(encoded_.second.view(), message.body.view());
     if (member.bundle.size() >= bundle_bytes) send_bundle(member);
     if (bundled_.empty()) core_.events.request_end_of_turn();
     if (!std::exchange(member.bundled, true)) bundled_.push_back(&member);

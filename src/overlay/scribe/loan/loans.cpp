@@ -68,7 +68,32 @@ void Loans::on_complaint(PeerRef from, const wire::LoanCall& call) {
 
 void Loans::on(PeerRef from, const wire::LoanData& data) {
   borrower_.heard_from(from);
-  const auto handle = [&](const loan::Record& record, Buffer&& body) {
+  constexpr std::size_t slice_records = 32;
+  const auto collect = [&](const loan::Record& record, Buffer&& body) {
+    records_.emplace_back(record, std::move(body));
+    if (records_.size() < slice_records) return;
+    handle_records(from);
+    // The groups are still in the cache.
+    if (from != core_.self) core_.upcalls.run(core_.events);
+  };
+  if (!loan::for_each_record(data, collect)) ++core_.counters.malformed;
+  handle_records(from);
+}
+
+// With thousands of groups, most of the time would go to cache misses, one after the other.
+void Loans::handle_records(PeerRef from) {
+  if (records_.size() > 2) {
+    boost::container::small_vector<std::uint32_t, 32> batches;
+    boost::container::small_vector<std::uint32_t, 32> receipts;
+    for (const auto& [record, body] : records_) {
+      if (const auto* batch = std::get_if<loan::Batch>(&record)) batches.push_back(batch->serial);
+      if (const auto* receipt = std::get_if<loan::Receipt>(&record))
+        receipts.push_back(receipt->serial);
+    }
+    enrolments_.prefetch(from, {batches.data(), batches.size()});
+    borrower_.prefetch({receipts.data(), receipts.size()});
+  }
+  for (auto& [record, body] : records_) {
     if (const auto* batch = std::get_if<loan::Batch>(&record)) {
       enrolments_.on_batch(from, *batch, std::move(body));
     } else if (const auto* receipt = std::get_if<loan::Receipt>(&record)) {
@@ -80,8 +105,8 @@ void Loans::on(PeerRef from, const wire::LoanData& data) {
     } else {
       borrower_.on_echo(from, std::get<loan::Echo>(record));
     }
-  };
-  if (!loan::for_each_record(data, handle)) ++core_.counters.malformed;
+  }
+  records_.clear();
 }
 
 void Loans::on_beat(PeerRef from, const loan::Beat& beat) {

@@ -70,6 +70,7 @@ class Loans {
   void start_reviews();
   void on_call_to_root(PeerRef from, const wire::LoanCall& call);
   void on_complaint(PeerRef from, const wire::LoanCall& call);
+  void handle_records(PeerRef from);
   void on_beat(PeerRef from, const loan::Beat& beat);
 
   const Host host_;
@@ -78,6 +79,7 @@ class Loans {
   loan::Borrower borrower_{core_, post_, host_.publisher};
   loan::Lender lender_{core_, post_, host_.table, host_.flow, host_.losses, host_.roots};
   loan::Enrolments enrolments_{core_, post_, host_.table, host_.losses, host_.tree};
+  std::vector<std::pair<loan::Record, Buffer>> records_;  // a slice of the current frame
   MonoTime review_at_ = never;
 };
 

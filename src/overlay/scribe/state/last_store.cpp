@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/lazy.hpp"
+#include "base/prefetch.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/state/loss_meter.hpp"
 #include "overlay/wire/batch.hpp"
@@ -144,6 +145,12 @@ wire::Position LastStore::newest(const Id& group) const {
   if (!state_) return {};
   const auto found = state_->by_group.find(group);
   return found == state_->by_group.end() ? wire::Position{} : found->second->newest;
+}
+
+void LastStore::prefetch(const Id& group) const {
+  if (!state_) return;
+  const auto found = state_->by_group.find(group);
+  if (found != state_->by_group.end()) prefetch_objects(*found->second);
 }
 
 void LastStore::forget(const Id& group) {

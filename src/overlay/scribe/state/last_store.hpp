@@ -55,6 +55,7 @@ class LastStore {
   // The stamp of the latest one that is known of.
   wire::Position newest(const Id& group) const;
 
+  void prefetch(const Id& group) const;
   void forget(const Id& group);
 
   // When settle() has something to copy.

@@ -1,0 +1,265 @@
+// The parts of a Scribe node, and the connections between them. Only Scribe's own files use it.
+#pragma once
+
+#include "overlay/scribe/flow/flow_control.hpp"
+#include "overlay/scribe/flow/loss_reports.hpp"
+#include "overlay/scribe/members/member_counts.hpp"
+#include "overlay/scribe/members/tracking.hpp"
+#include "overlay/scribe/order/ordering.hpp"
+#include "overlay/scribe/plan/plans.hpp"
+#include "overlay/scribe/publish/dissemination.hpp"
+#include "overlay/scribe/publish/last_messages.hpp"
+#include "overlay/scribe/request/anycasts.hpp"
+#include "overlay/scribe/request/asker.hpp"
+#include "overlay/scribe/request/replier.hpp"
+#include "overlay/scribe/root/administration.hpp"
+#include "overlay/scribe/root/requests.hpp"
+#include "overlay/scribe/root/roots.hpp"
+#include "overlay/scribe/scribe.hpp"
+#include "overlay/scribe/state/group_table.hpp"
+#include "overlay/scribe/tree/bottleneck_remover.hpp"
+#include "overlay/scribe/tree/path_collapse.hpp"
+#include "overlay/scribe/tree/relocations.hpp"
+#include "overlay/scribe/tree/repair.hpp"
+#include "overlay/scribe/tree/tree.hpp"
+
+namespace canopy::scribe {
+
+// Each part refers only to parts declared before it. Calls in the other direction go through the
+// callbacks and interfaces that are connected here.
+struct Scribe::Parts final : Tree::Listener, Ordering::Root, LossReports::Listener, Loans::Owner {
+  Parts(const Config& config, pastry::Pastry& pastry, wire::Env& env, Events& events)
+      : core{config, pastry, env, events, [this] { table.unsettle_all(); }} {}
+
+  // --- Tree::Listener ---
+  void membership_begins(Group& group, const Id& id) override {
+    roots.note_in_use(id);
+    Ordering::begin_membership(group);
+    losses.begin_membership(group);
+  }
+  bool admits_join(const Group& group, const Id& id) override {
+    return !group.loan || !loan::is_lendable(group) ||
+           make_loans().enrolments().admits_join(group, id);
+  }
+  void child_joins(Group& group, const wire::GroupJoin& join) override {
+    roots.note_in_use(join.group);
+    ordering.on_join(group, join.group, join);
+  }
+  void child_acknowledged(Group& group, const Id& id, PeerRef child) override {
+    plans.child_acknowledged(id, child);
+    ordering.acknowledged(group, id);
+  }
+  void child_removed(Group& group, PeerRef child) override { ordering.child_removed(group, child); }
+  void attached(Group& group, const wire::JoinAck& ack) override {
+    ordering.attached(group, ack.group, ack.position);
+    losses.follow(group, ack.group, ack.stream, ack.loan);
+  }
+  void leaves_parent(const Id& id) override { counts.take_leave(id); }
+  void reached_root(const Id& id) override { roots.become_root_of(id); }
+  void root_is_empty(const Id& id, bool left) override { roots.note_empty(id, left); }
+  void table_is_full() override { roots.evict_empty_group(never); }
+  void stream_ends(Group& group, const wire::JoinRefused& end) override {
+    group.order ? ordering.close(group, end) : losses.close(group, end);
+  }
+  void has_newer_list(const Group& group, const Id& id) override { states.offer_list(group, id); }
+
+  // --- Ordering::Root ---
+  PeerRef predecessor(const Id& id) const override {
+    const RootRecord* record = roots.record(id);
+    return record ? record->predecessor : PeerRef{};
+  }
+  PeerRef successor(const Id& id) const override {
+    const RootRecord* record = roots.record(id);
+    return record && record->own ? record->successor : PeerRef{};
+  }
+  void renew_epoch(const Id& id) override { roots.renew_epoch(id); }
+
+  // --- Loans ---
+  Loans::Host loan_host() override {
+    return {core, table, flow, dissemination.admission(), losses, tree, roots, publisher};
+  }
+  void loan_announced(Group& group, const Id& id, const wire::LoanRef& before,
+                      std::uint64_t latest) override {
+    make_loans().on_tree_news(group, id, before, latest);
+  }
+  // The group, if this node is a member of it during a loan.
+  const Group* enrolled(const Id& id) const {
+    const Group* group = table.find(id);
+    return group && group->loan && group->member && !group->order ? group : nullptr;
+  }
+  bool postpone_for_loan(const wire::RoutedBody& body);
+
+  // --- Routed messages ---
+  pastry::ForwardAction forward(PeerRef from, wire::Routed& message, PeerRef& next_hop);
+  pastry::ForwardAction forward_join(PeerRef from, wire::Routed& message);
+  void deliver(const wire::RoutedBody& body);
+  void deliver_join(const wire::GroupJoin& join);
+  void answer(const wire::RoutedBody& body, bool known);
+  bool well_formed(const wire::Routed& message);
+  std::shared_ptr<const wire::RoutedBody> aged(const wire::Routed& message);
+  bool age(wire::RoutedBody& body, std::uint32_t waited_ms);
+  bool outlived(const wire::Publish& publish, std::uint32_t waited_ms);
+  bool age(std::uint32_t& within_ms, PeerRef origin, std::uint32_t waited_ms);
+
+  // --- Direct ones ---
+  void handle(PeerRef from, wire::Message& message) {
+    std::visit([&](auto& m) { on(from, m); }, message);
+  }
+  void on(PeerRef from, wire::Publish& m);
+  void on(PeerRef from, wire::Multicast& m);
+  void on(PeerRef, wire::Anycast& m) { visits.visit(std::move(m)); }
+  void on(PeerRef, const wire::TreeRequest& m) { requests.on_tree_request(m); }
+  void on(PeerRef, const wire::TreeReply& m) { requests.on_tree_reply(m); }
+  void on(PeerRef, const wire::GroupCreateReply& m) { requests.on_create_reply(m); }
+  void on(PeerRef from, const wire::JoinAck& m) {
+    tree.on_join_ack(from, m);
+    relocations.on_join_ack(m.group);
+    last.on_join_ack(from, m);
+  }
+  void on(PeerRef from, const wire::JoinRefused& m) {
+    if (!relocations.on_refused(from, m)) tree.on_join_refused(from, m);
+  }
+  void on(PeerRef from, const wire::GroupJoin& m) {
+    tree.on_direct_join(from, m);
+    last.on_join(m, roots.record(m.group));
+  }
+  void on(PeerRef from, const wire::Relocation& m) { relocations.on_relocation(from, m); }
+  void on(PeerRef from, const wire::Leave& m) {
+    if (m.reason == wire::LeaveReason::gone) plans.child_left(m.group, from);
+    tree.on_leave(from, m);
+  }
+  void on(PeerRef from, const wire::Orphaned& m) { tree.on_orphaned(from, m); }
+  void on(PeerRef from, const wire::RootPathUpdate& m) { tree.on_root_path(from, m); }
+  void on(PeerRef from, const wire::TreeHeartbeat& m) { repair.on_heartbeat(from, m); }
+  void on(PeerRef from, const wire::GroupSetPage& m) { repair.on_page(from, m); }
+  void on(PeerRef from, const wire::PublishAck& m) { publisher.on_publish_ack(from, m); }
+  void on(PeerRef, const wire::RootAddress& m) { publisher.on_root_address(m); }
+  void on(PeerRef, const wire::AnycastReply& m) { anycasts.on(m); }
+  void on(PeerRef from, const wire::AnycastInvitation& m) { anycasts.on(from, m); }
+  void on(PeerRef from, const wire::AnycastReceipt& m) { anycasts.on(from, m); }
+  void on(PeerRef from, const wire::AnycastOffer& m) { taker.on(from, m); }
+  void on(PeerRef from, const wire::AnycastWithdrawal& m) { taker.on(from, m); }
+  void on(PeerRef from, const wire::Reply& m) { asker.on(from, m); }
+  void on(PeerRef from, const wire::RequestCheck& m) { asker.on(from, m); }
+  void on(PeerRef from, const wire::ReplyAck& m) { replier.on(from, m); }
+  void on(PeerRef from, const wire::RequestCancel& m) { replier.on(from, m); }
+  void on(PeerRef from, const wire::RootStates& m) { roots.on_states(from, m); }
+  void on(PeerRef from, const wire::RootStatesAck& m) { roots.on_states_ack(from, m); }
+  void on(PeerRef from, const wire::ReplicaDigest& m) { states.on_digest(from, m); }
+  void on(PeerRef from, const wire::RootStateRequest& m) { roots.on_state_request(from, m); }
+  void on(PeerRef from, const wire::RootStateReply& m) { roots.on_state_reply(from, m); }
+  void on(PeerRef from, const wire::EpochStart& m) { ordering.on_item(from, m); }
+  void on(PeerRef from, const wire::LostUpTo& m) { ordering.on_item(from, m); }
+  void on(PeerRef from, const wire::LatestPosition& m) { ordering.on_latest(from, m); }
+  void on(PeerRef from, const wire::RefillRequest& m) { ordering.on_refill_request(from, m); }
+  void on(PeerRef from, const wire::AccessUpdate& m) { tree.on_access_update(from, m); }
+  void on(PeerRef from, const wire::AccessClaim& m) { tree.on_access_claim(from, m); }
+  void on(PeerRef, const wire::GroupChangeReply& m) { administration.on_reply(m); }
+  void on(PeerRef from, const wire::MulticastAck& m) { tracking.on_ack(from, m); }
+  void on(PeerRef from, const wire::AckRequest& m) { tracking.on_request(from, m); }
+  void on(PeerRef from, const wire::MemberWords& m) { counts.on_words(from, m); }
+  void on(PeerRef from, const wire::PresenceUpdate& m) { counts.on_presence(from, m); }
+  void on(PeerRef from, const wire::LastRequest& m) { last.on_request(from, m); }
+  void on(PeerRef from, const wire::LastReply& m) { last.on_reply(from, m, roots.record(m.group)); }
+  void on(PeerRef from, const wire::CreditRequest& m) { flow.on_request(from, m); }
+  void on(PeerRef from, const wire::Credit& m) { flow.on_credit(from, m); }
+  void on(PeerRef, const wire::PublishHeld& m) { publisher.on_held(m); }
+  void on(PeerRef from, const wire::StreamUpdate& m) { losses.on_update(from, m); }
+  void on(PeerRef from, const wire::LoanCall& m) { make_loans().on(from, m); }
+  void on(PeerRef from, const wire::LoanData& m) { make_loans().on(from, m); }
+  void on(PeerRef from, wire::InterestData& m) {
+    core.upcalls.call([this, from, data = std::move(m)] { core.events.interest_data(from, data); });
+  }
+  template <class OfPastry>
+  void on(PeerRef, const OfPastry&) {
+    ++core.counters.malformed;
+  }
+
+  // What follows from this node's places in the trees as they are now.
+  void watch() {
+    do {
+      publisher.send_queued();
+    } while (dissemination.admit() || (loans && loans->flush()));
+    tree.send_waiting_joins();
+    if (!remover && table.neighbors.children_entries() != 0)
+      remover = std::make_unique<BottleneckRemover>(core, table);
+    if (remover) remover->watch();
+    collapse.watch();
+    counts.look();
+  }
+
+  // Users are told from the next tick on what came of a call of theirs.
+  void tell_later() {
+    if (!core.upcalls.empty()) core.wake_at(core.now());
+    if (loans && !loans->is_flushed()) core.events.request_end_of_turn();
+  }
+  // Access to the parts for one expression, after which tell_later() is called.
+  auto operation() {
+    const auto end = [](Parts* parts) { parts->tell_later(); };
+    return std::unique_ptr<Parts, decltype(end)>(this, end);
+  }
+
+  // Calls `visit` with every part, in the order in which their timers run. A part gets
+  // tick(), next_deadline(), collect_peers(), peer_failed() and shut_down() by declaring them.
+  template <class Visit>
+  void for_each(Visit visit) {
+    const auto each = [&](auto&... part) { (visit(part), ...); };
+    each(core.chores, repair, relocations);
+    if (remover) each(*remover);
+    if (loans) each(*loans);
+    each(collapse, tree, counts, last, table.kept, search, states, keeping, roots, changes,
+         ordering, tracking, flow, losses, plans, dissemination, publisher, anycasts, taker, visits,
+         asker, replier, requests, administration);
+  }
+
+  Environment core;
+  GroupTable table{core};
+  FlowControl flow{core, table};
+  LossReports losses{core, table, flow, *this};
+  Plans plans{core, table, flow, [this](PeerRef from, wire::Message& m) { handle(from, m); }};
+  Tracking tracking{core, table,
+                    [this](const TrackedRound& round) { dissemination.report(round); }};
+  Tree tree{core, table, *this, tracking};
+  Ordering ordering{core,
+                    table,
+                    tree,
+                    *this,
+                    tracking,
+                    flow,
+                    [this](const wire::Publish& publish, const wire::Position& position) {
+                      dissemination.placed(publish, position);
+                    }};
+  RootSearch search{core};
+  RootStates states{core, table, ordering};
+  Keeping keeping{core, states};
+  Roots roots{core,     table,
+              tree,     ordering,
+              tracking, losses,
+              search,   states,
+              keeping,  [this](const wire::RoutedBody& body, bool known) { answer(body, known); }};
+  RootAdministration changes{core, table, roots, states, keeping};
+  Publisher publisher{core, table, *this, [this](const wire::Publish& publish) {
+                        dissemination.serve(publish, Dissemination::Way::direct);
+                      }};
+  Dissemination dissemination{core,     table,     roots, tree,   ordering,
+                              tracking, publisher, flow,  losses, *this};
+  Replier replier{core, [this](const Replier::ToAsker& message) {
+                    std::visit([this](const auto& m) { asker.on(core.self, m); }, message);
+                  }};
+  AnycastTaker taker{core, table, replier, [this](wire::Message m) { handle(core.self, m); }};
+  AnycastVisits visits{core, table, taker};
+  Anycasts anycasts{core, table, visits, taker};
+  Asker asker{core, anycasts, publisher, replier};
+  Requests requests{core, table, roots, changes, keeping, flow};
+  Administration administration{core, table, roots, changes, keeping, flow};
+  MemberCounts counts{core, table};
+  Repair repair{core, table, tree, counts};
+  LastMessages last{core, table};
+  Relocations relocations{core, table, tree};
+  std::unique_ptr<BottleneckRemover> remover;  // from the first child on, to keep idle nodes small
+  PathCollapse collapse{core, table};
+  MonoTime departure_deadline = never;
+  std::size_t left_behind = 0;  // at that deadline
+};
+
+}  // namespace canopy::scribe
