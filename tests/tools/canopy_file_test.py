@@ -11,6 +11,7 @@ import tempfile
 import unittest
 import urllib.request
 
+from harness.full_run import full_only
 from harness.process import Process
 from lib.canopy_case import CanopyCase
 from lib.daemon_case import DEADLINE_S, eventually
@@ -159,6 +160,18 @@ class Files(FileCase):
         self.assert_nothing_in("c")
         self.send(source, "--require", "2")
         self.assert_copied(source, "b", "c")
+
+    @full_only
+    def test_a_late_host_passes_over_a_nearer_holder_that_hangs(self):
+        source = self.make("data", 100 * BLOCK)
+        self.receiver(self.first, "a")
+        hung = self.receiver(self.second, "b")
+        self.send(source)
+        hung.signal(signal.SIGSTOP)
+        late = self.receiver(self.second, "c", "--count", "1")
+        self.assertFalse(self.status()["complete"])
+        self.assert_exits(late)
+        self.assert_copied(source, "c")
 
     def test_a_file_that_changes_is_installed_nowhere(self):
         source = self.make("data")

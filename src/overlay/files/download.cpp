@@ -17,6 +17,7 @@ constexpr std::uint64_t report_blocks_max = 16'384;
 // sender's next announcement makes it report again.
 constexpr Duration sender_patience = 3s;
 constexpr Duration reporting_time_max = 10s;
+constexpr Duration write_back_interval = 2s;
 constexpr Duration page_patience = 1s;
 constexpr Duration stream_patience = 15s;
 // After failing to fetch for these times, a receiver says so, and then gives up on a transfer that
@@ -83,6 +84,7 @@ void Download::wake() {
 void Download::advance() {
   if (!staging_ && assembly_.manifest()->has_listing()) prepare();
   if (assembly_.check_some()) wake();
+  if (!assembly_.has_all()) write_back();
   follow_stream();
   can_install() ? context_.changed() : fetch();
 }
@@ -97,6 +99,20 @@ void Download::prepare() {
                lifetime_.guard([this](const Problem& problem) {
                  if (problem) fail(Phase::refused, problem.text);
                  if (phase_ == Phase::collecting) assembly_.attach(staging_);
+                 write_back_at_ = env_.now() + write_back_interval;
+                 wake();
+               }));
+}
+
+void Download::write_back() {
+  if (env_.now() < write_back_at_ ||
+      std::exchange(written_back_, assembly_.bytes()) == assembly_.bytes())
+    return;
+  write_back_at_ = never;
+  env_.offload([staging = staging_] { staging->write_back(); },
+               lifetime_.guard([this](const Problem& problem) {
+                 write_back_at_ = env_.now() + write_back_interval;
+                 if (problem) fail(Phase::refused, problem.text);
                  wake();
                }));
 }

@@ -36,7 +36,9 @@ class Download {
   // `from_sender` says that the sender itself has just announced it.
   void on_offer(const Offer& offer, bool from_sender);
   void abandon(const std::string& reason) { fail(Phase::abandoned, reason); }
-  bool can_install() const { return phase_ == Phase::collecting && sealed_ && assembly_.has_all(); }
+  bool can_install() const {
+    return phase_ == Phase::collecting && sealed_ && assembly_.has_all() && write_back_at_ != never;
+  }
   void install(const Env::Task& installed);
 
   Phase phase() const noexcept { return phase_; }
@@ -51,6 +53,7 @@ class Download {
   void wake();
   void advance();
   void prepare();
+  void write_back();
   void follow_stream();
   void fetch();
   void take(const Parcel& parcel);
@@ -76,6 +79,8 @@ class Download {
   bool awake_ = false;
   std::uint64_t sequence_ = 0;
   MonoTime streamed_at_{};
+  MonoTime write_back_at_ = never;  // `never` while the staging has work on the other thread
+  std::uint64_t written_back_ = 0;
   MonoTime pages_overdue_at_ = never;
 
   Guidance guidance_;

@@ -5,6 +5,26 @@
 #include "overlay/files/parcels.hpp"
 
 namespace canopy::files {
+namespace {
+
+constexpr std::size_t probes_max = 3 * fetches_per_holder;
+constexpr Duration probing_time = std::chrono::seconds(4);
+
+}  // namespace
+
+// Requests go to the nearest holder that has room, even if it hangs. Empty fetches fill such a
+// holder's places, so that the real ones pass it by. A working holder answers them at once.
+void Fetcher::occupy_hung_holders() {
+  Fetch empty;
+  empty.set_first_page(UINT64_MAX);
+  for (; env_.now() < probe_until_ && probes_ < probes_max; ++probes_)
+    env_.request(repair_group(env_.here, offer_), encrypt(env_, offer_, empty.SerializeAsString()),
+                 false,
+                 lifetime_.guard([this](const Problem& problem, const std::vector<std::string>&) {
+                   --probes_;
+                   if (problem.code == errc::timed_out) probe_until_ = env_.now() + probing_time;
+                 }));
+}
 
 void Fetcher::request_pages() {
   if (env_.now() < paused_until_ || std::exchange(awaits_pages_, true)) return;
@@ -30,8 +50,11 @@ void Fetcher::request_blocks() {
 }
 
 void Fetcher::send(const Fetch& fetch) {
+  occupy_hung_holders();
   const TransferWindow::Mark mark{env_.now(), ++in_flight_};
-  const auto done = [this, fetch, mark](const Problem&, const std::vector<std::string>& replies) {
+  const auto done = [this, fetch, mark](const Problem& problem,
+                                        const std::vector<std::string>& replies) {
+    if (problem.code == errc::timed_out) probe_until_ = env_.now() + probing_time;
     --in_flight_;
     const bool for_pages = fetch.blocks().empty();
     if (for_pages) awaits_pages_ = false;

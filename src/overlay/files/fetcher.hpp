@@ -25,6 +25,7 @@ class Fetcher {
 
  private:
   void send(const Fetch& fetch);
+  void occupy_hung_holders();
 
   Env& env_;
   const Offer& offer_;
@@ -36,6 +37,8 @@ class Fetcher {
   TransferWindow window_{3, 32};
   store::Backoff backoff_{std::chrono::milliseconds(50), std::chrono::seconds(3)};
   MonoTime paused_until_{};
+  MonoTime probe_until_{};
+  std::size_t probes_ = 0;
   MonoTime failing_since_ = never;
   Lifetime lifetime_;
 };

@@ -12,14 +12,17 @@ using namespace std::chrono_literals;
 // An outlier exceeds this multiple of the median, plus a margin for noise.
 constexpr int outlier_factor = 4;
 constexpr Duration queueing_margin = 15ms;
+// While one host holds the stream back, the others have next to no queue.
+constexpr Duration idle_queueing_max = 20ms;
 constexpr Duration lag_margin = 120ms;
 // How long the signs must last. Lag alone also finds links that drop packets instead of queueing.
-constexpr Duration queued_time = 500ms;
+constexpr Duration queued_time = 350ms;
 constexpr Duration behind_time = 3s;
 constexpr Duration observation_life = 3s;
 constexpr Duration rate_span = 1s;
 constexpr Duration history_span = 10s;
-constexpr double gain_min = 1.3;
+constexpr Duration suspension_time = 1min;
+constexpr double gain_min = 1.6;
 constexpr double remaining_seconds_min = 2;
 
 Duration lower_median(std::vector<Duration> values) {
@@ -34,8 +37,12 @@ void PaceWatch::observe(const std::string& receiver, Duration round_trip, Durati
   if (round_trip == Duration::zero() || is_suspended(receiver)) return;
   Signs& signs = signs_[receiver];
   signs.round_trip_min = std::min(signs.round_trip_min, round_trip);
-  signs.queueing = round_trip - signs.round_trip_min;
-  signs.lag = lag;
+  const std::size_t slot = signs.samples++ % signs.lags.size();
+  signs.round_trips[slot] = round_trip;
+  signs.lags[slot] = lag;
+  const Duration usual = lower_median({signs.round_trips.begin(), signs.round_trips.end()});
+  signs.queueing = std::max(usual - signs.round_trip_min, Duration());
+  signs.lag = lower_median({signs.lags.begin(), signs.lags.end()});
   signs.observed_at = now;
 }
 
@@ -53,6 +60,7 @@ std::set<std::string> PaceWatch::find_outliers(MonoTime now) {
   const Duration queueing_max = outlier_factor * lower_median(queues) + queueing_margin;
   const Duration lag_min = lag_margin + 8 * distance_;
   const Duration lag_max = outlier_factor * lower_median(lags) + lag_min;
+  const bool most_are_idle = lower_median(queues) <= idle_queueing_max;
   std::set<std::string> outliers;
   for (auto& [receiver, signs] : signs_) {
     const MonoTime at = signs.observed_at;
@@ -60,7 +68,7 @@ std::set<std::string> PaceWatch::find_outliers(MonoTime now) {
       since = holds ? std::min(since, at) : never;
       return holds && at - since >= time;
     };
-    const bool queued = lasts(signs.queueing > queueing_max && signs.lag > lag_min,
+    const bool queued = lasts(most_are_idle && signs.queueing > queueing_max && signs.lag > lag_min,
                               signs.queued_since, queued_time + 4 * distance_);
     const bool behind = lasts(signs.lag > lag_max, signs.behind_since, behind_time);
     if ((queued || behind) && now <= at + observation_life) outliers.insert(receiver);
@@ -85,12 +93,14 @@ void PaceWatch::review(std::uint64_t streamed, std::uint64_t remaining, MonoTime
       static_cast<double>(remaining) > remaining_seconds_min * rate) {
     if (on_trial_.empty()) rate_before_ = rate;
     trial_ends_at_ = now + 2 * span;
+    readmit_at_ = now + suspension_time + 1000 * distance_;
     for (const std::string& receiver : outliers) {
       suspended_.insert(receiver);
       on_trial_.insert(receiver);
       signs_.erase(receiver);
     }
   }
+  if (now >= readmit_at_) suspended_.clear();
   if (on_trial_.empty() || now < trial_ends_at_) return;
   const std::set<std::string> tried = std::exchange(on_trial_, {});
   if (rate >= gain_min * rate_before_ || remaining == 0) return;

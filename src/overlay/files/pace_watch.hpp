@@ -3,8 +3,10 @@
 // Being behind does not identify them, because everyone that a slow host relays to is just as far
 // behind. But the stream queues in front of that host, which lengthens the round trips of its
 // reports. Such a receiver is suspended on trial, and returns unless the stream then gets faster.
+// It also returns after a minute or more, in case its trouble has passed.
 #pragma once
 
+#include <array>
 #include <deque>
 #include <map>
 #include <set>
@@ -25,6 +27,9 @@ class PaceWatch {
  private:
   struct Signs {
     Duration round_trip_min = Duration::max();
+    std::array<Duration, 3> round_trips{};  // the latest ones, because the stream comes in bursts
+    std::array<Duration, 3> lags{};
+    std::size_t samples = 0;
     Duration queueing{};
     Duration lag{};
     MonoTime observed_at{};
@@ -43,6 +48,7 @@ class PaceWatch {
   double rate_before_ = 0;  // the trial, in bytes per second
   MonoTime trial_ends_at_{};
   MonoTime next_trial_at_{};
+  MonoTime readmit_at_ = never;
   Duration pause_ = std::chrono::seconds(5);  // after the next trial that gains nothing
 };
 

@@ -12,7 +12,7 @@ namespace canopy::files {
 inline constexpr std::size_t parcel_overhead = 256;
 inline constexpr std::size_t piece_overhead = 96;
 // A holder takes this many fetches at once. Further ones go to the next nearest.
-inline constexpr std::uint32_t fetches_per_holder = 16;
+inline constexpr std::uint32_t fetches_per_holder = 8;
 
 // The space in one parcel. The first piece always fits.
 class ParcelRoom {

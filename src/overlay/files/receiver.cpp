@@ -157,6 +157,12 @@ Names Receiver::newer_names(const Offer& offer) const {
   return names;
 }
 
+void Receiver::stop(const Problem& reason) {
+  outcome_ = reason;
+  named_.reset();
+  status_.reset();
+}
+
 void Receiver::tick() {
   if (outcome_) return;
   named_->tick();

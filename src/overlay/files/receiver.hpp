@@ -13,6 +13,7 @@ class Receiver final : public Job {
   Receiver(Env& env, std::shared_ptr<Destination> destination, ReceiveFilesOptions options);
 
   void tick() override;
+  void stop(const Problem& reason) override;
   std::vector<FileTransfer> transfers() const override;
   bool joined() const { return named_ && named_->joined(); }
   std::uint64_t installed_count() const noexcept { return installed_count_; }

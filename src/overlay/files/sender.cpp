@@ -19,8 +19,10 @@ constexpr Duration catalog_wait = 5s;
 constexpr Duration announce_interval = 5s;
 constexpr Duration retry_pause = 250ms;
 constexpr Duration retry_time_max = 30s;
-// Members of the group may be no receivers, and one member may have several.
+// How long the start and the end wait for hosts whose receivers have not reported.
 constexpr Duration gathering_time = 1s;
+constexpr Duration silence_max = 10s;
+// One host may have several receivers.
 constexpr Duration transfer_time_min = 250ms;
 constexpr Duration closing_time = 3s;
 
@@ -157,22 +159,31 @@ void Sender::announce() {
     remove_group(repair_group(env_.here, dropped));
   announce_at_ = env_.now() + announce_interval;
   ++unanswered_;
-  const auto done = [this, sent = env_.now()](const Problem& problem, std::uint64_t members) {
+  const auto done = [this](const Problem& problem, std::uint64_t) {
     --unanswered_;
     note_attempt(problem);
     if (problem.code == errc::no_such_group && !named_)
       stop({problem.code, env_.here.group + ": " + problem.text});
     if (problem) announce_at_ = env_.now() + retry_pause;
-    if (!problem && !members_ && phase_ == Phase::gathering) {
-      members_ = members;
-      phase_ends_at_ =
-          env_.now() + gathering_time + std::min<Duration>(3 * (env_.now() - sent), 2s);
-    }
     wake();
   };
   env_.publish(env_.here.group,
-               catalog_.announcement(transfer_id(offer_), env_.here.payload_bytes_max),
-               !members_ && phase_ == Phase::gathering, lifetime_.guard(done));
+               catalog_.announcement(transfer_id(offer_), env_.here.payload_bytes_max), false,
+               lifetime_.guard(done));
+}
+
+// Only receivers join the status group, and their daemons confirm a message even if they hang.
+void Sender::count_hosts() {
+  count_at_ = never;
+  const auto done = [this, sent = env_.now()](const Problem&, std::uint64_t members) {
+    if (phase_ == Phase::gathering)
+      phase_ends_at_ =
+          env_.now() + gathering_time + std::min<Duration>(3 * (env_.now() - sent), 2s);
+    members_ = members;
+    count_at_ = env_.now() + retry_pause;
+    wake();
+  };
+  env_.publish(status_group(env_.here), {}, true, lifetime_.guard(done));
 }
 
 void Sender::set_stage(Offer::Stage stage) {
@@ -251,10 +262,11 @@ void Sender::advance() {
     const std::vector<Offer>& earlier = catalog_.offers();
     offer_.set_order(std::max(time, earlier.empty() ? 0 : earlier.front().order() + 1));
     announce();
+    count_hosts();
   }
   if (phase_ == Phase::gathering && has_gathered()) {
     phase_ = Phase::sending;
-    finish_after_ = now + transfer_time_min;
+    started_at_ = now;
   }
   hash_some();
   if (phase_ != Phase::sending) return;
@@ -265,9 +277,9 @@ void Sender::advance() {
 bool Sender::has_gathered() const {
   const std::multiset<std::string> ready = schedule_->ready_hosts(env_.now());
   if (!members_ || ready.size() < std::max<std::uint64_t>(options_.require, 1)) return false;
-  Names hosts(ready.begin(), ready.end());
-  if (named_) hosts.insert(env_.here.host);
-  return hosts.size() >= *members_ || env_.now() >= phase_ends_at_;
+  // Receivers may not yet have joined a status group that has just been created.
+  return (Names(ready.begin(), ready.end()).size() >= *members_ && !creates_groups_) ||
+         env_.now() >= phase_ends_at_;
 }
 
 void Sender::hash_some() {
@@ -313,7 +325,19 @@ void Sender::finish_if_settled() {
   const std::vector<ReceiverStatus> all = schedule_->receivers(env_.now());
   const auto failed = std::ranges::count(all, TransferState::failed, &ReceiverStatus::state);
   const auto complete = std::ranges::count(all, TransferState::complete, &ReceiverStatus::state);
-  if (failed + complete < std::ssize(all) || env_.now() < finish_after_) return;
+  if (failed + complete < std::ssize(all) || env_.now() < started_at_ + transfer_time_min) return;
+  Names hosts;
+  for (const ReceiverStatus& each : all) hosts.insert(each.host);
+  if (hosts.size() < *members_) {
+    if (env_.now() >= count_at_) count_hosts();
+    silent_since_ = std::min(silent_since_, env_.now());
+    if (env_.now() < silent_since_ + silence_max) return;
+    return stop(
+        {errc::unconfirmed,
+         fmt::format(
+             "{} of {} hosts with a receiver have not answered: `canopy tree {}` lists them all",
+             *members_ - hosts.size(), *members_, status_group(env_.here))});
+  }
   if (failed == 0) return stop({});
   stop({errc::unconfirmed,
         fmt::format("{} of {} receivers did not get the files", failed, all.size())});

@@ -35,6 +35,7 @@ class Sender final : public Job {
   std::optional<std::string> on_report(std::string_view payload);
   std::optional<std::string> on_fetch(std::string_view payload);
   void announce();
+  void count_hosts();
   void remove_group(const std::string& group);
   void set_stage(Offer::Stage stage);
   void wake();
@@ -62,10 +63,12 @@ class Sender final : public Job {
   bool sealing_ = false;
   bool creates_groups_ = false;
   std::size_t unanswered_ = 0;            // announcements, creations and deletions
-  std::optional<std::uint64_t> members_;  // peers that got the first announcement
+  std::optional<std::uint64_t> members_;  // peers with a receiver
   MonoTime phase_ends_at_ = never;        // when the phase stops waiting for others
   MonoTime announce_at_ = never;
-  MonoTime finish_after_{};
+  MonoTime count_at_ = never;
+  MonoTime started_at_{};
+  MonoTime silent_since_ = never;  // when only hosts that have never reported were left
   MonoTime publish_after_{};
   MonoTime failing_since_ = never;  // of the calls that the transfer cannot start without
   std::uint64_t hashed_ = 0;

@@ -35,6 +35,8 @@ class Staging {
   // for those that need not be written. Returns true if it has paused with more to do.
   virtual bool check(std::uint64_t& checked, const std::function<void(std::uint64_t)>& found) = 0;
   virtual void write(std::uint64_t block, std::string_view data) = 0;
+  // Slow, and may run beside write(). Does some of the syncing ahead of install().
+  virtual void write_back() const {}
   // Slow. Syncs the files, gives them their names, and stores the receipt.
   virtual void install(const Receipt& receipt) = 0;
   // Slow. Frees the space.

@@ -30,6 +30,8 @@ TEST_F(FilePace, TheHostWithTheQueueStaysOutIfThatHelps) {
   run(10s, 6'000'000, 1ms);
   EXPECT_TRUE(watch.is_suspended("slow"));
   EXPECT_FALSE(watch.is_suspended("a"));
+  run(1min, 6'000'000, 1ms);
+  EXPECT_FALSE(watch.is_suspended("slow"));
 }
 
 TEST_F(FilePace, ItReturnsIfTheStreamGetsNoFaster) {
@@ -41,6 +43,11 @@ TEST_F(FilePace, ItReturnsIfTheStreamGetsNoFaster) {
 
 TEST_F(FilePace, AQueueAtTheSenderSuspendsNobody) {
   run(1s, 600'000, 100ms, 60ms);
+  EXPECT_FALSE(watch.is_suspended("slow"));
+}
+
+TEST_F(FilePace, NobodyIsSuspendedWhileAllAreOverloaded) {
+  run(1s, 600'000, 500ms, 50ms);
   EXPECT_FALSE(watch.is_suspended("slow"));
 }
 

@@ -32,6 +32,8 @@ DaemonEnv::DaemonEnv(Context& context, const GroupCommand& command)
 
 files::Problem DaemonEnv::run(files::Job& job, const char* role, const Task& on_tick) {
   using Clock = Reconnector::Clock;
+  // What a receiver has installed in an earlier run must not count again.
+  for (const FileTransfer& transfer : job.transfers()) reported_[transfer.id] = transfer;
   for (Clock::time_point report_at; !job.outcome();) {
     if (stop_requested()) job.stop({errc::cancelled, "it was interrupted"});
     if (deadline_ && Clock::now() >= *deadline_)
@@ -145,10 +147,13 @@ void DaemonEnv::request(const std::string& group, std::string payload, bool to_a
   const auto replies = std::make_shared<std::vector<std::string>>();
   call(
       std::move(envelope), [done](const files::Problem& problem) { done(problem, {}); },
-      [done, replies](const control::AnswerEnvelope& answer, bool more) {
+      [done, replies, to_all](const control::AnswerEnvelope& answer, bool more) {
         const control::Replied& part = answer.header.replied();
         if (part.has_peer()) replies->emplace_back(answer.content().payload.view());
-        if (!more) done({static_cast<errc>(part.error()), part.text()}, *replies);
+        const bool is_partial = to_all && !part.complete() && part.error() == 0;
+        if (!more)
+          done({is_partial ? errc::timed_out : static_cast<errc>(part.error()), part.text()},
+               *replies);
         return more;
       });
 }

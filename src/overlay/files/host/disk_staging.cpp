@@ -210,10 +210,11 @@ void DiskStaging::move_children(std::size_t directory) {
 
 bool DiskStaging::syncs_singly() const { return plans_.size() <= single_syncs_max; }
 
+void DiskStaging::write_back() const {
+  if (!syncs_singly() && ::syncfs(state_.fd()) != 0) throw_errno("sync", into_.string());
+}
+
 void DiskStaging::install(const Receipt& receipt) {
-  const auto sync_all = [this] {
-    if (!syncs_singly() && ::syncfs(state_.fd()) != 0) throw_errno("sync", into_.string());
-  };
   // The receipt needs no sync: without it, a receiver compares its files and writes it again.
   const std::string draft = stem_ + ".draft";
   OpenFile(state_.fd(), draft, O_WRONLY | O_CREAT | O_TRUNC, into_ / state_folder)
@@ -222,9 +223,9 @@ void DiskStaging::install(const Receipt& receipt) {
   // In reverse order, a directory is synced after its entries have been created.
   for (std::size_t i = plans_.size(); i-- > 0;)
     if (!plans_[i].skipped) finish_entry(i, syncs_singly());
-  sync_all();
+  write_back();
   move_children(Entry::top);
-  sync_all();
+  write_back();
   if (::renameat(state_.fd(), draft.c_str(), state_.fd(), (stem_ + receipt_suffix).c_str()) != 0)
     throw_errno("write to", state_folder);
   discard();

@@ -22,6 +22,7 @@ class DiskStaging final : public Staging {
   void prepare() override;
   bool check(std::uint64_t& checked, const std::function<void(std::uint64_t)>& found) override;
   void write(std::uint64_t block, std::string_view data) override;
+  void write_back() const override;
   void install(const Receipt& receipt) override;
   void discard() override;
 
