@@ -19,9 +19,8 @@ constexpr Duration catalog_wait = 5s;
 constexpr Duration announce_interval = 5s;
 constexpr Duration retry_pause = 250ms;
 constexpr Duration retry_time_max = 30s;
-// How long the start and the end wait for hosts whose receivers have not reported.
+// How long the start waits for hosts whose receivers have not reported.
 constexpr Duration gathering_time = 1s;
-constexpr Duration silence_max = 10s;
 // One host may have several receivers.
 constexpr Duration transfer_time_min = 250ms;
 constexpr Duration closing_time = 3s;
@@ -172,15 +171,13 @@ void Sender::announce() {
                lifetime_.guard(done));
 }
 
-// Only receivers join the status group, and their daemons confirm a message even if they hang.
+// Only receivers join the status group. Matching patterns count too, so this is an upper bound.
 void Sender::count_hosts() {
-  count_at_ = never;
   const auto done = [this, sent = env_.now()](const Problem&, std::uint64_t members) {
     if (phase_ == Phase::gathering)
       phase_ends_at_ =
           env_.now() + gathering_time + std::min<Duration>(3 * (env_.now() - sent), 2s);
     members_ = members;
-    count_at_ = env_.now() + retry_pause;
     wake();
   };
   env_.publish(status_group(env_.here), {}, true, lifetime_.guard(done));
@@ -326,18 +323,6 @@ void Sender::finish_if_settled() {
   const auto failed = std::ranges::count(all, TransferState::failed, &ReceiverStatus::state);
   const auto complete = std::ranges::count(all, TransferState::complete, &ReceiverStatus::state);
   if (failed + complete < std::ssize(all) || env_.now() < started_at_ + transfer_time_min) return;
-  Names hosts;
-  for (const ReceiverStatus& each : all) hosts.insert(each.host);
-  if (hosts.size() < *members_) {
-    if (env_.now() >= count_at_) count_hosts();
-    silent_since_ = std::min(silent_since_, env_.now());
-    if (env_.now() < silent_since_ + silence_max) return;
-    return stop(
-        {errc::unconfirmed,
-         fmt::format(
-             "{} of {} hosts with a receiver have not answered: `canopy tree {}` lists them all",
-             *members_ - hosts.size(), *members_, status_group(env_.here))});
-  }
   if (failed == 0) return stop({});
   stop({errc::unconfirmed,
         fmt::format("{} of {} receivers did not get the files", failed, all.size())});

@@ -66,9 +66,7 @@ class Sender final : public Job {
   std::optional<std::uint64_t> members_;  // peers with a receiver
   MonoTime phase_ends_at_ = never;        // when the phase stops waiting for others
   MonoTime announce_at_ = never;
-  MonoTime count_at_ = never;
   MonoTime started_at_{};
-  MonoTime silent_since_ = never;  // when only hosts that have never reported were left
   MonoTime publish_after_{};
   MonoTime failing_since_ = never;  // of the calls that the transfer cannot start without
   std::uint64_t hashed_ = 0;

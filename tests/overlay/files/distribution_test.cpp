@@ -92,13 +92,6 @@ TEST(Distribution, AReceiverThatStaysAwayIsNamed) {
   EXPECT_EQ(sent.receivers.at(1).state, TransferState::complete);
 }
 
-TEST(Distribution, AReceiverThatHangsFromTheStartIsNoSuccess) {
-  Fleet fleet(2);
-  fleet.members[0] = {"g._files.status", [](std::string_view) { return std::nullopt; }};
-  EXPECT_TRUE(fleet.finish(fleet.send(fleet.large)).problem.starts_with("1 of 3 hosts"));
-  EXPECT_TRUE(fleet.converge(fleet.large));
-}
-
 TEST(Distribution, ManyLateReceiversShareASecondRound) {
   Fleet fleet(0);
   const auto& sender = fleet.send(fleet.large);
