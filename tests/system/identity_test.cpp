@@ -235,6 +235,7 @@ TEST_F(IdentityTest, AMemberWithoutItsSeedsFormsARingOfOneAndMeetsThemLater) {
   member.process().start();
   ASSERT_TRUE(becomes_active(member)) << member.process().err();
   seed.process().start();
+  ASSERT_TRUE(becomes_active(seed)) << seed.process().err();
   EXPECT_TRUE(cluster_.becomes_one_ring(seconds(30) * slowness)) << cluster_.logs();
   EXPECT_EQ(seed.status().cluster_uuid(), member.status().cluster_uuid());
 }

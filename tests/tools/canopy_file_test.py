@@ -104,6 +104,43 @@ class FileCase(CanopyCase):
 
 
 class Files(FileCase):
+    def test_an_interrupted_command_runs_again_once(self):
+        first = self.receiver(self.second, "b", "--exec", "echo begun; exec sleep 60")
+        self.send(self.make("x"))
+        self.see(first, "begun")
+        first.signal(signal.SIGTERM)
+        self.assert_exits(first)
+        for name, expected in (("y", ["x", "y"]), ("z", ["z"])):
+            again = self.receiver(self.second, "b", "--count", "1", "--exec",
+                                  'echo "ran $CANOPY_NAMES"')
+            self.send(self.make(name))
+            self.assert_exits(again)
+            self.assertEqual([line[4:] for line in again.output().splitlines()
+                              if line.startswith("ran ")], expected)
+
+    def test_the_output_of_a_command_stays_out_of_the_json(self):
+        self.receiver(self.last, "c")
+        self.send(self.make("x"))
+        result = subprocess.run(
+            self.second.client("--json", "file", "receive", self.group, "--into", self.work / "b",
+                               "--count", "1", "--exec", "echo plain"),
+            capture_output=True, text=True, timeout=DEADLINE_S, check=True)
+        self.assertEqual(json.loads(result.stdout.splitlines()[-1])["event"], "received")
+        self.assertIn("plain", result.stderr)
+
+    def test_an_interrupted_installation_ends_without_any_other_host(self):
+        self.make("tree/moved")
+        self.make("tree/staged").chmod(0o444)
+        first = self.receiver(self.second, "b", "--count", "1")
+        self.send(self.work / "tree")
+        self.assert_exits(first)
+        (receipt,) = (self.work / "b").glob(".canopy-files/*/*.receipt")
+        os.renames(self.work / "b/tree/staged", receipt.with_suffix(".partial") / "tree/staged")
+        receipt.rename(receipt.with_suffix(".draft"))
+        self.make("b/tree/staged")
+        self.assert_exits(self.receiver(self.second, "b", "--count", "1"))
+        self.assert_copied(self.work / "tree", "b")
+
     def test_a_tree_with_odd_names_arrives_and_only_changes_are_sent_again(self):
         large, single = self.make("tree/deep/er/large", 40 * BLOCK), self.make("$(x) \x1b[1m", 1)
         tree = self.work / "tree"

@@ -118,8 +118,15 @@ std::vector<Offer> Catalog::merge(const Offer& offer) {
       return replaces(newer, each) &&
              (newer.stage() == Offer::DELIVERED || each.stage() != Offer::DELIVERED);
     });
-    (obsolete || offers_.size() == offers_max ? dropped : offers_).push_back(std::move(each));
+    (obsolete ? dropped : offers_).push_back(std::move(each));
   }
+  if (offers_.size() <= offers_max) return dropped;
+  // Failed transfers must not displace those that late receivers need.
+  auto oldest = std::find_if(offers_.rbegin(), offers_.rend(),
+                             [](const Offer& each) { return each.stage() == Offer::ABORTED; });
+  if (oldest == offers_.rend()) oldest = offers_.rbegin();
+  dropped.push_back(std::move(*oldest));
+  offers_.erase(std::next(oldest).base());
   return dropped;
 }
 
@@ -135,8 +142,13 @@ std::string Catalog::announcement(const std::string& from, std::size_t bytes_max
   Announcement message;
   message.set_from(from);
   message.mutable_offers()->Add(offers_.begin(), offers_.end());
-  while (announcement_prefix.size() + message.ByteSizeLong() > bytes_max)
-    message.mutable_offers()->RemoveLast();
+  while (announcement_prefix.size() + message.ByteSizeLong() > bytes_max) {
+    auto& offers = *message.mutable_offers();
+    const auto failed = std::find_if(offers.rbegin(), offers.rend(), [&](const Offer& each) {
+      return each.stage() == Offer::ABORTED && transfer_id(each) != from;
+    });
+    offers.erase(std::next(failed == offers.rend() ? offers.rbegin() : failed).base());
+  }
   return std::string(announcement_prefix) + message.SerializeAsString();
 }
 

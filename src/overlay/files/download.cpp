@@ -44,6 +44,10 @@ bool Download::restore(const Receipt& receipt) {
   Manifest& manifest = *assembly_.manifest();
   try {
     for (const Piece& page : receipt.pages()) manifest.add(page);
+    if (manifest.complete() && offer_.stage() == Offer::SEALED) {
+      offer_.set_stage(Offer::DELIVERED);  // so that it goes on even if its sender has given up
+      return true;
+    }
     if (!manifest.complete() ||
         !context_.destination.holds(manifest.listing(), context_.newer_names(offer_)))
       return false;

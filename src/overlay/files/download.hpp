@@ -30,7 +30,8 @@ class Download {
 
   Download(const Context& context, Offer offer);
 
-  // Takes up an installed transfer after a restart. Returns false if its files are gone.
+  // Takes up a wholly or partly installed transfer after a restart. Returns false if its files are
+  // gone.
   bool restore(const Receipt& receipt);
   void tick();
   // `from_sender` says that the sender itself has just announced it.

@@ -34,7 +34,7 @@ class Fetcher {
   bool awaits_pages_ = false;
   std::size_t in_flight_ = 0;
   std::uint64_t next_block_ = 0;
-  TransferWindow window_{3, 32};
+  TransferWindow window_{2, 32};
   store::Backoff backoff_{std::chrono::milliseconds(50), std::chrono::seconds(3)};
   MonoTime paused_until_{};
   MonoTime probe_until_{};

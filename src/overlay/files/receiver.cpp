@@ -29,10 +29,10 @@ Receiver::Receiver(Env& env, std::shared_ptr<Destination> destination, ReceiveFi
     const Offer& offer = receipt.offer();
     if (!is_valid(offer)) continue;
     catalog_.merge(offer);
-    const auto added = downloads_.try_emplace(transfer_id(offer), context_, offer).first;
-    if (added->second.restore(receipt)) continue;
+    const auto [added, is_new] = downloads_.try_emplace(transfer_id(offer), context_, offer);
+    if (!is_new || added->second.restore(receipt)) continue;
     downloads_.erase(added);
-    destination_->forget(offer);
+    if (offer.stage() == Offer::DELIVERED) destination_->forget(offer);
   }
   const auto on_message = [this](std::string_view payload) {
     on_announcement(payload);
@@ -185,6 +185,14 @@ std::vector<FileTransfer> Receiver::transfers() const {
   return all;
 }
 
+std::optional<FileTransfer> Receiver::find_installed(const std::string& id) const {
+  const auto found = downloads_.find(id);
+  if (found == downloads_.end() || found->second.phase() != Phase::installed) return std::nullopt;
+  FileTransfer transfer = found->second.status();
+  for (const std::string& name : found->second.names()) transfer.names.push_back(name);
+  return transfer;
+}
+
 std::string Receiver::inventory() {
   Inventory reply;
   reply.set_host(env_.here.host);
@@ -193,7 +201,8 @@ std::string Receiver::inventory() {
     Inventory::Item& item = *reply.add_items();
     item.set_id(id);
     item.set_order(download.offer().order());
-    item.set_state(static_cast<std::uint32_t>(transfer.state));
+    const bool is_damaged = download.phase() == Phase::installed && !transfer.problem.empty();
+    item.set_state(static_cast<std::uint32_t>(is_damaged ? TransferState::failed : transfer.state));
     item.set_bytes(transfer.done_bytes);
     item.set_total_bytes(transfer.bytes);
     if (!transfer.problem.empty())

@@ -17,6 +17,8 @@ class Receiver final : public Job {
   std::vector<FileTransfer> transfers() const override;
   bool joined() const { return named_ && named_->joined(); }
   std::uint64_t installed_count() const noexcept { return installed_count_; }
+  // With its names.
+  std::optional<FileTransfer> find_installed(const std::string& id) const;
 
  private:
   void plan_restoration(const Announcement& heard);

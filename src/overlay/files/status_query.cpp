@@ -64,6 +64,14 @@ std::vector<FileTransfer> StatusQuery::transfers() const {
   }
   std::vector<FileTransfer> all;
   for (auto& [age, transfer] : by_age) {
+    // Older transfers may have been replaced, but every host should have the newest.
+    if (all.empty() && transfer.state != TransferState::failed) {
+      for (const Inventory& inventory : inventories_) {
+        if (std::ranges::count(inventory.items(), transfer.id, &Inventory::Item::id) == 0)
+          transfer.receivers.push_back(
+              {inventory.host(), TransferState::waiting, 0, "it has not heard of this transfer"});
+      }
+    }
     // The last of these states that some receiver has is the transfer's.
     for (const TransferState state : {TransferState::complete, TransferState::failed,
                                       TransferState::waiting, TransferState::running})

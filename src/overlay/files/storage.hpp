@@ -52,8 +52,12 @@ class Destination {
   // `skipped` has top-level names that newer transfers have installed, which are left alone.
   virtual std::shared_ptr<Staging> stage(std::shared_ptr<const Manifest> manifest,
                                          const Names& skipped) = 0;
+  // That of an installation which was interrupted has the stage SEALED.
   virtual std::vector<Receipt> receipts() = 0;
   virtual void forget(const Offer& offer) = 0;
+  // The ids of the transfers for which the application still has work. They outlast the process.
+  virtual Names pending() = 0;
+  virtual void set_pending(const std::string& id, bool is_pending) = 0;
   // Whether all entries still exist, with their sizes.
   virtual bool holds(const Listing& listing, const Names& skipped) = 0;
   // Reads installed files. The caller verifies the bytes.

@@ -70,6 +70,19 @@ TEST(Distribution, AllReceiversShareOneCopy) {
   EXPECT_EQ(fleet.finish(fleet.send(set)).moved_bytes, 0U);
 }
 
+TEST(Distribution, FailedTransfersDoNotDisplaceADeliveredOne) {
+  Fleet fleet(1);
+  const FileSet good{{"good", "x"}};
+  fleet.finish(fleet.send(good));
+  for (int number = 0; number < 34; ++number) {
+    const auto& sender = fleet.send({{std::to_string(number), "y"}});
+    fleet.source->changed = true;
+    EXPECT_EQ(fleet.finish(sender).state, TransferState::failed);
+  }
+  fleet.start(1);
+  EXPECT_TRUE(fleet.converge(good));
+}
+
 TEST(Distribution, AKilledReceiverFetchesOnlyTheRest) {
   Fleet fleet(3);
   const auto& sender = fleet.send(fleet.large);

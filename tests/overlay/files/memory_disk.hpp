@@ -95,6 +95,8 @@ struct MemoryDestination final : Destination {
     return all;
   }
   void forget(const Offer& offer) override { stored.erase(offer.names_hash()); }
+  Names pending() override { return {}; }
+  void set_pending(const std::string& /*id*/, bool /*is_pending*/) override {}
   bool holds(const Listing& listing, const Names& /*skipped*/) override {
     return installed.contains(listing.path(0));
   }

@@ -32,6 +32,17 @@ class CreatedLater : public ClusterFixture {
 TEST_F(CreatedLater, AnOrderedGroupRepeatsNothing) { create_during_stream(GroupMode::ordered); }
 TEST_F(CreatedLater, ADurableGroupRepeatsNothing) { create_during_stream(GroupMode::durable); }
 
+TEST_F(CreatedLater, TheLastMessageOfTheEarlierModeDelaysNoSubscriber) {
+  add_root(PeerCluster::id_of("a.x"));
+  join(1, "a.x");
+  publish_for(100ms, 2, "a.x");
+  ASSERT_FALSE(cluster->create(0, "a.x", {GroupMode::ordered}));
+  const auto& late = join(2, "a.x", {.last = true});
+  cluster->run_for(100ms);
+  publish_for(100ms, 1, "a.x");
+  EXPECT_EQ(numbers(late), std::vector<std::size_t>{1});
+}
+
 TEST_F(CreatedLater, ASubscriberResumesExactlyAlthoughMulticastsOvertakeEachOther) {
   VirtualSubscriber& early = join(1, "a.x", {.resumes = true});
   ASSERT_FALSE(cluster->create(0, "a.x", {GroupMode::durable}));

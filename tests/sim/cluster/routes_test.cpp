@@ -34,6 +34,18 @@ TEST_F(Routes, NeighboursDoNotWaitForADistantRoot) {
   EXPECT_TRUE(view(2, "a.x").member);
 }
 
+TEST_F(Routes, AReplyThatIsOnASlowLinkIsNotSentAgain) {
+  start(3);
+  join(2, "a", {.requests = 8});
+  cluster->simulation().links().set_rates(2, {200'000, 20'000'000});
+  for (int round = 0; round < 5; ++round) {
+    cluster->send(1, std::vector<std::string>(6, "a"),
+                  {.kind = SendKind::request, .bytes = 100'000});
+    cluster->run_for(4s);
+    EXPECT_TRUE(all_acknowledged()) << round;
+  }
+}
+
 TEST_F(Routes, FailuresOfBothRootsDelayNothing) {
   start(3);
   const std::array roots{add_root(PeerCluster::id_of("a")),

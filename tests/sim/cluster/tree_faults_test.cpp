@@ -126,10 +126,17 @@ TEST_F(TreeFaults, NobodyMissesAnythingInAnOrderedGroupWhileForwardersAreKilled)
 }
 
 TEST_F(TreeFaults, ABestEffortGroupTellsExactlyWhatItLost) {
+  config.overlay.scribe.borrows = false;
   kill_forwarders_under_load(GroupMode::best_effort);
   std::uint64_t lost = 0;
   for (const VirtualSubscriber* one : subscribers) lost += expect_exact_account(one->record());
   EXPECT_GT(lost, 0U);
+}
+
+TEST_F(TreeFaults, ASolePublisherNeedsNoForwarders) {
+  kill_forwarders_under_load(GroupMode::best_effort);
+  for (const VirtualSubscriber* one : subscribers)
+    EXPECT_EQ(expect_exact_account(one->record()), 0U);
 }
 
 TEST_F(TreeFaults, PresenceBecomesTrueAgainWhoeverIsKilled) {

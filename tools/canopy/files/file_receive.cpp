@@ -34,12 +34,18 @@ class FileReceiving {
     options.on_progress = [this](const FileTransfer& transfer) {
       bar_.show("receiving", share_of(transfer.done_bytes, transfer));
     };
-    files::Receiver receiver(env_, files::open_destination(options.into, env_.here), options);
+    destination_ = files::open_destination(options.into, env_.here);
+    files::Receiver receiver(env_, destination_, options);
+    for (const std::string& id : given_.exec ? destination_->pending() : files::Names()) {
+      auto installed = receiver.find_installed(id);
+      installed ? waiting_.push_back(std::move(*installed)) : destination_->set_pending(id, false);
+    }
     const files::Problem problem = env_.run(receiver, "receive", [&] {
       if (receiver.joined()) announce_joined();
       run_commands();
     });
     while (run_commands() && !stop_overdue()) context_.reconnector.pause();
+    if (running_) complain("--exec has not finished, and runs again when this receiver restarts");
     if (!problem) return command_failed_ ? 1 : 0;
     const auto code = static_cast<unsigned>(problem.code);
     if (problem.code != errc::cancelled && problem.code != errc::timed_out)
@@ -83,10 +89,21 @@ class FileReceiving {
     }
     if (context_.json) print_event(event, transfer_json(transfer));
     if (received && !context_.json) print_line(escaped("received " + title));
+    // The mark precedes the files, so no way of stopping can leave them without their command.
+    if (given_.exec && transfer.state == TransferState::running && transfer.problem.empty())
+      destination_->set_pending(transfer.id, true);
     if (!received || !given_.exec) return;
     if (waiting_.size() == waiting_commands_max)
       throw Failure(fmt::format("--exec is {} transfers behind", waiting_.size()));
     waiting_.push_back(transfer);
+  }
+
+  void forget_pending(const std::string& id) {
+    try {
+      destination_->set_pending(id, false);
+    } catch (const files::FileError& error) {
+      complain(error.what());
+    }
   }
 
   // Runs one command at a time. Returns whether one is running.
@@ -103,12 +120,13 @@ class FileReceiving {
                                       {"CANOPY_NAMES", std::nullopt}};
     const std::string names = fmt::to_string(fmt::join(transfer.names, "\n"));
     if (names.size() <= variable_bytes_max) variables["CANOPY_NAMES"] = names;
-    const auto done = [this, label = transfer.label](const ShellCommand::Result& result) {
-      if (result.status == 0) return;
+    const auto done = [this, id = transfer.id,
+                       label = transfer.label](const ShellCommand::Result& result) {
+      if (result.status == 0) return forget_pending(id);
       command_failed_ = true;
       complain(fmt::format("{}: --exec exited with status {}", label, result.status));
     };
-    running_.emplace(context_.client.io(), *given_.exec,
+    running_.emplace(context_.client.io(), (context_.json ? "exec >&2\n" : "") + *given_.exec,
                      fmt::format("CANOPY_RUN={}-{}", ::getpid(), transfer.id), "", std::nullopt,
                      done, variables);
     return true;
@@ -118,6 +136,7 @@ class FileReceiving {
   const std::string group_;
   const FileReceiveArguments& given_;
   DaemonEnv env_;
+  std::shared_ptr<files::Destination> destination_;
   ProgressBar bar_;
   std::deque<FileTransfer> waiting_;
   std::optional<ShellCommand> running_;

@@ -13,6 +13,8 @@
 namespace canopy::files {
 namespace {
 
+constexpr const char* pending_folder = "pending";
+
 std::string short_hash(std::string_view text) { return to_hex(view_of(sha256(text)).substr(0, 8)); }
 
 std::filesystem::path created_directory(const std::filesystem::path& directory) {
@@ -46,16 +48,28 @@ class DiskDestination final : public Destination {
   std::vector<Receipt> receipts() override {
     std::vector<Receipt> all;
     for (const std::string& name : state_.list()) {
-      if (!name.ends_with(receipt_suffix)) continue;
+      const bool is_draft = name.ends_with(draft_suffix);
+      if (!is_draft && !name.ends_with(receipt_suffix)) continue;
       const OpenFile file(state_.fd(), name, O_RDONLY, into_ / state_folder / folder_ / name);
       const auto size = std::min<std::size_t>(file.status().st_size, INT32_MAX);
-      if (auto receipt = parse_as<Receipt>(file.read(0, size))) all.push_back(std::move(*receipt));
+      auto receipt = parse_as<Receipt>(file.read(0, size));
+      if (receipt && is_draft) receipt->mutable_offer()->set_stage(Offer::SEALED);
+      if (receipt) all.push_back(std::move(*receipt));
     }
     return all;
   }
 
   void forget(const Offer& offer) override {
     ::unlinkat(state_.fd(), (to_hex(offer.names_hash()) + receipt_suffix).c_str(), 0);
+  }
+
+  Names pending() override { return state_.ensure_directory(pending_folder).list(); }
+
+  void set_pending(const std::string& id, bool is_pending) override {
+    const OpenFile folder = open_state().ensure_directory(pending_folder);
+    if (!is_pending) return folder.remove(id);
+    const OpenFile mark(folder.fd(), id, O_WRONLY | O_CREAT, into_ / state_folder);
+    folder.sync();
   }
 
   bool holds(const Listing& listing, const Names& skipped) override {

@@ -96,8 +96,10 @@ std::uint64_t DiskStaging::adopt_partial_files(std::size_t directory) {
     Plan& plan = plans_[index];
     if (plan.skipped) continue;
     const auto status = leftovers.erase(entry.name) != 0 ? partial_->find(index) : std::nullopt;
-    if (status && entry.is_file() && has_kind(*status, entry) && (status->st_mode & 0200) != 0 &&
+    if (status && entry.is_file() && has_kind(*status, entry) &&
         std::cmp_less_equal(status->st_size, entry.size)) {
+      if ((status->st_mode & 0200) == 0)
+        OpenFile(partial_->parent(index).fd(), entry.name, O_RDONLY, entry.name).set_mode(0600);
       staged_file(index);
       plan.resumed = true;
       bytes += static_cast<std::uint64_t>(status->st_blocks) * 512;
@@ -215,10 +217,11 @@ void DiskStaging::write_back() const {
 }
 
 void DiskStaging::install(const Receipt& receipt) {
-  // The receipt needs no sync: without it, a receiver compares its files and writes it again.
-  const std::string draft = stem_ + ".draft";
-  OpenFile(state_.fd(), draft, O_WRONLY | O_CREAT | O_TRUNC, into_ / state_folder)
-      .write(0, receipt.SerializeAsString());
+  // With the draft, a receiver that is interrupted from here on can finish without any other host.
+  const std::string draft = stem_ + draft_suffix;
+  const OpenFile draft_file(state_.fd(), draft, O_WRONLY | O_CREAT | O_TRUNC, into_ / state_folder);
+  draft_file.write(0, receipt.SerializeAsString());
+  if (syncs_singly() && plans_.size() > 1) draft_file.sync();
   installed_.directory(Entry::top);  // closes directories that may have been moved meanwhile
   // In reverse order, a directory is synced after its entries have been created.
   for (std::size_t i = plans_.size(); i-- > 0;)
@@ -234,7 +237,7 @@ void DiskStaging::install(const Receipt& receipt) {
 void DiskStaging::discard() {
   partial_.reset();
   state_.remove(stem_ + ".partial");
-  state_.remove(stem_ + ".draft");
+  state_.remove(stem_ + draft_suffix);
 }
 
 }  // namespace canopy::files

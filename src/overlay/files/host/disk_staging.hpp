@@ -12,6 +12,7 @@
 namespace canopy::files {
 
 inline constexpr const char* receipt_suffix = ".receipt";
+inline constexpr const char* draft_suffix = ".draft";  // of a receipt, during the installation
 
 class DiskStaging final : public Staging {
  public:

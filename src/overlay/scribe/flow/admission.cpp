@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/find.hpp"
+#include "base/lazy.hpp"
 #include "overlay/scribe/common/time_left.hpp"
 #include "overlay/scribe/flow/flow_control.hpp"
 
@@ -27,26 +28,27 @@ const Admission::Source* Admission::find(const Id& group, PeerRef publisher) con
 }
 
 bool Admission::would_overtake(const wire::Publish& publish) const {
-  return publish.after < publish.id.sequence &&
-         refused_.contains({publish.id.publisher, publish.id.incarnation, publish.after});
+  return publish.after < publish.id.sequence && refused_ &&
+         refused_->contains({publish.id.publisher, publish.id.incarnation, publish.after});
 }
 
 bool Admission::follows_refusal(const wire::Publish& publish) const {
-  return !refused_.empty() && (refused_.contains(publish.id) || would_overtake(publish));
+  return refused_ && (refused_->contains(publish.id) || would_overtake(publish));
 }
 
 bool Admission::hold(const wire::Publish& publish, MonoTime now) {
-  if (now >= refused_at_ + config_.request_timeout) refused_.clear();
+  if (now >= refused_at_ + config_.request_timeout) refused_.reset();
   const Source* known = find(publish.group, publish.origin);
   const bool repeated = known && known->held.contains(publish.id.sequence);
   const bool full = !empty() && bytes_ + credit_cost(publish) > config_.held_bytes_max;
   if (!repeated && (full || would_overtake(publish))) {
     if (known) groups_.at(publish.group).sources.at(publish.origin).overflow = true;
     if (full) refused_at_ = now;
-    if (publish.waits_for_credit && refused_.size() < refusals_max) refused_.insert(publish.id);
+    if (publish.waits_for_credit && get_or_make(refused_).size() < refusals_max)
+      refused_->insert(publish.id);
     return false;
   }
-  refused_.erase(publish.id);
+  if (refused_) refused_->erase(publish.id);
   Turns& turns = groups_[publish.group];
   if (turns.sources.empty()) turns.place = waiting_.insert(waiting_.end(), publish.group);
   Source& source = turns.sources[publish.origin];

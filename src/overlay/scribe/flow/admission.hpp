@@ -6,6 +6,7 @@
 
 #include <list>
 #include <map>
+#include <memory>
 #include <set>
 #include <vector>
 
@@ -78,7 +79,7 @@ class Admission {
   const Config& config_;
   std::map<Id, Turns> groups_;
   std::list<Id> waiting_;
-  std::set<wire::MessageId> refused_;  // and not yet sent again
+  std::unique_ptr<std::set<wire::MessageId>> refused_;  // and not yet sent again
   MonoTime refused_at_{};
   std::size_t sources_ = 0;
   std::size_t bytes_ = 0;

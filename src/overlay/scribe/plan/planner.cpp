@@ -51,7 +51,7 @@ GroupLoad& Planner::load_of(const Id& id) {
     boost::unordered::erase_if(loads_, [&](const auto& load) {
       return now >= load.second.sent_at() + table_.times.expiry && !plans_.contains(load.first);
     });
-    std::erase_if(not_before_, [now](const auto& entry) { return entry.second <= now; });
+    not_before_.take_due(now, SIZE_MAX);
   }
   return loads_.try_emplace(id, now).first->second;
 }
@@ -108,8 +108,8 @@ bool Planner::admits(const Group& group, const wire::Publish& publish) {
 void Planner::start(const Group& group, const wire::Publish& publish) {
   const Config& config = core_.config;
   const MonoTime now = core_.now();
-  const auto barred = not_before_.find(publish.group);
-  if (core_.departing || (barred != not_before_.end() && now < barred->second)) return;
+  const MonoTime barred = not_before_.deadline_of(publish.group);
+  if (core_.departing || (barred != never && now < barred)) return;
   const PeerDescriptor& self = groups_.peers()[core_.self];
   const std::uint64_t id = mix64(boot_mark(self.id, self.incarnation) + ++streams_started_) | 1;
   const Duration distance = if_distant(flow_.distance_of(group));
@@ -201,7 +201,7 @@ bool Planner::review(const Id& id, Plan& plan, PlanStream& stream) {
                                          plan.chunker.next_number(), now);
   if (!places || (plan.surveying && plan.roster.size() < 2)) {
     rare<"plans: too few peers take part">();
-    not_before_[id] = now + (places ? table_.times.quiet : table_.times.probation);
+    not_before_.schedule(id, now + (places ? table_.times.quiet : table_.times.probation));
     return false;
   }
   if (std::exchange(plan.surveying, false)) ++core_.counters.plans_started;

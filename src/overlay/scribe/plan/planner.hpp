@@ -64,7 +64,7 @@ class Planner {
   Relaying& relaying_;
   IdHashMap<GroupLoad> loads_;
   std::map<Id, Plan> plans_;
-  std::map<Id, MonoTime> not_before_;  // for groups whose last plan could not be made
+  DeadlineSet<Id> not_before_;  // for groups whose last plan could not be made
   MonoTime sweep_at_{};
   std::uint64_t streams_started_ = 0;
 };

@@ -201,6 +201,8 @@ void LastMessages::on_reply(PeerRef from, const wire::LastReply& reply, const Ro
   const bool known = given || from_parent || (group && group->children.contains(from));
   if (!known || !of_its_mode(*group, reply.stamp)) {
     ++core_.counters.strays_dropped;
+    // The parent has only a message from before the group got its present mode.
+    if (from_parent && !reply.hint) finish(reply.group);
   } else if (reply.found && reply.stamp != stamp_of(multicast_of(reply))) {
     ++core_.counters.malformed;
   } else if (reply.body.size() > core_.config.body_max) {

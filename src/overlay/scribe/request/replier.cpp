@@ -111,7 +111,8 @@ void Replier::send(Open& open, wire::Reply reply, Completion done) {
   open.pause = core_.config.heartbeat_interval;
   const wire::MessageId id = reply.id;
   tell(open.asker, reply);
-  open.unacked.emplace(reply.number, Unacked{std::move(reply), std::move(done)});
+  open.unacked.emplace(reply.number,
+                       Unacked{std::move(reply), std::move(done), open.transit.send()});
   schedule(id, open);
 }
 
@@ -170,9 +171,21 @@ void Replier::close(const wire::MessageId& id, boost::system::error_code reason)
 
 void Replier::ask_again(const wire::MessageId& id, Open& open) {
   ++open.unanswered;
-  for (const auto& [number, unacked] : open.unacked) tell(open.asker, unacked.message);
-  if (open.unacked.empty()) tell(open.asker, wire::RequestCheck{id});
-  if (open.shared || !open.unacked.empty()) {
+  // A copy of a large reply that is still on a slow link would only delay the replies behind it.
+  constexpr std::size_t small_reply_bytes = 1024;
+  bool has_resent = false;
+  for (auto& [number, unacked] : open.unacked) {
+    if (unacked.message.body.size() > small_reply_bytes && open.asker != core_.self) {
+      open.transit.observe(core_.pastry.link_progress(open.asker),
+                           core_.pastry.group_backlog(open.asker, {}) != 0);
+      if (!open.transit.has_arrived(unacked.transmission)) continue;
+    }
+    has_resent = true;
+    unacked.transmission = open.transit.send();
+    tell(open.asker, unacked.message);
+  }
+  if (!has_resent) tell(open.asker, wire::RequestCheck{id});
+  if (open.shared || has_resent) {
     open.pause = std::min(2 * open.pause, longest_check_pause * core_.config.heartbeat_interval);
   }
   schedule(id, open);

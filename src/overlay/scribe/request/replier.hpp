@@ -20,6 +20,7 @@
 #include "overlay/scribe/common/deadline_set.hpp"
 #include "overlay/scribe/common/environment.hpp"
 #include "overlay/scribe/common/operations.hpp"
+#include "overlay/scribe/publish/link_transit.hpp"
 
 namespace canopy::scribe {
 
@@ -57,7 +58,8 @@ class Replier {
  private:
   struct Unacked {
     wire::Reply message;
-    Completion done;  // empty: nobody waits
+    Completion done;                 // empty: nobody waits
+    std::uint64_t transmission = 0;  // in Open::transit
   };
   struct Open {
     PeerRef asker;
@@ -69,6 +71,7 @@ class Replier {
     Duration pause{};         // until it asks again
     MonoTime due = never;     // of that; its timer may be earlier
     unsigned unanswered = 0;  // times that it has asked since it heard of the asker
+    LinkTransit transit;
   };
   using Requests = std::map<wire::MessageId, Open>;
   struct State {
