@@ -33,7 +33,6 @@ TEST_F(CreatedLater, AnOrderedGroupRepeatsNothing) { create_during_stream(GroupM
 TEST_F(CreatedLater, ADurableGroupRepeatsNothing) { create_during_stream(GroupMode::durable); }
 
 TEST_F(CreatedLater, TheLastMessageOfTheEarlierModeDelaysNoSubscriber) {
-  add_root(PeerCluster::id_of("a.x"));
   join(1, "a.x");
   publish_for(100ms, 2, "a.x");
   ASSERT_FALSE(cluster->create(0, "a.x", {GroupMode::ordered}));

@@ -34,6 +34,35 @@ TEST_F(Routes, NeighboursDoNotWaitForADistantRoot) {
   EXPECT_TRUE(view(2, "a.x").member);
 }
 
+TEST_F(Routes, WorkForOneMemberDoesNotWaitForTheRoot) {
+  start(4);
+  for (const double distance : {0, 1000}) {
+    const std::string name = distance == 0 ? "near" : "far";
+    const NodeIndex root = add({.place = {distance, 0}, .id = PeerCluster::id_of(name)});
+    auto& worker = join(2, name, {.requests = 4});
+    const auto work_for = [&](Duration span) {
+      for (const MonoTime end = cluster->now() + span; cluster->now() < end;) {
+        cluster->send(1, {name}, {.kind = SendKind::request});
+        publish_for(100ms, 1, name, 1, {.kind = SendKind::to_one});
+      }
+    };
+    work_for(2s);
+    const MonoTime since = cluster->now();
+    cluster->pause(root, 12s);
+    work_for(25s);
+    cluster->kill(root);
+    work_for(15s);
+    EXPECT_LT(longest_delay(worker, since), 50ms) << name;
+    EXPECT_EQ(worker.record().received.size(), 840U);
+    cluster->restart(root);
+    work_for(5s);
+    const auto& second = join(3, name);
+    worker.leave();
+    publish_for(5s, 1, name, 1, {.kind = SendKind::to_one});
+    EXPECT_EQ(second.record().received.size(), 50U);
+  }
+}
+
 TEST_F(Routes, AReplyThatIsOnASlowLinkIsNotSentAgain) {
   start(3);
   join(2, "a", {.requests = 8});

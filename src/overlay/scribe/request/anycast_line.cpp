@@ -19,6 +19,7 @@ constexpr int renewal_share = 16;      // likewise
 constexpr std::uint32_t sharers_max = 64;
 constexpr std::uint32_t young_searches_max = 256;
 constexpr Duration scan_interval_min = 1ms;
+constexpr Duration round_wait_max = 25ms;  // of a message that a known member could take
 
 // A round holds the line up, so rounds are far apart compared with the duration of a search.
 Duration round_interval(Duration search_time) {
@@ -175,11 +176,12 @@ bool AnycastLine::dispatch_next(MonoTime now, std::uint32_t share) {
     const OwnMember own = offer_to_own_member();
     if (own != OwnMember::unavailable) return own == OwnMember::offered;
   }
-  if (searched_ >= sharers_ && now >= fresh_until_ && young_ == 0) {
+  if (now >= released_launch_ + core_.config.request_timeout) released_.clear();
+  if (searched_ >= sharers_ && now >= fresh_until_ && young_ == 0 && released_.empty()) {
     searched_ = 0;
-    members_.begin_round();
+    if (!inconclusive_) members_.begin_round();
   }
-  const bool in_round = searched_ < sharers_;
+  const bool in_round = searched_ < sharers_ && released_.empty();
   const bool may_search =
       now >= look_at_ &&
       (young_ < std::max(young_max_, in_round ? sharers_ : 1) || !core_.config.maintenance);
@@ -238,6 +240,14 @@ void AnycastLine::begin_search(MonoTime now, const wire::Peers& saturated) {
     turn_ = turn_ ? *turn_ + 1 : turn;
     search.balance = {.phase = wire::AnycastPhase::ascend, .turn = *turn_, .attempt = ++attempts_};
   }
+  // An older peer might deliver the message during the search.
+  const auto could_take = [this](const Member& member) { return members_.credit(member) != 0; };
+  if (searched_ < sharers_ && released_.empty() && !search.widens &&
+      search.run.declined_by.empty() && !searches_each(now) && core_.events.allows_loans() &&
+      std::ranges::any_of(members_.all(), could_take)) {
+    search.release_at = search_time_ > round_wait_max ? now : now + round_wait_max;
+    wake(search.release_at);
+  }
   ++young_;
   searched_ = std::min(searched_ + 1, sharers_max);
   fresh_until_ = now + round_interval(search_time_);
@@ -291,6 +301,22 @@ AnycastLine::Run AnycastLine::end_search(Searches::iterator search) {
 }
 
 void AnycastLine::on(const wire::AnycastReply& reply) {
+  // A released search may meet the member that has taken its message meanwhile.
+  const Member* taker =
+      reply.error == 0 && !reply.searching ? members_.find(reply.member) : nullptr;
+  if (taker && released_.contains(reply.id.sequence) && !searches_.contains(reply.id.sequence)) {
+    wire::AnycastInvitation invitation;
+    invitation.search = reply.id;
+    invitation.sharers = sharers_;
+    invitation.in_turn = taker->turn_in != 0;
+    invitation.alone = taker->alone && members_.all().size() == 1;
+    return on(reply.member, invitation);
+  }
+  if (!reply.searching) {
+    released_.erase(reply.id.sequence);
+    // The tree is being repaired.
+    inconclusive_ = static_cast<errc>(reply.error) == errc::busy && reply.retry_after_ms != 0;
+  }
   const auto found = searches_.find(reply.id.sequence);
   if (found == searches_.end()) return;
   Search& search = found->second;
@@ -367,7 +393,11 @@ void AnycastLine::found_nobody(Searches::iterator found, bool busy, bool under_r
 void AnycastLine::on(PeerRef from, const wire::AnycastInvitation& invitation) {
   const bool is_call = invitation.search == wire::MessageId{};
   const auto found = searches_.find(invitation.search.sequence);
-  if (!is_call && (found == searches_.end() || invitation.search != id_of(found->first))) return;
+  const bool is_released =
+      found == searches_.end() && released_.contains(invitation.search.sequence);
+  if (!is_call && ((found == searches_.end() && !is_released) ||
+                   invitation.search != id_of(invitation.search.sequence)))
+    return;
   if (is_among(terms_.passed_over, from)) return;
   const MonoTime now = core_.now();
   metered_ |= invitation.metered;
@@ -376,11 +406,17 @@ void AnycastLine::on(PeerRef from, const wire::AnycastInvitation& invitation) {
     if (searches_each(now)) look_at_ = MonoTime::min();
     return dispatch();
   }
-  if (!found->second.lost_one) search_time_ = now - found->second.launched;
+  if (released_.erase(invitation.search.sequence) != 0) {
+    search_time_ = now - released_launch_;
+  } else if (!found->second.lost_one) {
+    search_time_ = now - found->second.launched;
+  }
   fresh_until_ = now + round_interval(search_time_);
   sharers_ = std::clamp(invitation.sharers, 1U, sharers_max);
   young_max_ = searches_each(now) ? std::min(young_max_ + 1, young_searches_max) : 1;
   look_at_ = MonoTime::min();  // there may be more members like this one
+  inconclusive_ = false;
+  if (is_released) return dispatch();
   Run run = end_search(found);
   if (member.draining) {
     put_back(std::move(run));
@@ -534,7 +570,7 @@ void AnycastLine::tick() {
   for (const auto& [first, flight] : flights_)
     due = std::min({due, flight.late_at, flight.due, flight.run.deadline});
   for (const auto& [first, search] : searches_) {
-    due = std::min({due, search.due, search.run.deadline,
+    due = std::min({due, search.due, search.run.deadline, search.release_at,
                     search.young ? search.launched + order_wait() +
                                        transfer_time(core_.config, search.run.body)
                                  : never});
@@ -588,6 +624,11 @@ void AnycastLine::tick_searches(MonoTime now) {
       const bool refused = search.last_refusal != errc{} && !search.run.in_doubt;
       const errc error = refused ? search.last_refusal : timeout_of(search.run);
       finish(end_search(entry), error, {});
+    } else if (now >= search.release_at) {
+      released_.insert(entry->first);
+      released_launch_ = search.launched;
+      inconclusive_ = true;
+      put_back(end_search(entry));
     } else if (now >= search.due) {
       search.lost_one |= !search.answered;
       ++core_.counters.anycasts_repeated;

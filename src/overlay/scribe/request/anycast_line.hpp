@@ -8,6 +8,9 @@
 // known members without a search (known_members.hpp). A member without room calls when it has some,
 // and one search at a time looks for new members meanwhile.
 //
+// A round's search that takes long, as with a distant or failed root, releases its message to the
+// known members, and goes on alone.
+//
 // Each message has its own search while a peer on the way limits rates, or is of an older release
 // and delivers during the search.
 //
@@ -16,6 +19,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 
 #include "overlay/scribe/common/operations.hpp"
 #include "overlay/scribe/request/known_members.hpp"
@@ -101,11 +105,12 @@ class AnycastLine {
     MonoTime launched{};
     MonoTime due{};  // of the next launch
     Duration pause{};
-    bool young = true;       // later messages wait for its result
-    bool answered = false;   // since the last launch
-    bool lost_one = false;   // so the tree may be under repair
-    bool widens = false;     // it looks for members beyond those that would take the message
-    errc last_refusal = {};  // reported if the deadline passes
+    bool young = true;            // later messages wait for its result
+    bool answered = false;        // since the last launch
+    bool lost_one = false;        // so the tree may be under repair
+    bool widens = false;          // it looks for members beyond those that would take the message
+    errc last_refusal = {};       // reported if the deadline passes
+    MonoTime release_at = never;  // then its message goes to a known member
   };
   using Searches = std::map<std::uint64_t, Search>;
 
@@ -187,6 +192,9 @@ class AnycastLine {
   MonoTime renew_from_ = MonoTime::min();
   MonoTime added_at_{};
   MonoTime due_ = never;
+  std::set<std::uint64_t> released_;  // searches that go on without their messages
+  MonoTime released_launch_{};        // of the latest
+  bool inconclusive_ = false;         // the latest search says nothing about the known members
 };
 
 }  // namespace canopy::scribe
