@@ -52,6 +52,7 @@ class WholeRun {
     is_ending_ = true;
     use_for(1s, 20);
     cluster_.run_for(request_time + 1s);
+    await_backlog();
     judge();
   }
 
@@ -246,7 +247,9 @@ class WholeRun {
     if (cluster_.serves(node)) {
       stream_publisher_ = node;
       cluster_.send(node, std::vector(1 + random_.below(3), name),
-                    {.bytes = payload_bytes_, .ack = once_in(60s) ? Ack::members : Ack::root, .sender = node % 3});
+                    {.bytes = payload_bytes_,
+                     .ack = once_in(60s) ? Ack::members : Ack::root,
+                     .sender = node % 3});
     }
     cluster_.after(pause, [=, this] { stream(name, node, pause_max); });
   }
@@ -275,6 +278,14 @@ class WholeRun {
       if (random_.chance(0.6)) std::ranges::fill(batch, pick(names));
     }
     cluster_.send(node, batch, setup);
+  }
+
+  // A route to a small queue carries one queueful in each round trip, which a stream can exceed.
+  void await_backlog() {
+    for (std::ptrdiff_t before = 0;; cluster_.run_for(2s)) {
+      const auto open = std::ranges::count(cluster_.history().sent, 0U, &SentRecord::completions);
+      if (std::exchange(before, open) == open) return;
+    }
   }
 
   void judge() {

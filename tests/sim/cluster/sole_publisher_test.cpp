@@ -150,6 +150,18 @@ TEST_F(SolePublisher, CountsStayExactAcrossSeveralLoans) {
   EXPECT_EQ(lost_by(resuming), 600U);
 }
 
+TEST_F(SolePublisher, ASubscriberThatResumesAtAFartherPeerGetsNothingTwice) {
+  auto& resuming = start_loan({.resumes = true});
+  join(root, "a");
+  cluster->send(publisher, {"a", "a"});
+  cluster->run_for(10ms);
+  resuming.leave();
+  resuming.resume(root);
+  publish_for(1s, publisher, "a");
+  cluster->run_for(1s);
+  expect_all_in_order(resuming);
+}
+
 TEST_F(SolePublisher, TwoPublishersUseTheTree) {
   const auto& subscriber = start_loan();
   for (NodeIndex step = 0; step < 600; ++step) publish_for(100ms, step / 3 % 2, "a");

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "overlay/peer/subscriptions/message_run.hpp"
+#include "overlay/scribe/state/loss_meter.hpp"
 #include "overlay/wire/split.hpp"
 
 namespace canopy::node {
@@ -27,6 +28,15 @@ Gap to_gap(const scribe::Missed& missed) {
 
 void Follower::multicast(const wire::Multicast& multicast, const Message& message,
                          const scribe::OrderHistory* history, const Translate& translate) {
+  const std::uint64_t number = multicast.sequence | scribe::accounted_bit;
+  if (multicast.epoch == 0 && number - multicast.count < resumed_after &&
+      scribe::same_reign(number, resumed_after)) {
+    if (number <= resumed_after) return;
+    const auto rest = static_cast<std::uint32_t>(number - resumed_after);
+    Message run = message;
+    take_from_run(run, multicast.count, multicast.count - rest, nullptr);
+    return subscription_->push(std::move(run), rest, multicast.sequence);
+  }
   if (multicast.epoch == 0)
     return held_ ? hold(message, multicast.count)
                  : subscription_->push(message, multicast.count, multicast.sequence);

@@ -44,6 +44,8 @@ class Follower {
   // For a subscription that is older than its group's log: from when it is owed stored messages,
   // and until when unstored ones, or reports of their loss, may still arrive.
   MonoTime owed_since{}, live_until = never;
+  // It has resumed in a best-effort group after this number, which this peer had not reached.
+  std::uint64_t resumed_after = 0;
 
   // It waits for other peers, while the history that it will need fills up.
   bool is_starting() const noexcept { return replaying_ || (held_ && position_); }

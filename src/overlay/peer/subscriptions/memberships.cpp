@@ -273,6 +273,13 @@ void Memberships::resume(const Id& id, Group& group, Follower& follower,
   }
   std::optional<std::uint64_t> missed = sent_since(after.sequence, scribe_.stream(id));
   if (interest_.resume_member(id, {group.name.name, group.name.creator})) missed.reset();
+  // No window holds more messages, so a position beyond that was never issued.
+  const std::uint64_t lead_max = scribe_.config().window_max / wire::flow_bytes(0, 1);
+  if (const std::uint64_t latest = scribe_.stream(id).latest;
+      missed == 0U && after.sequence > latest && after.sequence - latest <= lead_max) {
+    follower.resumed_after = after.sequence;
+    follower.subscription().set_position(after);
+  }
   if (missed != 0U) {
     // A subscriber that leaves before it has read the report must get it again.
     const StreamPosition reached = follower.subscription().position();
