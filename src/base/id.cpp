@@ -1,6 +1,7 @@
 #include "base/id.hpp"
 
-#include "base/codec/big_endian.hpp"
+#include <boost/endian/conversion.hpp>
+
 #include "base/sha1.hpp"
 #include "base/text.hpp"
 
@@ -32,7 +33,7 @@ Id Id::hash_of(std::string_view text, unsigned length) {
 Id::Bytes Id::to_bytes() const noexcept {
   Bytes bytes;
   for (std::size_t i = 0; i < words_.size(); ++i)
-    wire::store_big_endian(reinterpret_cast<char*>(&bytes[4 * i]), words_[i]);
+    boost::endian::store_big_u32(&bytes[4 * i], words_[i]);
   return bytes;
 }
 
