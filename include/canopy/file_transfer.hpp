@@ -52,7 +52,8 @@ struct ReceiveFilesOptions {
   std::uint64_t count = 0;      // end after this many transfers; 0 for never
   std::uint64_t bytes_max = 0;  // refuse larger transfers; 0 for no limit
   std::string token = {};
-  TransferHandler on_change = {};    // a transfer has a new state or problem
+  // A transfer has a new state or problem. Without an id, it warns that transfers were missed.
+  TransferHandler on_change = {};
   TransferHandler on_progress = {};  // about 20 times a second for each running transfer
 };
 

@@ -194,6 +194,8 @@ class Files(FileCase):
         overwrite(self.work / "b/data", BLOCK)
         self.receiver(self.last, "c")
         self.see(holder, "'data' has changed or is corrupt")
+        self.assertIn(("peer-2", "failed"), [(each["host"], each["state"]) for each
+                                             in self.status()["transfers"][0]["receivers"]])
         self.assert_nothing_in("c")
         self.send(source, "--require", "2")
         self.assert_copied(source, "b", "c")
@@ -282,6 +284,7 @@ class Files(FileCase):
         self.assertEqual(self.status()["transfers"][0]["state"], "complete")
         eventually(lambda: len(watcher.output()) > 12_000, "the blocks to reach the pattern")
         self.assertNotRegex(watcher.output(), "confidential|payroll")
+        self.see(self.receiver(self.second, "late"), "warning: earlier transfers arrive only if")
         self.canopy(self.second, "file", "send", self.group, source, status=1)
         self.assertIn("denied", self.complaint)
         self.canopy(self.last, "file", "receive", self.group, "--into", self.work / "c", status=1)
@@ -295,7 +298,7 @@ class Files(FileCase):
         source = self.make("data")
         receive = ["receive", "remote", "--into", self.work / "b", "--count", "1"]
         self.output_of(remote("watcher", self.second, *receive), status=1)
-        self.assertIn("right", self.complaint)
+        self.assertRegex(self.complaint, "(work|publish) right")
         receiver = self.start("b", remote("receiver", self.second, *receive))
         self.output_of(remote("receiver", self.first, "send", "remote", source), status=1)
         self.assertIn("publish right", self.complaint)

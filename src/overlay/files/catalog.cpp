@@ -124,7 +124,10 @@ std::vector<Offer> Catalog::merge(const Offer& offer) {
   // Failed transfers must not displace those that late receivers need.
   auto oldest = std::find_if(offers_.rbegin(), offers_.rend(),
                              [](const Offer& each) { return each.stage() == Offer::ABORTED; });
-  if (oldest == offers_.rend()) oldest = offers_.rbegin();
+  if (oldest == offers_.rend()) {
+    oldest = offers_.rbegin();
+    note_omitted(oldest->order());
+  }
   dropped.push_back(std::move(*oldest));
   offers_.erase(std::next(oldest).base());
   return dropped;
@@ -135,18 +138,23 @@ Announcement Catalog::read(std::string_view payload) {
   auto parsed = parse_as<Announcement>(payload.substr(announcement_prefix.size()));
   if (!parsed || static_cast<std::size_t>(parsed->offers_size()) > offers_max) return {};
   for (const Offer& offer : parsed->offers()) merge(offer);
+  note_omitted(parsed->omitted_order());
   return std::move(*parsed);
 }
 
 std::string Catalog::announcement(const std::string& from, std::size_t bytes_max) const {
   Announcement message;
   message.set_from(from);
+  message.set_omitted_order(omitted_order_);
+  message.set_without_history(without_history_);
   message.mutable_offers()->Add(offers_.begin(), offers_.end());
   while (announcement_prefix.size() + message.ByteSizeLong() > bytes_max) {
     auto& offers = *message.mutable_offers();
     const auto failed = std::find_if(offers.rbegin(), offers.rend(), [&](const Offer& each) {
       return each.stage() == Offer::ABORTED && transfer_id(each) != from;
     });
+    if (failed == offers.rend())
+      message.set_omitted_order(std::max(message.omitted_order(), offers.rbegin()->order()));
     offers.erase(std::next(failed == offers.rend() ? offers.rbegin() : failed).base());
   }
   return std::string(announcement_prefix) + message.SerializeAsString();

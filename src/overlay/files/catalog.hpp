@@ -4,6 +4,8 @@
 // all that it needs, and only those who may publish to the group can add to it. No I/O.
 #pragma once
 
+#include <algorithm>
+
 #include "overlay/files/env.hpp"
 #include "overlay/wire/file_messages.hpp"
 
@@ -48,8 +50,14 @@ class Catalog {
   const std::vector<Offer>& offers() const noexcept { return offers_; }  // newest first
   const Offer* find(std::string_view id) const;
 
+  // These make announcements say that late receivers do not get every transfer.
+  void note_omitted(std::uint64_t order) { omitted_order_ = std::max(omitted_order_, order); }
+  void note_unknown_history() { without_history_ = true; }
+
  private:
   std::vector<Offer> offers_;
+  std::uint64_t omitted_order_ = 0;
+  bool without_history_ = false;
 };
 
 // Whether the announcement has this offer, at its stage or a later one.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+
 #include "overlay/files/cipher.hpp"
 
 namespace canopy::files {
@@ -34,6 +36,9 @@ Receiver::Receiver(Env& env, std::shared_ptr<Destination> destination, ReceiveFi
     downloads_.erase(added);
     if (offer.stage() == Offer::DELIVERED) destination_->forget(offer);
   }
+  // The receipts of any transfers before these have been deleted.
+  if (catalog_.offers().size() == offers_max)
+    catalog_.note_omitted(catalog_.offers().back().order() - 1);
   const auto on_message = [this](std::string_view payload) {
     on_announcement(payload);
     return std::nullopt;
@@ -66,8 +71,25 @@ void Receiver::plan_restoration(const Announcement& heard) {
   }
 }
 
+// `known_order` is that of the newest transfer that this receiver knew before the announcement.
+void Receiver::warn_of_gap(const Announcement& heard, std::uint64_t known_order) const {
+  if (!options_.on_change || heard.offers().empty()) return;
+  FileTransfer gap;
+  if (heard.omitted_order() > known_order) {
+    gap.problem = fmt::format("the group lists only its latest {}", heard.offers_size());
+  } else if (heard.without_history() && awaits_last_ && heard.offers(0).order() > known_order) {
+    gap.problem = "the latest sender may not join the group, and so could not list them";
+  } else {
+    return;
+  }
+  gap.problem = "earlier transfers arrive only if they are sent again: " + gap.problem;
+  options_.on_change(gap);
+}
+
 void Receiver::on_announcement(std::string_view payload) {
+  const std::uint64_t known_order = catalog_.offers().empty() ? 0 : catalog_.offers()[0].order();
   const Announcement heard = catalog_.read(payload);
+  warn_of_gap(heard, known_order);
   plan_restoration(heard);
   for (const Offer& offer : heard.offers()) {
     if (!is_valid(offer)) continue;

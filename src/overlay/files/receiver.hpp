@@ -22,6 +22,7 @@ class Receiver final : public Job {
 
  private:
   void plan_restoration(const Announcement& heard);
+  void warn_of_gap(const Announcement& heard, std::uint64_t known_order) const;
   void on_announcement(std::string_view payload);
   void on_installed(const Download& installed);
   void start_downloads();

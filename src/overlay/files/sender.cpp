@@ -67,6 +67,7 @@ Sender::Sender(Env& env, std::shared_ptr<Source> source, SendFilesOptions option
                  [this](const Problem& problem) {
                    if (!problem.is_final() && problem.code != errc::no_such_group) return;
                    named_.reset();
+                   if (problem.code == errc::denied) catalog_.note_unknown_history();
                    on_announcement({});
                  });
   scan();

@@ -6,6 +6,7 @@
 #include "overlay/files/receiver.hpp"
 #include "overlay/files/sender.hpp"
 #include "overlay/files/simulated_ring.hpp"
+#include "overlay/files/status_query.hpp"
 #include "support/seeds.hpp"
 
 namespace canopy::files {
@@ -18,6 +19,7 @@ struct Fleet : SimulatedRing {
     std::shared_ptr<MemoryDestination> disk = std::make_shared<MemoryDestination>();
     std::optional<SimulatedProcess> process;
     FileTransfer latest;
+    int gap_warnings = 0;
   };
 
   explicit Fleet(int receivers, std::uint64_t seed = 1) : SimulatedRing(seed) {
@@ -27,7 +29,10 @@ struct Fleet : SimulatedRing {
 
   void start(int number, std::uint64_t count = 0) {
     Host& host = hosts[number];
-    const auto note = [&host](const FileTransfer& transfer) { host.latest = transfer; };
+    const auto note = [&host](const FileTransfer& transfer) {
+      host.latest = transfer;
+      host.gap_warnings += transfer.id.empty() ? 1 : 0;
+    };
     SimulatedProcess& process = host.process.emplace(*this, std::to_string(number));
     process.job = std::make_unique<Receiver>(process, host.disk,
                                              ReceiveFilesOptions{"", count, 0, "", note, note});
@@ -158,6 +163,37 @@ TEST(Distribution, AReceiverRemembersALimitedNumberOfTransfers) {
     fleet.finish(fleet.send({{std::to_string(i), "x"}}));
   EXPECT_EQ(fleet.hosts[0].disk->installed.size(), offers_max + 3);
   EXPECT_EQ(fleet.hosts[0].disk->stored.size(), offers_max);
+}
+
+TEST(Distribution, OnlyReceiversThatMissTransfersAreWarned) {
+  Fleet fleet(3);
+  for (std::size_t i = 0; i < offers_max + 3; ++i) {
+    if (i == 1) fleet.hosts[1].process.reset();
+    if (i == offers_max + 1) fleet.hosts[2].process.reset();
+    fleet.finish(fleet.send({{std::to_string(i), "x"}}));
+  }
+  for (const int number : {1, 2, 3}) fleet.start(number);
+  fleet.run_for(30s);
+  fleet.finish(fleet.send({{"last", "x"}}));
+  for (const auto& [number, host] : fleet.hosts) {
+    EXPECT_EQ(host.gap_warnings, number % 2) << number;
+    EXPECT_EQ(host.disk->installed.size() == offers_max + 4, number % 2 == 0) << number;
+  }
+}
+
+TEST(Distribution, StatusNamesAHostThatHasNotHeardOfTheNewestTransfer) {
+  Fleet fleet(1);
+  fleet.finish(fleet.send({{"a", "x"}}));
+  Inventory nothing;
+  nothing.set_host("deaf");
+  const auto reply = [&](std::string_view) { return nothing.SerializeAsString(); };
+  SimulatedProcess asking(fleet, "asking");
+  fleet.members[0] = {status_group(asking.here), reply, 1};
+  asking.job = std::make_unique<StatusQuery>(asking);
+  const FileTransfer newest = fleet.finish(asking);
+  EXPECT_EQ(newest.state, TransferState::waiting);
+  ASSERT_EQ(newest.receivers.size(), 2U);
+  EXPECT_EQ(newest.receivers[1].host, "deaf");
 }
 
 TEST(Distribution, AllHostsEndWithTheNewestFilesDespiteLossesAndRestarts) {

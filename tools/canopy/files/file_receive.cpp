@@ -84,8 +84,8 @@ class FileReceiving {
     const char* event = received ? "received" : "started";
     if (!transfer.problem.empty()) {
       event = failed ? "failed" : "warning";
-      complain(fmt::format("{} {}: {}", failed ? "did not receive" : "warning:", title,
-                           transfer.problem));
+      complain(fmt::format("{} {}{}", failed ? "did not receive" : "warning:",
+                           transfer.id.empty() ? "" : title + ": ", transfer.problem));
     }
     if (context_.json) print_event(event, transfer_json(transfer));
     if (received && !context_.json) print_line(escaped("received " + title));
