@@ -22,6 +22,7 @@
 #include "clients/session/health.hpp"
 #include "clients/session/session.hpp"
 #include "daemon/daemon_log.hpp"
+#include "daemon/reloader.hpp"
 #include "daemon/service_notifier.hpp"
 #include "daemon/startup_code.hpp"
 #include "io/clock.hpp"
@@ -95,6 +96,7 @@ class Daemon {
     control_.emplace(
         io_, hub_, socket, [this] { stop(); }, control_limits(settings_));
     control_->serve_backups(settings_.data);
+    reloader_.start(hub_);
     signals_.add(SIGHUP);  // before anybody is told where to send it
     // The first peer of a cluster is active once it has written to its disk, and scripts that wait
     // for the announcement send commands at once.
@@ -147,7 +149,7 @@ class Daemon {
     signals_.async_wait([this](error_code error, int signal) {
       if (error) return;
       if (signal == SIGHUP) {
-        reload();
+        reloader_.reload_all();
         return wait_for_signal();
       }
       if (stopping_) {
@@ -161,19 +163,6 @@ class Daemon {
     });
   }
 
-  void reload() {
-    if (stopping_) return;
-    hub_.reload_problems.clear();
-    bool has_files = !settings_.tls.certificate_file.empty();
-    for (Module* module : modules_) has_files |= module->reload();
-    if (!has_files) return log::info("there are no credentials or certificates to reload");
-    try {
-      node_.reload_certificates();
-    } catch (const std::exception& problem) {
-      log::error("{}: keeping the previous peer certificates", problem.what());
-    }
-  }
-
   void ended(error_code error) {
     if (!error || stopping_) return;
     const std::string failure = node_.failure();
@@ -184,6 +173,7 @@ class Daemon {
   void stop() {
     if (std::exchange(stopping_, true)) return;
     notifier_.stopping();
+    reloader_.stop();
     control_->drain(std::min(settings_.departure_time_max, control_drain_max),
                     [this] { drain_modules(modules_.size()); });
   }
@@ -219,6 +209,7 @@ class Daemon {
     status_ = status;
     if (!stopping_) notifier_.stopping();
     stopping_ = true;
+    reloader_.stop();
     signals_.cancel();
     announcement_timer_.cancel();
     recall_timer_.cancel();
@@ -240,6 +231,7 @@ class Daemon {
   boost::asio::steady_timer recall_timer_{io_};
   boost::asio::steady_timer counter_timer_{io_};
   ServiceNotifier notifier_{io_};
+  Reloader reloader_{io_, settings_, modules_};
   Node node_;
   clients::Hub hub_{node_, options_.cluster, options_.payload_bytes_max};
   std::optional<ControlServer> control_;

@@ -117,6 +117,8 @@ void declare_place(OptionTable& table, DaemonSettings& settings) {
             "site label; routing prefers peers in the same zone, then those with lower latency");
   table.add("transient", settings.transient,
             "this peer is meant to come and go; if it fails, others report no split and forget it");
+  table.add("auto-reload", settings.auto_reload,
+            "reload tokens, credentials and certificates when their files change");
   table.add("log-level", settings.log_level, "minimum level of log messages on standard error")
       .choice("trace", LogLevel::trace)
       .choice("debug", LogLevel::debug)

@@ -36,6 +36,7 @@ struct DaemonSettings {
   Profile profile = Profile::lan;
   std::string zone;
   bool transient = false;
+  bool auto_reload = false;
   LogLevel log_level = LogLevel::info;
   unsigned digit_bits = 4;
   unsigned leaf_set_size = 16;

@@ -40,10 +40,12 @@ class Module {
   // For --check-config: applies the settings that start() would find in the data directory. Throws
   // std::runtime_error.
   virtual void add_stored_settings(const DaemonSettings& /*settings*/) {}
+  // The paths that reload() reads. Those of unset options may be included as empty strings.
+  virtual std::vector<std::string> reloaded_files() const = 0;
   // Throws. Returns the lines that the daemon prints once it has started.
   virtual std::string start(const Host& host) = 0;
-  // Reads its files again. Returns false if it has none.
-  virtual bool reload() = 0;
+  // Reads its files again, and adds any failures to Hub::reload_problems.
+  virtual void reload() = 0;
   // Finishes its work in progress, before the node leaves the ring.
   virtual void drain(const std::function<void()>& done) { done(); }
   // The loop then runs until clients have their output.

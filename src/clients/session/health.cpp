@@ -29,6 +29,7 @@ void assess(const Hub& hub, node::Effort effort, detail::Completion<node::Health
   for (const auto& [option, expiry] : hub.certificates)
     daemon.certificates.push_back({option, WallTime(std::chrono::seconds(expiry()))});
   daemon.counters = listener_counters(hub);
+  if (hub.changed_files) daemon.changed_files = hub.changed_files();
   node::HealthQueries::assess(hub.node, effort, std::move(daemon), std::move(done));
 }
 

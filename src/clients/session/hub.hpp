@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include <boost/json/object.hpp>
@@ -42,7 +43,8 @@ struct Hub {
   std::map<std::string, std::function<std::uint64_t()>> certificates = {};
   // The counters of the control socket and of --http, by the name of their option.
   std::map<std::string, std::function<std::vector<Counter>()>> counters = {};
-  std::vector<std::string> reload_problems = {};  // of the last SIGHUP
+  std::vector<std::string> reload_problems = {};              // of the last reload
+  std::function<std::set<std::string>()> changed_files = {};  // that await a reload
   bool stopping = false;
   GroupAccess access{node};
   TransferBoard transfers = {};

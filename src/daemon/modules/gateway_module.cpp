@@ -6,6 +6,7 @@
 
 #include "clients/queues/gateway_queues.hpp"
 #include "daemon/modules/modules.hpp"
+#include "gateway/bridges/bridge_tokens.hpp"
 #include "gateway/cluster/attached_storage.hpp"
 #include "gateway/declared_queues.hpp"
 #include "gateway/declared_topics.hpp"
@@ -63,10 +64,16 @@ class GatewayModule final : public Module {
     return "queues at " + gateway_->url() + '\n';
   }
 
-  bool reload() override {
-    if (settings_.values.credentials_file.empty() && settings_.bridge_token_files.empty() &&
-        settings_.values.certificate_file.empty())
-      return false;
+  std::vector<std::string> reloaded_files() const override {
+    const auto& values = settings_.values;
+    std::vector<std::string> paths{values.credentials_file, values.certificate_file,
+                                   values.key_file};
+    for (const std::string& text : settings_.bridge_token_files)
+      paths.push_back(parse_bridge_token_file(text).value().file);
+    return paths;
+  }
+
+  void reload() override {
     try {
       gateway_->reload_certificate();
     } catch (const std::exception& problem) {
@@ -81,7 +88,6 @@ class GatewayModule final : public Module {
       log::error("{}: keeping the previous values", problem.what());
       host_->hub.reload_problems.emplace_back(problem.what());
     }
-    return true;
   }
 
   // Draining and closing block, and signals must be handled meanwhile.

@@ -23,11 +23,11 @@ class NatsModule final : public Module {
     return "NATS clients at " + server_->url() + '\n';
   }
 
-  bool reload() override {
-    server_->reload();
-    return !settings_.allow_anonymous || !settings_.certificate_file.empty();
+  std::vector<std::string> reloaded_files() const override {
+    return {effective_settings().token_file, settings_.certificate_file, settings_.key_file};
   }
 
+  void reload() override { server_->reload(); }
   void drain(const std::function<void()>& done) override { server_->drain(done); }
   void stop() override { server_->stop(); }
   void close() override { server_.reset(); }

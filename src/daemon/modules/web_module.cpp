@@ -20,11 +20,11 @@ class WebModule final : public Module {
     return "console and metrics at " + server_->url() + '\n';
   }
 
-  bool reload() override {
-    server_->reload();
-    return settings_.has_files();
+  std::vector<std::string> reloaded_files() const override {
+    return {settings_.token_file, settings_.certificate_file, settings_.key_file};
   }
 
+  void reload() override { server_->reload(); }
   void stop() override { server_->stop(); }
   void close() override { server_.reset(); }
 

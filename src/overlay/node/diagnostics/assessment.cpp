@@ -312,6 +312,10 @@ Assessment assess(const NodeFacts& facts) {
     findings.push_back(
         {"reload", Severity::error, "the last reload failed: " + problem,
          "Repair the file and send SIGHUP. The daemon still uses what it loaded earlier."});
+  for (const std::string& path : facts.daemon.changed_files)
+    findings.push_back({"reload", Severity::warning, path + " has changed, and awaits a reload",
+                        "Send SIGHUP, or use --auto-reload with regular files. The daemon still "
+                        "uses what it loaded earlier."});
   findings.push_back(assess_disk(facts.files));
   if (facts.gateway)
     for (Finding& finding : assess_gateway(*facts.gateway)) findings.push_back(std::move(finding));

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <filesystem>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -89,7 +90,8 @@ struct DaemonFacts {
   bool stopping = false;
   std::vector<ListenerCertificate> certificates = {};
   std::vector<std::string> reload_problems = {};
-  std::vector<Counter> counters = {};  // of its listeners
+  std::vector<Counter> counters = {};        // of its listeners
+  std::set<std::string> changed_files = {};  // since they were loaded
 };
 
 struct NodeFacts {
