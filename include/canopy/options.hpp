@@ -64,7 +64,7 @@ struct NodeOptions {
 
   // HOST:PORT under which others reach this node, in the order in which to dial
   // them. Empty: the address listened on; where that is a wildcard, this
-  // machine's address on the way to the first seed that is given as a number,
+  // machine's address on the way to its seeds (their names get 2 s to resolve),
   // or else to its default route, or else of its first network interface.
   std::vector<std::string> advertise = {};
 

@@ -54,6 +54,20 @@ class NetworkTest(PeerCase):
             self.wait_for_log(peer, f"bound to {wildcard}, advertised as {peer.address}\n")
             self.wait_for_log(peer, "TLS is off")
 
+    def test_a_wildcard_is_advertised_on_the_route_to_seeds_that_have_names(self):
+        a, b = self.hosts("ab")
+        for words in ("link add other type bridge", "address add 192.168.9.2/24 dev other",
+                      "link set other up", "route add default via 192.168.9.1"):
+            run(*b.before, "ip", *words.split(), check=True)
+        self.addCleanup(run, *b.before, "ip", "link", "delete", "other")
+        self.override_hosts_file(b)
+        b.hosts_file.write_text(f"127.0.1.1 b\n192.168.9.2 b.test\n{self.network.address(0)} a\n")
+        b.listen = "0.0.0.0:7400"
+        a.start()
+        b.start("--join", "b:7400", "--join", "b.test:7400", "--join", "a:7400")
+        self.wait_for_log(b, f"advertised as {b.address}\n")
+        self.wait_for_ring(a, b)
+
     def test_a_peer_on_loopback_warns_when_it_joins_another_host(self):
         a, b = self.hosts("ab")
         b.listen = "127.0.0.1:7400"

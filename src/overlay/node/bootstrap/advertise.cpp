@@ -1,16 +1,20 @@
 #include "overlay/node/bootstrap/advertise.hpp"
 
+#include <algorithm>
 #include <cstring>
+#include <map>
 #include <memory>
 #include <net/if.h>
 #include <optional>
 
+#include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/address.hpp>
 #include <boost/asio/ip/udp.hpp>
 #include <ifaddrs.h>
 
 #include "base/options/option_value.hpp"
+#include "overlay/links/resolver.hpp"
 
 namespace canopy::node {
 namespace {
@@ -54,13 +58,49 @@ std::optional<std::string> first_interface_address(int family) {
   return std::nullopt;
 }
 
-std::optional<std::string> source_towards_seeds(const std::vector<std::string>& seeds, bool v6) {
+// Numeric seeds take precedence, so names are looked up only if there are none.
+std::vector<ip::address> seed_addresses(const std::vector<std::string>& seeds) {
+  constexpr std::chrono::seconds lookup_time_max{2};
+  std::vector<ip::address> addresses;
+  std::vector<Endpoint> names;
   for (const std::string& seed : seeds) {
     const auto endpoint = parse_endpoint(seed);
     if (!endpoint) continue;
-    boost::system::error_code error;
-    const ip::address address = ip::make_address(endpoint->host, error);
-    if (error || address.is_v6() != v6 || address.is_loopback()) continue;
+    boost::system::error_code not_numeric;
+    const ip::address address = ip::make_address(endpoint->host, not_numeric);
+    if (not_numeric) names.push_back(*endpoint);
+    if (!not_numeric && !address.is_loopback()) addresses.push_back(address);
+  }
+  if (!addresses.empty() || names.empty()) return addresses;
+
+  boost::asio::io_context context;
+  auto waiting = boost::asio::make_work_guard(context);
+  net::Resolver resolver(context);
+  std::map<net::Resolver::Number, std::vector<ip::tcp::endpoint>> results;  // in the seeds' order
+  for (const Endpoint& name : names) {
+    resolver.resolve(name, [&](net::Resolver::Number number, const auto& result) {
+      results[number] = result ? *result : std::vector<ip::tcp::endpoint>();
+      if (results.size() == names.size()) waiting.reset();
+    });
+  }
+  context.run_for(lookup_time_max);
+  for (const auto& [number, endpoints] : results) {
+    for (const ip::tcp::endpoint& endpoint : endpoints) {
+      const ip::address address = endpoint.address();
+      if (!address.is_loopback() && !(address.is_v6() && address.to_v6().is_link_local()))
+        addresses.push_back(address);
+    }
+  }
+  // A host often resolves its own name to another interface than its peers do.
+  std::ranges::stable_partition(addresses, [](const ip::address& address) {
+    return source_towards(address) != address.to_string();
+  });
+  return addresses;
+}
+
+std::optional<std::string> source_towards_seeds(const std::vector<ip::address>& seeds, bool v6) {
+  for (const ip::address& address : seeds) {
+    if (address.is_v6() != v6) continue;
     if (auto source = source_towards(address)) return source;
   }
   return std::nullopt;
@@ -77,13 +117,14 @@ std::vector<Endpoint> advertised(const std::vector<std::string>& given, const En
   boost::system::error_code error;
   const ip::address address = ip::make_address(listening.host, error);
   if (error || !address.is_unspecified()) return {listening};
-  const auto add = [&](const std::vector<std::string>& towards, bool v6) {
+  const std::vector<ip::address> towards = seed_addresses(seeds);
+  const auto add = [&](bool v6) {
     auto source = source_towards_seeds(towards, v6);
     if (!source) source = source_towards(ip::make_address(v6 ? far_v6 : far_v4));
     if (source) addresses.push_back({*source, listening.port});
   };
-  add(seeds, false);
-  if (address.is_v6()) add(seeds, true);  // a wildcard of IPv6 takes both
+  add(false);
+  if (address.is_v6()) add(true);  // a wildcard of IPv6 takes both
   if (addresses.empty()) {
     auto host = first_interface_address(AF_INET);
     if (!host && address.is_v6()) host = first_interface_address(AF_INET6);

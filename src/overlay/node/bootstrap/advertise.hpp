@@ -9,10 +9,10 @@
 namespace canopy::node {
 
 // Those given, or else the address listened on. A wildcard is no address to
-// dial: it stands for this machine's address on the way to the first seed that
-// is given as a number, or else to its default route, or else on its
+// dial: it stands for this machine's address on the way to its seeds,
+// or else to its default route, or else on its
 // first running network interface, or else for the loopback.
-// Sends nothing and resolves no names.
+// Blocks for up to two seconds if it has to resolve the names of seeds.
 std::vector<Endpoint> advertised(const std::vector<std::string>& given, const Endpoint& listening,
                                  const std::vector<std::string>& seeds);
 
