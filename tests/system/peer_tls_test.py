@@ -118,6 +118,27 @@ class LinkTest(TlsCase):
                 stream.recv(1)
             self.assert_refusal(a, kind, text)
 
+    def test_alternative_names_serve_clients_and_name_no_peer(self):
+        a, alias = self.peers(["a", "alias"])
+        arguments = self.certify("a")
+        self.assertIn("--renew", self.ca("bundle", self.pki, "a", "--alt-name", "::1", status=1))
+        names = [f"--alt-name={name}" for name in ("127.0.0.1", "0::1", "alias", "*.lb.test")]
+        self.ca("issue", self.pki, "a", "--renew", *names)
+        self.ca("issue", self.pki, "a", "--renew")
+        self.ca("bundle", self.pki, "a", *names)
+        for check in "hostname a", "hostname x.lb.test", "ip ::1":
+            self.openssl(f"verify -x509_strict -CAfile ca.pem -verify_{check} a.pem")
+        a.start(*arguments, "--auto-reload", "--http", "127.0.0.1:0", "--http-allow-anonymous",
+                "--http-certificate", self.pki / "a.pem", "--http-key", self.pki / "a.key")
+        status = (BIN / "canopy", "--server", a.console_url(), "--server-ca", self.pki / "ca.pem",
+                  "status")
+        self.assertEqual(run(*status).stderr, "")
+        alias.start(*arguments, *joins([a]))
+        self.assert_refusal(a, "wrong_name", "is for the name 'a'")
+        self.ca("issue", self.pki, "a", "--renew", "--alt-name", "a")
+        self.wait_for(lambda: "is not for 127.0.0.1" in run(*status).stderr, "the reload")
+        self.wait_for(lambda: a.counter("tls.reloads"), "the reload for peers")
+
     def test_a_revocation_closes_links_and_a_renewal_restores_them(self):
         a, b = self.start_ring("ab")
         self.ca("revoke", self.pki, "b")
@@ -193,6 +214,8 @@ class AuthorityTest(TlsCase):
         self.assertIn("no certificate for 'b'", self.ca("revoke", self.pki, "b", status=1))
         for words in (["ca"], ["crl"], ["../b"], [""], ["b\n"], ["b" * 248], ["b", "--days", "0"]):
             self.ca("issue", self.pki, "--renew", *words, status=2)
+        for name in "", "a,b", "a b", "a:1", "a..b", "*", "x,URI:y", "10.0.0.256", "http://a":
+            self.ca("issue", self.pki, "b", "--alt-name", name, status=2)
         self.assertEqual({file: file.read_text() for file in self.folder.rglob("*.*")}, before)
 
     def bundle(self, *words):

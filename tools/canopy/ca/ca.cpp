@@ -71,8 +71,8 @@ void print_bundle(CaDirectory& directory, const CaCommand& command, bool as_json
     throw UsageError("ca bundle prints a tar archive: redirect it to a file or a pipe");
   BundleFiles files = read_bundle_files(command.files);
   refuse_foreign_keys(files, directory.path_of(""), command.name);
-  files.merge(
-      directory.files_of(command.name, expiry_after(command.days.value_or(365)), command.renew));
+  files.merge(directory.files_of(command.name, expiry_after(command.days.value_or(365)),
+                                 command.renew, command.alt_names));
   print(to_tar(files));
 }
 
@@ -109,6 +109,16 @@ void add_ca_commands(cli::Command ca, CaCommand& command) {
   bundle.option("files", command.files, "Further files, such as canopyd.toml").value_name("FILE");
   add_days(bundle, "Days of validity of a new certificate (default 365)");
   bundle.flag("--renew", command.renew, "Issue a new certificate; the old one stays valid");
+  const auto check_alt_name = [](const std::string& text) {
+    return net::is_alternative_name(text) ? "" : "give one host name or IP address, without a port";
+  };
+  for (cli::Command each : {issue, bundle})
+    each.option("--alt-name", command.alt_names,
+                "Another name or address by which clients connect; repeatable. A renewal without "
+                "it keeps the earlier ones")
+        .repeatable()
+        .check(check_alt_name)
+        .value_name("HOST");
   add(Action::revoke, "revoke", "Add all certificates of a peer to DIR/crl.pem")
       .flag("--keep-current", command.keep_current, "Do not revoke the one in DIR/NAME.pem");
   add(Action::list, "list", "List the issued certificates");
@@ -123,10 +133,10 @@ int run(const CaCommand& command, bool as_json) {
                          as_json);
       break;
     case Action::issue:
-      report_certificate(
-          directory, command.name,
-          directory.issue(command.name, expiry_after(command.days.value_or(365)), command.renew),
-          as_json);
+      report_certificate(directory, command.name,
+                         directory.issue(command.name, expiry_after(command.days.value_or(365)),
+                                         command.renew, command.alt_names),
+                         as_json);
       break;
     case Action::bundle: print_bundle(directory, command, as_json); break;
     case Action::revoke:

@@ -17,6 +17,7 @@ struct CaCommand {
   std::string directory;
   std::string name;
   std::vector<std::string> files;
+  std::vector<std::string> alt_names;
   std::optional<std::uint64_t> days;
   bool renew = false;
   bool keep_current = false;

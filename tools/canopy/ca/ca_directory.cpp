@@ -19,11 +19,21 @@ namespace {
 
 // Leaves room for the suffixes within a file name of 255 bytes.
 constexpr std::size_t certified_name_bytes_max = 247;
+constexpr std::size_t alt_names_max = 100;
 
 std::string serial_of(const X509& certificate) {
   const ASN1_INTEGER* serial = X509_get0_serialNumber(&certificate);
   const unsigned char* bytes = ASN1_STRING_get0_data(serial);
   return to_hex(std::string(bytes, bytes + ASN1_STRING_length(serial)));
+}
+
+// A missing or damaged certificate can be replaced too.
+std::vector<std::string> earlier_names(const std::string& path) {
+  try {
+    return net::host_names(*net::read_certificates(path).front());
+  } catch (const std::runtime_error&) {
+    return {};
+  }
 }
 
 std::string archive_file(const std::string& serial) { return "issued/" + serial + ".pem"; }
@@ -62,25 +72,35 @@ WallTime CaDirectory::init(WallTime expiry) {
   return write_pair("ca", authority);
 }
 
-WallTime CaDirectory::issue(const std::string& name, WallTime expiry, bool renew) {
+WallTime CaDirectory::issue(const std::string& name, WallTime expiry, bool renew,
+                            const std::vector<std::string>& alt_names) {
   for (const std::string& file : {name + ".pem", name + ".key"})
     if (!renew && has(file))
       throw Failure(fmt::format("{} already exists: use --renew to replace it", path_of(file)));
-  const net::CertifiedKey peer = net::issue_certificate(read_authority(), name, expiry);
+  if (alt_names.size() > alt_names_max)
+    throw UsageError(fmt::format("--alt-name: give at most {}", alt_names_max));
+  const net::CertifiedKey peer =
+      net::issue_certificate(read_authority(), name, expiry,
+                             alt_names.empty() ? earlier_names(path_of(name + ".pem")) : alt_names);
   std::error_code reported_by_write;
   std::filesystem::create_directory(path_of("issued"), reported_by_write);
   write(archive_file(serial_of(*peer.certificate)), net::to_pem(*peer.certificate));
   return write_pair(name, peer);
 }
 
-BundleFiles CaDirectory::files_of(const std::string& name, WallTime expiry, bool renew) {
+BundleFiles CaDirectory::files_of(const std::string& name, WallTime expiry, bool renew,
+                                  const std::vector<std::string>& alt_names) {
   const auto revoked = read_list();
-  if (renew || !has(name + ".pem")) issue(name, expiry, renew);
+  if (renew || !has(name + ".pem")) issue(name, expiry, renew, alt_names);
   const auto certificate = read_certificate(name + ".pem");
   const bool expired = net::expiry_of(*certificate) < net::wall_now();
   if (expired || X509_CRL_get0_by_cert(revoked.get(), nullptr, certificate.get()) == 1)
     throw Failure(fmt::format("{} {}: use --renew to replace it", path_of(name + ".pem"),
                               expired ? "has expired" : "is revoked"));
+  for (const std::string& each : alt_names)
+    if (!net::has_alternative_name(*certificate, each))
+      throw Failure(
+          fmt::format("{} is not for {}: use --renew to replace it", path_of(name + ".pem"), each));
   // During a change of CA, ca.pem holds both.
   std::string authorities;
   for (const auto& authority : net::read_certificates(path_of("ca.pem")))

@@ -32,10 +32,12 @@ class CaDirectory {
 
   // Both return the new certificate's expiry.
   WallTime init(WallTime expiry);
-  WallTime issue(const std::string& name, WallTime expiry, bool renew);
+  WallTime issue(const std::string& name, WallTime expiry, bool renew,
+                 const std::vector<std::string>& alt_names);
   // What the peer needs: ca.pem, crl.pem, and its certificate and key as peer.pem and peer.key.
   // Issues the certificate if there is none, or with `renew`. Refuses a revoked or expired one.
-  BundleFiles files_of(const std::string& name, WallTime expiry, bool renew);
+  BundleFiles files_of(const std::string& name, WallTime expiry, bool renew,
+                       const std::vector<std::string>& alt_names);
   // Returns the number of newly revoked certificates.
   std::size_t revoke(const std::string& name, bool keep_current);
   std::vector<Issued> list() const;

@@ -191,7 +191,8 @@ class Tunnel::Relay {
       return fmt::format("TLS failed ({}): a daemon without --http-certificate needs http://",
                          error.message());
     if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH)
-      return fmt::format("its certificate is not for {}", server_.endpoint.host);
+      return fmt::format("its certificate is not for {}: see `canopy ca issue --alt-name`",
+                         server_.endpoint.host);
     const bool dated =
         verdict == X509_V_ERR_CERT_HAS_EXPIRED || verdict == X509_V_ERR_CERT_NOT_YET_VALID;
     return fmt::format("its certificate is not trusted ({}){}",

@@ -1,10 +1,12 @@
 #include "overlay/links/tls/certificate_authority.hpp"
 
 #include <algorithm>
+#include <arpa/inet.h>
 #include <cctype>
+#include <set>
 #include <stdexcept>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
@@ -75,7 +77,42 @@ bool is_dns_name(const std::string& name) {
       name, [](unsigned char c) { return std::isalnum(c) || c == '-' || c == '.'; });
 }
 
+bool is_ip_address(const std::string& text) {
+  in6_addr bytes{};
+  return ::inet_pton(AF_INET, text.c_str(), &bytes) == 1 ||
+         ::inet_pton(AF_INET6, text.c_str(), &bytes) == 1;
+}
+
+// In the syntax of OpenSSL's configuration.
+std::string subject_alt_name(const std::string& name,
+                             const std::vector<std::string>& alternatives) {
+  std::set<std::string> entries;
+  for (const std::string& each : alternatives) {
+    if (each == name && !is_ip_address(each)) continue;
+    if (!is_alternative_name(each))
+      throw std::runtime_error(fmt::format("'{}' is not a host name or an IP address", each));
+    entries.insert((is_ip_address(each) ? "IP:" : "DNS:") + each);
+  }
+  if (!entries.empty()) entries.insert(fmt::format("URI:{}", common_name_only_uri));
+  if (is_dns_name(name)) entries.insert("DNS:" + name);
+  return fmt::to_string(fmt::join(entries, ","));
+}
+
 }  // namespace
+
+bool is_alternative_name(const std::string& text) {
+  constexpr std::size_t name_bytes_max = 253;
+  const std::string name = text.substr(text.starts_with("*.") ? 2 : 0);
+  return is_ip_address(text) || (is_dns_name(name) && text.size() <= name_bytes_max &&
+                                 ('.' + name + '.').find("..") == std::string::npos &&
+                                 name.find_first_not_of("0123456789.") != std::string::npos);
+}
+
+bool has_alternative_name(X509& certificate, const std::string& text) {
+  if (is_ip_address(text)) return X509_check_ip_asc(&certificate, text.c_str(), 0) == 1;
+  return X509_check_host(&certificate, text.data(), text.size(), X509_CHECK_FLAG_NO_WILDCARDS,
+                         nullptr) == 1;
+}
 
 CertifiedKey create_authority(WallTime expiry) {
   // A unique subject lets an old and a new authority share a bundle.
@@ -88,7 +125,7 @@ CertifiedKey create_authority(WallTime expiry) {
 }
 
 CertifiedKey issue_certificate(const CertifiedKey& authority, const std::string& name,
-                               WallTime expiry) {
+                               WallTime expiry, const std::vector<std::string>& alternatives) {
   require_matching_key(authority);
   if (X509_cmp_current_time(X509_get0_notAfter(authority.certificate.get())) <= 0)
     throw std::runtime_error("the CA's certificate has expired: create a new CA");
@@ -98,7 +135,8 @@ CertifiedKey issue_certificate(const CertifiedKey& authority, const std::string&
                         {NID_key_usage, "critical,digitalSignature"},
                         {NID_ext_key_usage, "serverAuth,clientAuth"},
                         {NID_authority_key_identifier, "keyid,issuer"}};
-  if (is_dns_name(name)) extensions.emplace_back(NID_subject_alt_name, "DNS:" + name);
+  if (const std::string names = subject_alt_name(name, alternatives); !names.empty())
+    extensions.emplace_back(NID_subject_alt_name, names);
   sign_certificate(peer.certificate.get(), authority, std::move(extensions));
   return peer;
 }

@@ -15,9 +15,14 @@ struct CertifiedKey {
 
 // Certificates are valid from an hour before their creation, to allow for clock differences.
 CertifiedKey create_authority(WallTime expiry);
-// The certificate expires no later than the authority's.
+// Whether it is an IP address or a DNS name, which may start with "*.".
+bool is_alternative_name(const std::string& text);
+// Whether the certificate lists this alternative name, in any spelling.
+bool has_alternative_name(X509& certificate, const std::string& text);
+// The certificate expires no later than the authority's. Clients accept it for the alternative
+// names too, but peers only for `name`.
 CertifiedKey issue_certificate(const CertifiedKey& authority, const std::string& name,
-                               WallTime expiry);
+                               WallTime expiry, const std::vector<std::string>& alternatives = {});
 
 // An empty list that is valid for as long as the authority.
 OpenSslPtr<X509_CRL> create_revocation_list(const CertifiedKey& authority);

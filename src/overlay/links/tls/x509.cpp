@@ -1,6 +1,7 @@
 #include "overlay/links/tls/x509.hpp"
 
 #include <algorithm>
+#include <arpa/inet.h>
 #include <array>
 #include <ctime>
 #include <stdexcept>
@@ -60,6 +61,23 @@ std::string write_pem(Write write, Arguments... arguments) {
   return text;
 }
 
+// The bytes of those of one type, which must be GEN_DNS, GEN_URI or GEN_IPADD.
+std::vector<std::string> alternative_names(const X509& certificate, int wanted) {
+  std::vector<std::string> names;
+  auto* all = static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr));
+  for (int i = 0; i < sk_GENERAL_NAME_num(all); ++i) {
+    int type = 0;
+    const void* value = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(all, i), &type);
+    if (type != wanted) continue;
+    const auto* string = static_cast<const ASN1_STRING*>(value);
+    const unsigned char* bytes = ASN1_STRING_get0_data(string);
+    names.emplace_back(bytes, bytes + ASN1_STRING_length(string));
+  }
+  GENERAL_NAMES_free(all);
+  return names;
+}
+
 void add_certified_name(std::vector<std::string>& names, const ASN1_STRING* value) {
   unsigned char* utf8 = nullptr;
   const int size = ASN1_STRING_to_UTF8(&utf8, value);
@@ -117,18 +135,27 @@ std::string to_pem(const EVP_PKEY& key) {
   return write_pem(PEM_write_bio_PrivateKey, &key, nullptr, nullptr, 0, nullptr, nullptr);
 }
 
+std::vector<std::string> host_names(const X509& certificate) {
+  std::vector<std::string> names = alternative_names(certificate, GEN_DNS);
+  for (const std::string& bytes : alternative_names(certificate, GEN_IPADD)) {
+    if (bytes.size() != sizeof(in_addr) && bytes.size() != sizeof(in6_addr)) continue;
+    std::array<char, INET6_ADDRSTRLEN> text{};
+    ::inet_ntop(bytes.size() == sizeof(in_addr) ? AF_INET : AF_INET6, bytes.data(), text.data(),
+                text.size());
+    names.emplace_back(text.data());
+  }
+  return names;
+}
+
 std::vector<std::string> certified_names(const X509& certificate) {
   std::vector<std::string> names;
   const X509_NAME* subject = X509_get_subject_name(&certificate);
   for (int i = -1; (i = X509_NAME_get_index_by_NID(subject, NID_commonName, i)) >= 0;)
     add_certified_name(names, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, i)));
-  auto* alternatives = static_cast<GENERAL_NAMES*>(
-      X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr));
-  for (int i = 0; i < sk_GENERAL_NAME_num(alternatives); ++i) {
-    const GENERAL_NAME* name = sk_GENERAL_NAME_value(alternatives, i);
-    if (name->type == GEN_DNS) add_certified_name(names, name->d.dNSName);
-  }
-  GENERAL_NAMES_free(alternatives);
+  if (std::ranges::count(alternative_names(certificate, GEN_URI), common_name_only_uri) != 0)
+    return names;
+  for (std::string& name : alternative_names(certificate, GEN_DNS))
+    if (is_valid_name(name)) names.push_back(std::move(name));
   return names;
 }
 

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <openssl/types.h>
@@ -41,6 +42,11 @@ std::string to_pem(const X509& certificate);
 std::string to_pem(const X509_CRL& list);
 std::string to_pem(const EVP_PKEY& key);
 
+// With this URI among a certificate's alternative names, they are for clients and name no peer.
+inline constexpr std::string_view common_name_only_uri = "urn:canopy:common-name-only";
+
+// The DNS names and IP addresses by which clients may connect.
+std::vector<std::string> host_names(const X509& certificate);
 // The common names and DNS alternative names that are valid peer names.
 std::vector<std::string> certified_names(const X509& certificate);
 // Empty if the certificate has exactly this name; otherwise a description of the mismatch.
