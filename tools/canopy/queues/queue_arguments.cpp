@@ -80,6 +80,7 @@ class QueueParser::Words {
     add_create();
     add_send();
     add_receive();
+    add_work();
     add_peek();
     add_delete();
     add_purge();
@@ -214,6 +215,36 @@ class QueueParser::Words {
     add_raw_options(command, receive_.raw);
   }
 
+  void add_work() {
+    cli::Command command =
+        add("work", "Run a command for each message, and delete it on success", work_);
+    command.footer(
+        "Runs until it is stopped, one message at a time. COMMAND gets the body on standard "
+        "input,\n"
+        "and CANOPY_MESSAGE_ID. The message stays hidden while COMMAND runs. If COMMAND fails or\n"
+        "the worker is killed, the message returns within --visibility seconds. After SIGINT or\n"
+        "SIGTERM, COMMAND has 2 s to finish; otherwise it is killed and the message returns at "
+        "once.\n"
+        "--json prints the id and exit status of each job, and moves its output to standard "
+        "error.");
+    add_queue(command, work_.queue);
+    const auto is_given = [](const std::string& text) {
+      return text.find_first_not_of(" \t\n") == std::string::npos ? "give a command" : "";
+    };
+    command.option("--exec", work_.exec, "Shell command to run for each message")
+        .required()
+        .check(is_given)
+        .value_name("COMMAND");
+    command.option("--count", work_.count, "Exit after this many successful jobs")
+        .check(counting_number)
+        .value_name("N");
+    command
+        .option("--visibility", work_.visibility_seconds,
+                "Seconds until a failed or abandoned job returns (default 30)")
+        .range(1, 43'200)
+        .value_name("S");
+  }
+
   void add_peek() {
     cli::Command command = add("peek", "Print messages without receiving them", peek_);
     add_queue(command, peek_.queue);
@@ -271,6 +302,7 @@ class QueueParser::Words {
   QueueCreate create_;
   QueueSend send_;
   QueueReceive receive_;
+  QueueWork work_;
   QueuePeek peek_;
   QueueDelete delete_;
   QueuePurge purge_;

@@ -47,6 +47,12 @@ struct QueueReceive {
   bool remove = false;
   RawOptions raw;
 };
+struct QueueWork {
+  std::string queue;
+  std::string exec;
+  std::uint64_t count = 0;  // 0: no limit
+  std::uint64_t visibility_seconds = 30;
+};
 struct QueuePeek {
   std::string queue;
   std::uint64_t messages_max = 10;
@@ -89,8 +95,8 @@ struct StorageAction {
 struct QueueCommand {
   std::string account;  // empty: the daemon's
   std::string region;   // likewise
-  std::variant<QueueList, QueueCreate, QueueSend, QueueReceive, QueuePeek, QueueDelete, QueuePurge,
-               QueueStats, QueueRemove, QueueCallAction, StorageAction>
+  std::variant<QueueList, QueueCreate, QueueSend, QueueReceive, QueueWork, QueuePeek, QueueDelete,
+               QueuePurge, QueueStats, QueueRemove, QueueCallAction, StorageAction>
       what;
 };
 

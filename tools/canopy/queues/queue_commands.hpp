@@ -9,6 +9,7 @@ int run(QueueClient& queues, const QueueList& command);
 int run(QueueClient& queues, const QueueCreate& command);
 int run(QueueClient& queues, const QueueSend& command);
 int run(QueueClient& queues, const QueueReceive& command);
+int run(QueueClient& queues, const QueueWork& command);
 int run(QueueClient& queues, const QueuePeek& command);
 int run(QueueClient& queues, const QueueDelete& command);
 int run(QueueClient& queues, const QueuePurge& command);

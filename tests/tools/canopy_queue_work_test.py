@@ -1,0 +1,68 @@
+"""`canopy queue work` loses no job when a command fails or a worker ends."""
+
+import json
+import signal
+import unittest
+
+from harness.process import Process
+from lib.daemon_case import DEADLINE_S, DaemonCase, eventually
+
+
+class WorkTest(DaemonCase):
+    arguments = ("--gateway", "127.0.0.1:0")
+    words = ("queue",)
+
+    def setUp(self):
+        super().setUp()
+        self.name = self.id().rpartition(".")[2]
+        self.output("create", self.name)
+
+    def worker(self, label, script, *flags):
+        return self.enterContext(Process(self.ring.folder / f"{self.name}.{label}",
+                                         self.command("work", self.name, "--exec", script, *flags)))
+
+    def stored(self):
+        queue = self.ask("ls", self.name)["queues"][0]
+        return queue["available"], queue["in_flight"]
+
+    def test_workers_share_the_jobs_and_get_their_exact_text(self):
+        jobs = [f"$(job {number});\t'" for number in range(30)]
+        workers = [self.worker(label, "cat; echo", "--count", "10") for label in "abc"]
+        self.output("send", self.name, "-", "--lines", data="\n".join(jobs).encode())
+        for worker in workers:
+            self.assertEqual(worker.process.wait(DEADLINE_S), 0)
+        self.assertCountEqual("".join(each.output() for each in workers).splitlines(), jobs)
+        self.assertEqual(self.stored(), (0, 0))
+
+    def test_a_failed_job_runs_again(self):
+        sent = self.ask("send", self.name, "job")["id"]
+        script = f"echo noise; ! mkdir '{self.ring.folder}'/$CANOPY_MESSAGE_ID"
+        lines = self.output("work", self.name, "--json", "--count", "1", "--visibility", "1",
+                            "--exec", script).splitlines()
+        self.assertEqual(list(map(json.loads, lines)),
+                         [{"id": sent, "status": 1}, {"id": sent, "status": 0}])
+
+    def test_a_long_job_stays_hidden_until_its_worker_is_killed(self):
+        self.output("send", self.name, "job")
+        worker = self.worker("a", "cat; while kill -0 $PPID; do sleep 1; done", "--visibility", "4")
+        eventually(worker.output, "the job to start")
+        self.assertEqual(self.output("receive", self.name, "--wait", "5"), "")
+        worker.kill()
+        self.assertEqual(self.output("work", self.name, "--count", "1", "--exec", "cat"), "job")
+
+    def test_a_stopped_worker_returns_its_job_at_once(self):
+        self.output("send", self.name, "job")
+        worker = self.worker("a", "cat; sleep 600", "--visibility", "600")
+        eventually(worker.output, "the job to start")
+        worker.signal(signal.SIGTERM)
+        self.assertEqual(worker.process.wait(DEADLINE_S), 0)
+        self.assertEqual(self.stored(), (1, 0))
+
+    def test_mistakes_are_errors(self):
+        self.output("work", "missing", "--exec", "cat", status=1)
+        for flags in [], ["--exec", " "], ["--exec", "cat", "--visibility", "0"]:
+            self.output("work", self.name, *flags, status=2)
+
+
+if __name__ == "__main__":
+    unittest.main()
