@@ -26,7 +26,6 @@
 namespace canopy {
 
 namespace detail {
-class ArrivalOrder;
 class SubscriptionState;
 struct ClientProgress;
 }  // namespace detail
@@ -42,7 +41,6 @@ class QueueRoom {
   const std::size_t bytes_max_;
   std::atomic<std::size_t> bytes_ = 0;
   std::shared_ptr<detail::ClientProgress> client_;  // of a daemon's client that reports progress
-  std::shared_ptr<detail::ArrivalOrder> order_;     // of one that reads its subscriptions in order
 };
 
 // The queue between the tree and the subscriber. While it is full, publishers wait (see `flow`),
@@ -110,7 +108,6 @@ struct JoinOptions {
   // best-effort group, position() is then empty, and losses on the way are not counted. It has no
   // effect together with `requests`, `last` or a position in `resume_after`.
   bool positions = true;
-  std::uint64_t tag = 0;  // reserved for the daemon
 };
 
 class Subscription {

@@ -27,6 +27,5 @@ endif()
 add_library(canopy_boost INTERFACE)
 target_link_libraries(canopy_boost INTERFACE Boost::headers Threads::Threads)
 target_compile_features(canopy_boost INTERFACE cxx_std_20)
-target_compile_definitions(canopy_boost INTERFACE
-  BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED BOOST_ERROR_CODE_HEADER_ONLY
-  BOOST_ALL_NO_LIB)
+# Programs that link Canopy share that copy, so it must keep Asio's deprecated functions.
+target_compile_definitions(canopy_boost INTERFACE BOOST_ASIO_SEPARATE_COMPILATION)

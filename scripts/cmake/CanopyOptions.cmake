@@ -48,6 +48,9 @@ endif()
 # canopy_options: language-wide flags. canopy_warnings: only for code written by hand.
 add_library(canopy_options INTERFACE)
 add_library(canopy_warnings INTERFACE)
+# Libraries link both privately, so that neither reaches a program that embeds Canopy.
+target_link_libraries(canopy_warnings INTERFACE canopy_options)
+target_include_directories(canopy_options INTERFACE ${PROJECT_SOURCE_DIR}/src)
 
 target_compile_features(canopy_options INTERFACE cxx_std_20)
 # The simulator's trace must not depend on the compiler: no contraction of a*b+c.

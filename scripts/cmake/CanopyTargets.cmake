@@ -40,10 +40,10 @@ function(canopy_library name)
   # Each further unity unit would instantiate the same templates again.
   set_target_properties(canopy_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
   target_include_directories(canopy_${name} PUBLIC
-    $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/src> $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
+    $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
   target_link_libraries(canopy_${name}
-    PUBLIC $<BUILD_INTERFACE:canopy_options> canopy_boost ${below} ${arg_LIBS}
-    PRIVATE $<BUILD_INTERFACE:canopy_warnings>)
+    PUBLIC canopy_boost ${below} ${arg_LIBS}
+    PRIVATE $<BUILD_INTERFACE:canopy_options> $<BUILD_INTERFACE:canopy_warnings>)
 endfunction()
 
 # canopy_separate_planted_sources(<target>...)
@@ -97,7 +97,7 @@ function(canopy_protobuf target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
   target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
   target_link_libraries(${target}
-    PUBLIC $<BUILD_INTERFACE:canopy_options> protobuf::libprotobuf-lite)
+    PUBLIC protobuf::libprotobuf-lite PRIVATE $<BUILD_INTERFACE:canopy_options>)
 endfunction()
 
 # canopy_program(<name> [DEPENDS <layer>...] [LIBS <target>...])

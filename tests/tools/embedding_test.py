@@ -24,6 +24,7 @@ class Embedding(unittest.TestCase):
         result = subprocess.run(command, cwd=folder, capture_output=True, text=True,
                                 timeout=DEADLINE_S, check=False)
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+        return result.stdout
 
     def test_manuals_program_compiles(self):
         manual = (SOURCE / "docs/embedding.md").read_text(encoding="utf-8")
@@ -35,7 +36,11 @@ class Embedding(unittest.TestCase):
             (app / "main.cpp").write_text(program, encoding="utf-8")
             self.run_in(app, "cmake", "-G", "Ninja", "-B", "build")
             # The library itself is compiled often enough.
-            self.run_in(app, "ninja", "-C", "build", "CMakeFiles/app.dir/main.cpp.o")
+            said = self.run_in(app, "ninja", "-v", "-C", "build", "CMakeFiles/app.dir/main.cpp.o")
+        command = said.splitlines()[-1].split()
+        self.assertEqual([arg for arg in command if re.match("-f|-W|-DBOOST_ASIO|-DCANOPY", arg)],
+                         ["-DBOOST_ASIO_SEPARATE_COMPILATION"])
+        self.assertNotIn(f"-I{SOURCE}/src", command)
 
 
 if __name__ == "__main__":

@@ -17,7 +17,11 @@ Feed::Feed(Session& session, std::string id, GroupName group, JoinOptions option
       group_(std::move(group)),
       options_(std::move(options)),
       sink_(std::move(sink)) {
-  if (session.merger_) options_.tag = session.merger_->add(*this);
+  if (session.merger_) {
+    tag_ = session.merger_->add(*this);
+    options_.shared_room =
+        detail::OrderedRoom{options_.shared_room, session.merger_, tag_}.as_shared_room();
+  }
   if (!(options_.pattern || options_.direct || !options_.queue_group.empty()) ||
       session.client().is_local)
     return;
@@ -48,7 +52,7 @@ void Feed::joined(error_code error, Subscription subscription) {
   position_ = subscription_.position();
   if (!std::exchange(started_, true)) sink_->on_started({}, subscription_);
   if (resumes_pattern_) sink_->on_notice(Lost{0, true, LossCause::not_subscribed}, position_);
-  if (options_.tag != 0) session_.merger_->on_started(options_.tag, *sink_);
+  if (tag_ != 0) session_.merger_->on_started(tag_, *sink_);
   if (draining_) drain();
   pump();
 }
@@ -77,7 +81,7 @@ std::function<void()> Feed::pump_poster() {
 
 // The second turn usually finds nothing. Otherwise the other subscriptions come first.
 void Feed::pump() {
-  if (options_.tag != 0) return pass_until(due_until_);
+  if (tag_ != 0) return pass_until(due_until_);
   for (int turn = 0; subscription_ && sink_->is_open(); ++turn) {
     if (turn == 2) return pump_poster()();
     if (sink_->congested()) return sink_->when_writable(while_open([this] { pump(); }));
@@ -240,7 +244,7 @@ void Feed::close() {
   if (subscription_) State::of(subscription_).hand_back({take_work()});
   subscription_ = {};
   cancel_->emit(boost::asio::cancellation_type::terminal);
-  if (options_.tag != 0) session_.merger_->remove(options_.tag);
+  if (tag_ != 0) session_.merger_->remove(tag_);
   session_.feeds_.erase(id_);
 }
 

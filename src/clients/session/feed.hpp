@@ -64,6 +64,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   const std::string id_;
   const GroupName group_;
   JoinOptions options_;
+  std::uint64_t tag_ = 0;  // in the session's FeedMerger, if it has one
   const std::shared_ptr<Sink> sink_;
   // Shared with the handler of the join, which must not outlive it.
   const std::shared_ptr<boost::asio::cancellation_signal> cancel_ =

@@ -180,7 +180,6 @@ bool Session::subscribe(const std::string& id, GroupName group, JoinOptions opti
   if (limits_.in_order && !merger_) {
     merger_ = std::make_shared<FeedMerger>(hub_.node.get_executor(), limits_.queue_bytes_max,
                                            limits_.turn_bytes);
-    detail::SubscriptionState::attach(*room_, merger_);
   }
   options.shared_room = room_;
   const auto feed = feeds_[id] =

@@ -1,4 +1,4 @@
-// Clients, their bearer tokens and their rights. Plain values; docs/http-api.md describes the
+// Clients, their bearer tokens and their rights. Plain values; docs/security.md describes the
 // file format. Only digests are kept, so the time of a lookup reveals nothing about a token.
 #pragma once
 

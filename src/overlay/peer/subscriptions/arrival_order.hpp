@@ -10,9 +10,14 @@
 #include <atomic>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <vector>
 
 #include "overlay/wire/batch.hpp"
+
+namespace canopy {
+class QueueRoom;
+}
 
 namespace canopy::detail {
 
@@ -21,7 +26,7 @@ class ArrivalOrder {
   static constexpr std::size_t borrowed_bytes_max = 1024;
 
   struct Arrival {
-    std::uint64_t tag = 0;     // JoinOptions::tag
+    std::uint64_t tag = 0;     // OrderedRoom::tag
     std::uint64_t number = 0;  // of the event in that subscription's queue, unless there is a batch
     // A named batch. Below borrowed_bytes_max, a later arrival with the tag 0 may own its bytes,
     // which saves counting a reference for each message.
@@ -74,6 +79,22 @@ class ArrivalOrder {
   // Guarded by lock().
   std::deque<Arrival> arrivals_;
   bool awaited_ = true;
+};
+
+// Enrols a subscription in an ArrivalOrder. It travels as the deleter of JoinOptions::shared_room,
+// so that the public options need no field for it.
+struct OrderedRoom {
+  std::shared_ptr<QueueRoom> room;
+  std::shared_ptr<ArrivalOrder> order;
+  std::uint64_t tag = 0;  // identifies the subscription; not 0
+
+  std::shared_ptr<QueueRoom> as_shared_room() const { return {room.get(), *this}; }
+  // Empty for any other room.
+  static OrderedRoom of(const std::shared_ptr<QueueRoom>& shared_room) {
+    const auto* found = std::get_deleter<OrderedRoom>(shared_room);
+    return found ? *found : OrderedRoom();
+  }
+  void operator()(QueueRoom* /*owned_by_room*/) const noexcept {}
 };
 
 }  // namespace canopy::detail

@@ -31,7 +31,7 @@ class Follower {
 
   explicit Follower(std::shared_ptr<State> subscription, FlowPolicy policy = FlowPolicy::drop)
       : order(subscription->order()),
-        tag(subscription->options().tag),
+        tag(subscription->tag()),
         lag(policy),
         subscription_(std::move(subscription)) {}
 

@@ -58,7 +58,8 @@ SubscriptionState::SubscriptionState(GroupName group, JoinOptions options)
     : group_(std::move(group)),
       options_(options),
       client_(options.shared_room ? options.shared_room->client_ : nullptr),
-      order_(options.shared_room ? options.shared_room->order_.get() : nullptr) {}
+      order_(OrderedRoom::of(options.shared_room).order.get()),
+      tag_(OrderedRoom::of(options.shared_room).tag) {}
 
 SubscriptionState::~SubscriptionState() {
   release(bytes_);
@@ -363,7 +364,7 @@ void SubscriptionState::drop(std::uint64_t count) {
 // After a loss, the notes would outnumber the events. The next one yields the report.
 std::uint64_t SubscriptionState::next_number() {
   ++arrivals_;
-  if (order_ && lost_here_ == 0) order_->note(options_.tag, arrivals_);
+  if (order_ && lost_here_ == 0) order_->note(tag_, arrivals_);
   return arrivals_;
 }
 

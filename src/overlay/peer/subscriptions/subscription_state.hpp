@@ -75,10 +75,8 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   static void attach(QueueRoom& room, std::shared_ptr<ClientProgress> client) {
     room.client_ = std::move(client);
   }
-  static void attach(QueueRoom& room, std::shared_ptr<ArrivalOrder> order) {
-    room.order_ = std::move(order);
-  }
   ArrivalOrder* order() const noexcept { return order_; }
+  std::uint64_t tag() const noexcept { return tag_; }
 
   const std::string& name() const noexcept { return options_.name; }
   const GroupName& group() const noexcept { return group_; }
@@ -267,6 +265,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   const JoinOptions options_;
   const std::shared_ptr<ClientProgress> client_;
   ArrivalOrder* const order_;  // owned by the shared room
+  const std::uint64_t tag_;
   std::shared_ptr<RoomSignal> room_signal_;
   GroupMode mode_ = GroupMode::best_effort;
   bool has_subjects_ = false;
