@@ -26,7 +26,8 @@ add_subdirectory(gateway)
 canopy_existing(tools_common canopy_tools_common)
 canopy_tests(tools SERIAL SERIAL_SCRIPTS canopy_bench_test canopy_flow_test
   DEPENDS web LIBS ${tools_common})
-canopy_tests(system SERIAL_SCRIPTS chaos_test procedures_test DEPENDS web PROGRAMS canopyd canopy)
+canopy_tests(system SERIAL_SCRIPTS chaos_test procedures_test release_test
+  DEPENDS web PROGRAMS canopyd canopy)
 canopy_tests(compat SERIAL_SCRIPTS mixed_gateways_test mixed_ring_test mixed_stream_test
   package_upgrade_test DEPENDS web)
 set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
@@ -40,7 +41,7 @@ endif()
 if(TEST system.procedures_test)
   # These tests may have to make a Debian root first.
   set_tests_properties(system.debian_build_test system.debian_service_test system.procedures_test
-    PROPERTIES TIMEOUT 2400)
+    system.release_test PROPERTIES TIMEOUT 2400)
 endif()
 if(TEST system.gateway_postgres_test)
   # A full run repeats most gateway tests.
@@ -63,7 +64,7 @@ if(TEST tools.manual_test)
     DEPENDS ${page} VERBATIM)
   add_executable(embedding_example ${CMAKE_CURRENT_BINARY_DIR}/embedding_example.cpp)
   target_compile_options(embedding_example PRIVATE ${CANOPY_TEST_OPTIONS})
-  target_link_libraries(embedding_example PRIVATE canopy::canopy)
+  target_link_libraries(embedding_example PRIVATE canopy::canopy canopy_options)
 endif()
 # A new build has no record of times, and a long test that starts late would end alone.
 foreach(test IN ITEMS compat.stored_data system.consumer system.durable system.durable_restore

@@ -1,1 +1,1 @@
-"""The Python code that the commands in scripts/ and the tests share. See docs/testing.md."""
+"""The Python code that the commands in scripts/ and the tests share. See scripts/README.md."""

@@ -29,7 +29,8 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME runtime)
 install(TARGETS canopyd canopy)
 install(FILES canopyd.service DESTINATION lib/systemd/system)
 install(FILES canopy.sysusers DESTINATION lib/sysusers.d RENAME canopy.conf)
-install(FILES canopyd.toml ${PROJECT_SOURCE_DIR}/docs/examples/prometheus/alerts.yml
+install(FILES canopyd.toml compose.yaml compose.auth.yaml kubernetes.yaml
+  ${PROJECT_SOURCE_DIR}/docs/examples/prometheus/alerts.yml
   DESTINATION ${CMAKE_INSTALL_DATADIR}/canopy)
 install(FILES copyright TYPE DOC)
 

@@ -1,4 +1,16 @@
-# Three peers. Replace the image with the one that you built from the Containerfile.
+# Three peers with TLS, which serve NATS, HTTP, SQS and SNS at canopy-clients.NAMESPACE.svc.
+# Create the secret as docs/containers.md shows, and replace the image with your registry's copy.
+apiVersion: v1
+kind: Service
+metadata:
+  name: canopy-clients
+spec:
+  selector: {app: canopy}
+  ports:
+    - {name: nats, port: 4222}
+    - {name: https, port: 7480}
+    - {name: gateway, port: 9324}
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -42,34 +54,59 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: canopyd
-          image: canopy
+          image: localhost/canopy
           imagePullPolicy: IfNotPresent
           args:
-            - --advertise=$(CANOPY_NAME).canopy:7400
-            - --join=canopy-0.canopy:7400
-            - --join=canopy-1.canopy:7400
-            - --join=canopy-2.canopy:7400
+            - --advertise=$(CANOPY_NAME).canopy.$(POD_NAMESPACE).svc:7400
+            - --join=canopy-0.canopy.$(POD_NAMESPACE).svc:7400
+            - --join=canopy-1.canopy.$(POD_NAMESPACE).svc:7400
+            - --join=canopy-2.canopy.$(POD_NAMESPACE).svc:7400
             - --data=/var/lib/canopy/data
+            - --group-operators=anyone
+            - --auto-reload
+            - --tls-ca=/etc/canopy/ca.pem
+            - --tls-crl=/etc/canopy/crl.pem
+            - --tls-certificate=/etc/canopy/$(CANOPY_NAME).pem
+            - --tls-key=/etc/canopy/$(CANOPY_NAME).key
             - --http=0.0.0.0:7480
+            - --http-token-file=/etc/canopy/tokens
+            - --http-certificate=/etc/canopy/$(CANOPY_NAME).pem
+            - --http-key=/etc/canopy/$(CANOPY_NAME).key
+            - --nats=0.0.0.0:4222
+            - --nats-no-advertise
+            - --nats-certificate=/etc/canopy/$(CANOPY_NAME).pem
+            - --nats-key=/etc/canopy/$(CANOPY_NAME).key
+            - --gateway=0.0.0.0:9324
+            - --credentials=/etc/canopy/credentials
+            - --gateway-certificate=/etc/canopy/$(CANOPY_NAME).pem
+            - --gateway-key=/etc/canopy/$(CANOPY_NAME).key
+            # For replicated queues, replace these two with --storage=postgresql://...
+            - --queue-scope=ring
+            - --gateway-secret-file=/etc/canopy/gateway-secret
           env:
             - name: CANOPY_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
           ports:
             - {name: peers, containerPort: 7400}
             - {name: http, containerPort: 7480}
+            - {name: nats, containerPort: 4222}
+            - {name: gateway, containerPort: 9324}
           # Opening a large store takes time, so liveness counts only after the first answer.
           startupProbe:
-            httpGet: {path: /healthz, port: http}
+            httpGet: {path: /healthz, port: http, scheme: HTTPS}
             periodSeconds: 5
             failureThreshold: 120
           livenessProbe:
-            httpGet: {path: /healthz, port: http}
+            httpGet: {path: /healthz, port: http, scheme: HTTPS}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: /readyz, port: http, scheme: HTTPS}
           resources:
             requests: {cpu: 250m, memory: 512Mi}
           securityContext:
@@ -79,8 +116,10 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/canopy}
             - {name: control, mountPath: /run/canopy}
+            - {name: secrets, mountPath: /etc/canopy, readOnly: true}
       volumes:
         - {name: control, emptyDir: {}}
+        - {name: secrets, secret: {secretName: canopy, defaultMode: 0440}}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """The examples in the README and the manual work, and their links and option list are current."""
 import contextlib
+import itertools
 import os
 import re
+import shlex
 import socket
 import subprocess
 import tempfile
@@ -45,8 +47,11 @@ class Manual(unittest.TestCase):
                        if not name.startswith(("CANOPY_", "AWS_"))}
         # Keep the default socket and port apart from any daemon that already runs.
         environment.update(PATH=f"{BIN.resolve()}:{os.environ['PATH']}",
-                           XDG_RUNTIME_DIR=directory, CANOPY_LISTEN="127.0.0.1:0")
-        with contextlib.closing(Terminal(directory, environment)) as terminal:
+                           XDG_RUNTIME_DIR=directory, TMPDIR=directory, CANOPY_LISTEN="127.0.0.1:0")
+        os.symlink(SOURCE / "docs", f"{directory}/docs")
+        # The test of the release archive runs the shell in another Debian system.
+        before = shlex.split(os.environ.get("CANOPY_TEST_BEFORE_SHELL", ""))
+        with contextlib.closing(Terminal(directory, environment, before)) as terminal:
             for command, output in steps:
                 terminal.run(command, output)
 
@@ -56,20 +61,40 @@ class Manual(unittest.TestCase):
     def test_getting_started(self):
         self.follow("docs/getting-started.md")
 
+    def test_no_command_of_the_readme_or_the_tour_is_untested(self):
+        def other_commands(page):
+            blocks = re.findall(r"```(\w*)\n(.*?)```", (SOURCE / page).read_text(), re.DOTALL)
+            return [line.split("#")[0].strip() for language, block in blocks
+                    if language != "console" for line in block.splitlines()]
+
+        # local_ring_test.py has the first, and release_test.py those of containers.md.
+        self.assertEqual(other_commands("README.md"),
+                         ["scripts/run", "scripts/test", *other_commands("docs/containers.md")[:2]])
+        self.assertEqual(other_commands("docs/getting-started.md"), [])
+
+    def test_each_page_is_in_one_part_and_the_manual_stays_short(self):
+        words = {page.name: len(page.read_text().split()) for page in SOURCE.glob("docs/*.md")}
+        using, *others = (re.findall(r"\]\(([\w-]+\.md)\)", part)
+                          for part in (SOURCE / "docs/README.md").read_text().split("\n## ")[1:])
+        self.assertCountEqual(itertools.chain(["README.md"], using, *others), words)
+        self.assertLessEqual(sum(words[page] for page in using), 15_000)
+        self.assertLessEqual(sum(words.values()), 42_000)
+
     def test_embedding_example(self):
         result = subprocess.run([BIN / "embedding_example"], text=True, timeout=DEADLINE_S,
                                 capture_output=True, check=True)
         self.assertEqual(result.stdout, "ACME 12.50\n")
-        self.assertRegex(result.stderr, r"\[canopy\] \[info\] example: ")
+        self.assertRegex(result.stderr, r"\[canopy\] \[info\] example-\S+: ")
 
     def test_option_list_is_current(self):
         subprocess.run([SOURCE / "scripts/update-option-docs", "--bin", BIN, "--check"], check=True)
 
     def test_links_resolve(self):
-        for page in [*SOURCE.glob("*.md"), *SOURCE.glob("docs/*.md")]:
+        folders = (SOURCE / name for name in ("docs", "scripts", "src", "tests", "tools"))
+        for page in itertools.chain(SOURCE.glob("*.md"), *(each.rglob("*.md") for each in folders)):
             text = page.read_text(encoding="utf-8")
             for path, anchor in re.findall(r"\]\(([\w./-]*)(?:#([\w-]+))?\)", text):
-                with self.subTest(page=page.name, path=path, anchor=anchor):
+                with self.subTest(page=str(page), path=path, anchor=anchor):
                     target = page.parent / path if path else page
                     self.assertTrue(target.exists())
                     if anchor:

@@ -38,7 +38,7 @@ const char* const who_footer =
     "  key:HEX          holders of the token with this public key (see `canopy token FILE`)\n"
     "Repeat an option, or separate its entries by commas, as in peer:a,peer:b.\n"
     "Naming a peer or token restricts a right that was open to anyone.\n"
-    "Peers are not authenticated, so prefer tokens on a network that you do not trust.";
+    "Without TLS between peers their names are not verified, so prefer tokens there.";
 
 void AccessChanges::apply(AccessList& list) const {
   apply_to(list.publish, publish, "publish");
@@ -71,8 +71,7 @@ void add_deny_options(cli::Command command, AccessChanges& changes) {
 
 void add_token_option(cli::Command command, std::string& file) {
   command
-      .option("--token-file", file,
-              "File with an access token (default: the token in CANOPY_TOKEN)")
+      .option("--token-file", file, "File with a group token (default: the token in CANOPY_TOKEN)")
       .value_name("FILE");
 }
 

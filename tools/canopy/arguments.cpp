@@ -479,8 +479,8 @@ class Parser {
         "--to-one sends each message to one subscriber. Equally near subscribers take turns, and\n"
         "one with a backlog is passed over. The status is 1 if none has room; --wait retries "
         "until\n"
-        "--timeout (5 s). The message is lost if its receiver crashes, and may be delivered twice\n"
-        "if the acknowledgement is lost.");
+        "--timeout (5 s). The message is lost if its receiver's daemon crashes, and may be\n"
+        "delivered twice if the acknowledgement is lost.");
 
     request_.emplace(
         add("request", "Send a request to one or all responders and print the replies",

@@ -4,7 +4,7 @@
 // A report covers only messages that were sent before it, and no more than its count. A report of
 // unknown size needs a failure that explains it. The members of a queue group count as one
 // subscriber, and so do the takers of a group's to-one messages. The checker also applies what the
-// manual promises about duplicates, order, access and replies. docs/simulator.md lists the rules
+// manual promises about duplicates, order, access and replies. src/sim/README.md lists the rules
 // and their exemptions.
 //
 // It sees only a ClientHistory, which must end after all faults have healed and all subscribers

@@ -1,5 +1,5 @@
 // The SNS service of one partition: it finds the topic of each request and runs the action. It does
-// no I/O itself, and belongs to the host's thread. docs/topic-delivery.md describes the design.
+// no I/O itself, and belongs to the host's thread. README.md describes the design.
 #pragma once
 
 #include <memory>

@@ -44,23 +44,10 @@ def own_release():
     return platform.freedesktop_os_release()["VERSION_CODENAME"]
 
 
-def mirror():
-    query = ["apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian"]
-    return (run(*query).split() or skip("apt knows no Debian mirror: run apt-get update"))[0]
-
-
-def root_of(release):
-    root = SOURCE / "build/debian" / release
-    root.parent.mkdir(parents=True, exist_ok=True)
-    with root.with_suffix(".lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not root.exists():
-            partial = root.with_suffix(".partial")
-            shutil.rmtree(partial, ignore_errors=True)
-            # In a mount namespace, so that an interrupted run leaves nothing mounted.
-            run("unshare", "--mount", "debootstrap", "--variant=minbase",
-                f"--include={BASE_PACKAGES}", release, partial, mirror())
-            partial.rename(root)
+def root_of(release, minimal=False):
+    root = SOURCE / "build/debian" / (f"{release}-minimal" if minimal else release)
+    run(SOURCE / "scripts/packaging/make-debian-root", release, root,
+        *([] if minimal else [f"--include={BASE_PACKAGES}"]))
     return root
 
 

@@ -19,10 +19,10 @@ def line_pattern(shown):
 
 
 class Terminal:
-    def __init__(self, directory, environment):
+    def __init__(self, directory, environment, before=()):
         self.output = b""
         self.shell = subprocess.Popen(
-            ["bash", "-o", "pipefail"], cwd=directory, env=environment, bufsize=0,
+            [*before, "bash", "-o", "pipefail"], cwd=directory, env=environment, bufsize=0,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
             start_new_session=True)
 

@@ -11,6 +11,7 @@ from harness.bench.links.rows import COMPETITORS, ROOTS, ROWS, SYSTEMS, Row, roo
 from harness.command import between, list_of, make_parser
 
 HOSTS_MAX = 250
+CHART_HOSTS = (2, 4, 8, 16, 32)
 
 FIGURES = """figures:
   root      the host that is the group's root; host 0 publishes
@@ -116,6 +117,8 @@ def links_parser(description: str) -> argparse.ArgumentParser:
         "'canopy tree $GROUP'; host N's control socket is /run/host-N.sock; needs --logs; "
         "repeatable")
     add("--logs", type=Path, metavar="DIR", help="keep logs, counters and timelines in DIR")
+    add("--chart", type=Path, metavar="FILE", help="run one row with each of "
+        f"{', '.join(map(str, CHART_HOSTS))} hosts, and draw the shares into this SVG file")
     add_row_options(parser)
     return parser
 
@@ -130,6 +133,11 @@ def parse_arguments(description: str) -> argparse.Namespace:
                and (value := getattr(args, field.name, None)) is not None}
     args.rows = [dataclasses.replace(ROWS[name], **changes)
                  for name in (ROWS if "all" in args.rows else args.rows)]
+    if args.chart:
+        if len(args.rows) != 1 or args.hosts or not args.chart.parent.is_dir():
+            parser.error("--chart needs one row, no --hosts, and a file in an existing directory")
+        args.rows = [dataclasses.replace(args.rows[0], name=f"{hosts}-hosts", hosts=hosts)
+                     for hosts in CHART_HOSTS]
     for row in args.rows:
         if problem := row.problem():
             parser.error(f"row {row.name}: {problem}")
