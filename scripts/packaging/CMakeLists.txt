@@ -27,6 +27,11 @@ install(TARGETS canopy-sim canopy-bench COMPONENT tools OPTIONAL)
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME runtime)
 install(TARGETS canopyd canopy)
+install(CODE "
+  if(DEFINED ENV{CANOPY_BUNDLE_LIBRARIES})
+    execute_process(COMMAND [[${CMAKE_CURRENT_SOURCE_DIR}/bundle-libraries]]
+      \${CMAKE_INSTALL_PREFIX} COMMAND_ERROR_IS_FATAL ANY)
+  endif()")
 install(FILES canopyd.service DESTINATION lib/systemd/system)
 install(FILES canopy.sysusers DESTINATION lib/sysusers.d RENAME canopy.conf)
 install(FILES canopyd.toml compose.yaml compose.auth.yaml kubernetes.yaml

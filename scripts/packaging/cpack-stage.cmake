@@ -1,9 +1,6 @@
-# CPack runs this after it has installed the components. It adds what only one format has.
+# CPack runs this after it has installed the components. It adds what only Debian packages have.
 
 if(NOT CPACK_GENERATOR STREQUAL "DEB")
-  file(GLOB prefix ${CPACK_TEMPORARY_DIRECTORY}/*/${CPACK_PACKAGE_FILE_NAME})
-  execute_process(COMMAND ${CMAKE_CURRENT_LIST_DIR}/bundle-libraries ${prefix}
-    COMMAND_ERROR_IS_FATAL ANY)
   return()
 endif()
 

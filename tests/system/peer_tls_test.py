@@ -130,6 +130,7 @@ class LinkTest(TlsCase):
             self.openssl(f"verify -x509_strict -CAfile ca.pem -verify_{check} a.pem")
         a.start(*arguments, "--auto-reload", "--http", "127.0.0.1:0", "--http-allow-anonymous",
                 "--http-certificate", self.pki / "a.pem", "--http-key", self.pki / "a.key")
+        self.wait_for(a.console_url, "the listener")
         status = (BIN / "canopy", "--server", a.console_url(), "--server-ca", self.pki / "ca.pem",
                   "status")
         self.assertEqual(run(*status).stderr, "")

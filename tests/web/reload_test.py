@@ -50,8 +50,7 @@ class ReloadTest(DiagnosisCase):
         keys = "[a]\naws_access_key_id = a\naws_secret_access_key = secret\n"
         threading.Thread(target=pipe.write_text, args=[keys], daemon=True).start()
         a = self.daemon("automatic", "--auto-reload", "--http-token-file", self.mounted,
-                        "--gateway", "127.0.0.1:0", "--credentials", pipe,
-                        "--data", self.secret / "data", tokens=False)
+                        "--gateway", "127.0.0.1:0", "--credentials", pipe, tokens=False)
         self.mount("short")
         self.assert_diagnosis(a, ["reload error"], "--http-token-file")
         self.assertEqual(self.accepted(a), [OLD])
