@@ -27,16 +27,19 @@ x-daemon: &daemon
 services:
   canopy1:
     <<: *daemon
+    container_name: canopy1
     command: [--name=canopy1, "--advertise=canopy1:7400"]
     ports: ["127.0.0.1:4222:4222", "127.0.0.1:7480:7480", "127.0.0.1:9324:9324"]
     volumes: ["canopy1:/var/lib/canopy"]
   canopy2:
     <<: *daemon
+    container_name: canopy2
     command: [--name=canopy2, "--advertise=canopy2:7400"]
     ports: ["127.0.0.1:4223:4222", "127.0.0.1:7481:7480", "127.0.0.1:9325:9324"]
     volumes: ["canopy2:/var/lib/canopy"]
   canopy3:
     <<: *daemon
+    container_name: canopy3
     command: [--name=canopy3, "--advertise=canopy3:7400"]
     ports: ["127.0.0.1:4224:4222", "127.0.0.1:7482:7480", "127.0.0.1:9326:9324"]
     volumes: ["canopy3:/var/lib/canopy"]

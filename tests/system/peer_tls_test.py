@@ -136,7 +136,8 @@ class LinkTest(TlsCase):
         self.assertEqual(run(*status).stderr, "")
         alias.start(*arguments, *joins([a]))
         self.assert_refusal(a, "wrong_name", "is for the name 'a'")
-        self.ca("issue", self.pki, "a", "--renew", "--alt-name", "a")
+        self.assertIn("no longer for 127.0.0.1",
+                      self.ca("issue", self.pki, "a", "--renew", "--alt-name", "my_service"))
         self.wait_for(lambda: "is not for 127.0.0.1" in run(*status).stderr, "the reload")
         self.wait_for(lambda: a.counter("tls.reloads"), "the reload for peers")
 

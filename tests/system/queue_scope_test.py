@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """--queue-scope ring: embedded queues that every gateway serves."""
 import os
+import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -72,9 +73,14 @@ class QueueScope(RingCase):
         self.wait(a.is_ready)
         self.assertEqual(a.names(), ["remote"])
         with ThreadPoolExecutor() as threads:
+            queues, topics = (threads.submit(subprocess.run, a.client(kind, "ls"), text=True,
+                                             capture_output=True) for kind in ("queue", "topic"))
             codes = threads.map(lambda action: a.error_of(action, QueueName="remote"),
                                 ["GetQueueUrl", "CreateQueue"])
             self.assertEqual(set(codes), {"ServiceUnavailable"})
+        self.assertEqual((queues.result().returncode, topics.result().returncode), (1, 0))
+        self.assertRegex(queues.result().stdout, "remote +- +- +-")
+        self.assertIn("topics in peer:b may be missing", topics.result().stderr)
         a.cli("storage", "rm", "peer:b")
         a.create("remote")
         self.assertEqual(a.where("remote")["owner"], "a")

@@ -137,15 +137,25 @@ class Containers(ReleaseCase):
                    "--dump-dom", "http://localhost:7480/#/ring/")
         self.assertIn("canopy3", page)
         queue = self.send_job("http://127.0.0.1:9324")
-        canopy = "docker compose exec -T canopy2 canopy --server http://canopy3:7480"
+        canopy = "docker exec canopy2 canopy --server http://canopy3:7480"
         self.shell(f"{canopy} create log --mode durable; {canopy} publish log kept")
 
         self.assertIn("canopy3:7400", self.follow("Commands and data"))
         self.assertEqual(podman.containers(), [])
         self.compose_up("Containers")
         self.assert_job_arrives("http://127.0.0.1:9326", queue)
-        self.assertIn("\nkept\n", self.shell(f"{canopy} join log --from earliest --until-end"))
+        self.assertIn("kept\n", self.shell(f"{canopy} join log --from earliest --until-end"))
         self.assert_healthy()
+
+    def test_compose_backup(self):
+        url = "http://127.0.0.1:9324"
+        self.compose_up("Containers")
+        queue = self.send_job(url)
+        self.follow("Backing up a daemon")
+        self.sqs(url, "purge_queue", QueueUrl=queue)
+        self.follow("Restoring it")
+        wait_until(lambda: http_status("http://127.0.0.1:7480/readyz") == 200, "the restart")
+        self.assert_job_arrives(url, queue)
 
     def test_compose_with_tokens(self):
         token = self.create_secrets()

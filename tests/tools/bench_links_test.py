@@ -8,7 +8,9 @@ import subprocess
 import sys
 import unittest
 from pathlib import Path
+from xml.etree import ElementTree
 
+from harness.bench.links.chart import draw_chart
 from harness.bench.links.failures import busiest_relays, longest_pause_s, recovery_s
 from harness.bench.links.lines import Comparison, Lines
 from harness.bench.links.report import FAULTS, check_targets, fails_benchmark
@@ -61,6 +63,14 @@ class FiguresTest(unittest.TestCase):
         progress = self.progress((18, 100), (6, 0), (20, 100))
         self.assertEqual(recovery_s(progress, 4), 2.25)
         self.assertEqual(longest_pause_s(progress, 4), 1.75)
+
+    def test_the_chart_has_a_point_for_each_median(self):
+        runs = [{"system": "nats", "hosts": hosts, "share": share, "rate": 20, "message_bytes": 16}
+                for hosts, share in ((2, 0.9), (4, 0.1), (4, 0.3), (4, 0.4))]
+        image = ElementTree.fromstring(draw_chart([*runs, {"system": "zenoh", "skipped": "no"}]))
+        high, low = image.findall("{*}circle")
+        self.assertEqual([high[0].text, low[0].text], ["NATS: 0.90", "NATS: 0.30"])
+        self.assertLess(float(high.get("cy")), float(low.get("cy")))
 
     def test_half_the_speed_is_no_recovery(self):
         self.assertIsNone(recovery_s(self.progress((16, 100), (40, 50)), 4))

@@ -12,7 +12,7 @@ import unittest
 import urllib.request
 
 from harness.full_run import full_only
-from harness.process import Process
+from harness.process import Process, free_port
 from lib.canopy_case import CanopyCase
 from lib.daemon_case import DEADLINE_S, eventually
 
@@ -332,6 +332,15 @@ class RestartedDaemons(FileCase):
         self.receiver(self.last, "c")
         self.assert_exits(sender)
         self.assert_copied(source, "b", "c")
+
+
+@full_only
+class LoneDaemon(FileCase):
+    def test_a_receiver_says_that_it_waits_for_the_ring(self):
+        lone = self.ring.add(4, ["--join", f"127.0.0.1:{free_port()}"])
+        eventually(lone.has_announced_its_address, "the daemon to listen")
+        self.see(self.start("b", lone.client("file", "receive", "g", "--into", self.work / "b")),
+                 "still waiting to join g")
 
 
 class RestrictedDaemons(FileCase):

@@ -9,7 +9,7 @@ from lib.daemon_case import DEADLINE_S, DaemonCase, eventually
 
 
 class WorkTest(DaemonCase):
-    arguments = ("--gateway", "127.0.0.1:0")
+    arguments = ("--gateway", "127.0.0.1:0", "--sqs-message-size", "8MiB")
     words = ("queue",)
 
     def setUp(self):
@@ -57,6 +57,20 @@ class WorkTest(DaemonCase):
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.process.wait(DEADLINE_S), 0)
         self.assertEqual(self.stored(), (1, 0))
+
+    def test_a_broken_command_does_not_run_through_the_queue(self):
+        self.output("send", self.name, "-", "--lines", data=b"job\n" * 50)
+        self.output("work", self.name, "--exec", "./missing", status=1)
+        self.assertEqual(self.stored(), (50, 0))
+        worker = self.worker("a", "cat /proc/uptime; false")
+        eventually(lambda: worker.output().count("exited") >= 4, "four failures")
+        times = [float(line.split()[0]) for line in worker.output().splitlines()[:8:2]]
+        self.assertGreater(times[3] - times[0], 0.7)
+
+    def test_a_job_that_only_an_sdk_can_send_names_the_right_limit(self):
+        self.output("create", "big", "--attribute", f"MaximumMessageSize={8 << 20}")
+        self.output("send", "big", "-", data=b"x" * (5 << 20), status=1)
+        self.assertIn("the limit of this command", self.complaint)
 
     def test_mistakes_are_errors(self):
         self.output("work", "missing", "--exec", "cat", status=1)

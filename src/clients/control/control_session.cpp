@@ -354,9 +354,11 @@ bool ControlSession::has_queues(RequestId id) {
   if (host_->hub.stopping)
     fail(id, errc::shutting_down);
   else
-    send(id, failure_answer(errc::unsupported,
-                            "this daemon has no queues: start canopyd with --gateway "
-                            "127.0.0.1:9324, and with --data DIR to keep them"));
+    send(id,
+         failure_answer(errc::unsupported,
+                        "this daemon has no queues: start canopyd with --gateway "
+                        "127.0.0.1:9324, and with --data DIR to keep them. For another daemon's "
+                        "queues, name it with --server or --control"));
   return false;
 }
 

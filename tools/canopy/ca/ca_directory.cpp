@@ -11,6 +11,7 @@
 
 #include "base/text.hpp"
 #include "canopy/failure.hpp"
+#include "canopy/output.hpp"
 #include "io/clock.hpp"
 #include "io/durable_file.hpp"
 
@@ -79,9 +80,12 @@ WallTime CaDirectory::issue(const std::string& name, WallTime expiry, bool renew
       throw Failure(fmt::format("{} already exists: use --renew to replace it", path_of(file)));
   if (alt_names.size() > alt_names_max)
     throw UsageError(fmt::format("--alt-name: give at most {}", alt_names_max));
-  const net::CertifiedKey peer =
-      net::issue_certificate(read_authority(), name, expiry,
-                             alt_names.empty() ? earlier_names(path_of(name + ".pem")) : alt_names);
+  const std::vector<std::string> earlier = earlier_names(path_of(name + ".pem"));
+  const net::CertifiedKey peer = net::issue_certificate(read_authority(), name, expiry,
+                                                        alt_names.empty() ? earlier : alt_names);
+  for (const std::string& each : earlier)
+    if (!net::has_alternative_name(*peer.certificate, each))
+      complain(fmt::format("the new certificate is no longer for {}", each));
   std::error_code reported_by_write;
   std::filesystem::create_directory(path_of("issued"), reported_by_write);
   write(archive_file(serial_of(*peer.certificate)), net::to_pem(*peer.certificate));

@@ -40,8 +40,13 @@ class FileReceiving {
       auto installed = receiver.find_installed(id);
       installed ? waiting_.push_back(std::move(*installed)) : destination_->set_pending(id, false);
     }
+    MonoTime overdue_at = env_.now() + std::chrono::seconds(5);
     const files::Problem problem = env_.run(receiver, "receive", [&] {
       if (receiver.joined()) announce_joined();
+      if (!joined_ && env_.now() >= overdue_at) {
+        overdue_at = never;
+        complain(fmt::format("still waiting to join {}: `canopy doctor` may say why", group_));
+      }
       run_commands();
     });
     while (run_commands() && !stop_overdue()) context_.reconnector.pause();

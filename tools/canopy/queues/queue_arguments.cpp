@@ -225,6 +225,8 @@ class QueueParser::Words {
         "the worker is killed, the message returns within --visibility seconds. After SIGINT or\n"
         "SIGTERM, COMMAND has 2 s to finish; otherwise it is killed and the message returns at "
         "once.\n"
+        "Consecutive failures pause the worker for up to 10 s. After a crash of a worker or the\n"
+        "daemon, a job can run twice at once. --timeout applies to each call to the daemon.\n"
         "--json prints the id and exit status of each job, and moves its output to standard "
         "error.");
     add_queue(command, work_.queue);

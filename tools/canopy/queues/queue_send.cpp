@@ -43,6 +43,8 @@ InputLimit body_limit(QueueClient& queues) {
   if (reply.failure) return {body_bytes_max, "the limit of a request"};
   const std::string size =
       text_of(reply.object().at("Attributes").as_object(), "MaximumMessageSize");
+  if (std::stoull(size) > body_bytes_max)
+    return {body_bytes_max, "the limit of this command: use an AWS SDK"};
   return {std::stoull(size), "the queue's MaximumMessageSize", body_bytes_max};
 }
 

@@ -1,4 +1,5 @@
 // queue work: runs a command for each message, and deletes the message once the command succeeds.
+#include <algorithm>
 #include <csignal>
 
 #include <boost/asio/signal_set.hpp>
@@ -39,6 +40,9 @@ class QueueWorker {
  private:
   using Clock = Reconnector::Clock;
   static constexpr std::chrono::seconds poll_time{2};  // it must end within stop_time_max
+  static constexpr std::chrono::seconds pause_max{10};
+  static constexpr int shell_cannot_execute = 126;
+  static constexpr int shell_not_found = 127;
 
   void watch_children() {
     children_.async_wait([this](boost::system::error_code error, int /*signal*/) {
@@ -117,14 +121,26 @@ class QueueWorker {
     if (status == 0) {
       settle(message, std::nullopt);
       ++done_;
+      pause_ = {};
     } else if (stop_requested()) {
       settle(message, 0);
       return;
+    } else if (done_ == 0 && (status == shell_cannot_execute || status == shell_not_found)) {
+      settle(message, 0);
+      throw Failure(fmt::format("--exec cannot be run (status {})", *status));
     } else {
       complain(fmt::format("{}: --exec exited with status {}; the message returns within {} s", id,
                            *status, command_.visibility_seconds));
     }
     if (context_.json) print_json(boost::json::object{{"id", id}, {"status", *status}});
+    if (status != 0) back_off();
+  }
+
+  // Otherwise one broken worker would soon use up the attempts of every job.
+  void back_off() {
+    for (const auto until = Clock::now() + pause_; Clock::now() < until && !stop_requested();)
+      context_.reconnector.pause();
+    pause_ = std::clamp<Duration>(2 * pause_, Reconnector::retry_pause, pause_max);
   }
 
   QueueClient& queues_;
@@ -133,6 +149,7 @@ class QueueWorker {
   StopSignals signals_{context_.client.io()};
   boost::asio::signal_set children_{context_.client.io(), SIGCHLD};
   std::uint64_t done_ = 0;
+  Duration pause_{};  // after the next failure
 };
 
 }  // namespace

@@ -78,6 +78,7 @@ class Listing {
       if (has_begun_ && queues_.context().json) print("\n");
       throw;
     }
+    if (unavailable_) throw Failure(*unavailable_);
     if (queues_.context().json) print_line("]}");
     return 0;
   }
@@ -133,6 +134,10 @@ class Listing {
     const auto ask_more = [&] {
       for (; next < found_.size() && under_way < asked_at_once; ++next) {
         if (!found_[next].counts.delayed.empty()) continue;
+        if (unavailable_) {  // each further answer could take seconds
+          found_[next].counts = {"-", "-", "-"};
+          continue;
+        }
         ++under_way;
         ask_about(found_[next], [&under_way] { --under_way; });
       }
@@ -150,8 +155,14 @@ class Listing {
   void ask_about(Found& one, std::function<void()> done) {
     QueueClient queue = queues_.of(one.url);
     queue.start("GetQueueAttributes", count_parameters(queue),
-                [&one, done = std::move(done)](const QueueReply& reply) {
+                [this, &one, done = std::move(done)](const QueueReply& reply) {
                   done();
+                  if (reply.failure && reply.failure->queue_code() == "ServiceUnavailable" &&
+                      !queues_.context().json) {
+                    one.counts = {"-", "-", "-"};
+                    unavailable_ = reply.failure;
+                    return;
+                  }
                   one.gone = reply.failure && reply.failure->queue_code() == "QueueDoesNotExist";
                   if (!one.gone) one.counts = counts_of(reply.object());
                 });
@@ -187,6 +198,7 @@ class Listing {
   const QueueList& list_;
   std::deque<Found> found_;  // of the current page
   std::string name_heading_ = "NAME";
+  std::optional<Failure> unavailable_;  // reported after the table
   bool has_begun_ = false;
   bool has_entries_ = false;
 };

@@ -74,7 +74,7 @@ void require_matching_key(const CertifiedKey& authority) {
 
 bool is_dns_name(const std::string& name) {
   return std::ranges::all_of(
-      name, [](unsigned char c) { return std::isalnum(c) || c == '-' || c == '.'; });
+      name, [](unsigned char c) { return std::isalnum(c) || c == '-' || c == '.' || c == '_'; });
 }
 
 bool is_ip_address(const std::string& text) {
