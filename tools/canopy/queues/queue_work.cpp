@@ -86,7 +86,8 @@ class QueueWorker {
       return true;
     } catch (const Failure& failure) {
       if (failure.queue_code().empty()) throw;
-      complain(fmt::format("{} may run again: {}", text_of(message, "MessageId"), failure.what()));
+      complain(fmt::format("{} may run again: {}. On a slow link, raise --visibility",
+                           text_of(message, "MessageId"), failure.what()));
       return false;
     }
   }
