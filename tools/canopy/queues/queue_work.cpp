@@ -126,7 +126,7 @@ class QueueWorker {
     } else if (stop_requested()) {
       settle(message, 0);
       return;
-    } else if (done_ == 0 && (status == shell_cannot_execute || status == shell_not_found)) {
+    } else if (done_ == 0 && (*status == shell_cannot_execute || *status == shell_not_found)) {
       settle(message, 0);
       throw Failure(fmt::format("--exec cannot be run (status {})", *status));
     } else {
