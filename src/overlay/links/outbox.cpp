@@ -11,11 +11,25 @@ namespace {
 // Up to this backlog, all bulk messages leave in the order of their arrival.
 constexpr std::size_t in_order_bytes_max = std::size_t{8} << 10;
 constexpr std::size_t overtaking_depth_max = 64;
-// A round of many busy lanes takes seconds. A few small messages of idle lanes go before it, but
-// together they never fill a write.
+// A round of many busy lanes takes seconds. A few small messages of quiet lanes go before it. A
+// lane stops being quiet once in_order_bytes_max are queued in it, so these cannot keep the link
+// full.
 constexpr std::size_t long_round_lanes_min = 8;
 constexpr std::size_t express_bytes_max = std::size_t{1} << 10;
 constexpr std::ptrdiff_t express_messages_max = 4;
+
+// Moves the lane's messages, which have `bytes` in all, to turn 0 in their order.
+void make_express(auto& turns, const Id& lane, std::size_t bytes) {
+  for (auto next = turns.begin(); bytes != 0;) {
+    const auto entry = next++;
+    if (entry->second.lane != lane) continue;
+    bytes -= entry->second.bytes;
+    if (entry->first == 0) continue;
+    auto moved = turns.extract(entry);
+    moved.key() = 0;
+    turns.insert(std::move(moved));
+  }
+}
 
 }  // namespace
 
@@ -47,10 +61,12 @@ void Outbox::push_bulk(wire::Message&& message, std::size_t bytes) {
   // for a whole round.
   const bool follows = std::holds_alternative<wire::CreditRequest>(message);
   turn_ = std::max<std::uint64_t>(turn_, 1);  // turn 0 is for express messages
-  const bool express = !follows && lane.bytes == 0 && bytes <= express_bytes_max &&
+  const bool express = !follows && lane.bytes < in_order_bytes_max && bytes <= express_bytes_max &&
                        lanes_.size() > long_round_lanes_min &&
                        bulk_bytes_ > lanes_.size() * in_order_bytes_max &&
                        std::next(bulk_.begin(), express_messages_max - 1)->first != 0;
+  // Otherwise a quiet lane that has missed one chance would wait for the whole round.
+  if (express) make_express(bulk_, id, lane.bytes);
   const std::uint64_t next_turn = std::max(turn_, lane.next_turn);
   const std::uint64_t turn = follows ? std::max(turn_, lane.last_turn) : next_turn;
   lane.last_turn = turn;

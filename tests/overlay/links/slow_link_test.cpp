@@ -67,6 +67,16 @@ TEST_F(LanesTest, AFewQuietGroupsDoNotWaitForARoundOfManyBusyOnes) {
   EXPECT_EQ(drain(), (std::vector<std::uint64_t>{11, 12, 13, 14, 1, 2, 3, 4, 5, 6, 7, 8, 15, 16}));
 }
 
+TEST_F(LanesTest, AQuietGroupThatIsAlreadyWaitingCatchesUpInOrder) {
+  for (std::uint64_t i = 1; i <= 7; ++i) push("busy" + std::to_string(i), i, 60'000);
+  push("quiet", 11, 100);
+  push("quiet", 12, 100);
+  push("busy8", 8, 60'000);
+  push("quiet", 13, 100);
+  push("quiet", 14, 100);
+  EXPECT_EQ(drain(), (std::vector<std::uint64_t>{11, 12, 13, 14, 1, 2, 3, 4, 5, 6, 7, 8}));
+}
+
 TEST_F(LanesTest, OnlySmallMessagesOfOtherGroupsPassALargeOne) {
   push("busy", 1, 10);
   push("large", 2, 5000);

@@ -244,6 +244,27 @@ TEST_F(SolePublisher, ABusyStreamToSeveralMachinesGetsARelayPlan) {
   EXPECT_GT(counters(root).plans_started, 0U);
 }
 
+// The daemon's links then let quiet groups pass. Those of the simulator only count the lanes.
+TEST_F(SolePublisher, ABacklogOfManyGroupsWaitsInTheirOwnLanes) {
+  const auto& quiet = start_loan();
+  limit_links(200'000);
+  for (int group = 0; group < 40; ++group) join(2, std::to_string(group));
+  const auto publish_to_all = [&](std::size_t bytes) {
+    for (int round = 0; round < 20; ++round) {
+      for (int group = 0; group < 40; ++group)
+        cluster->send(publisher, {std::to_string(group)}, {.bytes = bytes});
+      publish_for(100ms, publisher, "a");
+    }
+  };
+  publish_to_all(20);
+  publish_to_all(1500);
+  const Id bundles{};
+  EXPECT_GT(cluster->simulation().links().backlog(publisher, 2), 500'000U);
+  EXPECT_LT(cluster->simulation().links().backlog(publisher, 2, &bundles), 100'000U);
+  cluster->run_for(10s);
+  EXPECT_EQ(quiet.record().received.size(), 50U);
+}
+
 TEST_F(SolePublisher, AnIdleGroupCausesNoTraffic) {
   start_loan();
   const auto loan_frames = [this] {

@@ -129,8 +129,10 @@ void Sender::transmit(const Stream& stream, Feed& feed) {
                       .size = message.body.size()};
     if (batch != encoded_.first) encoded_ = {batch, encode(batch)};
     if (member.peer != core_.self) core_.counters.multicasts_sent += message.count;
+    // A full link takes turns among groups, and all bundles together would get one group's share.
     if (batch.size > bundled_body_max ||
-        (bundled_.empty() && busy_streams_ < bundled_from_streams)) {
+        (bundled_.empty() && busy_streams_ < bundled_from_streams) ||
+        (member.remote && core_.pastry.backlog(member.peer) > bundle_bytes)) {
       post_.send(member.peer, wire::LoanData{encoded_.second, message.body, stream.group});
       continue;
     }
