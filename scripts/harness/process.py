@@ -28,6 +28,17 @@ def stop_with_parent() -> None:
     LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
 
 
+def suspend(child: "subprocess.Popen[Any]") -> None:
+    """Sends SIGSTOP, and waits until all threads have stopped.
+
+    The signal goes to one thread. Until that is scheduled, the others go on serving requests.
+    """
+    child.send_signal(signal.SIGSTOP)
+    stopped = os.WSTOPPED | os.WEXITED | os.WNOHANG | os.WNOWAIT
+    wait_until(lambda: child.poll() is not None or os.waitid(os.P_PID, child.pid, stopped),
+               f"the process {child.pid} to stop", interval_s=0.001, ignoring=(ChildProcessError,))
+
+
 def free_port() -> int:
     with socket.create_server(("127.0.0.1", 0)) as probe:
         return probe.getsockname()[1]
@@ -84,7 +95,9 @@ class Process:
         return self.started and self.process.poll() is None
 
     def signal(self, number: int) -> None:
-        if self.started:
+        if self.started and number == signal.SIGSTOP:
+            suspend(self.process)
+        elif self.started:
             self.process.send_signal(number)
 
     def kill(self) -> None:

@@ -5,6 +5,7 @@ import signal
 import unittest
 
 from harness.clients.nats import Message, pub
+from harness.process import suspend
 from nats_case import ANONYMOUS, DEADLINE_S, NatsCase, until
 
 
@@ -104,7 +105,7 @@ class HungDaemon(NatsCase):
         subjects = [f"s{n}" for n in range(20)]
         responder = self.client(1, *(f"SUB {each} {each}" for each in subjects))
         asker = self.client(0)
-        self.daemons[2].process.send_signal(signal.SIGSTOP)
+        suspend(self.daemons[2].process)
         self.addCleanup(self.daemons[2].process.send_signal, signal.SIGCONT)
         for number, subject in enumerate(subjects):
             inbox = f"_INBOX{'_shop' * (number % 2)}.{number}"

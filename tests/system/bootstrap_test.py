@@ -8,6 +8,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+from harness.process import suspend
 from lib.peer_case import FULL, PeerCase, joins
 
 
@@ -50,7 +51,7 @@ class BootstrapTest(PeerCase):
         uuid = self.start_chain()
         a.stop()
         b.stop()
-        c.process.send_signal(signal.SIGSTOP)
+        suspend(c.process)
         a.restart()
         b.restart()
         self.wait_for_ring(a, b)

@@ -8,6 +8,7 @@ import signal
 import time
 import unittest
 
+from harness.process import suspend
 from lib.daemon_case import DEADLINE_S, add_daemon, eventually
 from lib.flow_case import FULL, FlowCase
 
@@ -79,7 +80,7 @@ class SlowSubscriberTest(FlowCase):
     def test_stopped_subscriber_is_named_and_delays_only_its_group_once(self):
         lines = self.lines(200_000)
         stopped = self.subscribe(self.last, "--name", "asleep", "--fail-on-loss")
-        stopped.send_signal(signal.SIGSTOP)
+        suspend(stopped)
         before = self.counter(self.last, "flow.subscribers_lagging")
         for turn in "first", "second":
             groups = "other", self.group

@@ -7,6 +7,7 @@ import signal
 import tempfile
 import unittest
 
+from harness.process import suspend
 from lib.canopy_case import CanopyCase
 from lib.daemon_case import eventually, local_only
 
@@ -38,7 +39,7 @@ class MembersTest(CanopyCase):
         nodes = json.loads(self.canopy(self.first, "tree", "silence", "--json"))["nodes"]
         root = next(node["name"] for node in nodes if node["root"])
         silent = next(daemon for daemon in self.ring.daemons[1:] if daemon.name != root)
-        os.kill(silent.process.pid, signal.SIGSTOP)
+        suspend(silent.process)
         try:
             self.assertIn("(no answer)", self.canopy(self.first, "tree", "silence"))
             self.assertRegex(self.complaint,
@@ -52,7 +53,7 @@ class MembersTest(CanopyCase):
     def test_a_ring_is_walked_again_until_the_dead_are_known_to_be_so(self):
         others = self.ring.daemons[1:]
         for daemon in others:
-            os.kill(daemon.process.pid, signal.SIGSTOP)
+            suspend(daemon.process)
         try:
             self.canopy(self.first, "ring", "--timeout", "0.2", status=1)
             self.assertIn("timed out listing the ring", self.complaint)

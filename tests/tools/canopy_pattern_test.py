@@ -3,6 +3,7 @@
 import signal
 import unittest
 
+from harness.process import suspend
 from lib.daemon_case import DEADLINE_S, eventually, local_only
 from lib.flow_case import FlowCase
 
@@ -147,7 +148,7 @@ class PatternTest(PatternCase):
 
     def test_dropping_subscriber_is_told_what_it_lost(self):
         reader = self.follow("*", "--flow", "drop", "--fail-on-loss")
-        reader.send_signal(signal.SIGSTOP)
+        suspend(reader)
         self.finish(self.publish(self.first, self.lines(20_000, 1000), group=self.name("a")))
         reader.send_signal(signal.SIGCONT)
         self.assertEqual(reader.wait(DEADLINE_S), 1)

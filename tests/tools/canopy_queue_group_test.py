@@ -4,6 +4,7 @@ import signal
 import unittest
 
 from canopy_pattern_test import PatternCase
+from harness.process import suspend
 from lib.daemon_case import DEADLINE_S, eventually
 
 
@@ -66,7 +67,7 @@ class QueueGroupTest(PatternCase):
 
     def test_a_stopped_member_holds_no_more_than_its_prefetch(self):
         stopped, running = self.worker(self.last, "--prefetch", 3), self.worker(self.first)
-        stopped.send_signal(signal.SIGSTOP)
+        suspend(stopped)
         sent = self.send_lines(500)
         self.await_total([running], len(sent) - 3)
         stopped.send_signal(signal.SIGCONT)

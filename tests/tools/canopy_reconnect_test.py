@@ -9,6 +9,7 @@ import subprocess
 import termios
 import unittest
 
+from harness.process import suspend
 from lib.daemon_case import DEADLINE_S, eventually
 from lib.restart_case import RestartCase
 
@@ -96,7 +97,7 @@ class ReconnectTest(RestartCase):
         publisher = self.launch("publish", self.group, "--lines", "--to-one", *PATIENT)
         feed(publisher, "one\n")
         shows(reader.out, "one")
-        reader.send_signal(signal.SIGSTOP)
+        suspend(reader)
         self.stop_last()
         feed(publisher, "two\n")
         self.start_last()
@@ -141,7 +142,7 @@ class ReconnectTest(RestartCase):
         for sender in senders:
             feed(sender, "one\n")
             shows(sender.out, "\n")
-        self.last.process.send_signal(signal.SIGSTOP)
+        suspend(self.last.process)
         os.waitid(os.P_PID, self.last.process.pid, os.WSTOPPED)
         for sender in senders:
             feed(sender, "two\n")

@@ -13,7 +13,7 @@ import subprocess
 import tempfile
 import unittest
 
-from harness.process import memory_mib
+from harness.process import memory_mib, suspend
 from lib.canopy_case import PEERS, CanopyCase
 from lib.daemon_case import BIN, DEADLINE_S, Ring, eventually, local_only
 
@@ -453,7 +453,7 @@ class CanopyTest(CanopyCase):
         group = self.group()
         line = b"x" * (256 << 10) + b"\n"
         with self.join(self.last, group, "--json") as joined:
-            joined.process.send_signal(signal.SIGSTOP)
+            suspend(joined.process)
             before = resident_bytes(self.last.process.pid)
             for _ in range(4):
                 self.canopy(self.first, "publish", group, "--lines", data=line * 64)

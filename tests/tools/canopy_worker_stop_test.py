@@ -8,6 +8,7 @@ import subprocess
 import threading
 import unittest
 
+from harness.process import suspend
 from lib.daemon_case import DEADLINE_S, eventually
 from lib.flow_case import FULL, FlowCase
 
@@ -154,7 +155,7 @@ class WorkerStopTest(WorkerCase):
                 jobs = self.send(600, *publish, width=999, daemon=publisher)
                 other = self.subscribe(self.first, *join, *["--prefetch", 50] * (kind == "busy"))
                 if kind == "busy":
-                    other.send_signal(signal.SIGSTOP)
+                    suspend(other)
                 cases.append((kind, leaver, other, jobs))
         self.stop_daemon(publisher)
         for kind, leaver, _, _ in cases:

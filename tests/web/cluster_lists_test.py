@@ -4,11 +4,11 @@
 import concurrent.futures
 import json
 import os
-import signal
 import subprocess
 import unittest
 
 from harness.paths import BIN
+from harness.process import suspend
 from web_case import DEADLINE_S, FULL, GATEWAY, TOKENS, WebCase, group_path, until
 
 WEEK_MS = 7 * 86_400_000
@@ -138,7 +138,7 @@ class MissingPeers(WebCase):
         a = self.start("a")
         b = self.start("b", *GATEWAY, "--join", a.address)
         fill(b, "log", 2)
-        b.process.send_signal(signal.SIGSTOP)
+        suspend(b.process)
         self.addCleanup(b.process.kill)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             peers, groups = pool.map(a.ok, ("/v1/peers", "/v1/groups?all=true"))

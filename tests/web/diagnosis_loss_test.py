@@ -8,6 +8,7 @@ import unittest
 
 from diagnosis_case import DiagnosisCase, scrape, slow
 from harness.paths import SOURCE
+from harness.process import suspend
 from web_case import DEADLINE_S, GATEWAY, group_path, until
 
 LOST = "CanopyMessagesLost"
@@ -51,7 +52,7 @@ class Losses(DiagnosisCase):
             text=True))
         self.addCleanup(reader.kill)
         self.assertIn("joined", reader.stderr.readline())
-        reader.send_signal(signal.SIGSTOP)
+        suspend(reader)
         publish_lines(a, "g", 400, 60_000)
         reader.send_signal(signal.SIGCONT)
         self.assert_diagnosis(a, ["loss warning"], "node.messages_lost rose.*retention")

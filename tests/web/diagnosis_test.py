@@ -10,7 +10,7 @@ import unittest
 
 from diagnosis_case import DiagnosisCase, kinds, problems, scrape, slow
 from harness.paths import SOURCE
-from harness.process import free_port
+from harness.process import free_port, suspend
 from web_case import GATEWAY, until
 
 WARNING = "CanopyDoctorWarning"
@@ -71,7 +71,7 @@ class Peers(DiagnosisCase):
         self.wait_for_ring(a, b, c)
         self.assertIn("keeps queues in the ring", until(lambda: a.succeeds("doctor", "--strict")
                                                         and a.canopy("doctor")))
-        c.process.send_signal(signal.SIGSTOP)
+        suspend(c.process)
         until(lambda: kinds(self.doctor(a)[1]) - {"storage error"}
               == {"split error", "outbound warning"}, lambda: self.doctor(a))
         c.process.send_signal(signal.SIGCONT)
@@ -106,7 +106,7 @@ class Peers(DiagnosisCase):
         a = self.daemon("sandboxed", before=sandbox)
         b = self.daemon("hung", "--join", a.address)
         self.wait_for_ring(a, b)
-        b.process.send_signal(signal.SIGSTOP)
+        suspend(b.process)
         self.wait_for_ring(a)
         a.canopy("create", "g")
 

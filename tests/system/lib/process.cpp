@@ -59,7 +59,12 @@ Process::~Process() {
 }
 
 void Process::signal(int number) const {
-  if (pid_ > 0 && !status_) ::kill(pid_, number);
+  if (pid_ <= 0 || status_) return;
+  ::kill(pid_, number);
+  // The other threads run on until the one that gets the signal is scheduled.
+  siginfo_t info{};
+  if (number == SIGSTOP)
+    ::waitid(P_PID, static_cast<id_t>(pid_), &info, WSTOPPED | WEXITED | WNOWAIT);
 }
 
 bool Process::running() {
