@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/prefetch.hpp"
+
 namespace canopy::node {
 namespace {
 
@@ -10,9 +12,12 @@ namespace {
 constexpr std::size_t shared_post_completions_min = 16;
 constexpr std::size_t held_completions_max = 256;
 constexpr std::ptrdiff_t shared_post_completions_max = 64;
+constexpr std::size_t arena_bytes = std::size_t{24} << 10;
+constexpr std::size_t usual_completion_bytes = 448;
 
 struct CompletionRun {
-  std::vector<std::unique_ptr<CompletionScope::Completion>> completions;
+  std::shared_ptr<CompletionScope::Arena> arena;
+  std::vector<CompletionScope::Held> completions;
   std::size_t next = 0;
 
   void post() && {
@@ -22,7 +27,11 @@ struct CompletionRun {
 
   void operator()() {
     try {
-      while (next < completions.size()) std::exchange(completions[next++], nullptr)->call();
+      while (next < completions.size()) {
+        if (next + 1 < completions.size())
+          prefetch_bytes(completions[next + 1].get(), usual_completion_bytes);
+        CompletionScope::Held(std::move(completions[next++]))->call();
+      }
     } catch (...) {
       // The application may catch the exception and run its context again.
       if (next < completions.size()) std::move(*this).post();
@@ -48,14 +57,16 @@ CompletionScope::~CompletionScope() {
   post_held();
 }
 
-void CompletionScope::hold(std::unique_ptr<Completion> completion) {
+void CompletionScope::hold(Held completion) {
   held_.push_back(std::move(completion));
+  if (held_.size() == shared_post_completions_min) arena_ = std::make_shared<Arena>(arena_bytes);
   if (held_.size() == held_completions_max) post_held();
 }
 
 void CompletionScope::post_held() {
+  const auto arena = std::exchange(arena_, nullptr);
   auto held = std::exchange(held_, {});
-  if (held.size() == 1) return CompletionRun{std::move(held)}.post();
+  if (held.size() == 1) return CompletionRun{nullptr, std::move(held)}.post();
   const bool shares = held.size() >= shared_post_completions_min;
   for (auto first = held.begin(); first != held.end();) {
     const auto is_apart = [&](const auto& other) {
@@ -64,7 +75,7 @@ void CompletionScope::post_held() {
     const auto limit = first + std::min(held.end() - first, shared_post_completions_max);
     const auto end =
         shares && (*first)->may_share ? std::find_if(first + 1, limit, is_apart) : first + 1;
-    CompletionRun{{std::make_move_iterator(first), std::make_move_iterator(end)}}.post();
+    CompletionRun{arena, {std::make_move_iterator(first), std::make_move_iterator(end)}}.post();
     first = end;
   }
 }

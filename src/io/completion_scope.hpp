@@ -7,6 +7,7 @@
 #pragma once
 
 #include <memory>
+#include <memory_resource>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,17 @@ class CompletionScope {
     bool may_share;
   };
 
+  // A long run of completions shares an arena, because memory that another thread frees takes the
+  // allocator's slow path.
+  using Arena = std::pmr::monotonic_buffer_resource;
+  struct Deleter {
+    bool in_arena = false;
+    void operator()(Completion* completion) const noexcept {
+      in_arena ? completion->~Completion() : std::default_delete<Completion>()(completion);
+    }
+  };
+  using Held = std::unique_ptr<Completion, Deleter>;
+
   CompletionScope() noexcept;
   CompletionScope(const CompletionScope&) = delete;
   CompletionScope& operator=(const CompletionScope&) = delete;
@@ -37,7 +49,12 @@ class CompletionScope {
   static void post(boost::asio::any_io_executor executor, Call call, bool may_share) {
     CompletionScope* const scope = current();
     if (scope == nullptr) return executor.execute(std::move(call));
-    scope->hold(std::make_unique<Holder<Call>>(std::move(executor), may_share, std::move(call)));
+    void* const place = scope->arena_
+                            ? scope->arena_->allocate(sizeof(Holder<Call>), alignof(Holder<Call>))
+                            : ::operator new(sizeof(Holder<Call>));
+    scope->hold(Held(std::construct_at(static_cast<Holder<Call>*>(place), std::move(executor),
+                                       may_share, std::move(call)),
+                     {scope->arena_ != nullptr}));
   }
 
  private:
@@ -50,10 +67,11 @@ class CompletionScope {
   };
 
   static CompletionScope*& current() noexcept;
-  void hold(std::unique_ptr<Completion> completion);
+  void hold(Held completion);
   void post_held();
 
-  std::vector<std::unique_ptr<Completion>> held_;
+  std::shared_ptr<Arena> arena_;
+  std::vector<Held> held_;
 };
 
 }  // namespace canopy::node

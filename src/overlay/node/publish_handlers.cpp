@@ -22,7 +22,9 @@ struct HandlerRun {
     try {
       while (next < handlers.size()) {
         const std::size_t index = next++;
-        if (handlers[index]) handlers[index](outcome.error, result_at(outcome.first, index));
+        if (!handlers[index]) continue;
+        handlers[index](outcome.error, handlers.size() == 1 ? std::move(outcome.first)
+                                                            : result_at(outcome.first, index));
       }
     } catch (...) {
       // The application may catch the exception and run its context again.

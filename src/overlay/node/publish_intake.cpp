@@ -1,5 +1,6 @@
 #include "overlay/node/publish_intake.hpp"
 
+#include "base/prefetch.hpp"
 #include "overlay/node/node_core.hpp"
 #include "overlay/node/overlay.hpp"
 #include "overlay/wire/named_batch.hpp"
@@ -301,8 +302,10 @@ void PublishIntake::run(Round& round) {
 void PublishIntake::submit_slice(Round& round, std::size_t first, std::uint64_t wide_round) {
   const CompletionScope completions;
   const std::size_t end = std::min(first + slice_batches_max, round.batches.size());
-  for (std::size_t i = first; i < end; ++i)
+  for (std::size_t i = first; i < end; ++i) {
+    if (i + 2 < end) prefetch_objects(round.batches[i + 2], *round.batches[i + 1].handlers);
     overlay_.at_one_time([&] { submit(round.batches[i], wide_round); });
+  }
   if (end == round.batches.size()) return;
   mailbox_->continue_later([this, rest = round.shared_from_this(), end, wide_round] {
     submit_slice(*rest, end, wide_round);

@@ -21,10 +21,13 @@ class SharedQueue final : public detail::SubscriptionState {
   void lock() override { mutex_.lock(); }
   void unlock() override { mutex_.unlock(); }
   // The messages are built on the subscriber's thread, which then finds them in its cache.
+  // That thread also frees the operation, and reuses its memory for the next one.
   void finish_with_run(Receive& operation, Message&& run, std::uint32_t count) override {
-    static_cast<AsyncReceive&>(operation).finish_with({}, [run = std::move(run), count]() mutable {
-      return std::tuple(events_of(std::move(run), count));
-    });
+    auto& receive = static_cast<AsyncReceive&>(operation);
+    receive.finish_with({},
+                        [kept = receive.shared_from_this(), run = std::move(run), count]() mutable {
+                          return std::tuple(events_of(std::move(run), count));
+                        });
   }
 
   const boost::asio::any_io_executor executor_;

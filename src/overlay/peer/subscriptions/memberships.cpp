@@ -509,6 +509,9 @@ void Memberships::prefetch(std::span<const Id> ids) const {
   for (const Group* group : groups)
     if (!group->subscriptions.empty())
       prefetch_objects(group->subscriptions.front().subscription());
+  for (const Group* group : groups)
+    if (!group->subscriptions.empty())
+      group->subscriptions.front().subscription().prefetch_receive();
 }
 
 std::size_t Memberships::multicast(const wire::Multicast& multicast) {

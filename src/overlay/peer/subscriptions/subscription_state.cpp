@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/prefetch.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
 #include "overlay/peer/subscriptions/open_request.hpp"
@@ -80,9 +81,16 @@ void SubscriptionState::receive(std::size_t max_events, std::shared_ptr<Receive>
   } else if (over_) {
     operation->fail(errc::not_joined);
   } else {
+    latest_receive_.store(operation.get(), std::memory_order_relaxed);
     waiting_ = std::move(operation);
     waiting_max_ = max_events;
   }
+}
+
+void SubscriptionState::prefetch_receive() const noexcept {
+  constexpr std::size_t receive_bytes = 192;
+  if (const void* receive = latest_receive_.load(std::memory_order_relaxed))
+    prefetch_bytes(receive, receive_bytes);
 }
 
 void SubscriptionState::leave() {

@@ -140,6 +140,8 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   void on_hand_back(HandBack hook) { hand_back_ = std::move(hook); }
 
   // --- The overlay ---
+  // Loads the waiting receive into the cache, ahead of a message for it.
+  void prefetch_receive() const noexcept;
   // Called once, from any thread, when the subscriber ends it.
   void on_end(std::function<void()> ended);
   // Called when half of the queue is free after it had no room, and when it is no longer full
@@ -274,7 +276,8 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   std::shared_ptr<std::atomic<std::uint64_t>> lost_total_;
   std::atomic<std::size_t> requests_ = 0;
   std::atomic<std::uint64_t> access_version_ = 0;
-  std::atomic<bool> sealed_ = false;  // by withdraw_work()
+  std::atomic<const void*> latest_receive_ = nullptr;  // may dangle; it is only prefetched
+  std::atomic<bool> sealed_ = false;                   // by withdraw_work()
   HandBack hand_back_;
 
   // Guarded by lock().

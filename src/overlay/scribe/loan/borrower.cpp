@@ -5,7 +5,8 @@
 namespace canopy::scribe::loan {
 namespace {
 
-constexpr std::size_t starting_max = 1024;
+constexpr std::size_t starting_max = 4096;
+constexpr std::size_t starting_remote_max = 1024;  // their reports must pass a slow link in time
 constexpr std::size_t routed_calls_per_review = 2048;
 constexpr std::size_t tree_peers_max = 256;
 // In heartbeat intervals:
@@ -70,6 +71,9 @@ void Borrower::ask(const Id& group, const wire::GroupName& name, PeerRef root) {
   const std::size_t most = core_.config.loans_max;
   if (starting_ >= starting_max || loans_.size() >= most || pauses_.size() >= 4 * most ||
       by_group_.contains(group))
+    return;
+  if (starting_ >= starting_remote_max &&
+      (root == core_.self || core_.pastry.link_status(root).remote))
     return;
   if (const Pause* pause = find_mapped(pauses_, group); pause && core_.now() < pause->until) return;
   if (loans_.empty()) reviewed_at_ = core_.now();
