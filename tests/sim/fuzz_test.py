@@ -64,7 +64,8 @@ class Fuzz(unittest.TestCase):
                             (711954, "a stored message's multicast failed unreported"),
                             (730653, "a loss report was itself lost"),
                             (750832, "a root without the definition sent a subject as its own"),
-                            (760796, "a publisher missed the end of a pattern")]:
+                            (760796, "a publisher missed the end of a pattern"),
+                            (910020, "one unconfirmed change cast doubt on confirmed ones")]:
             result = fuzz("--whole", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")
 

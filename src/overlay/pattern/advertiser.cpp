@@ -162,12 +162,11 @@ bool Advertiser::add_definition(const wire::GroupName& name, bool restricted) {
   group.name = name;
   group.defined = name_flag::created | (restricted ? name_flag::restricted : 0);
   group.defined_until = host_.env.wake_after(definition_lifetime * host_.heartbeat());
-  // Publishers that bypass the root must learn of it, even if their branch of the tree hangs.
-  const Targets* targets = index_.find({.name = name, .literal = true});
-  if (targets && !targets->routes.empty() && table_.owners().size() <= hastened_owners_max)
-    hastens_until_ = host_.env.now() + host_.heartbeat();
   definitions_.emplace_back(group.defined_until, id);
-  return !review(id);
+  // The entry of a root or replica may be on its way already, but without the gossip.
+  if (!review(id, true)) return true;
+  unsent_.back().defines = true;
+  return false;
 }
 
 void Advertiser::root_state_changed(const Id& id) {
@@ -435,7 +434,7 @@ void Advertiser::flush() {
       const bool restricts = std::ranges::any_of(update.names(), [](const interest::Name& name) {
         return (name.flags() & name_flag::restricted) != 0;
       });
-      send_change(body, version_, restricts, send_attempts);
+      send_change(body, version_, {change.defines, restricts}, send_attempts);
     }
     on_news(table_.apply(host_.self(), update, host_.env.now()));
     if (hastens) {
@@ -459,11 +458,11 @@ void Advertiser::send_request(const Buffer& body, const Done& done, unsigned att
                        answered);
 }
 
-void Advertiser::send_change(const Buffer& body, std::uint64_t version, bool restricts,
+void Advertiser::send_change(const Buffer& body, std::uint64_t version, Stakes stakes,
                              unsigned attempts) {
   const MonoTime sent_at = host_.env.now();
   const auto acknowledged = [=, this](const scribe::PublishOutcome& outcome) {
-    if (outcome.error && attempts > 1) return send_change(body, version, restricts, attempts - 1);
+    if (outcome.error && attempts > 1) return send_change(body, version, stakes, attempts - 1);
     if (outcome.reach.complete) return confirm(version);
     quick_reminders_ = reminders_after_doubt;
     doubted_ = std::max(doubted_, std::pair(version, sent_at));
@@ -471,12 +470,25 @@ void Advertiser::send_change(const Buffer& body, std::uint64_t version, bool res
     while (given_up_.begin()->second < host_.env.now() - doubt_lifetime * host_.heartbeat())
       given_up_.erase(given_up_.begin());
     remind();
-    if (!restricts) return confirm(version);
-    // By then subscribers refuse the messages of a publisher that has not heard of the list.
-    delayed_.emplace_back(host_.env.wake_after(host_.heartbeat()), version);
+    if (!stakes.definition && !stakes.access_list) return confirm(version);
+    if (stakes.definition) gossip(version);
+    // After a heartbeat, subscribers refuse a publisher that has not heard of the list.
+    const Duration wait = host_.heartbeat() / (stakes.access_list ? 1 : 2) +
+                          2 * host_.pastry.round_trips().for_answer();
+    delayed_.emplace_back(host_.env.wake_after(wait), version);
   };
   host_.scribe.publish(table_group(), wire::AckMode::members, body, acknowledged,
                        {.within = host_.heartbeat() + host_.pastry.round_trips().for_answer()});
+}
+
+// Peers below a failed one in the table's tree learn that they are behind, and fetch the change.
+void Advertiser::gossip(std::uint64_t version) const {
+  interest::Frame frame;
+  interest::Update& update = *frame.mutable_gossip() = heading();
+  update.set_previous(version);
+  update.set_version(version);
+  update.set_from_empty(false);
+  host_.gossip(frame);
 }
 
 bool Advertiser::is_loss(const interest::Doubt& doubt) const {
@@ -572,6 +584,7 @@ void Advertiser::tick() {
     }
     if (quick_reminders_ != 0) {
       reminder.set_unconfirmed(doubted_.first);
+      reminder.set_first_unconfirmed(given_up_.begin()->first);
       reminder.set_unconfirmed_age_ms(age_ms(doubted_.second, now));
     }
     broadcast(reminder);

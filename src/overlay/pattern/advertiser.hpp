@@ -95,6 +95,13 @@ class Advertiser {
     std::size_t bytes = 0;
     bool is_request = false;
     std::vector<Done> on_sent = {};
+    bool defines = false;  // add_definition() waits for it
+  };
+
+  // What a publisher that misses a change would bypass.
+  struct Stakes {
+    bool definition = false;
+    bool access_list = false;
   };
 
   struct Log {
@@ -119,7 +126,8 @@ class Advertiser {
   void flush();
   interest::Update heading() const;
   void send_request(const Buffer& body, const Done& done, unsigned attempts);
-  void send_change(const Buffer& body, std::uint64_t version, bool restricts, unsigned attempts);
+  void send_change(const Buffer& body, std::uint64_t version, Stakes stakes, unsigned attempts);
+  void gossip(std::uint64_t version) const;
   void confirm(std::uint64_t version);
   void run_waiters();
 

@@ -2,6 +2,8 @@
 // Scribe must not run completions after they are destroyed.
 #pragma once
 
+#include <set>
+
 #include "base/codec/big_endian.hpp"
 #include "overlay/scribe/overlay_peer.hpp"
 #include "overlay/wire/interest_messages.hpp"
@@ -23,8 +25,22 @@ struct Host {
       wire::store_big_endian(reinterpret_cast<char*>(&lane[2]), frame.delivery().member());
       data.key = Id::from_bytes(lane);
     }
-    data.urgent = frame.has_change() || frame.has_carry() || frame.has_carrying();
+    data.urgent =
+        frame.has_change() || frame.has_gossip() || frame.has_carry() || frame.has_carrying();
     pastry.send(to, std::move(data));
+  }
+  // If every receiver does the same once, the leaves take the frame around any failed peer, and the
+  // distant ones keep the number of steps logarithmic.
+  void gossip(const interest::Frame& frame) const {
+    constexpr int distant_peers = 4;
+    std::set<PeerRef> peers;
+    for (const pastry::Leaf& leaf : pastry.leaf_set().all()) peers.insert(leaf.peer);
+    for (int drawn = 0; drawn < distant_peers; ++drawn) {
+      const Id::Bytes key{static_cast<std::uint8_t>(env.random().below(256))};
+      peers.insert(pastry.next_hop(Id::from_bytes(key)));
+    }
+    for (const PeerRef peer : peers)
+      if (peer && peer != self()) send(peer, frame);
   }
 };
 

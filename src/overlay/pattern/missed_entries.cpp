@@ -95,9 +95,11 @@ void MissedEntries::on_table_lost() {
 
 // The owner's ages leave out the time in transit, which hides a loss if its reminders are as late
 // as the change. An age in the other direction errs on the safe side.
-void MissedEntries::ask_owner(PeerRef owner, std::uint64_t version) {
+void MissedEntries::ask_owner(PeerRef owner, std::uint64_t first_version,
+                              std::uint64_t last_version) {
   for (Recent& entry : recent_) {
-    if (entry.owner != owner || entry.version > version || std::exchange(entry.asked, true))
+    if (entry.owner != owner || entry.version < first_version || entry.version > last_version ||
+        std::exchange(entry.asked, true))
       continue;
     if (!entry.is_filter) note_late_group(entry.id, entry.arrived_at);
     interest::Doubt& doubt = *next_entry(owner).add_doubts();
@@ -115,7 +117,7 @@ void MissedEntries::on_news(const Table::News& news, bool heard) {
       return entry.owner == news.owner && entry.version <= unconfirmed->first &&
              entry.published_at > unconfirmed->second + age_error_max;
     });
-    ask_owner(news.owner, unconfirmed->first);
+    ask_owner(news.owner, news.first_unconfirmed, unconfirmed->first);
   }
   for (const Filter& filter : news.late_filters)
     if (published_at(filter) >= filter.since) skipped(filter);

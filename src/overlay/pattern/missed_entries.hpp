@@ -67,7 +67,7 @@ class MissedEntries {
   void note_late_group(std::uint64_t name_hash, MonoTime since);
   interest::Missed& next_entry(PeerRef owner);
   void send_report(PeerRef owner);
-  void ask_owner(PeerRef owner, std::uint64_t version);
+  void ask_owner(PeerRef owner, std::uint64_t first_version, std::uint64_t last_version);
   template <class Predicate>
   void report_recent(const Predicate& was_late);
 

@@ -173,6 +173,11 @@ void Replicator::on_frame(PeerRef from, const interest::Frame& frame) {
     apply(frame.page(), from);
   } else if (frame.has_change()) {
     apply(frame.change(), from);
+  } else if (frame.has_gossip()) {
+    apply(frame.gossip(), from);
+    if (!table_.note_gossip(frame.gossip())) return;
+    host_.gossip(frame);
+    if (!table_.behind().empty() && !departed_) repair_at_ = host_.env.wake_after({});
   } else if (frame.has_fetched() && source != sources_.end()) {
     if (std::exchange(source->second, 0) >= frame.fetched()) set_loaded();
   } else if (frame.has_fetch()) {

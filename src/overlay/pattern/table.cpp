@@ -91,6 +91,7 @@ Table::News Table::apply(PeerRef ref, const interest::Update& update, MonoTime n
   if (update.unconfirmed() != 0) {
     news.unconfirmed.emplace(update.unconfirmed(),
                              now - std::chrono::milliseconds(update.unconfirmed_age_ms()));
+    news.first_unconfirmed = update.first_unconfirmed();
   }
   const auto [entry, is_new] = owners_.try_emplace(ref);
   Owner& owner = entry->second;
@@ -125,6 +126,14 @@ Table::News Table::apply(PeerRef ref, const interest::Update& update, MonoTime n
   std::erase(behind_, ref);
   if (owner.version < owner.latest) behind_.push_back(ref);
   return news;
+}
+
+bool Table::note_gossip(const interest::Update& update) {
+  const auto found = owners_.find(owner_of(update));
+  if (found == owners_.end() || found->first == self_ || update.version() <= found->second.gossiped)
+    return false;
+  found->second.gossiped = update.version();
+  return true;
 }
 
 void Table::take_page(Owner& owner, const interest::Update& page, MonoTime now, News& news) {

@@ -47,6 +47,7 @@ class Table {
     std::vector<std::pair<std::uint64_t, MonoTime>> late_members = {};  // name hash, and since when
     // The owner has stopped waiting for this version, which it sent at that time.
     std::optional<std::pair<std::uint64_t, MonoTime>> unconfirmed = {};
+    std::uint64_t first_unconfirmed = 0;
     // Groups that publishers may have passed by from that time on; MonoTime::min() if unknown.
     std::vector<std::pair<std::uint64_t, MonoTime>> late_groups = {};
     std::vector<std::uint64_t> resumed = {};  // name hashes
@@ -67,6 +68,8 @@ class Table {
   // A change, a sign of life, or a page. Pages take effect with the last one.
   // With `is_partial`, they lack the routes, so the table stays behind with their owner.
   News apply(PeerRef owner, const interest::Update& update, MonoTime now, bool is_partial = false);
+  // Returns whether this is the latest gossip about a known owner, and comes for the first time.
+  bool note_gossip(const interest::Update& update);
   // Forgets other owners that have been silent for more than `rounds` calls.
   void age(unsigned rounds);
 
@@ -98,6 +101,7 @@ class Table {
   struct Owner {
     std::uint64_t version = 0;  // no change up to this one is missing
     std::uint64_t latest = 0;   // the highest that was heard of
+    std::uint64_t gossiped = 0;
     std::map<std::uint64_t, Filter> filters;
     boost::unordered_flat_map<std::uint64_t, Name> names;
     bool sees_older_peer = false;
