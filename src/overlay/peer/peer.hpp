@@ -72,6 +72,7 @@ class Peer final : private scribe::Events {
     interest_.on_data(from, data);
   }
   bool allows_loans() override { return interest_.index().uses_routes(); }
+  bool expects_loans() override { return true; }
   void request_end_of_turn() override;
   PeerRef log_gateway(const Id& group) override { return durable_.client.gateway_of(group); }
   bool stores(const Id& group) override {

@@ -91,7 +91,8 @@ struct GroupState {
   Buffer subjects = {};              // of a durable group: an encoded durable::Subjects
   std::string created_by = {};       // the name of that peer, for people; it grants nothing
   std::uint64_t log_created_ms = 0;  // Unix time; peers up to ae117b8c leave it out
-  LoanRef loan = {};  // best-effort handover: its holder numbers on from `last_number`
+  LoanRef loan = {};           // best-effort handover: its holder numbers on from `last_number`
+  bool awaits_claims = false;  // handover: a loan of an earlier root may still be claimed
 
   bool deleted() const noexcept { return life % 2 == 1; }
 };

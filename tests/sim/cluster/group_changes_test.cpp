@@ -1,5 +1,6 @@
 // Nothing that is published after a completed create, delete or change of access bypasses it,
 // whichever way the group's messages took before, and whoever has just failed.
+#include "overlay/pattern/host.hpp"
 #include "sim/cluster/cluster_fixture.hpp"
 #include "support/full_run.hpp"
 
@@ -9,6 +10,7 @@ namespace {
 class GroupChanges : public ClusterFixture {
  protected:
   enum class Change { order, remove, forbid };
+  enum class Victim { root, restarting_root, table_parent };
   static constexpr NodeIndex publisher = 1;
 
   void TearDown() override {}  // the checker knows no deletions
@@ -18,17 +20,25 @@ class GroupChanges : public ClusterFixture {
     cluster->after(30ms, [this] { keep_publishing(); });
   }
 
-  void strike(Random& random, NodeIndex root) {
+  void strike(Random& random, NodeIndex victim) {
     const Duration span(random.below(8'000'000));
     switch (random.below(6)) {
-      case 0: cluster->kill(root); break;
-      case 1: cluster->stop(root); break;
-      case 2: cluster->pause(root, span); break;
+      case 0: cluster->kill(victim); break;
+      case 1: cluster->stop(victim); break;
+      case 2: cluster->pause(victim, span); break;
       case 3: cluster->pause(publisher, span); break;
       case 4: cluster->pause(3, span); break;
       default: break;
     }
-    cluster->run_for(Duration(random.below(random.chance(0.5) ? 50'000 : 5'000'000)));
+  }
+
+  // The peer from which the publisher gets the interest table's changes, unless it has clients.
+  std::optional<NodeIndex> table_parent() {
+    Simulation& simulation = cluster->simulation();
+    const Id table = scribe::group_id(pattern::table_group(), Id::bits);
+    const PeerRef parent = simulation.peer(publisher).scribe().view(table).value().parent;
+    if (!parent || simulation.node_of(parent) <= 3) return std::nullopt;
+    return simulation.node_of(parent);
   }
 
   boost::system::error_code apply(Change change) {
@@ -37,20 +47,31 @@ class GroupChanges : public ClusterFixture {
   }
 
   // Returns whether the change has completed.
-  bool run(std::uint64_t seed) {
+  bool run(std::uint64_t seed, Victim victim) {
     Random random(config.seed = seed);
+    SCOPED_TRACE(seed);
     config.refusals = random.chance(0.5);
     const auto change = static_cast<Change>(seed % 3);
     const double extent = random.chance(0.5) ? 5 : 800;
+    // In the larger ring, the publisher is seldom a replica, and trees have forwarders.
+    const NodeIndex peers = victim == Victim::table_parent ? 24 : 5;
+    if (victim == Victim::table_parent) config.overlay.pastry.leaf_set_size = 8;
     start(1);
-    while (cluster->size() < 5) add({.place = {random.unit() * extent, 0}});
+    while (cluster->size() < peers) add({.place = {random.unit() * extent, 0}});
     const NodeIndex root =
         add({.place = {random.unit() * extent, 0}, .id = PeerCluster::id_of("a")});
     if (change != Change::order && cluster->create(0, "a", {})) return false;
     for (const NodeIndex node : {2, 3}) join(node, "a", {.positions = random.chance(0.6)});
     keep_publishing();
     cluster->run_for(Duration(random.below(3'000'000)));
-    strike(random, root);
+    if (victim == Victim::restarting_root) {
+      random.chance(0.8) ? cluster->kill(root) : cluster->stop(root);
+      run_until([&] { return cluster->simulation().stopped(root); });
+      cluster->after(Duration(random.below(3'000'000)), [this, root] { cluster->restart(root); });
+    } else {
+      strike(random, victim == Victim::root ? root : table_parent().value_or(root));
+    }
+    cluster->run_for(Duration(random.below(random.chance(0.5) ? 50'000 : 5'000'000)));
     if (apply(change)) return false;
     const std::size_t first = sent().size();
     cluster->run_for(10s);
@@ -63,16 +84,39 @@ class GroupChanges : public ClusterFixture {
               change == Change::order);
     return true;
   }
+
+  void run_seeds(std::uint64_t runs, Victim victim) {
+    std::uint64_t completed = 0;
+    for (std::uint64_t seed = 1; seed <= runs; ++seed) completed += run(seed, victim) ? 1 : 0;
+    EXPECT_GT(completed, runs * 9 / 10);
+  }
 };
 
-TEST_F(GroupChanges, AreNeverBypassed) {
-  const std::uint64_t runs = full_run() ? 1500 : 45;
-  std::uint64_t completed = 0;
-  for (std::uint64_t seed = 1; seed <= runs; ++seed) {
-    SCOPED_TRACE(seed);
-    completed += run(seed) ? 1 : 0;
-  }
-  EXPECT_GT(completed, runs * 9 / 10);
+TEST_F(GroupChanges, AreNeverBypassed) { run_seeds(full_run() ? 1500 : 45, Victim::root); }
+
+TEST_F(GroupChanges, ReachAPublisherWhoseParentInTheTablesTreeFails) {
+  run_seeds(full_run() ? 600 : 30, Victim::table_parent);
+}
+
+TEST_F(GroupChanges, AreNotBypassedWhileTheRootRestarts) {
+  run_seeds(full_run() ? 600 : 30, Victim::restarting_root);
+}
+
+TEST_F(GroupChanges, WaitForAClaimThatIsStillRoutedToTheDeadRoot) {
+  for (const std::uint64_t seed : {128, 1414}) EXPECT_TRUE(run(seed, Victim::root));
+}
+
+TEST_F(GroupChanges, WaitForClaimsWhenAPausedRootGetsItsGroupBack) {
+  for (const std::uint64_t seed : {2294, 4148}) EXPECT_TRUE(run(seed, Victim::root));
+}
+
+TEST_F(GroupChanges, WaitForClaimsAtARootThatHasNoTableYet) {
+  for (const std::uint64_t seed : {1997, 2353}) EXPECT_TRUE(run(seed, Victim::restarting_root));
+}
+
+TEST_F(GroupChanges, ReachAPublisherThatHasYetToRejoinTheTablesTree) {
+  EXPECT_TRUE(run(144, Victim::root));
+  for (const std::uint64_t seed : {219, 222, 534}) EXPECT_TRUE(run(seed, Victim::table_parent));
 }
 
 }  // namespace

@@ -80,6 +80,8 @@ class Events {
 
   // Whether every peer of the ring supports loans. Must not call Scribe.
   virtual bool allows_loans() { return false; }
+  // Whether other peers may hold loans. One that is starting cannot rule that out.
+  virtual bool expects_loans() { return false; }
   // Asks for a call of Scribe::end_turn() once the work that is ready now has been done.
   virtual void request_end_of_turn() {}
 

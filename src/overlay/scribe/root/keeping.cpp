@@ -60,10 +60,10 @@ void Keeping::write_changes() {
     const RootRecord* record = states_.registry().find(id);
     if (record && lasts(record->state)) {
       written_.try_emplace(id);
+      wire::GroupState state = RootRegistry::told(*record, core_.now());
+      state.awaits_claims = false;
       core_.upcalls.call(
-          [&events = core_.events, state = RootRegistry::told(*record, core_.now())] {
-            events.keep_state(state);
-          });
+          [&events = core_.events, state = std::move(state)] { events.keep_state(state); });
     } else if (written_.erase(id) > 0) {
       core_.upcalls.call([&events = core_.events, id] { events.forget_state(id); });
     }

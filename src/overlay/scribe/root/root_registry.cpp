@@ -30,6 +30,7 @@ RootRecord* RootRegistry::merge(const wire::GroupState& state, MonoTime now) {
   }
   record->state.closed = {};  // said of a handover, not of the group
   record->state.loan = {};
+  record->state.awaits_claims = false;
   record->touched = now;
   if (!record->state.deleted()) {
     record->forget_at = never;
@@ -44,6 +45,7 @@ RootRecord* RootRegistry::merge(const wire::GroupState& state, MonoTime now) {
 wire::GroupState RootRegistry::told(const RootRecord& record, MonoTime now) {
   wire::GroupState state = record.state;
   state.last_number = 0;  // it belongs to one handover
+  state.awaits_claims = now < record.claims_until;
   if (state.deleted() && record.forget_at > now) {
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(record.forget_at - now);
     state.deleted_for_ms = static_cast<std::uint32_t>(left.count());

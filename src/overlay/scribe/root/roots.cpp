@@ -168,8 +168,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   } else {
     losses_.begin_reign(*group, id, end.last_number);
   }
-  if (is_failover && !group->order && core_.events.allows_loans())
-    record.claims_until = core_.now() + core_.answer_time(core_.config.heartbeat_interval);
+  if (is_failover) await_claims(record);
   record.replaced_root = replaced_root;
   group->durable = record.state.mode == wire::GroupMode::durable;
   tree_.take_list(*group, id, record.state.access, record.state.life);
@@ -179,6 +178,14 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   plan_refresh();
   const MonoTime review_at = std::min(review_at_, core_.now() + core_.config.heartbeat_interval);
   review_at_ = std::min(review_at_, core_.start_timer(review_at));
+}
+
+// A holder starts to claim up to 1.5 heartbeats after a failure. The claim then waits for the old
+// root to be evicted, which takes as long as it took here.
+void Roots::await_claims(RootRecord& record) {
+  if (record.state.mode == wire::GroupMode::best_effort && core_.events.expects_loans() &&
+      !core_.pastry.leaf_set().empty())
+    record.claims_until = core_.now() + core_.answer_time(2 * core_.config.heartbeat_interval);
 }
 
 // A replica may be older than the tree: of an earlier list, or of an earlier life.

@@ -116,6 +116,8 @@ class Roots {
 
   enum class Start { founding, takeover };
   void serve(const Id& id, RootRecord& record, Start start, const ReignEnd& end = {});
+  // Somebody may hold a loan that this root does not know of, so changes of the group wait.
+  void await_claims(RootRecord& record);
   void begin_rounds(Group& group, RootRecord& record);
   void resume(const Id& id, RootRecord& record);
   void expect_strays(Group& group);

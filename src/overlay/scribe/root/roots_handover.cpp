@@ -131,7 +131,10 @@ void Roots::resume(const Id& id, RootRecord& record) {
     begin_epoch(id, record, refused ? ordering_.last_position(id) : wire::Position{});
   }
   // A successor that refused because it is leaving has accepted no publishes.
-  if (!refused) losses_.begin_reign(group, id);
+  if (!refused) {
+    losses_.begin_reign(group, id);
+    await_claims(record);
+  }
   states_.replicate(id, record);
 }
 
@@ -202,6 +205,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
   record.taken = ReignEnd::of(state);
   search_.handover_received();
   record.offered = true;
+  const bool had_loan = state.loan || (group && group->lent);
   if (record.doubted) abdicate(state.group, record);
   if (group && group->serves_as_root()) {
     rare<"roots: two roots become one">();
@@ -227,6 +231,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
     if (!group) return false;
     record.replaced_root = {};
   }
+  if (state.awaits_claims || (had_loan && !group->lent)) await_claims(record);
   record.predecessor_until = core_.now() + core_.answer_time(predecessor_grace(core_.config));
   if (record.state.name == state.name) {
     tree_.adopt_old_root(state.group, from);
@@ -287,6 +292,7 @@ void Roots::tell_of_rival(const Id& id, RootRecord& record) {
   tracking_.root_lost(*table_.find(id), {});  // whom the other had below it, nobody knows here
   renew_epoch(id);
   losses_.begin_reign(*table_.find(id), id);
+  await_claims(record);
 }
 
 }  // namespace canopy::scribe
