@@ -59,6 +59,26 @@ TEST_F(OperationTest, CompletionsWithinAScopeArePostedAtItsEndInOrder) {
   EXPECT_EQ(text_, "second");
 }
 
+TEST_F(OperationTest, LongRunsKeepTheirOrderAfterAHandlerThrows) {
+  std::vector<int> called;
+  const auto captured = std::make_shared<int>();
+  {
+    const CompletionScope scope;
+    for (int number = 0; number < 60; ++number) {
+      start([&called, captured, number](boost::system::error_code, const std::string&) {
+        called.push_back(number);
+        if (number == 40) throw std::runtime_error("from a handler");
+      });
+      operation_->complete({}, "");
+    }
+  }
+  EXPECT_THROW(io_.run(), std::runtime_error);
+  io_.run();
+  EXPECT_EQ(called.size(), 60U);
+  EXPECT_TRUE(std::ranges::is_sorted(called));
+  EXPECT_EQ(captured.use_count(), 1);
+}
+
 TEST_F(OperationTest, CompletesOnceOnTheExecutor) {
   start(handler());
   operation_->complete({}, "first");

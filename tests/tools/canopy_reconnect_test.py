@@ -61,6 +61,10 @@ class ReconnectTest(RestartCase):
 
     def test_every_idle_command_continues(self):
         self.canopy(self.last, "queue", "create", "idle")
+        self.canopy(self.last, "queue", "create", "jobs")
+        worker = self.launch("queue", "work", "jobs", "--json", "--exec", "cat", *PATIENT)
+        self.canopy(self.last, "queue", "send", "jobs", "first job")
+        shows(worker.out, "status")
         reader = self.subscribe(self.last, "--count", 2, *PATIENT)
         publisher = self.launch("publish", self.group, "--lines", *PATIENT)
         sender = self.launch("queue", "send", "idle", "-", "--lines", *PATIENT)
@@ -87,6 +91,8 @@ class ReconnectTest(RestartCase):
             self.assertNotIn("duplicates", process.err.read_text())
         self.assertEqual(self.ends(reader), "before\nafter\n")
         self.assertEqual(self.ends(receiver), "before\nafter\n")
+        self.canopy(self.last, "queue", "send", "jobs", "second job")
+        shows(worker.err, "second job")
         shows(responder.err, "joined", 2)
         self.assertEqual(self.canopy(self.first, "request", "upper", "abc"), "ABC")
         self.subscribe(self.first, group=self.group_rooted_at(self.first, "ordered"))
