@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """--queue-scope ring: embedded queues that every gateway serves."""
 import os
+import shutil
 import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -84,6 +85,29 @@ class QueueScope(RingCase):
         a.cli("storage", "rm", "peer:b")
         a.create("remote")
         self.assertEqual(a.where("remote")["owner"], "a")
+
+    def test_topics_keep_their_deliveries_for_the_queues_of_a_lost_disk(self):
+        a, b = self.start("a", data=True), self.start("b", data=True)
+        a.cli("topic", "create", "t")
+        for name in ("recreated", "restored"):
+            b.create(name)
+            a.cli("topic", "subscribe", "t", "sqs", name, "--raw")
+        b.stop()
+        a.cli("topic", "publish", "t", "1")
+        backup = b.data.rename(self.folder / "backup")
+        b = self.start("b", data=True)
+        self.wait(lambda: a.says("peer:b has another data directory"))
+        self.assertEqual(a.error_of("ReceiveMessage", "restored"), "QueueDoesNotExist")
+        a.cli("topic", "publish", "t", "2")
+        self.wait(lambda: "earlier data directory of peer:b" in a.cli("topic", "stats", "t"))
+        a.create("recreated")
+        self.wait(lambda: a.depth("recreated") == 2)
+        b.stop()
+        shutil.rmtree(b.data)
+        backup.rename(b.data)
+        b = self.start("b", data=True)
+        self.wait(lambda: b.depth("restored") == 2)
+        self.assertCountEqual(b.take_all("restored"), ["1", "2"])
 
     def test_twins_stay_with_their_gateways(self):
         a = self.start("a", "--queue", "q")

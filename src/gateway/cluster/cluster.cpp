@@ -348,7 +348,10 @@ void Cluster::Assembly::serve(const PartitionId& id,
 }
 
 void Cluster::Assembly::announce() {
-  if (ring) group->publish(GatewayNotice{self, hooks_.embedded_version()});
+  if (!ring) return;
+  const bool has_disk = !node_->data_directory().empty();
+  group->publish(GatewayNotice{self, hooks_.embedded_version(),
+                               has_disk ? node_->identity().store.to_string() : ""});
 }
 
 void Cluster::Assembly::heard(const Notice& notice) {
@@ -359,7 +362,7 @@ void Cluster::Assembly::heard(const Notice& notice) {
   if (other == nullptr) return;
   forwarder->channel().watch(other->gateway, loop.now());
   formats.saw({&other->gateway, 1}, loop.now());
-  if (ring->announced(other->gateway, other->version)) announce();
+  if (ring->announced(other->gateway, other->version, other->store)) announce();
 }
 
 // A gateway is ready while it can serve at least one pool completely. Otherwise the loss of one

@@ -12,6 +12,7 @@ namespace canopy::routing {
 struct GatewayNotice {
   GatewayAddress gateway;
   std::uint64_t version = 0;  // of its list of queues
+  std::string store = {};     // identifies its data directory; empty without one, and up to 0.2.0
 };
 struct MoveNotice {
   QueueName name;

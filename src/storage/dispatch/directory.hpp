@@ -33,6 +33,8 @@ class Directory {
       const PartitionId& partition) const = 0;
   // Names in this gateway's embedded store that also exist elsewhere.
   virtual std::set<QueueName> twins() const = 0;
+  // The pool that had this queue until its store was replaced, if the queue has not come back.
+  virtual std::optional<std::string> lost_in(const QueueName& /*name*/) const { return {}; }
 };
 
 // Asks those of the partitions that are available. Of twins it finds the oldest.

@@ -146,6 +146,14 @@ void Locator::answered(const TripPtr& trip, Outcome outcome) {
   if (trip->creation && failed_with(outcome, ErrorCode::service_unavailable) &&
       (outcome.error().not_executed || trip->request->repeatable))
     return create_again(trip, outcome.error());
+  // A topic drops the messages for a missing queue, but keeps those for an unavailable one.
+  if (reports_absence(outcome) && !trip->request->caller.source_arn.empty()) {
+    if (const auto pool = directory_.lost_in(trip->name)) {
+      return trip->reply(
+          queue::unavailable_because("the queue was in an earlier data directory of " + *pool +
+                                     ": restore that, or create the queue again"));
+    }
+  }
   if (reports_absence(outcome) && trip->source != Source::final) {
     homes_.erase(trip->name);
     if (trip->source == Source::cache) return look_up(trip);

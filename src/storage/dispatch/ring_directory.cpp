@@ -16,6 +16,7 @@ namespace {
 
 constexpr const char* homes_file = "queue-homes";
 constexpr std::size_t homes_bytes_max = std::size_t{256} << 20;
+constexpr std::size_t lost_queues_max = 100'000;  // of a gateway, besides those of its latest store
 constexpr const char* reserve_extension = "reserve";
 // Longer than a creation can take.
 constexpr Duration reservation_time = 30s;
@@ -80,15 +81,36 @@ void RingDirectory::save() {
   });
 }
 
-bool RingDirectory::announced(const GatewayAddress& gateway, std::uint64_t version) {
+bool RingDirectory::announced(const GatewayAddress& gateway, std::uint64_t version,
+                              const std::string& store) {
   const PartitionId partition = placement::embedded_partition(gateway.peer.name);
   const GatewayAddress known = dispatcher_.owner(partition);
   if (gateway.peer.incarnation < known.peer.incarnation && dispatcher_.is_available(partition))
     return false;
+  note_identity(partition.pool, store);
   dispatcher_.set_owner(partition, gateway);
   pools_.by_name[partition.pool].removed = stores_[partition.pool].removed = false;
   fetch(partition, gateway.id + version);
   return known.id != gateway.id;
+}
+
+void RingDirectory::note_identity(const std::string& pool, const std::string& identity) {
+  Store& store = stores_[pool];
+  if (identity.empty() || identity == store.identity) return;
+  unsaved_ = true;
+  if (std::exchange(store.identity, identity).empty() || store.queues.empty()) return;
+  log::warn(
+      "{} has another data directory than before: topics keep their deliveries for its {} "
+      "queues until those are restored or created again",
+      pool, store.queues.size());
+  if (store.lost.size() > lost_queues_max) store.lost.clear();
+  store.lost.insert(store.queues.begin(), store.queues.end());
+}
+
+std::optional<std::string> RingDirectory::lost_in(const QueueName& name) const {
+  for (const auto& [pool, store] : stores_)
+    if (store.lost.contains(name)) return pool;
+  return std::nullopt;
 }
 
 void RingDirectory::fetch(const PartitionId& partition, std::uint64_t version) {
@@ -103,6 +125,9 @@ void RingDirectory::fetch(const PartitionId& partition, std::uint64_t version) {
                auto& queues = stores_[pool].queues;
                queues.clear();
                for (const op::NameInfo& info : listing->names) queues[info.name] = info;
+               for (auto& entry : stores_)
+                 std::erase_if(entry.second.lost,
+                               [&](const auto& lost) { return queues.contains(lost.first); });
                unsaved_ = true;
                for (const QueueName& twin : twins())
                  if (!known_twins.contains(twin))

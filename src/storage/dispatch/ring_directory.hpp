@@ -17,7 +17,7 @@ class RingDirectory final : public Directory {
                 std::string data_directory);
 
   // Also for this gateway's own announcements. Returns whether the gateway is new.
-  bool announced(const GatewayAddress& gateway, std::uint64_t version);
+  bool announced(const GatewayAddress& gateway, std::uint64_t version, const std::string& store);
   // The other gateways have had time to announce themselves.
   void settle() { settled_ = true; }
   bool is_settled() const { return settled_; }
@@ -32,11 +32,14 @@ class RingDirectory final : public Directory {
   const std::map<QueueName, op::NameInfo>* known_queues(
       const PartitionId& partition) const override;
   std::set<QueueName> twins() const override;
+  std::optional<std::string> lost_in(const QueueName& name) const override;
 
  private:
   struct Store {
     std::map<QueueName, op::NameInfo> queues;
     bool removed = false;
+    std::string identity = {};
+    std::map<QueueName, op::NameInfo> lost = {};  // the queues of earlier identities
   };
   struct Fetch {
     std::uint64_t version = 0;
@@ -49,6 +52,7 @@ class RingDirectory final : public Directory {
 
   void load();
   void save();
+  void note_identity(const std::string& pool, const std::string& identity);
   void fetch(const PartitionId& partition, std::uint64_t version);
   std::optional<Home> listed_home(const QueueName& name) const;
   void arbitrate(const QueueName& name, const Found& found);
