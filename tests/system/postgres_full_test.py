@@ -3,12 +3,13 @@
 import ctypes
 import os
 import shutil
+import subprocess
 import unittest
 
 from harness.cluster.postgres import ROLE, SUPERUSER, run
 from harness.full_run import FULL, full_only
 from lib.cluster_case import PostgresCase
-from lib.gateway_daemon import Failed, eventually
+from lib.gateway_daemon import DEADLINE_S, Failed, eventually
 
 CLONE_NEWNS = 0x20000
 RESUME_S = 30
@@ -113,8 +114,16 @@ class FullDatabase(PostgresCase):
         a.cli("create", "g", "--mode", "durable")
         a.cli("publish", "g", "first")
         self.fill(a, "q")
-        self.assertIn("gateway 'a' is full", a.cli("--timeout", 10, "publish", "g", "x", status=1))
-        self.assertEqual(a.query("purge", "g")["removed"], 1)
+        # A compaction can still free space. A thousand of these exceed the whole disk.
+        for stored in range(1, 1000):
+            publish = subprocess.run(
+                a.client("--timeout", 10, "publish", "g", random_body(120_000)),
+                capture_output=True, text=True, timeout=DEADLINE_S, check=False)
+            if publish.returncode != 0:
+                break
+        self.assertEqual(publish.returncode, 1)
+        self.assertIn("gateway 'a' is full", publish.stderr)
+        self.assertEqual(a.query("purge", "g")["removed"], stored)
 
     def test_a_backlog_in_several_partitions_can_be_received(self):
         a = self.start("a")
