@@ -135,10 +135,19 @@ class SharedWorkTest(FlowCase):
         self.assertGreater(self.shares(3000)[self.last.name], 2000)
 
     def test_worker_takes_no_more_than_its_count_or_prefetch(self):
-        self.subscribe(self.ring.daemons[1], "--count", 2)
-        self.subscribe(self.ring.daemons[2], "--prefetch", 3, pipe=True)
+        counting = self.subscribe(self.ring.daemons[1], "--count", 2)
+        prefetching = self.ring.daemons[2]
+        self.subscribe(prefetching, "--prefetch", 3, pipe=True)
+        before = self.counter(prefetching, "tree.anycasts_taken")
+        publisher = self.publish(self.first, self.lines(300, 0), "--to-one", "--wait",
+                                 "--timeout", "30")
+        # A worker without a limit could take the whole burst before these have their turns.
+        self.assertEqual(counting.wait(DEADLINE_S), 0)
+        eventually(lambda: self.counter(prefetching, "tree.anycasts_taken") >= before + 3,
+                   "a full prefetch")
         self.subscribe(self.last)
-        self.assertEqual(self.shares(300), {"peer-2": 2, "peer-3": 3, "peer-4": 295})
+        self.assertEqual(collections.Counter(self.finish(publisher).split()),
+                         {"peer-2": 2, "peer-3": 3, "peer-4": 295})
 
 
 class DeepTreesTest(FlowCase):

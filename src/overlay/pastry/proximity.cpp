@@ -100,6 +100,14 @@ std::optional<Duration> Proximity::round_trip(PeerRef peer) const noexcept {
   return Duration(record->smoothed_us);
 }
 
+std::optional<Duration> Proximity::steady_round_trip(PeerRef peer) const noexcept {
+  const Record* record = find(peer);
+  if (record == nullptr || record->distance_us == unknown_distance) return std::nullopt;
+  // An outlier raises the variation by more than the average.
+  return std::max(Duration(record->distance_us),
+                  Duration(record->smoothed_us) - Duration(record->variation_us));
+}
+
 std::vector<PeerRef> Proximity::about_as_far_as(std::uint32_t distance_us,
                                                 std::size_t count) const {
   std::vector<std::pair<std::uint32_t, PeerRef>> ranked;

@@ -41,6 +41,8 @@ class Proximity {
   // In microseconds; unknown_distance if never measured.
   std::uint32_t distance(PeerRef peer) const noexcept;
   std::optional<Duration> round_trip(PeerRef peer) const noexcept;
+  // Follows a lasting change of the path, but not a single late answer.
+  std::optional<Duration> steady_round_trip(PeerRef peer) const noexcept;
   // So many of those whose distances are the most like this one (ties: the
   // smaller handle), or all.
   std::vector<PeerRef> about_as_far_as(std::uint32_t distance_us, std::size_t count) const;

@@ -31,6 +31,17 @@ TEST(Proximity, RoundTripIsSmoothed) {
   EXPECT_EQ(proximity.round_trip(ann), 17ms);
 }
 
+TEST(Proximity, SteadyRoundTripIgnoresAnOutlierAndFollowsANewPath) {
+  Proximity proximity;
+  EXPECT_FALSE(proximity.steady_round_trip(ann));
+  for (int i = 0; i < 60; ++i) {
+    proximity.sample(ann, i == 5 ? 400ms : 1ms, first_sample);
+    EXPECT_LT(proximity.steady_round_trip(ann), 2ms) << i;
+  }
+  for (int i = 0; i < 20; ++i) proximity.sample(ann, 80ms, first_sample);
+  EXPECT_GT(proximity.steady_round_trip(ann), 60ms);
+}
+
 TEST(Proximity, TimeoutFollowsTheRoundTripBetweenFloorAndCeiling) {
   Proximity proximity;
   EXPECT_EQ(proximity.timeout(ann, 50ms, 500ms), 500ms) << "unknown: the ceiling";

@@ -20,8 +20,9 @@ std::uint32_t AnycastBalancer::next_turn(const Id& group) {
 }
 
 bool AnycastBalancer::is_near(PeerRef peer) const {
-  return core_.round_trip_to(peer).value_or(Duration::zero()) < near_round_trip &&
-         !core_.pastry.suspected(peer);
+  const auto round_trip = core_.pastry.proximity().steady_round_trip(peer);
+  if (!round_trip && core_.config.maintenance) core_.pastry.measure(peer);
+  return round_trip.value_or(Duration::zero()) < near_round_trip && !core_.pastry.suspected(peer);
 }
 
 PeerRef AnycastBalancer::steer(const Group& group, wire::Anycast& message) {

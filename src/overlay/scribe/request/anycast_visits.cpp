@@ -133,8 +133,8 @@ wire::Peers AnycastVisits::nearest_first(const Group& group) const {
   std::vector<std::pair<Duration, PeerRef>> children;
   for (const Child& child : group.children) {
     if (!group.may_get(child) || core_.pastry.suspected(child.peer)) continue;
-    children.emplace_back(core_.pastry.round_trip(child.peer).value_or(Duration::max()),
-                          child.peer);
+    const auto round_trip = core_.pastry.proximity().steady_round_trip(child.peer);
+    children.emplace_back(round_trip.value_or(Duration::max()), child.peer);
   }
   std::ranges::stable_sort(children, {}, [](const auto& child) { return child.first; });
   wire::Peers peers;

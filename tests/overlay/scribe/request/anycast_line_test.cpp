@@ -125,6 +125,21 @@ TEST_F(AnycastLineTest, SingleMessagesTakeTurnsExactly) {
   for (std::size_t i = 0; i < 4; ++i) EXPECT_EQ(taken_by(refs[i]).size(), 3U) << i;
 }
 
+TEST_F(AnycastLineTest, OneLateAnswerDoesNotCostAMemberItsTurns) {
+  build(8, 4);
+  send(refs[5], 4);
+  net.run_for(3s);
+  for (Box* box : net.live()) {
+    box->anycasts.clear();
+    box->peer->pastry().learn(refs[0], 200ms);
+  }
+  for (int i = 0; i < 12; ++i) {
+    send(refs[5], 1);
+    net.run_for(700ms);
+  }
+  EXPECT_EQ(taken_by(refs[0]).size(), 3U);
+}
+
 TEST_F(AnycastLineTest, AMemberThatDoesNotReadGetsFourOfABurst) {
   build(8, 3);
   net[refs[0]].reads = false;
