@@ -190,5 +190,19 @@ TEST_P(ReturningPeer, MayBringAnotherPeer) {
   expect_complete_stream(-1s);
 }
 
+using LostSearch = ClusterFixture;
+
+// The request would go on to NATS subscribers, for which it must have time left.
+TEST_F(LostSearch, DoesNotUseUpARequestsTime) {
+  config.refusals = false;
+  start(4);
+  const NodeIndex root = add_root(PeerCluster::id_of("a"));
+  cluster->run_for(3s);
+  cluster->kill(root);
+  cluster->send(1, {"a"}, {.kind = SendKind::request, .within = 30s});
+  cluster->run_for(10s);
+  EXPECT_EQ(sent().back().error, errc::no_member);
+}
+
 }  // namespace
 }  // namespace canopy::sim

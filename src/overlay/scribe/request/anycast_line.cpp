@@ -354,6 +354,14 @@ bool AnycastLine::back_off(Search& search, const wire::AnycastReply& reply) {
   return true;
 }
 
+// After a lost search, members may still be rejoining. An older peer may even have taken its
+// message.
+bool AnycastLine::doubts_refusal(const Search& search, MonoTime now) const {
+  const bool may_be_taken =
+      search.run.in_doubt || searches_each(now) || !core_.events.allows_loans();
+  return search.lost_one && (may_be_taken || now < search.refused_at + 2 * core_.retry_interval());
+}
+
 void AnycastLine::found_nobody(Searches::iterator found, bool busy, bool under_repair) {
   Search& search = found->second;
   const MonoTime now = core_.now();
@@ -367,7 +375,8 @@ void AnycastLine::found_nobody(Searches::iterator found, bool busy, bool under_r
                      (busy && terms_.patience == Patience::while_busy);
   search.run.declined_by.clear();
   searched_ = sharers_;
-  if (!core_.config.maintenance || (!waits && !search.lost_one))
+  search.refused_at = waits ? never : std::min(search.refused_at, now);
+  if (!core_.config.maintenance || (!waits && !doubts_refusal(search, now)))
     return finish(end_search(found), errc::no_member, {});
   if (!waits) {
     search.last_refusal = errc::no_member;

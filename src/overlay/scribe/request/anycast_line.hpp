@@ -111,6 +111,7 @@ class AnycastLine {
     bool widens = false;          // it looks for members beyond those that would take the message
     errc last_refusal = {};       // reported if the deadline passes
     MonoTime release_at = never;  // then its message goes to a known member
+    MonoTime refused_at = never;  // when it first found nobody
   };
   using Searches = std::map<std::uint64_t, Search>;
 
@@ -145,6 +146,7 @@ class AnycastLine {
   void stop_waiting_for(Search& search);
   Run end_search(Searches::iterator search);
   bool back_off(Search& search, const wire::AnycastReply& reply);
+  bool doubts_refusal(const Search& search, MonoTime now) const;
   void found_nobody(Searches::iterator search, bool busy, bool under_repair);
 
   void offer(Member& member, Run run, std::uint32_t backlog_max);
