@@ -163,7 +163,10 @@ void Scribe::last(const Id& group, LastCompletion done) {
   const auto parts = parts_->operation();
   const Group* lent = parts->enrolled(group);
   if (!lent) return parts->last.ask(group, std::move(done));
-  parts->loans->enrolments().fetch_last(*lent, group, [=, this] { parts_->last.ask(group, done); });
+  parts->loans->enrolments().fetch_last(*lent, group, [=, this](bool is_known) {
+    if (is_known) return parts_->last.ask(group, done);
+    parts_->core.upcalls.call([done] { done(errc::timed_out, std::nullopt); });
+  });
 }
 
 void Scribe::set_subscribers_full(const Id& group, bool full) {

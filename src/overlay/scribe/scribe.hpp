@@ -106,7 +106,8 @@ class Scribe final : public pastry::Application {
   void watch(const Id& group, bool wanted);
   // What watchers were told last; nothing before the first time.
   std::optional<Presence> presence(const Id& group) const;
-  // The group's latest message, for a member of it. Done within Config::last_timeout.
+  // The group's latest message, for a member of it. Done within Config::last_timeout, or three
+  // times that under a loan.
   void last(const Id& group, LastCompletion done);
 
   // --- Flow control and resuming, for this node's subscribers ---

@@ -26,6 +26,8 @@ inline constexpr std::uint32_t want_last = 11;
 inline constexpr std::uint32_t last = 12;
 // From a member that does not hear the holder, up the tree:
 inline constexpr std::uint32_t complain = 13;
+// From a holder that is the only member, up the tree, so that its last message survives it:
+inline constexpr std::uint32_t deposit = 15;
 }  // namespace loan_step
 
 // A step in the life of one loan. Those for the root can be routed.

@@ -204,6 +204,25 @@ TEST_F(SolePublisher, TheLastMessageIsFoundDuringAndAfterTheLoan) {
   }
 }
 
+TEST_F(SolePublisher, TheLastMessageSurvivesTheHolder) {
+  for (config.seed = 1; config.seed <= 24; ++config.seed) {
+    SCOPED_TRACE(config.seed);
+    config.refusals = config.seed % 2 == 0;
+    auto& subscriber = start_loan();
+    if (config.seed % 4 < 2) {
+      join(publisher, "a");
+      subscriber.leave();
+    }
+    publish_for(3s, publisher, "a");
+    cluster->run_for(3s);
+    config.seed % 3 == 0 ? cluster->pause(publisher, 2s) : cluster->kill(publisher);
+    cluster->run_for(static_cast<int>(config.seed / 4) * 700ms);
+    const auto& late = join(3, "a", {.last = true});
+    cluster->run_for(10s);
+    EXPECT_EQ(numbers(late), std::vector{sent().size() - 1});
+  }
+}
+
 TEST_F(SolePublisher, APausedMemberHoldsUpNobodyAndCatchesUp) {
   const auto& subscriber = start_loan();
   const auto& paused = join(3, "a");

@@ -405,6 +405,8 @@ void Borrower::review(Loan& loan) {
   });
   if (gone != loan.feeds.end()) return remove_member(loan, gone->contact->peer);
   sender_.review(loan);
+  if ((reviews_ + loan.serial) % post_.reviews_in(config.heartbeat_interval) == 0)
+    deposit_last(loan);
   if (loan.waited_for) loan.reviews = 0;
   if (loan.claiming &&
       core_.now() >
@@ -414,6 +416,16 @@ void Borrower::review(Loan& loan) {
   if (has_lasted(idle_heartbeats * config.heartbeat_interval) || Sender::has_slow_minority(loan))
     return end(loan);
   proceed(loan);
+}
+
+void Borrower::deposit_last(Loan& loan) {
+  if (loan.feeds.size() != 1 || !loan.find(core_.self) || loan.root == core_.self ||
+      std::exchange(loan.deposited_id, loan.last_id) == loan.last_id)
+    return;
+  wire::LoanCall call = call_of(loan, step::deposit);
+  call.count = 0;  // hops
+  add_last_message(loan, call);
+  post_.send(core_.self, std::move(call));
 }
 
 void Borrower::send_beats() {

@@ -42,6 +42,7 @@ class Borrower {
     unsigned reviews = 0;  // in this phase, or since the latest publish
     MonoTime claimed_at = {};
     MonoTime call_at = never;
+    std::uint64_t deposited_id = 0;
     std::set<PeerRef> awaited;
     std::set<PeerRef> reported;
     std::unique_ptr<GroupLoad> load;  // with several members on other machines
@@ -105,6 +106,7 @@ class Borrower {
   void erase(Loan& loan);
   void review(Loan& loan);
   void repeat_call(Loan& loan);
+  void deposit_last(Loan& loan);
   void send_beats();
 
   Environment& core_;

@@ -2,6 +2,7 @@
 
 #include <boost/container/small_vector.hpp>
 
+#include "base/find.hpp"
 #include "base/prefetch.hpp"
 #include "overlay/wire/codec.hpp"
 
@@ -47,6 +48,10 @@ void Enrolments::on_tree_news(Group& group, const Id& id, const wire::LoanRef& b
     const auto last = table_.last.find(id);
     if (last && group.parent() && ended->next != 0 && !same_reign(ended->number, latest))
       core_.send(group.parent(), *last);
+    for (LastFetch& fetch : fetches_) {
+      if (fetch.loan == before)  // the other members' offers come first
+        fetch.not_before = core_.now() + core_.operation_time(post_.review_interval());
+    }
     finish_join(group, *ended);
     finish_fetches();
   }
@@ -101,12 +106,17 @@ void Enrolments::room_changed(const Group& group) {
   if (Enrolment* enrolment = find(group.loan)) confirm(group, *enrolment);
 }
 
-void Enrolments::fetch_last(const Group& group, const Id& id, std::function<void()> then) {
+void Enrolments::fetch_last(const Group& group, const Id& id, std::function<void(bool)> then) {
   const Enrolment* enrolment = find(group.loan);
-  if (!enrolment || !enrolment->lacks_last) return then();
+  if (!enrolment || !awaits_last(*enrolment)) return then(true);
   post_.send(group.loan.holder, call_of(id, group.loan, step::want_last));
-  fetches_.push_back(
-      {group.loan, core_.now() + core_.operation_time(core_.config.last_timeout), std::move(then)});
+  // That outlasts the root's patience with a holder that has failed.
+  const Duration time = core_.operation_time(2 * core_.config.last_timeout);
+  fetches_.push_back({group.loan, core_.now() + time, std::move(then)});
+}
+
+bool Enrolments::awaits_last(const Enrolment& enrolment) {
+  return enrolment.lacks_last || enrolment.joining == Joining::late;
 }
 
 void Enrolments::on_last(const wire::LoanCall& call) {
@@ -122,8 +132,9 @@ void Enrolments::on_last(const wire::LoanCall& call) {
 void Enrolments::finish_fetches() {
   fetches_.remove_if([this](LastFetch& fetch) {
     const Enrolment* enrolment = find(fetch.loan);
-    if (enrolment && enrolment->lacks_last && core_.now() < fetch.deadline) return false;
-    fetch.then();
+    const bool waits = enrolment && (awaits_last(*enrolment) || core_.now() < fetch.not_before);
+    if (waits && core_.now() < fetch.deadline) return false;
+    fetch.then(!waits);
     return true;
   });
 }
@@ -261,6 +272,8 @@ void Enrolments::on_sync(PeerRef from, const Sync& sync) {
     enrolment->unnoted = 0;
     enrolment->follows_tree = false;
     enrolment->lacks_last = true;
+    if (find_by(fetches_, enrolment->loan, &LastFetch::loan))
+      post_.send(from, call_of(enrolment->group, enrolment->loan, step::want_last));
     if (group->losses && group->losses->knows_reign_of(sync.number)) {
       losses_.received(*group, enrolment->group, sync.number, 0);
     } else if (enrolment->joining == Joining::no) {

@@ -27,8 +27,9 @@ class Enrolments {
   // Whether the group's LossMeter follows the holder's numbers.
   bool is_in_step(const Group& group);
   void room_changed(const Group& group);
-  // Calls `then` once this node has the last message, or cannot get it.
-  void fetch_last(const Group& group, const Id& id, std::function<void()> then);
+  // Calls `then` once this node or its tree has the last message; with false if that takes too
+  // long.
+  void fetch_last(const Group& group, const Id& id, std::function<void(bool)> then);
   void leave(const Group& group);
 
   // --- From holders ---
@@ -76,7 +77,8 @@ class Enrolments {
   struct LastFetch {
     wire::LoanRef loan;
     MonoTime deadline;
-    std::function<void()> then;
+    std::function<void(bool)> then;
+    MonoTime not_before = {};
   };
 
   Enrolment* find(const wire::LoanRef& loan) { return find_mapped(enrolments_, key_of(loan)); }
@@ -89,6 +91,7 @@ class Enrolments {
   void deliver_held(Group& group, Enrolment& enrolment);
   void note(Group& group, Enrolment& enrolment);
   void confirm(const Group& group, Enrolment& enrolment, std::uint32_t failed_probe = 0);
+  static bool awaits_last(const Enrolment& enrolment);
   void finish_fetches();
   void review(Enrolment& enrolment);
   void erase(Enrolment& enrolment);

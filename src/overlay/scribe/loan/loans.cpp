@@ -18,6 +18,7 @@ void Loans::on(PeerRef from, const wire::LoanCall& call) {
     case step::withdraw:
     case step::give_back: return on_call_to_root(from, call);
     case step::complain: return on_complaint(from, call);
+    case step::deposit: return on_deposit(from, call);
     case step::last:
       if (from == call.origin) enrolments_.on_last(call);
       return;
@@ -59,11 +60,27 @@ void Loans::on_complaint(PeerRef from, const wire::LoanCall& call) {
     host_.losses.schedule_announcement(call.group);
   } else if (group->serves_as_root()) {
     serve(call, true);
-  } else if (group->parent() && call.count < core_.config.root_path_max) {
-    wire::LoanCall passed = call;
-    ++passed.count;
-    core_.send(group->parent(), std::move(passed));
+  } else {
+    pass_up(*group, call);
   }
+}
+
+void Loans::on_deposit(PeerRef from, const wire::LoanCall& call) {
+  GroupTable& table = host_.table;
+  const Group* group = table.find(call.group);
+  if (!group || group->loan != call.loan() || call.body.empty() ||
+      (from != core_.self && !group->children.contains(from)))
+    return;
+  const wire::Multicast last = loan::last_message_of(call, table.peers());
+  if (later(stamp_of(last), table.last.newest(call.group))) table.passed(last);
+  // On a slow link, deposits must not pile up.
+  if (group->parent() && core_.pastry.group_backlog(group->parent(), call.group) == 0)
+    pass_up(*group, call);
+}
+
+void Loans::pass_up(const Group& group, wire::LoanCall call) {
+  if (group.parent() && call.count++ < core_.config.root_path_max)
+    core_.send(group.parent(), std::move(call));
 }
 
 void Loans::on(PeerRef from, const wire::LoanData& data) {

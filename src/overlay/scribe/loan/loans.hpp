@@ -69,6 +69,8 @@ class Loans {
  private:
   void start_reviews();
   void on_call_to_root(PeerRef from, const wire::LoanCall& call);
+  void on_deposit(PeerRef from, const wire::LoanCall& call);
+  void pass_up(const Group& group, wire::LoanCall call);
   void on_complaint(PeerRef from, const wire::LoanCall& call);
   void handle_records(PeerRef from);
   void on_beat(PeerRef from, const loan::Beat& beat);
