@@ -163,6 +163,15 @@ class Listener(NatsCase):
             self.assertCountEqual([client.next().subject for _ in names], names)
         self.assertEqual(self.daemons[0].counters()["nats.publishes_failed"], 0)
 
+    def test_a_publish_to_a_deleted_group_counts_as_failed(self):
+        self.alone()
+        for name in "gone", "wanted":
+            self.canopy(0, "create", name)
+            self.canopy(0, "delete", name)
+        self.client(0, "SUB wanted workers 1")
+        self.client(0, pub("unknown"), pub("gone"), pub("wanted"))
+        until(lambda: self.daemons[0].counters()["nats.publishes_failed"] == 2, "two failures")
+
     def test_a_silent_client_is_stale(self):
         self.alone("--nats-ping-interval", "500ms")
         client = self.client()

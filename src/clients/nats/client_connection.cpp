@@ -4,6 +4,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "base/error_cause.hpp"
 #include "base/options/option_value.hpp"
 #include "base/text.hpp"
 #include "base/text/excerpt.hpp"
@@ -493,7 +494,8 @@ void ClientConnection::on_completed(std::size_t cost) {
 }
 
 void ClientConnection::note_failure(error_code error) {
-  if (error == errc::no_such_group) return;  // nobody has subscribed
+  // It is no failure that nobody has subscribed.
+  if (error == errc::no_such_group && error_cause(error) != ErrorCause::deleted) return;
   ++context_.counts.publishes_failed;
   subscribers_.forget_echoes();
   if (context_.log_limit.allow())

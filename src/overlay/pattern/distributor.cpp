@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/error_cause.hpp"
 #include "base/text.hpp"
 #include "overlay/scribe/common/access.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
@@ -323,6 +324,8 @@ void Distributor::completed(Job& job, const Part& part, const scribe::PublishOut
   const auto error = static_cast<errc>(outcome.error.value());
   const bool passes_gate =
       part.gated && (error == errc{} || (error == errc::no_such_group && part.path == Path::group));
+  const bool says_something =
+      error != errc::no_such_group || error_cause(outcome.error) == ErrorCause::deleted;
   const auto place = static_cast<std::uint32_t>(job.outcomes.size());
   job.outcomes.push_back(outcome);
   if (!job.tallies.empty() && error == errc{} && !outcome.reach.complete) {
@@ -335,10 +338,10 @@ void Distributor::completed(Job& job, const Part& part, const scribe::PublishOut
   std::uint32_t offset = 0;
   for (const std::uint32_t index : items) {
     Job::Item& item = job.items[index];
-    const bool describes = is_group ? error != errc::no_such_group &&
-                                          (outcome.persisted || !job.is_persisted(item)) &&
-                                          item.error == errc{}
-                                    : item.outcome == Job::no_outcome;
+    const bool describes = is_group
+                               ? says_something && (outcome.persisted || !job.is_persisted(item)) &&
+                                     item.error == errc{}
+                               : item.outcome == Job::no_outcome;
     item.duplicate |= outcome.duplicate;
     if (part.gated && !passes_gate) item.verdict = Job::Verdict::refused;
     if (describes) {

@@ -88,6 +88,7 @@ class Peer {
   // --- scribe::Events, and the transport ---
 
   bool ready_to_publish(const Id& group, const wire::GroupName& name);
+  void announce_again(const Id& group) { directories_.announce_again(group); }
   bool is_log_subject(const wire::GroupName& name) const { return index_->has_log_for(name); }
   // Returns whether the message was for this class.
   bool on_multicast(const wire::Multicast& message);

@@ -71,6 +71,7 @@ class Peer final : private scribe::Events {
   void interest_data(PeerRef from, const wire::InterestData& data) override {
     interest_.on_data(from, data);
   }
+  void became_joinable(const Id& group) override { interest_.announce_again(group); }
   bool allows_loans() override { return interest_.index().uses_routes(); }
   bool expects_loans() override { return true; }
   void request_end_of_turn() override;

@@ -438,7 +438,7 @@ FIELDS_OF(PublishAck) {
   OPTIONAL(root);
   SCALARS(epoch, sequence, ordered, pending);
   count_field(codec, value, proto);
-  SCALARS(window, no_members);
+  SCALARS(window, no_members, deleted);
   OPTIONAL(reach);
   SCALARS(retry_after_ms);
 }

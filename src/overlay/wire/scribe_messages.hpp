@@ -554,6 +554,7 @@ struct PublishAck {
   std::uint32_t count = 1;           // messages with consecutive positions, up to `sequence`
   std::uint32_t window = 0;          // unacknowledged bytes allowed; 0 if the root wants no batches
   bool no_members = false;           // the root is alone in the tree, and no member
+  bool deleted = false;              // errc::no_such_group: it was deleted, not forgotten
 };
 
 // Tells a publisher who routed, without asking for an ack, where the root is.

@@ -209,8 +209,8 @@ boost::system::error_code PeerCluster::create(NodeIndex node, const std::string&
 
 boost::system::error_code PeerCluster::remove(NodeIndex node, const std::string& name) {
   std::optional<boost::system::error_code> result;
-  simulation_.peer(node).scribe().remove(full_name(name), nullptr,
-                                         [&](auto error, const auto&) { result = error; });
+  processes_[node]->peer().admin().delete_group({name, {}}, {},
+                                                promise_to<>([&](auto error) { result = error; }));
   return await(result);
 }
 

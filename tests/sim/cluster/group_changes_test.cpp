@@ -119,5 +119,48 @@ TEST_F(GroupChanges, ReachAPublisherThatHasYetToRejoinTheTablesTree) {
   for (const std::uint64_t seed : {219, 222, 534}) EXPECT_TRUE(run(seed, Victim::table_parent));
 }
 
+// Without a failure, what is acknowledged while a group is deleted or created again arrives.
+class GroupLives : public GroupChanges {
+ protected:
+  void live_three_times(std::uint64_t seed) {
+    Random random(config.seed = seed);
+    SCOPED_TRACE(seed);
+    const double extent = random.chance(0.3) ? 5 : 500;
+    start(1);
+    while (cluster->size() < 7) add({.place = {random.unit() * extent, 0}});
+    const auto& pattern = join(2, "*", {.positions = random.chance(0.5)});
+    const auto& worker = join(4, "a", {.queue_group = "q"});
+    keep_publishing();
+    for (int life = 0; life < 3; ++life) {
+      const std::array modes{GroupMode::best_effort, GroupMode::ordered, GroupMode::durable};
+      ASSERT_FALSE(cluster->create(5, "a", {modes[random.below(modes.size())]}));
+      const auto& member = join(3, "a");
+      cluster->run_for(Duration(random.below(2'000'000)));
+      ASSERT_FALSE(cluster->remove(5, "a"));
+      if (random.chance(0.3)) continue;
+      cluster->run_for(1s + Duration(random.below(6'000'000)));
+      if (member.record().losses.empty()) expect_acknowledged_messages(member);
+    }
+    cluster->run_for(5s);
+    expect_acknowledged_messages(pattern);
+    expect_acknowledged_messages(worker);
+  }
+
+  void expect_acknowledged_messages(const VirtualSubscriber& subscriber) const {
+    const std::vector<std::size_t> got = numbers(subscriber);
+    for (std::size_t number = 0; number < sent().size(); ++number) {
+      if (!sent()[number].acknowledged() || sent()[number].sent_at < subscriber.record().joined_at)
+        continue;
+      ASSERT_EQ(std::ranges::count(got, number), 1)
+          << "message " << number << " at peer " << subscriber.record().node << ", stored at "
+          << sent()[number].stored_at << ", reports: " << subscriber.record().losses.size();
+    }
+  }
+};
+
+TEST_F(GroupLives, LoseNoAcknowledgedMessage) {
+  for (std::uint64_t seed = 1; seed <= (full_run() ? 1000 : 30); ++seed) live_three_times(seed);
+}
+
 }  // namespace
 }  // namespace canopy::sim

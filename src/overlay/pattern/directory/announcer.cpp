@@ -102,16 +102,20 @@ bool Announcer::on_multicast(const wire::Multicast& message) {
     directory.no_subscribers = false;
     ++directory.generation;
   }
-  for (const Id& id : directory.groups) {
-    Group& group = groups_.at(id);
-    if (!pattern_matches(pattern, group.name)) continue;
-    group.valid_until = {};
-    if (literal) group.sent.reset();  // a subscriber has not lost what it had no right to
-    // The announcement in flight may predate the pattern.
-    if (group.request != 0 && env_.now() < *group.waiting_since + timing_.answer_timeout)
-      enqueue(id, group);
-  }
+  for (const Id& id : directory.groups)
+    if (pattern_matches(pattern, groups_.at(id).name)) announce_again(id, literal);
   return true;
+}
+
+void Announcer::announce_again(const Id& id, bool was_redefined) {
+  const auto found = groups_.find(id);
+  if (found == groups_.end()) return;
+  Group& group = found->second;
+  group.valid_until = {};
+  if (was_redefined) group.sent.reset();  // a subscriber has not lost what it had no right to
+  // The announcement in flight may predate the change.
+  if (group.request != 0 && env_.now() < *group.waiting_since + timing_.answer_timeout)
+    enqueue(id, group);
 }
 
 void Announcer::on_lost(const Id& group) {

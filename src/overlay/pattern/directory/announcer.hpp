@@ -26,6 +26,7 @@ class Announcer {
 
   // See Directories.
   bool ready_to_publish(const Id& group, const wire::GroupName& name);
+  void announce_again(const Id& id, bool was_redefined);
   bool on_multicast(const wire::Multicast& message);
   void on_lost(const Id& group);
   void on_detached(const Id& group);

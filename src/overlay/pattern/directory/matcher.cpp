@@ -6,6 +6,8 @@
 #include <canopy/error.hpp>
 #include <canopy/pattern.hpp>
 
+#include "base/find.hpp"
+
 namespace canopy::pattern {
 namespace {
 
@@ -146,8 +148,12 @@ bool Matcher::follow(Pattern& pattern, const Announcement& announcement,
   }
   ++answer->outstanding;
   match.answers.push_back(answer);
-  if (std::exchange(match.state, Match::State::joining) == Match::State::outside)
+  if (std::exchange(match.state, Match::State::joining) == Match::State::outside) {
+    match.asked_for = match.answers.size();
     pattern.subscriber->follow(id, name);
+  } else {
+    match.name = name.name;
+  }
   return true;
 }
 
@@ -161,7 +167,27 @@ void Matcher::on_joined(Handle handle, const Id& group, boost::system::error_cod
   } else if (error || match.first_sent != never) {
     report_loss(pattern, match);
   }
-  for (const auto& answer : std::exchange(match.answers, {})) count_down(*answer);
+  auto answers = std::exchange(match.answers, {});
+  // The group may have been created between this refusal and a later announcement.
+  if (error == errc::no_such_group && answers.size() > match.asked_for) {
+    match.answers.assign(answers.begin() + static_cast<std::ptrdiff_t>(match.asked_for),
+                         answers.end());
+    answers.resize(match.asked_for);
+    refused_.emplace_back(handle, group);
+    env_.wake_after({});
+  }
+  for (const auto& answer : answers) count_down(*answer);
+}
+
+void Matcher::join_again() {
+  for (const auto& [handle, id] : std::exchange(refused_, {})) {
+    Pattern* pattern = find_mapped(patterns_, handle);
+    Match* match = pattern ? find_mapped(pattern->matches, id) : nullptr;
+    if (!match || match->state != Match::State::outside || match->answers.empty()) continue;
+    match->state = Match::State::joining;
+    match->asked_for = match->answers.size();
+    pattern->subscriber->follow(id, {std::exchange(match->name, {}), pattern->name.creator});
+  }
 }
 
 void Matcher::report_loss(const Pattern& pattern, Match& match) {
@@ -206,6 +232,7 @@ void Matcher::on_detached(const Id& group, boost::system::error_code reason) {
 }
 
 void Matcher::tick() {
+  join_again();
   if (sweep_at_ == never) return;
   if (const MonoTime now = env_.now(); now >= sweep_at_) {
     for (auto& entry : patterns_) {

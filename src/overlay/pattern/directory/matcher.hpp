@@ -74,6 +74,8 @@ class Matcher {
     MonoTime first_sent = never;  // the earliest announced message that the pattern should have had
     bool loss_reported = false;
     std::vector<std::shared_ptr<Answer>> answers;
+    std::size_t asked_for = 0;  // how many of those were there when the join began
+    std::string name;           // set only if there are more
   };
 
   struct Pattern {
@@ -89,6 +91,7 @@ class Matcher {
   void activate(Handle handle, unsigned attempts);
   bool follow(Pattern& pattern, const Announcement& announcement,
               const std::shared_ptr<Answer>& answer);
+  void join_again();
   void report_loss(const Pattern& pattern, Match& match);
   void count_down(Answer& answer);
   void drop(const Pattern& pattern, const Id& group, const Match& match);
@@ -99,7 +102,8 @@ class Matcher {
   std::map<Handle, Pattern> patterns_;
   // By the id of their subscribers' group, and then by the text before the first wildcard.
   std::map<Id, std::set<std::pair<std::string, Handle>>> directories_;
-  std::set<Handle> inactive_;  // wait for their turn to be activated
+  std::set<Handle> inactive_;                   // wait for their turn to be activated
+  std::vector<std::pair<Handle, Id>> refused_;  // joins to repeat
   std::size_t activations_ = 0;
   std::uint64_t missed_reports_ = 0;
   Handle last_handle_ = 0;

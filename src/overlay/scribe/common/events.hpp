@@ -64,6 +64,9 @@ class Events {
   virtual bool ready_to_publish(const Id& /*group*/, const wire::GroupName& /*name*/) {
     return true;
   }
+  // This root has created a group whose joins were refused until now, so earlier answers of
+  // ready_to_publish() are void. Must not call Scribe.
+  virtual void became_joinable(const Id& /*group*/) {}
 
   // A publish to a durable group is stored before it is multicast. stores() says whether the group
   // is known to be durable. store() returns false if this host has no access to storage; otherwise

@@ -34,7 +34,7 @@ void Lender::watch(const Group& group, const Id& id) {
 }
 
 bool Lender::may_lend(const Group& group, const wire::LoanCall& call) {
-  if (!is_lendable(group) || group.draining || core_.access.limits_rates() ||
+  if (!is_lendable(group) || group.draining || group.unannounced || core_.access.limits_rates() ||
       (group.loan && group.loan != call.loan()) || find_by(changes_, call.group, &Change::group))
     return false;
   Contest& contest = contests_.try_emplace(call.group, Contest{call.origin}).first->second;

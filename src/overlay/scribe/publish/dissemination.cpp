@@ -75,12 +75,12 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
 bool Dissemination::can_admit(const Group& group, const wire::Publish& publish) const {
   return group.standing() == Standing::root && !group.lent && flow_.has_credit(group, publish) &&
          (publish.ack != wire::AckMode::members || tracking_.has_room_for(publish.body)) &&
-         host_is_ready(publish) && table_.plans->admits(group, publish);
+         host_is_ready(publish, group.unannounced) && table_.plans->admits(group, publish);
 }
 
-// Current publishers have asked their own host.
-bool Dissemination::host_is_ready(const wire::Publish& publish) const {
-  return publish.waits_for_credit || core_.departing ||
+// Current publishers have asked their own host, but perhaps before the group could be joined.
+bool Dissemination::host_is_ready(const wire::Publish& publish, bool unannounced) const {
+  return (publish.waits_for_credit && !unannounced) || core_.departing ||
          core_.events.ready_to_publish(publish.group, publish.name);
 }
 
@@ -207,6 +207,7 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
     for (const wire::Publish& single : wire::split(publish)) serve_allowed(single, Way::direct);
     return;
   }
+  group->unannounced = false;
   group->ignore_subscribers = roots_.record(publish.group)->state.ignore_subscribers;
   if (tracked && !tracking_.has_room_for(publish.body)) {
     // The answer then says of nobody that he has it.
@@ -253,6 +254,8 @@ void Dissemination::acknowledge(const wire::Publish& publish, boost::system::err
     const Group* group = table_.find(publish.group);
     ack.ordered = group && Ordering::serves(*group);
     ack.no_members = group && !group->member && group->children.empty();
+    if (const RootRecord* record = error ? roots_.record(publish.group) : nullptr)
+      ack.deleted = error == errc::no_such_group && record->state.deleted();
     ack.epoch = position.epoch;
     ack.sequence = position.sequence;
     ack.count = publish.count;

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/error_cause.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/common/reach.hpp"
 #include "overlay/scribe/common/time_left.hpp"
@@ -645,8 +646,11 @@ void Publisher::tell(PendingPublish& pending, const wire::PublishAck& ack,
     outcome.epoch = ack.epoch;
     outcome.sequence = ack.sequence - (outcome.count - 1);
   }
-  // Subscribers read a stored message from the log if its multicast fails.
-  if (const wire::Position& last = pending.message.stored) {
+  if (ack.deleted) {
+    // A gateway goes on storing until it hears of the deletion, but nobody reads that log again.
+    outcome.error = explained(errc::no_such_group, ErrorCause::deleted);
+  } else if (const wire::Position& last = pending.message.stored) {
+    // Subscribers read a stored message from the log if its multicast fails.
     outcome.only_stored = std::exchange(outcome.error, {}).failed();
     outcome.persisted = true;
     outcome.duplicate = pending.duplicate;

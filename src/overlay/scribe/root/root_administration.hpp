@@ -8,7 +8,7 @@ namespace canopy::scribe {
 
 class RootAdministration {
  public:
-  RootAdministration(Environment& core, const GroupTable& table, Roots& roots, RootStates& states,
+  RootAdministration(Environment& core, GroupTable& table, Roots& roots, RootStates& states,
                      Keeping& keeping)
       : core_(core), table_(table), roots_(roots), states_(states), keeping_(keeping) {}
 
@@ -33,7 +33,7 @@ class RootAdministration {
   wire::AccessRef new_list(const wire::AccessRef& before, const wire::AccessRef& wished);
 
   Environment& core_;
-  const GroupTable& table_;
+  GroupTable& table_;
   Roots& roots_;
   RootStates& states_;
   Keeping& keeping_;

@@ -93,7 +93,8 @@ class Group {
   bool draining = false;   // the root admits no publishes, because it is about to delete the group
   bool has_plans = false;  // PlanTable has an entry for this stay in the tree
   bool lent = false;       // at the root: the holder of `loan` numbers the messages
-  wire::LoanRef loan;      // that is being prepared or is in use
+  bool unannounced = false;  // at the root: patterns have to join before its first message
+  wire::LoanRef loan;        // that is being prepared or is in use
 
   std::unique_ptr<GroupAccess> access;
   wire::AccessRef list() const { return access ? access->list : nullptr; }
