@@ -2,6 +2,7 @@
 
 #include <boost/asio/post.hpp>
 
+#include "base/error_cause.hpp"
 #include "base/text.hpp"
 #include "overlay/node/publish_intake.hpp"
 #include "overlay/peer/operation_context.hpp"
@@ -33,7 +34,7 @@ struct PublishBatcher::Flight {
     if (outcome.count == 0) return;
     const PublishResult& first = outcome.first;
     if (outcome.error == errc::no_such_group
-            ? has_requests
+            ? has_requests || error_cause(outcome.error) == ErrorCause::deleted
             : outcome.error || (has_requests && (first.no_subscribers ||
                                                  !(first.without_group || first.bypassed_root) ||
                                                  first.persisted))) {
