@@ -9,8 +9,9 @@ canopy_library(io FOLDERS io DEPENDS base LIBS spdlog::spdlog OpenSSL::SSL)
 
 canopy_library(wire FOLDERS overlay/wire DEPENDS base LIBS ${canopy_proto_lib})
 canopy_library(pastry FOLDERS overlay/pastry overlay/pastry/* DEPENDS wire)
-canopy_library(scribe FOLDERS overlay/scribe overlay/scribe/* overlay/pattern overlay/pattern/*
-  overlay/calls overlay/durable overlay/peer overlay/peer/* DEPENDS pastry)
+canopy_library(scribe FOLDERS overlay/scribe overlay/scribe/* overlay/interest overlay/interest/*
+  overlay/channel overlay/delivery overlay/calls overlay/durable overlay/peer overlay/peer/*
+  DEPENDS pastry)
 canopy_library(links FOLDERS overlay/links overlay/links/* DEPENDS io wire)
 canopy_library(files FOLDERS overlay/files overlay/files/host DEPENDS io wire)
 canopy_library(node FOLDERS overlay/node overlay/node/* DEPENDS scribe links files)
@@ -28,7 +29,7 @@ target_sources(canopy_sim PRIVATE ${log_logic} storage/queue/api/actions.cpp
 
 # The canopy command needs these files, and would link all of the daemon with their unity unit.
 set_source_files_properties(clients/control/control_path.cpp clients/control/control_values.cpp
-  clients/session/rights.cpp overlay/pattern/syntax.cpp overlay/node/convert/replay_text.cpp
+  clients/session/rights.cpp overlay/interest/syntax.cpp overlay/node/convert/replay_text.cpp
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # Programs that send no files need not link their code.

@@ -5,7 +5,7 @@
 #include "gateway/durable/logs.hpp"
 #include "gateway/durable/shelf.hpp"
 #include "io/handoff.hpp"
-#include "overlay/durable/peer.hpp"
+#include "overlay/durable/parts.hpp"
 #include "overlay/node/node_core.hpp"
 #include "overlay/wire/state_codec.hpp"
 #include "storage/dispatch/definition_copies.hpp"
@@ -22,9 +22,9 @@ class ServiceLink {
       : node_(node), mailbox_(node.mailbox().shared_from_this()), service_(&service) {}
 
   // Drops the task if the node is gone.
-  void post(std::function<void(durable::Peer&)> task) const {
+  void post(std::function<void(durable::Parts&)> task) const {
     mailbox_->post_always([&node = node_, task = std::move(task)] {
-      durable::Peer& peer = node.overlay().durable_peer();
+      durable::Parts& peer = node.overlay().durable_peer();
       task(peer);
       peer.host.scribe.flush();
     });
@@ -94,7 +94,7 @@ class ServiceLink {
 namespace {
 
 // Lists a partition's logs for maintenance, page by page, for as long as the partition is open.
-void sweep_logs(durable::Peer& peer, const std::weak_ptr<ServiceLink>& partition,
+void sweep_logs(durable::Parts& peer, const std::weak_ptr<ServiceLink>& partition,
                 const std::string& page) {
   const auto link = partition.lock();
   if (!link) return;
@@ -143,7 +143,7 @@ class DurableExtension final : public Extension {
         logs_(std::make_shared<durable::Logs>(to_log_partition(link_, queues, copies))),
         shelf_(std::make_shared<durable::LogShelf>(durable::make_shelf(
             site.pool, std::bind_front(&ServiceLink::call_with_lease, link_, site.has_lease)))) {
-    link_->post([link = link_, shelf = shelf_](durable::Peer& peer) {
+    link_->post([link = link_, shelf = shelf_](durable::Parts& peer) {
       peer.inventory.add_shelf(shelf);
       sweep_logs(peer, link, {});
     });
@@ -153,7 +153,7 @@ class DurableExtension final : public Extension {
   void call(queue::Caller /*caller*/, queue::ExtensionCall request,
             std::shared_ptr<gateway::Call> call) override {
     link_->post(
-        [logs = logs_, request = std::move(request), call = std::move(call)](durable::Peer&) {
+        [logs = logs_, request = std::move(request), call = std::move(call)](durable::Parts&) {
           logs->call(request, [call](queue::Outcome&& outcome) { call->done(std::move(outcome)); });
         });
   }
@@ -222,7 +222,7 @@ void DurableStorage::announce() {
                [done](queue::Outcome&& outcome) { done(durable::to_answer(outcome)); });
   };
   link_->post([storage, store = store_identity(node_, queues_),
-               definitions = stored_definitions(queues_)](durable::Peer& peer) {
+               definitions = stored_definitions(queues_)](durable::Parts& peer) {
     for (const auto& [group, definition] : definitions)
       if (const auto state = wire::decode_state(definition)) peer.host.scribe.restore(*state);
     peer.server.set_storage(storage, store);
@@ -232,12 +232,12 @@ void DurableStorage::announce() {
 }
 
 void DurableStorage::hold_start(bool held) {
-  link_->post([&node = node_, held](durable::Peer&) { node.overlay().hold_start(held); });
+  link_->post([&node = node_, held](durable::Parts&) { node.overlay().hold_start(held); });
 }
 
 DurableStorage::~DurableStorage() {
   link_->close();
-  link_->post([](durable::Peer& peer) { peer.server.set_storage(nullptr); });
+  link_->post([](durable::Parts& peer) { peer.server.set_storage(nullptr); });
   hold_start(false);
 }
 

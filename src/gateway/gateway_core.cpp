@@ -16,7 +16,7 @@
 #include "io/file_limit.hpp"
 #include "io/log.hpp"
 #include "io/signal_guard.hpp"
-#include "overlay/durable/peer.hpp"
+#include "overlay/durable/parts.hpp"
 #include "overlay/node/bootstrap/advertise.hpp"
 #include "overlay/node/node_core.hpp"
 #include "storage/dispatch/migrator.hpp"

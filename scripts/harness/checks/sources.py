@@ -7,9 +7,9 @@ import sys
 
 # The layers of src/, in order: each may include only those before it.
 LAYERS = ["base", "io", "io/http",
-          "overlay/wire", "overlay/pastry", "overlay/scribe", "overlay/pattern", "overlay/calls",
-          "overlay/durable", "overlay/peer", "overlay/links", "overlay/files", "overlay/files/host",
-          "overlay/node",
+          "overlay/wire", "overlay/pastry", "overlay/scribe", "overlay/interest",
+          "overlay/channel", "overlay/delivery", "overlay/calls", "overlay/durable", "overlay/peer",
+          "overlay/links", "overlay/files", "overlay/files/host", "overlay/node",
           "storage/store", "storage/queue", "storage/topic", "storage/placement",
           "storage/postgres", "storage/partition", "storage/dispatch",
           "gateway/aws", "gateway/cluster", "gateway/bridges", "gateway/topics", "gateway/durable",
@@ -28,16 +28,17 @@ SUBFOLDERS = {
     "storage/topic": ["api", "policy", "message", "state", "delivery", "handlers"],
     "clients/web": ["transport", "access", "pubsub", "metrics", "routes"],
     "overlay/peer": ["common", "subscriptions"],
-    "overlay/pattern": ["directory"],
+    "overlay/interest": ["directory"],
     "overlay/links": ["tls"],
     "overlay/node": ["disk", "bootstrap", "diagnostics", "convert"],
     "sim": ["topology", "engine", "model", "check", "cluster", "scenario", "fuzz", "experiments"],
 }
 
 # Layers that never touch a clock, a socket, a thread or a global random source.
-SANS_IO = ["base", "overlay/wire", "overlay/pastry", "overlay/scribe", "overlay/pattern",
-           "overlay/calls", "overlay/durable", "overlay/peer", "storage/queue", "storage/topic",
-           "storage/placement", "gateway/durable", "sim", "overlay/files"]
+SANS_IO = ["base", "overlay/wire", "overlay/pastry", "overlay/scribe", "overlay/interest",
+           "overlay/channel", "overlay/delivery", "overlay/calls", "overlay/durable",
+           "overlay/peer", "storage/queue", "storage/topic", "storage/placement",
+           "gateway/durable", "sim", "overlay/files"]
 
 CPP_FOLDERS = ["docs/examples/embedding", "include", "src", "tests", "tools"]
 TEXT_FOLDERS = CPP_FOLDERS + ["proto", "scripts", ".ci"]

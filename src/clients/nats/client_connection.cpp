@@ -242,7 +242,7 @@ bool ClientConnection::subscribe(const Command& command) {
   if (!connection_->is_open()) return true;
   if (subscribers_.joining() + subscribers_.draining() >= transitions_max ||
       subscribers_.is_draining(command.sid) ||
-      (unacknowledged_bytes_ != 0 && !pattern::is_any_inbox(command.subject)))
+      (unacknowledged_bytes_ != 0 && !interest::is_any_inbox(command.subject)))
     return false;
   if (!is_filter(command.subject)) {
     send_error(invalid_subject);

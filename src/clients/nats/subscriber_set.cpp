@@ -95,7 +95,7 @@ class SubscriberSet::Subscriber final : public Sink {
     if (error) return end(error);
     joining = false;
     --set_.joining_;
-    if (pattern::is_any_inbox(filter_)) set_.owner_.on_inbox_started();
+    if (interest::is_any_inbox(filter_)) set_.owner_.on_inbox_started();
     set_.owner_.wake();
   }
 
@@ -163,7 +163,7 @@ void SubscriberSet::add(std::string_view filter, std::string_view queue, std::st
   ++joining_;
   JoinOptions options = join_options(filter, queue);
   options.direct |=
-      pattern::is_any_inbox(filter) && node::PublishIntake::of(context_.hub.node).uses_routes();
+      interest::is_any_inbox(filter) && node::PublishIntake::of(context_.hub.node).uses_routes();
   if (context_.settings.drops_slow_clients) options.flow = FlowPolicy::drop;
   options.token = options_.token;
   options.origin = client_id_;

@@ -12,7 +12,7 @@ constexpr std::size_t concurrent_censuses_max = 16;
 
 }  // namespace
 
-CensusTaker::CensusTaker(const OperationContext& node, durable::Peer& peer, const GonePeers& gone)
+CensusTaker::CensusTaker(const OperationContext& node, durable::Parts& peer, const GonePeers& gone)
     : node_(node), peer_(peer), gone_(gone) {
   peer.answer_census = [this](const PeerDescriptor& from, durable::Call&& call,
                               const durable::OnAnswer& done) {

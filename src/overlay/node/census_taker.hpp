@@ -9,7 +9,7 @@
 
 #include "io/clock.hpp"
 #include "io/operation.hpp"
-#include "overlay/durable/peer.hpp"
+#include "overlay/durable/parts.hpp"
 #include "overlay/peer/operation_context.hpp"
 
 namespace canopy::node {
@@ -18,7 +18,7 @@ class GonePeers;
 
 class CensusTaker {
  public:
-  CensusTaker(const OperationContext& node, durable::Peer& peer, const GonePeers& gone);
+  CensusTaker(const OperationContext& node, durable::Parts& peer, const GonePeers& gone);
   CensusTaker(const CensusTaker&) = delete;
   CensusTaker& operator=(const CensusTaker&) = delete;
 
@@ -36,7 +36,7 @@ class CensusTaker {
   durable::Answer describe_process() const;
 
   const OperationContext& node_;
-  durable::Peer& peer_;
+  durable::Parts& peer_;
   const GonePeers& gone_;
   const MonoTime started_at_ = net::mono_now();
   std::string gateway_url_;

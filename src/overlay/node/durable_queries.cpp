@@ -2,7 +2,7 @@
 #include "base/text.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/epochs.hpp"
-#include "overlay/durable/peer.hpp"
+#include "overlay/durable/parts.hpp"
 #include "overlay/node/start_operation.hpp"
 #include "overlay/peer/log_trimming.hpp"
 

@@ -88,7 +88,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
     step_time_ = outer;
   }
   std::shared_ptr<const SharedIndex> interest_index() const noexcept { return index_; }
-  durable::Peer& durable_peer() noexcept { return peer_.durable(); }
+  durable::Parts& durable_peer() noexcept { return peer_.durable(); }
 
   // Best-effort messages between gateways. The receiver is called on the overlay's thread.
   using GatewayReceiver = std::function<void(const PeerDescriptor& from, Buffer data)>;

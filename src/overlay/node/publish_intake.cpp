@@ -106,7 +106,7 @@ void PublishIntake::publish(GroupName&& group, const Payload& payload, PublishOp
   if (recipients == Recipients::all && goes_by_name(group, options)) {
     recipients = Recipients::by_name;
     name.swap(group.name);
-    key = pattern::hash_key(options.key);
+    key = interest::hash_key(options.key);
   }
   options.key.clear();
   const wire::NamedEntry prefix{key, name, {}};
@@ -154,7 +154,7 @@ bool PublishIntake::goes_by_name(const GroupName& group, const PublishOptions& o
   const std::string& creator = group.creator.empty() ? cluster_ : group.creator;
   const bool is_long = options.long_name && group.name.size() > max_name_size;
   const bool wanted =
-      is_long || pattern::is_inbox(group.name) || index_->wants(creator, group.name);
+      is_long || interest::is_inbox(group.name) || index_->wants(creator, group.name);
   // Otherwise a name's messages could be in two open batches.
   if (const std::uint64_t now = index_->generation(); std::exchange(generation_, now) != now) {
     seal_round();

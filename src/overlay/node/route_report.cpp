@@ -1,24 +1,24 @@
 #include "overlay/node/route_report.hpp"
 
-#include "overlay/pattern/route_choice.hpp"
+#include "overlay/delivery/route_choice.hpp"
 
 namespace canopy::node {
 
-RouteReport::RouteReport(const pattern::Index& index, const PeerTable& peers,
+RouteReport::RouteReport(const interest::Index& index, const PeerTable& peers,
                          const wire::GroupName& group, MonoTime now) {
-  const pattern::Targets* targets = index.find({.name = group, .literal = true});
+  const interest::Targets* targets = index.find({.name = group, .literal = true});
   if (!index.uses_routes()) state_ = RouteState::disabled;
   if (!targets || targets->routes.empty()) return;
-  const pattern::NameCounts* counts = index.find_name(targets->hash);
+  const interest::NameCounts* counts = index.find_name(targets->hash);
   if (counts && counts->created != 0) {
     state_ = RouteState::created;
   } else if (!index.uses_routes()) {
     state_ = RouteState::disabled;
-  } else if (targets->routes.size() > pattern::route_peers_max) {
+  } else if (targets->routes.size() > delivery::route_peers_max) {
     state_ = RouteState::too_many_members;
   } else {
     state_ = counts && counts->may_bypass_root(now) ? RouteState::direct : RouteState::mixed;
-    for (const pattern::Filter* route : targets->routes)
+    for (const interest::Filter* route : targets->routes)
       members_.insert(to_key(peers.id(route->owner)));
   }
 }

@@ -5,14 +5,14 @@
 
 #include <canopy/inspect.hpp>
 
-#include "overlay/pattern/index.hpp"
+#include "overlay/interest/index.hpp"
 #include "overlay/peer/common/values.hpp"
 
 namespace canopy::node {
 
 class RouteReport {
  public:
-  RouteReport(const pattern::Index& index, const PeerTable& peers, const wire::GroupName& group,
+  RouteReport(const interest::Index& index, const PeerTable& peers, const wire::GroupName& group,
               MonoTime now);
 
   void add_to(Tree& tree) const;

@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <mutex>
 
-#include "overlay/pattern/index.hpp"
+#include "overlay/interest/index.hpp"
 
 namespace canopy::node {
 
-class SharedIndex final : public pattern::Index {
+class SharedIndex final : public interest::Index {
  public:
   // Whether messages with this name must keep their order among those with other such names.
   bool wants(std::string_view creator, std::string_view name) const {
@@ -22,8 +22,8 @@ class SharedIndex final : public pattern::Index {
   bool is_open(std::string_view creator, std::string_view name) const {
     if (state() != State::current) return false;
     const std::lock_guard lock(mutex_);
-    if (!pattern::is_inbox(name) && !has_active_match(creator, name)) return false;
-    const pattern::NameCounts* counts = find_name(pattern::hash_name(creator, name));
+    if (!interest::is_inbox(name) && !has_active_match(creator, name)) return false;
+    const interest::NameCounts* counts = find_name(interest::hash_name(creator, name));
     return counts == nullptr || counts->created == 0;
   }
 
@@ -33,11 +33,11 @@ class SharedIndex final : public pattern::Index {
 
   bool has_active_match(std::string_view creator, std::string_view name) const {
     match(creator, name, matches_);
-    return std::ranges::any_of(matches_, &pattern::Targets::active);
+    return std::ranges::any_of(matches_, &interest::Targets::active);
   }
 
   mutable std::mutex mutex_;
-  mutable pattern::Matches matches_;  // of the lock's holder
+  mutable interest::Matches matches_;  // of the lock's holder
 };
 
 }  // namespace canopy::node

@@ -4,8 +4,8 @@
 
 #include <canopy/access.hpp>
 
+#include "overlay/delivery/parts.hpp"
 #include "overlay/durable/client.hpp"
-#include "overlay/pattern/peer.hpp"
 #include "overlay/peer/operation_context.hpp"
 #include "overlay/scribe/common/access.hpp"
 
@@ -13,7 +13,7 @@ namespace canopy::node {
 
 class GroupAdmin {
  public:
-  GroupAdmin(const OperationContext& node, pattern::Peer& interest, durable::Client& logs)
+  GroupAdmin(const OperationContext& node, delivery::Parts& interest, durable::Client& logs)
       : node_(node), interest_(interest), logs_(logs) {}
 
   void create(const GroupName& group, GroupMode mode, const std::shared_ptr<Promise<>>& done);
@@ -49,7 +49,7 @@ class GroupAdmin {
   scribe::StateCompletion tells(const std::shared_ptr<Promise<GroupDefinition>>& done) const;
 
   const OperationContext& node_;
-  pattern::Peer& interest_;
+  delivery::Parts& interest_;
   durable::Client& logs_;
 };
 

@@ -79,7 +79,7 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
     }
     (*shared)({offset + outcome.offset, outcome.count, error, result_of(outcome, ack)});
   };
-  interest_.publish(name, pattern::hash_key(options.key), to_wire(ack), std::move(batch.body),
+  interest_.publish(name, interest::hash_key(options.key), to_wire(ack), std::move(batch.body),
                     std::move(finish),
                     {.within = bounded(options.members_time),
                      .key = token_key(options.token),

@@ -16,7 +16,7 @@ namespace canopy::node {
 class Messaging {
  public:
   Messaging(const OperationContext& node, Memberships& memberships, PatternSubscriptions& patterns,
-            QueueMembers& queue_members, pattern::Peer& interest)
+            QueueMembers& queue_members, delivery::Parts& interest)
       : node_(node),
         memberships_(memberships),
         patterns_(patterns),
@@ -53,7 +53,7 @@ class Messaging {
   Memberships& memberships_;
   PatternSubscriptions& patterns_;
   QueueMembers& queue_members_;
-  pattern::Peer& interest_;
+  delivery::Parts& interest_;
 };
 
 }  // namespace canopy::node

@@ -7,14 +7,14 @@
 namespace canopy::peer {
 
 Peer::Peer(const NodeOptions& options, const scribe::OverlayConfig& config, PeerRef self,
-           Host& host, const std::shared_ptr<pattern::Index>& index)
+           Host& host, const std::shared_ptr<interest::Index>& index)
     : host_(host),
       overlay_(config, self, host, *this),
       context_{options, state_, host.peers(), overlay_, host, [this] { after_input(); }},
       durable_({scribe(), host, self, [this] { return context_.is_stopping(); }}),
       interest_({config.scribe, pastry(), scribe(), host}, index, on_missed()) {
   durable_.appender.set_observer([this](const wire::Publish& publish, bool is_durable) {
-    pattern::KnownLogs& logs = interest_.known_logs();
+    interest::KnownLogs& logs = interest_.known_logs();
     is_durable ? logs.confirm(publish.group, publish.name) : logs.forget(publish.group);
   });
   index->hide({std::string(placement_group_name), options.cluster});
@@ -80,7 +80,7 @@ void Peer::add_counters(std::vector<Counter>& all) const {
   all.push_back({"durable.ids_forgotten_early", logs.ids_forgotten_early});
   all.push_back({"durable.conditions_over_limit", logs.conditions_over_limit});
   all.push_back({"pattern.logs_forgotten", interest_.known_logs().evicted()});
-  const pattern::Peer::Counters table = interest_.counters();
+  const delivery::Parts::Counters table = interest_.counters();
   all.push_back({"pattern.announcements", table.announcements});
   all.push_back({"pattern.announcement_timeouts", table.announcement_timeouts});
   all.push_back({"pattern.filters_refused", table.refused});
@@ -103,7 +103,7 @@ void Peer::collect_peers(std::vector<PeerRef>& in_use) const {
   interest_.collect_peers(in_use);
 }
 
-pattern::Peer::OnMissed Peer::on_missed() {
+delivery::Parts::OnMissed Peer::on_missed() {
   return {[this](std::uint64_t filter) { patterns_.missed(filter); },
           [this](const Id& group) {
             // Messages of a created group never take another path.

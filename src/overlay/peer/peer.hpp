@@ -4,7 +4,7 @@
 // Deterministic, and not thread-safe. The constructor's references must outlive it.
 #pragma once
 
-#include "overlay/durable/peer.hpp"
+#include "overlay/durable/parts.hpp"
 #include "overlay/peer/group_admin.hpp"
 #include "overlay/peer/messaging.hpp"
 
@@ -13,7 +13,7 @@ namespace canopy::peer {
 class Peer final : private scribe::Events {
  public:
   Peer(const NodeOptions& options, const scribe::OverlayConfig& config, PeerRef self, Host& host,
-       const std::shared_ptr<pattern::Index>& index = std::make_shared<pattern::Index>());
+       const std::shared_ptr<interest::Index>& index = std::make_shared<interest::Index>());
   ~Peer() { stop(); }
 
   // The host then lets Pastry found or join a ring.
@@ -41,8 +41,8 @@ class Peer final : private scribe::Events {
   scribe::OverlayPeer& overlay() noexcept { return overlay_; }
   pastry::Pastry& pastry() noexcept { return overlay_.pastry(); }
   scribe::Scribe& scribe() noexcept { return overlay_.scribe(); }
-  pattern::Peer& interest() noexcept { return interest_; }
-  durable::Peer& durable() noexcept { return durable_; }
+  delivery::Parts& interest() noexcept { return interest_; }
+  durable::Parts& durable() noexcept { return durable_; }
   const node::Memberships& memberships() const noexcept { return memberships_; }
 
   std::size_t subscriptions() const noexcept {
@@ -109,14 +109,14 @@ class Peer final : private scribe::Events {
   void forget_state(const Id& group) override { host_.forget_state(group); }
   void superseded(PeerRef by) override { host_.superseded(by); }
 
-  pattern::Peer::OnMissed on_missed();
+  delivery::Parts::OnMissed on_missed();
 
   Host& host_;
   NodeState state_ = NodeState::created;
   scribe::OverlayPeer overlay_;
   const node::OperationContext context_;
-  durable::Peer durable_;
-  pattern::Peer interest_;
+  durable::Parts durable_;
+  delivery::Parts interest_;
   node::Memberships memberships_{scribe(), interest_, durable_.client, host_, context_.options};
   node::PatternSubscriptions patterns_{scribe(), interest_, memberships_};
   node::QueueMembers queue_members_{interest_, memberships_};

@@ -23,7 +23,7 @@ std::string numbered_payload(std::size_t number, std::size_t bytes) {
 NodeIndex node_named(const PeerInfo& peer) { return static_cast<NodeIndex>(std::stoul(peer.name)); }
 
 std::uint64_t work_lost_by(PeerProcess& process) {
-  const pattern::Peer::Counters counters = process.peer().interest().counters();
+  const delivery::Parts::Counters counters = process.peer().interest().counters();
   return counters.discarded + counters.unassigned;
 }
 
@@ -258,7 +258,7 @@ void PeerCluster::send(NodeIndex node, const std::vector<std::string>& names,
     }
     const std::string payload = numbered_payload(number, setup.bytes);
     const std::size_t bytes = wire::encoded_size({}, payload, payload.size()).value();
-    const wire::NamedEntry entry{pattern::hash_key(setup.key), name, {}};
+    const wire::NamedEntry entry{interest::hash_key(setup.key), name, {}};
     CANOPY_ASSERT(writer.has_room_for(entry.size() + bytes));
     wire::write_content(named ? entry.append_to(writer, bytes) : writer.append(bytes), {}, payload);
   }

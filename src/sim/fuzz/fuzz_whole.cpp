@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "overlay/pattern/peer.hpp"
+#include "overlay/delivery/parts.hpp"
 #include "sim/cluster/peer_cluster.hpp"
 #include "sim/cluster/virtual_subscriber.hpp"
 
@@ -122,7 +122,7 @@ class WholeRun {
 
   NodeIndex choose_victim() {
     switch (random_.below(7)) {
-      case 0: return cluster_.root_of(scribe::group_id(pattern::table_group(), Id::bits));
+      case 0: return cluster_.root_of(scribe::group_id(interest::table_group(), Id::bits));
       case 1: return cluster_.root_of(PeerCluster::id_of(pick(names)));
       case 2: return gateway;
       case 3: return cluster_.root_of(PeerCluster::id_of(pick(streams)));

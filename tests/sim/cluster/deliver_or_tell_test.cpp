@@ -1,6 +1,6 @@
 // Cases in which an acknowledged message must arrive, or its loss must be reported. The fixture's
 // checker applies that rule, and the tests make sure that the case has occurred.
-#include "overlay/pattern/host.hpp"
+#include "overlay/interest/host.hpp"
 #include "sim/cluster/cluster_fixture.hpp"
 
 namespace canopy::sim {
@@ -10,7 +10,7 @@ class DeliverOrTell : public ClusterFixture {
  protected:
   void SetUp() override { start(4); }
 
-  static Id table_id() { return scribe::group_id(pattern::table_group(), Id::bits); }
+  static Id table_id() { return scribe::group_id(interest::table_group(), Id::bits); }
 
   void expect_loss_told(const VirtualSubscriber& subscriber) {
     cluster->run_for(failure_aftermath);

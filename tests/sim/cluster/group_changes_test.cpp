@@ -1,6 +1,6 @@
 // Nothing that is published after a completed create, delete or change of access bypasses it,
 // whichever way the group's messages took before, and whoever has just failed.
-#include "overlay/pattern/host.hpp"
+#include "overlay/interest/host.hpp"
 #include "sim/cluster/cluster_fixture.hpp"
 #include "support/full_run.hpp"
 
@@ -35,7 +35,7 @@ class GroupChanges : public ClusterFixture {
   // The peer from which the publisher gets the interest table's changes, unless it has clients.
   std::optional<NodeIndex> table_parent() {
     Simulation& simulation = cluster->simulation();
-    const Id table = scribe::group_id(pattern::table_group(), Id::bits);
+    const Id table = scribe::group_id(interest::table_group(), Id::bits);
     const PeerRef parent = simulation.peer(publisher).scribe().view(table).value().parent;
     if (!parent || simulation.node_of(parent) <= 3) return std::nullopt;
     return simulation.node_of(parent);

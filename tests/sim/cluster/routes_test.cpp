@@ -1,5 +1,5 @@
 // Messages that go straight from their publisher to the subscribers' peers.
-#include "overlay/pattern/host.hpp"
+#include "overlay/interest/host.hpp"
 #include "sim/cluster/cluster_fixture.hpp"
 
 namespace canopy::sim {
@@ -78,7 +78,7 @@ TEST_F(Routes, AReplyThatIsOnASlowLinkIsNotSentAgain) {
 TEST_F(Routes, FailuresOfBothRootsDelayNothing) {
   start(3);
   const std::array roots{add_root(PeerCluster::id_of("a")),
-                         add_root(scribe::group_id(pattern::table_group(), Id::bits))};
+                         add_root(scribe::group_id(interest::table_group(), Id::bits))};
   const auto& subscriber = join_routed(2, "a");
   for (const NodeIndex root : roots) {
     cluster->pause(root, 15s);

@@ -5,7 +5,7 @@
 #include "base/error_cause.hpp"
 #include "base/text.hpp"
 #include "overlay/durable/calls.hpp"
-#include "overlay/pattern/member_rank.hpp"
+#include "overlay/interest/member_rank.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/wire/named_batch.hpp"
 
@@ -35,14 +35,14 @@ std::string option_needing_group(const JoinOptions& options) {
 }
 
 DirectJoin direct_join(const wire::GroupName& name, const JoinOptions& options) {
-  pattern::Filter filter{.name = name,
-                         .literal = !options.pattern || !looks_like_pattern(name.name),
-                         .queue = options.queue_group,
-                         .token_only = options.token_only};
+  interest::Filter filter{.name = name,
+                          .literal = !options.pattern || !looks_like_pattern(name.name),
+                          .queue = options.queue_group,
+                          .token_only = options.token_only};
   if (const scribe::TokenKey key = node::token_key(options.token))
     filter.token_key.assign(key->public_key().begin(), key->public_key().end());
   if (!options.queue_group.empty() && !options.identity.empty())
-    filter.identity = pattern::hash_identity(filter, options.identity);
+    filter.identity = interest::hash_identity(filter, options.identity);
   return {std::move(filter)};
 }
 

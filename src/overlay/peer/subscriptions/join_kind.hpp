@@ -7,7 +7,7 @@
 
 #include <canopy/subscription.hpp>
 
-#include "overlay/pattern/index.hpp"
+#include "overlay/interest/index.hpp"
 
 namespace canopy::peer {
 
@@ -19,7 +19,7 @@ struct GroupJoin {
 struct PatternJoin {};
 // Publishers send straight to it. It is a member of a queue group if the filter names one.
 struct DirectJoin {
-  pattern::Filter filter;
+  interest::Filter filter;
 };
 using JoinKind = std::variant<GroupJoin, PatternJoin, DirectJoin>;
 

@@ -39,7 +39,7 @@ std::optional<std::uint64_t> sent_since(std::uint64_t last, const wire::StreamSt
 
 }  // namespace
 
-Memberships::Memberships(scribe::Scribe& scribe, pattern::Peer& interest, durable::Client& logs,
+Memberships::Memberships(scribe::Scribe& scribe, delivery::Parts& interest, durable::Client& logs,
                          peer::Host& host, const NodeOptions& options)
     : scribe_(scribe),
       interest_(interest),

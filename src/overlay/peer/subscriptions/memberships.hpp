@@ -22,7 +22,7 @@
 #include "base/id.hpp"
 #include "base/promise.hpp"
 #include "base/text/log_rate.hpp"
-#include "overlay/pattern/peer.hpp"
+#include "overlay/delivery/parts.hpp"
 #include "overlay/peer/common/host.hpp"
 #include "overlay/peer/subscriptions/follower.hpp"
 #include "overlay/peer/subscriptions/group_observer.hpp"
@@ -42,7 +42,7 @@ class Memberships {
  public:
   using Join = Promise<Subscription>;
 
-  Memberships(scribe::Scribe& scribe, pattern::Peer& interest, durable::Client& logs,
+  Memberships(scribe::Scribe& scribe, delivery::Parts& interest, durable::Client& logs,
               peer::Host& host, const NodeOptions& options);
 
   // The creator is filled in. Becomes a member if this node is none yet.
@@ -88,7 +88,7 @@ class Memberships {
   std::size_t subscriptions_of(const Id& group) const;
   // Those that have reached this peer without the group's tree.
   std::uint64_t routed_messages(const Id& group) const;
-  const pattern::Index& interest_index() const noexcept { return interest_.index(); }
+  const interest::Index& interest_index() const noexcept { return interest_.index(); }
   std::uint64_t malformed() const noexcept { return malformed_; }
   std::uint64_t times_lagging() const noexcept { return times_lagging_; }
   // For want of room for another group or subscription.
@@ -157,7 +157,7 @@ class Memberships {
   bool give(Follower& follower, const wire::Anycast& anycast, Message& message);
 
   scribe::Scribe& scribe_;
-  pattern::Peer& interest_;
+  delivery::Parts& interest_;
   durable::Client& logs_;
   peer::Host& host_;
   const NodeOptions& limits_;

@@ -9,7 +9,7 @@ namespace canopy::node {
 
 class PatternSubscriptions::Entry final : public std::enable_shared_from_this<Entry>,
                                           public GroupObserver,
-                                          public pattern::Matcher::Subscriber {
+                                          public interest::Matcher::Subscriber {
  public:
   Entry(PatternSubscriptions& owner, wire::GroupName name, const JoinOptions& options)
       : owner_(owner),
@@ -82,7 +82,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   void received_named(const wire::Multicast& message) override {
     if (message.in_routes && !positions_) return;
     const wire::Batch allowed = owner_.interest_.receive(message.id, {message.body, message.count},
-                                                         pattern::hash_text(name_.creator));
+                                                         interest::hash_text(name_.creator));
     if (allowed.count != message.count)
       lost({message.count - allowed.count, true, LossCause::not_subscribed});
     const auto [run, count] = owner_.memberships_.to_run(name_.creator, message.id, allowed);
@@ -157,7 +157,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   const bool token_only_;
   const bool positions_;
   const scribe::TokenKey key_;
-  const pattern::Matcher::Handle handle_;
+  const interest::Matcher::Handle handle_;
   const Id tree_ = scribe::group_id(scribe::filter_group(name_), Id::bits);
   bool observes_tree_ = false;
   std::uint64_t filter_ = 0;
@@ -167,7 +167,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   std::optional<RouteInlet> route_;
 };
 
-PatternSubscriptions::PatternSubscriptions(scribe::Scribe& scribe, pattern::Peer& interest,
+PatternSubscriptions::PatternSubscriptions(scribe::Scribe& scribe, delivery::Parts& interest,
                                            Memberships& memberships)
     : scribe_(scribe), interest_(interest), memberships_(memberships) {}
 

@@ -16,7 +16,7 @@ namespace canopy::node {
 
 class PatternSubscriptions {
  public:
-  PatternSubscriptions(scribe::Scribe& scribe, pattern::Peer& interest, Memberships& memberships);
+  PatternSubscriptions(scribe::Scribe& scribe, delivery::Parts& interest, Memberships& memberships);
   ~PatternSubscriptions();
 
   void join(const wire::GroupName& pattern, JoinOptions options,
@@ -35,7 +35,7 @@ class PatternSubscriptions {
   using EntryKey = std::tuple<std::string, std::string, std::string, bool, bool>;
 
   scribe::Scribe& scribe_;
-  pattern::Peer& interest_;
+  delivery::Parts& interest_;
   Memberships& memberships_;
   std::map<EntryKey, std::shared_ptr<Entry>> entries_;
   std::map<std::uint64_t, Entry*> by_filter_;

@@ -7,13 +7,13 @@
 
 namespace canopy::node {
 
-class QueueMembers::Member final : public pattern::Inlets::Member,
+class QueueMembers::Member final : public channel::Receiver::Member,
                                    private detail::ArrivalOrder::Collector {
  public:
   Member(Memberships& memberships, Follower made, std::shared_ptr<Memberships::Join> pending)
       : follower(std::move(made)), join(std::move(pending)), memberships_(memberships) {}
 
-  pattern::Inlets::Room room() override {
+  channel::Receiver::Room room() override {
     Follower::State& state = follower.subscription();
     if (join) return {};  // it may still be cancelled
     const auto [wanted, fitting] = state.member_room();
@@ -28,7 +28,7 @@ class QueueMembers::Member final : public pattern::Inlets::Member,
     return {static_cast<std::uint32_t>(std::min<std::uint64_t>(messages, UINT32_MAX)), drops};
   }
 
-  void add(const pattern::Inlets::Share& share) override {
+  void add(const channel::Receiver::Share& share) override {
     if (follower.order) follower.order->switch_to(this);
     if (joiner_.empty()) first_ = {share.publisher, {}, {}, share.handed_back, share.refusable};
     joiner_.add(share.batch);
@@ -67,16 +67,16 @@ class QueueMembers::Member final : public pattern::Inlets::Member,
   Memberships& memberships_;
   ShareJoiner joiner_;
   std::vector<std::uint64_t> keys_;
-  pattern::Inlets::Share first_;  // of those that are being joined
+  channel::Receiver::Share first_;  // of those that are being joined
   bool refused_ = false;
 };
 
-QueueMembers::QueueMembers(pattern::Peer& interest, Memberships& memberships)
+QueueMembers::QueueMembers(delivery::Parts& interest, Memberships& memberships)
     : interest_(interest), memberships_(memberships) {}
 
 QueueMembers::~QueueMembers() = default;
 
-void QueueMembers::join(pattern::Filter filter, const JoinOptions& options,
+void QueueMembers::join(interest::Filter filter, const JoinOptions& options,
                         std::shared_ptr<Memberships::Join> join) {
   if (const auto error = memberships_.check_room(members_.size())) return join->fail(error);
   if (const auto error = interest_.admit_filter(filter.name.name)) return join->fail(error);
@@ -84,7 +84,7 @@ void QueueMembers::join(pattern::Filter filter, const JoinOptions& options,
   auto member = std::make_unique<Member>(
       memberships_, memberships_.make_follower(filter.name, options), std::move(join));
   Follower::State& state = member->follower.subscription();
-  filter.shares_channel = state.has_capacity(pattern::ample_room);
+  filter.shares_channel = state.has_capacity(interest::ample_room);
   const auto id = std::make_shared<std::uint64_t>();
   *id = interest_.add_filter(filter, member.get(), [this, id] { activated(*id); });
   interest_.set_origin(*id, options.origin);

@@ -13,10 +13,10 @@ namespace canopy::node {
 
 class QueueMembers {
  public:
-  QueueMembers(pattern::Peer& interest, Memberships& memberships);
+  QueueMembers(delivery::Parts& interest, Memberships& memberships);
   ~QueueMembers();
 
-  void join(pattern::Filter filter, const JoinOptions& options,
+  void join(interest::Filter filter, const JoinOptions& options,
             std::shared_ptr<Memberships::Join> join);
   // Ends every subscription because the node stops.
   void end(boost::system::error_code reason);
@@ -30,7 +30,7 @@ class QueueMembers {
   void activated(std::uint64_t id);
   void remove(std::uint64_t id);
 
-  pattern::Peer& interest_;
+  delivery::Parts& interest_;
   Memberships& memberships_;
   std::map<std::uint64_t, std::unique_ptr<Member>> members_;
 };

@@ -10,11 +10,11 @@ constexpr std::size_t route_excess_max = std::size_t{8} << 20;
 
 }  // namespace
 
-RouteInlet::RouteInlet(Memberships& memberships, pattern::Peer& interest,
+RouteInlet::RouteInlet(Memberships& memberships, delivery::Parts& interest,
                        std::vector<Follower>& followers, const wire::GroupName& name, bool literal,
                        std::function<void()> active)
     : interest_(interest),
-      creator_hash_(pattern::hash_text(name.creator)),
+      creator_hash_(interest::hash_text(name.creator)),
       memberships_(memberships),
       followers_(followers),
       creator_(name.creator) {
@@ -40,8 +40,8 @@ bool RouteInlet::is_pressed() const {
   });
 }
 
-pattern::Inlets::Room RouteInlet::room() {
-  pattern::Inlets::Room room{.messages = UINT32_MAX, .overshoots = true};
+channel::Receiver::Room RouteInlet::room() {
+  channel::Receiver::Room room{.messages = UINT32_MAX, .overshoots = true};
   if (!has_queues_ && !was_full_ && !is_pressed()) return room;
   for (Follower& follower : followers_) {
     if (!follower.takes_route ||
@@ -59,7 +59,7 @@ pattern::Inlets::Room RouteInlet::room() {
   return room;
 }
 
-void RouteInlet::add(const pattern::Inlets::Share& share) {
+void RouteInlet::add(const channel::Receiver::Share& share) {
   const wire::Batch batch = interest_.receive(share.publisher, share.batch, creator_hash_);
   if (batch.count != share.batch.count)
     report({share.batch.count - batch.count, true, LossCause::not_subscribed});

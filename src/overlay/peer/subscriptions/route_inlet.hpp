@@ -4,7 +4,7 @@
 
 #include <boost/container/small_vector.hpp>
 
-#include "overlay/pattern/peer.hpp"
+#include "overlay/delivery/parts.hpp"
 #include "overlay/peer/subscriptions/follower.hpp"
 #include "overlay/peer/subscriptions/share_joiner.hpp"
 
@@ -12,11 +12,11 @@ namespace canopy::node {
 
 class Memberships;
 
-class RouteInlet final : private pattern::Inlets::Member {
+class RouteInlet final : private channel::Receiver::Member {
  public:
   // Enters the route in the table, and calls `active` once publishers use it. It serves those of
   // the followers that have `takes_route`. The references must outlive it.
-  RouteInlet(Memberships& memberships, pattern::Peer& interest, std::vector<Follower>& followers,
+  RouteInlet(Memberships& memberships, delivery::Parts& interest, std::vector<Follower>& followers,
              const wire::GroupName& name, bool literal, std::function<void()> active);
   RouteInlet(const RouteInlet&) = delete;
   RouteInlet& operator=(const RouteInlet&) = delete;
@@ -32,8 +32,8 @@ class RouteInlet final : private pattern::Inlets::Member {
   void withdraw() { interest_.remove_filter(id_); }
 
  private:
-  pattern::Inlets::Room room() override;
-  void add(const pattern::Inlets::Share& share) override;
+  channel::Receiver::Room room() override;
+  void add(const channel::Receiver::Share& share) override;
   bool commit() override;
   void missed() override { report({0, true, LossCause::peer_failure}); }
   void report(const Lost& lost);
@@ -45,7 +45,7 @@ class RouteInlet final : private pattern::Inlets::Member {
   bool has_queues_ = false;
   bool was_full_ = false;
   std::uint64_t received_ = 0;
-  pattern::Peer& interest_;
+  delivery::Parts& interest_;
   const std::uint64_t creator_hash_;
 
   Memberships& memberships_;

@@ -48,7 +48,7 @@ std::vector<wire::Batch> encode_work(const std::vector<WorkReturns::State::Deliv
 
 }  // namespace
 
-WorkReturns::WorkReturns(pattern::Handbacks& handbacks, peer::Host& host)
+WorkReturns::WorkReturns(delivery::Handbacks& handbacks, peer::Host& host)
     : handbacks_(handbacks), host_(host) {
   handbacks_.on_discarded([this](const auto& to, std::uint64_t count, errc reason) {
     if (log_.allow(host_.now())) host_.warn(discarded_text(to.name.name, to.queue, count, reason));
@@ -83,7 +83,7 @@ void WorkReturns::add(const State& subscription, const State::Handback& work) {
   const JoinOptions& options = subscription.options();
   handbacks_.add({{group.name, group.creator}, options.queue_group, token_key(options.token)},
                  encode_work(work.runs, !options.queue_group.empty()), work.keepable,
-                 [done = work.done](const pattern::Handbacks::Outcome& outcome) {
+                 [done = work.done](const delivery::Handbacks::Outcome& outcome) {
                    if (done) done({outcome.passed_on, outcome.discarded, outcome.kept});
                  });
 }

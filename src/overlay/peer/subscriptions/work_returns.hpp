@@ -1,11 +1,11 @@
-// Carries the work that subscriptions give up to pattern::Handbacks, and logs what is discarded.
+// Carries the work that subscriptions give up to delivery::Handbacks, and logs what is discarded.
 //
 // Runs on the overlay's thread. Subscriptions may hand back work from any thread, and after this
 // object has gone.
 #pragma once
 
 #include "base/text/log_rate.hpp"
-#include "overlay/pattern/handbacks.hpp"
+#include "overlay/delivery/handbacks.hpp"
 #include "overlay/peer/common/host.hpp"
 #include "overlay/peer/subscriptions/subscription_state.hpp"
 
@@ -15,7 +15,7 @@ class WorkReturns {
  public:
   using State = detail::SubscriptionState;
 
-  WorkReturns(pattern::Handbacks& handbacks, peer::Host& host);
+  WorkReturns(delivery::Handbacks& handbacks, peer::Host& host);
 
   void watch(const std::shared_ptr<State>& subscription);
   // Offers the work of all subscriptions to other members. `done` is as in Handbacks::depart().
@@ -26,7 +26,7 @@ class WorkReturns {
  private:
   void add(const State& subscription, const State::Handback& work);
 
-  pattern::Handbacks& handbacks_;
+  delivery::Handbacks& handbacks_;
   peer::Host& host_;
   const std::shared_ptr<std::atomic<bool>> closed_ = std::make_shared<std::atomic<bool>>();
   std::vector<std::weak_ptr<State>> subscriptions_;

@@ -53,7 +53,7 @@ struct PublishTerms {
   // Called now and then while the publish waits for credit. Must not call Scribe.
   std::function<void()> on_wait = nullptr;
   bool in_filters = false;  // as in wire::Publish
-  // For pattern::Distributor, as in PublishOptions.
+  // For delivery::Distributor, as in PublishOptions.
   std::uint64_t origin = 0;
   std::string only_queue = {};
   // For a durable group. With names, the batch is stored without asking the root for the mode.

@@ -1,0 +1,137 @@
+#include "overlay/channel/carried_frames.hpp"
+
+#include <algorithm>
+
+namespace canopy::channel {
+namespace {
+
+constexpr std::size_t memberships_max = 1024;
+constexpr std::size_t held_frames_max = 65'536;  // of one channel
+// A tick is a heartbeat. A relay plan takes three to replace a silent relay.
+constexpr unsigned stalled_ticks_max = 5;
+constexpr unsigned load_ticks_max = 60;
+
+}  // namespace
+
+void CarriedFrames::start_ticks() {
+  if (tick_at_ == never) tick_at_ = host_.env.wake_after(host_.heartbeat());
+}
+
+void CarriedFrames::join(PeerRef publisher, std::uint64_t carrier) {
+  if (memberships_.size() >= memberships_max) return;
+  const wire::GroupName name = carrier_group(carrier);
+  const Id group = scribe::group_id(name, Id::bits);
+  memberships_.try_emplace(group, Membership{publisher});
+  start_ticks();
+  host_.scribe.join(name, [this, group, carrier](boost::system::error_code error) {
+    const auto found = memberships_.find(group);
+    if (error || found == memberships_.end()) return;
+    interest::pb::Frame frame;
+    frame.set_carrying(carrier);
+    host_.send(found->second.publisher, frame);
+  });
+}
+
+bool CarriedFrames::on_multicast(const wire::Multicast& message) {
+  const auto found = memberships_.find(message.group);
+  if (found == memberships_.end()) return false;
+  found->second.idle_ticks = 0;
+  const PeerRef publisher = found->second.publisher;
+  const Buffer& body = message.body;
+  if (body.size() < load_prefix_size || message.id.publisher != host_.env.peers().id(publisher))
+    return true;
+  const SourceKey key(publisher, wire::load_big_endian<std::uint64_t>(body.data()));
+  const wire::Batch batch{body.slice(load_prefix_size, body.size() - load_prefix_size),
+                          wire::load_big_endian<std::uint32_t>(body.data() + sizeof(key.second))};
+  if (!wire::is_batch(batch.body.view(), batch.count) ||
+      !loads_.try_emplace(key, Load{batch}).second)
+    return true;
+  load_bytes_ += batch.body.size();
+  for (auto next = held_.lower_bound({publisher, 0});
+       next != held_.end() && next->first.first == publisher;) {
+    auto& [frames, stalled_ticks] = next->second;
+    for (; !frames.empty() && pass(publisher, frames.front().first, frames.front().second);
+         frames.pop())
+      stalled_ticks = 0;
+    next = frames.empty() ? held_.erase(next) : std::next(next);
+  }
+  while (load_bytes_ > host_.config.pending_bytes_max)
+    load_bytes_ -= loads_.extract(loads_.begin()).mapped().batch.body.size();
+  return true;
+}
+
+void CarriedFrames::on_delivery(PeerRef from, const interest::pb::Delivery& delivery,
+                                const Buffer& body) {
+  const SourceKey key(from, delivery.member());
+  const auto found = delivery.shared() ? held_.find(key) : held_.end();
+  if (found != held_.end() && delivery.attempt() > found->second.frames.front().first.attempt()) {
+    held_.erase(found);
+  } else if (found != held_.end()) {
+    auto& frames = found->second.frames;
+    if (delivery.count() != 0) {
+      if (frames.size() < held_frames_max) frames.push({delivery, body});
+      return;
+    }
+    // A probe is answered at once, and must not look like the end of a gap.
+    interest::pb::Delivery probe = delivery;
+    probe.set_first(delivery.oldest());
+    return receiver_.on_delivery(from, probe, {});
+  }
+  if (pass(from, delivery, body)) return;
+  held_[key].frames.push({delivery, body});
+  start_ticks();
+}
+
+bool CarriedFrames::pass(PeerRef from, const interest::pb::Delivery& delivery, const Buffer& body) {
+  if (delivery.load() == 0) {
+    receiver_.on_delivery(from, delivery, body);
+    return true;
+  }
+  const auto found = loads_.find({from, delivery.load()});
+  if (found == loads_.end()) return false;
+  auto& [batch, used, age] = found->second;
+  const std::uint32_t count = delivery.count();
+  if (count == 0 || count > batch.count || delivery.load_index() > batch.count - count) return true;
+  receiver_.on_delivery(from, delivery,
+                        wire::slice_batch(batch.body, batch.count, delivery.load_index(), count));
+  if ((used += count) >= batch.count)
+    load_bytes_ -= loads_.extract(found).mapped().batch.body.size();
+  return true;
+}
+
+// A load that a later one has overtaken is lost. Otherwise the stream may merely be slow.
+bool CarriedFrames::has_stalled(PeerRef publisher, HeldFrames& held) {
+  const auto later = loads_.upper_bound({publisher, held.frames.front().first.load()});
+  const bool is_overtaken = later != loads_.end() && later->first.first == publisher;
+  const bool is_moving = std::ranges::any_of(memberships_, [&](const auto& entry) {
+    return entry.second.publisher == publisher && entry.second.idle_ticks < stalled_ticks_max;
+  });
+  ++held.stalled_ticks;
+  if (is_overtaken && later->second.age > 1) return held.stalled_ticks > 1;
+  return held.stalled_ticks > (is_moving ? 4 : 1) * stalled_ticks_max;
+}
+
+// The publisher's next probe finds the gap that dropped frames leave.
+void CarriedFrames::tick() {
+  if (host_.env.now() < tick_at_) return host_.env.wake_at(tick_at_);
+  for (auto next = loads_.begin(); next != loads_.end();) {
+    if (const auto load = next++; ++load->second.age > load_ticks_max)
+      load_bytes_ -= loads_.extract(load).mapped().batch.body.size();
+  }
+  for (auto next = held_.begin(); next != held_.end();)
+    next = has_stalled(next->first.first, next->second) ? held_.erase(next) : std::next(next);
+  for (auto next = memberships_.begin(); next != memberships_.end();) {
+    if (const auto entry = next++; ++entry->second.idle_ticks > 3 * carrier_lifetime)
+      host_.scribe.leave(memberships_.extract(entry).key());
+  }
+  tick_at_ = never;
+  if (!loads_.empty() || !held_.empty() || !memberships_.empty()) start_ticks();
+}
+
+void CarriedFrames::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [group, membership] : memberships_) in_use.push_back(membership.publisher);
+  for (const auto& [key, load] : loads_) in_use.push_back(key.first);
+  for (const auto& [key, held] : held_) in_use.push_back(key.first);
+}
+
+}  // namespace canopy::channel

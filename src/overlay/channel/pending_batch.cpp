@@ -1,0 +1,104 @@
+#include "overlay/channel/pending_batch.hpp"
+
+#include <algorithm>
+
+#include <canopy/error.hpp>
+
+#include "overlay/scribe/common/access.hpp"
+
+namespace canopy::channel {
+
+bool lets_token_join(const wire::AccessList& list, const std::string& token_key) {
+  PublicKey key{};
+  if (token_key.size() != key.size()) return false;
+  std::ranges::copy(token_key, key.begin());
+  return scribe::grants(list.join, key);
+}
+
+bool PendingBatch::admits(std::uint32_t index, const std::string& token_key) const {
+  const auto list = lists.find(index);
+  return list == lists.end() || lets_token_join(*list->second, token_key);
+}
+
+void PendingBatch::finish(std::uint32_t index, errc error, bool wanted) {
+  Item& item = items[index];
+  item.accepted |= error == errc{};
+  item.wanted |= wanted;
+  if (item.error == errc{} && error != errc::no_such_group) item.error = error;
+  if (--item.copies == 0) --incomplete;
+}
+
+errc PendingBatch::error_of(const Item& item) const noexcept {
+  // Without an acknowledgement, only this peer's own refusals are reported.
+  if (ack == wire::AckMode::none && item.error == errc::timed_out) return {};
+  if (ack == wire::AckMode::none || item.error != errc{} || item.accepted) return item.error;
+  return errc::no_such_group;
+}
+
+bool PendingBatch::has_failed() const noexcept {
+  return std::ranges::any_of(
+      items, [this](const Item& item) { return item.copies == 0 && error_of(item) != errc{}; });
+}
+
+std::uint64_t PendingBatch::unreported_misses() const noexcept {
+  if (!has_unassigned) return 0;
+  return static_cast<std::uint64_t>(std::ranges::count_if(
+      items, [this](const Item& item) { return item.unassigned && error_of(item) == errc{}; }));
+}
+
+// A lower bound, also if the table lists peers that have gone.
+std::uint64_t PendingBatch::members_reached(std::uint32_t index) const {
+  const Tally& tally = tallies[index];
+  const std::uint64_t distinct = tally.sum - std::min(tally.sum, tally.overlap);
+  const auto others = std::ranges::count_if(
+      tally.direct, [&](PeerRef peer) { return !tally.expected.contains(peer); });
+  return std::max(tally.largest, std::min<std::uint64_t>(distinct, tally.expected.size())) +
+         static_cast<std::uint64_t>(others);
+}
+
+bool PendingBatch::continues(std::uint32_t index) const {
+  const Item& item = items[index];
+  const Item& previous = items[index - 1];
+  return item.copies == 0 && !item.reported && item.sequence == previous.sequence + 1 &&
+         item.outcome == previous.outcome && item.wanted == previous.wanted &&
+         item.in_group == previous.in_group && item.bypassed_root == previous.bypassed_root &&
+         (item.outcome == no_outcome || item.offset == previous.offset + 1) &&
+         error_of(item) == error_of(previous) &&
+         (tallies.empty() || (members_reached(index) == members_reached(index - 1) &&
+                              tallies[index].complete == tallies[index - 1].complete));
+}
+
+void PendingBatch::report(PeerRef self, const wire::MessageId& publisher) {
+  const auto size = static_cast<std::uint32_t>(items.size());
+  for (std::uint32_t first = 0; first < size; ++first) {
+    const Item& item = items[first];
+    if (item.copies != 0 || item.reported) continue;
+    scribe::PublishOutcome outcome;
+    if (item.outcome != no_outcome) outcome = outcomes[item.outcome];
+    if (item.outcome == no_outcome && item.accepted) outcome.root = self;
+    if (!item.in_group && outcome.stored_in.empty()) outcome.epoch = outcome.sequence = 0;
+    if (outcome.epoch != 0) outcome.sequence += item.offset;
+    const errc error = error_of(item);
+    if (outcome.error != error) outcome.error = error;  // an equal one may have a cause
+    if (error == errc{}) outcome.error = {};
+    outcome.id = {};
+    if (item.sequence != 0)
+      outcome.id = {publisher.publisher, publisher.incarnation, item.sequence};
+    outcome.no_members = !item.wanted && !outcome.error;
+    outcome.without_group = !item.in_group && !item.bypassed_root;
+    outcome.bypassed_root = static_cast<bool>(item.bypassed_root);
+    if (item.bypassed_root) outcome.root = item.bypassed_root;
+    if (!tallies.empty()) {
+      outcome.reach = tallies[first].complete ? wire::Reach{} : missed;
+      outcome.reach.members = members_reached(first);
+      outcome.reach.complete = tallies[first].complete;
+    }
+    outcome.offset = first;
+    items[first].reported = true;
+    for (; first + 1 < size && continues(first + 1); ++first) items[first + 1].reported = true;
+    outcome.count = first + 1 - outcome.offset;
+    done(outcome);
+  }
+}
+
+}  // namespace canopy::channel

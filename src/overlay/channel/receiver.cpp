@@ -1,0 +1,262 @@
+#include "overlay/channel/receiver.hpp"
+
+#include <algorithm>
+
+#include "overlay/channel/delivery_runs.hpp"
+#include "overlay/interest/index.hpp"
+
+namespace canopy::channel {
+namespace {
+
+// In heartbeats. By then a publisher has given up on an unanswered batch.
+constexpr int stream_memory = 40;
+constexpr Duration route_poll_interval = std::chrono::milliseconds(20);
+constexpr Duration receipt_delay = std::chrono::milliseconds(5);
+
+bool is_valid(const interest::pb::Delivery& delivery, const Buffer& body) {
+  const std::uint32_t count = delivery.count();
+  if (count != 0 && !wire::is_batch(body.view(), count)) return false;
+  for (wire::BatchReader reader(body.view(), count); !reader.done();)
+    if (!wire::NamedEntry::is_valid(reader.next())) return false;
+  return (delivery.keys().empty() || std::cmp_equal(delivery.keys_size(), count)) &&
+         for_each_run(delivery, [](auto, auto) { return true; });
+}
+
+bool is_worker(const interest::pb::Delivery& delivery, std::uint64_t id) {
+  return !delivery.shared() || std::ranges::count(delivery.workers(), id) != 0;
+}
+
+wire::Batch next_part(wire::BatchReader& reader, const Buffer& body, std::uint32_t count) {
+  std::string_view last = reader.next();
+  const char* const begin = last.data() - (count > 1 ? wire::batch_prefix_size : 0);
+  for (std::uint32_t index = 1; index < count; ++index) last = reader.next();
+  return {body.slice(static_cast<std::size_t>(begin - body.data()),
+                     static_cast<std::size_t>(last.data() - begin) + last.size()),
+          count};
+}
+
+}  // namespace
+
+void Receiver::remove(std::uint64_t id) {
+  members_.erase(id);
+  if (const auto told = gone_at_.find(id); told != gone_at_.end()) told->second = host_.env.now();
+  room_changed(id);
+}
+
+void Receiver::remove_all() {
+  send_receipts();
+  for (const auto& [id, inlet] : std::exchange(members_, {})) room_changed(id);
+}
+
+MonoTime Receiver::reusable_at(std::uint64_t id) const {
+  const auto told = gone_at_.find(id);
+  return told == gone_at_.end() ? MonoTime{} : told->second + host_.heartbeat();
+}
+
+Receiver::Room Receiver::room_of(std::uint64_t id) const {
+  const auto found = members_.find(id);
+  return found == members_.end() ? Room{.gone = true} : found->second.member->room();
+}
+
+void Receiver::room_changed(std::uint64_t id) {
+  const Room room = room_of(id);
+  if (!room.gone && room.messages == 0) return;
+  for (auto next = waiting_.lower_bound({id}); next != waiting_.end() && next->id == id;) {
+    const Address member = waiting_.extract(next++).value();
+    interest::pb::Frame frame = member.shared ? interest::pb::Frame() : receipt_for(member);
+    describe(member, room, frame);
+    send_(member.publisher, frame, {});
+  }
+}
+
+void Receiver::report_missed(std::uint64_t id) {
+  if (const auto found = members_.find(id); found != members_.end()) found->second.member->missed();
+}
+
+void Receiver::report_missed_to_routes() {
+  std::set<std::uint64_t> routes;  // in the same order on every machine
+  for (const auto& [id, inlet] : members_)
+    if (inlet.is_route) routes.insert(id);
+  for (const std::uint64_t id : routes) report_missed(id);
+}
+
+// --- Deliveries ---
+
+void Receiver::on_delivery(PeerRef from, const interest::pb::Delivery& delivery,
+                           const Buffer& body) {
+  if (!is_valid(delivery, body)) return;
+  const Address channel{delivery.member(), from, delivery.shared()};
+  Stream& stream = streams_[channel];
+  if (delivery.attempt() < stream.attempt) return;
+  if (delivery.attempt() > stream.attempt) stream = {delivery.attempt(), delivery.oldest()};
+  stream.used = true;
+  if (sweep_at_ == never) sweep_at_ = host_.env.wake_after(stream_memory * host_.heartbeat());
+
+  touched_.clear();
+  absent_.clear();
+  stream.refused |= delivery.first() > stream.next;
+  if (!stream.refused && delivery.first() == stream.next) take(from, stream, delivery, body);
+
+  const auto has_ample_room = [](const auto& one) {
+    const Room room = one.second->member->room();
+    return room.messages >= interest::ample_room / 2 && !room.lagging;
+  };
+  if (delivery.unhurried() && !stream.refused && absent_.empty() &&
+      std::ranges::all_of(touched_, has_ample_room)) {
+    if (answer_at_ == never) answer_at_ = host_.env.wake_after(receipt_delay);
+    unanswered_.insert(channel);
+    return;
+  }
+  // What this receipt calls discarded must not include the earlier frames.
+  if (unanswered_.erase(channel) != 0 && !absent_.empty()) {
+    interest::pb::Frame earlier = receipt_for(channel);
+    earlier.mutable_receipt()->set_next(delivery.first());
+    earlier.mutable_receipt()->set_refused(false);
+    send_(from, earlier, {});
+  }
+  interest::pb::Frame frame = receipt_for(channel);
+  if (!channel.shared) {
+    describe(channel, room_of(channel.id), frame);
+    return send_(from, frame, {});
+  }
+  // A route that a receipt does not name has room.
+  for (const auto& [id, inlet] : touched_) {
+    const Room room = inlet->member->room();
+    if (!inlet->is_route || room.messages == 0) describe({id, from, true}, room, frame);
+  }
+  for (const std::uint64_t id : absent_)
+    describe({id, from, true}, {.gone = true}, frame).set_discarded(!is_worker(delivery, id));
+  for (const std::uint64_t id : delivery.asked()) describe({id, from, true}, room_of(id), frame);
+  send_(from, frame, {});
+}
+
+// Work for a member that has left is refused. Other messages for one are discarded.
+std::uint32_t Receiver::room_in(const interest::pb::Delivery& delivery, std::uint64_t id) {
+  if (const auto found = members_.find(id); found != members_.end()) {
+    Inlet& inlet = found->second;
+    if (inlet.touched) return inlet.left;
+    if (const Room room = inlet.member->room(); !room.gone) {
+      inlet.touched = true;
+      touched_.emplace_back(id, &inlet);
+      return inlet.left = room.overshoots ? UINT32_MAX : room.messages;
+    }
+  }
+  absent_.insert(id);
+  return is_worker(delivery, id) ? 0 : UINT32_MAX;
+}
+
+void Receiver::take(PeerRef from, Stream& stream, const interest::pb::Delivery& delivery,
+                    const Buffer& body) {
+  const PeerDescriptor& publisher = host_.env.peers()[from];
+  Share share{.publisher = {publisher.id, publisher.incarnation, 0},
+              .handed_back = delivery.handed_back(),
+              .refusable = !delivery.shared() || delivery.runs_size() == 3};
+  wire::BatchReader reader(body.view(), delivery.count());
+  const std::uint64_t* keys = delivery.keys().empty() ? nullptr : delivery.keys().data();
+  // With thousands of members, they are not in the cache.
+  for_each_run(delivery, [this](auto, std::span<const std::uint64_t> ids) {
+    if (const auto found = members_.find(ids[0]); found != members_.end()) {
+      __builtin_prefetch(found->second.member);
+      __builtin_prefetch(reinterpret_cast<const char*>(found->second.member) + 64);
+    }
+    return true;
+  });
+  stream.refused =
+      !for_each_run(delivery, [&](std::uint32_t count, std::span<const std::uint64_t> ids) {
+        std::uint32_t taken = count;
+        for (const std::uint64_t id : ids) taken = std::min(taken, room_in(delivery, id));
+        // Several members may serve one client, which must not get a later message first.
+        const std::uint32_t step = ids.size() == 1 ? taken : 1;
+        for (std::uint32_t done = 0; done < taken; done += step) {
+          share.batch = next_part(reader, body, step);
+          if (keys) share.keys = {std::exchange(keys, keys + step), step};
+          for (const std::uint64_t id : ids) {
+            const auto found = members_.find(id);
+            if (found == members_.end() || !found->second.touched) continue;
+            found->second.left -= std::min(step, found->second.left);
+            found->second.member->add(share);
+          }
+        }
+        stream.next += taken * ids.size();
+        return taken == count;
+      });
+  for (const auto& [id, inlet] : touched_) {
+    inlet->touched = false;
+    if (inlet->member->commit()) continue;
+    stream.next = delivery.first();
+    stream.refused = true;
+  }
+}
+
+// --- Receipts ---
+
+void Receiver::send_receipts() {
+  answer_at_ = never;
+  for (const Address& channel : std::exchange(unanswered_, {}))
+    send_(channel.publisher, receipt_for(channel), {});
+}
+
+interest::pb::Frame Receiver::receipt_for(const Address& channel) {
+  const Stream& stream = streams_[channel];
+  interest::pb::Frame frame;
+  interest::pb::Receipt& receipt = *frame.mutable_receipt();
+  receipt.set_member(channel.id);
+  receipt.set_shared(channel.shared);
+  receipt.set_attempt(stream.attempt);
+  receipt.set_next(stream.next);
+  receipt.set_refused(stream.refused);
+  return frame;
+}
+
+interest::pb::Receipt& Receiver::describe(const Address& member, const Room& room,
+                                          interest::pb::Frame& frame) {
+  if (room.gone) {
+    gone_at_[member.id] = host_.env.now();
+  } else if (room.messages == 0) {
+    waiting_.insert(member);
+    if (poll_at_ == never && members_.at(member.id).is_route)
+      poll_at_ = host_.env.wake_after(route_poll_interval);
+  }
+  interest::pb::Receipt& receipt = *frame.mutable_receipt();
+  receipt.set_shared(member.shared);
+  interest::pb::Receipt& state = member.shared ? *receipt.add_members() : receipt;
+  state.set_member(member.id);
+  state.set_room(room.messages);
+  state.set_gone(room.gone);
+  state.set_lagging(room.lagging);
+  return state;
+}
+
+void Receiver::tick() {
+  const MonoTime now = host_.env.now();
+  if (now >= answer_at_) send_receipts();
+  // A route also gets room when a subscriber leaves or starts lagging.
+  if (now >= poll_at_) {
+    std::set<std::uint64_t> routes;
+    for (const Address& member : waiting_)
+      if (members_.at(member.id).is_route) routes.insert(member.id);
+    for (const std::uint64_t id : routes) room_changed(id);
+    poll_at_ = routes.empty() ? never : now + route_poll_interval;
+  }
+  if (now >= sweep_at_) {
+    for (auto stream = streams_.begin(); stream != streams_.end();)
+      stream =
+          std::exchange(stream->second.used, false) ? std::next(stream) : streams_.erase(stream);
+    std::erase_if(gone_at_, [&](const auto& told) {
+      return told.second + host_.heartbeat() < now && !contains(told.first);
+    });
+    // A publisher that still waits keeps asking.
+    std::erase_if(waiting_, [this](const Address& member) {
+      return !streams_.contains({member.shared ? 0 : member.id, member.publisher, member.shared});
+    });
+    sweep_at_ = streams_.empty() ? never : now + stream_memory * host_.heartbeat();
+  }
+  host_.env.wake_at(std::min({sweep_at_, poll_at_, answer_at_}));
+}
+
+void Receiver::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [channel, stream] : streams_) in_use.push_back(channel.publisher);
+  for (const Address& member : waiting_) in_use.push_back(member.publisher);
+}
+
+}  // namespace canopy::channel

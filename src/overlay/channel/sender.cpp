@@ -1,0 +1,351 @@
+#include "overlay/channel/sender.hpp"
+
+#include <algorithm>
+
+#include "overlay/channel/delivery_runs.hpp"
+
+namespace canopy::channel {
+namespace {
+
+constexpr std::size_t turn_bytes = std::size_t{16} << 10;
+constexpr std::size_t frame_copies_max = 4096;  // bounds the header
+constexpr std::size_t lookahead = 8;  // with thousands of destinations, they are not in the cache
+
+void append(const Sender::Copy& copy, wire::BatchWriter& writer, interest::pb::Delivery& delivery) {
+  wire::NamedEntry entry = copy.entry();
+  if (entry.number != 0 || !delivery.keys().empty()) {
+    delivery.mutable_keys()->Resize(static_cast<int>(writer.count()), 0);
+    delivery.add_keys(entry.number);
+  }
+  entry.number = copy.pending->items[copy.item].sequence;
+  entry.append_to(writer);
+}
+
+}  // namespace
+
+Sender::Destination& Sender::destination_of(const interest::Filter& filter) {
+  Destination*& destination = destinations_[{filter.owner.index(), filter.id}];
+  if (destination) return *destination;
+  const auto [found, is_new] = receivers_.try_emplace(filter.owner, Remote{filter.owner});
+  Remote& receiver = found->second;
+  if (is_new) measure(receiver);
+  destination =
+      &receiver.destinations.try_emplace(filter.id, Destination{receiver, filter.id}).first->second;
+  destination->route = filter.route;
+  destination->shared = filter.route || filter.shares_channel;
+  destination->room = filter.route          ? UINT32_MAX
+                      : destination->shared ? interest::ample_room
+                                            : wire::batch_count_max;
+  destination->queue = filter.queue;
+  destination->worker = !filter.queue.empty();
+  start_ticks();
+  return *destination;
+}
+
+Sender::Channel& Sender::channel_of(Remote& receiver, bool shared, std::uint64_t id) {
+  const std::pair key(shared, id);
+  const auto found = receiver.channels.find(key);
+  if (found != receiver.channels.end()) return found->second;
+  return receiver.channels.emplace(key, Channel{receiver, shared, id, ++last_attempt_})
+      .first->second;
+}
+
+void Sender::add(Destination& destination, Copy copy) {
+  const std::size_t size = copy.size = copy.entry().size();
+  copy.destination = &destination;
+  destination.idle_ticks = 0;
+  ++destination.unconfirmed;
+  destination.bytes += size;
+  destination.receiver.bytes += size;
+  bytes_ += size;
+  Channel& channel =
+      channel_of(destination.receiver, destination.shared,
+                 destination.shared ? copy.pending->terms.sender : destination.member);
+  if (channel.is_common()) {
+    if (!destination.waiting.empty() || !channel.turns.empty() ||
+        !may_admit(channel, destination)) {
+      destination.waiting.push(copy);
+      return give_turn(destination);
+    }
+    ++destination.charged;
+  }
+  channel.copies.push_back(copy);
+  channel.bytes += copy.cost();
+  schedule(channel);
+}
+
+void Sender::release(const Copy& copy) noexcept {
+  const std::size_t size = copy.size;
+  --copy.destination->unconfirmed;
+  copy.destination->bytes -= size;
+  copy.destination->receiver.bytes -= size;
+  bytes_ -= size;
+}
+
+bool Sender::has_copies(PeerRef peer, std::uint64_t member) const {
+  const auto found = destinations_.find({peer.index(), member});
+  return found != destinations_.end() && found->second->unconfirmed != 0;
+}
+
+std::size_t Sender::backlog(const Destination& destination, std::uint64_t sender) {
+  if (sender == 0) return destination.bytes;
+  const auto found = destination.receiver.channels.find({true, sender});
+  return found == destination.receiver.channels.end() ? 0 : found->second.bytes;
+}
+
+// --- Sending ---
+
+void Sender::schedule(Channel& channel) {
+  if (!std::exchange(channel.due, true)) due_.push_back(&channel);
+}
+
+void Sender::give_turn(Destination& destination) {
+  if (destination.waiting.empty() || destination.charged >= destination.room ||
+      std::exchange(destination.has_turn, true))
+    return;
+  Channel& common = channel_of(destination.receiver, true, 0);
+  common.turns.push(&destination);
+  schedule(common);
+}
+
+bool Sender::may_admit(const Channel& common, const Destination& destination) const noexcept {
+  return destination.charged < destination.room &&
+         common.bytes < within_budget(common.window.size());
+}
+
+void Sender::take_turns(Channel& common) {
+  while (!common.turns.empty() && common.bytes < within_budget(common.window.size())) {
+    Destination& destination = *common.turns.pop();
+    destination.has_turn = false;
+    for (const std::size_t end = common.bytes + turn_bytes;
+         common.bytes < end && !destination.waiting.empty() &&
+         destination.charged < destination.room;
+         ++destination.charged)
+      common.bytes += common.copies.emplace_back(destination.waiting.pop()).cost();
+    give_turn(destination);
+  }
+}
+
+void Sender::flush() {
+  if (carriers_.flush())
+    for (auto& [peer, receiver] : receivers_) unblock(receiver);
+  // NOLINTNEXTLINE(modernize-loop-convert): copies that are taken back make other channels due
+  for (std::size_t index = 0; index < due_.size(); ++index) send(*due_[index]);
+  due_.clear();
+}
+
+bool Sender::may_send(const Channel& channel) const {
+  if (channel.sent == channel.copies.size()) return false;
+  const Copy& next = channel.copies[channel.sent];
+  return (channel.is_common() || next.destination->charged < next.destination->room) &&
+         (next.place.load == 0 || carriers_.has_left(next.place.load));
+}
+
+void Sender::send(Channel& channel) {
+  if (channel.sent == 0 && !channel.copies.empty() && channel.copies.front().destination->gone)
+    take_back(channel);
+  take_turns(channel);
+  while (may_send(channel) && channel.sent_bytes < within_budget(channel.window.size()))
+    send_frame(channel);
+  channel.due = false;
+  channel.idle_ticks = 0;
+  if (channel.sent < channel.copies.size() && !may_send(channel) &&
+      !std::exchange(channel.blocked, true))
+    channel.receiver.blocked.push_back(&channel);
+}
+
+interest::pb::Frame Sender::frame_of(const Channel& channel) {
+  interest::pb::Frame frame;
+  interest::pb::Delivery& delivery = *frame.mutable_delivery();
+  delivery.set_member(channel.id);
+  delivery.set_shared(channel.shared);
+  delivery.set_attempt(channel.attempt);
+  delivery.set_oldest(channel.oldest);
+  delivery.set_first(channel.oldest + channel.sent);
+  return frame;
+}
+
+void Sender::send_frame(Channel& channel) {
+  interest::pb::Frame frame = frame_of(channel);
+  interest::pb::Delivery& delivery = *frame.mutable_delivery();
+  delivery.set_handed_back(channel.copies[channel.sent].pending->terms.handed_back);
+  const Carriers::Place first = channel.copies[channel.sent].place;
+  delivery.set_load(first.load);
+  delivery.set_load_index(first.index);
+  wire::BatchWriter writer;
+  RunWriter runs(delivery);
+  std::uint32_t count = 0;
+  bool unhurried = channel.shared && !channel.is_common() && channel.receiver.peer != host_.self();
+  const Copy* previous = nullptr;
+  for (const std::size_t end = channel.sent + frame_copies_max;
+       channel.sent < end && may_send(channel); ++channel.sent) {
+    const Copy& copy = channel.copies[channel.sent];
+    if (channel.copies.size() > channel.sent + lookahead)
+      __builtin_prefetch(channel.copies[channel.sent + lookahead].destination);
+    if (copy.place.load != first.load) break;
+    if (!channel.shared || !previous || previous->pending != copy.pending ||
+        previous->item != copy.item || previous->place.index != copy.place.index) {
+      if (first.load == 0 ? !writer.has_room_for(copy.size)
+                          : copy.place.index != first.index + count)
+        break;
+      if (copy.pending->terms.handed_back != delivery.handed_back()) break;
+      if (first.load == 0) append(copy, writer, delivery);
+      ++count;
+      runs.end_message();
+    }
+    if (channel.shared) runs.add_member(copy.destination->member, copy.destination->worker);
+    if (!channel.is_common()) ++copy.destination->charged;
+    channel.sent_bytes += copy.cost();
+    sent_bytes_ += copy.cost();
+    unhurried = unhurried && copy.pending->terms.unhurried &&
+                copy.destination->room >= interest::ample_room / 2;
+    previous = &copy;
+  }
+  runs.end_message();
+  delivery.set_unhurried(unhurried && channel.sent_bytes < window_min / 16);
+  delivery.set_count(count);
+  send_(channel.receiver.peer, frame, first.load == 0 ? writer.finish().body : Buffer());
+  channel.frames.push({channel.oldest + channel.sent, {host_.env.now(), channel.sent_bytes}});
+}
+
+// --- Receipts ---
+
+void Sender::on_receipt(PeerRef from, const interest::pb::Receipt& receipt) {
+  const auto known = receivers_.find(from);
+  if (known == receivers_.end()) return;
+  Remote& receiver = known->second;
+  const auto found = receiver.channels.find({receipt.shared(), receipt.member()});
+  Channel* const channel = found == receiver.channels.end() ? nullptr : &found->second;
+  // With nothing in flight, the receipt for an earlier attempt still tells a member's room.
+  const bool is_current = channel && receipt.attempt() == channel->attempt;
+  if (is_current
+          ? receipt.next() < channel->oldest || receipt.next() > channel->oldest + channel->sent
+          : channel && !channel->shared && channel->sent != 0)
+    return;
+  const auto for_each_state = [&](const auto& visit) {
+    const auto visit_known = [&](const interest::pb::Receipt& state) {
+      const auto destination = destinations_.find({from.index(), state.member()});
+      if (destination != destinations_.end()) visit(*destination->second, state);
+    };
+    if (!receipt.shared()) return visit_known(receipt);
+    std::ranges::for_each(receipt.members(), visit_known);
+  };
+
+  if (!std::exchange(receiver.has_answered, true)) measure(receiver);  // the link may be new
+  receiver.silent_ticks = receiver.link_failures = 0;
+  receiver.suspected = receiver.down = false;
+  for_each_state(
+      [this](Destination& destination, const auto& state) { update(destination, state); });
+  if (is_current) confirm(*channel, receipt);
+  if (is_current && receipt.refused()) take_back(*channel);
+  for_each_state([this](Destination& destination, const auto& /*state*/) {
+    destination.discards = false;
+    if (!destination.gone || destination.charged != 0) return give_turn(destination);
+    std::vector<Copy> returned;
+    while (!destination.waiting.empty()) release(returned.emplace_back(destination.waiting.pop()));
+    owner_.on_returned(std::move(returned));
+  });
+  unblock(receiver);
+}
+
+void Sender::unblock(Remote& receiver) {
+  for (Channel* blocked : std::exchange(receiver.blocked, {})) {
+    blocked->blocked = false;
+    schedule(*blocked);
+  }
+}
+
+void Sender::update(Destination& destination, const interest::pb::Receipt& state) {
+  destination.lagging = state.lagging();
+  destination.gone = state.gone();
+  destination.discards = state.discarded();
+  // Its peer discards what is left for it, so the channel need not stop.
+  destination.room = destination.gone && destination.shared && destination.queue.empty()
+                         ? UINT32_MAX
+                         : state.room();
+  if (!std::exchange(destination.missed, false) || destination.gone) return;
+  interest::pb::Frame frame;
+  frame.mutable_missed()->add_filters(destination.member);
+  send_(destination.peer(), frame, {});
+}
+
+void Sender::confirm(Channel& channel, const interest::pb::Receipt& receipt) {
+  std::size_t bytes = 0;
+  const std::size_t count = receipt.next() - channel.oldest;
+  for (; channel.oldest < receipt.next(); ++channel.oldest, channel.copies.pop_front()) {
+    const Copy& copy = channel.copies.front();
+    if (channel.copies.size() > lookahead)
+      __builtin_prefetch(channel.copies[lookahead].destination);
+    bytes += copy.cost();
+    channel.receiver.confirmed_bytes += wire::flow_bytes(copy.size, 1);
+    --copy.destination->charged;
+    release(copy);
+    if (copy.pending) owner_.on_confirmed(copy);
+  }
+  channel.sent -= count;
+  channel.bytes -= bytes;
+  channel.sent_bytes -= bytes;
+  sent_bytes_ -= bytes;
+  channel.silent_ticks = 0;
+  std::optional<TransferWindow::Mark> mark;
+  while (!channel.frames.empty() && channel.frames.front().first <= channel.oldest)
+    mark = channel.frames.pop().second;
+  if (mark && !receipt.refused()) channel.window.acknowledged(*mark, bytes, host_.env.now());
+  channel.receiver.window = channel.window.size();
+  if (channel.sent < channel.copies.size() || !channel.turns.empty()) schedule(channel);
+}
+
+// Starts a new attempt.
+void Sender::take_back(Channel& channel) {
+  std::deque<Copy> copies = std::exchange(channel.copies, {});
+  const std::size_t charged = channel.is_common() ? copies.size() : channel.sent;
+  for (std::size_t index = 0; index < charged; ++index) --copies[index].destination->charged;
+  bool was_carried = false;
+  for (std::size_t index = 0; index < channel.sent; ++index)
+    was_carried |= std::exchange(copies[index].place, {}).load != 0;
+  if (was_carried) carriers_.doubt(channel.receiver.peer);
+  if (channel.is_common()) {
+    channel.turns = {};
+    for (auto& [id, destination] : channel.receiver.destinations) {
+      destination.has_turn = false;
+      while (!destination.waiting.empty()) copies.push_back(destination.waiting.pop());
+    }
+  }
+  channel.attempt = ++last_attempt_;
+  channel.window.reset();
+  channel.frames = {};
+  sent_bytes_ -= channel.sent_bytes;
+  channel.oldest = channel.sent = channel.bytes = channel.sent_bytes = 0;
+  std::vector<Copy> returned;
+  for (const Copy& copy : copies) {
+    release(copy);
+    if (!copy.pending) continue;
+    Destination& destination = *copy.destination;
+    const bool may_move = !destination.queue.empty() && copy.entry().number == 0;
+    if (destination.gone || destination.is_down() ||
+        (may_move && (!destination.shared || destination.room == 0)))
+      returned.push_back(copy);
+    else
+      add(destination, copy);
+  }
+  owner_.on_returned(std::move(returned));
+}
+
+std::vector<Sender::Copy> Sender::clear() {
+  std::vector<Copy> all;
+  for (auto& [peer, receiver] : receivers_) {
+    for (const auto& [key, channel] : receiver.channels)
+      all.insert(all.end(), channel.copies.begin(), channel.copies.end());
+    for (auto& [id, destination] : receiver.destinations)
+      while (!destination.waiting.empty()) all.push_back(destination.waiting.pop());
+  }
+  std::erase_if(all, [](const Copy& copy) { return !copy.pending; });
+  for (Copy& copy : all) copy.destination = nullptr;
+  receivers_.clear();
+  destinations_.clear();
+  due_.clear();
+  bytes_ = sent_bytes_ = 0;
+  return all;
+}
+
+}  // namespace canopy::channel

@@ -1,0 +1,250 @@
+#include "overlay/delivery/dispatcher.hpp"
+
+#include <algorithm>
+
+#include "base/boot_mark.hpp"
+#include "overlay/interest/member_rank.hpp"
+#include "overlay/scribe/common/access.hpp"
+
+namespace canopy::delivery {
+namespace {
+
+// Without a key, the first member in turn with the highest score wins.
+namespace score {
+constexpr std::uint64_t lagging = 1;
+constexpr std::uint64_t full = 2;
+constexpr std::uint64_t behind = 3;  // it has room, but a window of messages is on its way
+constexpr std::uint64_t far = 4;
+constexpr std::uint64_t near = 5;
+}  // namespace score
+
+}  // namespace
+
+void Dispatcher::set_origin(std::uint64_t member, std::uint64_t origin) {
+  if (origin == 0)
+    origins_.erase(member);
+  else
+    origins_[member] = origin;
+}
+
+bool Dispatcher::admits(const Copy& copy, const interest::Filter& member) const {
+  const channel::PendingBatch& pending = *copy.pending;
+  if (pending.terms.origin != 0 && member.owner == host_.self()) {
+    const auto own = origins_.find(member.id);
+    if (own != origins_.end() && own->second == pending.terms.origin) return false;
+  }
+  const auto list = pending.lists.find(copy.item);
+  if (list == pending.lists.end()) return true;
+  if (!member.token_only && scribe::grants(list->second->join, host_.env.peers().id(member.owner)))
+    return true;
+  return channel::lets_token_join(*list->second, member.token_key);
+}
+
+void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t item, MatchSpan matches) {
+  if (pending.items[item].duplicate) return;
+  for (auto targets = matches.begin(); targets != matches.end(); ++targets) {
+    for (const auto& [name, members] : (*targets)->queues) {
+      if (!pending.terms.only_queue.empty() && name != pending.terms.only_queue) continue;
+      Copy copy{&pending, item};
+      if (name.empty()) {
+        for (const interest::Filter* member : members)
+          if (admits(copy, *member)) send_copy(channels_.destination_of(*member), copy);
+        continue;
+      }
+      const auto has_queue = [&queue = name](const interest::Targets* earlier) {
+        return std::ranges::find(earlier->queues, queue, &interest::Targets::Queue::name) !=
+               earlier->queues.end();
+      };
+      if (std::any_of(matches.begin(), targets, has_queue)) continue;
+      pending.has_direct_copies = true;
+      ++pending.items[item].copies;
+      QueueGroup& queue_group = queue_group_of(matches, name);
+      const bool is_behind = !queue_group.waiting.empty() && copy.entry().number == 0;
+      if (!is_behind && assign(copy, queue_group)) continue;
+      queue_group.waiting.push_back(copy);
+      waiting_queue_groups_.insert(queue_group_key_);
+    }
+  }
+}
+
+void Dispatcher::fan_out(channel::PendingBatch& pending, std::uint32_t item, const Fan& fan) {
+  const Copy whole{&pending, item};
+  Copy carried = whole;
+  if (fan.carrier) {
+    carried.place = channels_.carriers().add(
+        *fan.carrier, {pending.items[item].sequence, whole.entry().name, whole.entry().content});
+  }
+  for (Destination* destination : fan.destinations) {
+    const bool is_carried =
+        fan.carrier && destination->is_remote() && fan.carrier->reaches(destination->peer());
+    send_copy(*destination, is_carried ? carried : whole);
+  }
+}
+
+void Dispatcher::send_copy(Destination& destination, const Copy& copy) {
+  if (destination.gone) return;
+  if (destination.is_down()) return skip(copy, destination);
+  copy.pending->has_direct_copies = true;
+  ++copy.pending->items[copy.item].copies;
+  channels_.add(destination, copy);
+}
+
+void Dispatcher::skip(const Copy& copy, Destination& destination) {
+  destination.missed = true;
+  if (!destination.route) return copy.pending->mark_unassigned(copy.item);
+  if (!copy.pending->tallies.empty()) copy.pending->tallies[copy.item].complete = false;
+  const PeerDescriptor& peer = host_.env.peers()[destination.peer()];
+  skipped_.insert(boot_mark(peer.id, peer.incarnation));
+}
+
+// --- Choosing a member ---
+
+// Members with different filters form one queue group for the names that both match.
+Dispatcher::QueueGroup& Dispatcher::queue_group_of(MatchSpan matches, const std::string& queue) {
+  merged_.clear();
+  members_ = {};
+  queue_group_key_ = interest::hash_text(queue);
+  for (const interest::Targets* targets : matches) {
+    const auto found = std::ranges::find(targets->queues, queue, &interest::Targets::Queue::name);
+    if (found == targets->queues.end()) continue;
+    queue_group_key_ += targets->hash;
+    if (matches.size() != 1)
+      merged_.insert(merged_.end(), found->members.begin(), found->members.end());
+    members_ = matches.size() == 1 ? found->members : merged_;
+  }
+  const auto [queue_group, is_new] = queue_groups_.try_emplace(queue_group_key_);
+  if (is_new) queue_group->second.queue = queue;
+  return queue_group->second;
+}
+
+Dispatcher::QueueGroup& Dispatcher::queue_group_again(Copy& copy, const std::string& queue) {
+  copy.owed = true;
+  index_.match(copy.pending->creator, copy.entry().name, matches_);
+  return queue_group_of(matches_, queue);
+}
+
+std::uint64_t Dispatcher::turn_score(const channel::PendingBatch& pending,
+                                     const interest::Filter& member,
+                                     const Destination& destination) const {
+  if (destination.lagging) return score::lagging;
+  if (!destination.has_room()) return score::full;
+  // A sender's later messages would overtake one that waits outside its channel.
+  if (!channels_.is_window_open(destination))
+    return pending.terms.sender != 0 && destination.shared ? score::behind : score::full;
+  return member.near && !(pending.terms.expects_reply && destination.is_distant()) ? score::near
+                                                                                   : score::far;
+}
+
+bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
+  const std::uint64_t key = copy.entry().number;
+  Destination* best = nullptr;
+  std::uint64_t best_score = 0;
+  std::size_t best_turn = 0;
+  for (std::size_t turn = queue_group.turn; turn < queue_group.turn + members_.size(); ++turn) {
+    const interest::Filter& member = *members_[turn % members_.size()];
+    if (!admits(copy, member)) continue;
+    std::uint64_t points = key != 0 ? interest::key_score(member, key) : 0;
+    if (key != 0 && best && points <= best_score &&
+        (points < best_score || !interest::wins_tie(member, best->member, key)))
+      continue;
+    Destination& destination = channels_.destination_of(member);
+    if (destination.is_down() || destination.gone) continue;
+    if (key == 0) {
+      points = turn_score(*copy.pending, member, destination);
+      if (points <= best_score) continue;
+    }
+    best = &destination;
+    best_score = points;
+    best_turn = turn;
+    if (key == 0 && points == score::near) break;
+  }
+
+  if (!best) {
+    for (const interest::Filter* member : members_) {
+      if (!admits(copy, *member)) continue;
+      Destination& destination = channels_.destination_of(*member);
+      if (destination.is_down() && !destination.gone) copy.owed = destination.missed = true;
+    }
+    if (copy.owed) copy.pending->mark_unassigned(copy.item);
+    finish(copy, copy.in_doubt ? errc::timed_out : errc::no_such_group);
+    return true;
+  }
+  if (key == 0 && best_score == score::full) return false;
+  if (key == 0) queue_group.turn = (best_turn + 1) % members_.size();
+  channels_.add(*best, copy);
+  return true;
+}
+
+// --- Outcomes ---
+
+void Dispatcher::finish(const Copy& copy, errc error) {
+  copy.pending->finish(copy.item, error, error == errc{});
+  copy.pending->touch(touched_);
+}
+
+void Dispatcher::on_confirmed(const Copy& copy) {
+  if (copy.destination->discards) return finish(copy, errc::no_such_group);
+  if (!copy.pending->tallies.empty())
+    copy.pending->tallies[copy.item].direct.insert(copy.destination->peer());
+  finish(copy, {});
+}
+
+// Messages for any member go ahead of those that are waiting.
+void Dispatcher::on_returned(std::vector<Copy> copies) {
+  std::vector<Copy> unkeyed;
+  for (Copy& copy : copies) {
+    Destination& destination = *copy.destination;
+    if (destination.queue.empty()) {
+      if (!destination.gone) skip(copy, destination);
+      finish(copy, errc::no_such_group);
+      continue;
+    }
+    ++reassigned_;
+    if (copy.entry().number == 0)
+      unkeyed.push_back(copy);
+    else
+      assign(copy, queue_group_again(copy, destination.queue));
+  }
+  for (; !unkeyed.empty(); unkeyed.pop_back()) {
+    QueueGroup& queue_group = queue_group_again(unkeyed.back(), unkeyed.back().destination->queue);
+    queue_group.waiting.push_front(unkeyed.back());
+    waiting_queue_groups_.insert(queue_group_key_);
+    room_changed_ = true;
+  }
+}
+
+void Dispatcher::on_receipt(PeerRef from, const interest::pb::Receipt& receipt) {
+  channels_.on_receipt(from, receipt);
+  room_changed_ = true;
+}
+
+void Dispatcher::flush() {
+  channels_.flush();
+  while (std::exchange(room_changed_, false)) {
+    std::erase_if(waiting_queue_groups_, [this](std::uint64_t key) {
+      auto& [queue, waiting, turn] = queue_groups_.at(key);
+      while (!waiting.empty() && assign(waiting.front(), queue_group_again(waiting.front(), queue)))
+        waiting.pop_front();
+      return waiting.empty();
+    });
+    channels_.flush();
+  }
+}
+
+void Dispatcher::tick() {
+  if (!channels_.tick()) return;
+  if (queue_groups_.size() > 4 * channels_.destinations())
+    std::erase_if(queue_groups_,
+                  [](const auto& queue_group) { return queue_group.second.waiting.empty(); });
+  room_changed_ = true;
+}
+
+void Dispatcher::shut_down() {
+  for (const Copy& copy : channels_.clear()) finish(copy, errc::shutting_down);
+  for (const auto& [key, queue_group] : queue_groups_)
+    for (const Copy& copy : queue_group.waiting) finish(copy, errc::shutting_down);
+  queue_groups_.clear();
+  waiting_queue_groups_.clear();
+}
+
+}  // namespace canopy::delivery

@@ -1,0 +1,93 @@
+// Decides which entries of the table get a message straight from this peer: every direct
+// subscription and route, and one member of each queue group. Channels carry the copies. Work that
+// they bring back is assigned again.
+#pragma once
+
+#include <span>
+
+#include "overlay/channel/sender.hpp"
+
+namespace canopy::delivery {
+
+class Dispatcher final : private channel::Sender::Owner {
+ public:
+  using MatchSpan = std::span<const interest::Targets* const>;
+
+  // Batches with newly completed items are added to `touched`. `send` must not call back.
+  Dispatcher(const interest::Host& host, const interest::Table& table, const interest::Index& index,
+             std::vector<channel::PendingBatch*>& touched, interest::SendFrame send)
+      : host_(host),
+        index_(index),
+        touched_(touched),
+        channels_(host, table, *this, std::move(send)) {}
+
+  // Adds a copy of the item for each queue and direct filter among the matches, as far as
+  // PendingBatch::lists lets its members join.
+  void dispatch(channel::PendingBatch& pending, std::uint32_t item, MatchSpan matches);
+  // The routes of one text.
+  struct Fan {
+    std::span<channel::Sender::Destination* const> destinations;
+    channel::Carriers::Carrier* carrier = nullptr;
+  };
+  void fan_out(channel::PendingBatch& pending, std::uint32_t item, const Fan& fan);
+  // Sends what has been assigned.
+  void flush();
+
+  // Notes JoinOptions::origin for a member of this peer. 0 removes it.
+  void set_origin(std::uint64_t member, std::uint64_t origin);
+  // The boot marks of the peers whose routes have missed messages since the last call.
+  std::set<std::uint64_t> take_skipped() { return std::exchange(skipped_, {}); }
+
+  void on_receipt(PeerRef from, const interest::pb::Receipt& receipt);
+  void shut_down();
+  void tick();
+
+  channel::Sender& channels() noexcept { return channels_; }
+  const channel::Sender& channels() const noexcept { return channels_; }
+  std::uint64_t reassigned() const noexcept { return reassigned_; }
+
+ private:
+  using Copy = channel::Sender::Copy;
+  using Destination = channel::Sender::Destination;
+
+  // The members of a queue group that match the same names.
+  struct QueueGroup {
+    std::string queue;
+    std::deque<Copy> waiting;  // for any member that has room
+    std::size_t turn = 0;
+  };
+
+  void on_confirmed(const Copy& copy) override;
+  void on_returned(std::vector<Copy> copies) override;
+
+  bool admits(const Copy& copy, const interest::Filter& member) const;
+  // Both set `members_`.
+  QueueGroup& queue_group_of(MatchSpan matches, const std::string& queue);
+  QueueGroup& queue_group_again(Copy& copy, const std::string& queue);
+  std::uint64_t turn_score(const channel::PendingBatch& pending, const interest::Filter& member,
+                           const Destination& destination) const;
+  // Returns false if the copy has to wait.
+  bool assign(Copy& copy, QueueGroup& queue_group);
+  void send_copy(Destination& destination, const Copy& copy);
+  void skip(const Copy& copy, Destination& destination);
+  void finish(const Copy& copy, errc error);
+
+  const interest::Host& host_;
+  const interest::Index& index_;
+  std::vector<channel::PendingBatch*>& touched_;
+  channel::Sender channels_;
+
+  std::map<std::uint64_t, QueueGroup>
+      queue_groups_;  // by a hash of the queue's name and the filters' texts
+  std::set<std::uint64_t> waiting_queue_groups_;
+  std::uint64_t queue_group_key_ = 0;  // of the latest queue_group_of()
+  std::map<std::uint64_t, std::uint64_t> origins_;
+  std::set<std::uint64_t> skipped_;
+  bool room_changed_ = false;
+  std::uint64_t reassigned_ = 0;
+  interest::Matches matches_;
+  std::span<const interest::Filter* const> members_;
+  interest::Filters merged_;
+};
+
+}  // namespace canopy::delivery

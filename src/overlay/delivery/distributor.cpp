@@ -1,0 +1,540 @@
+#include "overlay/delivery/distributor.hpp"
+
+#include <algorithm>
+
+#include "base/error_cause.hpp"
+#include "base/text.hpp"
+#include "overlay/scribe/common/access.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
+#include "overlay/scribe/common/reach.hpp"
+
+namespace canopy::delivery {
+namespace {
+
+// Messages of a batch are reported together, unless some of them take longer than this.
+constexpr Duration report_delay_max = std::chrono::milliseconds(5);
+
+std::size_t memory_of(const channel::PendingBatch& pending) {
+  return pending.body.size() + pending.items.size() * sizeof(channel::PendingBatch::Item) +
+         sizeof(channel::PendingBatch);
+}
+
+bool has_queues(const interest::Targets* targets) { return !targets->queues.empty(); }
+bool has_queues_or_logs(const interest::Targets* targets) {
+  return has_queues(targets) || !targets->logs.empty();
+}
+
+// The ids of these messages, which must be consecutive if they are part of a series.
+wire::LabelsRef labels_of(const channel::PendingBatch& pending,
+                          const std::vector<std::uint32_t>& items) {
+  const wire::LabelsRef& all = pending.terms.labels;
+  if (!all || items.size() == pending.items.size()) return all;
+  const auto count = static_cast<std::uint32_t>(items.size());
+  if (all->first_number != 0) return std::make_shared<wire::LogLabels>(all->slice(items[0], count));
+  const auto part = std::make_shared<wire::LogLabels>();
+  for (std::uint32_t i = 0; i < count; ++i) part->set_id(i, wire::id_at(all->ids, items[i]));
+  return part;
+}
+
+}  // namespace
+
+void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack,
+                          Buffer body, scribe::PublishCompletion done,
+                          const scribe::PublishTerms& terms) {
+  const bool named = name.name.empty();
+  if (!named && terms.only_queue.empty()) {
+    index_.match(name.creator, name.name, matches_);
+    if (std::ranges::none_of(matches_, has_queues_or_logs) && scribe::valid_name(name) &&
+        (std::ranges::none_of(matches_, &interest::Targets::active) ||
+         index_.state() != interest::Index::State::current)) {
+      missed_.note_publish(name.name, host_.env.now(), false);
+      host_.scribe.publish(name, ack, std::move(body), std::move(done), terms);
+      return;
+    }
+  }
+
+  errc refusal = bytes_ < host_.config.pending_bytes_max ? errc{} : errc::queue_full;
+  if (host_.scribe.is_broken(terms.chain)) refusal = errc::chain_broken;
+  if (refusal != errc{}) {
+    host_.scribe.break_chain(terms.chain);
+    return done({.error = refusal, .count = terms.count});
+  }
+
+  channel::PendingBatch& pending = batches_[++last_batch_];
+  pending.number = last_batch_;
+  pending.started = host_.env.now();
+  pending.creator = name.creator;
+  pending.name = name.name;
+  pending.ack = ack;
+  pending.terms = terms;
+  pending.done = std::move(done);
+  pending.body = std::move(body);
+  pending.items.reserve(terms.count);
+  // Each item has one copy for the routing itself, so that it cannot complete halfway.
+  for (wire::BatchReader reader(pending.body.view(), terms.count); !reader.done();) {
+    const std::string_view bytes = reader.next();
+    pending.items.push_back(
+        {named ? wire::NamedEntry::parse(bytes) : wire::NamedEntry{key, pending.name, bytes}, 0,
+         1});
+  }
+  pending.incomplete = pending.items.size();
+  if (ack == wire::AckMode::members) pending.tallies.resize(pending.items.size());
+  bytes_ += memory_of(pending);
+  terms.only_queue.empty() ? route(pending) : route_to_one_queue(pending);
+  for (std::uint32_t item = 0; item < terms.count; ++item)
+    pending.finish(item, errc::no_such_group, false);
+  if (pending.incomplete != pending.items.size()) pending.touch(touched_);
+  watch_progress(pending);
+}
+
+// `matches_` must be those of the name.
+Distributor::Way Distributor::way_of(const channel::PendingBatch& pending, std::string_view name) {
+  if (name.size() > max_name_size) return {};
+  const interest::Targets* literal =
+      !matches_.empty() && matches_.back()->literal ? matches_.back() : nullptr;
+  const interest::NameCounts* counts =
+      index_.has_names()
+          ? index_.find_name(literal ? literal->hash : interest::hash_name(pending.creator, name))
+          : nullptr;
+  if (counts && counts->created != 0) return {Path::created_group, literal};
+  if (index_.state() != interest::Index::State::current) return {Path::group, literal};
+  if (literal && !literal->routes.empty()) {
+    // Only the tree can tell which members have not confirmed.
+    const bool bypasses =
+        counts && pending.tallies.empty() && counts->may_bypass_root(pending.started);
+    // A root that is about to waive its copies is no reason to leave the routes.
+    const bool needs_tree =
+        !pending.tallies.empty() || (counts && counts->needs_count(pending.started));
+    const bool routed = routes_.takes_routes(*literal, needs_tree, pending);
+    if (!routed || !bypasses) return {Path::both, literal, routed};
+    return {Path::filters, literal, true, pending.terms.sender == 0 ? counts->root : host_.self()};
+  }
+  if (counts) return {Path::both};
+  return {interest::is_inbox(name) || std::ranges::any_of(matches_, &interest::Targets::active)
+              ? Path::filters
+              : Path::group};
+}
+
+void Distributor::route(channel::PendingBatch& pending) {
+  std::vector<std::pair<std::string_view, Part>> groups;
+  boost::unordered_flat_map<std::string_view, std::size_t> group_places;
+  std::vector<Part> trees;
+  boost::unordered_flat_map<const interest::Targets*, std::size_t> tree_places;
+  stretches_.clear();
+  direct_.clear();
+  taken_.clear();
+
+  for (std::uint32_t first = 0, end = 0; first < pending.items.size(); first = end) {
+    const std::string_view name = pending.items[end++].entry.name;
+    while (end < pending.items.size() && pending.items[end].entry.name == name) ++end;
+    const auto add_to = [&](Part& part) {
+      for (std::uint32_t index = first; index < end; ++index) part.items.push_back(index);
+    };
+    index_.match(pending.creator, name, matches_);
+    const Way way = way_of(pending, name);
+    missed_.note_publish(name, pending.started, way.path == Path::filters);
+    const bool to_filters = way.path == Path::filters || way.path == Path::both;
+    const bool gated = !to_filters && std::ranges::any_of(matches_, has_queues_or_logs);
+    for (std::uint32_t index = first; index < end; ++index) {
+      if (gated) pending.items[index].verdict = channel::PendingBatch::Verdict::awaited;
+      pending.items[index].bypassed_root = way.bypassed_root;
+      logs_.add(pending, index, matches_);
+      if (!pending.tallies.empty()) expect_members(pending, index);
+    }
+    if (way.path != Path::filters) {
+      const auto [place, added] = group_places.try_emplace(name, groups.size());
+      if (added)
+        groups.emplace_back(name, Part{{}, way.path, gated, {}, way.group_routed, way.literal});
+      add_to(groups[place->second].second);
+    }
+    if (way.group_routed) taken_.push_back(way.literal);
+    for (const interest::Targets* targets : matches_) {
+      if (!to_filters) break;
+      if (has_queues(targets)) direct_.push_back(targets);
+      if (targets->subscribers.empty()) continue;
+      const bool with_tree =
+          targets->subscribers.size() > targets->routes.size() || !pending.tallies.empty();
+      const bool routed = routes_.takes_routes(*targets, with_tree, pending);
+      if (routed) taken_.push_back(targets);
+      if (routed && !with_tree) continue;
+      const auto [place, added] = tree_places.try_emplace(targets, trees.size());
+      if (added) trees.push_back({.items = {}, .in_routes = routed, .targets = targets});
+      add_to(trees[place->second]);
+    }
+    stretches_.push_back({end, direct_.size(), taken_.size()});
+  }
+
+  for (const auto& [name, part] : groups) send_to_group(pending, name, part);
+  assign_ids(pending);
+  logs_.flush();
+  for (const Part& part : trees) send_to_tree(pending, part);
+  send_direct_copies(pending);
+}
+
+// A group's publisher has assigned some of them. All copies of a message have the same one.
+void Distributor::assign_ids(channel::PendingBatch& pending) {
+  if (const auto count = static_cast<std::uint32_t>(
+          std::ranges::count(pending.items, false, &channel::PendingBatch::Item::in_group))) {
+    std::uint64_t sequence = host_.scribe.reserve_ids(count).sequence - count;
+    for (channel::PendingBatch::Item& item : pending.items)
+      if (!item.in_group) item.sequence = ++sequence;
+  }
+  for (channel::PendingBatch::Item& item : pending.items)
+    if (item.sequence == 0)
+      item.verdict = channel::PendingBatch::Verdict::refused;  // by its group's publisher
+}
+
+// Short loops let the cache misses of many names overlap.
+void Distributor::find_destinations() {
+  for (const interest::Targets* targets : taken_)
+    for (const interest::Filter* route : targets->routes) __builtin_prefetch(&route->id);
+  destinations_.clear();
+  for (const interest::Targets* targets : taken_) {
+    for (const interest::Filter* route : targets->routes)
+      __builtin_prefetch(
+          destinations_.emplace_back(&dispatcher_.channels().destination_of(*route)));
+  }
+}
+
+void Distributor::send_direct_copies(channel::PendingBatch& pending) {
+  find_destinations();
+  std::span<channel::Sender::Destination* const> destinations(destinations_);
+  Stretch start;
+  for (const Stretch& stretch : stretches_) {
+    const auto direct = std::span(direct_).first(stretch.direct_end).subspan(start.direct_end);
+    const std::size_t bytes = (stretch.end - start.end) * pending.items[start.end].entry.size();
+    fans_.clear();
+    for (std::size_t text = start.taken_end; text < stretch.taken_end; ++text) {
+      fans_.push_back({destinations.first(taken_[text]->routes.size()),
+                       routes_.carrier_of(*taken_[text], bytes)});
+      destinations = destinations.subspan(fans_.back().destinations.size());
+    }
+    for (std::uint32_t index = start.end; index < stretch.end; ++index) {
+      if (pending.items[index].sequence == 0) continue;
+      if (!direct.empty()) dispatcher_.dispatch(pending, index, direct);
+      if (fans_.empty()) continue;
+      ++routed_;
+      pending.items[index].accepted = true;  // as by a root, even if every subscriber has gone
+      for (const Dispatcher::Fan& fan : fans_) dispatcher_.fan_out(pending, index, fan);
+    }
+    start = stretch;
+  }
+}
+
+// No root sees these messages, so the gate applies the right to publish too.
+void Distributor::route_to_one_queue(channel::PendingBatch& pending) {
+  const auto count = static_cast<std::uint32_t>(pending.items.size());
+  std::uint64_t sequence = host_.scribe.reserve_ids(count).sequence - count;
+  for (std::uint32_t index = 0; index < count; ++index) {
+    channel::PendingBatch::Item& item = pending.items[index];
+    item.sequence = ++sequence;
+    const wire::GroupName name{std::string(item.entry.name), pending.creator};
+    const interest::NameCounts* counts =
+        index_.find_name(interest::hash_name(name.creator, name.name));
+    const bool is_open =
+        index_.state() == interest::Index::State::current && (!counts || counts->restricted == 0);
+    if (name.name.size() > max_name_size || (pending.terms.handed_back && is_open)) {
+      index_.match(pending.creator, name.name, matches_);
+      dispatcher_.dispatch(pending, index, matches_);
+      continue;
+    }
+    ++item.copies;
+    gates_[{name.creator, name.name}].waiting.emplace_back(&pending, Indices{index});
+    open_gate(name);
+  }
+}
+
+void Distributor::expect_members(channel::PendingBatch& pending, std::uint32_t item) const {
+  channel::PendingBatch::Tally& tally = pending.tallies[item];
+  const auto add = [&](PeerRef peer) {
+    tally.overlap += tally.expected.insert(peer).second ? 0 : 1;
+  };
+  for (const PeerRef peer :
+       table_.members_of(interest::hash_name(pending.creator, pending.items[item].entry.name)))
+    add(peer);
+  for (const interest::Targets* targets : matches_) {
+    std::set<PeerRef> peers;
+    for (const interest::Filter* filter : targets->subscribers) peers.insert(filter->owner);
+    std::ranges::for_each(peers, add);
+  }
+}
+
+void Distributor::send_to_group(channel::PendingBatch& pending, std::string_view name,
+                                const Part& part) {
+  const wire::GroupName group{std::string(name), pending.creator};
+  scribe::PublishTerms terms = pending.terms;
+  terms.in_filters = part.path == Path::both;
+  terms.in_routes = part.in_routes;
+  // That the name has no group is no failure if a queue member takes the message.
+  if (part.gated && part.path == Path::group) terms.chain = 0;
+  // The queue members' copies need the root's verdict.
+  const bool needs_ack = part.gated && pending.ack == wire::AckMode::none;
+  for (auto next = part.items.begin(); next != part.items.end();) {
+    Part sent{{}, part.path, part.gated};
+    wire::BatchWriter writer;
+    const bool is_whole_body = !pending.name.empty();
+    for (; next != part.items.end(); ++next) {
+      const std::string_view content = pending.items[*next].entry.content;
+      if (!is_whole_body && !writer.has_room_for(content.size())) break;
+      if (!is_whole_body) writer.append_encoded(content);
+      sent.items.push_back(*next);
+    }
+    terms.count = static_cast<std::uint32_t>(sent.items.size());
+    terms.labels = labels_of(pending, sent.items);
+    const Buffer body = is_whole_body ? pending.body : writer.finish().body;
+    if (part.targets && !part.in_routes) routes_.divert(*part.targets, group, body.size(), terms);
+    const wire::MessageId last = host_.scribe.publish(
+        group, needs_ack ? wire::AckMode::root : pending.ack, body,
+        [this, &pending, sent](const auto& outcome) { completed(pending, sent, outcome, true); },
+        terms);
+    std::uint64_t sequence = last.sequence - terms.count;
+    for (const std::uint32_t index : sent.items) {
+      channel::PendingBatch::Item& item = pending.items[index];
+      ++item.copies;
+      item.in_group = true;
+      if (last.sequence != 0) item.sequence = ++sequence;
+    }
+  }
+}
+
+void Distributor::send_to_tree(channel::PendingBatch& pending, const Part& part) {
+  const wire::GroupName& tree = part.targets->tree;
+  const Indices& items = part.items;
+  scribe::PublishTerms terms = pending.terms;
+  terms.key = nullptr;
+  terms.labels = nullptr;
+  terms.in_filters = true;
+  terms.in_routes = part.in_routes;
+  for (auto next = items.begin(); next != items.end();) {
+    Part sent{.items = {}, .tree = tree.name};
+    sent.items.reserve(static_cast<std::size_t>(items.end() - next));
+    wire::BatchWriter writer;
+    for (; next != items.end(); ++next) {
+      channel::PendingBatch::Item& item = pending.items[*next];
+      if (item.sequence == 0) continue;  // its group's publisher has refused it
+      wire::NamedEntry entry = item.entry;
+      if (!writer.has_room_for(entry.size())) break;
+      entry.number = item.sequence;
+      entry.append_to(writer);
+      ++item.copies;
+      sent.items.push_back(*next);
+    }
+    terms.count = writer.count();
+    if (terms.count == 0) return;
+    const Buffer body = writer.finish().body;
+    if (!part.in_routes) routes_.divert(*part.targets, tree, body.size(), terms);
+    host_.scribe.publish(
+        tree, pending.ack, body,
+        [this, &pending, sent = std::move(sent)](const auto& outcome) {
+          completed(pending, sent, outcome, false);
+        },
+        terms);
+  }
+}
+
+void Distributor::completed(channel::PendingBatch& pending, const Part& part,
+                            const scribe::PublishOutcome& outcome, bool is_group) {
+  const auto error = static_cast<errc>(outcome.error.value());
+  const bool passes_gate =
+      part.gated && (error == errc{} || (error == errc::no_such_group && part.path == Path::group));
+  const bool says_something =
+      error != errc::no_such_group || error_cause(outcome.error) == ErrorCause::deleted;
+  const auto place = static_cast<std::uint32_t>(pending.outcomes.size());
+  pending.outcomes.push_back(outcome);
+  if (!pending.tallies.empty() && error == errc{} && !outcome.reach.complete) {
+    for (const PeerRef peer : outcome.reach.unreachable) scribe::miss(pending.missed, peer);
+    scribe::miss_unnamed(pending.missed, outcome.reach.more);
+  }
+
+  const auto first = part.items.begin() + outcome.offset;
+  const Indices items(first, first + outcome.count);
+  std::uint32_t offset = 0;
+  for (const std::uint32_t index : items) {
+    channel::PendingBatch::Item& item = pending.items[index];
+    const bool describes = is_group ? says_something &&
+                                          (outcome.persisted || !pending.is_persisted(item)) &&
+                                          item.error == errc{}
+                                    : item.outcome == channel::PendingBatch::no_outcome;
+    item.duplicate |= outcome.duplicate;
+    if (part.gated && !passes_gate) item.verdict = channel::PendingBatch::Verdict::refused;
+    if (describes) {
+      item.outcome = place;
+      item.offset = offset;
+    }
+    ++offset;
+    if (!pending.tallies.empty() && error == errc{}) {
+      channel::PendingBatch::Tally& tally = pending.tallies[index];
+      tally.sum += outcome.reach.members;
+      tally.largest = std::max(tally.largest, outcome.reach.members);
+      tally.complete &= outcome.reach.complete;
+    }
+    if (passes_gate) ++item.copies;
+    // AckMode::none reports no errors of the root.
+    const bool hidden = pending.ack == wire::AckMode::none && part.gated && item.sequence != 0;
+    pending.finish(index, hidden ? errc::no_such_group : error,
+                   error == errc{} && !outcome.no_members);
+  }
+  pending.touch(touched_);
+  const bool in_doubt =
+      outcome.persisted && pending.terms.labels &&
+      is_unknown_repeat(interest::hash_name(pending.creator, pending.items[*first].entry.name),
+                        outcome);
+  if (error == errc::no_such_group || outcome.no_members || outcome.only_stored || in_doubt)
+    note_absent_subscribers(pending, part, outcome.only_stored || in_doubt, in_doubt);
+  if (passes_gate) pass_gate(pending, items, part.path);
+  after_completion_();
+}
+
+// Unless this process stored the original, its publisher may have failed before distributing it.
+bool Distributor::is_unknown_repeat(std::uint64_t name, const scribe::PublishOutcome& outcome) {
+  bool unknown = false;
+  for (std::uint32_t offset = 0; offset < outcome.count; ++offset) {
+    const std::uint64_t key = name * (2 * outcome.epoch + 1) + outcome.sequence + offset;
+    unknown |= std::exchange(stored_[static_cast<std::uint16_t>(key)], key) != key;
+  }
+  return unknown && outcome.duplicate;
+}
+
+// The table lists subscribers that the root does not have, as on one side of a partition.
+void Distributor::note_absent_subscribers(const channel::PendingBatch& pending, const Part& part,
+                                          bool every_pattern, bool every_member) {
+  const std::string_view name = pending.items[part.items.front()].entry.name;
+  if (part.path == Path::both)
+    missed_.skipped_members(interest::hash_name(pending.creator, name), pending.started);
+  index_.match(pending.creator, name, matches_);
+  for (const interest::Targets* targets : matches_) {
+    if (targets->tree.name != part.tree && !every_pattern) continue;
+    for (const interest::Filter* filter : targets->subscribers)
+      if (filter->since <= pending.started) missed_.skipped(*filter);
+    for (const auto& queue : targets->queues)
+      for (const interest::Filter* member : queue.members)
+        if (every_member) missed_.skipped(*member);
+  }
+}
+
+// A new list is in the table before its change completes, or else that takes a heartbeat.
+void Distributor::pass_gate(channel::PendingBatch& pending, const Indices& items, Path path) {
+  const wire::GroupName name{std::string(pending.items[items.front()].entry.name), pending.creator};
+  Gate& gate = gates_[{name.creator, name.name}];
+  const interest::NameCounts* counts =
+      index_.find_name(interest::hash_name(name.creator, name.name));
+  if (path != Path::created_group || index_.state() != interest::Index::State::current || !counts ||
+      counts->restricted != 0 || !gate.waiting.empty() || host_.env.now() >= gate.open_until) {
+    gate.waiting.emplace_back(&pending, items);
+    return open_gate(name);
+  }
+  index_.match(name.creator, name.name, matches_);
+  for (const std::uint32_t item : items) {
+    dispatcher_.dispatch(pending, item, matches_);
+    pending.items[item].verdict = channel::PendingBatch::Verdict::allowed;
+    pending.finish(item, errc::no_such_group, false);
+  }
+  watch_progress(pending);
+}
+
+void Distributor::watch_progress(const channel::PendingBatch& pending) {
+  if (pending.has_direct_copies && pending.terms.on_wait && notify_at_ == never)
+    notify_at_ = host_.env.wake_after(host_.heartbeat() / 2);
+}
+
+// The list is fetched after the root has accepted the messages, so it is at least as new as they.
+void Distributor::open_gate(const wire::GroupName& name) {
+  Gate& gate = gates_.at({name.creator, name.name});
+  if (gate.waiting.empty() || std::exchange(gate.looking, true)) return;
+  if (sweep_at_ == never) sweep_at_ = host_.env.wake_after(host_.heartbeat());
+  host_.scribe.look(name, [this, name, &gate, count = gate.waiting.size(),
+                           asked_at = host_.env.now()](boost::system::error_code error,
+                                                       const wire::GroupState& state) {
+    // With a limit on creators, a name without a group may be used only as a log's subject.
+    const bool open = !error || (error == errc::no_such_group &&
+                                 (!host_.config.creators || index_.has_log_for(name)));
+    index_.match(name.creator, name.name, matches_);
+    for (std::size_t left = count; left > 0; --left, gate.waiting.pop_front()) {
+      const auto& [pending, items] = gate.waiting.front();
+      const bool denied = !pending->terms.only_queue.empty() && !pending->terms.handed_back &&
+                          state.access && !state.access->publish.everybody;
+      for (const std::uint32_t item : items) {
+        if (denied) {
+          pending->finish(item, errc::denied, false);
+          continue;
+        }
+        pending->items[item].verdict = open ? channel::PendingBatch::Verdict::allowed
+                                            : channel::PendingBatch::Verdict::refused;
+        if (scribe::restricts_joining(state.access)) pending->lists[item] = state.access;
+        if (open) dispatcher_.dispatch(*pending, item, matches_);
+        pending->finish(item, open ? errc::no_such_group : static_cast<errc>(error.value()), false);
+      }
+      pending->touch(touched_);
+      watch_progress(*pending);
+    }
+    gate.looking = false;
+    const bool unlisted = !error && !scribe::restricts_joining(state.access);
+    gate.open_until = unlisted ? asked_at + host_.heartbeat() : MonoTime{};
+    open_gate(name);
+    after_completion_();
+  });
+}
+
+// --- Outcomes ---
+
+void Distributor::flush() {
+  dispatcher_.flush();
+  routes_.release();
+  logs_.flush();
+  for (channel::PendingBatch* pending : std::exchange(touched_, {})) {
+    pending->touched = false;
+    if (pending->terms.chain != 0 && pending->has_failed())
+      host_.scribe.break_chain(pending->terms.chain);
+    if (pending->incomplete == 0) {
+      retire(*pending);
+    } else if (!std::exchange(pending->partial, true)) {
+      // A sender's busy channels drift apart, and reporting each message singly would be costly.
+      const int patience = pending->terms.sender != 0 && !pending->terms.expects_reply ? 20 : 1;
+      partial_.emplace(host_.env.wake_after(patience * report_delay_max), pending->number);
+    }
+  }
+}
+
+void Distributor::retire(channel::PendingBatch& pending) {
+  bytes_ -= memory_of(pending);
+  if (pending.has_unassigned && !scribe::is_housekeeping({pending.name, pending.creator}))
+    unassigned_ += pending.unreported_misses();
+  const auto owned = batches_.extract(pending.number);
+  pending.report(host_.self(), host_.scribe.reserve_ids(0));
+}
+
+void Distributor::tick() {
+  const MonoTime now = host_.env.now();
+  dispatcher_.tick();
+  for (; !partial_.empty() && partial_.begin()->first <= now; partial_.erase(partial_.begin())) {
+    const auto found = batches_.find(partial_.begin()->second);
+    if (found != batches_.end() && std::exchange(found->second.partial, false))
+      found->second.report(host_.self(), host_.scribe.reserve_ids(0));
+  }
+  if (now >= notify_at_) {
+    notify_at_ = never;
+    for (const auto& [number, pending] : batches_) {
+      if (!pending.has_direct_copies || !pending.terms.on_wait) continue;
+      pending.terms.on_wait();
+      notify_at_ = now + host_.heartbeat() / 2;
+    }
+  }
+  if (now >= sweep_at_) {
+    std::erase_if(gates_, [&](const auto& gate) {
+      return gate.second.waiting.empty() && now >= gate.second.open_until;
+    });
+    sweep_at_ = gates_.empty() ? never : now + host_.heartbeat();
+  }
+  host_.env.wake_at(
+      std::min({notify_at_, sweep_at_, partial_.empty() ? never : partial_.begin()->first}));
+}
+
+void Distributor::collect_peers(std::vector<PeerRef>& in_use) const {
+  dispatcher_.channels().collect_peers(in_use);
+  for (const auto& [number, pending] : batches_) {
+    for (const channel::PendingBatch::Item& item : pending.items)
+      if (item.bypassed_root) in_use.push_back(item.bypassed_root);
+  }
+}
+
+}  // namespace canopy::delivery

@@ -1,0 +1,127 @@
+// Publishes by the table: to the name's group, into the trees of the matching patterns, and to the
+// matching routes, queue groups and logs. README.md has the rules.
+#pragma once
+
+#include "overlay/delivery/dispatcher.hpp"
+#include "overlay/delivery/log_copies.hpp"
+#include "overlay/delivery/route_choice.hpp"
+#include "overlay/interest/missed_entries.hpp"
+
+namespace canopy::delivery {
+
+class Distributor {
+ public:
+  Distributor(const interest::Host& host, const interest::Table& table,
+              const interest::Index& index, interest::MissedEntries& missed,
+              interest::SendFrame send, std::function<void()> after_completion)
+      : host_(host),
+        table_(table),
+        index_(index),
+        missed_(missed),
+        dispatcher_(host, table, index, touched_, std::move(send)),
+        after_completion_(std::move(after_completion)),
+        logs_(host, touched_, after_completion_) {}
+
+  // As Scribe::publish. With an empty name, the body is a named batch whose numbers are key hashes,
+  // and `key` is ignored.
+  void publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack, Buffer body,
+               scribe::PublishCompletion done, const scribe::PublishTerms& terms);
+  // Sends what is due and reports outcomes. `after_completion` is to call it.
+  void flush();
+
+  Dispatcher& dispatcher() noexcept { return dispatcher_; }
+  const Dispatcher& dispatcher() const noexcept { return dispatcher_; }
+  void tick();
+  // Messages that succeeded for their publisher, although a queue group has missed them.
+  std::uint64_t unassigned() const noexcept { return unassigned_; }
+  // Messages that took routes, and those that went through a tree instead.
+  std::uint64_t routed() const noexcept { return routed_; }
+  std::uint64_t diverted() const noexcept { return routes_.diverted(); }
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  using Indices = std::vector<std::uint32_t>;
+  enum class Path : std::uint8_t {
+    filters,       // the name has no group
+    both,          // the group of the name, and the filters
+    group,         // only the group; pattern subscribers are its members
+    created_group  // the same, and the table knows that it was created
+  };
+  struct Part {
+    Indices items;
+    Path path = Path::filters;
+    bool gated = false;     // queue members and logs wait for the group's verdict
+    std::string tree = {};  // its name, unless the part is for a group
+    bool in_routes = false;
+    const interest::Targets* targets = nullptr;  // of its text; valid until it is sent
+  };
+  // Where the messages of one name go.
+  struct Way {
+    Path path = Path::filters;
+    const interest::Targets* literal = nullptr;
+    bool group_routed = false;
+    PeerRef bypassed_root = {};
+  };
+  // Consecutive messages with one name, and where their entries in `direct_` and `taken_` end.
+  struct Stretch {
+    std::uint32_t end = 0;
+    std::size_t direct_end = 0;
+    std::size_t taken_end = 0;
+  };
+  // Copies for queue members that wait for their group's access list.
+  struct Gate {
+    std::deque<std::pair<channel::PendingBatch*, Indices>> waiting;
+    bool looking = false;
+    MonoTime open_until = {};  // the group was found to have no list for joining
+  };
+
+  void route(channel::PendingBatch& pending);
+  void route_to_one_queue(channel::PendingBatch& pending);
+  Way way_of(const channel::PendingBatch& pending, std::string_view name);
+  void assign_ids(channel::PendingBatch& pending);
+  void send_direct_copies(channel::PendingBatch& pending);
+  void find_destinations();
+  void expect_members(channel::PendingBatch& pending, std::uint32_t item) const;
+  void send_to_group(channel::PendingBatch& pending, std::string_view name, const Part& part);
+  void send_to_tree(channel::PendingBatch& pending, const Part& part);
+  void completed(channel::PendingBatch& pending, const Part& part,
+                 const scribe::PublishOutcome& outcome, bool is_group);
+  void note_absent_subscribers(const channel::PendingBatch& pending, const Part& part,
+                               bool every_pattern, bool every_member);
+  bool is_unknown_repeat(std::uint64_t name, const scribe::PublishOutcome& outcome);
+  void pass_gate(channel::PendingBatch& pending, const Indices& items, Path path);
+  void open_gate(const wire::GroupName& name);
+  void watch_progress(const channel::PendingBatch& pending);
+  void retire(channel::PendingBatch& pending);
+
+  const interest::Host& host_;
+  const interest::Table& table_;
+  const interest::Index& index_;
+  interest::MissedEntries& missed_;
+  std::vector<channel::PendingBatch*> touched_;
+  Dispatcher dispatcher_;
+  const std::function<void()> after_completion_;
+  LogCopies logs_;
+  RouteChoice routes_{host_, index_, dispatcher_.channels()};
+
+  std::map<std::uint64_t, channel::PendingBatch> batches_;
+  std::uint64_t last_batch_ = 0;
+  std::uint64_t unassigned_ = 0;
+  std::uint64_t routed_ = 0;
+  std::size_t bytes_ = 0;
+  std::multimap<MonoTime, std::uint64_t> partial_;
+  std::map<std::pair<std::string, std::string>, Gate> gates_;
+  boost::unordered_flat_map<std::uint16_t, std::uint64_t> stored_;  // hashes of recent positions
+  MonoTime sweep_at_ = never;
+  MonoTime notify_at_ = never;
+  interest::Matches matches_;
+  // Of the batch that is being routed: the texts with direct filters, and those whose routes it
+  // takes.
+  std::vector<Stretch> stretches_;
+  interest::Matches direct_;
+  interest::Matches taken_;
+  std::vector<channel::Sender::Destination*> destinations_;  // of those routes
+  std::vector<Dispatcher::Fan> fans_;
+};
+
+}  // namespace canopy::delivery

@@ -1,0 +1,63 @@
+#include "overlay/delivery/last_names.hpp"
+
+namespace canopy::delivery {
+namespace {
+
+// Publisher, incarnation and sequence.
+constexpr std::size_t id_size = Id::byte_count + 2 * sizeof(std::uint64_t);
+constexpr std::size_t slot_overhead = 64;
+
+}  // namespace
+
+void LastNames::record(std::uint64_t name_hash, const wire::MessageId& id,
+                       std::string_view content) {
+  const auto size = static_cast<std::uint32_t>(id_size + content.size());
+  Slot* slot = &newer_.slots[name_hash];
+  if (slot->capacity < size) {
+    // A name whose messages vary in size soon keeps its place.
+    const std::uint32_t capacity = slot->capacity == 0 ? size : size + size / 2;
+    const auto fits = [&] {
+      return newer_.bytes.size() + capacity + newer_.slots.size() * slot_overhead <=
+             generation_bytes_max_;
+    };
+    if (!fits()) {
+      newer_.slots.erase(name_hash);
+      if (capacity + slot_overhead > generation_bytes_max_)
+        return static_cast<void>(older_.slots.erase(name_hash));
+      std::swap(newer_, older_);
+      newer_.slots.clear();
+      newer_.bytes.clear();
+      slot = &newer_.slots[name_hash];
+    }
+    *slot = {newer_.bytes.size(), size, capacity};
+    newer_.bytes.resize(newer_.bytes.size() + capacity);
+  }
+  slot->size = size;
+  char* to = std::ranges::copy(id.publisher.to_bytes(), newer_.bytes.data() + slot->offset).out;
+  wire::store_big_endian(to, id.incarnation);
+  wire::store_big_endian(to + sizeof(id.incarnation), id.sequence);
+  wire::copy_bytes(content, to + sizeof(id.incarnation) + sizeof(id.sequence));
+}
+
+std::string_view LastNames::find(std::uint64_t name_hash) const {
+  for (const Generation* generation : {&newer_, &older_}) {
+    const auto slot = generation->slots.find(name_hash);
+    if (slot != generation->slots.end())
+      return {generation->bytes.data() + slot->second.offset, slot->second.size};
+  }
+  return {};
+}
+
+std::optional<wire::Multicast> LastNames::decode(const Buffer& record) {
+  if (record.size() <= id_size) return std::nullopt;
+  Id::Bytes publisher{};
+  std::copy_n(record.data(), publisher.size(), publisher.begin());
+  const char* numbers = record.data() + publisher.size();
+  wire::Multicast message;
+  message.id = {Id::from_bytes(publisher), wire::load_big_endian<std::uint64_t>(numbers),
+                wire::load_big_endian<std::uint64_t>(numbers + sizeof(std::uint64_t))};
+  message.body = record.slice(id_size, record.size() - id_size);
+  return message;
+}
+
+}  // namespace canopy::delivery

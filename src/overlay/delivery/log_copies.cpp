@@ -1,0 +1,120 @@
+#include "overlay/delivery/log_copies.hpp"
+
+#include <canopy/error.hpp>
+
+namespace canopy::delivery {
+
+LogCopies::Line& LogCopies::line_of(const interest::Filter& filter) {
+  if (latest_.first == &filter) return *latest_.second;
+  Line& line = lines_[{filter.name.creator, filter.log}];
+  line.token_key = filter.token_key;
+  latest_ = {&filter, &line};
+  return line;
+}
+
+void LogCopies::add(channel::PendingBatch& pending, std::uint32_t item,
+                    const interest::Matches& matches) {
+  const std::string_view name = pending.items[item].entry.name;
+  if (interest::is_inbox(name)) return;
+  for (const interest::Targets* targets : matches) {
+    for (const interest::Filter* filter : targets->logs) {
+      if (filter->log == name) continue;  // the group stores it anyway
+      std::deque<Waiting>& waiting = line_of(*filter).waiting;
+      if (waiting.empty() || waiting.back().pending != &pending) waiting.push_back({&pending});
+      Indices& items = waiting.back().items;
+      if (!items.empty() && items.back() == item) continue;  // two of its subjects match
+      items.push_back(item);
+      ++pending.items[item].copies;
+    }
+  }
+}
+
+void LogCopies::flush() {
+  latest_ = {};
+  for (auto next = lines_.begin(); next != lines_.end();) {
+    auto& [key, line] = *next;
+    while (!line.waiting.empty()) {
+      Waiting& first = line.waiting.front();
+      if (first.pending->items[first.items[first.next]].verdict ==
+          channel::PendingBatch::Verdict::awaited)
+        break;
+      send_next({key.second, key.first}, line.token_key, first);
+      if (first.next == first.items.size()) line.waiting.pop_front();
+    }
+    next = line.waiting.empty() ? lines_.erase(next) : std::next(next);
+  }
+}
+
+// Sends at most one batch.
+void LogCopies::send_next(const wire::GroupName& log, const std::string& token_key,
+                          Waiting& waiting) {
+  channel::PendingBatch& pending = *waiting.pending;
+  const wire::LogLabels* given = pending.terms.labels.get();
+  const bool is_series = given && given->first_number != 0;
+  const bool is_broken = host_.scribe.is_broken(pending.terms.chain);
+  wire::BatchWriter writer;
+  wire::LogLabels labels;
+  Indices sent;
+  for (; waiting.next < waiting.items.size(); ++waiting.next) {
+    const std::uint32_t index = waiting.items[waiting.next];
+    const channel::PendingBatch::Item& item = pending.items[index];
+    if (item.verdict == channel::PendingBatch::Verdict::awaited) break;
+    if (is_broken || item.verdict == channel::PendingBatch::Verdict::refused ||
+        !pending.admits(index, token_key)) {
+      pending.finish(index, is_broken ? errc::chain_broken : errc::no_such_group, false);
+      pending.touch(touched_);
+      continue;
+    }
+    if (!writer.has_room_for(item.entry.content.size() + labels.names.size()) ||
+        (is_series && !sent.empty() && index != sent.back() + 1))
+      break;
+    if (is_series && sent.empty()) labels = given->slice(index, 1);
+    if (given && !is_series) labels.set_id(writer.count(), wire::id_at(given->ids, index));
+    labels.add_name(item.entry.name);
+    writer.append_encoded(item.entry.content);
+    sent.push_back(index);
+  }
+  if (sent.empty()) return;
+  if (given) labels.condition = given->condition;
+  // It is no part of the chain, which a log that has just been deleted would break.
+  const scribe::PublishTerms terms{
+      .key = pending.terms.key,
+      .count = writer.count(),
+      .on_wait = pending.terms.on_wait,
+      .in_filters = true,
+      .labels = std::make_shared<const wire::LogLabels>(std::move(labels))};
+  host_.scribe.publish(
+      log, wire::AckMode::root, writer.finish().body,
+      [this, &pending, name = log.name, sent = std::move(sent)](scribe::PublishOutcome outcome) {
+        outcome.stored_in = name;
+        completed(pending, sent, std::move(outcome));
+      },
+      terms);
+}
+
+// A message is described by its own group if that has stored it, and else by the first log by name.
+void LogCopies::completed(channel::PendingBatch& pending, const Indices& items,
+                          scribe::PublishOutcome outcome) {
+  auto error = static_cast<errc>(outcome.error.value());
+  // The log has been replaced by a group of another mode.
+  if (error == errc{} && !outcome.persisted) error = errc::no_such_group;
+  if (pending.ack == wire::AckMode::none) error = errc::no_such_group;
+  for (std::uint32_t offset = 0; offset < outcome.count; ++offset) {
+    const std::uint32_t index = items[outcome.offset + offset];
+    channel::PendingBatch::Item& item = pending.items[index];
+    // A failure describes the message too, because its error may have a cause.
+    const bool describes = item.error == errc{} && error != errc::no_such_group &&
+                           (error != errc{} || !pending.is_persisted(item) ||
+                            outcome.stored_in < pending.outcomes[item.outcome].stored_in);
+    if (describes) {
+      item.outcome = static_cast<std::uint32_t>(pending.outcomes.size());
+      item.offset = offset;
+    }
+    pending.finish(index, error, error == errc{});
+  }
+  pending.outcomes.push_back(std::move(outcome));
+  pending.touch(touched_);
+  after_completion_();
+}
+
+}  // namespace canopy::delivery

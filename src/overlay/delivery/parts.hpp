@@ -1,0 +1,180 @@
+// Patterns and queue groups on one peer: the parts of this folder, and what their host calls.
+// README.md explains the protocol. No I/O. Not thread-safe.
+#pragma once
+
+#include "overlay/channel/carried_frames.hpp"
+#include "overlay/channel/receiver.hpp"
+#include "overlay/delivery/distributor.hpp"
+#include "overlay/delivery/handbacks.hpp"
+#include "overlay/delivery/last_names.hpp"
+#include "overlay/interest/directory/directories.hpp"
+#include "overlay/interest/known_logs.hpp"
+#include "overlay/interest/replicator.hpp"
+
+namespace canopy::delivery {
+
+class Parts {
+ public:
+  // Messages may have been published without this peer's entry for them.
+  struct OnMissed {
+    std::function<void(std::uint64_t filter)> filter;
+    std::function<void(const Id& group)> group;
+  };
+
+  // The index is shared so that other threads can keep using it.
+  Parts(const interest::Host& host, std::shared_ptr<interest::Index> index, OnMissed on_missed);
+  Parts(const Parts&) = delete;
+  Parts& operator=(const Parts&) = delete;
+
+  // Call it once the peer is active in the ring, and depart() before Scribe departs.
+  void start() { replicator_.start(); }
+  void depart();
+
+  // As Distributor::publish. `done` may be called within the call.
+  void publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack, Buffer body,
+               scribe::PublishCompletion done, const scribe::PublishTerms& terms);
+
+  // --- Subscriptions ---
+
+  // For a pattern, join its scribe::filter_group() first. For a direct filter or a route, give its
+  // member. `done` is called as by Advertiser::add_filter.
+  std::uint64_t add_filter(interest::Filter filter, channel::Receiver::Member* member,
+                           interest::Advertiser::Done done);
+  void hasten(std::uint64_t id, interest::Advertiser::Done sent) {
+    advertiser_.hasten(id, std::move(sent));
+  }
+  void when_confirmed(interest::Advertiser::Done done) {
+    advertiser_.when_confirmed(std::move(done));
+  }
+  // Whether the ring is small enough, and the table has room, for a route to another group.
+  bool admits_route();
+  void remove_filter(std::uint64_t id);
+  // Fails, and counts that, if the table has no room for a filter with this text.
+  boost::system::error_code admit_filter(std::string_view text);
+  // False while a peer of the ring is too old to use the table.
+  bool is_table_usable() const noexcept { return table_.is_usable(); }
+  void set_origin(std::uint64_t member, std::uint64_t origin) {
+    distributor_.dispatcher().set_origin(member, origin);
+  }
+  void room_changed(std::uint64_t member);
+  // This peer has joined the group for a subscription. Returns true if publishers send to it
+  // already. Otherwise `done` is called when they do. `counted` is as in Advertiser.
+  bool add_member(const Id& group, const wire::GroupName& name, bool counted,
+                  interest::Advertiser::Done done);
+  void remove_member(const Id& group) { advertiser_.remove_member(group); }
+  // A subscription continues an earlier one. Returns true if this peer may have published past it;
+  // other publishers report that themselves.
+  bool resume_member(const Id& group, const wire::GroupName& name) {
+    advertiser_.resume_member(group);
+    return missed_.may_have_skipped(interest::hash_name(name.creator, name.name));
+  }
+  // Calls `done` when publishers and patterns know of a new group or access list.
+  void group_changed(const wire::GroupName& name, bool restricted, interest::Advertiser::Done done);
+  void introduce_log(const wire::GroupName& name, const Buffer& subjects,
+                     interest::Advertiser::Done done) {
+    advertiser_.introduce_log(name, subjects, std::move(done));
+  }
+  // Checks and notes a named batch of a pattern's tree or a route. Returns the messages to deliver.
+  wire::Batch receive(const wire::MessageId& publisher, const wire::Batch& batch,
+                      std::uint64_t creator_hash);
+  // The latest message of a name that its root has not seen, from the group's routes or else from
+  // patterns. `done` may be called within the call.
+  void last(const wire::GroupName& name, bool from_routes,
+            std::function<void(const std::optional<wire::Multicast>&)> done);
+  // A later message has come through the group's tree.
+  void forget_last(const wire::GroupName& name) {
+    last_names_.forget(interest::hash_name(name.creator, name.name));
+  }
+  const interest::Index& index() const noexcept { return *index_; }
+  interest::Matcher& matcher() noexcept { return directories_.matcher(); }
+  Handbacks& handbacks() noexcept { return handbacks_; }
+  interest::KnownLogs& known_logs() noexcept { return known_logs_; }
+  const interest::KnownLogs& known_logs() const noexcept { return known_logs_; }
+
+  // --- scribe::Events, and the transport ---
+
+  bool ready_to_publish(const Id& group, const wire::GroupName& name);
+  void announce_again(const Id& group) { directories_.announce_again(group); }
+  bool is_log_subject(const wire::GroupName& name) const { return index_->has_log_for(name); }
+  // Returns whether the message was for this class.
+  bool on_multicast(const wire::Multicast& message);
+  void on_lost(const Id& group, LossCause cause);
+  void on_detached(const Id& group, boost::system::error_code reason);
+  void on_data(PeerRef from, const wire::InterestData& data);
+  void root_state_changed(const Id& group) { advertiser_.root_state_changed(group); }
+  void on_link(PeerRef peer, std::optional<std::uint64_t> features) {
+    replicator_.on_link(peer, features);
+  }
+  void unreachable(PeerRef peer) { distributor_.dispatcher().channels().unreachable(peer); }
+  void tick();
+
+  struct Counters {
+    std::uint64_t announcements = 0;
+    std::uint64_t announcement_timeouts = 0;
+    std::uint64_t refused = 0;
+    std::uint64_t missed = 0;
+    std::uint64_t filters = 0;
+    std::uint64_t names = 0;
+    std::uint64_t bypassed = 0;
+    std::uint64_t reassigned = 0;
+    std::uint64_t handed_back = 0;
+    std::uint64_t discarded = 0;
+    std::uint64_t unassigned = 0;
+    std::uint64_t routed = 0;
+    std::uint64_t diverted = 0;
+    std::uint64_t routes_refused = 0;
+    std::uint64_t carried = 0;
+  };
+  Counters counters() const;
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  struct LastCall {
+    MonoTime deadline;
+    std::function<void(const std::optional<wire::Multicast>&)> done;
+  };
+
+  interest::SendFrame sender();
+  Handbacks::Hooks handback_hooks();
+  void handle(PeerRef from, const interest::pb::Frame& frame, const Buffer& body);
+  void flush();
+  void on_missed(PeerRef from, const interest::pb::Missed& missed);
+  void report_missed(const Id& group);
+  void leave_last_to_root(const wire::GroupName& name);
+  void keep_last(std::string_view group, const Buffer& record);
+
+  const interest::Host host_;
+  const std::shared_ptr<interest::Index> index_;
+  const OnMissed on_missed_;
+  interest::KnownLogs known_logs_{host_, *index_};
+  interest::Table table_{host_.env.peers(), host_.self(), *index_,
+                         std::bind_front(&interest::KnownLogs::keep_subject, &known_logs_)};
+  interest::Advertiser advertiser_{host_, table_, *index_,
+                                   [this](const Id& id) { report_missed(id); }};
+  interest::MissedEntries missed_{host_, table_, sender()};
+  Distributor distributor_{host_, table_, *index_, missed_, sender(), [this] { flush(); }};
+  interest::Replicator replicator_{host_, table_, *index_, advertiser_,
+                                   [this](const interest::Table::News& news, bool heard) {
+                                     missed_.on_news(news, heard);
+                                     if (news.skipped_routes) receiver_.report_missed_to_routes();
+                                   }};
+  channel::Receiver receiver_{host_, sender()};
+  channel::CarriedFrames carried_{host_, receiver_};
+  Handbacks handbacks_{host_, handback_hooks()};
+  LastNames last_names_{host_.config.last_bytes_max / 2};
+  interest::Directories directories_{host_.config, host_.scribe, host_.env};
+
+  std::deque<std::pair<interest::pb::Frame, Buffer>> to_self_;
+  std::map<std::uint64_t, LastCall> last_calls_;
+  std::uint64_t last_call_ = 0;
+  std::uint64_t namesakes_ = 0;
+  std::size_t held_bytes_ = 0;  // of publishes that wait for the table
+  std::uint64_t filters_refused_ = 0;
+  std::uint64_t routes_refused_ = 0;
+  std::uint64_t missed_reports_ = 0;
+  bool flushing_ = false;
+  bool flush_again_ = false;
+  interest::Matches matches_;
+};
+
+}  // namespace canopy::delivery

@@ -1,0 +1,107 @@
+#include "overlay/delivery/route_choice.hpp"
+
+#include <algorithm>
+
+namespace canopy::delivery {
+namespace {
+
+constexpr int calm_heartbeats = 5;
+
+}  // namespace
+
+// Leaving the tree also takes a pause in which its last message arrives.
+bool RouteChoice::has_calmed(const Crowding& crowding, MonoTime now) const {
+  return now > crowding.busy_at + calm_heartbeats * host_.heartbeat() &&
+         (!crowding.in_tree ||
+          now > crowding.used_at + host_.heartbeat() / 2 + host_.pastry.round_trips().for_answer());
+}
+
+bool RouteChoice::takes_routes(const interest::Targets& targets, bool with_tree,
+                               const channel::PendingBatch& pending) {
+  const MonoTime now = pending.started;
+  if (targets.routes.empty() || targets.routes.size() > route_peers_max || !index_.uses_routes())
+    return false;
+  if (const auto found = crowded_.find(targets.hash); found != crowded_.end()) {
+    if (!has_calmed(found->second, now)) return !(found->second.in_tree |= with_tree);
+    crowded_.erase(found);
+  }
+  // Leaving the routes costs the order across names, so it depends on the name's own backlog.
+  const std::uint64_t sender = with_tree ? 0 : pending.terms.sender;
+  const std::size_t coming = sender != 0 ? pending.body.size() : 0;
+  if (channels_.is_machine_local() ||
+      channels_.backlog() + coming * targets.routes.size() < backlog_max())
+    return true;
+  // If one peer keeps up, the publisher's own link is not the limit.
+  std::size_t least = SIZE_MAX;
+  std::size_t copies = with_tree ? 1 : 0;
+  for (const interest::Filter* route : targets.routes) {
+    const channel::Sender::Destination& destination = channels_.destination_of(*route);
+    if (!destination.is_remote() || destination.is_suspected()) continue;
+    least = std::min(least, coming + channel::Sender::backlog(destination, sender));
+    ++copies;
+  }
+  if (copies < 2 || least * (copies - 1) < (with_tree ? 4 : 1) * backlog_max()) return true;
+  if (now > swept_at_ + calm_heartbeats * host_.heartbeat()) {
+    swept_at_ = now;
+    std::erase_if(crowded_, [&](const auto& text) { return has_calmed(text.second, now); });
+  }
+  crowded_[targets.hash] = {.busy_at = now, .used_at = now, .in_tree = with_tree};
+  return !with_tree;
+}
+
+channel::Carriers::Carrier* RouteChoice::find_carrier(const interest::Targets& targets) {
+  wire::Peers peers;
+  for (const interest::Filter* route : targets.routes) {
+    const channel::Sender::Destination& destination = channels_.destination_of(*route);
+    if (destination.is_remote() && !destination.is_down()) peers.push_back(route->owner);
+  }
+  std::ranges::sort(peers);
+  peers.erase(std::unique(peers.begin(), peers.end()), peers.end());
+  return peers.size() < 2 ? nullptr : channels_.carriers().find(peers);
+}
+
+RouteChoice::Crowding* RouteChoice::note_use(const interest::Targets& targets, std::size_t bytes) {
+  const auto found = crowded_.find(targets.hash);
+  if (found == crowded_.end()) return nullptr;
+  Crowding& crowding = found->second;
+  const MonoTime now = crowding.used_at = host_.env.now();
+  if (now >= crowding.counted_from + host_.heartbeat()) {
+    crowding.counted_from = now;
+    crowding.bytes = 0;
+  }
+  if ((crowding.bytes += bytes * targets.routes.size()) > backlog_max()) crowding.busy_at = now;
+  return &crowding;
+}
+
+channel::Carriers::Carrier* RouteChoice::carrier_of(const interest::Targets& targets,
+                                                    std::size_t bytes) {
+  return note_use(targets, bytes) ? find_carrier(targets) : nullptr;
+}
+
+void RouteChoice::divert(const interest::Targets& targets, const wire::GroupName& tree,
+                         std::size_t bytes, scribe::PublishTerms& terms) {
+  if (targets.routes.empty()) return;
+  diverted_ += terms.count;
+  note_use(targets, bytes);
+  if (channels_.backlog() == 0) return;
+  for (const interest::Filter* route : targets.routes) {
+    if (!channels_.has_copies(route->owner, route->id)) continue;
+    const Id id = scribe::group_id(tree, Id::bits);
+    auto& routes = draining_[id];
+    if (std::ranges::count(routes, std::pair(route->owner, route->id)) == 0)
+      routes.emplace_back(route->owner, route->id);
+    terms.may_leave = [this, id] { return !draining_.contains(id); };
+  }
+}
+
+void RouteChoice::release() {
+  for (auto next = draining_.begin(); next != draining_.end();) {
+    auto& [tree, routes] = *next;
+    while (!routes.empty() && !channels_.has_copies(routes.back().first, routes.back().second))
+      routes.pop_back();
+    if (routes.empty()) host_.scribe.resume_publishing(tree);
+    next = routes.empty() ? draining_.erase(next) : std::next(next);
+  }
+}
+
+}  // namespace canopy::delivery

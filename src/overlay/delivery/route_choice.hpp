@@ -1,0 +1,57 @@
+// Decides whether a publisher sends to the routes of a name or pattern, or leaves them to the tree.
+//
+// Routes cost the publisher's link one copy for each peer. So a text is "crowded" from when its
+// extra copies queue on the network until it has calmed down. It then uses a carrier, or the tree
+// if that gets a copy anyway. The first messages for the tree wait until the routes have drained.
+#pragma once
+
+#include "overlay/channel/sender.hpp"
+
+namespace canopy::delivery {
+
+inline constexpr std::size_t route_peers_max = 64;  // of one text
+
+class RouteChoice {
+ public:
+  RouteChoice(const interest::Host& host, const interest::Index& index, channel::Sender& channels)
+      : host_(host), index_(index), channels_(channels) {}
+
+  // `with_tree` says that the tree gets a copy in any case. The answer stays the same while the
+  // batch and the channels do.
+  bool takes_routes(const interest::Targets& targets, bool with_tree,
+                    const channel::PendingBatch& pending);
+  // For messages that take the routes: the carrier for the remote ones, if any.
+  channel::Carriers::Carrier* carrier_of(const interest::Targets& targets, std::size_t bytes);
+  // These bytes go through the tree instead of the routes. Makes `terms` wait, if that is needed.
+  void divert(const interest::Targets& targets, const wire::GroupName& tree, std::size_t bytes,
+              scribe::PublishTerms& terms);
+  // Lets the diverted publishes go whose routes have drained.
+  void release();
+
+  std::uint64_t diverted() const noexcept { return diverted_; }
+
+ private:
+  struct Crowding {
+    MonoTime busy_at = {};
+    MonoTime used_at = {};
+    MonoTime counted_from = {};
+    std::size_t bytes = 0;
+    bool in_tree = false;
+  };
+
+  Crowding* note_use(const interest::Targets& targets, std::size_t bytes);
+  channel::Carriers::Carrier* find_carrier(const interest::Targets& targets);
+  // Of the copies beyond the first.
+  std::size_t backlog_max() const noexcept { return host_.config.plan_burst_bytes; }
+  bool has_calmed(const Crowding& crowding, MonoTime now) const;
+
+  const interest::Host& host_;
+  const interest::Index& index_;
+  channel::Sender& channels_;
+  std::map<std::uint64_t, Crowding> crowded_;  // by Targets::hash
+  MonoTime swept_at_ = {};
+  std::map<Id, std::vector<std::pair<PeerRef, std::uint64_t>>> draining_;  // routes, by tree
+  std::uint64_t diverted_ = 0;
+};
+
+}  // namespace canopy::delivery

@@ -1,0 +1,36 @@
+// The parts of the protocol that every node has.
+#pragma once
+
+#include "overlay/durable/appender.hpp"
+#include "overlay/durable/calls.hpp"
+#include "overlay/durable/client.hpp"
+#include "overlay/durable/inventory.hpp"
+#include "overlay/durable/server.hpp"
+
+namespace canopy::durable {
+
+struct Parts {
+  explicit Parts(Host node) : host(std::move(node)) {}
+  Parts(const Parts&) = delete;
+  Parts& operator=(const Parts&) = delete;
+
+  void serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done) {
+    const bool is_census = call.kind() == Call::LIST_GROUPS || call.kind() == Call::REPORT_PEER;
+    (is_census ? answer_census : serve_log)(from, std::move(call), done);
+  }
+
+  Host host;
+  Server server{host, [this](const Call& probe, const Finder::Found& found) {
+                  rival_finder.find(probe, found);
+                }};
+  Inventory inventory{host};
+  const calls::Transport::Serve serve_log = std::bind_front(&Server::serve, &server);
+  calls::Transport::Serve answer_census = serve_log;  // the node replaces it
+  calls::Transport transport{host.env, host.self, host.is_stopping, link_lane_of,
+                             std::bind_front(&Parts::serve, this)};
+  Client client{host, transport};
+  Finder rival_finder{host, transport};  // its searches must not merge with the client's
+  Appender appender{client};
+};
+
+}  // namespace canopy::durable

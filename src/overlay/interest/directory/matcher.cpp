@@ -1,0 +1,251 @@
+#include "overlay/interest/directory/matcher.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <canopy/error.hpp>
+#include <canopy/pattern.hpp>
+
+#include "base/find.hpp"
+
+namespace canopy::interest {
+namespace {
+
+constexpr std::size_t matches_max = 200'000;  // of all patterns together
+constexpr unsigned activation_attempts = 4;   // enough to outlast the failure of a directory's root
+constexpr std::size_t activations_max =
+    512;  // at once; a publisher's and a root's queues take more
+
+std::string literal_prefix(const std::string& pattern) {
+  const std::size_t dot = pattern.rfind('.', pattern.find_first_of("*>"));
+  return dot == std::string::npos ? "" : pattern.substr(0, dot + 1);
+}
+
+}  // namespace
+
+Matcher::Handle Matcher::add(const wire::GroupName& pattern, Subscriber& subscriber) {
+  const wire::GroupName directory = subscribers_group(pattern, scope_of(pattern.name));
+  const Id id = scribe::group_id(directory, Id::bits);
+  const Handle handle = ++last_handle_;
+  patterns_.emplace(handle, Pattern{pattern, &subscriber, id});
+  directories_[id].emplace(literal_prefix(pattern.name), handle);
+  scribe_.join(directory, [this, handle](boost::system::error_code error) {
+    if (!patterns_.contains(handle)) return;
+    if (error) return patterns_.at(handle).subscriber->failed(error);
+    inactive_.insert(handle);
+    activate_next();
+  });
+  sweep_at_ = std::min(sweep_at_, env_.now() + timing_.refresh_interval);
+  env_.wake_at(sweep_at_);
+  return handle;
+}
+
+void Matcher::invalidate(const wire::GroupName& name, Scope scope, scribe::PublishCompletion done) {
+  scribe_.publish(publishers_group(name, scope), wire::AckMode::members, Buffer::copy_of(name.name),
+                  std::move(done), {.within = timing_.answer_timeout});
+}
+
+void Matcher::activate_next() {
+  while (activations_ < activations_max && !inactive_.empty())
+    activate(inactive_.extract(inactive_.begin()).value(), activation_attempts);
+}
+
+void Matcher::activate(Handle handle, unsigned attempts) {
+  const wire::GroupName& name = patterns_.at(handle).name;
+  ++activations_;
+  invalidate(name, scope_of(name.name),
+             [this, handle, attempts](const scribe::PublishOutcome& outcome) {
+               --activations_;
+               activate_next();
+               if (!patterns_.contains(handle)) return;
+               Pattern& pattern = patterns_.at(handle);
+               const bool no_publishers = outcome.error == errc::no_such_group;
+               if (outcome.error && !no_publishers)
+                 return attempts > 1 ? activate(handle, attempts - 1)
+                                     : pattern.subscriber->failed(outcome.error);
+               // Announced times appear later by their time in transit. If every publisher has
+               // confirmed, a message that seems to follow the activation closely was in fact sent
+               // before it.
+               pattern.expects_from =
+                   env_.now() + (outcome.reach.complete ? timing_.heartbeat : Duration::zero());
+               pattern.subscriber->activated();
+             });
+}
+
+void Matcher::group_changed(const wire::GroupName& name, std::function<void()> done) {
+  const auto left = std::make_shared<int>(2);
+  const auto count_down = [left, done = std::move(done)](const scribe::PublishOutcome&) {
+    if (--*left == 0) done();
+  };
+  for (const Scope scope : {Scope::first_segment, Scope::all_names})
+    has_directory(name.name, scope) ? invalidate(name, scope, count_down) : count_down({});
+}
+
+void Matcher::remove(Handle handle) {
+  const Pattern& pattern = patterns_.at(handle);
+  for (const auto& [group, match] : pattern.matches) drop(pattern, group, match);
+  auto& others = directories_.at(pattern.directory);
+  others.erase({literal_prefix(pattern.name.name), handle});
+  inactive_.erase(handle);
+  if (others.empty()) {
+    directories_.erase(pattern.directory);
+    scribe_.leave(pattern.directory);
+  }
+  patterns_.erase(handle);
+}
+
+void Matcher::drop(const Pattern& pattern, const Id& group, const Match& match) {
+  --matches_;
+  if (match.state != Match::State::outside) pattern.subscriber->unfollow(group);
+  for (const auto& answer : match.answers) count_down(*answer);
+}
+
+// --- Announcements ---
+
+bool Matcher::on_multicast(const wire::Multicast& message) {
+  const auto directory = directories_.find(message.group);
+  if (directory == directories_.end()) return false;
+  if (message.asking.asker) scribe_.expect_replies(message, 1);
+  const auto answer = std::make_shared<Answer>(Answer{message.id});
+  const auto& by_prefix = directory->second;
+  std::set<Handle> over_limit;
+  for (const Announcement& announcement : decode(message.body.view(), env_.now())) {
+    for (std::size_t length = 0; length < announcement.name.size(); ++length) {
+      if (length != 0 && announcement.name[length - 1] != '.') continue;
+      const std::string prefix = announcement.name.substr(0, length);
+      for (auto entry = by_prefix.lower_bound({prefix, 0});
+           entry != by_prefix.end() && entry->first == prefix; ++entry) {
+        Pattern& pattern = patterns_.at(entry->second);
+        if (pattern_matches(pattern.name.name, announcement.name) &&
+            !follow(pattern, announcement, answer))
+          over_limit.insert(entry->second);
+      }
+    }
+  }
+  missed_reports_ += over_limit.size();
+  for (const Handle handle : over_limit)
+    patterns_.at(handle).subscriber->missed(LossCause::not_subscribed);
+  count_down(*answer);
+  return true;
+}
+
+// Returns false if there is no room for another group.
+bool Matcher::follow(Pattern& pattern, const Announcement& announcement,
+                     const std::shared_ptr<Answer>& answer) {
+  const wire::GroupName name{announcement.name, pattern.name.creator};
+  const Id id = scribe::group_id(name, Id::bits);
+  if (!pattern.matches.contains(id)) {
+    if (matches_ == matches_max) return false;
+    ++matches_;
+  }
+  Match& match = pattern.matches[id];
+  match.active_at = env_.now();
+  if (const auto& sent = announcement.sent; sent && sent->last >= pattern.expects_from)
+    match.first_sent = std::min(match.first_sent, std::max(sent->first, pattern.expects_from));
+  if (match.state == Match::State::joined) {
+    if (match.first_sent < match.joined_at) report_loss(pattern, match);
+    return true;
+  }
+  ++answer->outstanding;
+  match.answers.push_back(answer);
+  if (std::exchange(match.state, Match::State::joining) == Match::State::outside) {
+    match.asked_for = match.answers.size();
+    pattern.subscriber->follow(id, name);
+  } else {
+    match.name = name.name;
+  }
+  return true;
+}
+
+void Matcher::on_joined(Handle handle, const Id& group, boost::system::error_code error) {
+  Pattern& pattern = patterns_.at(handle);
+  Match& match = pattern.matches.at(group);
+  match.state = error ? Match::State::outside : Match::State::joined;
+  match.joined_at = env_.now();
+  if (error == errc::denied || error == errc::no_such_group) {
+    match.first_sent = never;
+  } else if (error || match.first_sent != never) {
+    report_loss(pattern, match);
+  }
+  auto answers = std::exchange(match.answers, {});
+  // The group may have been created between this refusal and a later announcement.
+  if (error == errc::no_such_group && answers.size() > match.asked_for) {
+    match.answers.assign(answers.begin() + static_cast<std::ptrdiff_t>(match.asked_for),
+                         answers.end());
+    answers.resize(match.asked_for);
+    refused_.emplace_back(handle, group);
+    env_.wake_after({});
+  }
+  for (const auto& answer : answers) count_down(*answer);
+}
+
+void Matcher::join_again() {
+  for (const auto& [handle, id] : std::exchange(refused_, {})) {
+    Pattern* pattern = find_mapped(patterns_, handle);
+    Match* match = pattern ? find_mapped(pattern->matches, id) : nullptr;
+    if (!match || match->state != Match::State::outside || match->answers.empty()) continue;
+    match->state = Match::State::joining;
+    match->asked_for = match->answers.size();
+    pattern->subscriber->follow(id, {std::exchange(match->name, {}), pattern->name.creator});
+  }
+}
+
+void Matcher::report_loss(const Pattern& pattern, Match& match) {
+  if (pattern.expects_from == never || std::exchange(match.loss_reported, true)) return;
+  ++missed_reports_;
+  pattern.subscriber->missed(LossCause::not_subscribed);
+}
+
+void Matcher::count_down(Answer& answer) {
+  if (--answer.outstanding == 0) scribe_.decline(answer.request);
+}
+
+void Matcher::on_message(Handle handle, const Id& group) {
+  patterns_.at(handle).matches.at(group).active_at = env_.now();
+}
+
+void Matcher::on_left(Handle handle, const Id& group) {
+  matches_ -= patterns_.at(handle).matches.erase(group);
+}
+
+// --- Failures and time ---
+
+// Announcements were lost, or a partition has healed whose other side never heard of the patterns.
+void Matcher::on_lost(const Id& group, LossCause cause) {
+  const auto directory = directories_.find(group);
+  if (directory == directories_.end()) return;
+  for (const auto& [prefix, handle] : directory->second)
+    patterns_.at(handle).subscriber->missed(cause);
+  // One wide pattern stands for several, because their messages could overflow the publish queue.
+  wire::GroupName name = patterns_.at(directory->second.begin()->second).name;
+  const Scope scope = scope_of(name.name);
+  if (directory->second.size() > 1)
+    name.name = scope == Scope::all_names ? ">" : name.name.substr(0, name.name.find('.')) + ".>";
+  invalidate(name, scope, [](const scribe::PublishOutcome&) {});
+}
+
+void Matcher::on_detached(const Id& group, boost::system::error_code reason) {
+  const auto directory = directories_.find(group);
+  if (directory == directories_.end()) return;
+  for (const auto& [prefix, handle] : std::set(directory->second))
+    patterns_.at(handle).subscriber->failed(reason);
+}
+
+void Matcher::tick() {
+  join_again();
+  if (sweep_at_ == never) return;
+  if (const MonoTime now = env_.now(); now >= sweep_at_) {
+    for (auto& entry : patterns_) {
+      std::erase_if(entry.second.matches, [&](const auto& match) {
+        // Measured from the planned time, so that a suspended process does not leave busy groups.
+        const bool idle = sweep_at_ >= match.second.active_at + 2 * timing_.validity;
+        if (idle) drop(entry.second, match.first, match.second);
+        return idle;
+      });
+    }
+    sweep_at_ = patterns_.empty() ? never : now + timing_.refresh_interval;
+  }
+  env_.wake_at(sweep_at_);
+}
+
+}  // namespace canopy::interest

@@ -1,0 +1,114 @@
+// The subscriber's side of pattern subscriptions: decides which groups each pattern follows.
+//
+// A pattern joins its directory and tells the publishers to announce matching groups again. It
+// answers an announcement once the host has joined the matching groups, and leaves a group that has
+// been idle for twice the validity of an announcement. Messages travel in each group's own tree,
+// so access lists, ordering and flow control apply to them as they do to any member.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+
+#include "overlay/interest/directory/directory.hpp"
+#include "overlay/scribe/scribe.hpp"
+
+namespace canopy::interest {
+
+class Matcher {
+ public:
+  using Handle = std::uint64_t;
+
+  // The host's part of one pattern. Only activated() and failed() may call remove().
+  class Subscriber {
+   public:
+    // Messages published from now on will arrive.
+    virtual void activated() = 0;
+    virtual void failed(boost::system::error_code error) = 0;
+    // Joins the group and reports the result to on_joined(), possibly within this call.
+    virtual void follow(const Id& group, const wire::GroupName& name) = 0;
+    virtual void unfollow(const Id& group) = 0;
+    // Matching messages may have been published while the host was not in their group.
+    virtual void missed(LossCause cause) = 0;
+
+   protected:
+    ~Subscriber() = default;
+  };
+
+  Matcher(const scribe::Config& config, scribe::Scribe& scribe, wire::Env& env)
+      : timing_(config), scribe_(scribe), env_(env) {}
+
+  // The pattern must be valid and have a wildcard. The subscriber must live until remove().
+  Handle add(const wire::GroupName& pattern, Subscriber& subscriber);
+  void remove(Handle handle);
+
+  // Events of a followed group.
+  void on_joined(Handle handle, const Id& group, boost::system::error_code error);
+  void on_message(Handle handle, const Id& group);
+  void on_left(Handle handle, const Id& group);
+
+  // After a group was created or its access list changed, lets patterns that it refused try again.
+  void group_changed(const wire::GroupName& name, std::function<void()> done);
+
+  // See Directories.
+  bool on_multicast(const wire::Multicast& message);
+  void on_lost(const Id& group, LossCause cause);
+  void on_detached(const Id& group, boost::system::error_code reason);
+  void tick();
+  // How often a pattern was not in a group that had messages for it.
+  std::uint64_t missed_reports() const noexcept { return missed_reports_; }
+
+ private:
+  // The answer to an announcement, which is sent when nothing is outstanding.
+  struct Answer {
+    wire::MessageId request;
+    std::size_t outstanding = 1;
+  };
+
+  struct Match {
+    enum class State { outside, joining, joined };
+    State state = State::outside;
+    MonoTime joined_at{};
+    MonoTime active_at{};
+    MonoTime first_sent = never;  // the earliest announced message that the pattern should have had
+    bool loss_reported = false;
+    std::vector<std::shared_ptr<Answer>> answers;
+    std::size_t asked_for = 0;  // how many of those were there when the join began
+    std::string name;           // set only if there are more
+  };
+
+  struct Pattern {
+    wire::GroupName name;
+    Subscriber* subscriber = nullptr;
+    Id directory;
+    MonoTime expects_from = never;  // messages sent before this time are no loss
+    std::map<Id, Match> matches = {};
+  };
+
+  void invalidate(const wire::GroupName& name, Scope scope, scribe::PublishCompletion done);
+  void activate_next();
+  void activate(Handle handle, unsigned attempts);
+  bool follow(Pattern& pattern, const Announcement& announcement,
+              const std::shared_ptr<Answer>& answer);
+  void join_again();
+  void report_loss(const Pattern& pattern, Match& match);
+  void count_down(Answer& answer);
+  void drop(const Pattern& pattern, const Id& group, const Match& match);
+
+  const Timing timing_;
+  scribe::Scribe& scribe_;
+  wire::Env& env_;
+  std::map<Handle, Pattern> patterns_;
+  // By the id of their subscribers' group, and then by the text before the first wildcard.
+  std::map<Id, std::set<std::pair<std::string, Handle>>> directories_;
+  std::set<Handle> inactive_;                   // wait for their turn to be activated
+  std::vector<std::pair<Handle, Id>> refused_;  // joins to repeat
+  std::size_t activations_ = 0;
+  std::uint64_t missed_reports_ = 0;
+  Handle last_handle_ = 0;
+  std::size_t matches_ = 0;
+  MonoTime sweep_at_ = never;
+};
+
+}  // namespace canopy::interest

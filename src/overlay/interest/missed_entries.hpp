@@ -1,0 +1,87 @@
+// Tells owners that this peer may have published past their subscribers. A report waits until the
+// owner is heard from, because it was usually out of reach. Without a receipt it is repeated twice.
+#pragma once
+
+#include <array>
+#include <deque>
+#include <set>
+
+#include "overlay/interest/host.hpp"
+#include "overlay/interest/table.hpp"
+
+namespace canopy::interest {
+
+class MissedEntries {
+ public:
+  // `send` must also reach this peer itself.
+  MissedEntries(const Host& host, const Table& table, SendFrame send)
+      : host_(host), table_(table), send_(std::move(send)) {}
+
+  void note_publish(std::string_view name, MonoTime now, bool skips_group);
+  // A message has not reached this filter's subscriber, or the members that a group had then.
+  void skipped(const Filter& filter) { reports_[filter.owner].filters.insert(filter.id); }
+  void skipped_members(std::uint64_t name_hash, MonoTime published_at);
+  // Checks the entries that came late, and reports to their owner if it was `heard` itself.
+  void on_news(const Table::News& news, bool heard);
+  // The table's group may have had two roots, of which one confirmed a change for the other's
+  // peers.
+  void on_table_lost();
+  void on_receipt(PeerRef owner, std::uint64_t number) { reports_[owner].frames.erase(number); }
+  // Sends the reports without waiting for their owners.
+  void depart();
+  // Whether a subscriber that resumes this group must be told of a possible loss.
+  bool may_have_skipped(std::uint64_t name_hash) const;
+
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  static constexpr std::size_t buckets = 64;
+  static std::size_t bucket_of(std::string_view name) noexcept;
+
+  struct PendingFrame {
+    pb::Frame frame;
+    unsigned sends = 0;
+    MonoTime due = {};
+  };
+  struct Report {
+    std::set<std::uint64_t> filters;
+    std::set<std::uint64_t> bypassed_roots;
+    std::map<std::uint64_t, MonoTime> names;  // for a member that had joined by then
+    std::map<std::uint64_t, PendingFrame> frames;
+  };
+
+  // An entry that came as a change after this peer had published a similar name. That is a loss
+  // only if the owner had stopped waiting, which this peer learns later.
+  struct Recent {
+    PeerRef owner;
+    std::uint64_t version = 0;
+    bool is_filter = false;
+    std::uint64_t id = 0;  // of the filter, or the hash of the name
+    MonoTime published_at;
+    MonoTime arrived_at;
+    bool asked = false;  // the owner has been asked to judge it
+  };
+
+  std::optional<MonoTime> published_at(const Filter& filter) const;
+  void remember(const Table::News& news);
+  void note_late_group(std::uint64_t name_hash, MonoTime since);
+  pb::Missed& next_entry(PeerRef owner);
+  void send_report(PeerRef owner);
+  void ask_owner(PeerRef owner, std::uint64_t first_version, std::uint64_t last_version);
+  template <class Predicate>
+  void report_recent(const Predicate& was_late);
+
+  const Host& host_;
+  const Table& table_;
+  const SendFrame send_;
+  // Until when may_have_skipped() holds, by the low bits of the hash, which bounds the size.
+  std::map<std::uint16_t, MonoTime> skipped_until_;
+  std::map<PeerRef, Report> reports_;
+  std::uint64_t entries_ = 0;
+  std::deque<Recent> recent_;
+  // When this peer last published, by the first two bytes of the name; and past a name's group.
+  std::array<std::optional<MonoTime>, buckets> published_at_{};
+  std::optional<MonoTime> skipped_group_at_;
+};
+
+}  // namespace canopy::interest

@@ -1,0 +1,396 @@
+#include "overlay/interest/table.hpp"
+
+#include <algorithm>
+
+#include <boost/unordered/unordered_flat_set.hpp>
+
+#include "base/boot_mark.hpp"
+#include "base/text.hpp"
+#include "overlay/interest/member_rank.hpp"
+#include "overlay/wire/named_batch.hpp"
+
+namespace canopy::interest {
+namespace {
+
+constexpr std::size_t early_updates_max = 256;  // of one owner
+constexpr std::uint32_t owner_pages_max = 16'384;
+constexpr int owner_addresses_max = 16;
+
+std::string id_text(const Id& id) {
+  const Id::Bytes bytes = id.to_bytes();
+  return {bytes.begin(), bytes.end()};
+}
+
+std::string_view first_segment(std::string_view name) { return name.substr(0, name.find('.')); }
+
+}  // namespace
+
+std::uint32_t age_ms(MonoTime since, MonoTime now) {
+  const auto age = std::chrono::ceil<std::chrono::milliseconds>(now - since).count();
+  return static_cast<std::uint32_t>(std::clamp<std::int64_t>(age, 1, UINT32_MAX));
+}
+
+void write_owner(const PeerDescriptor& peer, pb::Owner& to) {
+  to.set_id(id_text(peer.id));
+  to.set_incarnation(peer.incarnation);
+  to.set_name(peer.name);
+  to.set_roles(peer.roles);
+  to.set_zone(peer.zone);
+  for (const Endpoint& endpoint : peer.addresses) {
+    pb::Address& address = *to.add_addresses();
+    address.set_host(endpoint.host);
+    address.set_port(endpoint.port);
+  }
+}
+
+void write_filter(const Filter& filter, pb::Filter& to) {
+  to.set_id(filter.id);
+  to.set_creator(filter.name.creator);
+  to.set_text(filter.name.name);
+  to.set_literal(filter.literal);
+  to.set_direct(filter.direct);
+  to.set_queue(filter.queue);
+  filter.route&& filter.literal ? to.set_route_active(filter.active) : to.set_active(filter.active);
+  to.set_route(filter.route);
+  to.set_shares_channel(filter.shares_channel);
+  to.set_token_key(filter.token_key);
+  to.set_token_only(filter.token_only);
+  to.set_log(filter.log);
+  to.set_identity(filter.identity);
+}
+
+Table::~Table() {
+  for (auto& [ref, owner] : owners_)
+    for (const auto& [id, filter] : owner.filters) index_.remove(filter);
+}
+
+PeerRef Table::owner_of(const pb::Update& update) {
+  const pb::Owner& owner = update.owner();
+  if (owner.id().size() != Id::byte_count || !is_valid_name(owner.name()) ||
+      owner.addresses_size() > owner_addresses_max)
+    return {};
+  Id::Bytes bytes{};
+  std::ranges::copy(owner.id(), bytes.begin());
+  PeerDescriptor peer{Id::from_bytes(bytes),
+                      owner.incarnation(),
+                      owner.name(),
+                      {},
+                      static_cast<std::uint8_t>(owner.roles()),
+                      owner.zone()};
+  for (const pb::Address& address : owner.addresses())
+    peer.addresses.push_back({address.host(), static_cast<std::uint16_t>(address.port())});
+  return peers_.intern(std::move(peer));
+}
+
+Table::News Table::apply(PeerRef ref, const pb::Update& update, MonoTime now, bool is_partial) {
+  News news{ref, update.version()};
+  applied_at_ = now;
+  for (const std::uint64_t peer : update.skipped())
+    news.skipped_routes |= peer == boot_mark(peers_[self_].id, peers_[self_].incarnation);
+  if (update.unconfirmed() != 0) {
+    news.unconfirmed.emplace(update.unconfirmed(),
+                             now - std::chrono::milliseconds(update.unconfirmed_age_ms()));
+    news.first_unconfirmed = update.first_unconfirmed();
+  }
+  const auto [entry, is_new] = owners_.try_emplace(ref);
+  Owner& owner = entry->second;
+  const std::uint64_t before = owner.version;
+  if (update.version() >= owner.latest && !is_partial)
+    forbid_routes(owner, update.forbids_routes());
+  owner.latest = std::max(owner.latest, update.version());
+  if (update.pages() == 0 || is_new) owner.silent_rounds = update.silent_rounds();
+
+  if (update.version() <= owner.version) {
+    // It is known already.
+  } else if (update.pages() != 0) {
+    take_page(owner, update, now, news);
+    if (is_partial && owner.version != before && !owner.filters.empty()) --owner.version;
+  } else if (update.from_empty() || update.previous() == owner.version) {
+    if (update.previous() != owner.version) keep_only(owner, {});
+    change(owner, update, now, news);
+    owner.version = update.version();
+  } else if (update.previous() != update.version()) {
+    // Its sender takes the acknowledgement to mean that it is in force.
+    change(owner, update, now, news);
+    if (owner.early.size() < early_updates_max) owner.early.emplace(update.version(), update);
+  }
+
+  if (owner.version != before) {
+    owner.early.erase(owner.early.begin(), owner.early.upper_bound(owner.version));
+    for (const auto& [version, early] : owner.early) {
+      change(owner, early, now, news);
+      if (early.previous() == owner.version) owner.version = version;
+    }
+  }
+  std::erase(behind_, ref);
+  if (owner.version < owner.latest) behind_.push_back(ref);
+  return news;
+}
+
+bool Table::note_gossip(const pb::Update& update) {
+  const auto found = owners_.find(owner_of(update));
+  if (found == owners_.end() || found->first == self_ || update.version() <= found->second.gossiped)
+    return false;
+  found->second.gossiped = update.version();
+  return true;
+}
+
+void Table::take_page(Owner& owner, const pb::Update& page, MonoTime now, News& news) {
+  if (page.page() == 0) owner.pages.clear();
+  if (page.page() != owner.pages.size() || page.pages() > owner_pages_max ||
+      (!owner.pages.empty() && owner.pages.front().version() != page.version()))
+    return;
+  owner.pages.push_back(page);
+  if (owner.pages.size() < page.pages()) return;
+  const std::vector<pb::Update> pages = std::exchange(owner.pages, {});
+  keep_only(owner, pages);
+  for (const pb::Update& each : pages) change(owner, each, now, news);
+  owner.version = page.version();
+}
+
+void Table::keep_only(Owner& owner, const std::vector<pb::Update>& pages) {
+  boost::unordered_flat_set<std::uint64_t> filters;
+  boost::unordered_flat_set<std::uint64_t> names;
+  for (const pb::Update& page : pages) {
+    for (const pb::Filter& filter : page.filters()) filters.insert(filter.id());
+    for (const pb::Name& name : page.names()) names.insert(name.hash());
+  }
+  for (auto next = owner.filters.begin(); next != owner.filters.end();) {
+    if (const std::uint64_t id = (next++)->first; !filters.contains(id)) remove_filter(owner, id);
+  }
+  std::vector<std::uint64_t> rooted;
+  names_ -= boost::unordered::erase_if(owner.names, [&](const auto& name) {
+    if (names.contains(name.first)) return false;
+    index_.change_name(name.first, name.second.flags, 0, applied_at_);
+    if ((name.second.flags & name_flag::known) != 0) rooted.push_back(name.first);
+    return true;
+  });
+  for (const std::uint64_t hash : rooted) replace_root(hash);
+  mark(owner.truncated, false);
+  mark(owner.sees_older_peer, false);
+}
+
+void Table::change(Owner& owner, const pb::Update& update, MonoTime now, News& news) {
+  for (const pb::Filter& filter : update.filters()) set_filter(owner, filter, now, news);
+  for (const std::uint64_t id : update.removed()) remove_filter(owner, id);
+  for (const pb::Name& name : update.names()) set_name(owner, name, now, news);
+  mark(owner.sees_older_peer, update.sees_older_peer());
+}
+
+void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News& news) {
+  if (entry.text().empty() || entry.text().size() > wire::long_name_bytes_max) return;
+  const auto known = owner.filters.find(entry.id());
+  const bool is_new = known == owner.filters.end();
+  const bool active = entry.active() || entry.route_active();
+  // A member with an identity returns under the same id, possibly with another token.
+  if (!is_new && (known->second.active || !active) && (known->second.route || !entry.route()) &&
+      known->second.token_key == entry.token_key() &&
+      known->second.token_only == entry.token_only())
+    return;
+  // Bypassing the table finds patterns, but not the subjects of logs, so those get further room.
+  if (is_new && index_.filters() - std::min(index_.literal_routes(), 2 * literal_routes_max) >=
+                    (entry.log().empty() ? 1 : 2) * table_filters_max)
+    return mark(owner.truncated, true);
+  remove_filter(owner, entry.id());
+  const PeerDescriptor& peer = peers_[news.owner];
+  const Filter& filter =
+      owner.filters[entry.id()] = {{entry.text(), entry.creator()},
+                                   entry.literal(),
+                                   entry.direct(),
+                                   entry.queue(),
+                                   entry.token_key(),
+                                   entry.token_only(),
+                                   active,
+                                   news.owner,
+                                   entry.id(),
+                                   rank_of(peer, entry.id()),
+                                   peer.zone == peers_[self_].zone,
+                                   now - std::chrono::milliseconds(entry.age_ms()),
+                                   entry.log(),
+                                   entry.identity(),
+                                   entry.route(),
+                                   entry.shares_channel()};
+  if (index_.add(filter) && is_new) news.texts.push_back(filter);
+  if (filter.active) (entry.age_ms() == 0 ? news.new_filters : news.late_filters).push_back(filter);
+}
+
+void Table::remove_filter(Owner& owner, std::uint64_t id) {
+  const auto entry = owner.filters.extract(id);
+  if (!entry) return;
+  const Filter& filter = entry.mapped();
+  if (subject_ends_ && !filter.log.empty()) subject_ends_(filter);
+  index_.remove(filter);
+  if (!filter.active || is_inbox(filter.name.name)) return;
+  const std::string_view key = filter.literal ? filter.name.name : first_segment(filter.name.name);
+  ended_at_[static_cast<std::uint16_t>(hash_name(filter.name.creator, key))] = applied_at_;
+}
+
+bool Table::had_filter(const wire::GroupName& name, MonoTime since) const {
+  const auto ended = [&](std::string_view key) {
+    const auto found = ended_at_.find(static_cast<std::uint16_t>(hash_name(name.creator, key)));
+    return found != ended_at_.end() && found->second >= since;
+  };
+  return ended(name.name) || ended(first_segment(name.name)) || ended("*") || ended(">");
+}
+
+void Table::set_name(Owner& owner, const pb::Name& entry, MonoTime now, News& news) {
+  const auto known = owner.names.find(entry.hash());
+  const std::uint32_t old_flags = known == owner.names.end() ? 0 : known->second.flags;
+  if (old_flags == 0 && entry.flags() == 0) return;
+  if (old_flags == 0 && names_ >= table_names_max) return mark(owner.truncated, true);
+  const MonoTime since = now - std::chrono::milliseconds(entry.age_ms());
+  // An update after a gap may have made an old membership look new.
+  const bool begins = (old_flags & name_flag::member) == 0 ||
+                      (old_flags & ~entry.flags() & name_flag::uncounted) != 0 ||
+                      since + age_error_max < known->second.since;
+  if (begins && (entry.flags() & name_flag::member) != 0) {
+    if (entry.age_ms() == 0) {
+      news.new_members.push_back(entry.hash());
+    } else {
+      news.late_members.emplace_back(entry.hash(), since);
+    }
+  }
+  const std::uint32_t added = entry.flags() & ~old_flags;
+  if ((added & name_flag::overtaken) != 0)
+    news.late_groups.emplace_back(entry.hash(), MonoTime::min());
+  if (old_flags == 0 && entry.age_ms() != 0) news.late_groups.emplace_back(entry.hash(), since);
+  if (((entry.age_ms() == 0 ? entry.flags() : added) & name_flag::resumed) != 0)
+    news.resumed.push_back(entry.hash());
+  index_.change_name(entry.hash(), old_flags, entry.flags(), since);
+  news.changed_names.push_back(entry.hash());
+  if (entry.flags() == 0) {
+    names_ -= owner.names.erase(entry.hash());
+  } else {
+    if (old_flags == 0) ++names_;
+    Name& name = owner.names[entry.hash()];
+    if (begins) name.since = since;
+    name.flags = entry.flags();
+  }
+  if ((added & name_flag::known) != 0) index_.set_root(entry.hash(), news.owner);
+  if ((old_flags & ~entry.flags() & name_flag::known) != 0) replace_root(entry.hash());
+}
+
+void Table::replace_root(std::uint64_t name_hash) {
+  const NameCounts* counts = index_.find_name(name_hash);
+  const bool has_root = counts && counts->roots != 0;
+  index_.set_root(name_hash,
+                  has_root ? members_of(name_hash, never, name_flag::known).front() : PeerRef{});
+}
+
+void Table::forbid_routes(Owner& owner, bool forbids) noexcept {
+  if (std::exchange(owner.forbids_routes, forbids) != forbids)
+    forbids ? ++forbidding_ : --forbidding_;
+}
+
+void Table::mark(bool& flag, bool value) noexcept {
+  if (std::exchange(flag, value) != value) value ? ++unusable_ : --unusable_;
+}
+
+void Table::age(unsigned rounds) {
+  for (auto next = owners_.begin(); next != owners_.end();) {
+    const auto owner = next++;
+    if (owner->first == self_ || ++owner->second.silent_rounds <= rounds) continue;
+    keep_only(owner->second, {});
+    forbid_routes(owner->second, false);
+    std::erase(behind_, owner->first);
+    owners_.erase(owner);
+  }
+}
+
+pb::Fetch Table::versions() const {
+  pb::Fetch fetch;
+  for (const auto& [ref, owner] : owners_) {
+    pb::Version& known = *fetch.add_known();
+    known.set_id(id_text(peers_[ref].id));
+    known.set_incarnation(peers_[ref].incarnation);
+    known.set_version(owner.version);
+  }
+  return fetch;
+}
+
+std::vector<pb::Update> Table::pages_for(const pb::Fetch& fetch, MonoTime now) const {
+  std::map<std::pair<std::string, std::uint64_t>, std::uint64_t> known;
+  for (const pb::Version& version : fetch.known())
+    known[{version.id(), version.incarnation()}] = version.version();
+  std::vector<pb::Update> pages;
+  for (const auto& [ref, owner] : owners_) {
+    // An owner that is about to expire is not passed on, or peers could keep it alive in turn.
+    if (ref != self_ && (fetch.own_only() || owner.silent_rounds > 4)) continue;
+    if (owner.version > known[{id_text(peers_[ref].id), peers_[ref].incarnation}])
+      write_pages(ref, owner, now, pages);
+  }
+  return pages;
+}
+
+void Table::write_pages(PeerRef ref, const Owner& owner, MonoTime now,
+                        std::vector<pb::Update>& pages) const {
+  constexpr std::size_t entry_overhead = 24;
+  const std::size_t first = pages.size();
+  pages.emplace_back();
+  std::size_t bytes = 0;
+  const auto page_for = [&](std::size_t size) -> pb::Update& {
+    if (bytes < update_bytes_max) return bytes += size, pages.back();
+    bytes = size;
+    return pages.emplace_back();
+  };
+  for (const auto& [id, filter] : owner.filters) {
+    pb::Filter entry;
+    write_filter(filter, entry);
+    entry.set_age_ms(age_ms(filter.since, now));
+    *page_for(entry.ByteSizeLong()).add_filters() = entry;
+  }
+  for (const auto& [hash, name] : owner.names) {
+    pb::Name& entry = *page_for(entry_overhead).add_names();
+    entry.set_hash(hash);
+    entry.set_flags(name.flags);
+    entry.set_age_ms(age_ms(name.since, now));
+  }
+  for (std::size_t index = first; index < pages.size(); ++index) {
+    pb::Update& page = pages[index];
+    write_owner(peers_[ref], *page.mutable_owner());
+    page.set_version(owner.version);
+    page.set_silent_rounds(owner.silent_rounds);
+    page.set_sees_older_peer(owner.sees_older_peer || owner.truncated);
+    page.set_forbids_routes(owner.forbids_routes);
+    page.set_has_routes(true);
+    page.set_page(static_cast<std::uint32_t>(index - first));
+    page.set_pages(static_cast<std::uint32_t>(pages.size() - first));
+  }
+}
+
+bool Table::has_entries(PeerRef ref) const {
+  const auto found = owners_.find(ref);
+  return found != owners_.end() &&
+         (!found->second.filters.empty() || !found->second.names.empty() ||
+          found->second.sees_older_peer || found->second.forbids_routes);
+}
+
+std::vector<PeerRef> Table::owners() const {
+  std::vector<PeerRef> all;
+  for (const auto& [ref, owner] : owners_)
+    if (ref != self_ && has_entries(ref)) all.push_back(ref);
+  return all;
+}
+
+bool Table::contains(PeerRef ref, std::uint64_t filter) const {
+  const auto found = owners_.find(ref);
+  return found != owners_.end() && found->second.filters.contains(filter);
+}
+
+std::vector<PeerRef> Table::members_of(std::uint64_t name_hash, MonoTime since,
+                                       std::uint32_t flags) const {
+  std::vector<PeerRef> members;
+  for (const auto& [ref, owner] : owners_) {
+    const auto name = owner.names.find(name_hash);
+    if (name != owner.names.end() && (name->second.flags & flags) != 0 &&
+        name->second.since <= since)
+      members.push_back(ref);
+  }
+  return members;
+}
+
+void Table::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [ref, owner] : owners_) in_use.push_back(ref);
+}
+
+}  // namespace canopy::interest

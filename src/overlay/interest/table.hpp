@@ -1,0 +1,141 @@
+// This peer's copy of every owner's entries. It applies updates in any order, notices which owners
+// it is behind with, and keeps the Index in step. A data structure: it sends nothing.
+#pragma once
+
+#include <functional>
+#include <map>
+
+#include "overlay/interest/index.hpp"
+#include "overlay/wire/interest_messages.hpp"
+
+namespace canopy::interest {
+
+// Beyond either, the table is bypassed.
+inline constexpr std::size_t table_filters_max = 400'000;
+inline constexpr std::size_t table_names_max = 2'000'000;
+// Routes of single names have room of their own. Further subscriptions use their groups' trees.
+inline constexpr std::size_t literal_routes_max = 100'000;
+inline constexpr std::size_t update_bytes_max = std::size_t{48} << 10;
+
+// Half of the table is for anybody. Most of the rest is a reserve for inboxes and for peers with
+// few filters, so that some clients cannot lock out all others.
+constexpr bool has_room_for_filter(std::size_t all, std::size_t own, bool inbox) noexcept {
+  constexpr std::size_t own_reserve = 4096;
+  return all < (inbox || own < own_reserve ? table_filters_max / 8 * 7 : table_filters_max / 2);
+}
+
+void write_owner(const PeerDescriptor& peer, pb::Owner& to);
+void write_filter(const Filter& filter, pb::Filter& to);
+
+// An age does not include the time in transit.
+inline constexpr Duration age_error_max = std::chrono::milliseconds(250);
+inline constexpr int doubt_lifetime = 60;  // in heartbeats: how late a change is still judged
+std::uint32_t age_ms(MonoTime since, MonoTime now);
+
+class Table {
+ public:
+  // What an update has added.
+  struct News {
+    PeerRef owner;
+    std::uint64_t version = 0;
+    std::vector<Filter> texts = {};  // filters whose text no other had
+    // Entries that came as a change, which their owner waits for.
+    std::vector<Filter> new_filters = {};
+    std::vector<std::uint64_t> new_members = {};  // name hashes
+    // Entries that have been in force for some time without this peer's knowledge.
+    std::vector<Filter> late_filters = {};
+    std::vector<std::pair<std::uint64_t, MonoTime>> late_members = {};  // name hash, and since when
+    // The owner has stopped waiting for this version, which it sent at that time.
+    std::optional<std::pair<std::uint64_t, MonoTime>> unconfirmed = {};
+    std::uint64_t first_unconfirmed = 0;
+    // Groups that publishers may have passed by from that time on; MonoTime::min() if unknown.
+    std::vector<std::pair<std::uint64_t, MonoTime>> late_groups = {};
+    std::vector<std::uint64_t> resumed = {};  // name hashes
+    std::vector<std::uint64_t> changed_names = {};
+    bool skipped_routes = false;  // the owner has passed over routes of this peer
+  };
+
+  // `subject_ends` is called before a subject of a log leaves the index.
+  Table(PeerTable& peers, PeerRef self, Index& index,
+        std::function<void(const Filter&)> subject_ends = nullptr)
+      : peers_(peers), self_(self), index_(index), subject_ends_(std::move(subject_ends)) {}
+  ~Table();
+  Table(const Table&) = delete;
+  Table& operator=(const Table&) = delete;
+
+  // Returns an empty ref if the update is malformed.
+  PeerRef owner_of(const pb::Update& update);
+  // A change, a sign of life, or a page. Pages take effect with the last one.
+  // With `is_partial`, they lack the routes, so the table stays behind with their owner.
+  News apply(PeerRef owner, const pb::Update& update, MonoTime now, bool is_partial = false);
+  // Returns whether this is the latest gossip about a known owner, and comes for the first time.
+  bool note_gossip(const pb::Update& update);
+  // Forgets other owners that have been silent for more than `rounds` calls.
+  void age(unsigned rounds);
+
+  pb::Fetch versions() const;
+  // The pages that a peer with these versions lacks.
+  std::vector<pb::Update> pages_for(const pb::Fetch& fetch, MonoTime now) const;
+
+  const std::vector<PeerRef>& behind() const noexcept { return behind_; }
+  // False while an older peer is in the ring, or entries were dropped for lack of room.
+  bool is_usable() const noexcept { return unusable_ == 0; }
+  bool allows_routes() const noexcept { return forbidding_ == 0; }
+  // The other peers that have entries.
+  std::vector<PeerRef> owners() const;
+  bool has_entries(PeerRef owner) const;
+  bool contains(PeerRef owner, std::uint64_t filter) const;
+  // Whether a filter that may match the name has ended since then.
+  bool had_filter(const wire::GroupName& name, MonoTime since) const;
+  // The peers that have had an entry with one of these flags since that time or longer.
+  std::vector<PeerRef> members_of(std::uint64_t name_hash, MonoTime since = never,
+                                  std::uint32_t flags = name_flag::member) const;
+  std::size_t names() const noexcept { return names_; }
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  struct Name {
+    std::uint32_t flags = 0;
+    MonoTime since = {};
+  };
+  struct Owner {
+    std::uint64_t version = 0;  // no change up to this one is missing
+    std::uint64_t latest = 0;   // the highest that was heard of
+    std::uint64_t gossiped = 0;
+    std::map<std::uint64_t, Filter> filters;
+    boost::unordered_flat_map<std::uint64_t, Name> names;
+    bool sees_older_peer = false;
+    bool truncated = false;
+    bool forbids_routes = false;
+    unsigned silent_rounds = 0;
+    std::map<std::uint64_t, pb::Update> early;  // applied, but after a gap
+    std::vector<pb::Update> pages;
+  };
+
+  void take_page(Owner& owner, const pb::Update& page, MonoTime now, News& news);
+  void change(Owner& owner, const pb::Update& update, MonoTime now, News& news);
+  void set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News& news);
+  void remove_filter(Owner& owner, std::uint64_t id);
+  void set_name(Owner& owner, const pb::Name& entry, MonoTime now, News& news);
+  void keep_only(Owner& owner, const std::vector<pb::Update>& pages);
+  void mark(bool& flag, bool value) noexcept;
+  void forbid_routes(Owner& owner, bool forbids) noexcept;
+  void replace_root(std::uint64_t name_hash);
+  void write_pages(PeerRef ref, const Owner& owner, MonoTime now,
+                   std::vector<pb::Update>& pages) const;
+
+  PeerTable& peers_;
+  const PeerRef self_;
+  Index& index_;
+  const std::function<void(const Filter&)> subject_ends_;
+  std::map<PeerRef, Owner> owners_;
+  std::vector<PeerRef> behind_;
+  // When filters have ended, by a hash of a literal name or of a pattern's first segment.
+  std::map<std::uint16_t, MonoTime> ended_at_;
+  MonoTime applied_at_ = {};
+  std::size_t names_ = 0;
+  std::size_t forbidding_ = 0;
+  std::size_t unusable_ = 0;  // the owners' flags that are set
+};
+
+}  // namespace canopy::interest

@@ -1,0 +1,67 @@
+// How much the dispatcher sends to a queue member before it has a receipt.
+#include <gtest/gtest.h>
+
+#include "overlay/delivery/dispatcher.hpp"
+#include "overlay/scribe/mini_net.hpp"
+
+namespace canopy::channel {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Returns the MiB in flight after some round trips to a member that takes everything.
+std::size_t lane_mib_with_budget(std::size_t budget_mib) {
+  scribe::test::MiniNet net(1);
+  net.config.scribe.window_budget = budget_mib << 20;
+  net.build(2);
+  scribe::test::Box& box = *net.live()[0];
+  const interest::Host host{net.config.scribe, box.peer->pastry(), box.scribe(), box};
+  const interest::Filter member{.name = {"jobs", "ann"},
+                                .literal = true,
+                                .direct = true,
+                                .queue = "workers",
+                                .active = true,
+                                .owner = net.live()[1]->ref,
+                                .id = 1};
+  interest::Index index;
+  const interest::Table table(box.peers(), box.ref, index);
+  index.add(member);
+  interest::Matches matches;
+  index.match("ann", "jobs", matches);
+
+  std::vector<PendingBatch*> touched;
+  std::vector<interest::pb::Delivery> sent;
+  Dispatcher dispatcher(host, table, index, touched,
+                        [&](PeerRef, const interest::pb::Frame& frame, const Buffer&) {
+                          sent.push_back(frame.delivery());
+                        });
+  const std::string quarter_mib(std::size_t{256} << 10, 'x');
+  PendingBatch pending;
+  pending.creator = "ann";
+  pending.items.resize(pending.incomplete = 400, {{0, "jobs", quarter_mib}});
+  for (std::uint32_t item = 0; item < pending.items.size(); ++item)
+    dispatcher.dispatch(pending, item, matches);
+  dispatcher.flush();
+  EXPECT_EQ(sent.size(), 4U);
+
+  for (int round = 0; round < 6; ++round) {
+    net.run_for(100ms);
+    for (const interest::pb::Delivery& delivery : std::exchange(sent, {})) {
+      interest::pb::Receipt receipt;
+      receipt.set_member(member.id);
+      receipt.set_attempt(delivery.attempt());
+      receipt.set_next(delivery.first() + delivery.count());
+      receipt.set_room(1000);
+      dispatcher.on_receipt(member.owner, receipt);
+      dispatcher.flush();
+    }
+  }
+  return sent.size() / 4;
+}
+
+TEST(LaneWindow, GrowsToItsLimitForADistantMember) { EXPECT_EQ(lane_mib_with_budget(32), 16U); }
+
+TEST(LaneWindow, StaysWithinThePeersBudget) { EXPECT_EQ(lane_mib_with_budget(3), 3U); }
+
+}  // namespace
+}  // namespace canopy::channel

@@ -1,0 +1,245 @@
+// Work that is handed back, and the keys of members with identities, on a ring in virtual time.
+#include <gtest/gtest.h>
+
+#include "overlay/delivery/parts.hpp"
+#include "overlay/interest/member_rank.hpp"
+#include "overlay/scribe/mini_net.hpp"
+
+namespace canopy::delivery {
+namespace {
+
+using namespace std::chrono_literals;
+
+const wire::GroupName shared_jobs{"jobs", "ann"};
+
+struct WorkPeer final : scribe::test::UpperLayer {
+  explicit WorkPeer(scribe::test::Box& own) : box(own) {
+    box.upper = this;
+    peer.start();
+  }
+
+  void tick() override { peer.tick(); }
+  void multicast(const wire::Multicast& message) override { peer.on_multicast(message); }
+  bool anycast(const wire::Anycast&) override { return false; }
+  void detached(const Id&, boost::system::error_code) override {}
+  void interest_data(PeerRef from, const wire::InterestData& data) override {
+    peer.on_data(from, data);
+  }
+
+  scribe::test::Box& box;
+  Parts peer{{box.net.config.scribe, box.peer->pastry(), box.scribe(), box},
+             std::make_shared<interest::Index>(),
+             {[](std::uint64_t) {}, [](const Id&) {}}};
+};
+
+struct CountingWorker final : channel::Receiver::Member {
+  channel::Receiver::Room room() override { return {.messages = free, .gone = gone}; }
+  void add(const channel::Receiver::Share& share) override {
+    free -= share.batch.count;
+    keys.insert(share.keys.begin(), share.keys.end());
+  }
+  bool commit() override { return true; }
+
+  std::uint64_t id = 0;
+  std::uint32_t free = UINT32_MAX;
+  bool gone = false;
+  std::multiset<std::uint64_t> keys;
+};
+
+class SharedWork : public testing::Test {
+ protected:
+  static constexpr std::size_t job_bytes = 1000;
+  static constexpr std::size_t jobs_max = 400;  // that a peer holds
+
+  SharedWork() {
+    net.config.scribe.pending_bytes_max = jobs_max * job_bytes / 4;
+    net.build(4);
+    for (scribe::test::Box* box : net.live()) peers.emplace_back(*box);
+    net.run_for(3s);
+  }
+
+  CountingWorker& join(std::size_t at, const std::string& identity) {
+    CountingWorker& worker = workers.emplace_back();
+    interest::Filter filter{.name = shared_jobs, .literal = true, .queue = "w"};
+    filter.identity = interest::hash_identity(filter, identity);
+    bool joined = false;
+    worker.id = peers[at].peer.add_filter(filter, &worker, [&] { joined = true; });
+    EXPECT_TRUE(net.run_until([&] { return joined; }, 10s));
+    return worker;
+  }
+
+  // The keys are the numbers from 1.
+  void hand_back(std::size_t at, std::size_t count, const std::string& queue = "w",
+                 std::uint64_t keepable = 0) {
+    const std::string content(job_bytes - wire::named_prefix_size - shared_jobs.name.size(), 'x');
+    std::vector<wire::Batch> batches;
+    for (wire::BatchWriter writer; batches.size() < count; batches.push_back(writer.finish()))
+      wire::NamedEntry{batches.size() + 1, shared_jobs.name, content}.append_to(writer);
+    peers[at].peer.handbacks().add({shared_jobs, queue}, std::move(batches), keepable,
+                                   [this](const Handbacks::Outcome& told) { outcome = told; });
+    net.run_for(5s);
+  }
+
+  void depart(std::size_t at) {
+    bool done = false;
+    peers[at].peer.handbacks().depart(3s, [&] { done = true; });
+    EXPECT_TRUE(net.run_until([&] { return done; }, 3001ms));
+  }
+
+  std::uint64_t discarded() const {
+    std::uint64_t sum = 0;
+    for (const WorkPeer& each : peers) sum += each.peer.counters().discarded;
+    return sum;
+  }
+
+  scribe::test::MiniNet net{1};
+  std::deque<CountingWorker> workers;
+  std::deque<WorkPeer> peers;
+  Handbacks::Outcome outcome;
+};
+
+TEST_F(SharedWork, WhatExceedsThePeersLimitIsCounted) {
+  CountingWorker& worker = join(1, "x");
+  for (const std::size_t count : {jobs_max - 1, jobs_max + 1, 10 * jobs_max}) {
+    const std::uint64_t before = discarded();
+    worker.keys.clear();
+    hand_back(0, count);
+    EXPECT_EQ(worker.keys.size(), std::min(count, jobs_max));
+    EXPECT_EQ(outcome.discarded, count - worker.keys.size());
+    EXPECT_EQ(discarded() - before, outcome.discarded);
+  }
+}
+
+TEST_F(SharedWork, TheLastMemberKeepsWhatItCan) {
+  hand_back(0, 100, "w", 30);
+  EXPECT_TRUE(outcome.kept);
+  EXPECT_EQ(outcome.discarded, 70U);
+}
+
+TEST_F(SharedWork, WaitingWorkOutlivesOnePeerAfterAnother) {
+  CountingWorker& worker = join(3, "x");
+  worker.free = 7;
+  scribe::test::Box& taker = peers[3].box;
+  ASSERT_FALSE(net.join(taker.ref, shared_jobs));
+  taker.willing = false;
+  hand_back(0, 100);
+  hand_back(0, 100, "");
+  for (std::size_t at = 0; at < 3; ++at) depart(at);
+  net.run_for(1min);
+  worker.free = 1000;
+  taker.willing = true;
+  net.run_for(10s);
+  EXPECT_EQ(worker.keys.size(), 100U);
+  EXPECT_EQ(std::set(worker.keys.begin(), worker.keys.end()).size(), 100U);
+  EXPECT_EQ(taker.anycasts.size(), 100U);
+  EXPECT_EQ(discarded(), 0U);
+}
+
+TEST_F(SharedWork, ADepartureWaitsForASlowLink) {
+  for (const std::size_t at : {0U, 2U}) {
+    CountingWorker& worker = at == 0 ? join(1, "x") : workers.front();
+    worker.keys.clear();
+    worker.free = at == 0 ? jobs_max : 0;  // without room, the jobs go to a neighbour
+    MonoTime busy_until = net.now();
+    net.lag = [&](PeerRef from, PeerRef, const wire::Message& message) -> Duration {
+      const auto* data = std::get_if<wire::InterestData>(&message);
+      if (!data || from != peers[at].box.ref) return 0s;
+      busy_until = std::max(busy_until, net.now()) + 40us * static_cast<int>(data->body.size());
+      return busy_until - net.now();
+    };
+    hand_back(at, jobs_max);
+    bool done = false;
+    peers[at].peer.handbacks().depart(3s, [&] { done = true; });
+    ASSERT_TRUE(net.run_until([&] { return done; }, 60s));
+    net.lag = nullptr;
+    worker.free = UINT32_MAX;
+    net.run_for(10s);
+    EXPECT_EQ(worker.keys.size(), jobs_max);
+    EXPECT_EQ(discarded(), 0U);
+  }
+}
+
+TEST_F(SharedWork, ANeighbourCountsWhatADepartingPeerHasLost) {
+  hand_back(0, 100);
+  depart(0);
+  net.run_for(1s);
+  EXPECT_EQ(discarded() - peers[0].peer.counters().discarded, 100U);
+}
+
+TEST_F(SharedWork, TheLastWorkerLearnsOfAllAnycastsThatNobodyTakes) {
+  ASSERT_FALSE(net.create(peers[0].box.ref, shared_jobs));
+  net.lag = [](PeerRef, PeerRef, const wire::Message&) { return 50ms; };
+  for (std::size_t at = 0; at < 2; ++at) {
+    hand_back(at, jobs_max, "");
+    EXPECT_EQ(outcome.discarded, jobs_max);
+  }
+}
+
+TEST_F(SharedWork, NoticesBetweenDaemonsAreNoWork) {
+  const wire::GroupName mailbox{"nats.b", "$canopy-daemon"};
+  peers[1].peer.add_filter({.name = mailbox, .literal = true}, &workers.emplace_back(), [] {});
+  net.run_for(1s);
+  net.hang(peers[1].box.ref);
+  peers[0].peer.publish(mailbox, 1, wire::AckMode::none, Buffer::copy_of("x"), [](const auto&) {},
+                        {});
+  net.run_for(10s);
+  net.wake_up(peers[1].box.ref);
+  net.run_for(10s);
+  EXPECT_EQ(peers[0].peer.counters().unassigned + peers[1].peer.counters().missed, 0U);
+}
+
+TEST_F(SharedWork, ADepartureEndsInTimeIfNoNeighbourAnswers) {
+  join(1, "x").free = 0;
+  hand_back(0, 100);
+  for (std::size_t at = 1; at < 4; ++at) net.hang(peers[at].box.ref);
+  depart(0);
+  EXPECT_EQ(discarded(), 100U);
+}
+
+TEST_F(SharedWork, AQueueGroupThatMissesASuccessfulPublishIsCounted) {
+  join(1, "x");
+  net.hang(peers[1].box.ref);
+  for (const wire::AckMode ack : {wire::AckMode::none, wire::AckMode::root})
+    peers[0].peer.publish(
+        shared_jobs, 1, ack, Buffer::copy_of("job"),
+        [ack](const auto& result) { EXPECT_EQ(result.error.failed(), ack == wire::AckMode::root); },
+        {});
+  net.run_for(20s);
+  EXPECT_EQ(peers[0].peer.counters().unassigned, 1U);
+}
+
+TEST_F(SharedWork, AMemberThatReturnsAtOnceGetsItsKeys) {
+  join(2, "y");
+  CountingWorker* worker = &join(1, "x");
+  hand_back(0, 100);
+  const auto keys = worker->keys;
+  ASSERT_GT(keys.size(), 20U);
+  for (const bool told_publisher : {false, true}) {
+    worker->gone = told_publisher;
+    hand_back(0, 100);
+    peers[1].peer.remove_filter(worker->id);
+    worker = &join(1, "x");
+    hand_back(0, 100);
+    EXPECT_EQ(worker->keys, keys);
+  }
+}
+
+TEST_F(SharedWork, MembersWithOneIdentityDivideItsKeysAndPublishersAgree) {
+  CountingWorker& other = join(0, "y");
+  join(1, "x");
+  hand_back(0, 300);
+  const std::size_t others_keys = other.keys.size();
+  join(1, "x");
+  join(2, "x");
+  for (CountingWorker& worker : workers) worker.keys.clear();
+  hand_back(0, 300);
+  hand_back(3, 300);
+  EXPECT_EQ(other.keys.size(), 2 * others_keys);
+  for (const CountingWorker& worker : workers) {
+    EXPECT_GT(worker.keys.size(), 50U);
+    for (const std::uint64_t key : worker.keys) EXPECT_EQ(worker.keys.count(key), 2U);
+  }
+}
+
+}  // namespace
+}  // namespace canopy::delivery
