@@ -175,7 +175,9 @@ PLANTED = {bug: () for bug in (
     "leave-not-pruned", "lost-forgotten", "right-not-checked", "word-not-repeated",
     "last-not-fetched", "anycast-retaken", "moves-forgotten")}
 PLANTED["gap-not-told"] = ("--hard",)  # there are few gaps where all keeps within its bounds
-PLANTED |= {bug: ("--whole",) for bug in ("drop-not-told", "refusal-ignored", "share-not-queued")}
+PLANTED |= {bug: ("--whole",) for bug in (
+    "drop-not-told", "refusal-ignored", "share-not-queued", "loan-returned-early",
+    "route-not-drained", "frame-overtakes")}
 for bug, options in PLANTED.items():
     setattr(Fuzz, "test_the_planted_bug_is_found_" + bug.replace("-", "_"),
             lambda self, bug=bug, options=options: self.check_planted(bug, *options))

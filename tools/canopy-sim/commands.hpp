@@ -9,6 +9,7 @@
 #include "sim/experiments/links_experiment.hpp"
 #include "sim/experiments/ring_experiment.hpp"
 #include "sim/experiments/scribe_experiment.hpp"
+#include "sim/experiments/subscriptions_experiment.hpp"
 
 namespace canopy::tools {
 
@@ -53,6 +54,13 @@ struct LinksCommand {
   bool json = false;
 };
 
+struct SubscriptionsCommand {
+  sim::SubscriptionsOptions options;
+  std::string workload = "agents";
+  std::string sizes = "50,400";
+  bool json = false;
+};
+
 struct FuzzCommand {
   bool overload = false;
   bool patterns = false;
@@ -77,6 +85,7 @@ int run(const ScribeCommand& command);
 int run(const ChurnCommand& command);
 int run(const DisasterCommand& command);
 int run(const LinksCommand& command);
+int run(const SubscriptionsCommand& command);
 int run(const FuzzCommand& command);
 int run(const TraceHashCommand& command);
 

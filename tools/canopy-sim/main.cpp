@@ -327,6 +327,40 @@ void add_links_command(cli::Command program, int& status) {
   parser.action([command, &status] { status = run(*command); });
 }
 
+void add_subscriptions_command(cli::Command program, int& status) {
+  const auto command = std::make_shared<SubscriptionsCommand>();
+  cli::Command parser = program.command(
+      "subscriptions", "Measure the messages, links and memory that subscriptions cost each peer");
+  sim::SubscriptionsOptions& options = command->options;
+  parser.option("--workload", command->workload,
+                "agents (the default), groups, churn, pattern or matched");
+  parser.option("--peers", command->sizes,
+                "Sizes of the ring, separated by commas; 50,400 by default");
+  add_setting(parser, "--within", options.start_seconds, {0, 3600},
+              "Seconds within which the agents start");
+  add_setting(parser, "--rate", options.rate, {1, 100'000}, "With churn: new patterns a second");
+  add_setting(parser, "--seconds", options.churn_seconds, {0.01, 600},
+              "With churn: how long it lasts");
+  add_setting(parser, "--lifetime", options.lifetime_seconds, {0, 600},
+              "With churn: seconds that each pattern lives");
+  add_setting(parser, "--kill", options.killed, {0, 10'000},
+              "Peers that crash just before the workload");
+  add_setting(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run");
+  parser.flag("--json", command->json, "Print one JSON object for each size instead of text");
+  parser.footer(
+      "Workloads:\n"
+      "  agents   a NATS client on each peer has 11 subjects, a pattern, an inbox and a queue "
+      "group\n"
+      "  groups   each peer joins the same 14 names as plain groups\n"
+      "  churn    random peers subscribe to short-lived patterns\n"
+      "  pattern  one peer subscribes to one pattern\n"
+      "  matched  the same, and the pattern matches an existing group\n\n"
+      "Exit status: 0 if every subscription completed and the messages sent afterwards arrived,\n"
+      "1 if not, 2 for wrong usage.\n\n"
+      "Example: canopy-sim subscriptions --peers 100,400");
+  parser.action([command, &status] { status = run(*command); });
+}
+
 void add_fuzz_command(cli::Command program, int& status) {
   const auto command = std::make_shared<FuzzCommand>();
   cli::Command parser =
@@ -381,6 +415,7 @@ int main(int argc, char** argv) {
   canopy::tools::add_churn_command(program, status);
   canopy::tools::add_disaster_command(program, status);
   canopy::tools::add_links_command(program, status);
+  canopy::tools::add_subscriptions_command(program, status);
   canopy::tools::add_fuzz_command(program, status);
   canopy::tools::add_trace_hash_command(program, status);
   if (const auto stop = program.parse_or_complain(argc, argv)) status = *stop;

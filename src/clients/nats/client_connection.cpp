@@ -230,7 +230,7 @@ bool ClientConnection::ping() {
 }
 
 bool ClientConnection::send_pong() {
-  if (unacknowledged_bytes_ != 0 || unannounced_inboxes_ != 0 || !subscribers_.is_settled())
+  if (unacknowledged_bytes_ != 0 || incomplete_joins_ != 0 || !subscribers_.is_settled())
     return false;
   write("PONG\r\n");
   ponged_ = true;
@@ -297,11 +297,26 @@ void ClientConnection::on_refused(std::string_view filter, std::string_view queu
                    error.message()));
 }
 
-void ClientConnection::on_inbox_started() {
-  ++unannounced_inboxes_;
-  node::PublishIntake::of(context_.hub.node).when_announced([weak = weak_from_this()] {
-    if (const auto self = weak.lock(); self && --self->unannounced_inboxes_ == 0) self->wake();
-  });
+void ClientConnection::on_head_start(detail::KnownTo known_to) {
+  known_to_ = unknown_joins_ == 0 ? known_to : std::min(known_to_, known_to);
+  const auto counting = [this](std::size_t ClientConnection::*count) {
+    ++(this->*count);
+    return [weak = weak_from_this(), count] {
+      if (const auto self = weak.lock(); self && --((*self).*count) == 0) self->wake();
+    };
+  };
+  node::PublishIntake& intake = node::PublishIntake::of(context_.hub.node);
+  intake.when_joins_known(counting(&ClientConnection::unknown_joins_));
+  intake.when_joins_complete(counting(&ClientConnection::incomplete_joins_));
+}
+
+// Whether whoever gets a message to `subject_` can reach this client's subscriptions. The table has
+// all subscribers of a named subject.
+bool ClientConnection::knows_subscriptions() const {
+  if (unknown_joins_ == 0) return true;
+  return route_ == PublishBatcher::Route::named &&
+         (known_to_ == detail::KnownTo::owners ||
+          node::PublishIntake::of(context_.hub.node).is_direct(subject_));
 }
 
 void ClientConnection::on_too_slow() {
@@ -378,12 +393,11 @@ bool ClientConnection::has_room() {
 
 bool ClientConnection::is_admitted(std::string_view subject) {
   if (admission_ == Admission::checking) return false;
-  if (admission_ == Admission::decided && subject_.name == subject) return true;
+  if (admission_ == Admission::decided && subject_.name == subject) return knows_subscriptions();
   subject_.name = subject;
   route_ = batcher_.route_of(subject_);
   admission_ = Admission::unknown;
-  // Only the subscribers of a named subject are sure to know a new inbox already.
-  if (unannounced_inboxes_ != 0 && route_ != PublishBatcher::Route::named) return false;
+  if (!knows_subscriptions()) return false;
   if (parked_.contains(subject)) {
     admission_ = Admission::parked;
     return true;

@@ -3,7 +3,7 @@
 // A command that depends on earlier ones stays in the input buffer until they are complete, and the
 // socket is not read meanwhile. That gives a flush its meaning, and passes flow control on:
 //
-//   PUB     waits for earlier subscriptions, and for room in the window
+//   PUB     waits until its receivers know earlier subscriptions, and for room in the window
 //   SUB     waits for earlier publishes, unless it is for an inbox
 //   UNSUB   waits for the client's own messages to that subscription
 //   PING    waits for all of these
@@ -60,7 +60,7 @@ class ClientConnection final : public net::Protocol,
   void on_closed() override;
   void on_refused(std::string_view filter, std::string_view queue, error_code error) override;
   void on_too_slow() override;
-  void on_inbox_started() override;
+  void on_head_start(detail::KnownTo known_to) override;
   void on_outcome(std::string_view subject, Content content, error_code error,
                   const PublishResult& result) override;
   void on_completed(std::size_t cost) override;
@@ -74,6 +74,7 @@ class ClientConnection final : public net::Protocol,
   bool ping();
   bool send_pong();
   bool has_room();
+  bool knows_subscriptions() const;
   bool is_admitted(std::string_view subject);
 
   void finish_publish(const Command& command);
@@ -117,7 +118,11 @@ class ClientConnection final : public net::Protocol,
   };
   std::map<std::string, Parked, std::less<>> parked_;  // by subject
   std::string_view command_text_;                      // of the command that is being executed
-  std::size_t unannounced_inboxes_ = 0;
+  // Subscriptions with a head start: those that a flush waits for, those that some peer which
+  // answers may not know yet, and the peers that know all of the latter.
+  std::size_t incomplete_joins_ = 0;
+  std::size_t unknown_joins_ = 0;
+  detail::KnownTo known_to_ = detail::KnownTo::all;
   std::size_t unacknowledged_bytes_ = 0;
   std::size_t offered_bytes_ = 0;  // of requests that native responders have
   std::size_t scanned_bytes_ = 0;  // of the input, by look_ahead()

@@ -91,11 +91,12 @@ class SubscriberSet::Subscriber final : public Sink {
     set_.connection_.when_writable(std::move(resume));
   }
 
-  void on_started(error_code error, const Subscription& /*subscription*/) override {
+  void on_started(error_code error, const Subscription& subscription) override {
     if (error) return end(error);
     joining = false;
     --set_.joining_;
-    if (interest::is_any_inbox(filter_)) set_.owner_.on_inbox_started();
+    const detail::KnownTo known_to = detail::SubscriptionState::of(subscription).known_to;
+    if (known_to != detail::KnownTo::all) set_.owner_.on_head_start(known_to);
     set_.owner_.wake();
   }
 

@@ -12,6 +12,7 @@
 #include "clients/nats/envelope.hpp"
 #include "clients/nats/subject_index.hpp"
 #include "io/http/connection.hpp"
+#include "overlay/peer/subscriptions/subscription_state.hpp"
 
 namespace canopy::clients::nats {
 
@@ -25,8 +26,8 @@ class SubscriberSet {
     // A subscription could not start, or has ended without an UNSUB.
     virtual void on_refused(std::string_view filter, std::string_view queue, error_code error) = 0;
     virtual void on_too_slow() = 0;
-    // An inbox has started, which only the peers with entries in the table are sure to know.
-    virtual void on_inbox_started() = 0;
+    // A subscription has started that not every peer knows yet.
+    virtual void on_head_start(detail::KnownTo known_to) = 0;
   };
 
   // All references must outlive it.

@@ -4,8 +4,11 @@
 
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include "clients/session/feed_merger.hpp"
+#include "overlay/node/publish_intake.hpp"
+#include "overlay/peer/subscriptions/head_starts.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
 
 namespace canopy::clients {
@@ -34,11 +37,28 @@ void Feed::start() {
   if (closed_) return;
   // The node checks the token for each matching group.
   if (options_.pattern || options_.direct) return join();
+  // The check needs the group's root, which may be silent. A group that nobody has created has no
+  // list, and other peers can vouch for that.
+  std::shared_ptr<boost::asio::steady_timer> timer;
+  if (node::HeadStarts::applies_to(options_)) {
+    timer = std::make_shared<boost::asio::steady_timer>(session_.hub().node.get_executor(),
+                                                        node::HeadStarts::patience);
+    timer->async_wait(while_open([this](error_code cancelled) {
+      if (cancelled || joining_) return;
+      node::PublishIntake::of(session_.hub().node).when_not_created(group_, while_open([this] {
+                                                                      join();
+                                                                    }));
+    }));
+  }
   session_.check(group_, GroupRight::join, options_.token, Freshness::current,
-                 while_open([this](error_code error) { error ? end(error) : join(); }));
+                 while_open([this, timer](error_code error) {
+                   if (!error) return join();
+                   if (!joining_ || error == errc::denied) end(error);
+                 }));
 }
 
 void Feed::join() {
+  if (std::exchange(joining_, true)) return;
   const auto done = while_open([this, signal = cancel_](error_code error, Subscription made) {
     joined(error, std::move(made));
   });

@@ -80,6 +80,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   StreamPosition position_;  // after the last event that the sink has
   std::uint64_t checked_version_ = 0;
   bool resumes_pattern_ = false;
+  bool joining_ = false;
   bool started_ = false;
   bool draining_ = false;
   bool closed_ = false;

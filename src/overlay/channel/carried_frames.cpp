@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "overlay/scribe/common/planted_bug.hpp"
+
 namespace canopy::channel {
 namespace {
 
@@ -10,6 +12,15 @@ constexpr std::size_t held_frames_max = 65'536;  // of one channel
 // A tick is a heartbeat. A relay plan takes three to replace a silent relay.
 constexpr unsigned stalled_ticks_max = 5;
 constexpr unsigned load_ticks_max = 60;
+
+// For a planted bug.
+void exchange_loads(interest::pb::Delivery& one, interest::pb::Delivery& other) {
+  if (one.count() != other.count() || one.load_index() != other.load_index() || other.load() == 0)
+    return;
+  const std::uint64_t load = one.load();
+  one.set_load(other.load());
+  other.set_load(load);
+}
 
 }  // namespace
 
@@ -69,7 +80,10 @@ void CarriedFrames::on_delivery(PeerRef from, const interest::pb::Delivery& deli
   } else if (found != held_.end()) {
     auto& frames = found->second.frames;
     if (delivery.count() != 0) {
-      if (frames.size() < held_frames_max) frames.push({delivery, body});
+      interest::pb::Delivery later = delivery;
+      if (scribe::planted_bug == scribe::PlantedBug::frame_overtakes)
+        exchange_loads(frames.front().first, later);
+      if (frames.size() < held_frames_max) frames.push({std::move(later), body});
       return;
     }
     // A probe is answered at once, and must not look like the end of a gap.

@@ -23,7 +23,7 @@ void append(const Sender::Copy& copy, wire::BatchWriter& writer, interest::pb::D
 
 }  // namespace
 
-Sender::Destination& Sender::destination_of(const interest::Filter& filter) {
+Sender::Destination& Sender::destination_of(const interest::Entry& filter) {
   Destination*& destination = destinations_[{filter.owner.index(), filter.id}];
   if (destination) return *destination;
   const auto [found, is_new] = receivers_.try_emplace(filter.owner, Remote{filter.owner});
@@ -36,8 +36,8 @@ Sender::Destination& Sender::destination_of(const interest::Filter& filter) {
   destination->room = filter.route          ? UINT32_MAX
                       : destination->shared ? interest::ample_room
                                             : wire::batch_count_max;
-  destination->queue = filter.queue;
-  destination->worker = !filter.queue.empty();
+  destination->queue = filter.queue();
+  destination->worker = !filter.queue().empty();
   start_ticks();
   return *destination;
 }

@@ -86,7 +86,7 @@ class Sender {
       : host_(host), table_(table), owner_(owner), send_(std::move(send)) {}
 
   // It is valid until the next tick, and for as long as it has copies.
-  Destination& destination_of(const interest::Filter& filter);
+  Destination& destination_of(const interest::Entry& filter);
   void add(Destination& destination, Copy copy);
   void flush();
   Carriers& carriers() noexcept { return carriers_; }

@@ -27,7 +27,7 @@ void Dispatcher::set_origin(std::uint64_t member, std::uint64_t origin) {
     origins_[member] = origin;
 }
 
-bool Dispatcher::admits(const Copy& copy, const interest::Filter& member) const {
+bool Dispatcher::admits(const Copy& copy, const interest::Entry& member) const {
   const channel::PendingBatch& pending = *copy.pending;
   if (pending.terms.origin != 0 && member.owner == host_.self()) {
     const auto own = origins_.find(member.id);
@@ -37,23 +37,23 @@ bool Dispatcher::admits(const Copy& copy, const interest::Filter& member) const 
   if (list == pending.lists.end()) return true;
   if (!member.token_only && scribe::grants(list->second->join, host_.env.peers().id(member.owner)))
     return true;
-  return channel::lets_token_join(*list->second, member.token_key);
+  return channel::lets_token_join(*list->second, member.token_key());
 }
 
 void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t item, MatchSpan matches) {
   if (pending.items[item].duplicate) return;
   for (auto targets = matches.begin(); targets != matches.end(); ++targets) {
-    for (const auto& [name, members] : (*targets)->queues) {
+    for (const auto& [name, members] : (*targets)->queues()) {
       if (!pending.terms.only_queue.empty() && name != pending.terms.only_queue) continue;
       Copy copy{&pending, item};
       if (name.empty()) {
-        for (const interest::Filter* member : members)
+        for (const interest::Entry* member : members)
           if (admits(copy, *member)) send_copy(channels_.destination_of(*member), copy);
         continue;
       }
       const auto has_queue = [&queue = name](const interest::Targets* earlier) {
-        return std::ranges::find(earlier->queues, queue, &interest::Targets::Queue::name) !=
-               earlier->queues.end();
+        return std::ranges::find(earlier->queues(), queue, &interest::Targets::Queue::name) !=
+               earlier->queues().end();
       };
       if (std::any_of(matches.begin(), targets, has_queue)) continue;
       pending.has_direct_copies = true;
@@ -105,8 +105,8 @@ Dispatcher::QueueGroup& Dispatcher::queue_group_of(MatchSpan matches, const std:
   members_ = {};
   queue_group_key_ = interest::hash_text(queue);
   for (const interest::Targets* targets : matches) {
-    const auto found = std::ranges::find(targets->queues, queue, &interest::Targets::Queue::name);
-    if (found == targets->queues.end()) continue;
+    const auto found = std::ranges::find(targets->queues(), queue, &interest::Targets::Queue::name);
+    if (found == targets->queues().end()) continue;
     queue_group_key_ += targets->hash;
     if (matches.size() != 1)
       merged_.insert(merged_.end(), found->members.begin(), found->members.end());
@@ -124,7 +124,7 @@ Dispatcher::QueueGroup& Dispatcher::queue_group_again(Copy& copy, const std::str
 }
 
 std::uint64_t Dispatcher::turn_score(const channel::PendingBatch& pending,
-                                     const interest::Filter& member,
+                                     const interest::Entry& member,
                                      const Destination& destination) const {
   if (destination.lagging) return score::lagging;
   if (!destination.has_room()) return score::full;
@@ -141,7 +141,7 @@ bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
   std::uint64_t best_score = 0;
   std::size_t best_turn = 0;
   for (std::size_t turn = queue_group.turn; turn < queue_group.turn + members_.size(); ++turn) {
-    const interest::Filter& member = *members_[turn % members_.size()];
+    const interest::Entry& member = *members_[turn % members_.size()];
     if (!admits(copy, member)) continue;
     std::uint64_t points = key != 0 ? interest::key_score(member, key) : 0;
     if (key != 0 && best && points <= best_score &&
@@ -160,7 +160,7 @@ bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
   }
 
   if (!best) {
-    for (const interest::Filter* member : members_) {
+    for (const interest::Entry* member : members_) {
       if (!admits(copy, *member)) continue;
       Destination& destination = channels_.destination_of(*member);
       if (destination.is_down() && !destination.gone) copy.owed = destination.missed = true;

@@ -60,11 +60,11 @@ class Dispatcher final : private channel::Sender::Owner {
   void on_confirmed(const Copy& copy) override;
   void on_returned(std::vector<Copy> copies) override;
 
-  bool admits(const Copy& copy, const interest::Filter& member) const;
+  bool admits(const Copy& copy, const interest::Entry& member) const;
   // Both set `members_`.
   QueueGroup& queue_group_of(MatchSpan matches, const std::string& queue);
   QueueGroup& queue_group_again(Copy& copy, const std::string& queue);
-  std::uint64_t turn_score(const channel::PendingBatch& pending, const interest::Filter& member,
+  std::uint64_t turn_score(const channel::PendingBatch& pending, const interest::Entry& member,
                            const Destination& destination) const;
   // Returns false if the copy has to wait.
   bool assign(Copy& copy, QueueGroup& queue_group);
@@ -86,8 +86,8 @@ class Dispatcher final : private channel::Sender::Owner {
   bool room_changed_ = false;
   std::uint64_t reassigned_ = 0;
   interest::Matches matches_;
-  std::span<const interest::Filter* const> members_;
-  interest::Filters merged_;
+  std::span<const interest::Entry* const> members_;
+  std::vector<const interest::Entry*> merged_;
 };
 
 }  // namespace canopy::delivery

@@ -19,9 +19,9 @@ std::size_t memory_of(const channel::PendingBatch& pending) {
          sizeof(channel::PendingBatch);
 }
 
-bool has_queues(const interest::Targets* targets) { return !targets->queues.empty(); }
+bool has_queues(const interest::Targets* targets) { return !targets->queues().empty(); }
 bool has_queues_or_logs(const interest::Targets* targets) {
-  return has_queues(targets) || !targets->logs.empty();
+  return has_queues(targets) || !targets->logs().empty();
 }
 
 // The ids of these messages, which must be consecutive if they are part of a series.
@@ -110,9 +110,10 @@ Distributor::Way Distributor::way_of(const channel::PendingBatch& pending, std::
     return {Path::filters, literal, true, pending.terms.sender == 0 ? counts->root : host_.self()};
   }
   if (counts) return {Path::both};
-  return {interest::is_inbox(name) || std::ranges::any_of(matches_, &interest::Targets::active)
-              ? Path::filters
-              : Path::group};
+  if (interest::is_inbox(name) || std::ranges::any_of(matches_, &interest::Targets::skips_groups))
+    return {Path::filters};
+  // A provisional filter may match a group that the table still lacks.
+  return {std::ranges::any_of(matches_, &interest::Targets::active) ? Path::both : Path::group};
 }
 
 void Distributor::route(channel::PendingBatch& pending) {
@@ -152,8 +153,8 @@ void Distributor::route(channel::PendingBatch& pending) {
       if (!to_filters) break;
       if (has_queues(targets)) direct_.push_back(targets);
       if (targets->subscribers.empty()) continue;
-      const bool with_tree =
-          targets->subscribers.size() > targets->routes.size() || !pending.tallies.empty();
+      const bool with_tree = targets->subscribers.size() >
+                             (pending.tallies.empty() ? targets->routes.size() : targets->treeless);
       const bool routed = routes_.takes_routes(*targets, with_tree, pending);
       if (routed) taken_.push_back(targets);
       if (routed && !with_tree) continue;
@@ -187,10 +188,10 @@ void Distributor::assign_ids(channel::PendingBatch& pending) {
 // Short loops let the cache misses of many names overlap.
 void Distributor::find_destinations() {
   for (const interest::Targets* targets : taken_)
-    for (const interest::Filter* route : targets->routes) __builtin_prefetch(&route->id);
+    for (const interest::Entry* route : targets->routes) __builtin_prefetch(&route->id);
   destinations_.clear();
   for (const interest::Targets* targets : taken_) {
-    for (const interest::Filter* route : targets->routes)
+    for (const interest::Entry* route : targets->routes)
       __builtin_prefetch(
           destinations_.emplace_back(&dispatcher_.channels().destination_of(*route)));
   }
@@ -254,7 +255,8 @@ void Distributor::expect_members(channel::PendingBatch& pending, std::uint32_t i
     add(peer);
   for (const interest::Targets* targets : matches_) {
     std::set<PeerRef> peers;
-    for (const interest::Filter* filter : targets->subscribers) peers.insert(filter->owner);
+    for (const interest::Entry* filter : targets->subscribers)
+      if (!filter->treeless) peers.insert(filter->owner);
     std::ranges::for_each(peers, add);
   }
 }
@@ -298,7 +300,7 @@ void Distributor::send_to_group(channel::PendingBatch& pending, std::string_view
 }
 
 void Distributor::send_to_tree(channel::PendingBatch& pending, const Part& part) {
-  const wire::GroupName& tree = part.targets->tree;
+  const wire::GroupName& tree = part.targets->tree();
   const Indices& items = part.items;
   scribe::PublishTerms terms = pending.terms;
   terms.key = nullptr;
@@ -403,11 +405,13 @@ void Distributor::note_absent_subscribers(const channel::PendingBatch& pending, 
     missed_.skipped_members(interest::hash_name(pending.creator, name), pending.started);
   index_.match(pending.creator, name, matches_);
   for (const interest::Targets* targets : matches_) {
-    if (targets->tree.name != part.tree && !every_pattern) continue;
-    for (const interest::Filter* filter : targets->subscribers)
-      if (filter->since <= pending.started) missed_.skipped(*filter);
-    for (const auto& queue : targets->queues)
-      for (const interest::Filter* member : queue.members)
+    if (!every_pattern && (targets->subscribers.empty() || targets->tree().name != part.tree))
+      continue;
+    for (const interest::Entry* filter : targets->subscribers)
+      if (filter->since <= pending.started && (every_pattern || !filter->treeless))
+        missed_.skipped(*filter);
+    for (const auto& queue : targets->queues())
+      for (const interest::Entry* member : queue.members)
         if (every_member) missed_.skipped(*member);
   }
 }

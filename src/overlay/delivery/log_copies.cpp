@@ -4,10 +4,12 @@
 
 namespace canopy::delivery {
 
-LogCopies::Line& LogCopies::line_of(const interest::Filter& filter) {
-  if (latest_.first == &filter) return *latest_.second;
-  Line& line = lines_[{filter.name.creator, filter.log}];
-  line.token_key = filter.token_key;
+LogCopies::Line& LogCopies::line_of(const interest::Entry& filter) {
+  if (latest_.first && latest_.first->log() == filter.log() &&
+      &latest_.first->targets() == &filter.targets())
+    return *latest_.second;
+  Line& line = lines_[{filter.targets().name().creator, filter.log()}];
+  line.token_key = filter.token_key();
   latest_ = {&filter, &line};
   return line;
 }
@@ -17,12 +19,12 @@ void LogCopies::add(channel::PendingBatch& pending, std::uint32_t item,
   const std::string_view name = pending.items[item].entry.name;
   if (interest::is_inbox(name)) return;
   for (const interest::Targets* targets : matches) {
-    for (const interest::Filter* filter : targets->logs) {
-      if (filter->log == name) continue;  // the group stores it anyway
+    for (const interest::Entry* filter : targets->logs()) {
+      if (filter->log() == name) continue;  // the group stores it anyway
       std::deque<Waiting>& waiting = line_of(*filter).waiting;
       if (waiting.empty() || waiting.back().pending != &pending) waiting.push_back({&pending});
       Indices& items = waiting.back().items;
-      if (!items.empty() && items.back() == item) continue;  // two of its subjects match
+      if (!items.empty() && items.back() == item) continue;  // by another subject or owner
       items.push_back(item);
       ++pending.items[item].copies;
     }

@@ -37,7 +37,7 @@ class LogCopies {
     std::deque<Waiting> waiting;
   };
 
-  Line& line_of(const interest::Filter& filter);
+  Line& line_of(const interest::Entry& filter);
   void send_next(const wire::GroupName& log, const std::string& token_key, Waiting& waiting);
   void completed(channel::PendingBatch& pending, const Indices& items,
                  scribe::PublishOutcome outcome);
@@ -46,7 +46,7 @@ class LogCopies {
   std::vector<channel::PendingBatch*>& touched_;
   const std::function<void()> after_completion_;
   std::map<std::pair<std::string, std::string>, Line> lines_;  // by creator and name
-  std::pair<const interest::Filter*, Line*> latest_ = {};
+  std::pair<const interest::Entry*, Line*> latest_ = {};
 };
 
 }  // namespace canopy::delivery

@@ -4,7 +4,6 @@
 
 #include "base/error_cause.hpp"
 #include "overlay/interest/member_rank.hpp"
-#include "overlay/pastry/self_tuning.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
 
 namespace canopy::delivery {
@@ -15,6 +14,7 @@ Parts::Parts(const interest::Host& host, std::shared_ptr<interest::Index> index,
 void Parts::depart() {
   missed_.depart();
   replicator_.depart();
+  rounds_.depart();
   advertiser_.depart();
   receiver_.remove_all();
   distributor_.dispatcher().shut_down();
@@ -23,9 +23,22 @@ void Parts::depart() {
 
 interest::SendFrame Parts::sender() {
   return [this](PeerRef to, const interest::pb::Frame& frame, Buffer body) {
-    if (to != host_.self()) return host_.send(to, frame, std::move(body));
-    to_self_.emplace_back(frame, std::move(body));
+    if (to == host_.self()) return static_cast<void>(to_self_.emplace_back(frame, std::move(body)));
+    // A request carries its return address: the entry of the inbox goes ahead of it.
+    if (frame.has_delivery()) changes_.send_ahead(to);
+    host_.send(to, frame, std::move(body));
   };
+}
+
+interest::Replicator::Hooks Parts::replicator_hooks() {
+  return {[this](const interest::Table::News& news, bool heard) {
+            missed_.on_news(news, heard);
+            if (news.skipped_routes) receiver_.report_missed_to_routes();
+          },
+          [this] { missed_.on_digest(); },
+          [this] {
+            if (!allows_treeless_routes()) on_missed_.trees();
+          }};
 }
 
 Handbacks::Hooks Parts::handback_hooks() {
@@ -47,7 +60,7 @@ void Parts::flush() {
       handle(host_.self(), to_self_.front().first, to_self_.front().second);
     distributor_.flush();
   }
-  advertiser_.report_skipped(distributor_.dispatcher().take_skipped());
+  changes_.report_skipped(distributor_.dispatcher().take_skipped());
   flushing_ = false;
 }
 
@@ -82,8 +95,7 @@ bool Parts::admits_route() {
   constexpr double ring_peers_max = 512;
   const bool admits = std::max(index_->literal_routes(), advertiser_.literal_routes()) <
                           interest::literal_routes_max &&
-                      pastry::estimated_nodes(host_.pastry.leaf_set(),
-                                              host_.env.peers().id(host_.self())) <= ring_peers_max;
+                      host_.ring_size() <= ring_peers_max;
   if (!admits) ++routes_refused_;
   return admits && !host_.config.creators;
 }
@@ -123,7 +135,7 @@ bool Parts::add_member(const Id& group, const wire::GroupName& name, bool counte
   if (advertiser_.add_member(group, name, counted) &&
       index_->state() != interest::Index::State::loading)
     return true;
-  replicator_.when_loaded([this, done = std::move(done)] { advertiser_.when_confirmed(done); });
+  replicator_.when_loaded([this, done = std::move(done)] { changes_.when_confirmed(done); });
   return false;
 }
 
@@ -135,7 +147,7 @@ void Parts::group_changed(const wire::GroupName& name, bool restricted,
       // No filter matches the name. A later one makes publishers announce it again.
       return index_->state() == interest::Index::State::current ? done() : rematch();
     }
-    advertiser_.when_confirmed(rematch);
+    changes_.when_confirmed(rematch);
   });
 }
 
@@ -211,10 +223,10 @@ void Parts::last(const wire::GroupName& name, bool from_routes,
   const interest::NameCounts* counts =
       index_->find_name(interest::hash_name(name.creator, name.name));
   index_->match(name.creator, name.name, matches_);
-  const interest::Filter* oldest = nullptr;
+  const interest::Entry* oldest = nullptr;
   for (const interest::Targets* targets : matches_) {
     if (from_routes && !targets->literal) continue;
-    for (const interest::Filter* filter : from_routes ? targets->routes : targets->subscribers)
+    for (const interest::Entry* filter : from_routes ? targets->routes : targets->subscribers)
       if (!oldest || filter->since < oldest->since) oldest = filter;
   }
   if (!oldest || (counts && counts->created != 0)) return done(std::nullopt);
@@ -240,7 +252,7 @@ bool Parts::ready_to_publish(const Id& group, const wire::GroupName& name) {
   const auto is_wanted = [&](interest::Scope scope) {
     return std::ranges::any_of(matches_, [&](const interest::Targets* targets) {
       return !targets->subscribers.empty() &&
-             interest::scope_of(targets->subscribers.front()->name.name) == scope;
+             targets->starts_with_wildcard == (scope == interest::Scope::all_names);
     });
   };
   const bool narrow = bypassed || is_wanted(interest::Scope::first_segment);
@@ -261,7 +273,7 @@ void Parts::on_lost(const Id& group, LossCause cause) {
   replicator_.on_lost(group);
   if (group == replicator_.group()) {
     missed_.on_table_lost();
-    receiver_.report_missed_to_routes();  // see Advertiser::report_skipped()
+    receiver_.report_missed_to_routes();  // see Changes::report_skipped()
   }
   directories_.on_lost(group, cause);
 }
@@ -281,6 +293,10 @@ void Parts::on_data(PeerRef from, const wire::InterestData& data) {
 void Parts::handle(PeerRef from, const interest::pb::Frame& frame, const Buffer& body) {
   if (frame.has_delivery()) return carried_.on_delivery(from, frame.delivery(), body);
   if (frame.has_receipt()) return distributor_.dispatcher().on_receipt(from, frame.receipt());
+  if (frame.has_submission()) return rounds_.on_submission(from, frame.submission());
+  if (frame.has_outcome()) return rounds_.on_outcome(from, frame.outcome());
+  if (frame.has_question()) return early_start().on_question(from, frame.question());
+  if (frame.has_answer()) return early_start().on_answer(from, frame.answer());
   if (frame.has_carry()) return carried_.join(from, frame.carry());
   if (frame.has_carrying())
     return distributor_.dispatcher().channels().carriers().on_joined(from, frame.carrying());
@@ -311,7 +327,8 @@ void Parts::on_missed(PeerRef from, const interest::pb::Missed& missed) {
   std::set<std::uint64_t> filters(missed.filters().begin(), missed.filters().end());
   std::set<std::uint64_t> names(missed.names().begin(), missed.names().end());
   for (const interest::pb::Doubt& doubt : missed.doubts())
-    if (advertiser_.is_loss(doubt)) (doubt.is_filter() ? filters : names).insert(doubt.id());
+    if (changes_.is_loss(doubt.version(), doubt.age_ms()))
+      (doubt.is_filter() ? filters : names).insert(doubt.id());
   for (const std::uint64_t filter : filters) {
     const interest::Filter* own = advertiser_.find_filter(filter);
     if (own && !scribe::is_housekeeping(own->name)) ++missed_reports_;
@@ -331,6 +348,7 @@ void Parts::report_missed(const Id& group) {
 void Parts::tick() {
   replicator_.tick();
   advertiser_.tick();
+  rounds_.tick();
   known_logs_.tick();
   directories_.tick();
   receiver_.tick();
@@ -343,7 +361,7 @@ void Parts::tick() {
   handbacks_.tick();
 }
 
-Parts::Counters Parts::counters() const {
+Counters Parts::counters() const {
   return {directories_.requests(),
           directories_.timeouts(),
           filters_refused_,
@@ -358,11 +376,15 @@ Parts::Counters Parts::counters() const {
           distributor_.routed(),
           distributor_.diverted(),
           routes_refused_,
-          distributor_.dispatcher().channels().carriers().carried()};
+          distributor_.dispatcher().channels().carriers().carried(),
+          rounds_.started(),
+          rounds_.incomplete()};
 }
 
 void Parts::collect_peers(std::vector<PeerRef>& in_use) const {
   table_.collect_peers(in_use);
+  rounds_.collect_peers(in_use);
+  changes_.collect_peers(in_use);
   missed_.collect_peers(in_use);
   replicator_.collect_peers(in_use);
   distributor_.collect_peers(in_use);

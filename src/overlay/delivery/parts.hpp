@@ -4,6 +4,7 @@
 
 #include "overlay/channel/carried_frames.hpp"
 #include "overlay/channel/receiver.hpp"
+#include "overlay/delivery/counters.hpp"
 #include "overlay/delivery/distributor.hpp"
 #include "overlay/delivery/handbacks.hpp"
 #include "overlay/delivery/last_names.hpp"
@@ -19,6 +20,8 @@ class Parts {
   struct OnMissed {
     std::function<void(std::uint64_t filter)> filter;
     std::function<void(const Id& group)> group;
+    // Treeless routes are no longer allowed, so their owners must join the trees.
+    std::function<void()> trees = [] {};
   };
 
   // The index is shared so that other threads can keep using it.
@@ -43,9 +46,18 @@ class Parts {
   void hasten(std::uint64_t id, interest::Advertiser::Done sent) {
     advertiser_.hasten(id, std::move(sent));
   }
-  void when_confirmed(interest::Advertiser::Done done) {
-    advertiser_.when_confirmed(std::move(done));
+  void when_confirmed(interest::Advertiser::Done done) { changes_.when_confirmed(std::move(done)); }
+  // Calls `sent` once they have been sent straight to every peer, if the ring is small enough.
+  void hasten(interest::Advertiser::Done sent) {
+    if (host_.is_small_ring() && index_->uses_routes()) changes_.hasten(std::move(sent));
   }
+  interest::EarlyStart& early_start() noexcept { return advertiser_.early_start(); }
+  bool allows_treeless_routes() const noexcept {
+    return index_->uses_routes() && !singles_.is_in_use();
+  }
+  void set_in_tree(std::uint64_t id) { advertiser_.set_in_tree(id); }
+  bool is_small_ring() const noexcept { return host_.is_small_ring(); }
+  bool has_few_owners() const { return table_.has_few_owners(); }
   // Whether the ring is small enough, and the table has room, for a route to another group.
   bool admits_route();
   void remove_filter(std::uint64_t id);
@@ -96,6 +108,7 @@ class Parts {
   bool ready_to_publish(const Id& group, const wire::GroupName& name);
   void announce_again(const Id& group) { directories_.announce_again(group); }
   bool is_log_subject(const wire::GroupName& name) const { return index_->has_log_for(name); }
+  bool defers_ack(const wire::Multicast& message) const { return replicator_.defers_ack(message); }
   // Returns whether the message was for this class.
   bool on_multicast(const wire::Multicast& message);
   void on_lost(const Id& group, LossCause cause);
@@ -105,26 +118,12 @@ class Parts {
   void on_link(PeerRef peer, std::optional<std::uint64_t> features) {
     replicator_.on_link(peer, features);
   }
-  void unreachable(PeerRef peer) { distributor_.dispatcher().channels().unreachable(peer); }
+  void unreachable(PeerRef peer) {
+    distributor_.dispatcher().channels().unreachable(peer);
+    rounds_.unreachable(peer);
+  }
   void tick();
 
-  struct Counters {
-    std::uint64_t announcements = 0;
-    std::uint64_t announcement_timeouts = 0;
-    std::uint64_t refused = 0;
-    std::uint64_t missed = 0;
-    std::uint64_t filters = 0;
-    std::uint64_t names = 0;
-    std::uint64_t bypassed = 0;
-    std::uint64_t reassigned = 0;
-    std::uint64_t handed_back = 0;
-    std::uint64_t discarded = 0;
-    std::uint64_t unassigned = 0;
-    std::uint64_t routed = 0;
-    std::uint64_t diverted = 0;
-    std::uint64_t routes_refused = 0;
-    std::uint64_t carried = 0;
-  };
   Counters counters() const;
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
@@ -136,6 +135,7 @@ class Parts {
 
   interest::SendFrame sender();
   Handbacks::Hooks handback_hooks();
+  interest::Replicator::Hooks replicator_hooks();
   void handle(PeerRef from, const interest::pb::Frame& frame, const Buffer& body);
   void flush();
   void on_missed(PeerRef from, const interest::pb::Missed& missed);
@@ -149,15 +149,16 @@ class Parts {
   interest::KnownLogs known_logs_{host_, *index_};
   interest::Table table_{host_.env.peers(), host_.self(), *index_,
                          std::bind_front(&interest::KnownLogs::keep_subject, &known_logs_)};
-  interest::Advertiser advertiser_{host_, table_, *index_,
-                                   [this](const Id& id) { report_missed(id); }};
-  interest::MissedEntries missed_{host_, table_, sender()};
+  interest::Rounds rounds_{host_,
+                           [this](const interest::pb::Sign& sign) { replicator_.on_sign(sign); }};
+  interest::SingleUpdates singles_{host_, table_};
+  interest::Advertiser advertiser_{host_,   table_,   *index_,
+                                   rounds_, singles_, [this](const Id& id) { report_missed(id); }};
+  interest::Changes& changes_ = advertiser_.changes();
+  interest::MissedEntries missed_{host_, table_, rounds_, sender()};
   Distributor distributor_{host_, table_, *index_, missed_, sender(), [this] { flush(); }};
-  interest::Replicator replicator_{host_, table_, *index_, advertiser_,
-                                   [this](const interest::Table::News& news, bool heard) {
-                                     missed_.on_news(news, heard);
-                                     if (news.skipped_routes) receiver_.report_missed_to_routes();
-                                   }};
+  interest::Replicator replicator_{host_,   table_,   *index_,           advertiser_,
+                                   rounds_, singles_, replicator_hooks()};
   channel::Receiver receiver_{host_, sender()};
   channel::CarriedFrames carried_{host_, receiver_};
   Handbacks handbacks_{host_, handback_hooks()};

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "overlay/scribe/common/planted_bug.hpp"
+
 namespace canopy::delivery {
 namespace {
 
@@ -19,10 +21,14 @@ bool RouteChoice::has_calmed(const Crowding& crowding, MonoTime now) const {
 bool RouteChoice::takes_routes(const interest::Targets& targets, bool with_tree,
                                const channel::PendingBatch& pending) {
   const MonoTime now = pending.started;
-  if (targets.routes.empty() || targets.routes.size() > route_peers_max || !index_.uses_routes())
+  // A treeless route has no other way, and its owner joins the tree when routes end.
+  const bool is_forced = targets.treeless != 0;
+  if (!is_forced &&
+      (targets.routes.empty() || targets.routes.size() > route_peers_max || !index_.uses_routes()))
     return false;
+  with_tree &= !is_forced;
   if (const auto found = crowded_.find(targets.hash); found != crowded_.end()) {
-    if (!has_calmed(found->second, now)) return !(found->second.in_tree |= with_tree);
+    if (!has_calmed(found->second, now)) return !(found->second.in_tree |= with_tree) || is_forced;
     crowded_.erase(found);
   }
   // Leaving the routes costs the order across names, so it depends on the name's own backlog.
@@ -34,7 +40,7 @@ bool RouteChoice::takes_routes(const interest::Targets& targets, bool with_tree,
   // If one peer keeps up, the publisher's own link is not the limit.
   std::size_t least = SIZE_MAX;
   std::size_t copies = with_tree ? 1 : 0;
-  for (const interest::Filter* route : targets.routes) {
+  for (const interest::Entry* route : targets.routes) {
     const channel::Sender::Destination& destination = channels_.destination_of(*route);
     if (!destination.is_remote() || destination.is_suspected()) continue;
     least = std::min(least, coming + channel::Sender::backlog(destination, sender));
@@ -51,7 +57,7 @@ bool RouteChoice::takes_routes(const interest::Targets& targets, bool with_tree,
 
 channel::Carriers::Carrier* RouteChoice::find_carrier(const interest::Targets& targets) {
   wire::Peers peers;
-  for (const interest::Filter* route : targets.routes) {
+  for (const interest::Entry* route : targets.routes) {
     const channel::Sender::Destination& destination = channels_.destination_of(*route);
     if (destination.is_remote() && !destination.is_down()) peers.push_back(route->owner);
   }
@@ -83,8 +89,9 @@ void RouteChoice::divert(const interest::Targets& targets, const wire::GroupName
   if (targets.routes.empty()) return;
   diverted_ += terms.count;
   note_use(targets, bytes);
-  if (channels_.backlog() == 0) return;
-  for (const interest::Filter* route : targets.routes) {
+  if (channels_.backlog() == 0 || scribe::planted_bug == scribe::PlantedBug::route_not_drained)
+    return;
+  for (const interest::Entry* route : targets.routes) {
     if (!channels_.has_copies(route->owner, route->id)) continue;
     const Id id = scribe::group_id(tree, Id::bits);
     auto& routes = draining_[id];

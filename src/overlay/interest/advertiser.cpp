@@ -10,16 +10,8 @@
 namespace canopy::interest {
 namespace {
 
-constexpr unsigned send_attempts = 6;  // enough to outlast the failure of the table group's root
-constexpr std::size_t unconfirmed_max = 64;
-constexpr std::size_t hastened_unconfirmed_max = 4096;
-constexpr std::size_t hastened_owners_max = 32;
-constexpr std::size_t ended_filters_max = 64;
 constexpr std::size_t unannounced_growth_min = 10'000;
-constexpr unsigned reminders_after_doubt = 4;
-// In heartbeats.
-constexpr int reminder_interval = 10;
-constexpr int definition_lifetime = 30;
+constexpr int definition_lifetime = 30;  // in heartbeats
 
 }  // namespace
 
@@ -43,16 +35,12 @@ void Advertiser::announce(std::uint64_t id) {
   const auto found = filters_.find(id);
   if (found == filters_.end()) return;
   const Filter& filter = found->second.first;
-  // An update applies its removals last, so an id that returns needs another update.
-  if (filter.identity != 0 && !unsent_.empty() &&
-      std::ranges::count(unsent_.back().update.removed(), id) != 0)
-    unsent_.back().bytes = update_bytes_max;
-  const Targets* same = index_.find(filter);
+  const Targets* same = index_.find(filter.name, filter.literal);
   const bool is_covered = is_inbox(filter.name.name) || (same && same->skips_groups()) ||
                           (filter.route && filter.literal) ||
                           (is_any_inbox(filter.name.name) && index_.uses_routes());
   if (is_covered) return activate(id);
-  write_filter(filter, *open_update(true, filter.name.name.size() + 512).add_filters());
+  changes_.set_filter(filter, true);
 }
 
 void Advertiser::activate(std::uint64_t id) {
@@ -60,33 +48,43 @@ void Advertiser::activate(std::uint64_t id) {
   if (found == filters_.end()) return;
   Filter& filter = found->second.first;
   filter.active = true;
-  write_filter(filter, *open_update(false, filter.name.name.size() + 512).add_filters());
-  when_confirmed([this, id] {
+  filter.provisional = false;
+  changes_.set_filter(filter, false);
+  changes_.when_confirmed([this, id] {
     if (const auto kept = filters_.find(id); kept != filters_.end())
       std::exchange(kept->second.second, nullptr)();
   });
 }
 
-// The changes that follow take the same way, or receivers would find gaps between the versions.
 void Advertiser::hasten(std::uint64_t id, Done sent) {
   const Filter& filter = filters_.at(id).first;
-  if (!filter.active || !filter.queue.empty() || !is_any_inbox(filter.name.name) ||
-      !index_.uses_routes() || table_.owners().size() > hastened_owners_max)
+  if (!index_.uses_routes()) return;
+  if (filter.active) return changes_.hasten(std::move(sent));
+  const auto is_postponed = [id](const auto& one) { return one.second == id; };
+  if (singles_.is_in_use() || !host_.is_small_ring() ||
+      std::ranges::any_of(postponed_, is_postponed))
     return;
-  hastens_until_ = host_.env.now() + host_.heartbeat();
-  unsent_.back().on_sent.push_back(std::move(sent));
+  const auto use = [this, id, sent = std::move(sent)] {
+    const auto found = filters_.find(id);
+    if (found == filters_.end()) return;
+    if (Filter& kept = found->second.first; !kept.active && !std::exchange(kept.provisional, true))
+      changes_.set_filter(kept, false);
+    changes_.hasten(sent);
+  };
+  changes_.hasten([this, use] { early_start_.when_defined(use); });
+}
+
+void Advertiser::set_in_tree(std::uint64_t id) {
+  Filter& filter = filters_.at(id).first;
+  if (std::exchange(filter.treeless, false)) changes_.set_filter(filter, false);
 }
 
 void Advertiser::remove_filter(std::uint64_t id) {
   const auto entry = filters_.extract(id);
   if (!entry) return;
-  open_update(false, sizeof(id)).add_removed(id);
   const Filter& filter = entry.mapped().first;
   if (filter.route && filter.literal) --literal_routes_;
-  if (!filter.active || is_inbox(filter.name.name) || !scribe::valid_name(filter.name)) return;
-  std::erase_if(ended_, [&](const auto& ended) { return ended.first == filter.name; });
-  if (ended_.size() == ended_filters_max) ended_.pop_front();
-  ended_.emplace_back(filter.name, host_.env.now());
+  changes_.remove_filter(filter);
 }
 
 // --- Logs ---
@@ -165,7 +163,7 @@ bool Advertiser::add_definition(const wire::GroupName& name, bool restricted) {
   definitions_.emplace_back(group.defined_until, id);
   // The entry of a root or replica may be on its way already, but without the gossip.
   if (!review(id, true)) return true;
-  unsent_.back().defines = true;
+  changes_.mark_definition();
   return false;
 }
 
@@ -208,11 +206,7 @@ bool Advertiser::review(const Id& id, bool repeat, bool needed) {
   }
   if (!group.member) group.marks &= ~name_flag::resumed;
   if (flags != 0) flags |= group.marks;
-  if (std::exchange(group.announced, flags) != flags || repeat) {
-    pb::Name& entry = *open_update(false, 16).add_names();
-    entry.set_hash(hash);
-    entry.set_flags(flags);
-  }
+  if (std::exchange(group.announced, flags) != flags || repeat) changes_.set_name(hash, flags);
   if (flags == 0) groups_.erase(found);
   return flags != 0;
 }
@@ -233,7 +227,7 @@ std::uint32_t Advertiser::root_flags(const Id& id, const Group& group) {
       (group.announced & name_flag::known) == 0 && counts->waived == counts->roots;
   if (!counts_on && (inherits || (group.announced & name_flag::waived) != 0))
     return name_flag::waived;
-  const Targets* targets = index_.find({.name = group.name, .literal = true});
+  const Targets* targets = index_.find(group.name, true);
   if (!targets || targets->routes.empty()) return 0;
   if (!counts_on && index_.uses_routes()) {
     if (listed_.contains(id) && host_.scribe.retire_positions(id)) return name_flag::waived;
@@ -246,20 +240,17 @@ std::uint32_t Advertiser::root_flags(const Id& id, const Group& group) {
 
 // Each peer has had the routes before this request, and answers once its members are in the table.
 void Advertiser::await_listing() {
-  if (unlisted_.empty() || !started_ || std::exchange(awaits_listing_, true)) return;
-  send_request(
-      Buffer::copy_of(heading().SerializeAsString()),
-      [this, groups = std::exchange(unlisted_, {})] {
-        awaits_listing_ = false;
-        listed_ = groups;
-        for (const Id& id : groups) {
-          unlisted_.erase(id);
-          review(id);
-        }
-        listed_.clear();
-        host_.env.wake_after({});
-      },
-      send_attempts);
+  if (unlisted_.empty() || !changes_.is_started() || std::exchange(awaits_listing_, true)) return;
+  changes_.await_all_owners([this, groups = std::exchange(unlisted_, {})] {
+    awaits_listing_ = false;
+    listed_ = groups;
+    for (const Id& id : groups) {
+      unlisted_.erase(id);
+      review(id);
+    }
+    listed_.clear();
+    host_.env.wake_after({});
+  });
 }
 
 void Advertiser::on_news(const Table::News& news) {
@@ -318,7 +309,7 @@ void Advertiser::cover(const std::vector<Filter>& texts) {
   }
   if (added.empty()) return;
   // A filter that is active by then has not waited for this peer.
-  when_confirmed([this, seen_at, added = std::move(added)] {
+  changes_.when_confirmed([this, seen_at, added = std::move(added)] {
     for (const auto& [id, member] : added) {
       const auto group = groups_.find(id);
       if (group == groups_.end()) continue;
@@ -326,7 +317,7 @@ void Advertiser::cover(const std::vector<Filter>& texts) {
       // Nor has a root that has waived its copies, or may have done so unseen.
       const wire::GroupName& name = group->second.name;
       const NameCounts* counts = index_.find_name(hash_name(name.creator, name.name));
-      const auto is_old = [&](const Filter* route) {
+      const auto is_old = [&](const Entry* route) {
         return route->since + age_error_max < seen_at;
       };
       const bool is_late =
@@ -364,188 +355,20 @@ std::vector<Id> Advertiser::groups_named(const std::set<std::uint64_t>& hashes, 
   return named;
 }
 
-void Advertiser::set_restrictions(bool sees_older_peer, bool forbids_routes) {
-  if (sees_older_peer_ != sees_older_peer || forbids_routes_ != forbids_routes)
-    open_update(false, 0);
-  sees_older_peer_ = sees_older_peer;
-  forbids_routes_ = forbids_routes;
-}
-
-// A peer that misses this report learns that from the group, even if this peer has died by then.
-void Advertiser::report_skipped(const std::set<std::uint64_t>& peers) {
-  skipped_.insert(peers.begin(), peers.end());
-  if (skipped_.empty()) return;
-  if (host_.env.now() < skips_told_at_ + host_.heartbeat())
-    return host_.env.wake_at(skips_told_at_ + host_.heartbeat());
-  skips_told_at_ = host_.env.now();
-  pb::Update update = heading();
-  for (const std::uint64_t peer : std::exchange(skipped_, {})) update.add_skipped(peer);
-  broadcast(update);
-}
-
-// --- Sending ---
-
-pb::Update& Advertiser::open_update(bool is_request, std::size_t bytes) {
-  if (unsent_.empty()) host_.env.wake_after({});
-  if (unsent_.empty() || unsent_.back().is_request != is_request ||
-      unsent_.back().bytes >= update_bytes_max)
-    unsent_.push_back({{}, 0, is_request});
-  unsent_.back().bytes += bytes;
-  return unsent_.back().update;
-}
-
-void Advertiser::when_confirmed(Done done) {
-  waiters_.emplace_back(version_ + unsent_.size(), std::move(done));
-  host_.env.wake_after({});
-}
-
-pb::Update Advertiser::heading() const {
-  pb::Update update;
-  write_owner(host_.env.peers()[host_.self()], *update.mutable_owner());
-  update.set_previous(version_);
-  update.set_version(version_);
-  update.set_from_empty(!table_.has_entries(host_.self()));
-  update.set_sees_older_peer(sees_older_peer_);
-  update.set_forbids_routes(forbids_routes_);
-  return update;
-}
-
-void Advertiser::flush() {
-  const bool hastens = host_.env.now() < hastens_until_;
-  while (started_ && !unsent_.empty() &&
-         unconfirmed_.size() < (hastens ? hastened_unconfirmed_max : unconfirmed_max)) {
-    Change change = std::move(unsent_.front());
-    unsent_.pop_front();
-    pb::Update& update = change.update;
-    update.MergeFrom(heading());
-    update.set_version(++version_);
-    const Buffer body = Buffer::copy_of(update.SerializeAsString());
-    if (change.is_request) {
-      std::vector<std::uint64_t> ids;
-      for (const pb::Filter& filter : update.filters()) ids.push_back(filter.id());
-      send_request(
-          body,
-          [this, ids] {
-            for (const std::uint64_t id : ids) activate(id);
-          },
-          send_attempts);
-    } else {
-      unconfirmed_.insert(version_);
-      const bool restricts = std::ranges::any_of(update.names(), [](const pb::Name& name) {
-        return (name.flags() & name_flag::restricted) != 0;
-      });
-      send_change(body, version_, {change.defines, restricts}, send_attempts);
-    }
-    on_news(table_.apply(host_.self(), update, host_.env.now()));
-    if (hastens) {
-      pb::Frame frame;
-      *frame.mutable_change() = update;
-      for (const PeerRef owner : table_.owners()) host_.send(owner, frame);
-      for (const Done& sent : change.on_sent) sent();
-    }
-    remind_at_ = std::min(remind_at_, host_.env.now() + reminder_interval * host_.heartbeat());
-  }
-}
-
-void Advertiser::send_request(const Buffer& body, const Done& done, unsigned attempts) {
-  const auto answered = [=, this](const scribe::RequestOutcome& outcome) {
-    const bool was_sent = outcome.members.has_value() || outcome.declined != 0;
-    if (!was_sent && attempts > 1) return send_request(body, done, attempts - 1);
-    done();
-  };
-  host_.scribe.request(table_group(), body,
-                       {.to_all = true, .within = 2 * host_.heartbeat(), .reachable_only = true},
-                       answered);
-}
-
-void Advertiser::send_change(const Buffer& body, std::uint64_t version, Stakes stakes,
-                             unsigned attempts) {
-  const MonoTime sent_at = host_.env.now();
-  const auto acknowledged = [=, this](const scribe::PublishOutcome& outcome) {
-    if (outcome.error && attempts > 1) return send_change(body, version, stakes, attempts - 1);
-    if (outcome.reach.complete) return confirm(version);
-    quick_reminders_ = reminders_after_doubt;
-    doubted_ = std::max(doubted_, std::pair(version, sent_at));
-    given_up_[version] = std::max(host_.env.now(), sent_at + age_error_max);
-    while (given_up_.begin()->second < host_.env.now() - doubt_lifetime * host_.heartbeat())
-      given_up_.erase(given_up_.begin());
-    remind();
-    if (!stakes.definition && !stakes.access_list) return confirm(version);
-    if (stakes.definition) gossip(version);
-    // After a heartbeat, subscribers refuse a publisher that has not heard of the list.
-    const Duration wait = host_.heartbeat() / (stakes.access_list ? 1 : 2) +
-                          2 * host_.pastry.round_trips().for_answer();
-    delayed_.emplace_back(host_.env.wake_after(wait), version);
-  };
-  host_.scribe.publish(table_group(), wire::AckMode::members, body, acknowledged,
-                       {.within = host_.heartbeat() + host_.pastry.round_trips().for_answer()});
-}
-
-// Peers below a failed one in the table's tree learn that they are behind, and fetch the change.
-void Advertiser::gossip(std::uint64_t version) const {
-  pb::Frame frame;
-  pb::Update& update = *frame.mutable_gossip() = heading();
-  update.set_previous(version);
-  update.set_version(version);
-  update.set_from_empty(false);
-  host_.gossip(frame);
-}
-
-bool Advertiser::is_loss(const pb::Doubt& doubt) const {
-  const auto found = given_up_.find(doubt.version());
-  return found != given_up_.end() &&
-         host_.env.now() - std::chrono::milliseconds(doubt.age_ms()) >= found->second;
-}
-
-void Advertiser::confirm(std::uint64_t version) {
-  unconfirmed_.erase(version);
-  flush();
-  run_waiters();
-}
-
-void Advertiser::run_waiters() {
-  while (!waiters_.empty() && waiters_.front().first <= version_ &&
-         (unconfirmed_.empty() || waiters_.front().first < *unconfirmed_.begin())) {
-    const Done done = std::move(waiters_.front().second);
-    waiters_.pop_front();
-    done();
-  }
-}
-
-void Advertiser::remind(bool after_loss) {
-  tells_ended_ |= after_loss;
-  if (version_ == 0) return;
-  remind_at_ = std::min(remind_at_, std::max(host_.env.now(), reminded_at_ + host_.heartbeat()));
-  host_.env.wake_at(remind_at_);
-}
-
-void Advertiser::ask_owners() {
-  pb::Update update = heading();
-  update.set_asks_owners(true);
-  broadcast(update);
-}
-
-void Advertiser::broadcast(const pb::Update& update) {
-  host_.scribe.publish(table_group(), wire::AckMode::root,
-                       Buffer::copy_of(update.SerializeAsString()), [](const auto&) {});
-}
+// --- Life and time ---
 
 void Advertiser::start() {
-  started_ = true;
+  changes_.start();
   // No publish may come before the subjects of the definitions that were on disk.
   host_.scribe.for_each_root_state([this](const wire::GroupState& state) {
     if (!state.subjects.empty()) review_log(state.group);
   });
-  if (!logs_.empty()) flush();
-  host_.env.wake_after({});
+  if (!logs_.empty()) changes_.flush();
 }
 
 void Advertiser::depart() {
-  skips_told_at_ = {};
-  report_skipped({});
   while (!filters_.empty()) remove_filter(filters_.begin()->first);
-  flush();
-  started_ = false;
+  changes_.depart();
 }
 
 void Advertiser::tick() {
@@ -567,35 +390,10 @@ void Advertiser::tick() {
     group->second.defined = 0;
     review(definitions_.front().second);
   }
-  for (; !delayed_.empty() && delayed_.front().first <= now; delayed_.pop_front())
-    unconfirmed_.erase(delayed_.front().second);
-  flush();
-  run_waiters();
+  changes_.tick();
   await_listing();
-
-  if (now >= remind_at_) {
-    pb::Update reminder = heading();
-    if (std::exchange(tells_ended_, false) || quick_reminders_ != 0) {
-      for (const auto& [name, at] : ended_) {
-        pb::Filter& entry = *reminder.add_ended();
-        write_filter({name}, entry);
-        entry.set_age_ms(age_ms(at, now));
-      }
-    }
-    if (quick_reminders_ != 0) {
-      reminder.set_unconfirmed(doubted_.first);
-      reminder.set_first_unconfirmed(given_up_.begin()->first);
-      reminder.set_unconfirmed_age_ms(age_ms(doubted_.second, now));
-    }
-    broadcast(reminder);
-    reminded_at_ = now;
-    remind_at_ =
-        table_.has_entries(host_.self()) ? now + reminder_interval * host_.heartbeat() : never;
-    if (quick_reminders_ != 0 && --quick_reminders_ != 0) remind();
-  }
   host_.env.wake_at(
-      std::min({remind_at_, waivers_at_, definitions_.empty() ? never : definitions_.front().first,
-                delayed_.empty() ? never : delayed_.front().first}));
+      std::min(waivers_at_, definitions_.empty() ? never : definitions_.front().first));
 }
 
 }  // namespace canopy::interest

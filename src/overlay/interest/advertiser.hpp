@@ -1,5 +1,4 @@
-// This peer's own entries in the table. It sends their changes to all peers, and tells callers when
-// those have them.
+// This peer's own entries in the table. It decides what they are, and changes.hpp sends them.
 //
 // A group is in the table only if a filter matches its name. So a filter with a new text takes two
 // steps. It is first sent as a request, which each peer answers once all have its matching groups.
@@ -10,27 +9,37 @@
 #include <deque>
 #include <set>
 
-#include "overlay/interest/host.hpp"
-#include "overlay/interest/table.hpp"
+#include "overlay/interest/changes.hpp"
+#include "overlay/interest/early_start.hpp"
 
 namespace canopy::interest {
 
-class Advertiser {
+class Advertiser final : public Changes::Owner {
  public:
-  using Done = std::function<void()>;
+  using Done = Changes::Done;
 
   // `on_missed` is called for a group that publishers may have skipped despite this peer's
   // membership.
-  Advertiser(const Host& host, Table& table, const Index& index,
-             std::function<void(const Id&)> on_missed)
-      : host_(host), table_(table), index_(index), on_missed_(std::move(on_missed)) {}
+  Advertiser(const Host& host, Table& table, const Index& index, Rounds& rounds,
+             SingleUpdates& singles, std::function<void(const Id&)> on_missed)
+      : host_(host),
+        table_(table),
+        index_(index),
+        singles_(singles),
+        on_missed_(std::move(on_missed)),
+        changes_(host, table, rounds, singles, *this) {}
+
+  Changes& changes() noexcept { return changes_; }
+  EarlyStart& early_start() noexcept { return early_start_; }
 
   // `done` is called once publishers use the filter, unless it is removed first, and never within
   // the call. Returns its id, which is a new one unless the filter has one.
   std::uint64_t add_filter(Filter filter, Done done, MonoTime not_before = {});
-  // For a filter that was just added. If it is an inbox and the table has few owners, they also get
-  // it straight from this peer, and `sent` is called once it is ahead of any message to them.
+  // Calls `sent` once the filter is ahead of this peer's messages to others (Changes::hasten), if
+  // it can be used before all peers have answered.
   void hasten(std::uint64_t id, Done sent);
+  // The owner of a treeless route has joined the tree.
+  void set_in_tree(std::uint64_t id);
   void remove_filter(std::uint64_t id);
   std::size_t filters() const noexcept { return filters_.size() - literal_routes_; }
   std::size_t literal_routes() const noexcept { return literal_routes_; }
@@ -53,25 +62,14 @@ class Advertiser {
   // This peer has just created a log with these subjects. `done` is called once publishers use
   // them. The log's root and replicas advertise them from then on.
   void introduce_log(const wire::GroupName& name, const Buffer& subjects, Done done);
-  // Calls `done` when all peers have the changes made so far, or have had their time.
-  void when_confirmed(Done done);
 
   // The groups with these name hashes that this peer is a member of, or else has an entry for.
   std::vector<Id> groups_named(const std::set<std::uint64_t>& hashes, bool member) const;
-  // Whether this peer had stopped waiting for the change when the publisher was still without it.
-  bool is_loss(const pb::Doubt& doubt) const;
   // Brings this peer's entries in line with an update.
-  void on_news(const Table::News& news);
+  void on_news(const Table::News& news) override;
   // Reports a loss to the groups that another owner's filter has matched without this peer's
   // knowing.
   void cover_ended(const pb::Filter& ended);
-  void set_restrictions(bool sees_older_peer, bool forbids_routes);
-  // Tells these peers through the table's group that their routes have missed messages.
-  void report_skipped(const std::set<std::uint64_t>& peers);
-  // Sends this peer's version soon, if it has entries. After a loss, it adds its ended filters.
-  void remind(bool after_loss = false);
-  // Asks every owner to remind().
-  void ask_owners();
 
   // Nothing is sent before start().
   void start();
@@ -90,20 +88,6 @@ class Advertiser {
     std::uint32_t marks = 0;  // name_flag::resumed and overtaken
     bool counted = true;
   };
-  struct Change {
-    pb::Update update;
-    std::size_t bytes = 0;
-    bool is_request = false;
-    std::vector<Done> on_sent = {};
-    bool defines = false;  // add_definition() waits for it
-  };
-
-  // What a publisher that misses a change would bypass.
-  struct Stakes {
-    bool definition = false;
-    bool access_list = false;
-  };
-
   struct Log {
     Buffer subjects;
     std::vector<std::uint64_t> filters;
@@ -117,29 +101,22 @@ class Advertiser {
   void cover(const std::vector<Filter>& texts);
   std::uint32_t root_flags(const Id& id, const Group& group);
   void await_listing();
-  void broadcast(const pb::Update& update);
   void mark(const Id& id, std::uint32_t flag);
   void find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found);
-  pb::Update& open_update(bool is_request, std::size_t bytes);
   void announce(std::uint64_t id);
   void activate(std::uint64_t id);
-  void flush();
-  pb::Update heading() const;
-  void send_request(const Buffer& body, const Done& done, unsigned attempts);
-  void send_change(const Buffer& body, std::uint64_t version, Stakes stakes, unsigned attempts);
-  void gossip(std::uint64_t version) const;
-  void confirm(std::uint64_t version);
-  void run_waiters();
+  void on_answered(std::uint64_t id) override { activate(id); }
 
   const Host& host_;
   Table& table_;
   const Index& index_;
+  const SingleUpdates& singles_;
   const std::function<void(const Id&)> on_missed_;
+  Changes changes_;
+  EarlyStart early_start_{host_, index_, changes_};
   Matches matches_;
 
   std::map<std::uint64_t, std::pair<Filter, Done>> filters_;
-  std::deque<std::pair<wire::GroupName, MonoTime>> ended_;
-  bool tells_ended_ = false;
   std::uint64_t last_filter_ = 0;
   std::multimap<MonoTime, std::uint64_t> postponed_;  // filters, by when they are announced
   std::map<Id, Group> groups_;
@@ -150,8 +127,6 @@ class Advertiser {
   std::vector<Id> changed_states_;
   std::map<Id, Log> logs_;  // those with subjects, of which this peer is the root or a replica
   std::deque<std::pair<MonoTime, Id>> definitions_;
-  bool sees_older_peer_ = false;
-  bool forbids_routes_ = false;
   std::size_t literal_routes_ = 0;
   std::map<std::uint64_t, Id> rooted_;  // the announced groups that are only joined, by name hash
   std::set<Id> waivers_due_;            // those that have routes, and are not waived
@@ -160,21 +135,6 @@ class Advertiser {
   std::set<Id> listed_;
   bool awaits_listing_ = false;
   MonoTime waivers_at_ = never;
-  std::set<std::uint64_t> skipped_;
-  MonoTime skips_told_at_ = {};
-  MonoTime hastens_until_ = {};
-
-  std::uint64_t version_ = 0;  // of the latest change that was sent
-  std::deque<Change> unsent_;
-  std::set<std::uint64_t> unconfirmed_;
-  std::deque<std::pair<MonoTime, std::uint64_t>> delayed_;  // confirmations
-  std::deque<std::pair<std::uint64_t, Done>> waiters_;      // by the version that they wait for
-  bool started_ = false;
-  MonoTime remind_at_ = never;
-  MonoTime reminded_at_ = {};
-  unsigned quick_reminders_ = 0;
-  std::pair<std::uint64_t, MonoTime> doubted_;  // the latest version that not all have confirmed
-  std::map<std::uint64_t, MonoTime> given_up_;  // recent ones, and when the wait for each ended
 };
 
 }  // namespace canopy::interest

@@ -4,7 +4,9 @@
 
 #include <set>
 
+#include "base/boot_mark.hpp"
 #include "base/codec/big_endian.hpp"
+#include "overlay/pastry/self_tuning.hpp"
 #include "overlay/scribe/overlay_peer.hpp"
 #include "overlay/wire/interest_messages.hpp"
 
@@ -18,6 +20,20 @@ struct Host {
 
   PeerRef self() const noexcept { return pastry.self(); }
   Duration heartbeat() const noexcept { return config.heartbeat_interval; }
+  std::uint64_t own_mark() const {
+    const PeerDescriptor& peer = env.peers()[self()];
+    return boot_mark(peer.id, peer.incarnation);
+  }
+  // Every peer is in the leaf set, so the links between all pairs exist anyway.
+  bool is_small_ring() const noexcept { return !pastry.leaf_set().full(); }
+  double ring_size() const {
+    return pastry::estimated_nodes(pastry.leaf_set(), env.peers().id(self()));
+  }
+  // The time between shared rounds under load. A round costs little in a ring of dozens.
+  Duration round_interval() const {
+    if (is_small_ring()) return Duration::zero();
+    return heartbeat() * static_cast<Duration::rep>(std::min(ring_size(), 100.0)) / 4000;
+  }
   void send(PeerRef to, const pb::Frame& frame, Buffer body = {}) const {
     wire::InterestData data{Buffer::copy_of(frame.SerializeAsString()), std::move(body)};
     if (frame.has_delivery()) {
@@ -25,8 +41,9 @@ struct Host {
       wire::store_big_endian(reinterpret_cast<char*>(&lane[2]), frame.delivery().member());
       data.key = Id::from_bytes(lane);
     }
-    data.urgent =
-        frame.has_change() || frame.has_gossip() || frame.has_carry() || frame.has_carrying();
+    data.urgent = frame.has_change() || frame.has_gossip() || frame.has_carry() ||
+                  frame.has_carrying() || frame.has_outcome() || frame.has_question() ||
+                  frame.has_answer();
     pastry.send(to, std::move(data));
   }
   // If every receiver does the same once, the leaves take the frame around any failed peer, and the
@@ -46,6 +63,12 @@ struct Host {
 
 // Every peer is a member of this group, which carries the changes to the table.
 inline wire::GroupName table_group() { return scribe::internal_group("interest-table"); }
+inline const Id& table_group_id() {
+  static const Id id = scribe::group_id(table_group(), Id::bits);
+  return id;
+}
+
+inline constexpr int sign_interval = 10;  // in heartbeats: how often an owner shows it is alive
 
 using SendFrame = std::function<void(PeerRef to, const pb::Frame& frame, Buffer body)>;
 

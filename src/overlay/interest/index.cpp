@@ -5,9 +5,22 @@
 #include "base/codec/big_endian.hpp"
 #include "base/lazy.hpp"
 #include "base/mix.hpp"
-#include "overlay/scribe/common/group_name.hpp"
 
 namespace canopy::interest {
+namespace {
+
+// Visits the segments of a filter's text, except a final `>`. Returns whether it has that.
+template <class Visit>
+bool for_each_segment(std::string_view text, bool literal, const Visit& visit) {
+  for (std::size_t dot = 0; !literal && (dot = text.find('.')) != std::string_view::npos;
+       text.remove_prefix(dot + 1))
+    visit(text.substr(0, dot));
+  if (!literal && text == ">") return true;
+  visit(text);
+  return false;
+}
+
+}  // namespace
 
 std::uint64_t hash_text(std::string_view text, std::uint64_t seed) noexcept {
   std::uint64_t hash = seed ^ (std::uint64_t{text.size()} << 48);
@@ -18,91 +31,92 @@ std::uint64_t hash_text(std::string_view text, std::uint64_t seed) noexcept {
   return mix64(mix64(hash) ^ tail);
 }
 
-std::vector<std::string_view> Index::path_of(const Filter& filter) {
-  std::vector<std::string_view> path;
-  std::string_view rest = filter.name.name;
-  for (std::size_t dot = 0; !filter.literal && (dot = rest.find('.')) != std::string_view::npos;
-       rest.remove_prefix(dot + 1))
-    path.push_back(rest.substr(0, dot));
-  path.push_back(rest);
-  return path;
+wire::GroupName Targets::name() const {
+  std::vector<std::string_view> segments;
+  if (node_->rest.get() == this) segments.emplace_back(">");
+  const TrieNode* node = node_;
+  for (; node->parent; node = node->parent) segments.emplace_back(node->segment);
+  wire::GroupName text{{}, node->segment};
+  for (; !segments.empty(); segments.pop_back())
+    text.name.append(segments.back()).append(segments.size() > 1 ? "." : "");
+  return text;
 }
 
-void Index::link_wildcards(Node& node) {
-  const auto child = [&](std::string_view key) {
-    const auto found = node.children.find(key);
-    return found == node.children.end() ? nullptr : found->second.get();
-  };
-  node.any_one = child("*");
-  node.any_rest = child(">");
+TrieNode* Index::child_of(const TrieNode& node, std::string_view segment) const {
+  if (node.children == 0) return nullptr;
+  const auto found = nodes_.find(Edge(&node, segment));
+  return found == nodes_.end() ? nullptr : found->get();
 }
 
-void Index::summarize(Targets& targets) {
-  targets.subscribers.clear();
-  targets.queues.clear();
-  targets.routes.clear();
-  targets.logs.clear();
-  targets.has_active_log = false;
-  for (const Filter* filter : targets.filters) {
-    if (!filter->log.empty()) {
-      targets.has_active_log |= filter->active;
-      if (std::ranges::find(targets.logs, filter->log, &Filter::log) == targets.logs.end())
-        targets.logs.push_back(filter);
-      continue;
-    }
-    if (!filter->active) continue;
-    if (filter->route) targets.routes.push_back(filter);
-    if (filter->route && filter->literal) continue;
-    if (!filter->direct) {
-      targets.subscribers.push_back(filter);
-      continue;
-    }
-    auto queue = std::ranges::find(targets.queues, filter->queue, &Targets::Queue::name);
-    if (queue == targets.queues.end()) queue = targets.queues.insert(queue, {filter->queue, {}});
-    queue->members.push_back(filter);
-  }
-  if (targets.tree.name.empty() && !targets.subscribers.empty())
-    targets.tree = scribe::filter_group(targets.subscribers.front()->name);
+TrieNode& Index::make_child(TrieNode& node, std::string_view segment, bool literal) {
+  const bool is_wildcard = !literal && segment == "*";
+  if (TrieNode* child = is_wildcard ? node.any_one.get() : child_of(node, segment)) return *child;
+  auto child = std::make_unique<TrieNode>(TrieNode{&node, std::string(segment)});
+  if (is_wildcard) return *(node.any_one = std::move(child));
+  ++node.children;
+  return **nodes_.insert(std::move(child)).first;
 }
 
-bool Index::add(const Filter& filter) {
+bool Index::add(const Filter& filter, Entry& entry) {
   const Change changing(*this);
-  Space* space = &get_or_make(spaces_[filter.name.creator]);
-  Node* node = filter.literal ? &space->literals : &space->patterns;
-  for (const std::string_view segment : path_of(filter)) {
-    link_wildcards(*std::exchange(node, &get_or_make(node->children[std::string(segment)])));
+  const auto& [text, creator] = filter.name;
+  std::unique_ptr<Space>& space = spaces_[creator];
+  if (!space) space = std::make_unique<Space>(Space{{nullptr, creator}, {nullptr, creator}});
+  TrieNode* node = filter.literal ? &space->literals : &space->patterns;
+  const bool has_rest = for_each_segment(text, filter.literal, [&](std::string_view segment) {
+    node = &make_child(*node, segment, filter.literal);
+  });
+  Targets& targets = get_or_make(has_rest ? node->rest : node->here);
+  if (++targets.size_ == 1) {
+    targets.node_ = node;
+    targets.literal = filter.literal;
+    targets.hash = hash_name(creator, text) + (filter.literal ? 0 : 1);
+    targets.starts_with_wildcard =
+        !filter.literal && (text == "*" || text == ">" || text.starts_with("*."));
   }
-  node->targets.filters.push_back(&filter);
-  node->targets.literal = filter.literal;
-  node->targets.hash = hash_name(filter.name.creator, filter.name.name) + (filter.literal ? 0 : 1);
-  summarize(node->targets);
+  entry.assign(filter);
+  entry.targets_ = &targets;
+  targets.list(entry);
   ++filters_;
   if (filter.route && filter.literal) ++literal_routes_;
   ++generation_;
-  return node->targets.filters.size() == 1;
+  return targets.size_ == 1;
 }
 
-void Index::remove(const Filter& filter) {
+void Index::replace(const Filter& filter, Entry& entry) {
   const Change changing(*this);
-  Space& space = *spaces_.at(filter.name.creator);
-  const std::vector<std::string_view> path = path_of(filter);
-  std::vector<Node*> nodes{filter.literal ? &space.literals : &space.patterns};
-  for (const std::string_view segment : path)
-    nodes.push_back(nodes.back()->children.find(segment)->second.get());
-  std::erase(nodes.back()->targets.filters, &filter);
-  summarize(nodes.back()->targets);
-  for (std::size_t depth = path.size();
-       depth > 0 && nodes[depth]->targets.filters.empty() && nodes[depth]->children.empty();
-       --depth) {
-    Node& parent = *nodes[depth - 1];
-    parent.children.erase(parent.children.find(path[depth - 1]));
-    link_wildcards(parent);
-  }
-  if (space.literals.children.empty() && space.patterns.children.empty())
-    spaces_.erase(filter.name.creator);
-  --filters_;
-  if (filter.route && filter.literal) --literal_routes_;
+  Targets& targets = *entry.targets_;
+  targets.unlist(entry);
+  if (entry.route && targets.literal) --literal_routes_;
+  entry.assign(filter);
+  if (entry.route && targets.literal) ++literal_routes_;
+  targets.list(entry);
   ++generation_;
+}
+
+void Index::remove(const Entry& entry) {
+  const Change changing(*this);
+  Targets& targets = *entry.targets_;
+  targets.unlist(entry);
+  --filters_;
+  if (entry.route && targets.literal) --literal_routes_;
+  ++generation_;
+  if (--targets.size_ != 0) return;
+  TrieNode* node = targets.node_;
+  (node->rest.get() == &targets ? node->rest : node->here).reset();
+  while (node->parent && node->is_unused()) {
+    const TrieNode* const child = std::exchange(node, node->parent);
+    if (node->any_one.get() == child) {
+      node->any_one.reset();
+    } else {
+      nodes_.erase(nodes_.find(Edge(node, child->segment)));
+      --node->children;
+    }
+  }
+  if (node->parent) return;
+  const auto space = spaces_.find(node->segment);
+  if (space->second->literals.is_unused() && space->second->patterns.is_unused())
+    spaces_.erase(space);
 }
 
 void Index::change_name(std::uint64_t hash, std::uint32_t old_flags, std::uint32_t flags,
@@ -138,19 +152,17 @@ void Index::set_state(State state) {
 }
 
 // The recursion is as deep as the longest filter has segments: 2,048 at most.
-void Index::descend(const Node& node, std::string_view rest, Matches& matches) {
-  if (node.any_rest) matches.push_back(&node.any_rest->targets);
+void Index::descend(const TrieNode& node, std::string_view rest, Matches& matches) const {
+  if (node.rest) matches.push_back(node.rest.get());
   const std::size_t dot = rest.find('.');
-  const auto enter = [&](const Node* child) {
-    if (dot != std::string_view::npos) return descend(*child, rest.substr(dot + 1), matches);
-    if (!child->targets.filters.empty()) matches.push_back(&child->targets);
-  };
-  if (node.any_one) enter(node.any_one);
-  if (node.children.size() == (node.any_one ? 1U : 0U) + (node.any_rest ? 1U : 0U)) return;
-  const auto found = node.children.find(rest.substr(0, dot));
-  if (found == node.children.end()) return;
-  if (const Node* child = found->second.get(); child != node.any_one && child != node.any_rest)
-    enter(child);
+  for (const TrieNode* child : {node.any_one.get(), child_of(node, rest.substr(0, dot))}) {
+    if (!child) continue;
+    if (dot != std::string_view::npos) {
+      descend(*child, rest.substr(dot + 1), matches);
+    } else if (child->here) {
+      matches.push_back(child->here.get());
+    }
+  }
 }
 
 void Index::match(std::string_view creator, std::string_view name, Matches& matches) const {
@@ -162,28 +174,25 @@ void Index::match(std::string_view creator, std::string_view name, Matches& matc
   if (!matches.empty() &&
       (name.front() == '.' || name.back() == '.' || name.find("..") != std::string_view::npos))
     matches.clear();
-  if (space.literals.children.empty()) return;
-  const auto literal = space.literals.children.find(name);
-  if (literal != space.literals.children.end()) matches.push_back(&literal->second->targets);
+  if (const TrieNode* literal = child_of(space.literals, name))
+    matches.push_back(literal->here.get());
 }
 
 bool Index::has_log_for(const wire::GroupName& name) const {
   Matches matches;
   if (!is_inbox(name.name)) match(name.creator, name.name, matches);
   return std::ranges::any_of(matches,
-                             [](const Targets* targets) { return !targets->logs.empty(); });
+                             [](const Targets* targets) { return !targets->logs().empty(); });
 }
 
-const Targets* Index::find(const Filter& same_text) const {
-  const auto space = spaces_.find(same_text.name.creator);
+const Targets* Index::find(const wire::GroupName& text, bool literal) const {
+  const auto space = spaces_.find(text.creator);
   if (space == spaces_.end()) return nullptr;
-  const Node* node = same_text.literal ? &space->second->literals : &space->second->patterns;
-  for (const std::string_view segment : path_of(same_text)) {
-    const auto child = node->children.find(segment);
-    if (child == node->children.end()) return nullptr;
-    node = child->second.get();
-  }
-  return &node->targets;
+  const TrieNode* node = literal ? &space->second->literals : &space->second->patterns;
+  const bool has_rest = for_each_segment(text.name, literal, [&](std::string_view segment) {
+    if (node) node = !literal && segment == "*" ? node->any_one.get() : child_of(*node, segment);
+  });
+  return node ? (has_rest ? node->rest : node->here).get() : nullptr;
 }
 
 const NameCounts* Index::find_name(std::uint64_t hash) const {

@@ -12,10 +12,9 @@
 #include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>
+#include <boost/unordered/unordered_flat_set.hpp>
 
-#include "base/peer.hpp"
-#include "base/time.hpp"
-#include "overlay/wire/scribe_messages.hpp"
+#include "overlay/interest/entry.hpp"
 
 namespace canopy::interest {
 
@@ -38,56 +37,6 @@ inline bool is_any_inbox(std::string_view name) noexcept { return name.starts_wi
 inline constexpr std::size_t ample_room = 65'536;
 // How long a root counts messages for a subscriber that has left, and may resume.
 inline constexpr Duration counting_time = std::chrono::minutes(10);
-
-// A pattern that a peer subscribes to, or a member of a queue group. See interest.proto.
-struct Filter {
-  wire::GroupName name;
-  bool literal = false;
-  bool direct = false;
-  std::string queue = {};
-  std::string token_key = {};
-  bool token_only = false;
-  bool active = false;
-  PeerRef owner = {};
-  std::uint64_t id = 0;
-  std::uint64_t rank = 0;  // a hash of owner and id
-  bool near = true;        // the owner is in this peer's zone
-  MonoTime since = {};
-  std::string log = {};        // the durable group that has this filter among its subjects
-  std::uint64_t identity = 0;  // of a queue member that has one (member_rank.hpp)
-  bool route = false;
-  bool shares_channel = false;
-};
-
-using Filters = std::vector<const Filter*>;
-
-// The filters with one text. The other members describe the active ones.
-struct Targets {
-  struct Queue {
-    std::string name;  // empty for the direct filters without a queue, which each get a copy
-    Filters members;
-  };
-
-  Filters filters;
-  Filters subscribers;  // of the tree
-  wire::GroupName tree;
-  Filters routes;          // those of a pattern are among its subscribers
-  std::uint64_t hash = 0;  // of the text
-  bool literal = false;
-  std::vector<Queue> queues;
-  // One filter of each log. It need not be active, because a log must miss nothing: until then,
-  // publishers ask the root of each name.
-  Filters logs;
-  bool has_active_log = false;
-
-  // Whether publishers pass by a matching group that is not in the table.
-  bool skips_groups() const noexcept {
-    return !subscribers.empty() || !queues.empty() || has_active_log;
-  }
-  bool active() const noexcept { return !routes.empty() || skips_groups(); }
-};
-
-using Matches = std::vector<const Targets*>;
 
 namespace name_flag {
 inline constexpr std::uint32_t known = 1;       // its root has a group of this name
@@ -125,13 +74,27 @@ struct NameCounts {
   }
 };
 
+// A segment of some texts. The children other than `*` are in one table for the whole Index.
+struct TrieNode {
+  TrieNode* parent = nullptr;
+  std::string segment = {};  // at a root, the creator
+  std::unique_ptr<TrieNode> any_one = {};
+  std::unique_ptr<Targets> here = {};  // the text that ends with this segment
+  std::unique_ptr<Targets> rest = {};  // the one that goes on with `>`
+  std::uint32_t children = 0;
+
+  bool is_unused() const noexcept { return children == 0 && !any_one && !here && !rest; }
+};
+
 class Index {
  public:
   virtual ~Index() = default;
 
-  // The filter must stay unchanged until it is removed. Returns whether its text is new.
-  bool add(const Filter& filter);
-  void remove(const Filter& filter);
+  // Stores the filter in `entry`. Returns whether its text is new.
+  bool add(const Filter& filter, Entry& entry);
+  // The text must be the same.
+  void replace(const Filter& filter, Entry& entry);
+  void remove(const Entry& entry);
   void change_name(std::uint64_t hash, std::uint32_t old_flags, std::uint32_t flags, MonoTime now);
   void set_root(std::uint64_t hash, PeerRef root);
 
@@ -154,7 +117,8 @@ class Index {
   // Replaces the contents of `matches`, which are valid until the next change.
   void match(std::string_view creator, std::string_view name, Matches& matches) const;
   bool has_log_for(const wire::GroupName& name) const;
-  const Targets* find(const Filter& same_text) const;
+  // Null if no entry has this text.
+  const Targets* find(const wire::GroupName& text, bool literal) const;
   const NameCounts* find_name(std::uint64_t hash) const;
   bool has_names() const noexcept { return !names_.empty(); }
   bool has_restricted_names() const noexcept { return restricted_ != 0; }
@@ -182,24 +146,33 @@ class Index {
   template <class Value>
   using ByText = boost::unordered_flat_map<std::string, Value, TextHash, std::equal_to<>>;
 
-  // Wildcards are children like any other, under the keys `*` and `>`.
-  struct Node {
-    ByText<std::unique_ptr<Node>> children;
-    const Node* any_one = nullptr;
-    const Node* any_rest = nullptr;
-    Targets targets;
-  };
   struct Space {
-    Node patterns;
-    Node literals;  // one level, keyed by the whole name
+    TrieNode patterns;
+    TrieNode literals;  // one level, keyed by the whole name
+  };
+  using Edge = std::pair<const TrieNode*, std::string_view>;
+  struct EdgeTraits {
+    using is_transparent = void;
+    static Edge edge(const Edge& given) noexcept { return given; }
+    static Edge edge(const std::unique_ptr<TrieNode>& node) noexcept {
+      return {node->parent, node->segment};
+    }
+    template <class Key>
+    std::size_t operator()(const Key& key) const noexcept {
+      return hash_text(edge(key).second, reinterpret_cast<std::uintptr_t>(edge(key).first));
+    }
+    template <class One, class Other>
+    bool operator()(const One& one, const Other& other) const noexcept {
+      return edge(one) == edge(other);
+    }
   };
 
-  static std::vector<std::string_view> path_of(const Filter& filter);
-  static void link_wildcards(Node& node);
-  static void summarize(Targets& targets);
-  static void descend(const Node& node, std::string_view rest, Matches& matches);
+  TrieNode* child_of(const TrieNode& node, std::string_view segment) const;
+  TrieNode& make_child(TrieNode& node, std::string_view segment, bool literal);
+  void descend(const TrieNode& node, std::string_view rest, Matches& matches) const;
 
   ByText<std::unique_ptr<Space>> spaces_;
+  boost::unordered_flat_set<std::unique_ptr<TrieNode>, EdgeTraits, EdgeTraits> nodes_;
   boost::unordered_flat_map<std::uint64_t, NameCounts> names_;
   wire::GroupName hidden_;
   std::size_t restricted_ = 0;

@@ -36,36 +36,37 @@ void KnownLogs::forget(const Id& group) {
   const auto entry = logs_.extract(group);
   if (!entry) return;
   const Log& log = entry.mapped();
-  for (const Filter& filter : log.subjects) index_.remove(filter);
+  for (const Entry& subject : log.subjects) index_.remove(subject);
   index_.change_name(hash_name(log.name.creator, log.name.name), name_flag::created, 0, {});
   expiries_.erase({log.expires, entry.key()});
 }
 
-bool KnownLogs::has_substitute(const Filter& filter) const {
-  return std::ranges::any_of(index_.find(filter)->filters, [&](const Filter* other) {
-    return other != &filter && other->log == filter.log;
+bool KnownLogs::has_substitute(const Entry& entry) {
+  return std::ranges::any_of(entry.targets().logs(), [&](const Entry* other) {
+    return other != &entry && other->log() == entry.log();
   });
 }
 
-void KnownLogs::keep_subject(const Filter& filter) {
-  if (has_substitute(filter)) return;
+void KnownLogs::keep_subject(const Entry& entry) {
+  if (has_substitute(entry)) return;
+  const Filter filter = entry.describe();
   const wire::GroupName name{filter.log, filter.name.creator};
   const Id group = scribe::group_id(name, Id::bits);
   confirm(group, name);
-  std::list<Filter>& subjects = logs_.at(group).subjects;
+  std::list<Entry>& subjects = logs_.at(group).subjects;
   if (subjects.empty()) checks_due_.emplace(host_.env.wake_after({}), group);
   // It is inactive, because the table may also have lost the groups that it matches.
-  subjects.push_back({.name = filter.name,
-                      .token_key = filter.token_key,
-                      .owner = host_.self(),
-                      .log = filter.log});
-  index_.add(subjects.back());
+  index_.add({.name = filter.name,
+              .token_key = filter.token_key,
+              .owner = host_.self(),
+              .log = filter.log},
+             subjects.emplace_back());
 }
 
-void KnownLogs::drop_subjects(Log& log, const std::function<bool(const Filter&)>& is_obsolete) {
-  log.subjects.remove_if([&](const Filter& filter) {
-    if (!is_obsolete(filter)) return false;
-    index_.remove(filter);
+void KnownLogs::drop_subjects(Log& log, const std::function<bool(const Entry&)>& is_obsolete) {
+  log.subjects.remove_if([&](const Entry& subject) {
+    if (!is_obsolete(subject)) return false;
+    index_.remove(subject);
     return true;
   });
 }
@@ -73,7 +74,7 @@ void KnownLogs::drop_subjects(Log& log, const std::function<bool(const Filter&)>
 void KnownLogs::check(const Id& group) {
   const auto found = logs_.find(group);
   if (found == logs_.end()) return;
-  drop_subjects(found->second, std::bind_front(&KnownLogs::has_substitute, this));
+  drop_subjects(found->second, has_substitute);
   if (found->second.subjects.empty()) return;
   ++checks_running_;
   host_.scribe.look(found->second.name, std::bind_front(&KnownLogs::on_definition, this, group));
@@ -92,10 +93,10 @@ void KnownLogs::on_definition(const Id& group, boost::system::error_code error,
   if (state.first_store != 0) {
     durable::Subjects defined;
     durable::parse(state.subjects.view(), defined);
-    drop_subjects(found->second, [&](const Filter& filter) {
-      return filter.token_key != defined.token_key() ||
-             std::count(defined.patterns().begin(), defined.patterns().end(), filter.name.name) ==
-                 0;
+    drop_subjects(found->second, [&](const Entry& subject) {
+      return subject.token_key() != defined.token_key() ||
+             std::count(defined.patterns().begin(), defined.patterns().end(),
+                        subject.targets().name().name) == 0;
     });
   }
   if (!found->second.subjects.empty())

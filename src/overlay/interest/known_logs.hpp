@@ -32,7 +32,7 @@ class KnownLogs {
   // The group was deleted, or has another mode.
   void forget(const Id& group);
   // The table is about to remove this subject of a log from the index.
-  void keep_subject(const Filter& filter);
+  void keep_subject(const Entry& entry);
   void tick();
 
   std::uint64_t evicted() const noexcept { return evicted_; }
@@ -41,11 +41,11 @@ class KnownLogs {
   struct Log {
     wire::GroupName name;
     MonoTime expires = {};
-    std::list<Filter> subjects = {};  // in the index, in place of the table's
+    std::list<Entry> subjects = {};  // in the index, in place of the table's
   };
 
-  bool has_substitute(const Filter& filter) const;
-  void drop_subjects(Log& log, const std::function<bool(const Filter&)>& is_obsolete);
+  static bool has_substitute(const Entry& entry);
+  void drop_subjects(Log& log, const std::function<bool(const Entry&)>& is_obsolete);
   void check(const Id& group);
   void on_definition(const Id& group, boost::system::error_code error,
                      const wire::GroupState& state);

@@ -29,12 +29,12 @@ inline std::uint64_t id_with_rank(const PeerDescriptor& owner, std::uint64_t ran
 }
 
 // The member with the highest score gets the key.
-inline std::uint64_t key_score(const Filter& member, std::uint64_t key) noexcept {
-  return mix64(key ^ (member.identity != 0 ? member.identity : member.rank));
+inline std::uint64_t key_score(const Entry& member, std::uint64_t key) noexcept {
+  return mix64(key ^ member.rank);
 }
 
 // Decides between members with one identity. Their ids differ, also between peers.
-inline bool wins_tie(const Filter& member, std::uint64_t other_id, std::uint64_t key) noexcept {
+inline bool wins_tie(const Entry& member, std::uint64_t other_id, std::uint64_t key) noexcept {
   return mix64(key ^ member.id) > mix64(key ^ other_id);
 }
 

@@ -8,7 +8,9 @@ namespace canopy::interest {
 namespace {
 
 constexpr std::size_t recent_max = table_filters_max;  // a daemon may bring all of them at once
-constexpr int recent_lifetime = 6;  // in heartbeats; it outlasts an owner's quick reminders
+// In heartbeats. The first outlasts two series of an owner's quick reminders.
+constexpr int recent_lifetime = 12;
+constexpr int second_root_time = 6;
 constexpr Duration skipped_lifetime = std::chrono::minutes(10);  // as long as an empty group lasts
 constexpr std::size_t frame_entries_max = 1024;
 constexpr unsigned sends_max = 3;
@@ -41,15 +43,27 @@ std::optional<MonoTime> MissedEntries::published_at(const Filter& filter) const 
 
 void MissedEntries::remember(const Table::News& news) {
   const MonoTime now = host_.env.now();
-  const MonoTime oldest = now - recent_lifetime * host_.heartbeat();
+  if (!recent_.empty() && now >= swept_at_ + host_.heartbeat()) {
+    swept_at_ = now;
+    // A full table makes room for the newest entries.
+    const int lifetime = recent_count_ < recent_max ? recent_lifetime : 2;
+    recent_count_ = 0;
+    for (auto next = recent_.begin(); next != recent_.end();) {
+      std::erase_if(next->second, [&](const Recent& entry) {
+        return entry.arrived_at < now - lifetime * host_.heartbeat();
+      });
+      recent_count_ += next->second.size();
+      next = next->second.empty() ? recent_.erase(next) : std::next(next);
+    }
+  }
   const auto add = [&](bool is_filter, std::uint64_t id, std::optional<MonoTime> published) {
-    if (published && *published >= now - doubt_lifetime * host_.heartbeat())
-      recent_.push_back({news.owner, news.version, is_filter, id, *published, now});
+    if (!published || *published < now - doubt_lifetime * host_.heartbeat() ||
+        ++recent_count_ > 2 * recent_max)
+      return;
+    recent_[news.owner].push_back({news.version, is_filter, id, *published, now});
   };
   for (const Filter& filter : news.new_filters) add(true, filter.id, published_at(filter));
   for (const std::uint64_t hash : news.new_members) add(false, hash, skipped_group_at_);
-  while (!recent_.empty() && (recent_.size() > recent_max || recent_.front().arrived_at < oldest))
-    recent_.pop_front();
 }
 
 // Its subscribers may have moved to another peer before a report could reach them, or be about to.
@@ -73,13 +87,13 @@ bool MissedEntries::may_have_skipped(std::uint64_t name_hash) const {
 }
 
 template <class Predicate>
-void MissedEntries::report_recent(const Predicate& was_late) {
-  std::erase_if(recent_, [&](const Recent& entry) {
+void MissedEntries::report_recent(PeerRef owner, const Predicate& was_late) {
+  std::erase_if(recent_.at(owner), [&](const Recent& entry) {
     if (!was_late(entry)) return false;
     if (entry.is_filter) {
-      reports_[entry.owner].filters.insert(entry.id);
+      reports_[owner].filters.insert(entry.id);
     } else {
-      reports_[entry.owner].names[entry.id] = never;
+      reports_[owner].names[entry.id] = never;
       note_late_group(entry.id, entry.arrived_at);
     }
     return true;
@@ -87,53 +101,81 @@ void MissedEntries::report_recent(const Predicate& was_late) {
 }
 
 void MissedEntries::on_table_lost() {
-  const MonoTime oldest = host_.env.now() - recent_lifetime * host_.heartbeat();
-  report_recent([&](const Recent& entry) {
-    return entry.arrived_at >= oldest && entry.published_at + host_.heartbeat() >= entry.arrived_at;
-  });
+  const MonoTime oldest = host_.env.now() - second_root_time * host_.heartbeat();
+  for (const auto& [owner, entries] : recent_) {
+    report_recent(owner, [&](const Recent& entry) {
+      return entry.arrived_at >= oldest &&
+             entry.published_at + host_.heartbeat() >= entry.arrived_at;
+    });
+  }
 }
 
 // The owner's ages leave out the time in transit, which hides a loss if its reminders are as late
 // as the change. An age in the other direction errs on the safe side.
-void MissedEntries::ask_owner(PeerRef owner, std::uint64_t first_version,
-                              std::uint64_t last_version) {
-  for (Recent& entry : recent_) {
-    if (entry.owner != owner || entry.version < first_version || entry.version > last_version ||
-        std::exchange(entry.asked, true))
-      continue;
-    if (!entry.is_filter) note_late_group(entry.id, entry.arrived_at);
-    pb::Doubt& doubt = *next_entry(owner).add_doubts();
-    doubt.set_version(entry.version);
-    doubt.set_is_filter(entry.is_filter);
-    doubt.set_id(entry.id);
-    doubt.set_age_ms(age_ms(entry.published_at, host_.env.now()));
+void MissedEntries::ask_owner(PeerRef owner, Recent& entry) {
+  if (std::exchange(entry.asked, true)) return;
+  if (!entry.is_filter) note_late_group(entry.id, entry.arrived_at);
+  pb::Doubt& doubt = *next_entry(owner).add_doubts();
+  doubt.set_version(entry.version);
+  doubt.set_is_filter(entry.is_filter);
+  doubt.set_id(entry.id);
+  doubt.set_age_ms(age_ms(entry.published_at, host_.env.now()));
+}
+
+// In a large ring, nearly all publishers had the change in time. Their suspicions merge on the way
+// through the tree, so that they need no link to the owner.
+void MissedEntries::question(const Table::News& news) {
+  const auto [last_version, sent_at] = news.unconfirmed.value();
+  report_recent(news.owner, [last = last_version, sent = sent_at](const Recent& entry) {
+    return entry.version <= last && entry.published_at > sent + age_error_max;
+  });
+  const PeerDescriptor& owner = host_.env.peers()[news.owner];
+  for (Recent& entry : recent_.at(news.owner)) {
+    if (entry.version < news.first_unconfirmed || entry.version > last_version) continue;
+    if (!news.wants_suspicions) {
+      ask_owner(news.owner, entry);
+    } else if (!entry.asked) {
+      entry.suspected = true;
+      rounds_.add_suspicion(boot_mark(owner.id, owner.incarnation), entry.version,
+                            entry.published_at);
+    }
   }
 }
 
 void MissedEntries::on_news(const Table::News& news, bool heard) {
   remember(news);
-  if (const auto unconfirmed = news.unconfirmed) {
-    report_recent([&](const Recent& entry) {
-      return entry.owner == news.owner && entry.version <= unconfirmed->first &&
-             entry.published_at > unconfirmed->second + age_error_max;
-    });
-    ask_owner(news.owner, news.first_unconfirmed, unconfirmed->first);
-  }
+  if (news.unconfirmed && recent_.contains(news.owner)) question(news);
   for (const Filter& filter : news.late_filters)
-    if (published_at(filter) >= filter.since) skipped(filter);
+    if (published_at(filter) >= filter.since) reports_[filter.owner].filters.insert(filter.id);
   for (const auto& [hash, since] : news.late_members)
     if (skipped_group_at_ >= since) reports_[news.owner].names[hash] = never;
   for (const auto& [hash, since] : news.late_groups) note_late_group(hash, since);
   for (const std::uint64_t hash : news.resumed)
     if (may_have_skipped(hash)) reports_[news.owner].names[hash] = never;
 
-  // An owner that has expired comes back with late entries.
-  std::erase_if(reports_, [this](const auto& report) { return !table_.has_entries(report.first); });
+  if (!table_.has_entries(news.owner)) reports_.erase(news.owner);
   send_report(host_.self());
   if (heard) send_report(news.owner);
+  if (host_.env.now() >= pruned_at_ + host_.heartbeat()) prune_reports();
+}
+
+// An owner that has expired comes back with late entries.
+void MissedEntries::prune_reports() {
+  pruned_at_ = host_.env.now();
+  std::erase_if(reports_, [this](const auto& report) { return !table_.has_entries(report.first); });
+}
+
+void MissedEntries::on_digest() {
+  prune_reports();
+  for (const auto& [owner, report] : reports_)
+    if (table_.is_fresh(owner)) send_report(owner);
 }
 
 void MissedEntries::depart() {
+  for (auto& [owner, entries] : recent_) {
+    for (Recent& entry : entries)
+      if (entry.suspected) ask_owner(owner, entry);
+  }
   for (const auto& [owner, report] : reports_) send_report(owner);
 }
 
@@ -167,7 +209,7 @@ pb::Missed& MissedEntries::next_entry(PeerRef owner) {
 
 void MissedEntries::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const auto& [owner, report] : reports_) in_use.push_back(owner);
-  for (const Recent& entry : recent_) in_use.push_back(entry.owner);
+  for (const auto& [owner, entries] : recent_) in_use.push_back(owner);
 }
 
 }  // namespace canopy::interest

@@ -6,7 +6,7 @@
 #include <deque>
 #include <set>
 
-#include "overlay/interest/host.hpp"
+#include "overlay/interest/rounds.hpp"
 #include "overlay/interest/table.hpp"
 
 namespace canopy::interest {
@@ -14,15 +14,17 @@ namespace canopy::interest {
 class MissedEntries {
  public:
   // `send` must also reach this peer itself.
-  MissedEntries(const Host& host, const Table& table, SendFrame send)
-      : host_(host), table_(table), send_(std::move(send)) {}
+  MissedEntries(const Host& host, const Table& table, Rounds& rounds, SendFrame send)
+      : host_(host), table_(table), rounds_(rounds), send_(std::move(send)) {}
 
   void note_publish(std::string_view name, MonoTime now, bool skips_group);
   // A message has not reached this filter's subscriber, or the members that a group had then.
-  void skipped(const Filter& filter) { reports_[filter.owner].filters.insert(filter.id); }
+  void skipped(const Entry& entry) { reports_[entry.owner].filters.insert(entry.id); }
   void skipped_members(std::uint64_t name_hash, MonoTime published_at);
   // Checks the entries that came late, and reports to their owner if it was `heard` itself.
   void on_news(const Table::News& news, bool heard);
+  // Reports to the owners that a digest has just called alive.
+  void on_digest();
   // The table's group may have had two roots, of which one confirmed a change for the other's
   // peers.
   void on_table_lost();
@@ -53,32 +55,38 @@ class MissedEntries {
   // An entry that came as a change after this peer had published a similar name. That is a loss
   // only if the owner had stopped waiting, which this peer learns later.
   struct Recent {
-    PeerRef owner;
     std::uint64_t version = 0;
     bool is_filter = false;
     std::uint64_t id = 0;  // of the filter, or the hash of the name
     MonoTime published_at;
     MonoTime arrived_at;
-    bool asked = false;  // the owner has been asked to judge it
+    bool asked = false;      // the owner has been asked to judge it
+    bool suspected = false;  // it has been sent a suspicion
   };
 
   std::optional<MonoTime> published_at(const Filter& filter) const;
   void remember(const Table::News& news);
   void note_late_group(std::uint64_t name_hash, MonoTime since);
   pb::Missed& next_entry(PeerRef owner);
+  void prune_reports();
   void send_report(PeerRef owner);
-  void ask_owner(PeerRef owner, std::uint64_t first_version, std::uint64_t last_version);
+  void question(const Table::News& news);
+  void ask_owner(PeerRef owner, Recent& entry);
   template <class Predicate>
-  void report_recent(const Predicate& was_late);
+  void report_recent(PeerRef owner, const Predicate& was_late);
 
   const Host& host_;
   const Table& table_;
+  Rounds& rounds_;
   const SendFrame send_;
   // Until when may_have_skipped() holds, by the low bits of the hash, which bounds the size.
   std::map<std::uint16_t, MonoTime> skipped_until_;
   std::map<PeerRef, Report> reports_;
   std::uint64_t entries_ = 0;
-  std::deque<Recent> recent_;
+  std::map<PeerRef, std::vector<Recent>> recent_;
+  std::size_t recent_count_ = 0;  // since the last sweep
+  MonoTime swept_at_ = {};
+  MonoTime pruned_at_ = {};
   // When this peer last published, by the first two bytes of the name; and past a name's group.
   std::array<std::optional<MonoTime>, buckets> published_at_{};
   std::optional<MonoTime> skipped_group_at_;

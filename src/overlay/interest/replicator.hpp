@@ -1,24 +1,32 @@
 // Keeps this peer's table up to date. It joins the table's group, copies the table from a
-// neighbour, applies the updates that follow, fetches what it has missed, and forgets silent
-// owners.
+// neighbour, applies the updates that follow, and fetches what it has missed.
 #pragma once
 
 #include "overlay/interest/advertiser.hpp"
+#include "overlay/interest/liveness.hpp"
 #include "overlay/wire/hello.hpp"
 
 namespace canopy::interest {
 
 class Replicator {
  public:
-  // `heard` says that the update came from its owner, rather than from a third peer.
-  using OnNews = std::function<void(const Table::News&, bool heard)>;
+  struct Hooks {
+    // `heard` says that the update came from its owner, rather than from a third peer.
+    std::function<void(const Table::News&, bool heard)> news;
+    std::function<void()> digest;
+    // Routes, or shared rounds, have begun or ended.
+    std::function<void()> upkeep_changed;
+  };
 
-  Replicator(const Host& host, Table& table, Index& index, Advertiser& advertiser, OnNews on_news)
+  Replicator(const Host& host, Table& table, Index& index, Advertiser& advertiser, Rounds& rounds,
+             SingleUpdates& singles, Hooks hooks)
       : host_(host),
         table_(table),
         index_(index),
         advertiser_(advertiser),
-        on_news_(std::move(on_news)) {}
+        rounds_(rounds),
+        singles_(singles),
+        hooks_(std::move(hooks)) {}
 
   // Call it once the peer is active in the ring.
   void start();
@@ -33,6 +41,10 @@ class Replicator {
   // A link to a peer with these features was opened, or a link was closed.
   void on_link(PeerRef peer, std::optional<std::uint64_t> features);
 
+  void on_sign(const pb::Sign& sign) { liveness_.on_sign(sign); }
+  // Implements scribe::Events::defers_ack.
+  bool defers_ack(const wire::Multicast& message) const;
+
   // Events of any group. on_multicast returns whether the message was for this class.
   bool on_multicast(const wire::Multicast& message);
   void on_lost(const Id& group);
@@ -45,7 +57,15 @@ class Replicator {
  private:
   void join();
   void apply(const pb::Update& update, PeerRef from = {});
+  void apply_serialized(std::string_view bytes);
+  void on_round(const wire::MessageId& id, const pb::Round& round);
   void fetch_table();
+  void repair();
+  PeerRef parent() const;
+  void answer_askers();
+  void review_restrictions();
+  bool forbids_routes() const;
+  bool may_answer(PeerRef asker) const;
   void answer(PeerRef to, const pb::Fetch& fetch);
   void set_loaded();
   void update_state();
@@ -54,14 +74,18 @@ class Replicator {
   Table& table_;
   Index& index_;
   Advertiser& advertiser_;
-  const OnNews on_news_;
-  const Id group_ = scribe::group_id(table_group(), Id::bits);
+  Changes& changes_ = advertiser_.changes();
+  Rounds& rounds_;
+  SingleUpdates& singles_;
+  const Hooks hooks_;
+  Liveness liveness_{host_, table_, rounds_, changes_, singles_};
+  const Id group_ = table_group_id();
 
   bool loaded_ = false;
   bool departed_ = false;
   MonoTime hold_until_ = never;
   std::deque<std::function<void()>> held_;
-  std::map<PeerRef, pb::Fetch> askers_;  // waiting until this peer has loaded its own table
+  std::map<PeerRef, pb::Fetch> askers_;  // waiting until this peer can answer
 
   unsigned fetches_ = 0;                      // since the last one that was answered
   std::map<PeerRef, std::uint32_t> sources_;  // the peers asked, and their pages so far
@@ -76,13 +100,19 @@ class Replicator {
   };
   OlderPeers without_table_{wire::feature::interest_table};
   OlderPeers without_routes_{wire::feature::routes};
+  OlderPeers without_rounds_{wire::feature::shared_rounds};
+  bool announces_older_peer_ = false;
+  // No shared round is on its way any more, so a peer that ignores them can copy the table.
+  bool rounds_have_ended_ = false;
 
   MonoTime awake_at_ = never;
   MonoTime refresh_until_ = never;
   MonoTime join_at_ = never;
   MonoTime fetch_at_ = never;
   MonoTime repair_at_ = never;
-  MonoTime age_at_ = never;
+  unsigned repairs_ = 0;  // in a row
+  bool repairs_from_owners_ = false;
+  PeerRef last_repaired_;  // only compared
 };
 
 }  // namespace canopy::interest

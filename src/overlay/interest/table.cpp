@@ -15,10 +15,26 @@ namespace {
 constexpr std::size_t early_updates_max = 256;  // of one owner
 constexpr std::uint32_t owner_pages_max = 16'384;
 constexpr int owner_addresses_max = 16;
+constexpr std::size_t few_owners_max = 32;
 
 std::string id_text(const Id& id) {
   const Id::Bytes bytes = id.to_bytes();
   return {bytes.begin(), bytes.end()};
+}
+
+Id id_from(const std::string& text) {
+  Id::Bytes bytes{};
+  std::ranges::copy(text, bytes.begin());
+  return Id::from_bytes(bytes);
+}
+
+std::map<std::uint64_t, std::uint64_t> versions_by_mark(const pb::Fetch& fetch) {
+  std::map<std::uint64_t, std::uint64_t> known;
+  for (const pb::Version& version : fetch.known()) {
+    if (version.id().size() == Id::byte_count)
+      known[boot_mark(id_from(version.id()), version.incarnation())] = version.version();
+  }
+  return known;
 }
 
 std::string_view first_segment(std::string_view name) { return name.substr(0, name.find('.')); }
@@ -28,6 +44,12 @@ std::string_view first_segment(std::string_view name) { return name.substr(0, na
 std::uint32_t age_ms(MonoTime since, MonoTime now) {
   const auto age = std::chrono::ceil<std::chrono::milliseconds>(now - since).count();
   return static_cast<std::uint32_t>(std::clamp<std::int64_t>(age, 1, UINT32_MAX));
+}
+
+void write_restrictions(const Restrictions& restrictions, pb::Update& to) {
+  to.set_sees_older_peer(restrictions.sees_older_peer);
+  to.set_forbids_routes(restrictions.forbids_routes);
+  to.set_needs_single_updates(restrictions.needs_single_updates);
 }
 
 void write_owner(const PeerDescriptor& peer, pb::Owner& to) {
@@ -57,6 +79,8 @@ void write_filter(const Filter& filter, pb::Filter& to) {
   to.set_token_only(filter.token_only);
   to.set_log(filter.log);
   to.set_identity(filter.identity);
+  to.set_provisional(filter.provisional);
+  to.set_treeless(filter.treeless);
 }
 
 Table::~Table() {
@@ -69,9 +93,7 @@ PeerRef Table::owner_of(const pb::Update& update) {
   if (owner.id().size() != Id::byte_count || !is_valid_name(owner.name()) ||
       owner.addresses_size() > owner_addresses_max)
     return {};
-  Id::Bytes bytes{};
-  std::ranges::copy(owner.id(), bytes.begin());
-  PeerDescriptor peer{Id::from_bytes(bytes),
+  PeerDescriptor peer{id_from(owner.id()),
                       owner.incarnation(),
                       owner.name(),
                       {},
@@ -91,14 +113,24 @@ Table::News Table::apply(PeerRef ref, const pb::Update& update, MonoTime now, bo
     news.unconfirmed.emplace(update.unconfirmed(),
                              now - std::chrono::milliseconds(update.unconfirmed_age_ms()));
     news.first_unconfirmed = update.first_unconfirmed();
+    news.wants_suspicions = update.wants_suspicions();
   }
   const auto [entry, is_new] = owners_.try_emplace(ref);
   Owner& owner = entry->second;
   const std::uint64_t before = owner.version;
   if (update.version() >= owner.latest && !is_partial)
     forbid_routes(owner, update.forbids_routes());
+  if (update.version() >= owner.latest && (update.pages() == 0 || update.has_rounds())) {
+    owner.needs_single_updates = update.needs_single_updates();
+    announcers_.erase(ref);
+    if (owner.needs_single_updates) announcers_.insert(ref);
+  }
   owner.latest = std::max(owner.latest, update.version());
-  if (update.pages() == 0 || is_new) owner.silent_rounds = update.silent_rounds();
+  if (is_new) owner.mark = boot_mark(peers_[ref].id, peers_[ref].incarnation);
+  if (update.pages() == 0 || is_new) {
+    owner.silent_rounds = update.silent_rounds();
+    owner.unlisted = false;
+  }
 
   if (update.version() <= owner.version) {
     // It is known already.
@@ -122,8 +154,8 @@ Table::News Table::apply(PeerRef ref, const pb::Update& update, MonoTime now, bo
       if (early.previous() == owner.version) owner.version = version;
     }
   }
-  std::erase(behind_, ref);
-  if (owner.version < owner.latest) behind_.push_back(ref);
+  behind_.erase(ref);
+  if (owner.version < owner.latest) behind_.insert(ref);
   return news;
 }
 
@@ -182,47 +214,61 @@ void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News
   const auto known = owner.filters.find(entry.id());
   const bool is_new = known == owner.filters.end();
   const bool active = entry.active() || entry.route_active();
-  // A member with an identity returns under the same id, possibly with another token.
-  if (!is_new && (known->second.active || !active) && (known->second.route || !entry.route()) &&
-      known->second.token_key == entry.token_key() &&
-      known->second.token_only == entry.token_only())
+  // Updates may come in any order, and a filter only ever gains these properties. A member with an
+  // identity returns under the same id, possibly with another token.
+  const Entry* const old = is_new ? nullptr : &known->second;
+  const bool advances = !old || (active && !old->active) || (entry.route() && !old->route) ||
+                        old->token_key() != entry.token_key() ||
+                        old->token_only != entry.token_only();
+  if (!advances && !(entry.provisional() && !old->provisional && !old->active) &&
+      !(old->treeless && !entry.treeless()))
     return;
   // Bypassing the table finds patterns, but not the subjects of logs, so those get further room.
   if (is_new && index_.filters() - std::min(index_.literal_routes(), 2 * literal_routes_max) >=
                     (entry.log().empty() ? 1 : 2) * table_filters_max)
     return mark(owner.truncated, true);
-  remove_filter(owner, entry.id());
+  const Filter filter{
+      .name = {entry.text(), entry.creator()},
+      .literal = entry.literal(),
+      .direct = entry.direct(),
+      .queue = entry.queue(),
+      .token_key = entry.token_key(),
+      .token_only = entry.token_only(),
+      .active = active || (!advances && old->active),
+      .owner = news.owner,
+      .id = entry.id(),
+      .since = advances ? now - std::chrono::milliseconds(entry.age_ms()) : old->since,
+      .log = entry.log(),
+      .identity = entry.identity(),
+      .route = entry.route(),
+      .shares_channel = entry.shares_channel(),
+      .provisional = entry.provisional(),
+      .treeless = entry.treeless() && (!old || old->treeless)};
+  Entry& stored = owner.filters[filter.id];
+  if (!is_new) {
+    index_.replace(filter, stored);
+  } else if (index_.add(filter, stored)) {
+    news.texts.push_back(filter);
+  }
   const PeerDescriptor& peer = peers_[news.owner];
-  const Filter& filter =
-      owner.filters[entry.id()] = {{entry.text(), entry.creator()},
-                                   entry.literal(),
-                                   entry.direct(),
-                                   entry.queue(),
-                                   entry.token_key(),
-                                   entry.token_only(),
-                                   active,
-                                   news.owner,
-                                   entry.id(),
-                                   rank_of(peer, entry.id()),
-                                   peer.zone == peers_[self_].zone,
-                                   now - std::chrono::milliseconds(entry.age_ms()),
-                                   entry.log(),
-                                   entry.identity(),
-                                   entry.route(),
-                                   entry.shares_channel()};
-  if (index_.add(filter) && is_new) news.texts.push_back(filter);
-  if (filter.active) (entry.age_ms() == 0 ? news.new_filters : news.late_filters).push_back(filter);
+  stored.rank = filter.identity != 0 ? filter.identity : rank_of(peer, filter.id);
+  stored.near = peer.zone == peers_[self_].zone;
+  if (active && advances)
+    (entry.age_ms() == 0 ? news.new_filters : news.late_filters).push_back(filter);
 }
 
 void Table::remove_filter(Owner& owner, std::uint64_t id) {
-  const auto entry = owner.filters.extract(id);
-  if (!entry) return;
-  const Filter& filter = entry.mapped();
-  if (subject_ends_ && !filter.log.empty()) subject_ends_(filter);
-  index_.remove(filter);
-  if (!filter.active || is_inbox(filter.name.name)) return;
-  const std::string_view key = filter.literal ? filter.name.name : first_segment(filter.name.name);
-  ended_at_[static_cast<std::uint16_t>(hash_name(filter.name.creator, key))] = applied_at_;
+  const auto found = owner.filters.find(id);
+  if (found == owner.filters.end()) return;
+  const Entry& entry = found->second;
+  if (subject_ends_ && !entry.log().empty()) subject_ends_(entry);
+  if (const auto [text, creator] = entry.targets().name(); entry.active && !is_inbox(text)) {
+    const std::string_view key =
+        entry.targets().literal ? std::string_view(text) : first_segment(text);
+    ended_at_[static_cast<std::uint16_t>(hash_name(creator, key))] = applied_at_;
+  }
+  index_.remove(entry);
+  owner.filters.erase(found);
 }
 
 bool Table::had_filter(const wire::GroupName& name, MonoTime since) const {
@@ -286,37 +332,102 @@ void Table::mark(bool& flag, bool value) noexcept {
   if (std::exchange(flag, value) != value) value ? ++unusable_ : --unusable_;
 }
 
-void Table::age(unsigned rounds) {
+// --- Signs of life ---
+
+bool Table::age(unsigned rounds) {
   for (auto next = owners_.begin(); next != owners_.end();) {
     const auto owner = next++;
     if (owner->first == self_ || ++owner->second.silent_rounds <= rounds) continue;
     keep_only(owner->second, {});
     forbid_routes(owner->second, false);
-    std::erase(behind_, owner->first);
+    behind_.erase(owner->first);
+    announcers_.erase(owner->first);
     owners_.erase(owner);
   }
+  return owners_.size() > owners_.count(self_);
+}
+
+std::set<std::uint64_t> Table::silent_owners(std::map<std::uint64_t, std::uint64_t> signs) const {
+  std::set<std::uint64_t> silent;
+  for (const auto& [ref, owner] : owners_) {
+    const auto sign = signs.extract(owner.mark);
+    // An owner whose first change was a moment ago has had no time for a sign.
+    if (sign ? sign.mapped() > owner.version : owner.has_entries() && owner.silent_rounds != 0)
+      silent.insert(owner.mark);
+  }
+  for (const auto& [unknown, version] : signs) silent.insert(unknown);
+  return silent;
+}
+
+std::uint64_t Table::hash(const std::set<std::uint64_t>& silent) const {
+  std::uint64_t sum = 0;
+  for (const auto& [ref, owner] : owners_)
+    if (owner.has_entries() && !silent.contains(owner.mark))
+      sum += mix64(owner.mark ^ mix64(owner.version));
+  return sum;
+}
+
+bool Table::refresh(const std::set<std::uint64_t>& silent, bool agrees) {
+  bool has_unlisted = false;
+  for (auto& [ref, owner] : owners_) {
+    if (!owner.has_entries() || silent.contains(owner.mark)) continue;
+    owner.unlisted &= !agrees;
+    has_unlisted |= owner.unlisted;
+    if (!owner.unlisted) owner.silent_rounds = 0;
+  }
+  return has_unlisted;
+}
+
+bool Table::is_fresh(PeerRef ref) const {
+  const auto found = owners_.find(ref);
+  return found != owners_.end() && found->second.silent_rounds == 0;
+}
+
+pb::Unlisted Table::unlisted_among(const pb::Fetch& fetch) const {
+  auto known = versions_by_mark(fetch);
+  for (const auto& [ref, owner] : owners_)
+    if (owner.has_entries() && !owner.unlisted) known.erase(owner.mark);
+  pb::Unlisted unlisted;
+  for (const auto& [owner, version] : known) unlisted.add_owners(owner);
+  return unlisted;
+}
+
+void Table::set_unlisted(const pb::Unlisted& unlisted) {
+  const std::set<std::uint64_t> marks(unlisted.owners().begin(), unlisted.owners().end());
+  for (auto& [ref, owner] : owners_) owner.unlisted = ref != self_ && marks.contains(owner.mark);
+}
+
+// --- Copies ---
+
+void Table::add_version(PeerRef ref, const Owner& owner, pb::Fetch& fetch) const {
+  pb::Version& known = *fetch.add_known();
+  known.set_id(id_text(peers_[ref].id));
+  known.set_incarnation(peers_[ref].incarnation);
+  known.set_version(owner.version);
 }
 
 pb::Fetch Table::versions() const {
   pb::Fetch fetch;
-  for (const auto& [ref, owner] : owners_) {
-    pb::Version& known = *fetch.add_known();
-    known.set_id(id_text(peers_[ref].id));
-    known.set_incarnation(peers_[ref].incarnation);
-    known.set_version(owner.version);
-  }
+  for (const auto& [ref, owner] : owners_) add_version(ref, owner, fetch);
+  return fetch;
+}
+
+pb::Fetch Table::missing_versions() const {
+  pb::Fetch fetch;
+  fetch.set_known_only(true);
+  for (const PeerRef ref : behind_) add_version(ref, owners_.at(ref), fetch);
   return fetch;
 }
 
 std::vector<pb::Update> Table::pages_for(const pb::Fetch& fetch, MonoTime now) const {
-  std::map<std::pair<std::string, std::uint64_t>, std::uint64_t> known;
-  for (const pb::Version& version : fetch.known())
-    known[{version.id(), version.incarnation()}] = version.version();
+  const auto known = versions_by_mark(fetch);
   std::vector<pb::Update> pages;
   for (const auto& [ref, owner] : owners_) {
     // An owner that is about to expire is not passed on, or peers could keep it alive in turn.
     if (ref != self_ && (fetch.own_only() || owner.silent_rounds > 4)) continue;
-    if (owner.version > known[{id_text(peers_[ref].id), peers_[ref].incarnation}])
+    const auto had = known.find(owner.mark);
+    if (had == known.end() ? owner.version != 0 && !fetch.known_only()
+                           : owner.version > had->second)
       write_pages(ref, owner, now, pages);
   }
   return pages;
@@ -335,7 +446,7 @@ void Table::write_pages(PeerRef ref, const Owner& owner, MonoTime now,
   };
   for (const auto& [id, filter] : owner.filters) {
     pb::Filter entry;
-    write_filter(filter, entry);
+    write_filter(filter.describe(), entry);
     entry.set_age_ms(age_ms(filter.since, now));
     *page_for(entry.ByteSizeLong()).add_filters() = entry;
   }
@@ -350,9 +461,11 @@ void Table::write_pages(PeerRef ref, const Owner& owner, MonoTime now,
     write_owner(peers_[ref], *page.mutable_owner());
     page.set_version(owner.version);
     page.set_silent_rounds(owner.silent_rounds);
-    page.set_sees_older_peer(owner.sees_older_peer || owner.truncated);
-    page.set_forbids_routes(owner.forbids_routes);
+    write_restrictions({owner.sees_older_peer || owner.truncated, owner.forbids_routes,
+                        owner.needs_single_updates},
+                       page);
     page.set_has_routes(true);
+    page.set_has_rounds(true);
     page.set_page(static_cast<std::uint32_t>(index - first));
     page.set_pages(static_cast<std::uint32_t>(pages.size() - first));
   }
@@ -360,15 +473,24 @@ void Table::write_pages(PeerRef ref, const Owner& owner, MonoTime now,
 
 bool Table::has_entries(PeerRef ref) const {
   const auto found = owners_.find(ref);
-  return found != owners_.end() &&
-         (!found->second.filters.empty() || !found->second.names.empty() ||
-          found->second.sees_older_peer || found->second.forbids_routes);
+  return found != owners_.end() && found->second.has_entries();
+}
+
+bool Table::has_entries() const {
+  return std::ranges::any_of(owners_, [](const auto& one) { return one.second.has_entries(); });
+}
+
+bool Table::has_few_owners() const {
+  std::size_t count = 0;
+  for (const auto& [ref, owner] : owners_)
+    if (ref != self_ && owner.has_entries() && ++count > few_owners_max) return false;
+  return true;
 }
 
 std::vector<PeerRef> Table::owners() const {
   std::vector<PeerRef> all;
   for (const auto& [ref, owner] : owners_)
-    if (ref != self_ && has_entries(ref)) all.push_back(ref);
+    if (ref != self_ && owner.has_entries()) all.push_back(ref);
   return all;
 }
 

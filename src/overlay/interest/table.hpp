@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 
 #include "overlay/interest/index.hpp"
 #include "overlay/wire/interest_messages.hpp"
@@ -24,6 +25,16 @@ constexpr bool has_room_for_filter(std::size_t all, std::size_t own, bool inbox)
   return all < (inbox || own < own_reserve ? table_filters_max / 8 * 7 : table_filters_max / 2);
 }
 
+// What an owner says about the ring, beside its entries. See Update in interest.proto.
+struct Restrictions {
+  bool sees_older_peer = false;
+  bool forbids_routes = false;
+  bool needs_single_updates = false;
+
+  friend bool operator==(const Restrictions&, const Restrictions&) = default;
+};
+
+void write_restrictions(const Restrictions& restrictions, pb::Update& to);
 void write_owner(const PeerDescriptor& peer, pb::Owner& to);
 void write_filter(const Filter& filter, pb::Filter& to);
 
@@ -48,6 +59,7 @@ class Table {
     // The owner has stopped waiting for this version, which it sent at that time.
     std::optional<std::pair<std::uint64_t, MonoTime>> unconfirmed = {};
     std::uint64_t first_unconfirmed = 0;
+    bool wants_suspicions = false;
     // Groups that publishers may have passed by from that time on; MonoTime::min() if unknown.
     std::vector<std::pair<std::uint64_t, MonoTime>> late_groups = {};
     std::vector<std::uint64_t> resumed = {};  // name hashes
@@ -57,7 +69,7 @@ class Table {
 
   // `subject_ends` is called before a subject of a log leaves the index.
   Table(PeerTable& peers, PeerRef self, Index& index,
-        std::function<void(const Filter&)> subject_ends = nullptr)
+        std::function<void(const Entry&)> subject_ends = nullptr)
       : peers_(peers), self_(self), index_(index), subject_ends_(std::move(subject_ends)) {}
   ~Table();
   Table(const Table&) = delete;
@@ -70,19 +82,40 @@ class Table {
   News apply(PeerRef owner, const pb::Update& update, MonoTime now, bool is_partial = false);
   // Returns whether this is the latest gossip about a known owner, and comes for the first time.
   bool note_gossip(const pb::Update& update);
-  // Forgets other owners that have been silent for more than `rounds` calls.
-  void age(unsigned rounds);
+
+  // --- Signs of life. Sets of owners hold their boot marks. ---
+
+  // Forgets other owners that have been silent for more than `rounds` calls. Returns whether any
+  // are left.
+  bool age(unsigned rounds);
+  // The owners that lack a sign among these versions, or have one that this table is behind.
+  std::set<std::uint64_t> silent_owners(std::map<std::uint64_t, std::uint64_t> signs) const;
+  std::uint64_t hash(const std::set<std::uint64_t>& silent) const;
+  // Notes a sign of life of the other owners that have entries. Unless the root's table `agrees`,
+  // that leaves out the unlisted ones. Returns whether there were such.
+  bool refresh(const std::set<std::uint64_t>& silent, bool agrees);
+  bool is_fresh(PeerRef owner) const;
+  // The owners of a child's Fetch that the root probably does not list, and the child's step.
+  pb::Unlisted unlisted_among(const pb::Fetch& fetch) const;
+  void set_unlisted(const pb::Unlisted& unlisted);
 
   pb::Fetch versions() const;
+  // Those of the owners that this table is behind with.
+  pb::Fetch missing_versions() const;
   // The pages that a peer with these versions lacks.
   std::vector<pb::Update> pages_for(const pb::Fetch& fetch, MonoTime now) const;
 
-  const std::vector<PeerRef>& behind() const noexcept { return behind_; }
+  const std::set<PeerRef>& behind() const noexcept { return behind_; }
   // False while an older peer is in the ring, or entries were dropped for lack of room.
   bool is_usable() const noexcept { return unusable_ == 0; }
   bool allows_routes() const noexcept { return forbidding_ == 0; }
+  // The owners that have Restrictions::needs_single_updates.
+  const std::set<PeerRef>& announcers_of_older_peers() const noexcept { return announcers_; }
   // The other peers that have entries.
   std::vector<PeerRef> owners() const;
+  // Whether a peer can afford to send a change to each of them.
+  bool has_few_owners() const;
+  bool has_entries() const;
   bool has_entries(PeerRef owner) const;
   bool contains(PeerRef owner, std::uint64_t filter) const;
   // Whether a filter that may match the name has ended since then.
@@ -102,14 +135,22 @@ class Table {
     std::uint64_t version = 0;  // no change up to this one is missing
     std::uint64_t latest = 0;   // the highest that was heard of
     std::uint64_t gossiped = 0;
-    std::map<std::uint64_t, Filter> filters;
+    std::uint64_t mark = 0;
+    std::map<std::uint64_t, Entry> filters;
     boost::unordered_flat_map<std::uint64_t, Name> names;
     bool sees_older_peer = false;
     bool truncated = false;
     bool forbids_routes = false;
+    bool needs_single_updates = false;
+    bool unlisted = false;  // this peer's parent does not know it
     unsigned silent_rounds = 0;
     std::map<std::uint64_t, pb::Update> early;  // applied, but after a gap
     std::vector<pb::Update> pages;
+
+    bool has_entries() const noexcept {
+      return !filters.empty() || !names.empty() || sees_older_peer || forbids_routes ||
+             needs_single_updates;
+    }
   };
 
   void take_page(Owner& owner, const pb::Update& page, MonoTime now, News& news);
@@ -120,6 +161,7 @@ class Table {
   void keep_only(Owner& owner, const std::vector<pb::Update>& pages);
   void mark(bool& flag, bool value) noexcept;
   void forbid_routes(Owner& owner, bool forbids) noexcept;
+  void add_version(PeerRef ref, const Owner& owner, pb::Fetch& fetch) const;
   void replace_root(std::uint64_t name_hash);
   void write_pages(PeerRef ref, const Owner& owner, MonoTime now,
                    std::vector<pb::Update>& pages) const;
@@ -127,9 +169,10 @@ class Table {
   PeerTable& peers_;
   const PeerRef self_;
   Index& index_;
-  const std::function<void(const Filter&)> subject_ends_;
+  const std::function<void(const Entry&)> subject_ends_;
   std::map<PeerRef, Owner> owners_;
-  std::vector<PeerRef> behind_;
+  std::set<PeerRef> behind_;
+  std::set<PeerRef> announcers_;
   // When filters have ended, by a hash of a literal name or of a pattern's first segment.
   std::map<std::uint16_t, MonoTime> ended_at_;
   MonoTime applied_at_ = {};

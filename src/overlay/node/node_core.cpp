@@ -21,6 +21,7 @@ wire::Hello hello_of(const node::Identity& identity, const NodeOptions& options)
   hello.features = wire::feature::flow_control;
   hello.features |= wire::feature::checks | wire::feature::fragments | wire::feature::relay_plans;
   hello.features |= wire::feature::interest_table | wire::feature::routes;
+  hello.features |= wire::feature::shared_rounds;
   hello.peer.id = identity.id;
   hello.peer.incarnation = identity.incarnation;
   hello.peer.name = identity.name;

@@ -175,10 +175,29 @@ bool PublishIntake::is_open(const GroupName& group) const {
          index_->is_open(group.creator.empty() ? cluster_ : group.creator, group.name);
 }
 
-void PublishIntake::when_announced(std::function<void()> done) {
-  mailbox_->post_always([this, done = std::move(done)] {
-    overlay_.messaging().when_announced(
-        [executor = executor_, done] { boost::asio::post(executor, done); });
+bool PublishIntake::is_direct(const GroupName& group) const {
+  return index_->is_direct(group.creator.empty() ? cluster_ : group.creator, group.name);
+}
+
+std::function<void()> PublishIntake::on_executor(std::function<void()> done) const {
+  return [executor = executor_, done = std::move(done)] { boost::asio::post(executor, done); };
+}
+
+void PublishIntake::when_joins_complete(std::function<void()> done) {
+  mailbox_->post_always([this, done = on_executor(std::move(done))] {
+    overlay_.messaging().head_starts().when_complete(done);
+  });
+}
+
+void PublishIntake::when_joins_known(std::function<void()> done) {
+  mailbox_->post_always([this, done = on_executor(std::move(done))] {
+    overlay_.messaging().head_starts().when_known(done);
+  });
+}
+
+void PublishIntake::when_not_created(const GroupName& group, std::function<void()> done) {
+  mailbox_->post_always([this, group, done = on_executor(std::move(done))] {
+    overlay_.messaging().when_not_created(group, done);
   });
 }
 

@@ -53,8 +53,12 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   // Whether a pattern, queue group or log may want the name, and so its order among other names.
   bool is_wanted(const GroupName& group) const;
   bool uses_routes() const noexcept { return index_->uses_routes(); }
-  // Calls `done` on the node's executor once every publisher knows the subscriptions so far.
-  void when_announced(std::function<void()> done);
+  // Whether all subscribers get its messages over channels.
+  bool is_direct(const GroupName& group) const;
+  // These call `done` on the node's executor. See HeadStarts and Messaging.
+  void when_joins_complete(std::function<void()> done);
+  void when_joins_known(std::function<void()> done);
+  void when_not_created(const GroupName& group, std::function<void()> done);
 
   // Call before posting any other operation, so that it keeps its place among the publishes.
   void seal();
@@ -64,6 +68,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   void close();
 
  private:
+  std::function<void()> on_executor(std::function<void()> done) const;
   struct OpenBatch {
     GroupName group;
     PublishOptions options;

@@ -6,7 +6,7 @@ namespace canopy::node {
 
 RouteReport::RouteReport(const interest::Index& index, const PeerTable& peers,
                          const wire::GroupName& group, MonoTime now) {
-  const interest::Targets* targets = index.find({.name = group, .literal = true});
+  const interest::Targets* targets = index.find(group, true);
   if (!index.uses_routes()) state_ = RouteState::disabled;
   if (!targets || targets->routes.empty()) return;
   const interest::NameCounts* counts = index.find_name(targets->hash);
@@ -18,7 +18,7 @@ RouteReport::RouteReport(const interest::Index& index, const PeerTable& peers,
     state_ = RouteState::too_many_members;
   } else {
     state_ = counts && counts->may_bypass_root(now) ? RouteState::direct : RouteState::mixed;
-    for (const interest::Filter* route : targets->routes)
+    for (const interest::Entry* route : targets->routes)
       members_.insert(to_key(peers.id(route->owner)));
   }
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <mutex>
 
+#include "overlay/delivery/route_choice.hpp"
 #include "overlay/interest/index.hpp"
 
 namespace canopy::node {
@@ -25,6 +26,22 @@ class SharedIndex final : public interest::Index {
     if (!interest::is_inbox(name) && !has_active_match(creator, name)) return false;
     const interest::NameCounts* counts = find_name(interest::hash_name(creator, name));
     return counts == nullptr || counts->created == 0;
+  }
+
+  // Whether every subscriber of the name gets its messages over a channel.
+  bool is_direct(std::string_view creator, std::string_view name) const {
+    if (!uses_routes()) return false;
+    const std::lock_guard lock(mutex_);
+    const interest::NameCounts* counts = find_name(interest::hash_name(creator, name));
+    if (counts != nullptr && (counts->created != 0 || counts->counted != 0)) return false;
+    match(creator, name, matches_);
+    const auto has_only_routes = [](const interest::Targets* targets) {
+      return targets->subscribers.size() <= targets->routes.size() &&
+             targets->routes.size() <= delivery::route_peers_max;
+    };
+    const bool knows_members =
+        counts != nullptr || std::ranges::any_of(matches_, &interest::Targets::skips_groups);
+    return knows_members && std::ranges::all_of(matches_, has_only_routes);
   }
 
  private:

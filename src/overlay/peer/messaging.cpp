@@ -95,6 +95,11 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
   node_.after_input();
 }
 
+void Messaging::when_not_created(const GroupName& group, std::function<void()> done) {
+  if (interest_.index().uses_routes() && interest_.is_small_ring())
+    interest_.early_start().when_not_created(node_.full_name(group), std::move(done));
+}
+
 void Messaging::break_chain(std::uint64_t chain) { node_.scribe().break_chain(chain); }
 
 PublishResult Messaging::result_of(const scribe::PublishOutcome& outcome, Ack ack) const {

@@ -30,8 +30,10 @@ class Messaging {
   void publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
                const PublishOptions& options, const BatchCompletion& done, bool named,
                wire::LabelsRef labels);
+  HeadStarts& head_starts() noexcept { return memberships_.head_starts(); }
+  // As interest::EarlyStart::when_not_created().
+  void when_not_created(const GroupName& group, std::function<void()> done);
   // One of its publishes has failed before it came here.
-  void when_announced(std::function<void()> done) { interest_.when_confirmed(std::move(done)); }
   void break_chain(std::uint64_t chain);
   // As publish(). `options.members_time` is the time within which a member has to take them, and
   // the root of a result is that member.

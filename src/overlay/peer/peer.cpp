@@ -80,7 +80,7 @@ void Peer::add_counters(std::vector<Counter>& all) const {
   all.push_back({"durable.ids_forgotten_early", logs.ids_forgotten_early});
   all.push_back({"durable.conditions_over_limit", logs.conditions_over_limit});
   all.push_back({"pattern.logs_forgotten", interest_.known_logs().evicted()});
-  const delivery::Parts::Counters table = interest_.counters();
+  const delivery::Counters table = interest_.counters();
   all.push_back({"pattern.announcements", table.announcements});
   all.push_back({"pattern.announcement_timeouts", table.announcement_timeouts});
   all.push_back({"pattern.filters_refused", table.refused});
@@ -88,6 +88,8 @@ void Peer::add_counters(std::vector<Counter>& all) const {
   all.push_back({"pattern.table_filters", table.filters});
   all.push_back({"pattern.table_names", table.names});
   all.push_back({"pattern.table_bypassed", table.bypassed});
+  all.push_back({"pattern.rounds", table.rounds});
+  all.push_back({"pattern.rounds_incomplete", table.rounds_incomplete});
   all.push_back({"pattern.messages_reassigned", table.reassigned});
   all.push_back({"route.messages_direct", table.routed});
   all.push_back({"route.messages_carried", table.carried});
@@ -108,7 +110,8 @@ delivery::Parts::OnMissed Peer::on_missed() {
           [this](const Id& group) {
             // Messages of a created group never take another path.
             if (!scribe().history(group)) memberships_.lost(group, 0, LossCause::not_subscribed);
-          }};
+          },
+          [this] { host_.after({}, [this] { patterns_.join_trees(); }); }};
 }
 
 // --- scribe::Events ---

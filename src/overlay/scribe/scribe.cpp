@@ -96,6 +96,10 @@ bool Scribe::is_broken(std::uint64_t chain) const { return parts_->publisher.is_
 
 void Scribe::break_chain(std::uint64_t chain) { parts_->publisher.break_chain(chain); }
 
+void Scribe::acknowledge(const wire::MessageId& message) {
+  parts_->operation()->tracking.acknowledge(message);
+}
+
 void Scribe::resume_publishing(const Id& group) {
   parts_->publisher.resume(group);
   parts_->core.wake_at(parts_->core.now());
@@ -383,6 +387,22 @@ std::optional<GroupView> Scribe::view(const Id& id) const {
   view.below = {below.members, below.complete == 1};
   if (const auto last = parts_->table.last.find(id)) view.last = last->stamp;
   return view;
+}
+
+bool Scribe::is_root(const Id& id) const {
+  const Group* group = parts_->table.find(id);
+  return group && group->serves_as_root();
+}
+
+PeerRef Scribe::parent(const Id& id) const {
+  const Group* group = parts_->table.find(id);
+  return group ? group->parent() : PeerRef{};
+}
+
+const wire::Peers& Scribe::root_path(const Id& id) const {
+  static const wire::Peers none;
+  const Group* group = parts_->table.find(id);
+  return group && !group->root_role() ? group->root_path() : none;
 }
 
 const OrderHistory* Scribe::history(const Id& id) const {

@@ -73,6 +73,8 @@ class Scribe final : public pastry::Application {
   bool is_broken(std::uint64_t chain) const;
   // A publish of this chain has failed before it came here.
   void break_chain(std::uint64_t chain);
+  // See Events::defers_ack().
+  void acknowledge(const wire::MessageId& message);
   // Events::ready_to_publish would now agree.
   void resume_publishing(const Id& group);
   // Makes this node the holder of a stored batch (state/kept_bodies.hpp), if it has room.
@@ -187,6 +189,10 @@ class Scribe final : public pastry::Application {
   std::vector<Id> groups() const;
   std::size_t group_count() const;
   std::optional<GroupView> view(const Id& group) const;
+  // Parts of view(). The path is valid until the next call, and outlasts the loss of the parent.
+  bool is_root(const Id& group) const;
+  PeerRef parent(const Id& group) const;
+  const wire::Peers& root_path(const Id& group) const;
   // What is kept of an ordered group, for members that are not as far yet; null
   // if the group is not ordered. Not longer than until the next call.
   const OrderHistory* history(const Id& group) const;

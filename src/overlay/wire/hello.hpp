@@ -32,7 +32,8 @@ inline constexpr std::uint64_t fragments = 2;     // frame_kind::link_fragment
 inline constexpr std::uint64_t relay_plans = 4;
 inline constexpr std::uint64_t checks = 1U << 8;  // answers a Check
 inline constexpr std::uint64_t interest_table = 1U << 9;
-inline constexpr std::uint64_t routes = 1U << 11;  // and loans; bit 10 is retired
+inline constexpr std::uint64_t routes = 1U << 11;         // and loans; bit 10 is retired
+inline constexpr std::uint64_t shared_rounds = 1U << 12;  // of the interest table
 }  // namespace feature
 
 // A peer that has no cluster yet and takes part in the election of a founder.

@@ -23,7 +23,7 @@ std::string numbered_payload(std::size_t number, std::size_t bytes) {
 NodeIndex node_named(const PeerInfo& peer) { return static_cast<NodeIndex>(std::stoul(peer.name)); }
 
 std::uint64_t work_lost_by(PeerProcess& process) {
-  const delivery::Parts::Counters counters = process.peer().interest().counters();
+  const delivery::Counters counters = process.peer().interest().counters();
   return counters.discarded + counters.unassigned;
 }
 
@@ -174,6 +174,10 @@ bool PeerCluster::serves(NodeIndex node) const {
 
 bool PeerCluster::uses_interest_table(NodeIndex node) const {
   return processes_[node]->peer().interest().is_table_usable();
+}
+
+delivery::Counters PeerCluster::interest_counters(NodeIndex node) const {
+  return processes_[node]->peer().interest().counters();
 }
 
 Id PeerCluster::id_of(const std::string& name) {

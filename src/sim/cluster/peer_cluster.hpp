@@ -12,6 +12,7 @@
 
 #include <canopy/publish.hpp>
 
+#include "overlay/delivery/counters.hpp"
 #include "sim/check/client_history.hpp"
 #include "sim/engine/simulation.hpp"
 #include "sim/topology/plane.hpp"
@@ -43,6 +44,7 @@ struct SubscriberSetup {
   Duration pause = {};       // after each receive
   bool positions = true;
   bool last = false;
+  bool direct = false;
 };
 
 struct SendSetup {
@@ -79,6 +81,7 @@ class PeerCluster {
   // Whether clients can use it: it is in the ring, and neither paused nor stopping.
   bool serves(NodeIndex node) const;
   bool uses_interest_table(NodeIndex node) const;
+  delivery::Counters interest_counters(NodeIndex node) const;
   static wire::GroupName full_name(const std::string& name) { return {name, "sim"}; }
   static Id id_of(const std::string& name);
   // The serving peer that is closest to the group.

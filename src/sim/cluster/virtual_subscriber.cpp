@@ -49,6 +49,7 @@ void VirtualSubscriber::join() {
                       .queue_group = setup_.queue_group,
                       .positions = setup_.positions};
   options.last = setup_.last;
+  options.direct = setup_.direct;
   if (setup_.replays) options.from = ReplayStart{};
   const auto joined = [this](boost::system::error_code error, Subscription subscription) {
     if (error) return end(error);

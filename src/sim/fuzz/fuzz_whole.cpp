@@ -22,22 +22,24 @@ class WholeRun {
       : outcome_(outcome),
         random_(options.seed * 3 + 1),
         route_random_(options.seed * 3 + 2),
+        load_random_(~options.seed),
         cluster_(make_config(options)) {
     if (options.patterns_only && options.trace)
       cluster_.simulation().trace().write_to(*options.trace);
   }
 
   void run() {
-    for (std::uint64_t peers = 4 + random_.below(9); peers > 0; --peers) {
+    for (std::uint64_t peers = 4 + random_.below(9) + extra_peers_; peers > 0; --peers) {
       add_peer();
       cluster_.run_for(500ms + 10 * delay_max_);
     }
     cluster_.run_for(2s);
     create_groups();
-    for (int count = 0; count < 12; ++count) subscribe(any_node());
+    for (std::uint64_t count = 12 + extra_peers_ / 2; count > 0; --count) subscribe(any_node());
     for (const char* name : streams) start_stream(name);
     use_for(3s, 40);
     cluster_.run_for(4s);
+    if (has_rates_ && extra_peers_ == 0 && load_random_.chance(0.5)) send_bursts();
     for (std::uint64_t faults = random_.below(4); faults > 0; --faults) {
       use_for(200ms, 5);
       const Duration span = strike();
@@ -66,6 +68,7 @@ class WholeRun {
   // Each has one publisher at a time.
   static constexpr std::array streams{"s.x", "s.plain"};
   static constexpr NodeIndex gateway = 1;
+  static constexpr std::uint64_t link_rate = 12'500'000;
   static constexpr std::chrono::seconds request_time{12};
 
   template <class Choices>
@@ -99,7 +102,7 @@ class WholeRun {
     const NodeIndex node = cluster_.add_peer(
         {{random_.unit() * extent, random_.unit() * extent}, cluster_.size() == gateway});
     // Peers take a link with a rate for one to another machine.
-    if (has_rates_) cluster_.simulation().links().set_rates(node, {12'500'000, 12'500'000});
+    if (has_rates_) cluster_.simulation().links().set_rates(node, {link_rate, link_rate});
   }
 
   void create_groups() {
@@ -254,6 +257,30 @@ class WholeRun {
     cluster_.after(pause, [=, this] { stream(name, node, pause_max); });
   }
 
+  // Bursts queue on the links, so messages are on their way when their path changes: from a route
+  // to a carrier or the tree, and from a loan to the root.
+  void send_bursts() {
+    const auto publisher = static_cast<NodeIndex>(load_random_.below(cluster_.size()));
+    const bool positions = load_random_.chance(0.4);
+    const std::string name = positions ? "loaned" : "routed";
+    for (std::uint64_t count = 1 + load_random_.below(positions ? 1 : 4); count > 0; --count) {
+      const auto node = static_cast<NodeIndex>((publisher + count) % cluster_.size());
+      subscribers_.push_back(&cluster_.subscribe(node, name, {.positions = positions}));
+      if (load_random_.chance(0.5))
+        cluster_.simulation().links().set_rates(node, {link_rate, link_rate / 4});
+    }
+    for (int count = 0; count < 8; ++count, cluster_.run_for(500ms))
+      cluster_.send(publisher, {name});
+    const std::uint64_t counted_at = load_random_.below(60);
+    for (std::uint64_t count = 0; count < 40; ++count, cluster_.run_for(1ms)) {
+      cluster_.send(publisher, {name},
+                    {.bytes = 40'000,
+                     .ack = count == counted_at ? Ack::members : Ack::root,
+                     .sender = publisher % 2});
+    }
+    cluster_.run_for(5s);
+  }
+
   void disturb(VirtualSubscriber& subscriber) {
     if (!subscriber.is_reading() || !cluster_.serves(subscriber.record().node)) return;
     switch (random_.below(4)) {
@@ -310,6 +337,9 @@ class WholeRun {
   FuzzOutcome& outcome_;
   Random random_;
   Random route_random_;
+  Random load_random_;
+  // About 60 in all, so that the table's tree is deep.
+  const std::uint64_t extra_peers_ = load_random_.chance(0.06) ? 52 : 0;
   const double route_share_ = 0.5 * static_cast<double>(route_random_.below(3));
   const Duration delay_max_ = pick(std::array<Duration, 4>{1ms, 14ms, 14ms, 80ms});
   const bool has_rates_ = random_.chance(0.3);

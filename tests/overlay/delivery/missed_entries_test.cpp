@@ -20,6 +20,7 @@ struct TablePeer final : scribe::test::UpperLayer {
   void lost(const Id& group, std::uint64_t, LossCause cause) override {
     peer.on_lost(group, cause);
   }
+  bool defers_ack(const wire::Multicast& message) override { return peer.defers_ack(message); }
   bool anycast(const wire::Anycast&) override { return false; }
   void detached(const Id&, boost::system::error_code) override {}
   void interest_data(PeerRef from, const wire::InterestData& data) override {

@@ -16,9 +16,10 @@ class KnownLogsTest : public testing::Test {
 
   void expire_subject_of(const std::string& log) {
     const Filter filter{.name = {log + ".>", "ann"}, .active = true, .log = log};
-    index.add(filter);
-    logs.keep_subject(filter);
-    index.remove(filter);
+    Entry entry;
+    index.add(filter, entry);
+    logs.keep_subject(entry);
+    index.remove(entry);
   }
 
   bool captures(const std::string& log) {
@@ -65,8 +66,8 @@ TEST_F(KnownLogsTest, ANewDefinitionEndsTheOldSubjects) {
 
 TEST_F(KnownLogsTest, TheTableTakesOverWhenAnOwnerReturns) {
   expire_subject_of("orders");
-  const Filter returned{.name = {"orders.>", "ann"}, .log = "orders"};
-  index.add(returned);
+  Entry returned;
+  index.add({.name = {"orders.>", "ann"}, .log = "orders"}, returned);
   EXPECT_TRUE(captures("orders"));
   EXPECT_EQ(index.filters(), 1U);
   index.remove(returned);

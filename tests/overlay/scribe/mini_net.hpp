@@ -56,6 +56,9 @@ class Box final : public wire::Env, public Events {
 
   // Events
   void multicast(const wire::Multicast& message) override;
+  bool defers_ack(const wire::Multicast& message) override {
+    return upper && upper->defers_ack(message);
+  }
   bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
     return !upper || upper->ready_to_publish(group, name);
   }

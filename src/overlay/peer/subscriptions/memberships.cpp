@@ -111,6 +111,8 @@ void Memberships::enter(const wire::GroupName& name, Waiting waiting) {
   } else if (group.name != name) {
     return waiting.fail(id, errc::name_conflict);
   }
+  if (HeadStarts::applies_to(waiting.options))
+    head_starts_.consider([this, id] { start_early(id); });
   if (group.joined) return admit(id, group, std::move(waiting));
   group.waiting.push_back(std::move(waiting));
   ++waiting_;
@@ -147,6 +149,7 @@ void Memberships::joined(const Id& id, boost::system::error_code error) {
   group.joined = true;
   waiting_ -= group.waiting.size();
   for (Waiting& waiting : std::exchange(group.waiting, {})) admit(id, group, std::move(waiting));
+  head_starts_.end(group.head_start);
   leave_if_unused(id);
 }
 
@@ -158,16 +161,55 @@ void Memberships::admit(const Id& id, Group& group, Waiting waiting) {
             LogReader::is_needed(logs_, id, waiting.kind) ||
             (!group.route && !interest_.admits_route());
   if (group.advertisement == 0 || (counted && !group.counted)) advertise(id, group, counted);
-  if (!counted && !group.route) {
-    group.route = std::make_unique<RouteInlet>(*this, interest_, group.subscriptions, group.name,
-                                               true, [this, id] {
-                                                 if (scribe_.view(id)) joined(id, {});
-                                               });
-  }
+  if (!counted && !group.route) add_route(id, group);
   if (group.advertised && (counted || group.route->is_active()))
     return subscribe(id, group, waiting);
   group.waiting.push_back(std::move(waiting));
   ++waiting_;
+}
+
+void Memberships::add_route(const Id& id, Group& group) {
+  group.route = std::make_unique<RouteInlet>(*this, interest_, group.subscriptions,
+                                             interest::Filter{.name = group.name, .literal = true},
+                                             [this, id] {
+                                               if (scribe_.view(id) && groups_.at(id).joined)
+                                                 joined(id, {});
+                                             });
+}
+
+Memberships::Group* Memberships::awaiting_head_start(const Id& id) {
+  Group* group = find_mapped(groups_, id);
+  const auto applies = [](const Waiting& one) { return HeadStarts::applies_to(one.options); };
+  return group && std::ranges::any_of(group->waiting, applies) ? group : nullptr;
+}
+
+// The route serves such subscriptions, so they need neither the root nor the tree to begin.
+void Memberships::start_early(const Id& id) {
+  const auto start = [this, id] {
+    Group* group = awaiting_head_start(id);
+    if (!group || !group->route) return;
+    if (!group->joined) head_starts_.begin(group->head_start);
+    for (Waiting& waiting : std::exchange(group->waiting, {})) {
+      if (!HeadStarts::applies_to(waiting.options)) {
+        group->waiting.push_back(std::move(waiting));
+        continue;
+      }
+      --waiting_;
+      subscribe(id, *group, waiting, true);
+    }
+    leave_if_unused(id);
+  };
+  const Group* found = awaiting_head_start(id);
+  if (!found) return;
+  if (found->route) return interest_.hasten(found->route->id(), start);
+  if (!interest_.is_small_ring()) return;
+  interest_.early_start().when_not_created(found->name, [this, id, start] {
+    Group* group = awaiting_head_start(id);
+    if (!group || (!group->route && (group->joined || !interest_.admits_route()))) return;
+    if (group->advertisement == 0) advertise(id, *group, false);
+    if (!group->route) add_route(id, *group);
+    interest_.hasten(group->route->id(), start);
+  });
 }
 
 void Memberships::advertise(const Id& id, Group& group, bool counted) {
@@ -194,7 +236,8 @@ void Memberships::advertised(const Id& id, std::uint64_t number) {
   const auto position = groups_.find(id);
   if (position == groups_.end() || position->second.advertisement != number) return;
   position->second.advertised = true;
-  if (scribe_.view(id)) joined(id, {});  // otherwise detached() or end() fails the joins
+  // Without a view, detached() or end() fails the joins.
+  if (scribe_.view(id) && position->second.joined) joined(id, {});
 }
 
 Follower Memberships::make_follower(const wire::GroupName& name, JoinOptions options) {
@@ -214,7 +257,7 @@ Follower Memberships::make_follower(const wire::GroupName& name, JoinOptions opt
   return follower;
 }
 
-void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) {
+void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, bool is_early) {
   if (waiting.observer) {
     if (!waiting.observer->may_observe(id)) return waiting.fail(id, errc::denied);
     group.observers.push_back(waiting.observer);
@@ -229,6 +272,7 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting) 
   }
   Follower& follower = group.subscriptions.emplace_back(make_follower(group.name, options));
   std::shared_ptr<State> subscription = follower.handle();
+  if (is_early) head_starts_.mark(*subscription);
   subscription->set_access_version(scribe_.access_version(id));
   const wire::Position position = scribe_.position(id);
   follower.takes_route = !options.positions;
@@ -746,6 +790,7 @@ void Memberships::end(boost::system::error_code reason) {
 }
 
 void Memberships::end_group(const Id& id, Group& group, boost::system::error_code reason) {
+  head_starts_.end(group.head_start);
   if (group.route) std::exchange(group.route, nullptr)->withdraw();
   waiting_ -= group.waiting.size();
   for (const Waiting& waiting : group.waiting) waiting.fail(id, reason);

@@ -26,6 +26,7 @@
 #include "overlay/peer/common/host.hpp"
 #include "overlay/peer/subscriptions/follower.hpp"
 #include "overlay/peer/subscriptions/group_observer.hpp"
+#include "overlay/peer/subscriptions/head_starts.hpp"
 #include "overlay/peer/subscriptions/log_reader.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
 #include "overlay/peer/subscriptions/replay_gate.hpp"
@@ -51,6 +52,7 @@ class Memberships {
 
   // --- For patterns and queue groups ---
   peer::Host& host() const noexcept { return host_; }
+  HeadStarts& head_starts() noexcept { return head_starts_; }
   // Joins on behalf of the observer, which may be told the result within this call.
   void observe(const wire::GroupName& name, const std::string& token, GroupObserver& observer);
   void stop_observing(const Id& group, const GroupObserver& observer);
@@ -114,6 +116,7 @@ class Memberships {
     bool advertised = false;
     bool counted = false;  // it was advertised as needing positions
     std::unique_ptr<RouteInlet> route;
+    std::uint64_t head_start = 0;
     std::vector<Follower> subscriptions;
     std::vector<GroupObserver*> observers;
     std::vector<Waiting> waiting;  // for the tree
@@ -130,9 +133,12 @@ class Memberships {
   bool try_other_token(const Id& id, Group& group);
   void admit(const Id& id, Group& group, Waiting waiting);
   void advertise(const Id& id, Group& group, bool counted);
+  void add_route(const Id& id, Group& group);
+  Group* awaiting_head_start(const Id& id);
+  void start_early(const Id& id);
   void review_route(const Id& id, Group& group);
   void advertised(const Id& id, std::uint64_t number);
-  void subscribe(const Id& id, Group& group, const Waiting& waiting);
+  void subscribe(const Id& id, Group& group, const Waiting& waiting, bool is_early = false);
   void resume(const Id& id, Group& group, Follower& follower, const StreamPosition& after,
               bool wants_last);
   void verify_position(const Id& id, const Group& group, const Follower& follower,
@@ -165,6 +171,7 @@ class Memberships {
       std::max(limits_.groups_joined_max, NodeOptions().groups_joined_max);
   RequestBook requests_;
   ReplayGate replay_gate_;
+  HeadStarts head_starts_{interest_, host_};
   WorkReturns work_{interest_.handbacks(), host_};
   scribe::IdMap<Group> groups_;
   std::set<Id> under_pressure_;  // groups to review when the timer fires

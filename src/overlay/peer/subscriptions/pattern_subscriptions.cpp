@@ -6,6 +6,13 @@
 #include "overlay/peer/common/values.hpp"
 
 namespace canopy::node {
+namespace {
+
+// A tree costs its root and each replica several times as much as an entry in the table. So a peer
+// with this many filters joins no trees for further routes, and publishers always send to those.
+constexpr std::size_t patterns_with_trees_max = 1024;
+
+}  // namespace
 
 class PatternSubscriptions::Entry final : public std::enable_shared_from_this<Entry>,
                                           public GroupObserver,
@@ -20,13 +27,24 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
         key_(token_key(token_)),
         handle_(owner.interest_.matcher().add(name_, *this)) {}
 
+  void start() {
+    const bool saves_tree = !positions_ && owner_.entries_.size() > patterns_with_trees_max &&
+                            owner_.interest_.allows_treeless_routes();
+    saves_tree ? add_route(true) : join_tree();
+  }
+
   void join_tree() {
-    observes_tree_ = true;
+    if (std::exchange(observes_tree_, true)) return;
     owner_.memberships_.observe(scribe::filter_group(name_), {}, *this);
   }
 
   void add(JoinOptions options, std::shared_ptr<Memberships::Join> join) {
     ++owner_.size_;
+    if (steps_left_ != 0 && HeadStarts::applies_to(options)) {
+      owner_.memberships_.head_starts().consider([self = weak_from_this()] {
+        if (const auto entry = self.lock()) entry->start_early();
+      });
+    }
     waiting_.emplace_back(std::move(options), std::move(join));
     if (steps_left_ == 0) admit_waiting();
   }
@@ -41,17 +59,9 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   // --- Matcher::Subscriber ---
 
   void activated() override {
-    if (--steps_left_ == 0) admit_waiting();
-  }
-  void admit_waiting() {
-    for (const auto& [options, join] : std::exchange(waiting_, {})) {
-      if (join->claim()) {
-        join->finish({}, subscribe(options));
-      } else {
-        --owner_.size_;  // cancelled
-      }
-    }
-    destroy_if_unused();
+    if (--steps_left_ != 0) return;
+    owner_.memberships_.head_starts().end(head_start_);
+    admit_waiting();
   }
   void failed(boost::system::error_code error) override {
     end(error);
@@ -99,12 +109,41 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   }
 
  private:
-  void advertise() {
-    if (!positions_) {
-      route_.emplace(owner_.memberships_, owner_.interest_, followers_, name_, false,
-                     [this] { activated(); });
-      return;
+  void admit_waiting() {
+    const bool is_early = steps_left_ != 0;
+    for (auto& [options, join] : std::exchange(waiting_, {})) {
+      if (is_early && !HeadStarts::applies_to(options)) {
+        waiting_.emplace_back(std::move(options), std::move(join));
+      } else if (join->claim()) {
+        join->finish({}, subscribe(options, is_early));
+      } else {
+        --owner_.size_;  // cancelled
+      }
     }
+    destroy_if_unused();
+  }
+
+  void add_route(bool treeless) {
+    route_.emplace(owner_.memberships_, owner_.interest_, followers_,
+                   interest::Filter{.name = name_, .treeless = treeless}, [this] { activated(); });
+  }
+
+  void start_early() {
+    delivery::Parts& interest = owner_.interest_;
+    if (waiting_.empty() || owner_.stopped_) return;
+    if (!route_ && !(interest.is_small_ring() && interest.allows_treeless_routes())) return;
+    if (!route_) add_route(true);
+    interest.hasten(route_->id(), [self = weak_from_this()] {
+      const auto entry = self.lock();
+      if (!entry || entry->waiting_.empty()) return;
+      entry->owner_.memberships_.head_starts().begin(entry->head_start_);
+      entry->admit_waiting();
+    });
+  }
+
+  void advertise() {
+    if (route_) return owner_.interest_.set_in_tree(route_->id());
+    if (!positions_) return add_route(false);
     filter_ = owner_.interest_.add_filter({name_}, nullptr, [this] { activated(); });
     owner_.by_filter_[filter_] = this;
   }
@@ -117,9 +156,10 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     });
   }
 
-  Subscription subscribe(const JoinOptions& options) {
+  Subscription subscribe(const JoinOptions& options, bool is_early) {
     const auto state =
         followers_.emplace_back(owner_.memberships_.make_follower(name_, options)).handle();
+    if (is_early) owner_.memberships_.head_starts().mark(*state);
     followers_.back().takes_route = !positions_;
     if (route_) route_->followers_changed();
     peer::Host& host = owner_.memberships_.host();
@@ -143,7 +183,8 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   }
 
   void destroy_if_unused() {
-    if (!followers_.empty() || owner_.stopped_) return;
+    if (!followers_.empty() || !waiting_.empty() || owner_.stopped_) return;
+    owner_.memberships_.head_starts().end(head_start_);
     owner_.interest_.matcher().remove(handle_);
     if (observes_tree_) owner_.memberships_.stop_observing(tree_, *this);
     if (owner_.by_filter_.erase(filter_) != 0) owner_.interest_.remove_filter(filter_);
@@ -161,6 +202,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   const Id tree_ = scribe::group_id(scribe::filter_group(name_), Id::bits);
   bool observes_tree_ = false;
   std::uint64_t filter_ = 0;
+  std::uint64_t head_start_ = 0;
   int steps_left_ = 2;  // the activations by the Matcher and in the table
   std::vector<std::pair<JoinOptions, std::shared_ptr<Memberships::Join>>> waiting_;
   std::vector<Follower> followers_;
@@ -183,7 +225,7 @@ void PatternSubscriptions::join(const wire::GroupName& pattern, JoinOptions opti
   std::shared_ptr<Entry>& entry = entries_[key];
   if (!entry) {
     entry = std::make_shared<Entry>(*this, pattern, options);
-    entry->join_tree();
+    entry->start();
   }
   std::shared_ptr(entry)->add(std::move(options), std::move(join));
 }
@@ -191,6 +233,11 @@ void PatternSubscriptions::join(const wire::GroupName& pattern, JoinOptions opti
 void PatternSubscriptions::missed(std::uint64_t filter) {
   if (const auto entry = by_filter_.find(filter); entry != by_filter_.end())
     entry->second->missed(LossCause::not_subscribed);
+}
+
+void PatternSubscriptions::join_trees() {
+  if (stopped_) return;
+  for (const auto& [key, entry] : entries_) entry->join_tree();
 }
 
 void PatternSubscriptions::end(boost::system::error_code reason) {

@@ -23,6 +23,8 @@ class PatternSubscriptions {
             std::shared_ptr<Memberships::Join> join);
   // A publisher may have passed over the pattern with this filter id.
   void missed(std::uint64_t filter);
+  // Treeless routes are no longer allowed.
+  void join_trees();
   // Ends every subscription because the node stops. Call this before Memberships::end().
   void end(boost::system::error_code reason);
 

@@ -46,6 +46,7 @@ class QueueMembers::Member final : public channel::Receiver::Member,
 
   Follower follower;
   std::shared_ptr<Memberships::Join> join;  // until it has completed
+  std::uint64_t head_start = 0;
 
  private:
   void flush() override {
@@ -88,17 +89,35 @@ void QueueMembers::join(interest::Filter filter, const JoinOptions& options,
   const auto id = std::make_shared<std::uint64_t>();
   *id = interest_.add_filter(filter, member.get(), [this, id] { activated(*id); });
   interest_.set_origin(*id, options.origin);
-  // Such a client waits for the other peers itself, where it has to (Messaging::when_announced).
-  if (state.order()) interest_.hasten(*id, [this, id] { activated(*id); });
+  // A client sends its request right after subscribing to the inbox.
+  if (state.order() && filter.queue.empty() && interest::is_any_inbox(filter.name.name)) {
+    start_early(*id);
+  } else if (HeadStarts::applies_to(options)) {
+    memberships_.head_starts().consider([this, id = *id] {
+      if (const auto found = members_.find(id); found != members_.end() && found->second->join)
+        start_early(id);
+    });
+  }
   state.on_end(memberships_.host().posting([this, id = *id] { remove(id); }));
   state.on_room(memberships_.host().posting([this, id = *id] { interest_.room_changed(id); }));
   members_.emplace(*id, std::move(member));
 }
 
-void QueueMembers::activated(std::uint64_t id) {
+void QueueMembers::start_early(std::uint64_t id) {
+  interest_.hasten(id, [this, id] { activated(id, true); });
+}
+
+void QueueMembers::activated(std::uint64_t id, bool is_early) {
   const auto found = members_.find(id);
-  if (found == members_.end() || !found->second->join) return;
+  if (found == members_.end()) return;
   Member& member = *found->second;
+  HeadStarts& head_starts = memberships_.head_starts();
+  if (!is_early) head_starts.end(member.head_start);
+  if (!member.join) return;
+  if (is_early) {
+    head_starts.begin(member.head_start);
+    head_starts.mark(member.follower.subscription());
+  }
   const auto join = std::exchange(member.join, nullptr);
   if (!join->claim()) return remove(id);
   join->finish({}, Subscription(member.follower.handle()));
@@ -106,7 +125,10 @@ void QueueMembers::activated(std::uint64_t id) {
 }
 
 void QueueMembers::remove(std::uint64_t id) {
-  if (const auto member = members_.extract(id)) interest_.remove_filter(id);
+  const auto member = members_.extract(id);
+  if (!member) return;
+  memberships_.head_starts().end(member.mapped()->head_start);
+  interest_.remove_filter(id);
 }
 
 void QueueMembers::end(boost::system::error_code reason) {

@@ -27,7 +27,8 @@ class QueueMembers {
  private:
   class Member;
 
-  void activated(std::uint64_t id);
+  void start_early(std::uint64_t id);
+  void activated(std::uint64_t id, bool is_early = false);
   void remove(std::uint64_t id);
 
   delivery::Parts& interest_;

@@ -11,18 +11,18 @@ constexpr std::size_t route_excess_max = std::size_t{8} << 20;
 }  // namespace
 
 RouteInlet::RouteInlet(Memberships& memberships, delivery::Parts& interest,
-                       std::vector<Follower>& followers, const wire::GroupName& name, bool literal,
+                       std::vector<Follower>& followers, interest::Filter filter,
                        std::function<void()> active)
     : interest_(interest),
-      creator_hash_(interest::hash_text(name.creator)),
+      creator_hash_(interest::hash_text(filter.name.creator)),
       memberships_(memberships),
       followers_(followers),
-      creator_(name.creator) {
-  id_ = interest_.add_filter({.name = name, .literal = literal, .route = true}, this,
-                             [this, active = std::move(active)] {
-                               active_ = true;
-                               active();
-                             });
+      creator_(filter.name.creator) {
+  filter.route = true;
+  id_ = interest_.add_filter(std::move(filter), this, [this, active = std::move(active)] {
+    active_ = true;
+    active();
+  });
 }
 
 void RouteInlet::followers_changed() {

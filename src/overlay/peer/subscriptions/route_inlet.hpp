@@ -17,10 +17,11 @@ class RouteInlet final : private channel::Receiver::Member {
   // Enters the route in the table, and calls `active` once publishers use it. It serves those of
   // the followers that have `takes_route`. The references must outlive it.
   RouteInlet(Memberships& memberships, delivery::Parts& interest, std::vector<Follower>& followers,
-             const wire::GroupName& name, bool literal, std::function<void()> active);
+             interest::Filter filter, std::function<void()> active);
   RouteInlet(const RouteInlet&) = delete;
   RouteInlet& operator=(const RouteInlet&) = delete;
 
+  std::uint64_t id() const noexcept { return id_; }
   bool is_active() const noexcept { return active_; }
   // Counts the messages of which the tree has brought no copy.
   void note_numbered(std::uint32_t count) noexcept { numbered_ += count; }

@@ -35,6 +35,13 @@
 
 namespace canopy::detail {
 
+// The peers that are sure to know a subscription which has had a head start (head_starts.hpp).
+enum class KnownTo : std::uint8_t {
+  receivers,  // those that this peer sends a message to over a channel
+  owners,     // also all that have entries in the interest table
+  all,
+};
+
 class SubscriptionState : public std::enable_shared_from_this<SubscriptionState> {
  public:
   using Receive = Promise<std::vector<Event>>;
@@ -75,6 +82,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   static void attach(QueueRoom& room, std::shared_ptr<ClientProgress> client) {
     room.client_ = std::move(client);
   }
+  KnownTo known_to = KnownTo::all;  // when its join completed
   ArrivalOrder* order() const noexcept { return order_; }
   std::uint64_t tag() const noexcept { return tag_; }
 

@@ -48,6 +48,9 @@ class Events {
   // A multicast for a group that this node is a member of. If it has an asker, the
   // host then says how many replies there will be, by Scribe::expect_replies().
   virtual void multicast(const wire::Multicast& message) = 0;
+  // Whether this node's member acknowledges a tracked multicast only with Scribe::acknowledge(),
+  // instead of on arrival. Must not call Scribe.
+  virtual bool defers_ack(const wire::Multicast& /*message*/) { return false; }
   // Multicasts of these groups follow. It is only a hint for the processor's cache.
   virtual void prefetch(std::span<const Id> /*groups*/) {}
   // In an ordered group: these would come now, and cannot be got any more.

@@ -81,6 +81,7 @@ void Tracking::begin(Group& group, const wire::Multicast& message, PeerRef asker
   if (group.member && !has_it) miss(begun.reach, core_.self);
   note_lost(begun, group);
   await_children(begun, group, asker);
+  if (has_it && core_.events.defers_ack(message)) begun.await(core_.self);
   if (begun.awaited().empty()) return finish(begun);
   begun.pause = core_.answer_time(core_.config.heartbeat_interval / ack_again_share);
   look_at(begun, now + begun.pause);
@@ -133,6 +134,7 @@ void Tracking::ask_again(TrackedRound& round) {
   wire::Multicast again = message;
   again.tracking.within_ms = time_left(round.give_up_at(), core_.now());
   for (const PeerRef child : round.awaited()) {
+    if (child == core_.self) continue;
     if (round.has_it(child)) {
       core_.send(child, wire::AckRequest{message.group, message.id, round.round()});
     } else if (!table_.plan_carries(child, again) &&
@@ -196,6 +198,13 @@ void Tracking::passed_by(PeerRef from, const wire::Multicast& message) {
 
 void Tracking::not_yet(PeerRef from, const wire::Multicast& message) {
   answer(from, message, wire::TrackState::under_way);
+}
+
+void Tracking::acknowledge(const wire::MessageId& id) {
+  TrackedRound* round = find(id);
+  if (!round) return;
+  round->answered(core_.self);
+  settle(*round);
 }
 
 void Tracking::on_request(PeerRef from, const wire::AckRequest& request) {

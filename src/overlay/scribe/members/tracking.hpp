@@ -75,6 +75,8 @@ class Tracking {
   // This node has passed it by (ordered groups), or is about to get to it.
   void passed_by(PeerRef from, const wire::Multicast& message);
   void not_yet(PeerRef from, const wire::Multicast& message);
+  // See Events::defers_ack().
+  void acknowledge(const wire::MessageId& id);
 
   // --- Messages ---
   void on_ack(PeerRef from, const wire::MulticastAck& ack);

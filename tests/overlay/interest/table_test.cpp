@@ -6,9 +6,8 @@
 #include <canopy/pattern.hpp>
 
 #include "base/random.hpp"
-#include "overlay/delivery/last_names.hpp"
 
-namespace canopy::delivery {
+namespace canopy::interest {
 namespace {
 
 std::string random_name(Random& random, const std::vector<std::string>& segments) {
@@ -20,33 +19,47 @@ std::string random_name(Random& random, const std::vector<std::string>& segments
 
 TEST(InterestIndex, FindsExactlyTheFiltersThatMatch) {
   Random random(1);
-  interest::Index index;
-  std::map<std::uint64_t, interest::Filter> filters;
+  Index index;
+  std::map<std::uint64_t, Filter> filters;
+  std::map<std::uint64_t, Entry> entries;
   for (std::uint64_t round = 1; round < 3000; ++round) {
     if (filters.size() > random.below(40)) {
       const auto victim =
           std::next(filters.begin(), static_cast<std::ptrdiff_t>(random.below(filters.size())));
-      index.remove(victim->second);
+      index.remove(entries.extract(victim->first).mapped());
       filters.erase(victim);
     }
     const std::string text =
         random_name(random, {"a", "b", "*"}) + (random.chance(0.3) ? ".>" : "");
-    index.add(filters[round] = {.name = {text, random.chance(0.9) ? "c" : "other"},
-                                .literal = random.chance(0.2),
-                                .id = round});
+    Filter& added = filters[round] = {.name = {text, random.chance(0.9) ? "c" : "other"},
+                                      .literal = random.chance(0.2),
+                                      .direct = random.chance(0.3),
+                                      .id = round};
+    if (added.direct) added.queue = random.chance(0.5) ? "q" : "r";
+    added.route = !added.direct && random.chance(0.5);
+    index.add(added, entries[round]);
+    added.active = random.chance(0.9);
+    index.replace(added, entries[round]);
+    ASSERT_EQ(entries[round].describe().name, added.name);
+    ASSERT_EQ(index.find(added.name, added.literal), &entries[round].targets());
 
     const std::string name = random_name(random, {"a", "b", "a", "b", "*", ">", ""});
     std::multiset<std::uint64_t> expected;
     for (const auto& [id, filter] : filters) {
-      if (filter.name.creator == "c" &&
+      if (filter.active && filter.name.creator == "c" &&
           (filter.literal ? filter.name.name == name : pattern_matches(filter.name.name, name)))
         expected.insert(id);
     }
-    interest::Matches matches;
+    Matches matches;
     index.match("c", name, matches);
     std::multiset<std::uint64_t> found;
-    for (const interest::Targets* targets : matches)
-      for (const interest::Filter* filter : targets->filters) found.insert(filter->id);
+    for (const Targets* targets : matches) {
+      for (const Entry* entry : targets->subscribers)
+        if (!entry->route) found.insert(entry->id);
+      for (const Entry* entry : targets->routes) found.insert(entry->id);
+      for (const Targets::Queue& queue : targets->queues())
+        for (const Entry* entry : queue.members) found.insert(entry->id);
+    }
     ASSERT_EQ(found, expected) << name;
   }
 }
@@ -57,23 +70,22 @@ TEST(InterestTable, ConvergesAfterReorderedRepeatedAndLostUpdates) {
     PeerTable peers;
     const PeerRef owner = peers.intern({.id = Id::hash_of("owner"), .name = "owner"});
     const PeerRef reader = peers.intern({.id = Id::hash_of("reader"), .name = "reader"});
-    interest::Index source_index;
-    interest::Index copy_index;
-    interest::Table source(peers, owner, source_index);
-    interest::Table copy(peers, reader, copy_index);
+    Index source_index;
+    Index copy_index;
+    Table source(peers, owner, source_index);
+    Table copy(peers, reader, copy_index);
 
-    std::vector<interest::pb::Update> in_flight;
+    std::vector<pb::Update> in_flight;
     constexpr std::uint64_t versions = 40;
     for (std::uint64_t version = 1; version <= versions; ++version) {
-      interest::pb::Update update;
+      pb::Update update;
       update.set_previous(version - 1);
       update.set_version(version);
       update.set_from_empty(!source.has_entries(owner));
       if (random.chance(0.4))
-        interest::write_filter({.name = {"a.*", "c"}, .active = true, .id = version},
-                               *update.add_filters());
+        write_filter({.name = {"a.*", "c"}, .active = true, .id = version}, *update.add_filters());
       update.add_removed(random.below(version));
-      interest::pb::Name& name = *update.add_names();
+      pb::Name& name = *update.add_names();
       name.set_hash(random.below(5));
       name.set_flags(static_cast<std::uint32_t>(random.below(2) * random.below(16)));
       source.apply(owner, update, {});
@@ -85,7 +97,7 @@ TEST(InterestTable, ConvergesAfterReorderedRepeatedAndLostUpdates) {
       }
     }
     if (!copy.behind().empty()) {
-      for (const interest::pb::Update& page : source.pages_for(copy.versions(), {}))
+      for (const pb::Update& page : source.pages_for(copy.versions(), {}))
         copy.apply(copy.owner_of(page), page, {});
     }
 
@@ -101,23 +113,5 @@ TEST(InterestTable, ConvergesAfterReorderedRepeatedAndLostUpdates) {
   }
 }
 
-TEST(LastNames, KeepsAQuietNameBesideBusyOnesUntilNewNamesFillIt) {
-  LastNames last(64 << 10);
-  const auto text_of = [&](std::uint64_t hash) {
-    const auto message = LastNames::decode(Buffer::copy_of(last.find(hash)));
-    return message ? std::string(message->body.view()) : "none";
-  };
-  last.record(0, {}, "quiet");
-  for (std::uint64_t round = 0; round < 10'000; ++round)
-    last.record(1 + round % 10, {}, std::string(round % 97, 'x') + std::to_string(round));
-  EXPECT_EQ(text_of(0), "quiet");
-  EXPECT_TRUE(text_of(10).ends_with("x9999"));
-  last.record(10, {}, std::string(1 << 20, 'x'));
-  EXPECT_EQ(text_of(10), "none");  // rather than an earlier message
-  for (std::uint64_t hash = 100; hash < 10'000; ++hash) last.record(hash, {}, "new");
-  EXPECT_EQ(text_of(0), "none");
-  EXPECT_EQ(text_of(9999), "new");
-}
-
 }  // namespace
-}  // namespace canopy::delivery
+}  // namespace canopy::interest

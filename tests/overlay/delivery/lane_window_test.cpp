@@ -4,7 +4,7 @@
 #include "overlay/delivery/dispatcher.hpp"
 #include "overlay/scribe/mini_net.hpp"
 
-namespace canopy::channel {
+namespace canopy::delivery {
 namespace {
 
 using namespace std::chrono_literals;
@@ -25,18 +25,19 @@ std::size_t lane_mib_with_budget(std::size_t budget_mib) {
                                 .id = 1};
   interest::Index index;
   const interest::Table table(box.peers(), box.ref, index);
-  index.add(member);
+  interest::Entry entry;
+  index.add(member, entry);
   interest::Matches matches;
   index.match("ann", "jobs", matches);
 
-  std::vector<PendingBatch*> touched;
+  std::vector<channel::PendingBatch*> touched;
   std::vector<interest::pb::Delivery> sent;
   Dispatcher dispatcher(host, table, index, touched,
                         [&](PeerRef, const interest::pb::Frame& frame, const Buffer&) {
                           sent.push_back(frame.delivery());
                         });
   const std::string quarter_mib(std::size_t{256} << 10, 'x');
-  PendingBatch pending;
+  channel::PendingBatch pending;
   pending.creator = "ann";
   pending.items.resize(pending.incomplete = 400, {{0, "jobs", quarter_mib}});
   for (std::uint32_t item = 0; item < pending.items.size(); ++item)
@@ -64,4 +65,4 @@ TEST(LaneWindow, GrowsToItsLimitForADistantMember) { EXPECT_EQ(lane_mib_with_bud
 TEST(LaneWindow, StaysWithinThePeersBudget) { EXPECT_EQ(lane_mib_with_budget(3), 3U); }
 
 }  // namespace
-}  // namespace canopy::channel
+}  // namespace canopy::delivery

@@ -1,0 +1,42 @@
+// Keeps the owners in the table alive with one multicast for all of them.
+//
+// Every ten heartbeats the root sends a digest. Shortly before the next one, each owner sends a
+// sign of life up the tree. The digest names the owners whose sign was missing, which then age and
+// expire unless they answer with a reminder. Its hash lets a peer find that its table differs.
+#pragma once
+
+#include "overlay/interest/changes.hpp"
+
+namespace canopy::interest {
+
+class Liveness {
+ public:
+  Liveness(const Host& host, Table& table, Rounds& rounds, Changes& changes,
+           const SingleUpdates& singles)
+      : host_(host), table_(table), rounds_(rounds), changes_(changes), singles_(singles) {}
+
+  // An update has been applied.
+  void note_update();
+  void on_sign(const pb::Sign& sign);
+  // Returns whether this peer should compare its table with its parent's.
+  bool on_digest(const pb::Digest& digest);
+  void tick();
+
+ private:
+  void send_digest();
+
+  const Host& host_;
+  Table& table_;
+  Rounds& rounds_;
+  Changes& changes_;
+  const SingleUpdates& singles_;
+
+  std::map<std::uint64_t, std::uint64_t> signs_;  // versions by boot mark, since the last digest
+  MonoTime sign_at_ = never;
+  MonoTime digest_at_ = never;
+  MonoTime age_at_ = never;
+  MonoTime updated_at_ = {};
+  unsigned mismatches_ = 0;  // in a row
+};
+
+}  // namespace canopy::interest

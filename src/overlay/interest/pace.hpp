@@ -1,0 +1,31 @@
+// Spaces the batches that a peer sends, so that changes share them under load.
+//
+// A few batches may leave at once after a quiet time, and then one in each interval. Each batch
+// that is still outstanding adds an interval, so a slow ring gets fewer and larger ones.
+#pragma once
+
+#include <algorithm>
+
+#include "base/time.hpp"
+
+namespace canopy::interest {
+
+class Pace {
+ public:
+  MonoTime next(Duration interval, std::size_t outstanding) const noexcept {
+    return std::max(sent_at_ + interval * static_cast<Duration::rep>(outstanding),
+                    paid_until_ - burst * interval);
+  }
+  void note_sent(MonoTime now, Duration interval) noexcept {
+    sent_at_ = now;
+    paid_until_ = std::max(paid_until_, now) + interval;
+  }
+
+ private:
+  static constexpr int burst = 4;  // a subject takes so many rounds
+
+  MonoTime sent_at_ = {};
+  MonoTime paid_until_ = {};
+};
+
+}  // namespace canopy::interest
