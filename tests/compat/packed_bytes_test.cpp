@@ -1,4 +1,4 @@
-// Records and messages that are serialised by position keep the bytes that they had in 8ee1399.
+// Records and messages that are serialised by position keep the bytes that they had in releases.
 //
 // With CANOPY_RECORD_BYTES=FILE, the tests append their samples to FILE instead of checking them.
 #include <cstdlib>
@@ -8,14 +8,17 @@
 
 #include "base/text.hpp"
 #include "compat/released_members.hpp"
+#include "storage/queue/format/receive_note.hpp"
 
 namespace canopy::compat {
 namespace {
 
 std::string released_bytes(const std::string& name) {
-  std::ifstream file(CANOPY_TEST_DATA_DIR "/compat/8ee1399/packed-bytes.txt");
-  for (std::string found, hex; file >> found >> hex;)
-    if (found == name) return boost::algorithm::unhex(hex);
+  for (const std::string release : {"8ee1399", "97d2126f"}) {
+    std::ifstream file(CANOPY_TEST_DATA_DIR "/compat/" + release + "/packed-bytes.txt");
+    for (std::string found, hex; file >> found >> hex;)
+      if (found == name) return boost::algorithm::unhex(hex);
+  }
   throw std::runtime_error("packed-bytes.txt has no entry " + name);
 }
 
@@ -30,6 +33,7 @@ void check_bytes(const std::string& name, const Sampler& sampler, const std::str
   }
   const std::string released = released_bytes(name);
   EXPECT_EQ(to_hex(recode(Buffer::copy_of(released))), to_hex(encoded)) << "reading " << name;
+  EXPECT_GE(encoded.size(), released.size()) << "writing " << name;
   if (!sampler.has_grown()) {
     EXPECT_EQ(to_hex(encoded), to_hex(released)) << "writing " << name;
   }
@@ -75,7 +79,8 @@ std::string recode_forwarded(const Buffer& bytes) {
     return placement::encode_answer(id, *outcome);
   if (const auto* back = std::get_if<placement::GiveBack>(&content))
     return placement::encode_give_back(*back);
-  return std::holds_alternative<placement::Cancel>(content) ? placement::encode_cancel(id) : "";
+  const auto* cancel = std::get_if<placement::Cancel>(&content);
+  return cancel ? placement::encode_cancel(id, cancel->withdraws) : "";
 }
 
 constexpr std::uint64_t call_id = 300;
@@ -177,15 +182,20 @@ TEST(PackedBytes, TopicRecords) {
   check_topic_record<topic::Original>("topic_original");
 }
 
+std::string encode_command(Sampler& /*sampler*/, queue::CommandBody body) {
+  queue::Command record;
+  record.time = 1'700'000'000'000;
+  record.origin = {.peer = 2, .incarnation = 3};
+  record.sequence = 4;
+  record.body = std::move(body);
+  return std::string(queue::encode(record).view());
+}
+
+std::string recode_command(const Buffer& bytes) {
+  return std::string(queue::encode(queue::decode_command(bytes).value()).view());
+}
+
 TEST(PackedBytes, LogRecords) {
-  const auto encode = [](Sampler&, queue::CommandBody body) {
-    queue::Command record;
-    record.time = 1'700'000'000'000;
-    record.origin = {.peer = 2, .incarnation = 3};
-    record.sequence = 4;
-    record.body = std::move(body);
-    return std::string(queue::encode(record).view());
-  };
   check_alternatives<command::Begin, command::CreateQueue, command::DeleteQueue,
                      command::SetAttributes, command::SetTags, command::AddPermission,
                      command::RemovePermission, command::Purge, command::Send, command::Receive,
@@ -193,10 +203,36 @@ TEST(PackedBytes, LogRecords) {
                      command::PlaceGroup, command::MoveOut, command::Deliver, command::Delivered,
                      command::Housekeeping, command::StartTask, command::EndTask,
                      command::AddBridge, command::RemoveBridge, command::SendMulticasts,
-                     command::PartitionOp, command::WriteRecords>(
-      "command", encode, [](const Buffer& bytes) {
-        return std::string(queue::encode(queue::decode_command(bytes).value()).view());
-      });
+                     command::PartitionOp, command::WriteRecords>("command", &encode_command,
+                                                                  &recode_command);
+}
+
+// Checks a sample that also has the given members, which were appended after 8ee1399.
+template <class T, class... Member>
+void check_appended(const std::string& name, Member T::*... appended) {
+  Sampler sampler;
+  T value = sample<T>(sampler);
+  (sampler.fill(value.*appended), ...);
+  check_bytes(name, sampler, queue::pack(value), &repack<T>);
+}
+
+TEST(PackedBytesOf97d2126f, ForwardedCalls) {
+  check_appended("list_queues.with_counts", &queue::ListQueues::with_counts);
+  check_appended("list_queues_result.counts", &queue::ListQueuesResult::counts);
+  check_appended("receive_message.bytes_max", &queue::ReceiveMessage::bytes_max);
+  check_bytes("cancel.withdraws", {}, placement::encode_cancel(call_id, true), &recode_forwarded);
+}
+
+TEST(PackedBytesOf97d2126f, ReceivesInFlight) {
+  check_appended("flight.hold", &Flight::term, &Flight::hold_noted);
+
+  Sampler sampler;
+  auto noted = sample<command::NoteReceives>(sampler);
+  sampler.fill(noted.notes.at(0).hold);
+  check_bytes("note_receives.hold", sampler, encode_command(sampler, noted), &recode_command);
+  check_bytes("receive_note.hold", sampler, queue::encode(noted.notes[0]), [](const Buffer& bytes) {
+    return queue::encode(queue::decode_receive_note({}, bytes.view()));
+  });
 }
 
 }  // namespace

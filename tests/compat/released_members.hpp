@@ -235,4 +235,7 @@ RELEASED_MEMBERS(command::SendMulticasts, queue, group, counted, messages, posit
 RELEASED_MEMBERS(command::PartitionOp, queue, operation)
 RELEASED_MEMBERS(command::WriteRecords, queue, changes)
 
+// Types that 97d2126f added
+RELEASED_MEMBERS(command::Hold, until, received_at, term, receive)
+
 }  // namespace canopy::compat
