@@ -3,9 +3,10 @@
 import json
 import re
 
-from compat_support import (FIRST_RELEASE, GATEWAY, THIRD_RELEASE, field_types, flags_in,
-                            is_at_least, run, start_peer, temporary_ring)
+from compat_support import (FIRST_RELEASE, FOURTH_RELEASE, GATEWAY, THIRD_RELEASE, field_types,
+                            flags_in, is_at_least, run, start_peer, temporary_ring)
 from databases import Databases
+from received_files import receiver
 
 # Run in this order against one daemon, each with its exit status.
 COMMANDS = {
@@ -37,6 +38,16 @@ THIRD_RELEASE_COMMANDS = {
     "publish s.eu again --id 1": 0, "join s --from earliest --filter s.eu --until-end": 0,
     "create s --mode durable --max-age 1d": 0, "retention s --max-age 2d": 0, "history s": 0,
     "groups --all": 0, "peers": 0, "purge s": 0, "purge g": 1, "call members s": 0,
+}
+# A receiver of the group f runs beside these.
+FOURTH_RELEASE_COMMANDS = {
+    "publish s.eu text --require-storage": 0, "publish g text --require-storage": 1,
+    "join s --no-positions --last": 2, "token --rights watch,work:jobs,inspect": 0,
+    "ca issue {folder}/ca c --alt-name c.example": 0,
+    "queue create w": 0, "queue send w text": 0, "queue work w --exec true --count 1": 0,
+    "file send f {folder}/ca/ca.pem": 0, "file status f": 0, "file send f {folder}/missing": 1,
+    "file receive f --into {folder}/late --count 1": 0,
+    "file receive f --into {folder}/small --count 1 --max-size 1": 1,
 }
 
 
@@ -76,4 +87,8 @@ def list_json_fields(programs, release):
         commands |= THIRD_RELEASE_COMMANDS
     with Databases() as databases, temporary_ring() as ring:
         client = start_peer(ring, programs, "a", GATEWAY, databases.prefix)
-        return fields_of(client, commands, folder=ring.folder, **databases.URLS)
+        fields = fields_of(client, commands, folder=ring.folder, **databases.URLS)
+        if is_at_least(release, FOURTH_RELEASE):
+            with receiver(client, "f", ring.folder / "received"):
+                fields |= fields_of(client, FOURTH_RELEASE_COMMANDS, folder=ring.folder)
+        return fields

@@ -1,5 +1,6 @@
 """The programs keep the commands, flags, JSON fields and exit statuses of each release."""
 
+import functools
 import unittest
 
 from command_line import help_of, list_json_fields
@@ -10,16 +11,17 @@ class CommandLineTest(unittest.TestCase):
     maxDiff = None
 
     def test_every_released_flag_is_still_offered(self):
+        offered = functools.cache(lambda command: flags_in(help_of(CURRENT, *command.split())))
         for release in RELEASES:
             for command, flags in load_fixture(release, "flags.json").items():
                 with self.subTest(command, release=release):
-                    offered = flags_in(help_of(CURRENT, *command.split()))
-                    self.assertEqual(set(flags.split()) - set(offered), set())
+                    self.assertEqual(set(flags.split()) - set(offered(command)), set())
 
     def test_json_fields_keep_their_names_and_types(self):
+        # The commands of each release start with those of the one before it.
+        fields = list_json_fields(CURRENT, RELEASES[-1])
         for release in RELEASES:
             with self.subTest(release):
-                fields = list_json_fields(CURRENT, release)
                 self.assertEqual(differences(load_fixture(release, "json-fields.json"), fields), [])
 
     def test_usage_errors_exit_with_2(self):

@@ -13,10 +13,12 @@ from harness.paths import BIN, SOURCE, temporary_folder
 FIRST_RELEASE = "93d299f"
 SECOND_RELEASE = "8ee1399"
 THIRD_RELEASE = "ae117b8c"
-RELEASES = (FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE)
+FOURTH_RELEASE = "97d2126f"
+RELEASES = (FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE)
 FIXTURES = SOURCE / "tests/data/compat"
 CURRENT = BIN
 GATEWAY = ["--gateway", "127.0.0.1:0", "--allow-anonymous"]
+NATS = ["--nats", "127.0.0.1:0", "--nats-allow-anonymous"]
 TIMEOUT_S = 120
 
 

@@ -12,11 +12,12 @@ from pathlib import Path
 
 import stored_contents as contents
 from command_line import list_flags, list_json_fields
-from compat_support import (FIRST_RELEASE, FIXTURES, RELEASES, THIRD_RELEASE, is_at_least, run,
-                            temporary_ring)
+from compat_support import (FIRST_RELEASE, FIXTURES, FOURTH_RELEASE, RELEASES, THIRD_RELEASE,
+                            is_at_least, run, temporary_ring)
 from databases import Databases
 from http_interface import describe_http
-from stored_state import PEER, STORES, StoredData, read_state, token_file
+from received_files import write_received_files
+from stored_state import PEER, STORES, WORKING_QUEUE, StoredData, read_state, token_file
 
 DAYS_AHEAD = 75 * 365
 # libfaketime cannot be used: it also shifts the daemon's boot-clock timers, which then fail.
@@ -47,6 +48,7 @@ def fill(data, client, phase):
 
 def write_archive(programs, release, store):
     later = release != FIRST_RELEASE
+    stores_receives = is_at_least(release, FOURTH_RELEASE)
     with ExitStack() as stack:
         databases = stack.enter_context(Databases()) if store == "postgres" else None
         ring = stack.enter_context(temporary_ring())
@@ -64,12 +66,17 @@ def write_archive(programs, release, store):
         handles |= fill(data, client, "flushed")
         if later:
             contents.start_restricted_bridge(ring, client)
+        if stores_receives:
+            handles[WORKING_QUEUE], returned = contents.hold_messages(client)
         assert not ring.stop()
         ring.daemons.clear()
 
         client = data.start(programs, before=future)
         if databases:
             contents.switch_pools(client)
+        if stores_receives:
+            client.sqs("ChangeMessageVisibility", WORKING_QUEUE, ReceiptHandle=returned,
+                       VisibilityTimeout=0)
         handles |= fill(data, client, "logged")
         if later:
             client.run("publish", "vault", "not bridged yet")
@@ -107,6 +114,8 @@ def main():
     save(folder / "json-fields.json", list_json_fields(programs, release))
     if release != FIRST_RELEASE:
         save(folder / "http.json", describe_http(programs, release))
+    if is_at_least(release, FOURTH_RELEASE):
+        write_received_files(programs, release)
 
 
 if __name__ == "__main__":

@@ -7,8 +7,8 @@ import socket
 import urllib.parse
 from contextlib import closing
 
-from compat_support import (GATEWAY, THIRD_RELEASE, TIMEOUT_S, field_types, is_at_least, run,
-                            start_peer, temporary_ring)
+from compat_support import (FOURTH_RELEASE, GATEWAY, NATS, THIRD_RELEASE, TIMEOUT_S, field_types,
+                            is_at_least, run, start_peer, temporary_ring)
 from databases import Databases
 
 HTTP = ["--http", "127.0.0.1:0", "--http-allow-anonymous"]
@@ -55,8 +55,17 @@ THIRD_RELEASE_REQUESTS = {
     "POST /v1/forget-peer?name=missing": "",
     "POST /v1/groups/d/commit?consumer=measured&position={epoch}-1": "",
 }
+FOURTH_RELEASE_REQUESTS = {
+    "POST /v1/groups/s.eu/messages?require_storage=true": "text",
+    "POST /v1/groups/live/create": "", "POST /v1/groups/live/messages?require_storage=true": "text",
+    "POST /v1/groups/f._files.status/report-transfer?id=1&instance=2&role=send&state=running"
+    "&label=l&sender=a&problem=p&files=1&bytes=2&done_bytes=1&moved_bytes=1&receivers=1"
+    "&receivers_complete=0": "",
+    "GET /v1/transfers": None,
+}
 STREAMS = ["d/events?from=earliest&consumer=e", "g/events?last=true&flow=wait&name=n",
            "g/events?presence=true"]
+FOURTH_RELEASE_STREAMS = ["r/events?no_positions=true&presence=true"]
 
 
 class Listener:
@@ -155,10 +164,14 @@ def certify(programs, folder, name):
 
 def describe_http(programs, release):
     requests = REQUESTS | (THIRD_RELEASE_REQUESTS if is_at_least(release, THIRD_RELEASE) else {})
+    paths, listeners = STREAMS, GATEWAY + HTTP
+    if is_at_least(release, FOURTH_RELEASE):
+        requests |= FOURTH_RELEASE_REQUESTS
+        paths, listeners = paths + FOURTH_RELEASE_STREAMS, listeners + NATS
     with Databases() as databases, temporary_ring() as ring:
         authority = ring.folder / "ca"
         run(programs / "canopy", "ca", "init", authority)
-        arguments = [*GATEWAY, *HTTP, *databases.storage_arguments(), "--storage-partitions", "1",
+        arguments = [*listeners, *databases.storage_arguments(), "--storage-partitions", "1",
                      "--queue", "q", "--topic", "t", "--subscription", "t sqs q",
                      *certify(programs, authority, "a"),
                      "--gateway-certificate", authority / "a.pem",
@@ -170,6 +183,8 @@ def describe_http(programs, release):
         client.run("create", "g", "--mode", "ordered")
         client.run("queue", "create", "bridged", "--attribute", f"RedrivePolicy={REDRIVE}")
         client.run("bridge", "add", "g", "bridged")
+        ring.wait_for(lambda: describe_response(listener.send("GET /readyz"))["status"] == 200,
+                      TIMEOUT_S, "the daemon to be ready")
         routes = {}
         with closing(listener.send("GET /v1/groups/g/events?anycast=true")) as subscriber:
             with subscriber.getresponse():
@@ -177,6 +192,6 @@ def describe_http(programs, release):
                     epoch = client.json("history", "d")["epoch"] if "{epoch}" in request else None
                     routes[request] = describe_response(
                         listener.send(request.format(epoch=epoch), body))
-        streams = {path: listener.first_event(path) for path in STREAMS}
+        streams = {path: listener.first_event(path) for path in paths}
         return {"routes": routes, "streams": streams, "websocket": describe_websocket(listener),
                 "metrics": describe_metrics(listener.text("GET /metrics"))}

@@ -8,7 +8,7 @@ import json
 
 from compat_support import TIMEOUT_S
 from databases import Databases
-from stored_state import MESSAGE_GROUPS, TOPICS, token_file, wait_for_message
+from stored_state import MESSAGE_GROUPS, TOPICS, WORKING_QUEUE, token_file, wait_for_message
 
 ATTRIBUTES = {"text": {"DataType": "String", "StringValue": "Grüße <&>"},
               "number": {"DataType": "Number", "StringValue": "12.5"},
@@ -170,6 +170,14 @@ def fill_message_groups(client, phase):
             client.sqs("SendMessageBatch", queue, Entries=[
                 {"Id": group, "MessageGroupId": group, "MessageBody": f"{group} {phase}"}
                 for group in MESSAGE_GROUPS[first:first + 10]])
+
+
+def hold_messages(client):
+    """An orderly stop stores these receives. Returns the handles of "held" and "returned"."""
+    client.sqs("CreateQueue", QueueName=WORKING_QUEUE)
+    send_and_receive(client, WORKING_QUEUE, "held", visibility=0)
+    (again,) = client.sqs("ReceiveMessage", WORKING_QUEUE, VisibilityTimeout=43200)["Messages"]
+    return again["ReceiptHandle"], send_and_receive(client, WORKING_QUEUE, "returned")
 
 
 def attach_pools(client):

@@ -4,11 +4,11 @@ import datetime
 import json
 import unittest
 
-from compat_support import (CURRENT, FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, TIMEOUT_S,
-                            differences, run)
-from harness.full_run import full_only
-from stored_state import (MESSAGE_GROUPS, PEER, STORES, TOPICS, StoredData, read_state,
-                          receive_all, token_file, wait_for_message)
+from compat_support import (CURRENT, FIRST_RELEASE, FOURTH_RELEASE, SECOND_RELEASE, THIRD_RELEASE,
+                            TIMEOUT_S, differences, run)
+from harness.full_run import FULL, full_only
+from stored_state import (MESSAGE_GROUPS, PEER, STORES, TOPICS, WORKING_QUEUE, StoredData,
+                          read_state, receive_all, token_file, wait_for_message)
 
 
 class ContentsTest(unittest.TestCase):
@@ -17,6 +17,8 @@ class ContentsTest(unittest.TestCase):
     def check_each_store(self, prepare):
         for release, stores in STORES.items():
             for store in stores:
+                if (release, store) == (THIRD_RELEASE, "postgres") and not FULL:
+                    continue  # a quick run opens only the oldest and the newest database
                 with (self.subTest(f"{release} {store}"),
                       StoredData.unpacked(release, store) as data):
                     prepare(data)
@@ -56,7 +58,9 @@ class QueueCases:
             TIMEOUT_S, "the bridges to join")
 
     def test_receipt_handles_stay_valid(self):
-        for queue, handle in self.data.load("receipt-handles.json").items():
+        handles = self.data.load("receipt-handles.json")
+        handles.pop(WORKING_QUEUE, None)  # see InFlightCases
+        for queue, handle in handles.items():
             self.client.sqs("DeleteMessage", queue, ReceiptHandle=handle)
             self.assertEqual(self.bodies(queue), ["visible"], queue)
 
@@ -168,6 +172,18 @@ class SubjectAndEpochCases(TopicAndDurableCases):
             self.assertEqual(self.bodies(queue), sent, queue)
 
 
+class InFlightCases(SubjectAndEpochCases):
+    def test_stored_receives_keep_messages_hidden_and_keep_their_counts(self):
+        def receive():
+            return [(message["Body"], message["Attributes"]["ApproximateReceiveCount"])
+                    for message in receive_all(self.client, WORKING_QUEUE)]
+
+        self.assertEqual(receive(), [("returned", "2")])
+        self.client.sqs("ChangeMessageVisibility", WORKING_QUEUE, VisibilityTimeout=0,
+                        ReceiptHandle=self.data.load("receipt-handles.json")[WORKING_QUEUE])
+        self.assertEqual(receive(), [("held", "3")])
+
+
 class FirstDirectoryTest(QueueCases, unittest.TestCase):
     release, store = FIRST_RELEASE, "embedded"
 
@@ -185,8 +201,17 @@ class ThirdDirectoryTest(SubjectAndEpochCases, unittest.TestCase):
     release, store = THIRD_RELEASE, "embedded"
 
 
+@full_only
 class ThirdDatabaseTest(SubjectAndEpochCases, unittest.TestCase):
     release, store = THIRD_RELEASE, "postgres"
+
+
+class FourthDirectoryTest(InFlightCases, unittest.TestCase):
+    release, store = FOURTH_RELEASE, "embedded"
+
+
+class FourthDatabaseTest(InFlightCases, unittest.TestCase):
+    release, store = FOURTH_RELEASE, "postgres"
 
 
 if __name__ == "__main__":

@@ -12,6 +12,7 @@ from databases import Databases
 STORES = {FIRST_RELEASE: ["embedded"], **dict.fromkeys(RELEASES[1:], ["embedded", "postgres"])}
 PEER = "released"
 TOPICS = "arn:aws:sns:us-east-1:000000000000"
+WORKING_QUEUE = "working"
 MESSAGE_GROUPS = [f"c{number:03}" for number in range(300)]
 
 
