@@ -28,15 +28,16 @@ canopy_tests(tools SERIAL SERIAL_SCRIPTS canopy_bench_test canopy_flow_test
   DEPENDS web LIBS ${tools_common})
 canopy_tests(system SERIAL_SCRIPTS chaos_test procedures_test release_test
   DEPENDS web PROGRAMS canopyd canopy)
-canopy_tests(compat SERIAL_SCRIPTS mixed_gateways_test mixed_ring_test mixed_stream_test
-  package_upgrade_test DEPENDS web)
+canopy_tests(compat SERIAL_SCRIPTS mixed_gateways_test mixed_interest_test mixed_ring_test
+  mixed_stream_test package_upgrade_test DEPENDS web)
 set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
   ${CMAKE_CURRENT_LIST_DIR}/system/schedule.cmake)
 
 if(TEST compat.mixed_ring_test)
   # These tests may have to build the releases first.
-  set_tests_properties(compat.mixed_gateways_test compat.mixed_ring_test compat.mixed_stream_test
-    compat.package_upgrade_test compat.rolling_restart_test PROPERTIES TIMEOUT 2400)
+  set_tests_properties(compat.mixed_files_test compat.mixed_gateways_test compat.mixed_interest_test
+    compat.mixed_ring_test compat.mixed_stream_test compat.package_upgrade_test
+    compat.rolling_restart_test PROPERTIES TIMEOUT 2400)
 endif()
 if(TEST system.procedures_test)
   # These tests may have to make a Debian root first.

@@ -39,6 +39,7 @@ class MixedCase:
 
     names = ("old-1", "new-1", "old-2", "new-2")
     numbers = itertools.count()
+    outputs = itertools.count()
 
     @classmethod
     def setUpClass(cls):
@@ -64,7 +65,8 @@ class MixedCase:
     @contextmanager
     def member(self, name, *command):
         """Runs `join` or `reply` and yields a function that waits for lines of its output."""
-        output, errors = (self.ring.folder / f"{name}.{kind}" for kind in ("out", "err"))
+        stem = f"{name}-{next(self.outputs)}"
+        output, errors = (self.ring.folder / f"{stem}.{kind}" for kind in ("out", "err"))
         with output.open("w") as stdout, errors.open("w") as stderr:
             process = subprocess.Popen([*self.clients[name].command, *command],
                                        stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr)

@@ -2,10 +2,11 @@
 
 import unittest
 
-from compat_support import (CURRENT, GATEWAY, SECOND_RELEASE, THIRD_RELEASE, TIMEOUT_S, start_peer,
-                            temporary_ring)
+from compat_support import (CURRENT, FOURTH_RELEASE, GATEWAY, SECOND_RELEASE, THIRD_RELEASE,
+                            TIMEOUT_S, start_peer, temporary_ring)
 from databases import Databases
 from mixed_case import main, programs_or_skip
+from stored_contents import send_and_receive
 from stored_state import receive_all, wait_for_message
 
 NO_SUCH_BRIDGE = 22
@@ -145,6 +146,25 @@ class SecondReleaseTest(GatewayCases, unittest.TestCase):
 
 class ThirdReleaseTest(GatewayCases, unittest.TestCase):
     release, format = THIRD_RELEASE, 2
+
+
+class FourthReleaseTest(GatewayCases, unittest.TestCase):
+    release, format = FOURTH_RELEASE, 2
+
+    def test_a_handover_keeps_a_message_in_flight_in_both_directions(self):
+        owner = self.start(self.released, "released")
+        self.wait_for_owner(owner, "released")
+        owner.run("queue", "create", "jobs")
+        handle = send_and_receive(owner, "jobs", "held")
+        for programs, name in ((CURRENT, "current"), (self.released, "successor")):
+            previous, owner = owner, self.start(programs, name)
+            self.assertTrue(previous.daemon.terminate())
+            self.ring.daemons.remove(previous.daemon)
+            self.wait_for_owner(owner, name)
+            self.assertEqual(receive_all(owner, "jobs"), [], name)
+        owner.sqs("ChangeMessageVisibility", "jobs", ReceiptHandle=handle, VisibilityTimeout=0)
+        (message,) = receive_all(owner, "jobs")
+        self.assertEqual(message["Attributes"]["ApproximateReceiveCount"], "2")
 
 
 if __name__ == "__main__":

@@ -5,7 +5,8 @@ import subprocess
 import unittest
 from contextlib import ExitStack
 
-from compat_support import CURRENT, FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, TIMEOUT_S, Client
+from compat_support import (CURRENT, FIRST_RELEASE, FOURTH_RELEASE, SECOND_RELEASE, THIRD_RELEASE,
+                            TIMEOUT_S, Client)
 from mixed_case import MixedCase, main
 
 MODES = ("best-effort", "ordered")
@@ -26,6 +27,8 @@ class WithoutCensusCases:
 
 
 class RingCases(MixedCase):
+    routes = "disabled"  # of a group that has subscribers with and without positions
+
     def check_bursts(self, root, mode, stack):
         group = self.create_group(root, mode)
         members = {name: stack.enter_context(self.member(name, "join", group))
@@ -66,7 +69,7 @@ class RingCases(MixedCase):
         group = f"routed-{next(self.numbers)}"
         with (self.member("new-2", "join", group, "--no-positions") as routed,
               self.member("old-1", "join", group) as plain):
-            self.assertEqual(self.clients["new-1"].json("tree", group)["routes"], "disabled")
+            self.assertEqual(self.clients["new-1"].json("tree", group)["routes"], self.routes)
             for name, client in self.clients.items():
                 client.run("publish", group, name)
             for lines in routed, plain:
@@ -226,9 +229,7 @@ class SecondReleaseTest(PatternAndDurableCases, WithoutCensusCases, unittest.Tes
                 self.assertEqual(lines(1), ["after"])
 
 
-class ThirdReleaseTest(PatternAndDurableCases, unittest.TestCase):
-    release = THIRD_RELEASE
-
+class QueueGroupAndSubjectCases(PatternAndDurableCases):
     def test_the_lists_of_the_cluster_are_complete(self):
         for client in self.clients.values():
             self.assertTrue(client.json("call", "peers")["complete"])
@@ -263,6 +264,14 @@ class ThirdReleaseTest(PatternAndDurableCases, unittest.TestCase):
                   self.member(name, "join", group, "--queue-group", "q") as lines):
                 self.clients[publisher].run("publish", group, "--lines", stdin="\n".join(sent))
                 self.assert_same_lines(lines(len(sent)), sent, name)
+
+
+class ThirdReleaseTest(QueueGroupAndSubjectCases, unittest.TestCase):
+    release = THIRD_RELEASE
+
+
+class FourthReleaseTest(QueueGroupAndSubjectCases, unittest.TestCase):
+    release, routes = FOURTH_RELEASE, "mixed"
 
 
 if __name__ == "__main__":

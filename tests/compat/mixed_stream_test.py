@@ -5,7 +5,7 @@ import random
 import unittest
 from contextlib import ExitStack
 
-from compat_support import SECOND_RELEASE, THIRD_RELEASE
+from compat_support import FOURTH_RELEASE, SECOND_RELEASE, THIRD_RELEASE
 from mixed_case import MixedCase, main
 
 STREAM_BYTES = 32 << 20
@@ -51,6 +51,10 @@ class SecondReleaseTest(StreamCases, unittest.TestCase):
 
 class ThirdReleaseTest(StreamCases, unittest.TestCase):
     release = THIRD_RELEASE
+
+
+class FourthReleaseTest(StreamCases, unittest.TestCase):
+    release = FOURTH_RELEASE
 
 
 if __name__ == "__main__":
